@@ -30,6 +30,7 @@ import (
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/provision"
+	"devctl/internal/ops/reach"
 	"devctl/internal/ops/remote"
 	"devctl/internal/ops/serviceimages"
 	"devctl/internal/ops/stackstate"
@@ -46,6 +47,7 @@ func realDeps(s session.Streams) *session.Session {
 		Driver: localdriver.Among(local), Host: local.Host, Cloud: program.Cloud,
 	}
 	d.Dial = d.DialControllers
+	d.Network = reach.System{}
 	d.Gateway = func(ctx context.Context, out *stacks.Outputs) (session.Gateway, error) {
 		return openGateway(ctx, d, out)
 	}

@@ -26,6 +26,7 @@ import (
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/outdated"
 	"devctl/internal/ops/provision"
+	"devctl/internal/ops/reach"
 	"devctl/internal/ops/remote"
 	"devctl/internal/ops/serviceimages"
 	"devctl/stacks"
@@ -98,6 +99,8 @@ type Session struct {
 	Credentials func(ctx context.Context, spec *stacks.Spec) error
 	Checks      func() []host.Check
 	Trust       host.Trust
+	// Network leads to the hosts of a stack. If it is nil, commands do not visit them.
+	Network reach.Network
 	// Gateway lets this process reach a local stack. It returns nil for other stacks, and may itself be nil.
 	Gateway func(context.Context, *stacks.Outputs) (Gateway, error)
 	// PublishLater is set by commands that call PublishAll at their end, so that the gateway restarts only once.

@@ -123,7 +123,7 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 		d.Say("No changes: deployment %s of stack %s runs.", st.Deployed, spec.Stack)
 	}
 	warnOfBroken(d, st)
-	return nil
+	return awaitHosts(ctx, d, spec, out, &st, "")
 }
 
 // warnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.

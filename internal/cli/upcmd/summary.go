@@ -23,6 +23,11 @@ import (
 // publishAndWrite lets this machine's programs reach a stack, and prints its addresses.
 func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
 	unreachable := d.PublishAll(ctx, spec, now.Outputs, now.Status)
+	if unreachable == nil {
+		if err := awaitHosts(ctx, d, spec, now.Outputs, &now.Status, ""); err != nil {
+			return err
+		}
+	}
 	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
 	if err := writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed); err != nil || unreachable == nil {
 		return err

@@ -1,0 +1,41 @@
+package upcmd
+
+import (
+	"context"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops/reach"
+	"devctl/stacks"
+)
+
+// awaitHosts waits until the URLs of an environment answer, or with "" those of the stack itself. It only warns of the
+// others, because the deployment has worked. It updates the rows of st, which count the certificates.
+func awaitHosts(ctx context.Context, d *session.Session, spec *stacks.Spec, out *stacks.Outputs,
+	st *api.Status, environment string) error {
+	isOther := func(s api.ServiceStatus) bool { return s.Environment != environment }
+	own := *st
+	own.Services = slices.DeleteFunc(slices.Clone(st.Services), isOther)
+	urls := own.URLs()
+	if len(urls) == 0 || d.Network == nil {
+		return nil
+	}
+	stack, err := d.Connected(out)
+	if err != nil {
+		return err
+	}
+	defer stack.API.Close()
+	hosts := reach.Hosts{
+		Stack: stack, Network: d.Network, Now: d.Now, Endpoint: out.Endpoint.Address, CA: out.CACert,
+		Local: d.Driver(spec.Provider).Host != nil, Proxied: len(spec.Endpoint.TrustedProxies) > 0,
+	}
+	problems, err := hosts.Await(ctx, st, urls)
+	if err != nil {
+		return err
+	}
+	for _, problem := range problems {
+		d.Warnf("%s.", problem)
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package reach
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/kinds/web/front"
+	"devctl/internal/ops"
+	"devctl/internal/pki"
+)
+
+const endpoint = "192.0.2.1"
+
+// world is a stack with one TLS server, at an address in a network in memory.
+type world struct {
+	ops.Controllers
+	status      api.Status
+	record      string // of all names
+	address     string
+	certificate func() *tls.Certificate // nil fails the handshake
+}
+
+func (w world) Status(context.Context) (api.Status, error) { return w.status, nil }
+
+func (w world) LookupHost(context.Context, string) ([]string, error) {
+	if w.record == "" {
+		return nil, errors.New("no such host")
+	}
+	return []string{w.record}, nil
+}
+
+func (w world) DialTLS(ctx context.Context, address string, config *tls.Config) (net.Conn, error) {
+	if address != w.address+":443" {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	near, far := net.Pipe()
+	get := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return w.certificate(), nil }
+	go func() {
+		_ = tls.Server(far, &tls.Config{GetCertificate: get, SessionTicketsDisabled: true}).Handshake()
+	}()
+	return near, tls.Client(near, config).HandshakeContext(ctx)
+}
+
+// issue returns a certificate for the hosts of the test, and its new CA.
+func issue(t *testing.T) (*tls.Certificate, string) {
+	t.Helper()
+	ca, errCA := pki.NewAuthority("test", time.Now())
+	profile := pki.Profile{CommonName: "a", Addresses: []string{"a.test", "*.a.localhost"}, Server: true}
+	pair, errIssue := ca.Issue(profile, time.Now())
+	certificate, err := tls.X509KeyPair([]byte(pair.Cert), []byte(pair.Key))
+	if err := errors.Join(errCA, errIssue, err); err != nil {
+		t.Fatal(err)
+	}
+	return &certificate, ca.Cert
+}
+
+func TestAwait(t *testing.T) {
+	t.Parallel()
+	const change, loopback = 5 * time.Second, "127.0.0.1"
+	const refusal = "a.test has no certificate that browsers trust yet: rate limit"
+	for name, tc := range map[string]struct {
+		host, record, address string
+		before, after         string // who has signed the certificate, before and after the change
+		problem               string // in the status
+		proxied               bool
+		want                  string
+		takes                 time.Duration
+	}{
+		"local":           {host: "*.a.localhost", address: loopback, before: "stack"},
+		"router starts":   {host: "pr1.a.localhost", address: loopback, after: "stack", takes: change},
+		"router fails":    {host: "pr1.a.localhost", address: loopback, want: "does not answer", takes: proxyPatience},
+		"port is taken":   {host: "b.localhost", address: loopback, before: "public", want: "another server"},
+		"no record":       {host: "a.test", want: "its record must lead to " + endpoint},
+		"old record":      {host: "a.test", record: "192.0.2.9", want: "a.test leads to 192.0.2.9"},
+		"CDN":             {host: "a.test", record: "192.0.2.9", address: endpoint, before: "public", proxied: true},
+		"closed firewall": {host: "a.test", record: endpoint, want: "portCidrs", takes: attemptTimeout},
+		"order works": {
+			host: "a.test", record: endpoint, address: endpoint, before: "stack", after: "public", takes: change,
+		},
+		"order fails": {
+			host: "a.test", record: endpoint, address: endpoint, before: "stack", problem: refusal, want: refusal,
+		},
+		"order hangs": {
+			host: "a.test", record: endpoint, address: endpoint, before: "stack", after: "stack",
+			want: "still waits", takes: issuerPatience,
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start, local := time.Now(), tc.address == loopback
+			own, ca := issue(t)
+			public, _ := issue(t)
+			certificates := map[string]*tls.Certificate{"stack": own, "public": public}
+			w := world{record: tc.record, address: tc.address, certificate: func() *tls.Certificate {
+				if time.Since(start) < change {
+					return certificates[tc.before]
+				}
+				return certificates[tc.after]
+			}}
+			if !local {
+				w.status.Kinds = []api.KindStatus{{Name: front.Row, Text: "0/1 certificates from Let's Encrypt"}}
+				w.status.Problems = []string{tc.problem}
+			}
+			hosts := Hosts{
+				Stack: ops.Stack{API: w, After: time.After, Say: t.Logf}, Network: w, Now: time.Now,
+				Endpoint: endpoint, CA: ca, Local: local, Proxied: tc.proxied,
+			}
+			problems, err := hosts.Await(t.Context(), &w.status, []string{"https://" + tc.host + "/path"})
+			got, took := strings.Join(problems, "\n"), time.Since(start)
+			if err != nil || !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") || took != tc.takes {
+				t.Errorf("%s: got %q, %v after %s; want %q after %s", name, got, err, took, tc.want, tc.takes)
+			}
+		})
+	}
+}
