@@ -82,7 +82,7 @@ func (z zone) outputs(v setting) *stacks.Outputs {
 
 func (z zone) followsHosts(v setting) {
 	t, typ := z.t, shortType(z.token)
-	const wiki, git, lost, moved = "wiki.example.com", "git.example.com", "lost.example.com", "moved.example.com"
+	const wiki, git, lost, moved = "wiki.example.com", "git.example.com", "*.lost.example.com", "moved.example.com"
 	for id, r := range map[string][3]string{
 		"1": {"shop", "A", "192.0.2.1"}, "2": {"blog", "CNAME", "cdn.example.net."}, "3": {"team", "NS", "ns.example.net."}, "4": {"wiki", "TXT", "text"},
 	} {

@@ -5,14 +5,17 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/pki"
 	"devctl/test/acme"
 	"devctl/test/poll"
 )
@@ -21,7 +24,7 @@ const withHosts = `services:
   api:
     build: ./web
     environment: {COLOUR: red}
-    x-devctl: {host: www.example.test/api, port: 8080}
+    x-devctl: {host: [www.example.test/api, api.example.test], port: 8080}
   web:
     build: ./web
     deploy: {replicas: 2}
@@ -80,6 +83,9 @@ func TestHosts(t *testing.T) {
 			t.Errorf("%s: got %q, %v; want %q", url, got, err, want)
 		}
 	}
+	s.step(t, "a restart lets slow requests finish", slowRequestsFinish)
+	s.step(t, "the URLs of an environment answer at once", environmentAnswers)
+	s.step(t, "a wildcard has the user's certificate", ownCertificate)
 	pebble := acme.Start(t, s.address(1), api.HTTPPort, 24*time.Hour)
 	pebble.Resolve(t, s.endpoint())
 
@@ -94,13 +100,16 @@ func TestHosts(t *testing.T) {
 		s.editSpec(t, "config:\n", fmt.Sprintf("config:\n  devctl:acme: {directory: %q, ca: %q}\n", pebble.Directory, pebble.CA))
 		s.write(t, "stacks/team.yaml", strings.Replace(withHosts, "green", "blue", 1))
 		s.must(t, "up", "--yes")
+		if _, err := fetch(visitor(s.endpoint(), pebble.Roots, false), "https://"+www); err != nil {
+			t.Errorf("up has not waited for the certificate: %v", err)
+		}
 		certified(t, www, pebble.Roots, workers...)
 	})
 	first := certified(t, www, pebble.Roots, s.endpoint())
 
 	const late = "late.example.test"
 	pebble.Resolve(t, "")
-	s.write(t, "stacks/team.yaml", strings.NewReplacer("green", "blue", "["+www, "["+late+", "+www).Replace(withHosts))
+	s.write(t, "stacks/team.yaml", strings.NewReplacer("green", "blue", www+"]", www+", "+late+"]").Replace(withHosts))
 	s.must(t, "deploy", "--yes")
 	st := s.waitStatus(t, "the status warns of a name without a record", func(st api.Status) error {
 		if !slices.ContainsFunc(st.Problems, func(p string) bool { return strings.HasPrefix(p, late+" has no certificate") }) || !st.Healthy {
@@ -121,4 +130,102 @@ func TestHosts(t *testing.T) {
 	if got := certified(t, www, pebble.Roots, workers...); got != first {
 		t.Errorf("the recovered stack has certificate %s, want %s", got, first)
 	}
+}
+
+func rootsOf(ca string) *x509.CertPool {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(ca))
+	return roots
+}
+
+// slowRequestsFinish sends POSTs of five seconds to a service with one instance, and to one with two.
+func slowRequestsFinish(t *testing.T, s *stack) {
+	client := visitor(s.endpoint(), rootsOf(s.outputs(t).CA), true)
+	post := func(url string) {
+		resp, err := client.Post(url, "text/plain", io.NopCloser(strings.NewReader("Go cannot send this twice")))
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			t.Errorf("%s: got %s", url, resp.Status)
+		}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	defer stop()
+	requests.Go(func() {
+		for tick := time.Tick(500 * time.Millisecond); ctx.Err() == nil; <-tick {
+			requests.Go(func() { post("https://www.example.test/report") })
+			requests.Go(func() { post("https://api.example.test/report") })
+		}
+	})
+	s.must(t, "service", "restart", "web", "api")
+}
+
+// environmentAnswers goes through the router of .localhost, without another command in between.
+func environmentAnswers(t *testing.T, s *stack) {
+	client := visitor("127.0.0.1", rootsOf(s.outputs(t).CA), false)
+	const file = `services: {web: {build: ./web, x-devctl: {port: 8080, host: [hosts.localhost, "*.hosts.localhost"]}}}`
+	s.write(t, "stacks/team.yaml", file)
+	s.must(t, "deploy", "--as", "pr1")
+	for _, url := range []string{"https://pr1.hosts.localhost", "https://one.pr1.hosts.localhost"} {
+		if got, err := fetch(client, url); !strings.HasPrefix(got, "pr1-web-1") {
+			t.Errorf("%s: got %q, %v", url, got, err)
+		}
+	}
+	s.must(t, "env", "delete", "pr1", "--yes")
+}
+
+// ownCertificate deploys a certificate that expires soon, renews it, and rolls that back.
+func ownCertificate(t *testing.T, s *stack) {
+	const wildcard, day = "*.example.test", 24 * time.Hour
+	file := strings.Replace(withHosts, "{host: [www.example.test]}", `{host: "*.example.test", host_certificate: own}`, 1)
+	s.write(t, "stacks/team.yaml", file+"secrets: {own: {environment: OWN_PEM}}\n")
+	expect := func(ca string) {
+		t.Helper()
+		got, err := fetch(visitor(s.endpoint(), rootsOf(ca), false), "https://one.example.test")
+		if !strings.HasSuffix(got, " green\n") {
+			t.Errorf("got %q, %v", got, err)
+		}
+	}
+	deploy := func(issued time.Time) (ca string) {
+		vendor, err := pki.NewAuthority("vendor", issued)
+		if err != nil {
+			t.Fatal(err)
+		}
+		profile := pki.Profile{CommonName: wildcard, Addresses: []string{wildcard}, Server: true, Validity: 90 * day}
+		pair, err := vendor.Issue(profile, issued)
+		if err != nil {
+			t.Fatal(err)
+		}
+		set := s.command(t.Context(), "secrets", "set", "OWN_PEM")
+		set.Stdin = strings.NewReader(pair.Cert + pair.Key)
+		if out, err := set.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		for _, line := range []string{"deploy --preview --verbose", "deploy", "history -o json", "logs devctl-controller"} {
+			r := s.must(t, strings.Fields(line)...)
+			if strings.Contains(r.stdout+r.stderr, strings.Split(pair.Key, "\n")[2]) {
+				t.Errorf("%s shows the key", line)
+			}
+		}
+		expect(vendor.Cert)
+		return vendor.Cert
+	}
+	const warning = "your certificate of " + wildcard + " expires on"
+	old := deploy(time.Now().Add(-80 * day))
+	if got := s.must(t, "status").stdout; !strings.Contains(got, warning) {
+		t.Errorf("the status does not warn:\n%s", got)
+	}
+	deploy(time.Now())
+	if got := s.must(t, "status").stdout; strings.Contains(got, warning) {
+		t.Errorf("the status still warns:\n%s", got)
+	}
+	s.must(t, "rollback", "--yes")
+	expect(old)
+	s.write(t, "stacks/team.yaml", withHosts)
+	s.must(t, "deploy")
 }

@@ -348,7 +348,7 @@ team.yaml:9:19: networks.back.driver: is not supported: write bridge: other driv
   b: {image: b, ports: ["80:80"], x-devctl: {certificate: none}}
   c: {image: c, ports: ["81:80"], x-devctl: {certificate: shop}}
 secrets: {shop: {file: team.yaml}}
-`, "team.yaml:2:28: services.a.x-devctl.certificate: only works for a service with published ports\n" +
+`, "team.yaml:2:28: services.a.x-devctl.certificate: only works for a service with published ports: use host_certificate for a host\n" +
 			"team.yaml:3:46: services.b.x-devctl.certificate: is none, must be the name of a secret, or stack for the stack's own certificate\n" +
 			"team.yaml:4:46: services.c.x-devctl.certificate: names shop, which must contain a certificate and its key as PEM: tls: failed to find any PEM data in certificate input\n"},
 		"egress": {`services:
@@ -379,7 +379,7 @@ team.yaml:3:17: services.b.restart: is always, must be "no", on-failure or on-fa
 team.yaml:3:34: services.b.ports: has no meaning for a service that ends by itself: remove it
 team.yaml:3:63: services.b.x-devctl.schedule: is "every day", must be minute, hour, day of the month, month and day of the week, for example "30 3 * * *" in UTC or "TZ=Europe/Berlin 30 3 * * *"
 team.yaml:5:17: services.d.x-devctl: has a schedule and watch, must have only one of them
-team.yaml:6:17: services.e.x-devctl: must only have the keys alarm.cooldown, alarm.names, alarm.resolved, auth, autoscale.cpu, autoscale.down_after, autoscale.max, autoscale.min, certificate, check.expect, check.interval, check.tolerance, check.url, egress, host, login, metrics, port, postgres, redis, schedule, singleton, timeout, watch
+team.yaml:6:17: services.e.x-devctl: must only have the keys alarm.cooldown, alarm.names, alarm.resolved, auth, autoscale.cpu, autoscale.down_after, autoscale.max, autoscale.min, certificate, check.expect, check.interval, check.tolerance, check.url, egress, host, host_certificate, login, metrics, port, postgres, redis, schedule, singleton, timeout, watch
 team.yaml:7:28: services.f.x-devctl.watch: has "b", must be services that run all the time
 team.yaml:7:28: services.f.x-devctl.watch: has "x", must be services that run all the time
 team.yaml:7:43: services.f.x-devctl.timeout: is "soon", must be a time of 1s or more, for example 5m

@@ -40,6 +40,8 @@ type extension struct {
 	Metrics   *portAndPath `json:"metrics"`
 	// Certificate is the name of a secret, or stackCertificate.
 	Certificate string `json:"certificate"`
+	// HostCertificate is the name of a secret, or a mapping from hosts to such names.
+	HostCertificate any `json:"host_certificate"`
 	// Login is the name of a secret for the registry of the image.
 	Login string `json:"login"`
 	// Postgres is SERVER or SERVER/DATABASE.
@@ -53,7 +55,8 @@ var examples = map[string]string{
 	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
 	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true", "metrics": "9100", serverKey: "NAME",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
-	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
+	"host_certificate": "SECRET",
+	"check.expect":     `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
 
 // loose is a number or a boolean that may be in quotes, as the value of a variable is.
@@ -102,6 +105,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 		l.report(path+".watch", "is empty: name a service, or turn this one off with profiles")
 	}
 	l.sites(out, e)
+	l.hostCertificates(out, e)
 	out.Auth = l.auth(path+".auth", e.Auth)
 	out.Metrics = l.metrics(s.Name, e.Metrics)
 	if e.Check != nil {
@@ -143,7 +147,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 // certificate returns the certificate and the key for the published ports of a service.
 func (l *reader) certificate(path string, s Service, name string) string {
 	if !l.publishesTCP(s.Name) {
-		l.report(path, "only works for a service with published ports")
+		l.report(path, "only works for a service with published ports: use host_certificate for a host")
 	}
 	secret, found := l.project.Secrets[name]
 	if !found && name == stackCertificate {

@@ -325,6 +325,7 @@ func (a account) recordSets(query url.Values) string {
 			more = Element("IsTruncated", true) + Element("NextRecordName", s.name) + Element("NextRecordType", s.kind)
 			break
 		}
+		s.name = strings.ReplaceAll(s.name, "*", `\052`)
 		sets += Element("ResourceRecordSet", Element("Name", s.name)+Element("Type", s.kind)+Element("ResourceRecords>ResourceRecord>Value", s.value))
 	}
 	return Element("ResourceRecordSets", sets) + more

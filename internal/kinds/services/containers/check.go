@@ -165,10 +165,14 @@ func unsafe(s api.Service) []string {
 	return slices.Sorted(maps.Keys(bad))
 }
 
+// HostsOwner takes the place of a service in the names of the secrets with the certificates of hosts. Only the proxies
+// get those. No service has a dot in its name.
+const HostsOwner = "hosts.tls"
+
 // ownSecrets reports whether a text only contains placeholders for secrets of services. Workers could also fill in others.
 func ownSecrets(text string) bool {
 	for _, found := range secretIn.FindAllStringSubmatch(text, -1) {
-		if !SecretName.MatchString(found[1]) {
+		if !SecretName.MatchString(found[1]) || strings.HasPrefix(found[1], api.InstancePrefix+HostsOwner) {
 			return false
 		}
 	}

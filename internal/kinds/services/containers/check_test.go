@@ -53,6 +53,7 @@ func TestRefusals(t *testing.T) {
 		{now, `{"files": [{"path": "/x", "content": "${secret:redis-check}"}]}`, "invalid file"},
 		{now, `{"environment": {"X": "${secret-sha256:redis-check}"}}`, "invalid variable"},
 		{now, `{"environment": {"X": "${secret:app-a${secret:redis-check}"}}`, "invalid variable"},
+		{now, `{"environment": {"X": "${secret:app-hosts.tls-own-0123}"}}`, "invalid variable"},
 		{now, `{"environment": {"X": "${secret:app-_redis}"}}`, "invalid variable"},
 		{now, `{"environment": {"X": "1\nY=2"}}`, "invalid variable"},
 		{now, `{"egress": ["10.0.0.0/8 }\nflush ruleset"]}`, "invalid range"},

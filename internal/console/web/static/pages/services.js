@@ -27,7 +27,8 @@ function Control({ action, name }) {
 }
 
 function addresses(stack, { urls = [], ports = [], udp = [] }) {
-  const site = (url) => (url.startsWith("https://") ? html`<a href=${url} target="_blank" rel="noreferrer">${url}</a>` : code(url));
+  const opens = (url) => url.startsWith("https://") && !url.includes("*");
+  const site = (url) => (opens(url) ? html`<a href=${url} target="_blank" rel="noreferrer">${url}</a>` : code(url));
   const published = (all, suffix) => all.filter((p) => p.published).map((p) => code(`${stack.endpoint.address}:${p.published}${suffix}`));
   return several([...urls.map(site), ...published(ports, ""), ...published(udp, "/udp")]);
 }
