@@ -60,16 +60,7 @@ func (s *Stack) peek(ctx context.Context) (state exportedState, found bool, err 
 		return state, false, nil
 	}
 	failed := func(err error) error { return fmt.Errorf("ask %s for stack %q: %w", s.place(o.Backend), o.Stack, err) }
-	dir, err := os.MkdirTemp("", "devctl-ask-")
-	if err != nil {
-		return state, false, failed(err)
-	}
-	defer os.RemoveAll(dir)
-	o.SecretsProvider = noSecrets
-	if err := s.home.prepare(dir, o); err != nil {
-		return state, false, err
-	}
-	data, err := s.exportRaw(ctx, dir)
+	data, err := s.exportRaw(ctx)
 	if missing, ok := errors.AsType[*cliError](err); ok && strings.Contains(missing.said, "no stack named") {
 		return state, false, nil
 	}

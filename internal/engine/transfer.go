@@ -20,15 +20,26 @@ func (s *Stack) Export(ctx context.Context) ([]byte, error) {
 	if !s.Exists() {
 		return nil, fmt.Errorf("stack %q: %w", s.options.Stack, ErrNoStack)
 	}
-	data, err := s.exportRaw(ctx, s.dir())
+	data, err := s.exportRaw(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("export stack %q: %w", s.options.Stack, err)
 	}
 	return data, nil
 }
 
-// exportRaw is the API's method without --show-secrets. It does not check whether the stack exists.
-func (s *Stack) exportRaw(ctx context.Context, dir string) ([]byte, error) {
+// exportRaw is the API's method without --show-secrets. It does not check whether the stack exists. It runs in a
+// temporary project, because this machine may never have used the stack, and must not remember its backend yet.
+func (s *Stack) exportRaw(ctx context.Context) ([]byte, error) {
+	dir, err := os.MkdirTemp("", "devctl-ask-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	o := s.options
+	o.SecretsProvider = noSecrets
+	if err := s.home.prepare(dir, o); err != nil {
+		return nil, err
+	}
 	return s.pulumi(ctx, dir, nil, "stack", "export", "--stack", s.options.Stack)
 }
 

@@ -66,6 +66,16 @@ func TestExportAndImport(t *testing.T) {
 	}
 }
 
+func TestExportInNewDataFolder(t *testing.T) {
+	t.Parallel()
+	b, backend := newBench(t), "file://"+t.TempDir()
+	colleague := func(o *engine.Options) { o.Backend, o.Passphrase, o.Home = backend, "of the team", t.TempDir()+"/new" }
+	run(t, b.open(t, declare(thingNamed("a")), colleague).Up)
+	if resources, err := b.open(t, nil, colleague).Resources(t.Context()); err != nil || len(resources) != 1 {
+		t.Errorf("resources: %+v, %v", resources, err)
+	}
+}
+
 // reading returns a program that uses an imported password.
 func reading(got *[]string) pulumi.RunFunc {
 	return func(ctx *pulumi.Context) error {

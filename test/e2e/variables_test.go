@@ -58,6 +58,7 @@ func TestInitForATeam(t *testing.T) {
 	set(colleague, "first")
 	s.must(t, "up", "--yes")
 	waitForPage(t, url, "web-1 shared first\n")
+	user(s.env...).must(t, "secrets", "list")
 	s.must(t, "preview", "--offline", "--detailed-exitcode")
 	s.must(t, "access", "grant", "bob", "--role", "operator", "--file", "bob.json")
 	if r := operator.must(t, "deploy"); !strings.Contains(r.stderr, "No changes") {
