@@ -70,6 +70,8 @@ type Spec struct {
 	Authority Authority `json:"-"`
 	// Recovered are the secrets of a lost stack, by their names in a deployment. The program uses them instead of random ones.
 	Recovered map[string]string `json:"-"`
+	// OwnSecretsFile takes the place of SharedSecretsFile on this machine, if it is set. See IsPersonal.
+	OwnSecretsFile string `json:"-"`
 	// SecretVariables decrypts the variables in SecretsFile. It is nil in a program without their key.
 	SecretVariables func() (map[string]string, error) `json:"-"`
 	// ServiceKey is that key. A new stack uses it instead of a random Outputs.ServiceKey.

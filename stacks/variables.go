@@ -1,6 +1,7 @@
 package stacks
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -25,7 +26,13 @@ func ownEnvFile(stack string) string { return DefaultEnvFile + "." + stack }
 func secretsName(stack string) string { return "Pulumi." + stack + ".secrets" }
 
 // SecretsFile returns the path of the file with the encrypted variables of the stack's services.
-func (s *Spec) SecretsFile() string { return s.resolve(secretsName(s.Stack)) }
+func (s *Spec) SecretsFile() string { return cmp.Or(s.OwnSecretsFile, s.SharedSecretsFile()) }
+
+// SharedSecretsFile returns the path of that file in the project.
+func (s *Spec) SharedSecretsFile() string { return s.resolve(secretsName(s.Stack)) }
+
+// IsPersonal reports whether each machine creates its own stack from the spec: a local one without a shared state.
+func (s *Spec) IsPersonal() bool { return !s.cloud() && s.State.Backend == "" }
 
 // IsOwnSecret reports whether a key is one of Secrets.
 func IsOwnSecret(key string) bool {

@@ -169,7 +169,7 @@ func findVariables(ctx context.Context, d *session.Session, backup string, opts 
 	if err != nil {
 		return err
 	}
-	if _, err := spec.SecretVariables(); err == nil {
+	if d.CanDecrypt(ctx, spec) {
 		return nil
 	}
 	lost, err := lostStack(ctx, d, spec, opts)

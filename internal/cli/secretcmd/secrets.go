@@ -29,7 +29,8 @@ which only you have. devctl encrypts imported secrets as devctl:state.secrets sa
 them.
 
 Any other key, such as STRIPE_KEY, is a variable for the stack's Compose files. These variables are encrypted in
-stacks/Pulumi.STACK.secrets. Commit that file: everybody who can deploy the stack can use it.`,
+stacks/Pulumi.STACK.secrets. Commit that file: everybody who can deploy the stack can use it. For a local stack
+without a shared state, colleagues set their own values, which stay on their machines.`,
 		Example: `  devctl secrets set STRIPE_KEY -s prod
   devctl secrets example > ~/local.secrets
   devctl secrets import ~/local.secrets
@@ -66,7 +67,7 @@ func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, fo
 	if err != nil {
 		return err
 	}
-	variables, err := listVariables(spec)
+	variables, err := listVariables(ctx, d, spec)
 	if err != nil {
 		return err
 	}
@@ -244,7 +245,7 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 		return err
 	}
 	if spec.IsVariable(key) {
-		if err := removeVariable(d, spec, key); err != nil {
+		if err := removeVariable(ctx, d, spec, key); err != nil {
 			return err
 		}
 		return writeSecrets(ctx, d, spec, format, key)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -109,13 +111,14 @@ func checkVariable(spec *stacks.Spec, name, value string) string {
 }
 
 // changeVariables calls change with the stack's file, while no other command on this machine can.
-func changeVariables(d *session.Session, spec *stacks.Spec, change func(secretfile.File) error) error {
+func changeVariables(ctx context.Context, d *session.Session, spec *stacks.Spec,
+	change func(secretfile.File) error) error {
 	release, err := d.Hold(spec.Stack, "secrets")
 	if err != nil {
 		return err
 	}
 	defer release()
-	file, err := secretfile.Read(spec.SecretsFile())
+	file, err := d.SecretsFile(ctx, spec)
 	if err != nil {
 		return err
 	}
@@ -130,18 +133,32 @@ func setVariables(ctx context.Context, d *session.Session, spec *stacks.Spec, va
 	if err != nil {
 		return err
 	}
-	return changeVariables(d, spec, func(file secretfile.File) error {
+	return changeVariables(ctx, d, spec, func(file secretfile.File) error {
+		if err := os.MkdirAll(filepath.Dir(file.Path), 0o700); err != nil {
+			return fmt.Errorf("nothing was set: %w", err)
+		}
 		if err := keys.Set(ctx, file, values, d.Now()); err != nil {
 			return fmt.Errorf("nothing was set: %w", err)
 		}
-		d.Say("Encrypted %s in %s: commit this file. %s applies the change.",
-			ops.Count(len(values), "variable", "variables"), file.Path, d.Command("deploy"))
+		d.Say("Encrypted %s in %s: %s. %s applies the change.",
+			ops.Count(len(values), "variable", "variables"), file.Path, whoGetsIt(spec), d.Command("deploy"))
 		return nil
 	})
 }
 
-func removeVariable(d *session.Session, spec *stacks.Spec, name string) error {
-	return changeVariables(d, spec, func(file secretfile.File) error {
+// whoGetsIt says how the stack's file with variables reaches colleagues.
+func whoGetsIt(spec *stacks.Spec) string {
+	switch {
+	case spec.OwnSecretsFile != "":
+		return "only this machine uses it"
+	case spec.IsPersonal():
+		return "commit this file, so that colleagues see which variables to set for their own stacks"
+	}
+	return "commit this file"
+}
+
+func removeVariable(ctx context.Context, d *session.Session, spec *stacks.Spec, name string) error {
+	return changeVariables(ctx, d, spec, func(file secretfile.File) error {
 		if _, found := file.Entries[name]; !found {
 			d.Say("Stack %s has no secret variable %s.", spec.Stack, name)
 			return nil
@@ -155,12 +172,16 @@ func removeVariable(d *session.Session, spec *stacks.Spec, name string) error {
 	})
 }
 
-// listVariables describes the secret variables of a stack. It needs no key.
-func listVariables(spec *stacks.Spec) (all []secrets.Secret, err error) {
-	file, err := secretfile.Read(spec.SecretsFile())
+// listVariables describes the secret variables of a stack. It also works without their key.
+func listVariables(ctx context.Context, d *session.Session, spec *stacks.Spec) (all []secrets.Secret, err error) {
+	const doc = "Variable of your services."
+	file, err := d.SecretsFile(ctx, spec)
 	for _, name := range file.Names() {
 		set := file.Entries[name].Set
-		all = append(all, secrets.Secret{Key: name, From: secrets.FromImported, Set: &set, Doc: "Variable of your services."})
+		all = append(all, secrets.Secret{Key: name, From: secrets.FromImported, Set: &set, Doc: doc})
+	}
+	for _, name := range d.UnsetVariables(spec, file.Names()) {
+		all = append(all, secrets.Secret{Key: name, From: secrets.FromNowhere, Doc: doc})
 	}
 	return all, err
 }

@@ -1,6 +1,7 @@
 package secretcmd_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/cli/clitest"
+	"devctl/internal/engine"
 )
 
 func withApp(t *testing.T) *clitest.World {
@@ -53,8 +55,43 @@ func TestVariables(t *testing.T) {
 		t.Errorf("%v\n%s", err, diff)
 	}
 	delete(w.Environ, "DEVCTL_PASSPHRASE")
+	shared := "  devctl:services: [../compose.yaml]\n  devctl:state: {backend: 'file://" + t.TempDir() + "'}\n"
+	w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+shared)
 	run(w, "x", "set", "OTHER").Want(t, 1, "nothing was set", "set DEVCTL_PASSPHRASE")
 	w.Run("up", "--yes").Want(t, 2, "Pulumi.local.secrets: cannot be decrypted")
+}
+
+func TestEachLaptopHasItsOwnValues(t *testing.T) {
+	t.Parallel()
+	w := withApp(t)
+	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, engine.ErrNoStack }
+	author, colleague := t.TempDir(), t.TempDir()
+	w.Environ["DEVCTL_HOME"] = author
+	run(w, "STRIPE_KEY=a\nMAIL=a", "import").Want(t, 0, "commit this file")
+
+	w.Environ["DEVCTL_HOME"] = colleague
+	w.Run("up", "--yes").Want(t, 2, "does not get its MAIL, STRIPE_KEY", "secrets set MAIL")
+	run(w, "", "rm", "MAIL").Want(t, 0, "has no secret variable MAIL")
+	run(w, "b", "set", "STRIPE_KEY").Want(t, 0, "only this machine uses it")
+	w.Run("config", "check").Want(t, 0, "does not get its MAIL.")
+	clitest.WantWords(t, run(w, "", "ls").Want(t, 0).Out, "missing")
+
+	for home, want := range map[string]map[string]string{
+		author:    {"STRIPE_KEY": "a", "MAIL": "a"},
+		colleague: {"STRIPE_KEY": "b"},
+	} {
+		w.Environ["DEVCTL_HOME"] = home
+		if got, err := opened(t, w); !cmp.Equal(want, got) {
+			t.Errorf("got %v, want %v: %v", got, want, err)
+		}
+	}
+
+	// A stack that cannot be read may be the author's, and must not lose its values.
+	w.Environ["DEVCTL_HOME"], w.Environ["DEVCTL_PASSPHRASE"] = author, "of another stack"
+	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, os.ErrPermission }
+	if got, err := opened(t, w); err == nil {
+		t.Errorf("with a wrong passphrase, the values are %v", got)
+	}
 }
 
 func TestBadVariables(t *testing.T) {

@@ -52,6 +52,7 @@ func (d *Session) Unlock(spec *stacks.Spec) {
 	if spec == nil || d.Variables.opened == nil {
 		return
 	}
+	d.findOwnSecrets(spec)
 	spec.SecretVariables = func() (map[string]string, error) {
 		file, err := secretfile.Read(spec.SecretsFile())
 		if err != nil || len(file.Entries) == 0 {
@@ -63,6 +64,19 @@ func (d *Session) Unlock(spec *stacks.Spec) {
 	}
 }
 
+// CanDecrypt reports whether this machine has the key of the stack's secret variables, or needs none.
+func (d *Session) CanDecrypt(ctx context.Context, spec *stacks.Spec) bool {
+	file, err := secretfile.Read(spec.SecretsFile())
+	if err != nil || len(file.Entries) == 0 {
+		return err == nil
+	}
+	keys, err := d.VariableKeys(spec)
+	if err == nil {
+		_, err = keys.Open(ctx, file)
+	}
+	return err == nil
+}
+
 // hashTimeout is how long the controllers have to send the key of one variable.
 const hashTimeout = 30 * time.Second
 
@@ -72,7 +86,14 @@ func (d *Session) openVariables(spec *stacks.Spec, file secretfile.File) (map[st
 		if err != nil {
 			return nil, err
 		}
-		return keys.Open(d.Hard, file)
+		values, err := keys.Open(d.Hard, file)
+		if d.ofColleague(spec, err) {
+			err = nil
+		}
+		if err == nil {
+			d.warnOfUnset(spec, values)
+		}
+		return values, err
 	}
 	c, err := d.Dial(d.Access.Outputs())
 	if err != nil {

@@ -53,6 +53,9 @@ func (k Keys) stored(ctx context.Context, f secretfile.File) (stored, error) {
 	return stored{}, failed
 }
 
+// ForeignError means that neither this machine nor its stack has the key of a file.
+type ForeignError struct{ error }
+
 // Open decrypts the variables.
 func (k Keys) Open(ctx context.Context, f secretfile.File) (map[string]string, error) {
 	if len(f.Entries) == 0 {
@@ -62,12 +65,16 @@ func (k Keys) Open(ctx context.Context, f secretfile.File) (map[string]string, e
 	if locked == nil {
 		return f.Open(hashWith(own.key))
 	}
-	if key, err := k.Stack(ctx); err == nil && key != "" {
+	key, err := k.Stack(ctx)
+	if err != nil { // the stack may have the key
+		return nil, locked
+	}
+	if key != "" {
 		if values, err := f.Open(hashWith(key)); err == nil {
 			return values, nil
 		}
 	}
-	return nil, locked
+	return nil, ForeignError{locked}
 }
 
 // ForNewStack returns the key that a new stack must get, or "" if any will do. A file that was copied from another
