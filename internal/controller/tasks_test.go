@@ -2,6 +2,8 @@ package controller
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"devctl/api"
@@ -91,5 +93,58 @@ func TestRollbackRunsNoTask(t *testing.T) {
 			t.Errorf("%s: the task ran: %v, error: %v", step.name, ran, err)
 		}
 		succeeded = now.Succeeded["migrate"]
+	}
+}
+
+func TestEnvironmentIsSeededAndControlled(t *testing.T) {
+	t.Parallel()
+	admin, d := clusterForServices(t)
+	ctx := t.Context()
+	base, err := admin.Deploy(ctx, api.DeployRequest{Deployment: d})
+	// ready waits for the result of a change, and returns the status of migrate, web and seed, sorted by name.
+	ready := func(err error, environments int) []api.ServiceStatus {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		poll.Until(t, "the environments are ready", func() error {
+			all, err := admin.Environments(ctx)
+			late := func(e api.EnvironmentStatus) bool { return e.State != api.EnvironmentReady }
+			if len(all) != environments || slices.ContainsFunc(all, late) {
+				return fmt.Errorf("they are %+v: %w", all, err)
+			}
+			return err
+		})
+		return eventuallyStatus(t, admin, func(api.Status) error { return nil }).Services
+	}
+	ready(err, 0)
+	const migrate, seed, web = 0, 1, 2
+	deploy := func(version int) []api.ServiceStatus {
+		services := migratedApp(version)
+		trigger := &api.Trigger{Attempts: 1, Seed: true}
+		services = append(services, api.Service{Name: "seed", Image: services[0].Image, Trigger: trigger})
+		return ready(admin.DeployEnvironment(ctx, api.EnvironmentRequest{Name: "pr1", Seconds: 600, Services: services}), 1)
+	}
+	control := func(action api.Action, name string) error {
+		_, err := admin.Control(ctx, api.ControlRequest{Action: action, Services: []string{name}, Base: base.Revision})
+		return err
+	}
+
+	if st := deploy(1); st[seed].Last == nil || st[web].Expires.IsZero() {
+		t.Errorf("a new environment: %+v", st)
+	}
+	ready(control(api.Stop, "pr1-web"), 1)
+	if st := deploy(2); st[migrate].Last == nil || st[seed].Last != nil || st[seed].Running != nil || st[web].Ready > 0 {
+		t.Errorf("a new version must migrate, and neither seed nor start web: %+v", st)
+	}
+	if st := ready(control(api.Start, "pr1-web"), 1); st[web].Ready != 1 {
+		t.Errorf("after the start: %+v", st)
+	}
+	if err := control(api.Stop, "pr1-seed"); err == nil || !strings.Contains(err.Error(), "ends by itself") {
+		t.Errorf("stop a task: %v", err)
+	}
+	ready(admin.RemoveEnvironment(ctx, "pr1"), 0)
+	if st := deploy(2); st[seed].Last == nil {
+		t.Errorf("another environment with the name was not seeded: %+v", st)
 	}
 }

@@ -32,6 +32,16 @@ services:
 // reviewedMigration takes an image and a statement.
 const reviewedMigration = `  migrate: {image: %s, entrypoint: [psql, -c, %q], restart: "no", x-devctl: {postgres: shop}}` + "\n"
 
+// reviewedTasks takes the same. The seed changes with the statement, and would fail in a second run.
+const reviewedTasks = `  remind: {build: web, x-devctl: {schedule: "0 3 * * *"}}
+  seed:
+    image: %s
+    entrypoint: [psql, -e, -c, "CREATE TABLE sites AS SELECT '${DEVCTL_URL_WEB}'"]
+    labels: {after: %q}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+    x-devctl: {postgres: shop, seed: true}
+`
+
 // shows waits until a URL of the stack has a text.
 func (s *stack) shows(t *testing.T, url, want string) {
 	t.Helper()
@@ -72,7 +82,8 @@ func TestEnvironments(t *testing.T) {
 	checkOut := func(t *testing.T, colour, statement string) {
 		file := fmt.Sprintf(reviewedShop, colour)
 		if statement != "" {
-			file += fmt.Sprintf(reviewedMigration, newestImage(t, "localhost/devctl/postgres"), statement)
+			image := newestImage(t, "localhost/devctl/postgres")
+			file += fmt.Sprintf(reviewedMigration, image, statement) + fmt.Sprintf(reviewedTasks, image, statement)
 		}
 		s.write(t, "stacks/team.yaml", file)
 	}
@@ -115,6 +126,16 @@ func TestEnvironments(t *testing.T) {
 			t.Errorf("the log of the migration is %q", logs)
 		}
 	})
+	s.step(t, "it has a seed and its URL, and no schedule", func(t *testing.T, s *stack) {
+		s.awaitOutput(t, "SELECT 'https://pr1.shop.test'", "logs", "pr1-seed")
+		s.awaitOutput(t, "DEVCTL_URL=https://pr1.shop.test", "exec", "worker-1", "--", "podman", "inspect", "app-pr1-web-1")
+		if list := s.must(t, "service", "list").stdout; strings.Contains(list, "remind") {
+			t.Errorf("it has the scheduled task:\n%s", list)
+		}
+		if err := s.printed(t, "No changes", "deploy", "--as", "pr1", "--preview"); err != nil {
+			t.Error(err)
+		}
+	})
 	s.step(t, "a failed migration is reported", func(t *testing.T, s *stack) {
 		checkOut(t, "none", "DROP TABLE coupons")
 		if r := s.run(t, "deploy", "--as", "pr12"); r.code != 1 || !strings.Contains(r.stderr, `"coupons" does not exist`) {
@@ -140,7 +161,15 @@ func TestEnvironments(t *testing.T) {
 		s.must(t, "env", "rm", "pr12", "--yes")
 		s.must(t, "env", "rm", "web", "--yes")
 		checkOut(t, "blue", "DROP TABLE coupons")
+		if plan := s.must(t, "deploy", "--as", "pr1", "--preview").stdout; strings.Count(plan, "once") != 1 {
+			t.Errorf("only the migration will run:\n%s", plan)
+		}
+		s.must(t, "service", "stop", "pr1-store")
 		s.must(t, "deploy", "--as", "pr1")
+		if running := docker(t, "exec", "devctl-"+s.name+"-worker-1", "podman", "ps"); strings.Contains(running, "pr1-store") {
+			t.Errorf("pr1-store still runs:\n%s", running)
+		}
+		s.must(t, "service", "start", "pr1-store")
 		s.shows(t, "https://pr1.shop.test/store/note", "of pr1")
 	})
 	s.step(t, "it expires while its node is lost, and leaves nothing", func(t *testing.T, s *stack) {
@@ -153,6 +182,19 @@ func TestEnvironments(t *testing.T) {
 		s.shows(t, "https://shop.test/store/note", "of staging")
 		if after := data(t); after != before {
 			t.Errorf("the stack had\n%s\nand now has\n%s", before, after)
+		}
+	})
+	s.step(t, "a rollback does not run the old migration, which would fail", func(t *testing.T, s *stack) {
+		checkOut(t, "green", "CREATE TABLE orders ()")
+		s.must(t, "deploy")
+		checkOut(t, "red", "ALTER TABLE orders ADD note text")
+		s.must(t, "deploy")
+		if said := s.must(t, "rollback", "--yes").stderr; !strings.Contains(said, "does not run migrate again") {
+			t.Errorf("it does not name the task:\n%s", said)
+		}
+		s.shows(t, "https://shop.test", "green")
+		if got := data(t); strings.Contains(got, "sites") {
+			t.Errorf("the seed has run on the stack itself:\n%s", got)
 		}
 	})
 }

@@ -34,6 +34,10 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 	if err := draft.Write(); err != nil {
 		return notCreated(cmd, r.Stack, err)
 	}
+	for _, old := range compose.OldHosts(draft.Spec, r.App) {
+		d.Warnf("%s of service %s names %s, which is not a host of stack %s. ${%s} has the host on each stack.",
+			old.Variable, old.Service, old.Host, r.Stack, old.Instead)
+	}
 	draft.Variables = compose.Unset(draft.Spec)
 	return output.Write(d.Streams.Out, format, draft.Created, func(w io.Writer) error {
 		next := nextSteps(d, &draft.Created, draft.Spec.Provider)

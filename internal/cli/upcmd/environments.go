@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/output"
+	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/ops/deploy"
@@ -39,8 +40,8 @@ func (o environmentOptions) check(cmd *cobra.Command, args []string) error {
 		return session.Usagef(cmd, "--for does not take %s: use 1s to %.0fh", o.life, api.MaxEnvironmentLife.Hours())
 	case len(args) > 0:
 		return session.Usagef(cmd, "--as deploys all services, so it takes no names of services")
-	case cmd.Flags().Changed("preview") || cmd.Flags().Changed("output"):
-		return session.Usagef(cmd, "--as cannot be combined with --preview or --output")
+	case cmd.Flags().Changed("output") && !cmd.Flags().Changed("preview"):
+		return session.Usagef(cmd, "--output only works with --preview")
 	}
 	return nil
 }
@@ -64,6 +65,10 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 		return err
 	}
 	defer work.Stack.API.Close()
+	if opts.preview {
+		show.Close()
+		return previewAs(cmd.Context(), d, work, opts)
+	}
 	st, err := work.RunAs(cmd.Context(), opts.as.name, opts.as.life, d.Global.Access != "")
 	if err != nil {
 		return err
@@ -74,6 +79,23 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 	}
 	sayHowToReach(d, spec, st)
 	d.Say("It expires on %s UTC. %s removes it earlier.", st.Expires.UTC().Format("2006-01-02 at 15:04"), d.Command("env delete "+st.Name))
+	return nil
+}
+
+func previewAs(ctx context.Context, d *session.Session, work deploy.Deploy, opts deployOptions) error {
+	found, err := work.PreviewAs(ctx, opts.as.name, d.Global.Access != "")
+	if err != nil {
+		return err
+	}
+	in := planview.InputOf(work.Spec)
+	in.Deployment = (*planview.Deployment)(&found)
+	whole := "deploy --as " + opts.as.name + " --preview --verbose"
+	if err := printPlan(d, opts.format, folded(planview.New(in), opts.verbose), whole); err != nil {
+		return err
+	}
+	if len(found.Obstacles) > 0 {
+		return fmt.Errorf("the stack would refuse environment %s:\n  %s", opts.as.name, strings.Join(found.Obstacles, "\n  "))
+	}
 	return nil
 }
 

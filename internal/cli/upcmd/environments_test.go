@@ -17,11 +17,23 @@ func TestEnvironmentMistakes(t *testing.T) {
 		"deploy --for 1h":            "--for only works with --as",
 		"deploy --as pr1 --for 721h": "use 1s to 720h",
 		"deploy --as pr1 web":        "takes no names",
-		"deploy --as pr1 --preview":  "cannot be combined",
+		"deploy --as pr1 -o json":    "only works with --preview",
 		"env delete pr1":             "needs confirmation",
 		"env delete * --yes":         "is not a name for an environment",
 	} {
 		w.Run(strings.Fields(line)...).Want(t, 2, want)
 	}
 	w.Run("deploy", "--as", "pr1").Want(t, 1, "runs an older devctl, which has no environments")
+}
+
+func TestPreviewOfEnvironment(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	w.DeployFile(`services:
+  web: {image: "store:1", expose: [80], x-devctl: {host: shop.test}}
+  seed: {image: "store:1", x-devctl: {seed: true}}
+  remind: {image: "store:1", x-devctl: {schedule: "0 3 * * *"}}
+`)
+	r := w.Run("deploy", "--as", "pr1", "--preview").Want(t, 0, "does not run remind")
+	clitest.WantWords(t, r.Out, "+ pr1-seed: new service, image store:1, runs once", "host pr1.shop.test")
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/test/browser"
@@ -65,7 +66,8 @@ func TestPages(t *testing.T) {
 	for name, run := range map[string]func(*testing.T, *browser.Browser){
 		"problems": showsProblems, "empty": showsEmptyStack, "viewer": hidesActions, "hostile": keepsText, "old": marksOldData,
 		"sign-in": needsLink, "actions": sendsActions, "refusal": keepsDialog, "focus": keepsPlace, "logs": followsLogs,
-		"lost file": loadsAgain,
+		"environments": listsEnvironments,
+		"lost file":    loadsAgain,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, b) })
 	}
@@ -168,6 +170,16 @@ func marksOldData(t *testing.T, b *browser.Browser) {
 	v.Call("Page.reload", nil, nil)
 	v.Shows("Healthy", "shop-1", older.Message)
 	v.page("volumes", "uploads", older.Message)
+}
+
+func listsEnvironments(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	s.status.Services = append(s.status.Services, api.ServiceStatus{
+		Name: "pr1-shop", Instances: 1, Ready: 1, Environment: "pr1", Expires: time.Now().Add(80 * time.Hour),
+	})
+	v := open(t, b, s, api.Viewer, desktop)
+	v.page("services", "Environment pr1, expires in 3 days", "pr1-shop")
+	v.picture("environment", "services")
 }
 
 func needsLink(t *testing.T, b *browser.Browser) {

@@ -78,34 +78,6 @@ func (h API) postHash(w http.ResponseWriter, r *http.Request, req api.HashReques
 	return server.Reply(w, api.HashResponse{Hash: api.ServiceHash(key.Kvs[0].Value, req.Text)})
 }
 
-// postControl restarts, stops or starts services. Each is a deployment, so instances change in the usual order.
-func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.ControlRequest, s state.State) error {
-	if err := checkBase(s, req.Base); err != nil {
-		return err
-	}
-	if !slices.Contains([]api.Action{api.Restart, api.Stop, api.Start}, req.Action) {
-		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%q is not an action: use restart, stop or start", req.Action)}
-	}
-	d := *s.Deployment
-	d.Services = slices.Clone(d.Services)
-	for _, name := range req.Services {
-		at := slices.IndexFunc(d.Services, func(s api.Service) bool { return s.Name == name })
-		switch {
-		case s.InEnvironment(name):
-			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot %s service %s, which belongs to an environment", req.Action, name),
-				Hint: "`devctl deploy --as NAME` changes an environment, and `devctl env delete NAME` removes it."}
-		case at < 0:
-			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no service %q", name), Hint: "`devctl service list` shows all."}
-		case d.Services[at].Trigger != nil:
-			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot %s service %s, which ends by itself", req.Action, name), Hint: "`devctl run " + name + "` runs it now."}
-		case req.Action == api.Restart:
-			d.Services[at].Control.Restarted = req.Base // so a repeated request restarts nothing
-		}
-		d.Services[at].Control.Stopped = req.Action == api.Stop
-	}
-	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
-}
-
 // postRollback deploys the services of a release again. They change in the same order as in any deployment.
 func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.RollbackRequest, s state.State) error {
 	if err := checkBase(s, req.Base); err != nil {

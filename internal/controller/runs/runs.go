@@ -102,7 +102,7 @@ func removeEnded(r *state.Runs, s state.State, now time.Time) []api.Event {
 		result := api.RunResult{Run: run, Ended: now}
 		event := api.Event{Level: kind.Info, Node: a.Node, Unit: a.Unit, Message: fmt.Sprintf("%s has run on %s: %s", run.Service, a.Node, run.Reason)}
 		if u.Ready() {
-			succeeded[run.Service] = run.Version
+			succeeded[run.Service] = cmp.Or(state.SeedMark(*service, s.Environments()), run.Version)
 		} else {
 			result.Error = cmp.Or(api.Tail(u.Message, maxError), "it has no log")
 			event.Level, event.Message = kind.Error, fmt.Sprintf("%s failed on %s%s", run.Service, a.Node, state.Because(u.Message))

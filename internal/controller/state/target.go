@@ -17,7 +17,7 @@ func (s State) Target() api.Deployment {
 	live, silent := s.Around()
 	d := s.Deployment.WithSpares(s.ExpectedSpares())
 	d.Scaled = s.Scaled()
-	d = kind.Complete(plan.Expected(d, live, silent, s.Assignments), s.Values).WithEnvironments()
+	d = plan.WithEnvironments(kind.Complete(plan.Expected(d, live, silent, s.Assignments), s.Values))
 	d.Volumes, d.Runs, d.Passwords = s.Volumes, s.Runs.Due, s.Passwords.Valid()
 	d.Sizes, d.Drained = map[string]int64{}, s.Drained()
 	records := s.Records()

@@ -33,9 +33,26 @@ func (s State) StillSkipped(next []api.Service) Tasks {
 	return out
 }
 
+// SeedMark returns what Runs.Succeeded has for a seed instead of a version, or "" for another task. It is the same as
+// long as the environment keeps its data.
+func SeedMark(task api.Service, environments []api.Environment) string {
+	if task.Trigger == nil || !task.Trigger.Seed {
+		return ""
+	}
+	for _, e := range environments {
+		if e.Has(task.Name) {
+			return e.Scope()
+		}
+	}
+	return ""
+}
+
 // Succeeded reports whether this version of a task has ended with success. The version to which a rollback returns has,
 // and must not run again: an old migration may fail on the data of a newer one.
 func (s State) Succeeded(r Runs, task api.Service) bool {
+	if mark := SeedMark(task, s.Environments()); mark != "" {
+		return r.Succeeded[task.Name] == mark
+	}
 	if IsVersion(task, r.Succeeded[task.Name]) {
 		return true
 	}

@@ -145,8 +145,9 @@ func environmentStatus(s state.State, e api.Environment) api.EnvironmentStatus {
 		st.URLs = append(st.URLs, service.URLs()...)
 	}
 	for _, service := range slices.Backward(e.Services) {
-		if service.Trigger.Once() && !s.Succeeded(s.Runs, service) || service.Instances > 0 && !serves(s, service.Name, ops) {
+		if !asWanted(s, service, ops) {
 			st.Waiting = "service " + service.Name
+			st.Pending = append(st.Pending, service.Name)
 		}
 		failure := failureOf(s, service, ops)
 		if failure != nil && (st.Failure == nil || failure.Patience <= st.Failure.Patience) {
@@ -162,6 +163,20 @@ func environmentStatus(s state.State, e api.Environment) api.EnvironmentStatus {
 		st.State = api.EnvironmentReady
 	}
 	return st
+}
+
+// asWanted reports whether a service of an environment is in its wanted state: finished, stopped or serving.
+func asWanted(s state.State, service api.Service, ops []plan.Operation) bool {
+	switch {
+	case service.Trigger.Once():
+		return s.Succeeded(s.Runs, service)
+	case service.Control.Stopped:
+		records := s.Records()
+		return !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
+			return a.Service == service.Name && records[a.Node] != nil
+		})
+	}
+	return service.Instances == 0 || serves(s, service.Name, ops)
 }
 
 // serves reports whether a service runs, and all of its units on live nodes are ready and up to date.

@@ -145,6 +145,10 @@ func services(s state.State) []api.ServiceStatus {
 	for _, a := range s.Assignments {
 		ready[a.Service] += kind.Bit(!a.Once() && records[a.Node] != nil && kind.Units(s.Units).Done(a))
 	}
+	expires := map[string]time.Time{}
+	for _, e := range s.Environments() {
+		expires[e.Name] = e.Expires
+	}
 	var out []api.ServiceStatus
 	for _, service := range s.Target().Services {
 		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, URLs: service.URLs(), Trigger: service.Trigger, Marked: s.Runs.Marks[service.Name]}
@@ -154,6 +158,7 @@ func services(s state.State) []api.ServiceStatus {
 		}
 		st.Done = service.Trigger.Once() && s.Succeeded(s.Runs, service)
 		st.Ready, st.Environment = ready[service.Name], service.OfEnvironment
+		st.Expires = expires[service.OfEnvironment]
 		out = append(out, st)
 	}
 	return out

@@ -79,6 +79,15 @@ func withScaled(d api.Deployment, current []api.Assignment) []api.Service {
 	return services
 }
 
+// WithEnvironments adds the services of environments to the result of Expected.
+func WithEnvironments(d api.Deployment) api.Deployment {
+	if len(d.Environments) > 0 {
+		d = d.WithEnvironments()
+		d.Services = withStops(d)
+	}
+	return d
+}
+
 // withStops returns the services without instances of the stopped ones. No other service waits for these.
 func withStops(d api.Deployment) []api.Service {
 	services := slices.Clone(d.Services)

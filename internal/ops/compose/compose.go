@@ -131,7 +131,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	l.findSources(details)
 	var out []Service
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
-		out = append(out, l.service(l.project.Services[name]))
+		out = append(out, l.checked(l.project.Services[name]))
 	}
 	l.nameConflicts(out)
 	l.projectConflicts(out)
@@ -141,7 +141,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
-	return out, l.vault.failed
+	return l.withoutLeftOut(out), l.vault.failed
 }
 
 // reader collects the problems of the files of one project.
@@ -151,7 +151,8 @@ type reader struct {
 	earlier   []Service // of other projects
 	documents []document
 	env       types.Mapping
-	portable  types.Mapping // env without the paths of the checkout and of the user's home
+	portable  types.Mapping        // env without the paths of the checkout and of the user's home
+	addresses func() types.Mapping // see offerAddresses
 	project   *types.Project
 	written   types.Services  // as in the files, without the content of env_file
 	computed  map[string]bool // texts that contain values of variables

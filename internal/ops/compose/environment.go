@@ -79,7 +79,7 @@ func (l *reader) readEnvFile(file string) {
 	text, err := textfile.HeadOf(file)
 	for _, env := range []types.Mapping{l.env, l.portable} {
 		if more := map[string]string{}; err == nil {
-			err = dotenv.ParseWithFormat(bytes.NewReader(text), file, more, env.Resolve, dotenv.DotEnv)
+			err = dotenv.ParseWithFormat(bytes.NewReader(text), file, more, l.withAddresses(env.Resolve), dotenv.DotEnv)
 			env.Merge(more)
 		}
 	}

@@ -46,6 +46,10 @@ type extension struct {
 	Login string `json:"login"`
 	// Postgres is SERVER or SERVER/DATABASE.
 	Postgres *string `json:"postgres"`
+	// Seed marks a task that runs once in each environment, and never on the stack itself.
+	Seed loose[bool] `json:"seed"`
+	// Environments says whether they get a task with a schedule or watch.
+	Environments *loose[bool] `json:"environments"`
 	serverExtension
 }
 
@@ -54,6 +58,7 @@ var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
 	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
 	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true", "metrics": "9100", serverKey: "NAME",
+	"environments": "true", "seed": "true",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"host_certificate": "SECRET",
 	"check.expect":     `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
@@ -104,6 +109,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	if e.Watch != nil && len(e.Watch) == 0 {
 		l.report(path+".watch", "is empty: name a service, or turn this one off with profiles")
 	}
+	l.checkPlaces(s.Name, e)
 	l.sites(out, e)
 	l.hostCertificates(out, e)
 	out.Auth = l.auth(path+".auth", e.Auth)
@@ -250,6 +256,9 @@ func (l *reader) triggered(name string) bool {
 
 // ends reports whether a service ends by itself: its own keys show it, or another service waits for its end.
 func (l *reader) ends(name string) bool {
+	if l.extensionOf(name).Seed.value {
+		return true
+	}
 	s := l.project.Services[name]
 	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck) || l.extensionOf(name).Host != nil
 	for _, other := range l.project.Services {
@@ -297,7 +306,7 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 	return &api.Trigger{
 		Schedule: schedule, TimeZone: zone,
 		Watches: e.Watch, Alarm: l.alarm(path+".alarm", e), Attempts: l.attempts(service, policy),
-		Timeout: int(l.period(path+".timeout", e.Timeout, defaultTimeout).Seconds()),
+		Timeout: int(l.period(path+".timeout", e.Timeout, defaultTimeout).Seconds()), Seed: e.Seed.value,
 	}
 }
 

@@ -29,6 +29,7 @@ func readProjects(spec *stacks.Spec, env []string, vault *Vault) (all projects) 
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		l := newReader(env, vault)
 		l.scope, l.earlier = name, all.services
+		l.offerAddresses(spec, env)
 		services, err := l.load(spec)
 		all.services, all.notes, all.lacks = append(all.services, services...), append(all.notes, l.notes...), all.lacks || l.lacks
 		if more, ok := errors.AsType[*stacks.SpecError](err); ok {

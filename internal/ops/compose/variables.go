@@ -85,6 +85,7 @@ var alternative = regexp.MustCompile(`^\$\{(\w+)(:?)([-+])(.*)\}$`)
 
 // substitute replaces the variables in a text. It reports those that have neither a value nor a default.
 func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
+	lookup = l.withAddresses(lookup)
 	var replace template.ReplacementFunc
 	all := func(text string) (string, error) {
 		return template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))

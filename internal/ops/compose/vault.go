@@ -37,6 +37,8 @@ type Vault struct {
 	StackUnknown bool
 	// Environment is set for an api.Environment, which gets its own generated secrets.
 	Environment string
+	// LeftOut names the tasks that are not for this environment, or only for environments.
+	LeftOut []string
 	// Values are the secrets by name. Another value has another name, so a changed secret changes its services.
 	Values map[string]string
 
@@ -75,6 +77,14 @@ func (v *Vault) Hide(service, key, value string) string {
 	}
 	v.Values[name] = value
 	return "${secret:" + name + "}"
+}
+
+// reveal returns the value of a placeholder, and any other text as it is.
+func (v *Vault) reveal(text string) string {
+	if name, hidden := strings.CutPrefix(text, "${secret:"); hidden {
+		return v.Values[strings.TrimSuffix(name, "}")]
+	}
+	return text
 }
 
 // external returns a secret that no file contains: the output of a command of your password manager, or a random text that

@@ -3,13 +3,19 @@ package deploy
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/image/bundle"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/environments"
+	"devctl/internal/ops/compose"
 	"devctl/internal/ops/serviceimages"
 )
 
@@ -35,6 +41,20 @@ func (d Deploy) provideAs(ctx context.Context, store serviceimages.Store, name s
 	if err != nil {
 		return nil, nil, err
 	}
+	d, vault := d.forEnvironment(ctx, name, operator)
+	services, _, err := d.provide(ctx, store, d.Stack.API.Services, vault, func(services []api.Service) error {
+		if !operator {
+			return errors.Join(checkPorts(d.Spec, environments.Reduce(services), d.Outputs), sign(services, d.Spec, d.Outputs, vault))
+		}
+		keepArchives(now, services)
+		return d.checkOperator(now, environments.Reduce(services))
+	})
+	d.sayLeftOut(vault)
+	return services, vault.Values, err
+}
+
+// forEnvironment returns the deployment and the vault with which the Compose files are read for an environment.
+func (d Deploy) forEnvironment(ctx context.Context, name string, operator bool) (Deploy, *compose.Vault) {
 	variables := append(slices.Clip(d.Services.Environ()), environmentVariable+"="+name)
 	d.Services.Environ = func() []string { return variables }
 	vault := VaultOf(d.Outputs)
@@ -43,14 +63,60 @@ func (d Deploy) provideAs(ctx context.Context, store serviceimages.Store, name s
 		d.Services.Buckets = bundle.Through(d.Stack.API, d.Services.Buckets)
 	}
 	vault.Environment = name
-	services, _, err := d.provide(ctx, store, d.Stack.API.Services, vault, func(services []api.Service) error {
-		if !operator {
-			return errors.Join(checkPorts(d.Spec, environments.Reduce(services), d.Outputs), sign(services, d.Spec, d.Outputs, vault))
-		}
-		keepArchives(now, services)
-		return d.checkOperator(now, environments.Reduce(services))
-	})
-	return services, vault.Values, err
+	return d, vault
+}
+
+func (d Deploy) sayLeftOut(vault *compose.Vault) {
+	if len(vault.LeftOut) > 0 {
+		d.Stack.Say("The environment does not run %s. To run such a task, set its x-devctl.environments to true.",
+			strings.Join(vault.LeftOut, ", "))
+	}
+}
+
+// PreviewAs returns what RunAs would change. It only contains the environment's services.
+func (d Deploy) PreviewAs(ctx context.Context, name string, operator bool) (Redeployment, error) {
+	now, err := d.Running(ctx, d.Stack.API.Services)
+	if err != nil {
+		return Redeployment{}, err
+	}
+	if now.Deployment == nil {
+		return Redeployment{Obstacles: refusals(now, nil)}, nil
+	}
+	d, vault := d.forEnvironment(ctx, name, operator)
+	services, unknowns, err := d.Services.planned(ctx, d.Spec, vault, now.Deployment)
+	if err != nil {
+		return Redeployment{}, err
+	}
+	d.sayLeftOut(vault)
+	r, err := compareEnvironment(name, services, now)
+	r.Unknowns = unknowns
+	r.Secrets = slices.Collect(maps.Values(d.Outputs.Secrets))
+	return r.lacking(vault, nil), err
+}
+
+// compareEnvironment is Compare for a project's services as an environment.
+func compareEnvironment(name string, project []api.Service, now api.Assigned) (Redeployment, error) {
+	gone := func(e api.Environment) bool { return e.Name == name && e.Removing } // RunAs waits for that
+	existing := environments.List(slices.DeleteFunc(slices.Clone(now.Environments), gone))
+	before, _ := lists.Find(existing, func(e api.Environment) bool { return e.Name == name })
+	keepArchives(now.WithEnvironments(), project)
+	all, after, err := existing.With(api.EnvironmentRequest{Name: name, Seconds: 1, Services: project}, time.Time{})
+	if err == nil {
+		err = environments.CheckServers(api.Deployment{Postgres: now.Postgres}, project)
+	}
+	if err != nil {
+		return Redeployment{}, fmt.Errorf("preview environment %s: %w", name, err)
+	}
+	now.Environments = all
+	whole := Compare(*now.Deployment, now)
+	belongs := func(a api.Assignment) bool { return before.Has(a.Service) || after.Has(a.Service) }
+	return Redeployment{
+		Before: lists.Filter(whole.Before, belongs), After: lists.Filter(whole.After, belongs),
+		Operations:     lists.Filter(whole.Operations, func(op plan.Operation) bool { return belongs(op.Assignment) }),
+		ServicesBefore: before.Services, ServicesAfter: after.Services,
+		Runs:      dueTasks(nil, after.Services, now), // an unchanged task runs again if it has failed
+		Obstacles: whole.Obstacles, Databases: whole.Databases,
+	}, nil
 }
 
 // tagForEnvironment adds api.EnvironmentTag to each image that the stack's own services do not run.

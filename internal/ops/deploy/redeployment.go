@@ -192,7 +192,7 @@ func Compare(want api.Deployment, now api.Assigned) Redeployment {
 	for _, n := range now.Silent {
 		want.Silent = append(want.Silent, n.Name)
 	}
-	want = want.WithEnvironments()
+	want = plan.WithEnvironments(want)
 	r := Redeployment{Before: before, Obstacles: plan.Obstacles(want, before), Databases: databases(now)}
 	arrangeServers(&want)
 	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
@@ -240,6 +240,9 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	}
 	if err != nil {
 		return nil, nil, err
+	}
+	if vault.Environment != "" {
+		tagForEnvironment(services, sources, chooser.Running)
 	}
 	notes, err := serviceimages.Inheritance{Spec: spec, Running: running, Store: store}.Apply(ctx, services, sources)
 	if err != nil {

@@ -40,6 +40,9 @@ func (r Rollout) RunEnvironment(ctx context.Context, name string, life time.Dura
 	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	if err := r.Stack.API.DeployEnvironment(limited, req); err != nil {
+		if field := api.RefusedField(err); field != "" {
+			return st, TooOld(r.Stack.Name, r.Provider, field)
+		}
 		return st, err
 	}
 	trial := newEnvironmentTrial(req.Services)

@@ -7,11 +7,9 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/base/suggest"
 	"devctl/internal/ops"
 )
 
@@ -48,22 +46,4 @@ func (r Rollout) RollBack(ctx context.Context, req api.RollbackRequest) error {
 	r.Stack.Show.Start(fmt.Sprintf("Returning to release %d", req.Number))
 	_, _, err := r.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return r.Stack.API.RollBack(ctx, req) })
 	return err
-}
-
-// Control restarts, stops or starts services, and waits for the result.
-func (r Rollout) Control(ctx context.Context, action api.Action, names []string) (api.Status, error) {
-	now, err := History(ctx, r.Stack)
-	if err != nil {
-		return api.Status{}, err
-	}
-	for _, name := range names {
-		if now.Services[name] == "" {
-			hint := suggest.Hint(name, slices.Sorted(maps.Keys(now.Services)))
-			return api.Status{}, ops.WithNext(fmt.Errorf("stack %q has no service %q%s", r.Stack.Name, name, hint), "%s shows the services", "service list")
-		}
-	}
-	r.Stack.Show.Start(fmt.Sprintf("Waiting for %s to %s", strings.Join(names, ", "), action))
-	req := api.ControlRequest{Action: action, Services: names, Base: now.Deployed}
-	last, _, err := r.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return r.Stack.API.Control(ctx, req) })
-	return last, err
 }

@@ -33,7 +33,7 @@ var composeKeys = map[string]string{
 	"healthcheck.startPeriod": "healthcheck.start_period", "memory": "mem_limit", "shmSize": "shm_size",
 	"instances": "replicas", "copies.image": "mounted files", "copies.mounts": "mounts",
 	serverKey + "Engine": serverKey + ".engine", serverKey + "Settings": serverKey + ".settings",
-	"trigger.timeZone": "schedule.TZ",
+	"trigger.timeZone": "schedule.TZ", "trigger.seed": "seed",
 }
 
 // Describe returns everything that defines a service. It starts from the service's JSON, so it cannot miss a new field.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
@@ -25,6 +26,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	}
 	d.Services = postgreshost.Connect(d)
 	d.Services = redishost.Connect(d)
+	d.Services = lists.Map(d.Services, withURL)
 	p := capacity.Schedule(d, current)
 	all := p.Instances
 	own, copies := all, []schedule.Instance(nil) // the servers are the last services

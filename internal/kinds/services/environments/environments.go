@@ -30,7 +30,8 @@ func (all List) index(name string) int {
 	return slices.IndexFunc(all, func(e api.Environment) bool { return e.Name == name })
 }
 
-// With returns the list after a request, and the requested environment. One that exists keeps its data.
+// With returns the list after a request, and the requested environment. One that exists keeps its data, and its
+// stopped services stay stopped.
 func (all List) With(req api.EnvironmentRequest, now time.Time) (List, api.Environment, error) {
 	if err := all.check(req); err != nil {
 		return nil, api.Environment{}, err
@@ -41,7 +42,12 @@ func (all List) With(req api.EnvironmentRequest, now time.Time) (List, api.Envir
 	}
 	e := &all[all.index(req.Name)]
 	e.Expires = now.UTC().Truncate(time.Second).Add(time.Duration(req.Seconds) * time.Second)
-	e.Services = isolate(*e, req.Services)
+	before := api.Deployment{Services: e.Services}
+	e.Services = edited(isolate(*e, req.Services), func(s *api.Service) {
+		if old := before.Service(s.Name); old != nil && s.Trigger == nil {
+			s.Control = old.Control
+		}
+	})
 	return all, *e, nil
 }
 

@@ -47,7 +47,7 @@ func isolate(e api.Environment, project []api.Service) []api.Service {
 		rename(&s.Name)
 		s.Network.Joins = ownNetworks(e, s.Network.Joins)
 		s.Volumes = edited(s.Volumes, func(v *api.Volume) { v.Name = e.Scope() + v.Name })
-		s.Sites = edited(s.Sites, func(site *api.Site) { site.Host = ownHost(e, site.Host) })
+		s.Sites = edited(s.Sites, func(site *api.Site) { site.Host = HostIn(e.Name, site.Host) })
 		s.DependsOn = edited(s.DependsOn, func(d *api.Dependency) { rename(&d.Service) })
 		if s.Trigger != nil {
 			s.Trigger = new(*s.Trigger)
@@ -64,12 +64,12 @@ func isolate(e api.Environment, project []api.Service) []api.Service {
 	})
 }
 
-// ownHost puts the environment's name in front of a host, but behind its wildcard.
-func ownHost(e api.Environment, host string) string {
+// HostIn puts the environment's name in front of a host, but behind its wildcard.
+func HostIn(environment, host string) string {
 	if parent, isWildcard := strings.CutPrefix(host, api.WildcardPrefix); isWildcard {
-		return api.WildcardPrefix + e.Name + "." + parent
+		return api.WildcardPrefix + environment + "." + parent
 	}
-	return e.Name + "." + host
+	return environment + "." + host
 }
 
 // edited returns a copy of a list in which edit has changed each item.

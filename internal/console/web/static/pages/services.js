@@ -3,10 +3,10 @@ import { status } from "../data/feeds.js";
 import { serviceQueries } from "../data/prometheus.js";
 import { unitsOfService, worstFirst } from "../data/stack.js";
 import { useUsage } from "../data/usage.js";
-import { bytes, contains, list, percent } from "../format.js";
+import { bytes, compare, contains, list, percent } from "../format.js";
 import { html, useState } from "../html.js";
 import { Action } from "../parts/actions.js";
-import { ago, Card, code, Facts, Filter, Heading, link, NotFound, several } from "../parts/basics.js";
+import { ago, Card, code, Facts, Filter, Heading, link, NotFound, several, Until } from "../parts/basics.js";
 import { Journal } from "../parts/journal.js";
 import { stateCell, Table } from "../parts/table.js";
 import { Workload } from "../parts/units.js";
@@ -48,9 +48,19 @@ export function Services({ stack }) {
   };
   const rows = stack.services.filter(({ name, image, state }) => contains([name, image, state.text].join(" "), filter));
   const hint = filter ? "None matches the filter." : "Name a Compose file under `devctl:services` in the spec, and run `devctl deploy`.";
+  const own = rows.filter((service) => !service.environment);
+  const environments = [...new Set(rows.map((service) => service.environment).filter(Boolean))].sort(compare);
   return html`
     <${Heading} title="Services"><${Filter} label="Filter services" value=${filter} onChange=${setFilter} /><//>
-    <${Card}><${Table} rows=${worstFirst(rows)} columns=${columns} empty="No services" hint=${hint} /><//>`;
+    <${Card}><${Table} rows=${worstFirst(own)} columns=${columns} empty="No services" hint=${hint} /><//>
+    ${environments.map((name) => html`<${Environment} key=${name} name=${name} services=${rows} columns=${columns} />`)}`;
+}
+
+function Environment({ name, services, columns }) {
+  const rows = services.filter((service) => service.environment === name);
+  const { expires } = rows[0];
+  const title = html`Environment ${name}${expires && html`, expires <${Until} time=${expires} />`}`;
+  return html`<${Card} title=${title}><${Table} rows=${worstFirst(rows)} columns=${columns} /><//>`;
 }
 
 function Task({ task: { name, state, image, trigger, running, last } }) {

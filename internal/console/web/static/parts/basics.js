@@ -25,6 +25,10 @@ function Ago({ time }) {
   return html`<time title=${dateAndTime(time)}>${duration(useStore(clock) - new Date(time))} ago</time>`;
 }
 
+export function Until({ time }) {
+  return html`<time title=${dateAndTime(time)}>in ${duration(new Date(time) - useStore(clock))}</time>`;
+}
+
 export function Heading({ title, state, children }) {
   return html`
     <div class="heading">

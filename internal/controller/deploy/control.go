@@ -1,0 +1,90 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
+	"devctl/internal/kinds/kind"
+)
+
+// postControl restarts, stops or starts services. Each is a deployment, so instances change in the usual order.
+func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.ControlRequest, s state.State) error {
+	if err := checkBase(s, req.Base); err != nil {
+		return err
+	}
+	if err := checkControl(req, *s.WithEnvironments().Deployment); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(req.Services, s.InEnvironment) {
+		if req.Base != s.Deployed {
+			return errOvertaken
+		}
+		if err := h.controlEnvironments(r.Context(), req); err != nil {
+			return h.Unavailable(r.Context(), err)
+		}
+		h.Record(r, "%s of %s requested", req.Action, strings.Join(req.Services, ", "))
+	}
+	if !slices.ContainsFunc(req.Services, func(name string) bool { return !s.InEnvironment(name) }) {
+		return server.Reply(w, api.DeployResponse{Revision: s.Deployed, Seq: s.Told.Seq})
+	}
+	d := *s.Deployment
+	d.Services = controlled(d.Services, req, req.Base) // so a repeated request restarts nothing
+	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
+}
+
+func checkControl(req api.ControlRequest, d api.Deployment) error {
+	if !slices.Contains([]api.Action{api.Restart, api.Stop, api.Start}, req.Action) {
+		return kind.Refuse(http.StatusBadRequest, "", "%q is not an action: use restart, stop or start", req.Action)
+	}
+	for _, name := range req.Services {
+		switch service := d.Service(name); {
+		case service == nil:
+			return kind.Refuse(http.StatusConflict, "`devctl service list` shows all.", "there is no service %q", name)
+		case service.Trigger != nil:
+			return kind.Refuse(http.StatusConflict, "`devctl run "+name+"` runs it now.",
+				"cannot %s service %s, which ends by itself", req.Action, name)
+		}
+	}
+	return nil
+}
+
+// controlled returns the services after a request. restart is a text that differs for each restart.
+func controlled(services []api.Service, req api.ControlRequest, restart string) []api.Service {
+	services = slices.Clone(services)
+	for i, s := range services {
+		if !slices.Contains(req.Services, s.Name) {
+			continue
+		}
+		services[i].Control.Stopped = req.Action == api.Stop
+		if req.Action == api.Restart {
+			services[i].Control.Restarted = restart
+		}
+	}
+	return services
+}
+
+// controlEnvironments applies a request to the services of environments.
+func (h API) controlEnvironments(ctx context.Context, req api.ControlRequest) error {
+	for range store.Attempts {
+		s, err := h.Read(ctx)
+		if err != nil {
+			return err
+		}
+		all := slices.Clone(s.Environments())
+		for i, e := range all {
+			all[i].Services = controlled(e.Services, req, fmt.Sprint(s.Revision))
+		}
+		if stored, err := h.storeEnvironments(ctx, s, all, nil); stored || err != nil {
+			return err
+		}
+	}
+	return errors.New("too many concurrent changes")
+}
