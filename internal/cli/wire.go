@@ -58,6 +58,9 @@ func realDeps(s session.Streams) *session.Session {
 		}
 		bin := host.BinDir(d.Getenv)
 		dir := host.NodeDir(bin, spec.Provider)
+		if err := host.CheckProcessor(dir, spec.Provider); err != nil {
+			return nil, fmt.Errorf("%w; %s", err, engine.Reinstall(bin))
+		}
 		set, err := d.Services().ForImages(spec).LoadImages(os.DirFS(dir))
 		if err != nil {
 			return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, engine.Reinstall(bin))

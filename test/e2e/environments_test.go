@@ -172,6 +172,20 @@ func TestEnvironments(t *testing.T) {
 		s.must(t, "service", "start", "pr1-store")
 		s.shows(t, "https://pr1.shop.test/store/note", "of pr1")
 	})
+	s.step(t, "deployments at the same time keep each other's images", func(t *testing.T, s *stack) {
+		s.write(t, "stacks/team.yaml", `services: {side: {build: {context: web, args: {PULL: "${DEVCTL_ENVIRONMENT:-}"}}}}`)
+		first, second := s.start(t, "deploy", "--as", "pr2"), s.start(t, "deploy", "--as", "pr3")
+		first.end(0)
+		second.end(0)
+		for deleted, name := range []string{"pr2", "pr3"} {
+			s.must(t, "env", "delete", name, "--yes")
+			left := docker(t, "exec", "devctl-"+s.name+"-worker-1", "podman", "images")
+			if strings.Count(left, "/side ") != 1-deleted {
+				t.Errorf("without %s, the worker has:\n%s", name, left)
+			}
+		}
+		checkOut(t, "blue", "DROP TABLE coupons")
+	})
 	s.step(t, "it expires while its node is lost, and leaves nothing", func(t *testing.T, s *stack) {
 		if r := s.run(t, "deploy", "--as", "pr1", "--for", "1s"); r.code != 0 && !strings.Contains(r.stderr, "has expired") {
 			t.Fatal(r.stderr)

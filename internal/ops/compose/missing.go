@@ -95,6 +95,7 @@ func (v *Vault) AssumeUnchanged(services, others []api.Service) {
 			continue
 		}
 		v.assumeVariables(s, *other)
+		assumeAddresses(s, *other)
 		v.assumeHostCertificates(s, *other)
 		if v.isStandIn(s.Certificate) && v.isKnownSecret(other.Certificate) {
 			s.Certificate = other.Certificate
