@@ -74,6 +74,13 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 		return err
 	}
 	show.Close()
+	whole, err := work.Stack.Status(cmd.Context()) // on a local stack, this also gives the router the new hosts
+	if err != nil {
+		return err
+	}
+	if err := awaitHosts(cmd.Context(), d, spec, out, &whole, st.Name); err != nil {
+		return err
+	}
 	for _, url := range st.URLs {
 		fmt.Fprintln(d.Streams.Out, url)
 	}
@@ -117,6 +124,7 @@ func sayHowToReach(d *session.Session, spec *stacks.Spec, st api.EnvironmentStat
 	default:
 		var records []string
 		for _, url := range st.URLs {
+			url = strings.Replace(url, api.WildcardPrefix, "", 1) // a wildcard in DNS includes deeper names
 			parent, _, _ := strings.Cut(strings.TrimPrefix(url, "https://"+st.Name+"."), "/")
 			records = append(records, fmt.Sprintf("*.%s. CNAME %[1]s.", parent))
 		}
