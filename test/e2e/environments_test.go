@@ -136,6 +136,20 @@ func TestEnvironments(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	s.step(t, "its user cannot create databases", func(t *testing.T, s *stack) {
+		superuser := func(sql string) string {
+			return strings.TrimSpace(s.must(t, "postgres", "connect", "--superuser", "shop", "-Atc", sql).stdout)
+		}
+		user := superuser("SELECT rolname FROM pg_roles WHERE rolname LIKE 'pr1-%'")
+		s.refusesWith(t, "permission denied", "postgres", "connect", "shop/"+user, "-c", "CREATE DATABASE reports")
+		superuser(`ALTER ROLE "` + user + `" CREATEDB`) // as devctl 0.3 has left it
+		poll.Until(t, "only the stack's user can", func() error {
+			if got := superuser("SELECT rolname FROM pg_roles WHERE rolcreatedb AND NOT rolsuper"); got != "shop" {
+				return fmt.Errorf("these can: %q", got)
+			}
+			return nil
+		})
+	})
 	s.step(t, "a failed migration is reported", func(t *testing.T, s *stack) {
 		checkOut(t, "none", "DROP TABLE coupons")
 		if r := s.run(t, "deploy", "--as", "pr12"); r.code != 1 || !strings.Contains(r.stderr, `"coupons" does not exist`) {
