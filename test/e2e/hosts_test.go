@@ -86,6 +86,7 @@ func TestHosts(t *testing.T) {
 	s.step(t, "a restart lets slow requests finish", slowRequestsFinish)
 	s.step(t, "the URLs of an environment answer at once", environmentAnswers)
 	s.step(t, "a wildcard has the user's certificate", ownCertificate)
+	s.step(t, "a version that never serves is rolled back", badReleases)
 	pebble := acme.Start(t, s.address(1), api.HTTPPort, 24*time.Hour)
 	pebble.Resolve(t, s.endpoint())
 

@@ -54,7 +54,7 @@ func (h API) admit(ctx context.Context, s state.State, req api.ServicesRequest) 
 		}
 	}
 	if len(problems) > 0 {
-		return nil, &api.Error{Status: http.StatusForbidden, Message: "an operator cannot deploy this: " + strings.Join(problems, "; ")}
+		return nil, &api.Error{Status: http.StatusForbidden, Message: "an operator cannot deploy this" + state.Because(strings.Join(problems, "\n"))}
 	}
 	secrets := map[string]string{}
 	maps.Copy(secrets, req.Secrets)
@@ -97,7 +97,7 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 		d.Services[i].Control = plan.ControlOf(old, s.Deployment.Services)
 	}
 	if problems := rollbackRefusals(*s.Deployment, d.Services, server.RoleOf(r)); len(problems) > 0 {
-		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "; "))}
+		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "\n  "))}
 	}
 	skipped := state.TasksOf(d.Services) // they have all finished, or it would not be a release
 	if req.RunTasks {

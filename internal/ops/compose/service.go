@@ -11,13 +11,11 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
 )
 
-const (
-	defaultGrace    = 10 * time.Second // as in Compose
-	defaultPatience = 2 * time.Minute  // a database may need it before its clients can start
-)
+const defaultGrace = 10 * time.Second // as in Compose
 
 // service translates a service. It reports values that devctl cannot obey.
 func (l *reader) service(s types.ServiceConfig) Service {
@@ -73,7 +71,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 
 // policies finds out how a service wants to be run. It reports where devctl does it in another way.
 func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
-	out.Patience = int(defaultPatience.Seconds())
+	out.Patience = int(plan.DefaultPatience.Seconds())
 	if h := s.HealthCheck; h != nil && !checks(h) {
 		out.Source.Check = images.CheckUse{
 			Off: h.Disable || len(h.Test) > 0, Interval: duration(h.Interval, 0), Timeout: duration(h.Timeout, 0),

@@ -81,7 +81,7 @@ func (r Redeployment) Check() error {
 	if len(r.Before) == 0 {
 		next = "change the spec"
 	}
-	return ops.WithNext(fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "; ")), next)
+	return ops.WithNext(fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "\n  ")), next)
 }
 
 // Redeploy compares the spec's deployment with the assignments that the controllers report. It never fails. Without
