@@ -22,4 +22,4 @@ jobs:
           fetch-depth: 0 # the upgrade tests build the releases
           persist-credentials: false
       # Some tests create networks and mount disks, which needs root.
-      - run: sudo --preserve-env=GOTOOLCHAIN env "PATH=$PATH" make test-all RUN=${{ matrix.area }}
+      - run: sudo --preserve-env=GOTOOLCHAIN env "PATH=$PATH" make soak FOR=30m RUN=${{ matrix.area }}

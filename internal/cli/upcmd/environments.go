@@ -97,7 +97,7 @@ func previewAs(ctx context.Context, d *session.Session, work deploy.Deploy, opts
 	in := planview.InputOf(work.Spec)
 	in.Deployment = (*planview.Deployment)(&found)
 	whole := "deploy --as " + opts.as.name + " --preview --verbose"
-	if err := printPlan(d, opts.format, folded(planview.New(in), opts.verbose), whole); err != nil {
+	if err := printPlan(d, opts.format, folded(planview.New(in), d.Verbose), whole); err != nil {
 		return err
 	}
 	if len(found.Obstacles) > 0 {
