@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/pki"
 )
 
@@ -21,19 +22,24 @@ func TestCheckCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := api.Deployment{Services: []api.Service{{Name: "web", Certificate: "${secret:app-web-pem}"}}}
+	var h API
+	h.Store = controllertest.Lead(t).Store
+	if _, err := h.Etcd.Put(t.Context(), discovery.SecretKey("app-stored"), own.Cert+own.Key); err != nil {
+		t.Fatal(err)
+	}
 	for name, tc := range map[string]struct {
-		before  *api.Deployment
-		secrets map[string]string
-		good    bool
+		secret string
+		sent   map[string]string
+		good   bool
 	}{
-		"a new one":              {nil, map[string]string{"app-web-pem": own.Cert + own.Key}, true},
-		"nonsense":               {nil, map[string]string{"app-web-pem": "nonsense"}, false},
-		"none":                   {&api.Deployment{}, nil, false},
-		"the stored one":         {&d, nil, true},
-		"nonsense instead of it": {&d, map[string]string{"app-web-pem": "nonsense"}, false},
+		"a new one":              {"app-new", map[string]string{"app-new": own.Cert + own.Key}, true},
+		"nonsense":               {"app-new", map[string]string{"app-new": "nonsense"}, false},
+		"none":                   {"app-new", nil, false},
+		"the stored one":         {"app-stored", nil, true},
+		"nonsense instead of it": {"app-stored", map[string]string{"app-stored": "nonsense"}, false},
 	} {
-		if err := checkCertificates(api.DeployRequest{Deployment: d, Secrets: tc.secrets}, tc.before); (err == nil) != tc.good {
+		d := api.Deployment{Services: []api.Service{{Name: "web", Certificate: "${secret:" + tc.secret + "}"}}}
+		if err := h.checkCertificates(t.Context(), api.DeployRequest{Deployment: d, Secrets: tc.sent}); (err == nil) != tc.good {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
