@@ -208,7 +208,7 @@ func TestFailedUnit(t *testing.T) {
 	if _, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets}); err != nil {
 		t.Fatal(err)
 	}
-	if e := waitEvent(t, events, "haproxy.service on worker-1 failed: exit status 1; cannot bind to :7010"); e.Level != "error" || e.Node != "worker-1" || e.Unit != "haproxy.service" {
+	if e := waitEvent(t, events, "haproxy.service on worker-1 failed:\n  exit status 1\n  cannot bind to :7010"); e.Level != "error" || e.Node != "worker-1" || e.Unit != "haproxy.service" {
 		t.Errorf("the event is %+v", e)
 	}
 	eventuallyStatus(t, cli, func(st api.Status) error {

@@ -47,6 +47,9 @@ func badReleases(t *testing.T, s *stack) {
 		if r.code != 1 || !strings.Contains(failure, cause) || !strings.Contains(failure, "logs shop") {
 			t.Errorf("%s: exit %d, want %q:\n%s", keys, r.code, cause, r.stderr)
 		}
+		if shop := serviceIn(s.status(t), "shop"); shop.Ready != 1 {
+			t.Errorf("%s: deploy has ended before the old version is ready: %+v", keys, shop)
+		}
 		servesGreen()
 	}
 	s.write(t, "stacks/team.yaml", before)

@@ -97,7 +97,7 @@ func serviceProgress(s api.ServiceStatus) string {
 		return fmt.Sprintf("%d/%d ready", s.Ready-s.Outdated, s.Instances)
 	case s.Done:
 		return "done"
-	case s.Pending != nil && s.Pending.Active == "failed", s.Running == nil && s.Last != nil:
+	case s.Pending != nil && s.Pending.Active == "failed", s.Running == nil && s.Last != nil && s.Last.Error != "":
 		return "failed"
 	case s.Pending == nil:
 		return "waits"
@@ -107,9 +107,11 @@ func serviceProgress(s api.ServiceStatus) string {
 	return "runs"
 }
 
-// pendingCause says what is wrong with the instance that a service waits for, or "".
+// pendingCause explains the progress of a service, or returns "".
 func pendingCause(s api.ServiceStatus) string {
 	switch u := s.Pending; {
+	case u == nil && s.Outdated > 0 && s.Outdated == s.Ready:
+		return "the old version serves"
 	case u == nil:
 		return ""
 	case u.Cause == "" && u.Active == "deactivating" && s.Trigger == nil:

@@ -139,8 +139,9 @@ func (n *narrator) units() {
 		key := a.Node + "/" + a.Unit
 		t, told := n.before.Units[key]
 		u, known := n.state.Units[a.Node][a.Unit]
-		// Reports about the previous assignment are not news.
-		failed := u.Failed() && (u.Hash == a.Hash || u.Hash != t.Hash && u.Hash != api.OutdatedHash)
+		// Reports about the previous assignment are not news. An instance may be rolled back before its failure is told.
+		previous := u.Hash == t.Hash || u.Hash == api.OutdatedHash || (a.Instance != nil && u.Hash != "")
+		failed := u.Failed() && (u.Hash == a.Hash || !previous)
 		was := t.Hash == a.Hash
 		switch {
 		case known && u.Ready() && u.Hash == a.Hash:

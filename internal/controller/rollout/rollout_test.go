@@ -108,15 +108,19 @@ func TestProbation(t *testing.T) {
 // TestOldVersionIsNotBlamed has a node that reports the failure of the new version for a while after the rollback.
 func TestOldVersionIsNotBlamed(t *testing.T) {
 	t.Parallel()
-	s := updateOfWeb(t)
-	s.Step(0)
-	s.Report("web", "failed", "failed", "")
-	_, s.State.Told = events.Narrate(s.State, api.Status{}, nil, s.Now)
-	s.State.Deployment.Services = s.State.Worked.Services
-	s.Step(0)
-	for range 3 {
-		if _, s.State.Told = events.Narrate(s.State, api.Status{}, nil, s.Now); s.State.Fails(s.State.Assignments[1]) {
-			t.Fatal("the old version has failed before it was started")
+	for _, failureWasTold := range []bool{true, false} {
+		s := updateOfWeb(t)
+		s.Step(0)
+		s.Report("web", "failed", "failed", "")
+		if failureWasTold {
+			_, s.State.Told = events.Narrate(s.State, api.Status{}, nil, s.Now)
+		}
+		s.State.Deployment.Services = s.State.Worked.Services
+		s.Step(0)
+		for range 3 {
+			if _, s.State.Told = events.Narrate(s.State, api.Status{}, nil, s.Now); s.State.Fails(s.State.Assignments[1]) {
+				t.Fatal("the old version has failed before it was started")
+			}
 		}
 	}
 }

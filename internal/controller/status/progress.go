@@ -24,7 +24,7 @@ func addProgress(services []api.ServiceStatus, s state.State, ops []plan.Operati
 			if u.Ready() && !a.Once() {
 				service.Outdated++
 			}
-		case u.Ready() && u.Cause == "":
+		case u.Ready() && u.Cause == "" && !a.Once():
 		case service.Pending == nil, service.Pending.Ready():
 			service.Pending = &u
 		}

@@ -74,7 +74,7 @@ func TestWhatIsWrongAndWhatIsTold(t *testing.T) {
 				s.Units["data-1"]["redis-1.service"] = api.UnitStatus{Name: a.Unit, Active: "activating", Sub: "auto-restart", Hash: a.Hash, Message: "exit status 1\nno memory\n"}
 			},
 			problems: []string{"redis-1.service on data-1 is activating (auto-restart)"},
-			events:   []string{"error: redis-1.service on data-1 failed: exit status 1; no memory"},
+			events:   []string{"error: redis-1.service on data-1 failed:\n  exit status 1\n  no memory"},
 		},
 		"a disk is full": {
 			breaks: func(s *state.State) {

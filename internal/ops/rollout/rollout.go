@@ -143,6 +143,7 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			s.Stack.Show.Start("Rolling back, because " + failedService(st) + " failed")
 		}
 		if undone && st.Deployed != revision && (st.Settled || s.finished(st, sent)) {
+			s.Status(within("", st))
 			return errUndone
 		}
 		ours := undone || st.Deployed == revision
