@@ -27,8 +27,9 @@ type testAgent struct {
 	// broken units fail when they are started.
 	broken map[string]string
 	// ahead is how far the node's clock is ahead.
-	ahead  time.Duration
-	memory atomic.Uint64
+	ahead   time.Duration
+	memory  atomic.Uint64
+	version string
 }
 
 // startAgents lets nodes join, and starts their agents.
@@ -51,7 +52,14 @@ func startAgents(t *testing.T, c *cluster, nodes []api.Identity) map[string]*tes
 
 func startAgent(t *testing.T, c *cluster, id api.Identity, cert pki.Pair) *testAgent {
 	t.Helper()
+	return startAgentOf(t, "", c, id, cert)
+}
+
+// startAgentOf starts an agent that reports a version of devctl.
+func startAgentOf(t *testing.T, version string, c *cluster, id api.Identity, cert pki.Pair) *testAgent {
+	t.Helper()
 	a := &testAgent{id: id, runs: map[string]api.UnitStatus{}, wake: make(chan struct{}, 1), broken: map[string]string{}}
+	a.version = version
 	cli := c.etcd(cert)
 	ctx, cancel := context.WithCancel(context.Background())
 	log := slog.New(slog.NewTextHandler(testLog{t}, nil)).With("agent", id.Name)
@@ -96,7 +104,7 @@ func (a *testAgent) keys(now time.Time) (map[string][]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := api.NodeRecord{Identity: a.id, ID: "machine-of-" + a.id.Name, LastHeartbeat: now.Add(a.ahead), Memory: a.memory.Load(),
-		Units: []api.UnitStatus{{Name: "devctl-agent.service", Active: "active", Sub: "running"}}}
+		Version: a.version, Units: []api.UnitStatus{{Name: "devctl-agent.service", Active: "active", Sub: "running"}}}
 	if a.runs["haproxy.service"].Ready() {
 		r.LoadBalancer = &api.LoadBalancer{Backends: 3, Up: 3}
 	}

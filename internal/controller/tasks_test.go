@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/controller/controllertest"
 	"devctl/test/poll"
 )
@@ -18,9 +19,9 @@ func clusterForServices(t *testing.T) (*api.Client, api.Deployment) {
 	d := controllertest.Deployment(1, 0)
 	d.Redis, d.Endpoint, d.Balancer.Instances = api.RedisSpec{}, api.EndpointSpec{}, 0
 	main, worker := d.Nodes[0], d.Nodes[1]
-	startAgent(t, c, main, c.issue(main.Name, "devctl:main"))
+	startAgentOf(t, version.Version, c, main, c.issue(main.Name, "devctl:main"))
 	cert, _ := c.join(worker)
-	startAgent(t, c, worker, cert)
+	startAgentOf(t, version.Version, c, worker, cert)
 	return c.admin(), d
 }
 

@@ -73,7 +73,7 @@ func TestReleasedState(t *testing.T) {
 			}
 			if pkg == stacks.ProviderAWS {
 				s.plans("the released group of workers", v, "update Group worker: instanceRefresh maxSize", "update RolePolicy main: policy")
-				before = withUpdatedWorkers(t, withImageRights(before), s.spec(v))
+				before = withUpdatedGroups(t, withImageRights(before), s.spec(v))
 				if err := s.open(v).Import(t.Context(), before, false); err != nil {
 					t.Fatal(err)
 				}
@@ -129,8 +129,8 @@ func withImageRights(exported []byte) []byte {
 	return []byte(strings.ReplaceAll(string(exported), escape(next), escape(rights+next)))
 }
 
-// withUpdatedWorkers returns a state after the update of the workers' group, which is not in the test's world.
-func withUpdatedWorkers(t *testing.T, exported []byte, spec *stacks.Spec) []byte {
+// withUpdatedGroups returns a state after the update of the groups, which are not in the test's world.
+func withUpdatedGroups(t *testing.T, exported []byte, spec *stacks.Spec) []byte {
 	t.Helper()
 	type object = map[string]any
 	var state object
@@ -146,6 +146,11 @@ func withUpdatedWorkers(t *testing.T, exported []byte, spec *stacks.Spec) []byte
 				delete(properties, "instanceRefresh")
 				properties["maxSize"] = spec.Nodes.Worker.Max + 1
 			}
+		} else if r["type"] == awsGroup { // only new groups get this setting
+			const setting = "ignoreFailedScalingActivities"
+			ignored, _ := r["ignoreChanges"].([]any)
+			r["ignoreChanges"] = append(ignored, setting)
+			r["propertyDependencies"].(object)[setting] = []string{}
 		}
 	}
 	updated, err := json.Marshal(state)

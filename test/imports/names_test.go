@@ -24,7 +24,7 @@ var products = []rule{
 	{
 		pattern:    regexp.MustCompile(`(?i:haproxy|keepalived)`),
 		homes:      []string{"proxy/...", "kinds/web/...", "kinds/services/routes", "images", "daemon/endpoint.go"},
-		exceptions: []string{"api/types.go", "cli/planview/redis.go", "kinds/services/containers/commands.go"},
+		exceptions: []string{"api/types.go", "cli/planview/redis.go"},
 	},
 	{ // not RequireDisk
 		pattern: regexp.MustCompile(`(?i:sentinel)|[Rr]edis|REDIS`),
@@ -74,8 +74,8 @@ var products = []rule{
 		pattern: regexp.MustCompile(`(?i:restic)`),
 		homes:   []string{"kinds/services/volumebackups", "ops/backupcheck/volumes.go"},
 	},
-	{
-		pattern: regexp.MustCompile(`(?i:prometheus|alertmanager)`),
+	{ // not prometheus/procfs, a library that reads /proc
+		pattern: regexp.MustCompile(`(?i:prometheus($|[^/]|/$|/[^p]|/prom)|alertmanager)`),
 		homes: []string{
 			"kinds/watch/...", "base/metric", "api/metrics.go", "cli/alarmcmd", "cli/statuscmd/metrics.go",
 		},
@@ -105,6 +105,7 @@ var clouds = rule{
 	homes: []string{
 		"stacks", "components/aws", "components/digitalocean", "clouds/aws/...", "clouds/digitalocean/...",
 		"api/facts", "clouds/drivers.go", "clouds/program", "daemon/clouds.go",
+		"postgres/dump/extensions.go", // dumps come from the clouds' hosted servers
 	},
 }
 

@@ -44,7 +44,7 @@ func timestamp(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.
 var (
 	// noise matches what podman, systemd and devctld write into the log of a service.
 	noise = regexp.MustCompile(`^time="[^"]+" level=warning |^level=WARN msg="the program has ended"` +
-		`|^Failed to stop health-|^app-\S+_run-\d+$`)
+		`|^Failed to stop health-|^open pidfd: No such process$|^app-\S+_run-\d+$`)
 	colour = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
 )
 

@@ -101,6 +101,8 @@ func serviceProgress(s api.ServiceStatus) string {
 		return "failed"
 	case s.Pending == nil:
 		return "waits"
+	case s.Pending.Crashes > 0 && s.Pending.Crashes >= s.Trigger.Attempts:
+		return "failed"
 	case s.Pending.Message != "":
 		return "is tried again"
 	}

@@ -10,13 +10,18 @@ import (
 	"devctl/units"
 )
 
-// TestHostRestartsNothing adds a host to a service whose versions have their own units.
+// TestHostRestartsNothing adds a host to a service whose versions have their own units. Only its first host is in a
+// variable of its containers.
 func TestHostRestartsNothing(t *testing.T) {
 	t.Parallel()
 	d := running(1, web(2))
 	d.Services[0].StartFirst, d.Services[0].Ports = true, []api.ServicePort{{Target: 8080}}
+	d.Services[0].Sites = []api.Site{{Host: "b.test"}}
 	current := apply(nil, Assignments(d, nil))
-	d.Services[0].Sites = []api.Site{{Host: "a.test"}}
+	if !strings.Contains(fmt.Sprint(current), "DEVCTL_URL=https://b.test\n") {
+		t.Error("the instances do not get their URL")
+	}
+	d.Services[0].Sites = append(d.Services[0].Sites, api.Site{Host: "a.test"})
 	changes := Assignments(d, current)
 	for _, change := range changes {
 		if change.Assignment.Unit != units.ServicesProxyName {

@@ -102,7 +102,9 @@ func compareEnvironment(name string, project []api.Service, now api.Assigned) (R
 	keepArchives(now.WithEnvironments(), project)
 	all, after, err := existing.With(api.EnvironmentRequest{Name: name, Seconds: 1, Services: project}, time.Time{})
 	if err == nil {
-		err = environments.CheckServers(api.Deployment{Postgres: now.Postgres}, project)
+		var running api.Deployment
+		addProducts(&running, now)
+		err = environments.CheckServers(running, project)
 	}
 	if err != nil {
 		return Redeployment{}, fmt.Errorf("preview environment %s: %w", name, err)

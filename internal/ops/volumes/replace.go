@@ -38,7 +38,7 @@ func (v Volumes) CheckReplaceable(volume Volume) error {
 	for _, a := range v.now.Assignments {
 		if a.Instance.Mounts(volume.Name) && v.now.WithEnvironments().Deployment.Service(a.Service) == nil {
 			return ops.WithNext(fmt.Errorf("volume %s belongs to a database server", volume.Name),
-				"use %s or %s", "postgres import", "backup restore")
+				"import a dump into the server, or use %s", "backup restore")
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@ package containers
 import (
 	"context"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/haproxy"
+	"devctl/internal/kinds/services/routes"
 )
 
 // awaitPause is shorter than the pause between the agent's first checks. So a port is open when the agent calls its instance ready.
@@ -34,8 +33,7 @@ func awaitPort(ctx context.Context, c kind.Call) error {
 	var asked time.Time
 	for !listens(ctx, own) && !crashed() {
 		if time.Since(asked) > 5*time.Second {
-			config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no others
-			if asked = time.Now(); !listens(ctx, haproxy.Neighbours(string(config), own)) {
+			if asked = time.Now(); !listens(ctx, routes.Neighbours(own)) {
 				break
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/haproxy"
+	"devctl/internal/kinds/services/routes"
 )
 
 var commands = []kind.Command{
@@ -30,5 +30,5 @@ func loaded(ctx context.Context, _ kind.Call) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
 	defer cancel()
-	return haproxy.Loaded(ctx)
+	return routes.AwaitLoaded(ctx)
 }

@@ -16,7 +16,6 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/routes"
-	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
 
@@ -84,8 +83,7 @@ const newConnection = "tcp flags & (syn | ack) == syn"
 // services first finish their requests. New connections get no answer, so their kernels try again, and reach the next holder.
 func leave(ctx context.Context, c kind.Call) error {
 	n, err := c.Node()
-	config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no ports
-	ports := haproxy.Published(string(config))
+	ports := routes.PublishedPorts()
 	if err != nil || len(ports) == 0 || crashed() {
 		return err
 	}

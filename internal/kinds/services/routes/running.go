@@ -1,0 +1,22 @@
+package routes
+
+import (
+	"context"
+	"os"
+
+	"devctl/internal/proxy/haproxy"
+)
+
+// Neighbours returns the other addresses (host:port) that share their clients with one of these, in this node's proxy.
+func Neighbours(own []string) []string { return haproxy.Neighbours(runningConfig(), own) }
+
+// PublishedPorts returns the ports that this node's proxy has open for clients.
+func PublishedPorts() []string { return haproxy.Published(runningConfig()) }
+
+// AwaitLoaded waits until this node's proxy only works with its latest configuration.
+func AwaitLoaded(ctx context.Context) error { return haproxy.Loaded(ctx) }
+
+func runningConfig() string {
+	config, _ := os.ReadFile(haproxy.ServicesConfig) // a node without services has none
+	return string(config)
+}
