@@ -408,10 +408,24 @@ auth: {htpasswd: {realm: test, path: users}}`)
 // push gives a name in the registry of pushPrivate to a new image of the folder web.
 func (s *stack) push(t *testing.T, image string) {
 	t.Helper()
-	id := docker(t, "build", "--quiet", "--label=test="+rand.Text(), "--tag="+image, filepath.Join(s.dir, "stacks", "web"))
+	id := buildLikeDevctl(t, "--label=test="+rand.Text(), "--tag="+image, filepath.Join(s.dir, "stacks", "web"))
 	t.Cleanup(func() { _ = exec.Command("docker", "rmi", "--force", id[strings.LastIndex(id, ":")+1:]).Run() }) // it may not have been pulled
 	docker(t, "--config", filepath.Join(s.dir, "registry"), "push", image)
 	docker(t, "rmi", "--force", image)
+}
+
+// buildLikeDevctl builds an image, and returns its ID. It prefers BuildKit too, because builders share no layers.
+func buildLikeDevctl(t *testing.T, args ...string) string {
+	t.Helper()
+	args = append([]string{"build", "--quiet"}, args...)
+	for _, folder := range filepath.SplitList(os.Getenv("PATH")) {
+		build := exec.Command(filepath.Join(folder, "docker"), args...)
+		build.Env = append(os.Environ(), "DOCKER_BUILDKIT=1")
+		if id, err := build.Output(); err == nil {
+			return strings.TrimSpace(string(id))
+		}
+	}
+	return docker(t, args...)
 }
 
 // sendThroughBucket sends an image with two layers to a node's podman as on a cloud, and then the site's image with one other layer.

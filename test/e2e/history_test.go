@@ -90,7 +90,8 @@ secrets: {password: {file: password}}
 		version(t, "red")
 		s.must(t, "deploy") // until then, the status reports the failure
 		text, _, _ := strings.Cut(r.stderr, "\nnext:")
-		if r.code != 1 || !strings.Contains(text[strings.LastIndex(text, "\n")+1:], "executable file") {
+		text, _, explained := strings.Cut(text, "\n    broken exited with code 127")
+		if r.code != 1 || !explained || !strings.Contains(text[strings.LastIndex(text, "\n")+1:], "executable file") {
 			t.Errorf("exit %d:\n%s", r.code, r.stderr)
 		}
 	})

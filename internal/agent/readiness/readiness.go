@@ -20,6 +20,9 @@ const (
 	loopbackWait  = 15 * time.Second // some images first run their server on 127.0.0.1, to set it up
 )
 
+// crashNotice is how long an instance in a crash loop stays failed, so that the controllers see each crash.
+const crashNotice = 3 * time.Second
+
 // Heartbeats carry the logs, so these must be short and change rarely.
 const (
 	crashLines, crashBytes = 2000, 1300
@@ -95,6 +98,9 @@ func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus,
 		suspected := crash.Count > 0 && (!runs || age < crash.suspicion())
 		if suspected && crash.Count > 1 && !a.Once() { // a crash loop is not ready between two crashes
 			u.Active, u.Sub = "activating", "auto-restart"
+			if runs && age > crashNotice { // this attempt may work, so it has not failed
+				u.Sub = "retry"
+			}
 		}
 		switch {
 		case u.Ready():
@@ -166,7 +172,8 @@ func (b *boot) withPorts(a api.Assignment, u api.UnitStatus, now time.Time) api.
 	}
 	_, use := awaitedPorts(a.Instance)
 	age := now.Sub(b.started)
-	checked := len(a.Instance.ReadyPorts) > 0
+	awaitsHealth := a.Instance.Singleton && u.Sub == "start-post" // a singleton has no ready ports
+	checked := len(a.Instance.ReadyPorts) > 0 || a.Check != nil || awaitsHealth
 	onLoopback := b.found.loopback && now.Sub(b.since) > loopbackWait
 	if use != forServices || !u.Ready() {
 		u.Cause = a.Service + " " + b.found.cause

@@ -79,6 +79,19 @@ func TestPorts(t *testing.T) {
 	}
 }
 
+func TestHealthCheckMayTakeLong(t *testing.T) {
+	t.Parallel()
+	singleton := hosted
+	singleton.Singleton = true
+	starting := api.UnitStatus{Active: "activating", Sub: "start-post"}
+	for _, i := range []api.Instance{checked, singleton} {
+		w := New(&container{Crashes: Crashes(t.TempDir())})
+		if u := w.Judge(t.Context(), web(i), starting, noon, noon.Add(time.Hour)); u.Sub != starting.Sub {
+			t.Errorf("%+v: got %+v", i, u)
+		}
+	}
+}
+
 func TestEachStartMustListen(t *testing.T) {
 	t.Parallel()
 	node := &container{Crashes: Crashes(t.TempDir()), listeners: listenOn("0.0.0.0:3000"), output: []string{"booting"}}
@@ -102,8 +115,9 @@ func TestCrashLoopIsNeverReady(t *testing.T) {
 			t.Fatal(err)
 		}
 		started = attempt.Ended
+		failed := w.Judge(t.Context(), a, running, started, started.Add(time.Second)).Failed()
 		u := w.Judge(t.Context(), a, running, started, started.Add(13*time.Second))
-		loops := u.Failed() && u.Crashes == count && u.Message == "KEY is not set\nweb exited"
+		loops := failed && !u.Failed() && u.Crashes == count && u.Message == "KEY is not set\nweb exited"
 		if loops != (count > 1) || u.Ready() == loops {
 			t.Errorf("after %d crashes: %+v", count, u)
 		}

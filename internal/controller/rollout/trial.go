@@ -27,7 +27,7 @@ func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (
 		crashes[versionOf(a)] = count
 		unreachable := u.Sub == api.SubLoopback && state.GivesUpEarly(service)
 		tooLong := (u.Failed() || j.failing.runs(a)) && failing.continued(j.failing, a) > patienceOf(service)
-		if u.Failed() && (loops || unreachable || tooLong) {
+		if loops || unreachable || (tooLong && u.Failed()) {
 			unit, of, found = u, a, true
 		}
 		// An instance that waits for its port or for its first health check may never fail.
@@ -89,8 +89,8 @@ func (j *Judge) probation(s state.State, a api.Assignment, ops []plan.Operation)
 	switch {
 	case !listens, j.failing.runs(a):
 		return plan.Probation
-	case slices.ContainsFunc(ops, stopsAnother):
-		return plan.HandoverProbation
+	case len(a.Instance.SitePorts) > 0, slices.ContainsFunc(ops, stopsAnother):
+		return plan.ServingProbation
 	}
 	return plan.ShortProbation
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/plan"
 )
 
@@ -53,7 +54,7 @@ func TestLengthOfProbation(t *testing.T) {
 		want       time.Duration
 	}{
 		{"0.4.0", "running", nil, plan.ShortProbation},
-		{"0.4.0", "running", []plan.Operation{{Kind: plan.Delete, Assignment: web}}, plan.HandoverProbation},
+		{"0.4.0", "running", []plan.Operation{{Kind: plan.Delete, Assignment: web}}, plan.ServingProbation},
 		{"0.4.0", api.SubClosed, nil, plan.Probation},
 		{"0.3.0", "running", nil, plan.Probation},
 	} {
@@ -63,6 +64,37 @@ func TestLengthOfProbation(t *testing.T) {
 		s.Report("web", "active", c.sub, "")
 		if got := new(Judge).probation(s.State, web, c.left); got != c.want {
 			t.Errorf("agent %s, %s, %d changes left: got %s, want %s", c.agent, c.sub, len(c.left), got, c.want)
+		}
+	}
+	s.State.Nodes = lists.Map(s.State.Nodes, func(n api.NodeRecord) api.NodeRecord {
+		n.Version = "0.4.0"
+		return n
+	})
+	web.Instance.SitePorts = []int{80}
+	if got := new(Judge).probation(s.State, web, nil); got != plan.ServingProbation {
+		t.Errorf("with a host: got %s", got)
+	}
+}
+
+func TestWhatExcusesCrashes(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sub       string
+		dependsOn []api.Dependency
+		want      int
+	}{
+		"a worker that never listens": {api.SubClosed, nil, 3},
+		"an API that still boots":     {api.SubClosed, []api.Dependency{{Service: "db"}}, 0},
+		"a dependency without ports":  {"running", []api.Dependency{{Service: "db"}}, 0},
+	} {
+		s := updateOfWeb(t)
+		s.Step(0)
+		s.Report("db", "active", c.sub, "")
+		other, web := &s.State.Deployment.Services[0], s.State.Deployment.Services[1]
+		other.Origin = &api.Origin{Sources: "one build"}
+		web.Origin, web.DependsOn = other.Origin, c.dependsOn
+		if got := s.State.OwnCrashes(web, api.UnitStatus{Crashes: 3}); got != c.want {
+			t.Errorf("%s: %d crashes count, want %d", name, got, c.want)
 		}
 	}
 }

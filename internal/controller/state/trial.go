@@ -29,8 +29,8 @@ func (s State) OwnCrashes(service api.Service, u api.UnitStatus) int {
 			return false
 		case other != nil && a.Once():
 			return other.Trigger.Once()
-		case other != nil && unit.Sub == api.SubClosed: // a worker has the ports of the app's image, and never opens them
-			return other.Image != service.Image && unit.Cause == ""
+		case other != nil && unit.Ready() && mayStillBoot(*other, unit, service):
+			return true
 		}
 		return !kind.Units(s.Units).Done(a)
 	}
@@ -38,4 +38,24 @@ func (s State) OwnCrashes(service api.Service, u api.UnitStatus) int {
 		return 0
 	}
 	return u.Crashes
+}
+
+// mayStillBoot reports whether a client may be waiting for an instance that counts as ready.
+func mayStillBoot(s api.Service, u api.UnitStatus, client api.Service) bool {
+	closed := u.Sub == api.SubClosed && u.Cause == "" // with a cause, its agent has waited already
+	switch {
+	case s.Health != nil, s.Check != nil:
+		return false
+	case slices.ContainsFunc(client.DependsOn, func(d api.Dependency) bool { return d.Service == s.Name }):
+		return closed || len(s.Ports) == 0
+	}
+	return closed && programOf(s) != programOf(client) // a worker has the ports of the app's image, and never opens them
+}
+
+// programOf returns the same text for services with the same image or build.
+func programOf(s api.Service) string {
+	if s.Origin != nil && s.Origin.Sources != "" {
+		return s.Origin.Sources
+	}
+	return s.Image
 }

@@ -6,9 +6,9 @@ import "time"
 const (
 	// Probation is for an instance that does not listen. Nothing shows when it has booted.
 	Probation = 10 * time.Second
-	// HandoverProbation is for an instance that listens, before it lets an old one stop.
-	HandoverProbation = 5 * time.Second
-	// ShortProbation is for the last instance that listens. Many programs open their port before their database.
+	// ServingProbation is for an instance that listens, if it has a host or lets an old instance stop.
+	ServingProbation = 5 * time.Second
+	// ShortProbation is for other instances that listen. Many programs open their port before their database.
 	ShortProbation = time.Second
 )
 

@@ -120,7 +120,7 @@ func newEnvironmentTrial(services []api.Service) *environmentTrial {
 		switch {
 		case s.Instances == 0, s.Health != nil, s.Check != nil:
 		case len(s.Sites) > 0:
-			t.probation = max(t.probation, plan.ShortProbation)
+			t.probation = max(t.probation, plan.ServingProbation)
 		default:
 			t.probation = plan.Probation
 		}
