@@ -48,11 +48,27 @@ func ports(d api.Deployment) []kind.Port {
 }
 
 func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
-	for _, p := range slices.Concat(Problems(d.Services), ConsoleClashes(d.Services, d.ConsoleHost()), Uncertified(d)) {
+	clashes := slices.Concat(ConsoleClashes(d.Services, d.ConsoleHost()), takenHosts(d))
+	for _, p := range slices.Concat(Problems(d.Services), clashes, Uncertified(d)) {
 		out = append(out, fmt.Sprintf("service %q %s", p.Service, p.Text))
 	}
 	if problem := issuerOf(d).problem(d.Endpoint.Platform); problem != "" {
 		out = append(out, problem)
+	}
+	return out
+}
+
+// takenHosts returns the hosts of environments that the stack's own services have too. With a path of such a host, an
+// environment would get the cookies of its users.
+func takenHosts(d api.Deployment) (out []Problem) {
+	own := api.Hosts(d.OwnServices())
+	for _, s := range d.Services {
+		for _, host := range api.Hosts([]api.Service{s}) {
+			if s.OfEnvironment != "" && slices.Contains(own, host) {
+				text := fmt.Sprintf("has %s, which is a host of the stack: environment %s needs another name", host, s.OfEnvironment)
+				out = append(out, Problem{Service: s.Name, Text: text})
+			}
+		}
 	}
 	return out
 }

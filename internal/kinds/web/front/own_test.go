@@ -142,3 +142,15 @@ func TestOrdered(t *testing.T) {
 		}
 	}
 }
+
+func TestEnvironmentTakesNoPathOfTheStack(t *testing.T) {
+	t.Parallel()
+	got := obstacles(api.Deployment{Services: []api.Service{
+		{Name: "web", Sites: []api.Site{{Host: "www.a.test"}}},
+		{Name: "www-web", OfEnvironment: "www", Sites: []api.Site{{Host: "www.a.test", Path: "/login"}}},
+	}}, nil)
+	const want = `service "www-web" has www.a.test, which is a host of the stack: environment www needs another name`
+	if len(got) != 1 || got[0] != want {
+		t.Errorf("got %q", got)
+	}
+}
