@@ -30,6 +30,10 @@ func TestAdapt(t *testing.T) {
 		"a needed extension":  "CREATE EXTENSION IF NOT EXISTS postgis WITH SCHEMA public;\n",
 		"policies": "✗CREATE POLICY a ON b.c FOR SELECT TO d, \"e f\" USING (true);\n" +
 			"CREATE POLICY a ON b.d TO PUBLIC;\nCREATE POLICY a ON b.e USING (f SIMILAR TO g);\n",
+		"a forced policy": "ALTER TABLE ONLY b.c FORCE ROW LEVEL SECURITY;\nCREATE POLICY a ON b.c TO d USING (e);\n",
+		"objects on an extension's table": "✗CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA pg_catalog;\n" +
+			"✗CREATE POLICY job_1 ON cron.job USING (true);\n✗CREATE INDEX job_2 ON cron.job (a);\n" +
+			"CREATE INDEX job_3 ON public.job (a);\n",
 		"a transaction": "BEGIN;\nSELECT 1;\nCOMMIT;\n",
 		"clean and create": first + "✗\\restrict abc\n✗DROP TABLE a;\n-- Name: a\n✗CREATE DATABASE a LOCALE = 'C';\n" +
 			"✗\\connect a\n✗\\connect a\nALTER TABLE a ADD b int;\n" + last + "✗\\unrestrict abc\n",

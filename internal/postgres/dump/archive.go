@@ -15,6 +15,7 @@ const (
 	enterWork   = `mkdir -p "$work/$2"; cd "$work/$2"` + "\n"
 	storeFile   = enterWork + `cat >archive`
 	storeFolder = enterWork + `mkdir files; tar --extract --directory=files; cat >/dev/null
+[ -z "$(find files ! -type f ! -type d)" ] || { echo "a dump must not contain links" >&2; exit 1; }
 mapfile -t found < <(find files -name toc.dat -printf '%h\n')
 [ ${#found[@]} = 1 ] || { echo "the tar file must have one dump, with its toc.dat" >&2; exit 1; }
 mv "${found[0]}" archive`

@@ -16,6 +16,7 @@ type filter struct {
 	settings       []setting
 	skippedSchemas []string // of the extensions that are left out
 	foreignTables  []string
+	forcedTables   []string // whose policies also apply to their owner
 }
 
 // target is what a filter must know about the new server.
@@ -60,6 +61,7 @@ var rules = []struct {
 	{statement(`(?:ALTER|DROP|COMMENT ON) ` + privileged + `\b`), (*filter).drop},
 	{statement(`CREATE FOREIGN TABLE (<name>\.<name>)`), (*filter).foreignTable},
 	{statement(`CREATE EXTENSION IF NOT EXISTS (<name>) WITH SCHEMA (<name>);`), (*filter).extension},
+	{statement(`ALTER TABLE (?:ONLY )?(<name>\.<name>) FORCE ROW LEVEL SECURITY`), (*filter).forcedTable},
 	{statement(`CREATE POLICY (<name> ON <name>\.<name>)(?: AS \w+)?(?: FOR \w+)? TO (<name>(?:, <name>)*)`),
 		(*filter).policy},
 	{statement(`COMMENT ON POLICY (<name> ON <name>\.<name>)`), (*filter).policyComment},
@@ -67,7 +69,8 @@ var rules = []struct {
 }
 
 // subject matches the object that a statement is about, and its schema.
-var subject = statement(`(?:SELECT pg_catalog\.setval\('|[a-z ]+ )((<name>)\.<name>)`)
+var subject = statement(`(?:SELECT pg_catalog\.setval\('|` +
+	`CREATE (?:POLICY|TRIGGER|(?:UNIQUE )?INDEX) <name>[^;(]*? ON (?:ONLY )?|[a-z ]+ )((<name>)\.<name>)`)
 
 // apply returns what runs in place of a statement, or "".
 func (f *filter) apply(sql string) string {
@@ -116,8 +119,17 @@ func (f *filter) foreignTable(_ string, found []string) string {
 
 var anyName = regexp.MustCompile(sqlName)
 
-// policy leaves out a policy that would apply to no role of this server.
+func (f *filter) forcedTable(sql string, found []string) string {
+	f.forcedTables = append(f.forcedTables, found[1])
+	return sql
+}
+
+// policy leaves out a policy that would apply to no role of this server. One that may have limited the old owner stays,
+// and fails the import. Without it, the app would see other rows.
 func (f *filter) policy(sql string, found []string) string {
+	if slices.ContainsFunc(f.forcedTables, func(table string) bool { return strings.HasSuffix(found[1], " "+table) }) {
+		return sql
+	}
 	builtIn := []string{"public", "current_user", "current_role", "session_user"}
 	for _, role := range lists.Map(anyName.FindAllString(found[2], -1), unquoted) {
 		if slices.Contains(f.Roles, role) || slices.Contains(builtIn, role) {

@@ -34,6 +34,7 @@ pg_dump old -f custom -Fc --exclude-schema=heroku_ext --quote-all-identifiers
 pg_dump old -f tar -Ft
 pg_dump old -f folder -Fd --jobs=2
 tar -czf folder.tar.gz folder
+ln -s /etc/hostname 1.dat; tar -cf linked.tar folder 1.dat; rm 1.dat
 pg_dump old -f sql.zst --create --compress=zstd --clean --if-exists --quote-all-identifiers --verbose
 pg_dump old -f sql.lz4 --create --compress=lz4 --column-inserts --use-set-session-authorization --encoding=LATIN1
 { printf '\357\273\277'; pg_dump old --clean | sed 's/$/\r/'; } >windows.sql
@@ -105,7 +106,11 @@ func TestDumpsOfHostedServers(t *testing.T) {
 			}
 		})
 	}
-	_, err := shopIn(container).Import(t.Context(), sourceAt(t, filepath.Join(dumps, "partial")))
+	_, err := shopIn(container).Import(t.Context(), sourceAt(t, filepath.Join(dumps, "linked.tar")))
+	if err == nil || !strings.Contains(err.Error(), "must not contain links") {
+		t.Errorf("a dump with a link to a file of the server gives %v", err)
+	}
+	_, err = shopIn(container).Import(t.Context(), sourceAt(t, filepath.Join(dumps, "partial")))
 	if err == nil || !strings.Contains(err.Error(), "nothing was changed: table people: ERROR") {
 		t.Errorf("a partial dump gives %v", err)
 	}
