@@ -113,7 +113,7 @@ func TestDigitalOceanDisks(t *testing.T) {
 	if !maps.Equal(attached, disks) {
 		t.Errorf("the new droplets have the disks %v, want %v", attached, disks)
 	}
-	s.deploys(v, api.Disk{ID: disks["disk-data-2"], Device: "/dev/disk/by-id/scsi-0DO_Volume_devctl-digitalocean-disk-data-2-10-20-0-0-20", GiB: 30})
+	s.deploys(v, api.Disk{ID: disks["disk-data-2"], Device: "/dev/disk/by-id/scsi-0DO_Volume_devctl-digitalocean-disk-data-2-10-60-0-0-20", GiB: 30})
 
 	s.world.Calls()
 	v = v.edit(t, "10.60.0.0/20", "10.21.0.0/20")

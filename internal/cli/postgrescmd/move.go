@@ -169,6 +169,7 @@ func runDump(ctx context.Context, d *session.Session, name, path string) error {
 	db.Progress = showBytes(show, 0)
 	err = atomicfile.Fill(path, 0o600, func(file *os.File) error { return db.Dump(ctx, path, file) })
 	if err == nil {
+		d.KeepOutOfGit(path)
 		show.Done("Dumped " + name + " to " + path)
 	}
 	return err

@@ -142,6 +142,7 @@ func runVolumeExport(ctx context.Context, d *session.Session, name, file string)
 		if err := known.Copy(ctx, v, file); err != nil {
 			return err
 		}
+		d.KeepOutOfGit(file)
 		d.Say("Copied volume %s to %s.", name, file)
 		return nil
 	})

@@ -44,6 +44,7 @@ func runStackExport(ctx context.Context, d *session.Session, file string) error 
 	if err := atomicfile.Write(file, data, 0o600); err != nil {
 		return fmt.Errorf("export stack %q: %w", d.Global.Stack, err)
 	}
+	d.KeepOutOfGit(file)
 	d.Say("Wrote the state of stack %s to %s.", d.Global.Stack, file)
 	return nil
 }
