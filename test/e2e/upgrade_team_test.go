@@ -23,6 +23,7 @@ volumes: {data: , pages: {x-devctl: {replicated: true}}}`, 1)
 type wikiUsers struct {
 	tab     *browser.Tab
 	commits *committers
+	first   string // of two words, as the release's database sorts them
 }
 
 // useWiki writes a file, signs in, takes a backup, and keeps committing.
@@ -37,6 +38,7 @@ func useWiki(t *testing.T, old *stack) *wikiUsers {
 		commits: startCommitters(t, server.URL, old.address(21), old.address(22)),
 		tab:     browser.Start(t, old.endpoint(), browser.AnyCertificate).Open(t, "about:blank", 1000),
 	}
+	u.first = u.sortsFirst(t)
 	old.must(t, "exec", "wiki-1", "--", "/app", "note", "a shared page")
 	old.must(t, "access", "grant", "alice", "--file", "alice.json")
 	u.signIn(t, old)
@@ -73,8 +75,18 @@ func (u *wikiUsers) check(t *testing.T, s *stack) {
 		s.awaitOutput(t, "a shared page", "exec", instance, "--", "/app", "get", "http://127.0.0.1:8080/note")
 	}
 	u.commits.check(t)
-	if got, err := query(u.commits.url, "SELECT least('apple', 'Zebra')"); err != nil || got[0] != "Zebra" {
-		t.Errorf("the database sorts %v first: %v", got, err)
+	if got := u.sortsFirst(t); got != u.first {
+		t.Errorf("the database sorts %s first, and before the upgrade %s", got, u.first)
 	}
 	u.signIn(t, s)
+}
+
+// sortsFirst shows the database's locale: C.UTF-8 in 0.2.0, and en_US since 0.3.0.
+func (u *wikiUsers) sortsFirst(t *testing.T) string {
+	t.Helper()
+	got, err := query(u.commits.url, "SELECT least('apple', 'Zebra')")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got[0]
 }
