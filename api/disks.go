@@ -33,7 +33,7 @@ func SplitLocation(location string) (node, disk string) {
 // VolumeNodes returns the nodes that can have volumes: the workers of a local stack, or a cloud's data nodes with a disk.
 func (d *Deployment) VolumeNodes() []Identity {
 	return slices.DeleteFunc(slices.Clone(d.Nodes), func(n Identity) bool {
-		if d.Endpoint.Platform.Cloud() {
+		if d.Facts().Disks {
 			return d.Disks[n.Name].ID == ""
 		}
 		return n.Role != RoleWorker
@@ -42,7 +42,7 @@ func (d *Deployment) VolumeNodes() []Identity {
 
 // VolumeHost returns what messages call one of the VolumeNodes.
 func (d *Deployment) VolumeHost() string {
-	if d != nil && d.Endpoint.Platform.Cloud() {
+	if d != nil && d.Facts().Disks {
 		return "data node"
 	}
 	return "worker"

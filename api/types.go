@@ -33,11 +33,19 @@ func Roles() []Role { return []Role{RoleMain, RoleWorker, RoleData} }
 // Platform is where the machines run. It determines how they get what their configuration does not contain.
 type Platform string
 
-// PlatformLocal is Docker on this machine. The other platforms are the clouds in package facts.
-const PlatformLocal Platform = "local"
+// The other platforms are the clouds in package facts.
+const (
+	PlatformLocal   Platform = facts.Local   // Docker on this machine
+	PlatformServers Platform = facts.Servers // the user's own machines
+)
+
+// Facts returns what is true on the platform.
+func (p Platform) Facts() facts.Provider { return facts.For(p) }
 
 // Cloud reports whether the machines run Fedora CoreOS in a cloud.
-func (p Platform) Cloud() bool { return facts.Of(p).Name != "" }
+//
+// Deprecated: Use Facts.
+func (p Platform) Cloud() bool { return p.Facts().CoreOS }
 
 // ResourceName returns the name of a resource in a cloud or in Docker: devctl-<stack>, followed by the parts.
 func ResourceName(stack string, part ...string) string {
@@ -65,6 +73,8 @@ type Identity struct {
 	Role    Role   `json:"role"`
 	Zone    string `json:"zone"`
 	Address string `json:"address"` // IPv4, without prefix length
+	// Works is set on a main node that is also a worker. See Has.
+	Works bool `json:"works,omitempty"`
 }
 
 // Peer is a main node, as the other main nodes must know it before discovery works.
@@ -213,6 +223,9 @@ type Deployment struct {
 	// Scaled is what the load has changed. The controllers add it.
 	Scaled Scaled `json:"-"`
 }
+
+// Facts returns what is true on the stack's platform.
+func (d *Deployment) Facts() facts.Provider { return d.Endpoint.Platform.Facts() }
 
 // Service returns the service with the given name, or nil.
 func (d *Deployment) Service(name string) *Service {

@@ -33,6 +33,7 @@ type RoleConfig struct {
 	Mains     []api.Peer   // all main nodes; without addresses on DigitalOcean, where they are only known later
 	EtcdImage string       // container image reference; main nodes only
 	SSHKeys   []string     // authorized_keys lines of user core
+	Works     bool         // see api.Identity
 
 	// The other fields are only for clouds.
 
@@ -112,13 +113,14 @@ func Role(c RoleConfig) (Rendered, error) {
 		keys := slices.Sorted(slices.Values(c.SSHKeys))
 		out.Passwd = &passwd{Users: []user{{Name: "core", SSHAuthorizedKeys: slices.Compact(keys)}}}
 	}
-	for _, u := range units.Node(c.Role, units.NodeArgs{Platform: c.Platform, EtcdImage: c.EtcdImage, Images: c.Images}) {
+	args := units.NodeArgs{Platform: c.Platform, EtcdImage: c.EtcdImage, Images: c.Images, Works: c.Works}
+	for _, u := range units.Node(c.Role, args) {
 		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: u.Name, Enabled: true, Contents: u.Text})
 	}
-	if c.Role == api.RoleWorker || c.Role == api.RoleData && c.Platform.Cloud() {
+	if args.RunsServices(c.Role) {
 		addNetwork(&out)
 	}
-	if c.Platform.Cloud() {
+	if c.Platform.Facts().CoreOS {
 		if err := addCloud(&out, c); err != nil {
 			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
 		}
@@ -209,11 +211,16 @@ func clusterEnv(c RoleConfig) (string, error) {
 		peers = append(peers, m.Name+"="+m.Address)
 	}
 	mains := []string{"DEVCTL_MAINS", strings.Join(peers, ",")}
+	if c.Works {
+		mains = append(mains, "DEVCTL_WORKS", "true")
+	}
 	switch {
 	case c.Platform == "" || c.Platform == api.PlatformLocal:
 		return env(mains...)
-	case !c.Platform.Cloud():
+	case !c.Platform.Facts().Remote:
 		return "", fmt.Errorf("unknown platform %q: must be %s, %s", c.Platform, api.PlatformLocal, strings.Join(facts.Names(), " or "))
+	case !c.Platform.Facts().OwnBucket:
+		return env(append(mains, "DEVCTL_PLATFORM", string(c.Platform))...)
 	case !facts.Of(c.Platform).FixedMains:
 		mains = []string{"DEVCTL_MAIN_NAMES", strings.Join(names, ",")}
 	}

@@ -67,7 +67,7 @@ func (l *loader) validateMail(d api.Deployment) {
 	if l.spec.source.has(alarms.SettingMailUser) && l.sound(alarms.SettingMailTLS) && !kind.Value[bool](d, alarms.SettingMailTLS) {
 		l.invalid(alarms.SettingMailTLS, false, "must be true with a user, to protect the password")
 	}
-	if port := alarms.MailPort(d); port != 0 && l.spec.cloud() && l.sound(egressKey) && len(l.spec.Egress[l.spec.Egress.KeyOfTCP(port)]) == 0 {
+	if port := alarms.MailPort(d); port != 0 && l.spec.Facts().LimitsEgress && l.sound(egressKey) && len(l.spec.Egress[l.spec.Egress.KeyOfTCP(port)]) == 0 {
 		l.refuse(alarms.SettingMailServer, "has a port that the firewall blocks: add `%d: [0.0.0.0/0]` to %s", port, egressKey)
 	}
 }

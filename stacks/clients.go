@@ -61,7 +61,7 @@ func (l *loader) validateClients() {
 	if len(all) == 0 || !l.sound("devctl:provider") {
 		return
 	}
-	if !l.spec.cloud() {
+	if !l.spec.Facts().Firewall {
 		l.invalid(portCIDRsKey, "given", "must be left out on the local provider, whose endpoint only this machine reaches")
 		return
 	}

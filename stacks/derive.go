@@ -111,8 +111,11 @@ func (s *Spec) zones() []components.Zone {
 	return zones
 }
 
-// cloud reports whether the stack runs in a cloud, where the number of workers varies.
-func (s *Spec) cloud() bool { return s.Provider != ProviderLocal }
+// Facts returns what is true for the stack's provider.
+func (s *Spec) Facts() facts.Provider { return facts.For(s.Provider) }
+
+// MainsWork reports whether the stack has no workers, so that its main nodes do their work.
+func (s *Spec) MainsWork() bool { return s.Nodes.Worker.Min == 0 && !s.Facts().ElasticWorkers }
 
 // Size returns the minimum number of nodes: Identities and the workers that choose their own names.
 func (s *Spec) Size() int { return s.Nodes.Main.Count + s.Nodes.Worker.Min + s.Nodes.Data.Count }
@@ -126,7 +129,7 @@ func (s *Spec) Identities() []api.Identity {
 // workers, because their names depend on their machines. On DigitalOcean addresses are empty, because the cloud assigns
 // them.
 func (s *Spec) Group(role api.Role) []api.Identity {
-	if role == api.RoleWorker && s.cloud() {
+	if role == api.RoleWorker && s.Facts().ElasticWorkers {
 		return nil
 	}
 	size := map[api.Role]int{api.RoleMain: s.Nodes.Main.Count, api.RoleWorker: s.Nodes.Worker.Min, api.RoleData: s.Nodes.Data.Count}[role]
@@ -140,6 +143,7 @@ func (s *Spec) slots(role api.Role, size int) []api.Identity {
 	nodes := make([]api.Identity, size)
 	for i, zone := range s.zonesOf(role, size) {
 		nodes[i] = api.Identity{Stack: s.Stack, Name: NodeName(role, i), Role: role, Zone: zone}
+		nodes[i].Works = role == api.RoleMain && s.MainsWork()
 		if s.Provider != ProviderDigitalOcean {
 			nodes[i].Address = plan.zone(parts[zone]).at(offset + i + 1)
 		}
@@ -165,7 +169,7 @@ func (s *Spec) EndpointName() string {
 // EndpointAddress returns the IPv4 address that moves between the load balancers. It is empty on clouds, which assign
 // the address.
 func (s *Spec) EndpointAddress() string {
-	if s.Endpoint.Address != "" || s.cloud() {
+	if s.Endpoint.Address != "" || s.Facts().MappedEndpoint {
 		return s.Endpoint.Address
 	}
 	return s.plan().at(endpointOffset)
@@ -214,10 +218,16 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 	slices.SortFunc(nodes, func(a, b api.Identity) int { return cmp.Compare(a.Name, b.Name) })
 	endpoint := api.EndpointSpec{Address: s.EndpointAddress(), Prefix: s.plan().Bits(), RouterID: routerID, TrustedProxies: s.Endpoint.TrustedProxies}
 	var workers *api.ElasticWorkers
-	if s.cloud() {
-		images.Source = s.BucketURL() + "/" + components.FolderImages
-		endpoint.Platform = api.Platform(s.Provider)
+	if s.Facts().ElasticWorkers {
 		workers = &api.ElasticWorkers{Network: s.Network.CIDR, Min: s.Nodes.Worker.Min}
+	}
+	if s.Facts().OwnBucket {
+		images.Source = s.BucketURL() + "/" + components.FolderImages
+	}
+	if s.Facts().Remote {
+		endpoint.Platform = api.Platform(s.Provider)
+	}
+	if s.Facts().Rented {
 		if out != nil {
 			endpoint.Address = out.endpoint().Address
 			for i, node := range nodes {
@@ -255,6 +265,9 @@ func (s *Spec) wanted() api.Deployment {
 	}
 	balancer := api.BalancerSpec{Instances: min(balancers, s.Nodes.Worker.Min), Port: s.EndpointPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
 	balancer.Shards = s.ShardPorts()
+	if s.MainsWork() {
+		balancer.Instances = s.Nodes.Main.Count
+	}
 	return api.Deployment{
 		Stack:    s.Stack,
 		Redis:    redis,
@@ -284,7 +297,7 @@ func (s *Spec) disks(out *Outputs) map[string]api.Disk {
 // ShardPorts returns how many shards have their own port at the endpoint, from api.RedisPort(1). There are none if clients connect
 // to the members directly. Those are not reachable on clouds, and have no TLS.
 func (s *Spec) ShardPorts() int {
-	if s.cloud() || s.Endpoint.TLS != "" {
+	if s.Facts().Firewall || s.Endpoint.TLS != "" {
 		return s.Redis.Shards
 	}
 	return 0

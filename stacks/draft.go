@@ -19,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/internal/base/textfile"
 )
@@ -127,7 +128,7 @@ func (p *Project) textOf(r Request) ([]byte, error) {
 		*Spec
 		App                 App
 		Cloud, Hosts, Small bool
-	}{example, r.App, example.cloud(), len(r.App.hosts()) > 0, r.preset(example) == PresetSmall && !r.App.Redis})
+	}{example, r.App, example.Facts().Rented, len(r.App.hosts()) > 0, r.preset(example) == PresetSmall && !r.App.Redis})
 	return derived.Bytes(), err
 }
 
@@ -138,8 +139,10 @@ func (d *Draft) separate(config *yaml.Node, model *Spec, r Request) error {
 		return err
 	}
 	d.CIDR, d.Domain = network.String(), cmp.Or(r.Answers.Domain, d.Stack+".devctl.test")
-	if model.cloud() {
+	if model.Facts().Remote {
 		d.Domain = cmp.Or(r.Answers.Domain, d.Stack+"."+cmp.Or(model.DigitalOcean.HostedZone, exampleDomain))
+	}
+	if model.Facts().OwnBucket {
 		setKey(config, namespace+model.Provider+".bucket", newBucket(d.Stack))
 	}
 	setKey(config, "devctl:network.cidr", d.CIDR)
@@ -159,7 +162,7 @@ func (d *Draft) separate(config *yaml.Node, model *Spec, r Request) error {
 }
 
 func (d *Draft) network(model *Spec, taken []netip.Prefix) (netip.Prefix, error) {
-	if model.cloud() {
+	if model.Facts().Remote {
 		return d.project.freeNetwork(d.Stack, model)
 	}
 	others, err := d.project.networksBeside(d.Stack)
@@ -176,7 +179,7 @@ func newBucket(stack string) string {
 }
 
 func (a Answers) apply(config *yaml.Node, model *Spec) error {
-	if !model.cloud() && a.Region+a.HostedZone != "" {
+	if !model.Facts().Rented && a.Region+a.HostedZone != "" {
 		return errors.New("a local stack has no region and no hosted zone")
 	}
 	if a.State != "" && a.State == a.Backups {
@@ -205,7 +208,7 @@ func (a Answers) apply(config *yaml.Node, model *Spec) error {
 // backendURL returns the URL for the name of a bucket. It returns other values as they are.
 func backendURL(provider, region, state string) string {
 	switch {
-	case state == "" || strings.Contains(state, "://") || provider == ProviderLocal:
+	case state == "" || strings.Contains(state, "://") || !facts.For(provider).Rented:
 		return state
 	case provider == ProviderDigitalOcean:
 		return fmt.Sprintf("s3://%s?region=%s&endpoint=https://%[2]s.digitaloceanspaces.com", state, region)
@@ -266,10 +269,10 @@ func (d *Draft) finish(config *yaml.Node) (err error) {
 		d.Edit = append(d.Edit, EditedNext{Key: p.Path, Line: p.Line, Doc: p.Message})
 	}
 	region, _ := d.Spec.Bucket()
-	if d.Spec.cloud() && d.Spec.Backups.Bucket == "" {
+	if d.Spec.Facts().BackupBucket && d.Spec.Backups.Bucket == "" {
 		d.suggest("devctl:backups.bucket", "BUCKET", "without it, the stack has no backups")
 	}
-	if d.Spec.cloud() && d.Spec.State.Backend == "" {
+	if d.Spec.Facts().Remote && d.Spec.State.Backend == "" {
 		d.suggest("devctl:state.backend", backendURL(d.Spec.Provider, region, "BUCKET"), "without it, only this machine has the state")
 	}
 	return nil

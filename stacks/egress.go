@@ -58,7 +58,7 @@ func (l *loader) validateEgress() {
 
 // Notes returns what may surprise users who have run the stack's services on a laptop.
 func (s *Spec) Notes() []Problem {
-	if !s.cloud() || len(s.Services) == 0 || s.Egress != nil {
+	if !s.Facts().LimitsEgress || len(s.Services) == 0 || s.Egress != nil {
 		return nil
 	}
 	return []Problem{s.source.problem("devctl:services", "", "without devctl:egress, containers reach at most HTTPS and DNS outside the stack")}

@@ -209,7 +209,7 @@ func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error)
 		return own, nil
 	}
 	pool := localRanges
-	if example.Provider != ProviderLocal {
+	if example.Facts().Remote {
 		pool = netip.MustParsePrefix("10.0.0.0/8")
 	}
 	free, found := freeRange(pool, own.Bits(), taken)

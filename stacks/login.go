@@ -60,7 +60,7 @@ func (l *loader) validateLogin() {
 	}
 	switch issuer := l.spec.LoginIssuer(); {
 	case !l.sound(login.SettingIssuer):
-	case l.spec.cloud() && strings.HasPrefix(issuer, "http:"):
+	case l.spec.Facts().Remote && strings.HasPrefix(issuer, "http:"):
 		l.invalid(login.SettingIssuer, issuer, "must start with https, because the controllers send the client secret there")
 	case login.IssuerPort(issuer) == 0:
 		l.invalid(login.SettingIssuer, issuer, "must have a port from 1 to 65535, or none")

@@ -138,7 +138,7 @@ func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 		"statsUrl":    pulumi.Sprintf("%s://%s:%d/stats", api.StatsScheme(s.Endpoint.TLS), endpoint.Address, s.Endpoint.StatsPort),
 		"configs":     from.configs,
 	}
-	if s.cloud() {
+	if s.Facts().MappedEndpoint {
 		outputs["endpointID"] = endpoint.ID
 	}
 	if url := c.Groups[api.RoleMain].Directory; url != "" {

@@ -58,7 +58,7 @@ func (p *Project) CheckVersion() error {
 }
 
 // Private reports whether each user has their own copy of the stack.
-func (s *Spec) Private() bool { return !s.cloud() && s.State.Backend == "" }
+func (s *Spec) Private() bool { return !s.Facts().Remote && s.State.Backend == "" }
 
 // SharingWarnings returns what can go wrong when several people, or several apps, use the backend of a stack.
 func (p *Project) SharingWarnings(s *Spec) (out []Problem) {

@@ -27,7 +27,7 @@ func (s *Spec) Hosts() []string {
 // HostsDeployment returns the part of a deployment that decides about hosts and their certificates.
 func (s *Spec) HostsDeployment(services []api.Service) api.Deployment {
 	d := api.Deployment{Services: services, Settings: s.kindSettings()}
-	if s.cloud() {
+	if s.Facts().Remote {
 		d.Endpoint.Platform = api.Platform(s.Provider)
 	}
 	return d

@@ -22,7 +22,7 @@ const haNodes = 3
 // preset returns the preset to apply, or "" for an example or a copy that stays as it is.
 func (r Request) preset(model *Spec) Preset {
 	switch {
-	case r.Preset != "" || r.From != model.Provider || len(r.App.Parts) == 0 || !model.cloud():
+	case r.Preset != "" || r.From != model.Provider || len(r.App.Parts) == 0 || !model.Facts().Rented:
 		return r.Preset
 	case r.App.Redis:
 		return PresetHA
@@ -83,4 +83,6 @@ func nameUnusualZones(config *yaml.Node) {
 }
 
 // HasEtcdDisk reports whether the first main node of a cloud stack keeps etcd's data on a disk that outlives its machine.
-func (s *Spec) HasEtcdDisk() bool { return s.cloud() && (s.Nodes.Main.Count == 1 || s.KeepEtcdDisk) }
+func (s *Spec) HasEtcdDisk() bool {
+	return s.Facts().Disks && (s.Nodes.Main.Count == 1 || s.KeepEtcdDisk)
+}

@@ -107,7 +107,7 @@ func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud,
 	group.Delegated = canDelegate && s.ManagesMachines()
 	configs := pulumi.StringMap{}
 	for _, role := range api.Roles() {
-		if role == api.RoleData && s.Nodes.Data.Count == 0 {
+		if role == api.RoleData && s.Nodes.Data.Count == 0 || role == api.RoleWorker && s.MainsWork() {
 			continue
 		}
 		config, err := ignition.Role(s.RoleConfig(role, etcdImage, cloud.Boot()))
@@ -149,7 +149,7 @@ func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *
 
 	args.Role, args.Nodes, args.MachineType = role, s.Group(role), s.machineType(role)
 	args.Spares, args.StartsSpares = s.Slots(role)[len(args.Nodes):], role == api.RoleMain && len(s.Spares()) > 0
-	if role == api.RoleWorker && s.cloud() {
+	if role == api.RoleWorker && s.Facts().ElasticWorkers {
 		args.Elastic = &components.Elastic{Min: s.Nodes.Worker.Min, Max: s.Nodes.Worker.Max}
 	}
 	if role == api.RoleData {
@@ -193,6 +193,7 @@ func (s *Spec) RoleConfig(role api.Role, etcdImage string, boot components.Boot)
 	return ignition.RoleConfig{
 		Stack: s.Stack, Role: role, Platform: boot.Platform, Mains: s.Mains(), EtcdImage: etcdImage, SSHKeys: s.SSHKeys,
 		Images: boot.Images, Downloads: boot.Downloads, Registry: boot.Registry, Machine: machine,
+		Works: role == api.RoleMain && s.MainsWork(),
 	}
 }
 

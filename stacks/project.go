@@ -185,7 +185,7 @@ func (p *Project) Load(stack string) (*Spec, error) {
 // Overlaps returns the local stacks of the project that use the same addresses as this one. It ignores stacks with an
 // invalid file, because they cannot be created either.
 func (p *Project) Overlaps(s *Spec) []Problem {
-	if s.Provider != ProviderLocal {
+	if s.Facts().Remote {
 		return nil
 	}
 	names, err := p.Stacks()
@@ -200,7 +200,7 @@ func (p *Project) Overlaps(s *Spec) []Problem {
 			continue
 		}
 		other, err := p.Load(name)
-		if err != nil || other.Provider != ProviderLocal {
+		if err != nil || other.Facts().Remote {
 			continue
 		}
 		taken = append(taken, other.plan().Prefix)

@@ -37,7 +37,7 @@ func (s *Spec) ExampleValues() (out []Problem) {
 			slices.Contains(s.AdminCIDRs, exampleAdmins)},
 		{"devctl:sshKeys", "has the example's key: write your public key", slices.ContainsFunc(s.SSHKeys, isExampleKey)},
 	} {
-		if value.found && s.cloud() {
+		if value.found && s.Facts().Remote {
 			out = append(out, s.source.problem(value.path, "", value.message))
 		}
 	}
@@ -45,7 +45,7 @@ func (s *Spec) ExampleValues() (out []Problem) {
 }
 
 func (s *Spec) exampleDomain() []Problem {
-	if !s.cloud() || s.Domain != s.Stack+"."+exampleDomain {
+	if !s.Facts().Remote || s.Domain != s.Stack+"."+exampleDomain {
 		return nil
 	}
 	return []Problem{s.source.problem("devctl:domain", "", "is the example's domain: write one that you own")}
@@ -77,7 +77,7 @@ func (s *Spec) missingBackups() (out []Problem) {
 	if slices.ContainsFunc(s.Composed, func(service api.Service) bool { return service.Server != "" }) {
 		data = append(data, "the Redis servers")
 	}
-	if s.cloud() && s.Backups.Bucket == "" && len(data) > 0 {
+	if s.Facts().BackupBucket && s.Backups.Bucket == "" && len(data) > 0 {
 		out = append(out, s.source.problem("devctl:backups", "", "is missing, so nothing backs up "+
 			strings.Join(data, " or ")+": create a bucket, and add the line `devctl:backups: {bucket: NAME}`"))
 	}

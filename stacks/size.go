@@ -24,7 +24,7 @@ func (s *Spec) CheckSize(running *api.Deployment) error {
 	switch excess := s.Size() + len(s.Spares()) - max(api.MaxNodes, listed+elastic); {
 	case excess > 0:
 		l.invalid("devctl:nodes.data.count", nodes.Data.Count, "must be at most %d: a stack has at most %d nodes", nodes.Data.Count-excess, api.MaxNodes)
-	case l.spec.cloud() && nodes.Worker.Min > max(room, elastic):
+	case l.spec.Facts().ElasticWorkers && nodes.Worker.Min > max(room, elastic):
 		l.invalid("devctl:nodes.worker.min", nodes.Worker.Min, "must be at most %d, the number of addresses for workers in devctl:network.cidr %s", room, plan)
 	default:
 		return nil

@@ -14,7 +14,7 @@ import (
 // stack, and the data nodes beyond count on AWS.
 func (s *Spec) Spares() []api.Identity {
 	switch worker, data := s.Nodes.Worker, s.Nodes.Data; {
-	case s.Provider == ProviderLocal && worker.Max > worker.Min:
+	case !s.Facts().ElasticWorkers && worker.Max > worker.Min:
 		return s.slots(api.RoleWorker, worker.Max)[worker.Min:]
 	case s.Provider == ProviderAWS && data.Max > data.Count:
 		return s.slots(api.RoleData, data.Max)[data.Count:]
@@ -34,7 +34,7 @@ func (l *loader) validateDataMax() {
 	const path = "devctl:nodes.data.max"
 	switch data := l.spec.Nodes.Data; {
 	case data.Max == 0, !l.sound(path, "devctl:provider", "devctl:nodes.data.count", "devctl:nodes.data.disk", "devctl:network.cidr"):
-	case l.spec.Provider == ProviderLocal:
+	case !l.spec.Facts().Disks:
 		l.invalid(path, data.Max, "must be left out on the local provider, whose workers run the Redis servers: use devctl:nodes.worker.max")
 	case data.Disk == 0:
 		l.invalid(path, data.Max, "must be left out without devctl:nodes.data.disk: on clouds, Redis servers need disks")

@@ -19,7 +19,8 @@ import (
 
 // The providers that a spec can name.
 const (
-	ProviderLocal        = "local"
+	ProviderLocal        = facts.Local
+	ProviderServers      = facts.Servers
 	ProviderAWS          = facts.AWS
 	ProviderDigitalOcean = facts.DigitalOcean
 )
@@ -324,6 +325,9 @@ func (s *Spec) fillIn() {
 		setDefault(&s.Nodes.Worker.Autoscale.CPU, 70)
 	}
 	setDefault(&s.Nodes.Worker.Max, s.Nodes.Worker.Min)
+	if s.MainsWork() && !s.source.has("devctl:redis.shards") {
+		s.Redis.Shards = 0
+	}
 	if s.Redis.Shards == 0 && s.Nodes.Data.Disk == 0 && !s.source.has("devctl:nodes.data.count") {
 		s.Nodes.Data.Count = 0
 	}

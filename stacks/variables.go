@@ -32,7 +32,7 @@ func (s *Spec) SecretsFile() string { return cmp.Or(s.OwnSecretsFile, s.SharedSe
 func (s *Spec) SharedSecretsFile() string { return s.resolve(secretsName(s.Stack)) }
 
 // IsPersonal reports whether each machine creates its own stack from the spec: a local one without a shared state.
-func (s *Spec) IsPersonal() bool { return !s.cloud() && s.State.Backend == "" }
+func (s *Spec) IsPersonal() bool { return !s.Facts().Remote && s.State.Backend == "" }
 
 // IsOwnSecret reports whether a key is one of Secrets.
 func IsOwnSecret(key string) bool {
@@ -52,7 +52,7 @@ func (s *Spec) envFileWarnings() []Problem {
 	own := ownEnvFile(s.Stack)
 	for _, file := range s.ComposeFiles() {
 		dir := filepath.Dir(file)
-		if isFile(filepath.Join(dir, own)) || s.cloud() && isFile(filepath.Join(dir, DefaultEnvFile)) {
+		if isFile(filepath.Join(dir, own)) || s.Facts().Remote && isFile(filepath.Join(dir, DefaultEnvFile)) {
 			return []Problem{s.source.problem("devctl:services", "", fmt.Sprintf(
 				"the stack reads the .env of the machine that deploys it, and not %[1]s: "+
 					"add the line `%[2]s: %[1]s`, or `%[2]s: .env` to keep this", own, envFileKey.path))}

@@ -13,6 +13,12 @@ type NodeArgs struct {
 	Platform  api.Platform // empty for local stacks
 	EtcdImage string       // container image reference; main nodes only
 	Images    string       // URL of the folder with image archives; clouds only
+	Works     bool         // see api.Identity
+}
+
+// RunsServices reports whether the machines of a role run the stack's own services, and their proxy.
+func (a NodeArgs) RunsServices(role api.Role) bool {
+	return role == api.RoleWorker || a.Works || role == api.RoleData && a.Platform.Facts().Disks
 }
 
 // EtcdEnvFile contains the environment variables that `devctld etcd-prepare` sets at every start of etcd. These are
@@ -31,7 +37,7 @@ const (
 // Node returns the units that come with a machine of the given role, in start order.
 func Node(role api.Role, a NodeArgs) []Unit {
 	out := []Unit{a.setup(role)}
-	if role == api.RoleMain && a.Platform.Cloud() {
+	if role == api.RoleMain && a.Platform.Facts().ImageArchives {
 		out = append(out, Image("etcd", a.EtcdImage, a.Images, EtcdName))
 	}
 	if role == api.RoleMain {
@@ -59,10 +65,10 @@ func (a NodeArgs) setup(role api.Role) Unit {
 	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile} // it writes the platform's file itself
 	s.Directory = "devctl"
 	s.hardening = hardening([]string{api.NodePKIDir}, nil)
-	if a.Platform.Cloud() {
+	if a.Platform.Facts().Rented {
 		s.wants = []string{"network-online.target"} // it asks the cloud for the machine's identity
 	}
-	if role == api.RoleWorker || role == api.RoleData && a.Platform.Cloud() { // they run the services' proxy
+	if a.RunsServices(role) {
 		s.StartPre = Command{"+/bin/sh", "-c", "'" + limitRetries + "'"}
 	}
 	return s.Unit(setupUnit)
@@ -114,7 +120,7 @@ func (a NodeArgs) controller() Unit {
 	s.Documentation = "https://etcd.io/docs/v3.7/dev-guide/api_concurrency_reference_v3/"
 	// Do not add After=etcd.service. Without a quorum, the controller still serves and reports that there is none.
 	var writable []string
-	if !a.Platform.Cloud() {
+	if a.Platform.Facts().SnapshotsOnNodes {
 		writable = []string{api.SnapshotsDir} // a separate volume that exists before systemd starts
 	}
 	s.hardening = hardening(writable, nil)

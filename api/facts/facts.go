@@ -1,4 +1,4 @@
-// Package facts says how the clouds differ. It is pure, so nodes and other pure packages can use it.
+// Package facts says how the providers differ. It is pure, so nodes and other pure packages can use it.
 package facts
 
 import "time"

@@ -150,7 +150,7 @@ func Run(outer context.Context, c Config) error {
 			g.Go(func() error { return k.Attend(ctx, n) })
 		}
 	}
-	if c.Platform.Cloud() {
+	if c.Platform.Facts().CoreOS {
 		g.Go(func() error { return followSSHKeys(ctx, cli, c.Log, board.reporter()) })
 	}
 	if c.Identity.Role == api.RoleMain {

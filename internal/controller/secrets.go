@@ -25,7 +25,7 @@ func (l *leader) keepCertificate(ctx context.Context, s state.State) error {
 		return nil
 	}
 	names := append([]string{s.Deployment.Endpoint.Address}, s.Deployment.Endpoint.Names...)
-	if !s.Deployment.Endpoint.Platform.Cloud() {
+	if !s.Deployment.Facts().Remote {
 		names = append(names, "127.0.0.1") // for the clients of a gateway
 	}
 	names = append(names, "localhost") // older versions of pg for Node.js verify this name instead of an IP address

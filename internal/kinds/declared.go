@@ -51,7 +51,7 @@ func Ports(d api.Deployment) []kind.Port {
 // WorkerPorts returns the ports that devctl uses on workers, and for what. The listeners' own ports are not among them.
 func WorkerPorts(d api.Deployment) map[int]string {
 	taken := map[int]string{api.AgentPort: "the agent"}
-	if d.Endpoint.Platform.Cloud() {
+	if d.Facts().WholeMachines {
 		taken[routes.SSHPort] = "SSH"
 	}
 	return addTaken(taken, d, "tcp")
@@ -60,7 +60,7 @@ func WorkerPorts(d api.Deployment) map[int]string {
 // TakenUDP is TakenPorts for UDP.
 func TakenUDP(d api.Deployment) map[int]string {
 	taken := map[int]string{}
-	if d.Endpoint.Platform.Cloud() {
+	if d.Facts().WholeMachines {
 		taken[68] = "the machine's DHCP client"
 	}
 	return addTaken(taken, d, "udp")

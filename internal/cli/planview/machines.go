@@ -226,7 +226,7 @@ const whyZone = "the spec no longer lists the zone"
 
 // wait adds the machines that up keeps: displaced ones, and outdated ones that no other change mentions.
 func (b *builder) wait(outdated []string) {
-	if !api.Platform(b.in.Provider).Cloud() {
+	if !api.Platform(b.in.Provider).Facts().Rented {
 		return
 	}
 	for _, node := range b.in.Displaced {

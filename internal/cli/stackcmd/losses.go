@@ -1,7 +1,6 @@
 package stackcmd
 
 import (
-	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/cli/output"
 	"devctl/stacks"
@@ -9,7 +8,7 @@ import (
 
 // describeLosses says what the loss of each machine means for a cloud stack.
 func describeLosses(spec *stacks.Spec) []string {
-	if !api.Platform(spec.Provider).Cloud() {
+	if !spec.Facts().Rented {
 		return nil
 	}
 	nodes, slots := spec.Nodes, facts.Of(spec.Provider).Slots

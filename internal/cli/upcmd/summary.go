@@ -92,7 +92,7 @@ func urls(endpoint string, s api.ServiceStatus, all []compose.Service) []string 
 
 // renewal says how to replace outdated nodes, one line for each way.
 func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []string {
-	if !api.Platform(provider).Cloud() && len(ops.Outdated(nodes)) > 0 {
+	if !api.Platform(provider).Facts().Rented && len(ops.Outdated(nodes)) > 0 {
 		return []string{d.Command("up") + " replaces them one by one"}
 	}
 	workers := ops.NamesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role == api.RoleWorker })

@@ -224,7 +224,7 @@ func (h API) sshKeysOf(ctx context.Context, req api.AccessRequest) (string, erro
 // PublishSSHKeys stores the keys of the users who have access now, for the agents. These cannot read the list of users. Local
 // nodes have no SSH server.
 func (h API) PublishSSHKeys(ctx context.Context, term *store.Term, s state.State) error {
-	if !s.Deployment.Endpoint.Platform.Cloud() {
+	if !s.Deployment.Facts().CoreOS {
 		return nil
 	}
 	users, err := h.Users(ctx)

@@ -176,7 +176,7 @@ func checkPlace(s state.State, id api.Identity) error {
 		return nil // what other nodes say about their addresses must not keep it out
 	}
 	for name, one := range s.Revoked { // outside a cloud, nothing keeps that node from taking another address
-		if one.Out && strings.HasPrefix(name, string(id.Role)) && !d.Endpoint.Platform.Cloud() {
+		if one.Out && strings.HasPrefix(name, string(id.Role)) && !d.Facts().ChecksSources {
 			return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the access of %s was revoked, so no unknown node of its role can join", name),
 				Hint: fmt.Sprintf("Replace or remove its machine, and run `devctl access revoke %s --renew`.", name)}
 		}

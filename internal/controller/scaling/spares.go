@@ -41,7 +41,7 @@ func nextSpares(s state.State, needed map[string]time.Time, now time.Time) []str
 	}
 	d, current := plan.Sorted(s.Target(), s.Assignments)
 	idle := localSpareIdle
-	if d.Endpoint.Platform.Cloud() {
+	if d.Facts().Rented {
 		idle = cloudSpareIdle
 	}
 	needs := capacity.NeededSpares(d, current, s.Spares)

@@ -29,7 +29,7 @@ func newSpareStack(t *testing.T, platform api.Platform) *spareStack {
 	d := controllertest.Deployment(2, 3)
 	d.Endpoint.Platform, d.Redis.MaxMemory = platform, 0
 	d.Spares = []api.Identity{controllertest.Node(api.RoleWorker, 3, 50), controllertest.Node(api.RoleWorker, 4, 50)}
-	if platform.Cloud() {
+	if platform.Facts().Rented {
 		d.Spares, d.Disks = []api.Identity{controllertest.Node(api.RoleData, 4, 50), controllertest.Node(api.RoleData, 5, 50)}, map[string]api.Disk{}
 		for n := range 5 {
 			d.Disks[fmt.Sprint("data-", n+1)] = api.Disk{ID: fmt.Sprint("vol-", n+1)}

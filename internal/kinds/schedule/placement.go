@@ -60,7 +60,7 @@ func New(d api.Deployment, current []api.Assignment, others Tenants) *Schedule {
 // Run returns the instance for a run of a task. It returns false if no node can run it.
 func (p *Schedule) Run(s api.Service, run api.Run) (Instance, bool) {
 	i := Instance{Service: s, Node: api.Identity{Name: run.Node}, Reach: api.Instance{Run: run.Number}}
-	if len(s.Volumes) > 0 && p.d.Endpoint.Platform.Cloud() {
+	if len(s.Volumes) > 0 && p.d.Facts().Disks {
 		i.Node = append(NodesFor(p.d, s), api.Identity{})[0] // the first with a disk, if there is one
 	}
 	if i.Node.Name = cmp.Or(p.home(s), p.volumes[p.locality[s.Name].Volume], i.Node.Name); i.Node.Name == "" {

@@ -77,7 +77,7 @@ const implicit = "networks: {default: {}}"
 // load reads the files of one project.
 func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	stack := spec.Stack
-	l.cloud = spec.Provider != stacks.ProviderLocal
+	l.remote = spec.Facts().Remote
 	var details types.ConfigDetails
 	var first string
 	for i := range spec.Services {
@@ -166,7 +166,7 @@ type reader struct {
 	notes     []stacks.Problem        // about adapted keys
 	reported  map[stacks.Problem]bool // the problems and notes
 	suspects  []stacks.Problem        // may have caused problems, and are only reported with them
-	cloud     bool
+	remote    bool
 	lacks     bool // a variable or a file is missing on this machine
 }
 

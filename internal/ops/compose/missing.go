@@ -56,7 +56,7 @@ func (l *reader) missingVariable(text string, lookup func(string) (string, bool)
 			return match[1]
 		}
 	}
-	if match := plain.FindStringSubmatch(text); match != nil && l.cloud {
+	if match := plain.FindStringSubmatch(text); match != nil && l.remote {
 		if _, set := lookup(match[1] + match[2]); !set {
 			return match[1] + match[2]
 		}
@@ -151,7 +151,7 @@ func (v *Vault) isKnownSecret(text string) bool {
 
 // PublishOffline is Publish on a machine that may lack the secrets.
 func PublishOffline(spec *stacks.Spec, env []string) error {
-	if spec.Provider == stacks.ProviderLocal {
+	if !spec.Facts().Firewall {
 		return nil
 	}
 	all, err := Load(spec, env, &Vault{Offline: true, StackUnknown: true})

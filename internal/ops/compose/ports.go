@@ -242,7 +242,7 @@ func (l *reader) noteMoves(all []Service, spec *stacks.Spec) {
 
 // Publish adds the ports that the services of a cloud stack publish to its spec, for the firewall.
 func Publish(spec *stacks.Spec, env []string) error {
-	if spec.Provider == stacks.ProviderLocal {
+	if !spec.Facts().Firewall {
 		return nil
 	}
 	all, err := Load(spec, env, &Vault{StackUnknown: true})

@@ -112,7 +112,7 @@ func (l *reader) unset(text, name string) {
 			}
 		})
 	}
-	if !l.cloud {
+	if !l.remote {
 		place.Message = fmt.Sprintf("the variable %s is not set, and counts as empty: write ${%[1]s:?} if it is needed", name)
 		l.addNote(place)
 		l.suspects = append(l.suspects, place)

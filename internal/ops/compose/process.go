@@ -97,7 +97,7 @@ const defaultCPUPeriod = 100_000
 // platform checks that the nodes can run a service.
 func (l *reader) platform(path, platform string) {
 	nodes := "amd64"
-	if !l.cloud {
+	if !l.remote {
 		nodes = runtime.GOARCH
 	}
 	switch parts := strings.Split(strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(platform), "/"); {

@@ -149,7 +149,7 @@ func (l *reader) variables(out *Service, s types.ServiceConfig) {
 		switch {
 		case !containers.VariableName.MatchString(name):
 			l.report(path, "has the name %q, must be letters, digits and underscores", name)
-		case value == nil && l.cloud && l.vault.Partial && l.vault.StackUnknown: // the machine that deploys may set it
+		case value == nil && l.remote && l.vault.Partial && l.vault.StackUnknown: // the machine that deploys may set it
 			into[name] = l.vault.Hide(s.Name, name, l.standIn(name))
 		case value == nil:
 			l.absent(path + "." + name)

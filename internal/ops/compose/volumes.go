@@ -205,7 +205,7 @@ func orReadOnly(volumes ...api.Volume) string {
 
 // HasDisks reports whether the services of a stack can have volumes.
 func HasDisks(spec *stacks.Spec) bool {
-	return spec.Provider == stacks.ProviderLocal || spec.Nodes.Data.Disk > 0
+	return !spec.Facts().Disks || spec.Nodes.Data.Disk > 0
 }
 
 // refuseVolumes reports the volumes of services, for a cloud stack without disks.

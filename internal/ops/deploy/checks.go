@@ -103,7 +103,7 @@ func (d Deploy) checkSettings(ctx context.Context) error {
 		return err
 	}
 	host := d.Spec.ConsoleHost()
-	if _, known := d.Outputs.Records[host]; host != "" && !known && api.Platform(d.Spec.Provider).Cloud() {
+	if _, known := d.Outputs.Records[host]; host != "" && !known && d.Spec.Facts().Firewall {
 		return ops.WithNext(d.refusal("%s is new", api.SettingConsoleHost),
 			"%s opens the firewall for it, and looks after its DNS record", "up")
 	}
@@ -116,7 +116,7 @@ func (d Deploy) checkSettings(ctx context.Context) error {
 // checkIssuerPort refuses a provider that the main nodes of a cloud cannot reach before an update.
 func (d Deploy) checkIssuerPort(ctx context.Context) error {
 	port := login.IssuerPort(d.Spec.LoginIssuer())
-	if port == api.HTTPSPort || !api.Platform(d.Spec.Provider).Cloud() {
+	if port == api.HTTPSPort || !d.Spec.Facts().LimitsEgress {
 		return nil
 	}
 	now, err := d.Running(ctx, d.Stack.API.Assignments)
@@ -204,7 +204,7 @@ func recordOf(host string, out *stacks.Outputs) string { return host + ". A " + 
 
 // warnOfNewHosts names the hosts that are not among those with a known record. Only up creates records.
 func (d Deploy) warnOfNewHosts(services []api.Service, known []string) {
-	if !api.Platform(d.Spec.Provider).Cloud() {
+	if !d.Spec.Facts().Remote {
 		return
 	}
 	for _, host := range api.Hosts(services) {

@@ -44,7 +44,7 @@ func databases(now api.Assigned) (names []string) {
 
 // checkShardPorts refuses new shards on a cloud without an update, because its firewall would block them.
 func checkShardPorts(want api.Deployment, now api.Assigned) error {
-	if want.Endpoint.Platform.Cloud() && want.Redis.Shards > max(now.Deployment.Redis.Shards, api.AssignedShards(now.Assignments)) {
+	if want.Facts().Firewall && want.Redis.Shards > max(now.Deployment.Redis.Shards, api.AssignedShards(now.Assignments)) {
 		return ops.WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: new Redis shards need ports in the firewall", want.Stack), "%s opens them", "up")
 	}
 	return nil

@@ -91,7 +91,7 @@ func (own Services) Namesake(stack string) (project, folder string) {
 	projects, _ := os.ReadDir(all) // there may be none
 	for _, other := range projects {
 		own.Record = func(string) (string, error) { return filepath.Join(all, other.Name(), filepath.Base(file)), nil }
-		if last, _ := own.readRecord(stack); last.Deployment != nil && !last.Deployment.Endpoint.Platform.Cloud() {
+		if last, _ := own.readRecord(stack); last.Deployment != nil && !last.Deployment.Facts().Remote {
 			return other.Name(), last.Project
 		}
 	}

@@ -180,7 +180,7 @@ func (s *Stack) serve(ctx, serving context.Context, o engine.Options, set *image
 		return nil, err
 	}
 	options := standin.Options{Known: answers[string](outputs["images"])} // what the cloud told the last update
-	if api.Platform(s.provider).Cloud() {
+	if api.Platform(s.provider).Facts().Rented {
 		options.Packages = []string{s.provider}
 	}
 	if world {

@@ -9,7 +9,6 @@ import (
 	"text/template"
 
 	"devctl"
-	"devctl/api"
 	"devctl/stacks"
 )
 
@@ -99,7 +98,7 @@ var templates embed.FS
 var functions = template.FuncMap{
 	"join":       strings.Join,
 	"inBucket":   inBucket,
-	"onCloud":    func(s *stacks.Spec) bool { return api.Platform(s.Provider).Cloud() },
+	"onCloud":    func(s *stacks.Spec) bool { return s.Facts().Rented },
 	"hasOpenAPI": func(s *stacks.Spec) bool { return slices.Contains(s.APIRanges(), "0.0.0.0/0") },
 }
 

@@ -31,7 +31,7 @@ func Files(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Id
 func config(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity) string {
 	device := cmp.Or(ep.Interface, "eth0")
 	interval, address, place := "0.2", ep.Address, fmt.Sprintf("/%d dev %s", ep.Prefix, device)
-	if ep.Platform.Cloud() {
+	if ep.Platform.Facts().MappedEndpoint {
 		device = api.DevicePlaceholder
 		interval, address, place = "1", api.EndpointMarker, "/32 dev lo scope host"
 	}

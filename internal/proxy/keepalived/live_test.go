@@ -173,7 +173,7 @@ func pair(t *testing.T, ep api.EndpointSpec) [2]*host {
 		h.conf = filepath.Join(h.dir, "keepalived.conf")
 		content := strings.ReplaceAll(files[0].Content, "/usr/local/bin/check-haproxy", script)
 		content = strings.ReplaceAll(content, api.DevicePlaceholder, "eth0") // as the agent does
-		content = patient(t, content, "advert_int "+map[bool]string{true: "1", false: "0.2"}[ep.Platform.Cloud()], "advert_int 2")
+		content = patient(t, content, "advert_int "+map[bool]string{true: "1", false: "0.2"}[ep.Platform.Facts().MappedEndpoint], "advert_int 2")
 		if err := os.WriteFile(h.conf, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ var Kind = kind.Kind{
 
 // ports keeps the Sentinels' port free. On clouds, they do not run on workers.
 func ports(d api.Deployment) []kind.Port {
-	if d.Endpoint.Platform.Cloud() {
+	if d.Facts().ElasticWorkers {
 		return nil
 	}
 	return []kind.Port{kind.Open("sentinel", api.RoleWorker, api.SentinelPort, api.SentinelPort).Of("Redis Sentinel")}

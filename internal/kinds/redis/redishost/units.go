@@ -77,7 +77,7 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 	var out []api.Identity
 	d.Nodes = d.Regular(d.Nodes)
 	nodes := slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.Nodes, api.RoleData), kind.Group(d.Nodes, api.RoleMain))
-	if d.Endpoint.Platform.Cloud() { // workers come and go, and the firewall only lets Sentinels run on data nodes
+	if d.Facts().ElasticWorkers { // workers come and go, and the firewall only lets Sentinels run on data nodes
 		nodes = d.VolumeNodes()
 	}
 	runs := map[string]bool{}

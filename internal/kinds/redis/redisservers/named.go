@@ -62,7 +62,7 @@ func (all List) index(name string) int {
 // replicasFor returns 1 if the stack has the nodes for a failover. The data of an environment is not worth a replica.
 func replicasFor(d api.Deployment, service api.Service) int {
 	needed := 2 // a main node runs the third Sentinel
-	if d.Endpoint.Platform.Cloud() {
+	if d.Facts().ElasticWorkers {
 		needed = api.Sentinels
 	}
 	return kind.Bit(service.OfEnvironment == "" && len(d.Regular(d.VolumeNodes())) >= needed)
@@ -124,7 +124,7 @@ func checkLink(d api.Deployment, current []api.Assignment, link api.ServerLink) 
 		return fmt.Errorf("services name different settings for %s", one.Name)
 	case link.ServerEngine == api.EngineRedis && one.Engine == api.EngineValkey && !one.Deleted:
 		return fmt.Errorf("%s %s (remove `engine: redis`)", one.Name, noWayBack)
-	case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
+	case d.Facts().Disks && len(d.Disks) == 0:
 		return errors.New("the stack has no disks (devctl:nodes.data.disk)")
 	case volume != "":
 		return fmt.Errorf("a service uses the volume %s", volume)

@@ -113,7 +113,7 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 // reachable returns why clients cannot use a new server yet.
 func (v visitors) reachable(ctx context.Context, s state, one server) (err error) {
 	address := net.JoinHostPort(s.Deployment.Endpoint.Address, strconv.Itoa(one.Port))
-	if s.Deployment.Endpoint.Platform.Cloud() { // the proxies got its address before it started
+	if s.Deployment.Facts().MappedEndpoint { // the proxies got its address before it started
 		if s, err = look(ctx, v.Controller); err != nil {
 			return err
 		}

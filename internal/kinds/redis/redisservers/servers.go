@@ -159,7 +159,7 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
 	}
-	if d := s.Deployment; alone && one.Replicas > 0 && d.Endpoint.Platform.Cloud() && len(d.Regular(d.VolumeNodes())) < api.Sentinels {
+	if d := s.Deployment; alone && one.Replicas > 0 && d.Facts().ElasticWorkers && len(d.Regular(d.VolumeNodes())) < api.Sentinels {
 		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
 			"Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, api.Sentinels)
 	}
@@ -286,7 +286,7 @@ func (s state) checkServer(req api.RedisServer) error {
 			"a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
 	case s.Deployment == nil:
 		return kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
-	case s.Deployment.Endpoint.Platform.Cloud() && len(s.Deployment.Disks) == 0:
+	case s.Deployment.Facts().Disks && len(s.Deployment.Disks) == 0:
 		return kind.Refuse(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.",
 			"create Redis server %s: the stack has no disks for its data", req.Name)
 	case strings.HasPrefix(s.Deployment.Endpoint.Address, "198.19."):

@@ -89,7 +89,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 		for _, v := range s.Volumes {
 			node, disk := api.SplitLocation(schedule.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are
 			switch {
-			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
+			case d.Facts().Disks && len(d.Disks) == 0:
 				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
 			case node == "", redishost.Refillable(d, v.Name):
 			case owner != "" && owner != node:

@@ -44,7 +44,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	}
 	hashes := map[api.Role]map[string]string{api.RoleWorker: api.Share(proxy[api.RoleWorker]), api.RoleData: api.Share(proxy[api.RoleData])}
 	public := ""
-	if d.Endpoint.Platform.Cloud() {
+	if d.Facts().MappedEndpoint {
 		public = d.Endpoint.Address
 	}
 	unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
@@ -189,7 +189,7 @@ func withoutNodePorts(all []haproxy.Listener, current []api.Assignment) []haprox
 // would not start. Its published ports still work.
 func withoutSSH(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
 	for i := range all {
-		if d.Endpoint.Platform.Cloud() && all[i].Port == SSHPort {
+		if d.Facts().WholeMachines && all[i].Port == SSHPort {
 			all[i].Address = ""
 		}
 	}
@@ -199,7 +199,7 @@ func withoutSSH(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
 // toEndpoint returns the ports of the Redis Cluster for services on clouds. From there, the endpoint's public address leads nowhere,
 // so each worker has it too, and sends connections to the load balancers.
 func toEndpoint(d api.Deployment, current []api.Assignment) []haproxy.Listener {
-	if !d.Endpoint.Platform.Cloud() || d.Balancer.Port == 0 {
+	if !d.Facts().MappedEndpoint || d.Balancer.Port == 0 {
 		return nil
 	}
 	ports := []int{d.Balancer.Port}

@@ -126,7 +126,7 @@ func (p presence) next(s kind.State, d api.Deployment) presence {
 
 // onlyMain returns the name of a cloud stack's only main node, or "".
 func onlyMain(d api.Deployment) string {
-	if mains := kind.Group(d.Nodes, api.RoleMain); len(mains) == 1 && d.Endpoint.Platform.Cloud() {
+	if mains := kind.Group(d.Nodes, api.RoleMain); len(mains) == 1 && d.Facts().Rented {
 		return mains[0].Name
 	}
 	return ""

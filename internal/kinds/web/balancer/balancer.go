@@ -157,7 +157,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 	var out []kind.Unit
 	reason := "keeps " + d.Endpoint.Address + " available"
 	for _, b := range balancers {
-		if d.Endpoint.Platform.Cloud() {
+		if d.Facts().MappedEndpoint {
 			unit := units.Endpoint(unitName)
 			files := endpoint.Files(d.Endpoint, d.Balancer.StatsPort)
 			a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Endpoint: d.Endpoint.Address, Service: api.ServiceBalancer}
@@ -170,7 +170,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 		peers := slices.DeleteFunc(slices.Clone(balancers), func(p api.Identity) bool { return p.Name == b.Name })
 		files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, b, peers)
 		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Service: api.ServiceBalancer}
-		if !d.Endpoint.Platform.Cloud() {
+		if !d.Facts().MappedEndpoint {
 			a.Endpoint = d.Endpoint.Address
 		}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Keepalived, Reason: reason})

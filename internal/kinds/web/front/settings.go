@@ -41,7 +41,7 @@ func issuerOf(d api.Deployment) issuer {
 	switch {
 	case i.directory == noDirectory:
 		i.directory = ""
-	case i.directory == "" && d.Endpoint.Platform.Cloud():
+	case i.directory == "" && d.Facts().Remote:
 		i.directory = letsEncrypt
 	}
 	return i
@@ -61,7 +61,7 @@ func (i issuer) problem(platform api.Platform) string {
 	if _, valid := i.pool(); !valid {
 		return rootsKey + " contains no valid certificate"
 	}
-	if u, err := url.Parse(i.directory); err != nil || platform.Cloud() && u.Port() != "" && u.Port() != "443" {
+	if u, err := url.Parse(i.directory); err != nil || platform.Facts().LimitsEgress && u.Port() != "" && u.Port() != "443" {
 		return directoryKey + " must have port 443, because the firewall blocks the controllers' connections to other ports"
 	}
 	return ""

@@ -1,0 +1,11 @@
+package api
+
+import "slices"
+
+// Has reports whether the node does the work of a role. A main node that Works has two.
+func (id Identity) Has(role Role) bool { return id.Role == role || id.Works && role == RoleWorker }
+
+// MainsWork reports whether the main nodes also do the work of workers. The stack then has no other nodes.
+func (d *Deployment) MainsWork() bool {
+	return d != nil && slices.ContainsFunc(d.Nodes, func(n Identity) bool { return n.Works })
+}
