@@ -22,7 +22,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/base/lists"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/image/docker"
 	"devctl/internal/image/layers"
 	"devctl/internal/kinds"
 )
@@ -50,18 +50,18 @@ func saveImages(ctx context.Context, dir, bin string, created time.Time) error {
 	if err != nil {
 		return err
 	}
-	docker, err := localcloud.Connect()
+	engine, err := docker.Connect()
 	if err != nil {
 		return err
 	}
-	defer func() { _ = docker.Close() }()
+	defer func() { _ = engine.Close() }()
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
 		return err
 	}
 	var all []layers.Manifest
 	for _, ref := range set.Refs() {
 		var saved bytes.Buffer
-		if err := docker.SaveService(ctx, set, ref, &saved, func(line string) { fmt.Println(line) }); err != nil {
+		if err := engine.SaveService(ctx, set, ref, &saved, func(line string) { fmt.Println(line) }); err != nil {
 			return err
 		}
 		image, err := unpackImage(dir, ref, saved.Bytes(), created)

@@ -1,16 +1,13 @@
 package localcloud
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -19,10 +16,10 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"devctl/images"
+	"devctl/internal/image/docker"
 )
 
 const (
@@ -30,10 +27,6 @@ const (
 	artifactsDir = "/usr/lib/devctl"
 	// completeFile is the last file written to the volume. It lists the images there.
 	completeFile = artifactsDir + "/complete"
-	// parallelBuilds is how many images are built at once. Builds wait for the network as often as for a processor.
-	parallelBuilds = 3
-	// storeTimeout limits filling the artifacts volume.
-	storeTimeout = 10 * time.Minute
 )
 
 // fillScript loads the images from stdin. Its arguments are their names. --storage-opt clears the list of additional stores,
@@ -46,13 +39,13 @@ echo "$@" >>` + completeFile
 // EnsureArtifacts makes sure that the node image and the artifacts volume of the set exist. It builds what is missing.
 // All stacks share them and find them by content, so nothing is built twice.
 func (c *Cloud) EnsureArtifacts(ctx context.Context, set *images.Set, log func(string)) error {
-	unlock, err := c.lockCache(ctx, log)
+	unlock, err := c.LockCache(ctx, log)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 
-	if err := c.leaseCache(ctx, append([]images.Image{set.Base, set.Node}, set.Services...), set.Store); err != nil {
+	if err := c.LeaseCache(ctx, append([]images.Image{set.Base, set.Node}, set.Services...), set.Store); err != nil {
 		return err
 	}
 	exists, err := c.HasArtifacts(ctx, set.Node.Ref, set.Store)
@@ -68,10 +61,10 @@ func (c *Cloud) EnsureArtifacts(ctx context.Context, set *images.Set, log func(s
 			return err
 		}
 	}
-	if err := c.ensureImages(ctx, set.Base, append([]images.Image{set.Node}, set.Services...), log); err != nil {
+	if err := c.EnsureImages(ctx, set.Base, append([]images.Image{set.Node}, set.Services...), log); err != nil {
 		return err
 	}
-	if c.stopped() {
+	if c.Stopped() {
 		return errors.New("interrupted; the image store is not filled")
 	}
 	if err := c.fillStore(ctx, set, log); err != nil {
@@ -86,41 +79,11 @@ func (c *Cloud) EnsureArtifacts(ctx context.Context, set *images.Set, log func(s
 // HasArtifacts reports whether the node image and the artifacts volume exist. It does not check the content of the
 // volume.
 func (c *Cloud) HasArtifacts(ctx context.Context, nodeImage, store string) (bool, error) {
-	exists, err := c.imageExists(ctx, nodeImage)
+	exists, err := c.ImageExists(ctx, nodeImage)
 	if err != nil || !exists {
 		return false, err
 	}
 	return c.hasVolume(ctx, fmt.Sprintf("look for volume %q", store), store)
-}
-
-// ensureImages builds the missing images, the slow ones in parallel. base is the parent of those that have none of their own.
-func (c *Cloud) ensureImages(ctx context.Context, base images.Image, wanted []images.Image, log func(string)) error {
-	for _, parent := range append([]images.Image{base}, ownBases(wanted)...) {
-		if err := c.ensureBase(ctx, parent, log); err != nil {
-			return err
-		}
-	}
-	building, ctx := errgroup.WithContext(ctx)
-	building.SetLimit(parallelBuilds)
-	for _, img := range wanted {
-		building.Go(func() error {
-			if c.stopped() {
-				return fmt.Errorf("interrupted; image %q is not built", img.Ref)
-			}
-			return c.ensureImage(ctx, img, cmp.Or(img.Base, &base).Ref, log)
-		})
-	}
-	return building.Wait()
-}
-
-// ownBases returns the parents of the images that are not built on the usual base.
-func ownBases(all []images.Image) (bases []images.Image) {
-	for _, img := range all {
-		if img.Base != nil {
-			bases = append(bases, *img.Base)
-		}
-	}
-	return bases
 }
 
 // storedImages returns the images in the artifacts volume. It returns errNotInVolume if the volume was not filled completely.
@@ -139,24 +102,24 @@ func (c *Cloud) storedImages(ctx context.Context, set *images.Set) (refs []strin
 func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)) error {
 	started := time.Now()
 	action := fmt.Sprintf("fill volume %q", set.Store)
-	err := c.call(ctx, action, func(ctx context.Context) error {
-		if err := c.docker.VolumeRemove(ctx, set.Store, false); err != nil && !errdefs.IsNotFound(err) {
+	err := c.Call(ctx, action, func(ctx context.Context) error {
+		if err := c.API.VolumeRemove(ctx, set.Store, false); err != nil && !errdefs.IsNotFound(err) {
 			return err
 		}
 		labels := map[string]string{labelCache: "true", labelImages: strings.Join(set.Refs(), " ")}
-		_, err := c.docker.VolumeCreate(ctx, volume.CreateOptions{Name: set.Store, Labels: labels})
+		_, err := c.API.VolumeCreate(ctx, volume.CreateOptions{Name: set.Store, Labels: labels})
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	daemon, err := archive([]images.File{set.Daemon})
+	daemon, err := docker.Pack([]images.File{set.Daemon})
 	if err != nil {
 		return fmt.Errorf("pack the node daemon: %w", err)
 	}
 	err = c.withHelper(ctx, set, nil, func(helper string) error {
-		return c.call(ctx, action, func(ctx context.Context) error {
-			return c.docker.CopyToContainer(ctx, helper, artifactsDir, daemon, container.CopyToContainerOptions{})
+		return c.Call(ctx, action, func(ctx context.Context) error {
+			return c.API.CopyToContainer(ctx, helper, artifactsDir, daemon, container.CopyToContainerOptions{})
 		})
 	})
 	if err != nil {
@@ -165,7 +128,7 @@ func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)
 	if err := c.addImages(ctx, set, nil); err != nil {
 		return err
 	}
-	log(fmt.Sprintf("image store: filled in %s", seconds(started)))
+	log(fmt.Sprintf("image store: filled in %s", docker.Seconds(started)))
 	return nil
 }
 
@@ -177,34 +140,23 @@ func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string)
 		return err
 	}
 	return c.withHelper(ctx, set, refs, func(helper string) error {
-		filling, cancel := context.WithTimeout(ctx, storeTimeout)
+		filling, cancel := context.WithTimeout(ctx, docker.TransferTimeout)
 		defer cancel()
-		err := c.load(filling, helper, func(w io.Writer) error { return c.export(filling, refs, w) })
-		return c.explain(ctx, fmt.Sprintf("fill volume %q", set.Store), err)
+		err := c.load(filling, helper, func(w io.Writer) error { return c.Export(filling, refs, w) })
+		return c.Explain(ctx, fmt.Sprintf("fill volume %q", set.Store), err)
 	})
-}
-
-// export writes an archive of images.
-func (c *Cloud) export(ctx context.Context, refs []string, w io.Writer) error {
-	saved, err := c.archiveOf(ctx, refs...)
-	if err != nil {
-		return err
-	}
-	defer saved.Close()
-	_, err = io.Copy(w, saved)
-	return err
 }
 
 // load starts the container, whose script loads images from stdin, and lets send write their archive.
 func (c *Cloud) load(ctx context.Context, helper string, send func(io.Writer) error) error {
-	attached, err := c.docker.ContainerAttach(ctx, helper, container.AttachOptions{Stream: true, Stdin: true})
+	attached, err := c.API.ContainerAttach(ctx, helper, container.AttachOptions{Stream: true, Stdin: true})
 	if err != nil {
 		return err
 	}
 	defer attached.Close()
 	defer context.AfterFunc(ctx, attached.Close)()
-	finished, failed := c.docker.ContainerWait(ctx, helper, container.WaitConditionNextExit)
-	if err := c.docker.ContainerStart(ctx, helper, container.StartOptions{}); err != nil {
+	finished, failed := c.API.ContainerWait(ctx, helper, container.WaitConditionNextExit)
+	if err := c.API.ContainerStart(ctx, helper, container.StartOptions{}); err != nil {
 		return err
 	}
 	// If the script exits early, its exit code says more than the broken pipe. It is read below.
@@ -231,9 +183,9 @@ func (c *Cloud) serviceImages(ctx context.Context, set *images.Set) ([]string, e
 	var refs []string
 	for _, s := range set.Services {
 		repository := s.Ref[:strings.LastIndex(s.Ref, ":")]
-		found, err := c.docker.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("reference", repository+":*"))})
+		found, err := c.API.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("reference", repository+":*"))})
 		if err != nil {
-			return nil, c.explain(ctx, "list images of "+repository, err)
+			return nil, c.Explain(ctx, "list images of "+repository, err)
 		}
 		for _, i := range found {
 			refs = append(refs, i.RepoTags...)
@@ -251,8 +203,8 @@ func artifactsMount(set *images.Set) mount.Mount {
 func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, use func(helper string) error) error {
 	var id string
 	name := "devctl-fill-" + strings.TrimPrefix(set.Store, "devctl-artifacts-")
-	err := c.call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
-		err := c.docker.ContainerRemove(ctx, name, container.RemoveOptions{Force: true, RemoveVolumes: true})
+	err := c.Call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
+		err := c.API.ContainerRemove(ctx, name, container.RemoveOptions{Force: true, RemoveVolumes: true})
 		if err != nil && !errdefs.IsNotFound(err) {
 			return err
 		}
@@ -281,7 +233,7 @@ func (c *Cloud) createLoader(ctx context.Context, name string, into mount.Mount,
 // pruneCache removes the volumes and images of versions that no stack uses or is about to use.
 func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 	kind, _, _ := strings.Cut(set.Store, "artifacts-")
-	leased, err := c.leased(ctx)
+	leased, err := c.Leased(ctx)
 	if err != nil {
 		return err
 	}
@@ -289,9 +241,9 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 	if err != nil || !known {
 		return err
 	}
-	for _, img := range slices.Concat([]images.Image{set.Base, set.Node}, ownBases(set.Services), set.Services) {
+	for _, img := range slices.Concat([]images.Image{set.Base, set.Node}, docker.OwnBases(set.Services), set.Services) {
 		repository, _, _ := strings.Cut(img.Ref, ":")
-		if err := c.removeImages(ctx, repository, slices.Concat(used, leased, []string{img.Ref})...); err != nil {
+		if err := c.RemoveImages(ctx, repository, slices.Concat(used, leased, []string{img.Ref})...); err != nil {
 			return err
 		}
 	}
@@ -302,14 +254,14 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 // are left, and whether these are all known. The volumes of the first release do not name theirs, and its stacks need them to upgrade.
 func (c *Cloud) removeStores(ctx context.Context, prefix string, keep ...string) (used []string, known bool, err error) {
 	known = true
-	err = c.call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
-		found, err := c.docker.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelCache+"=true"))})
+	err = c.Call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
+		found, err := c.API.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelCache+"=true"))})
 		if err != nil {
 			return err
 		}
 		for _, v := range found.Volumes {
 			if !slices.Contains(keep, v.Name) && strings.HasPrefix(v.Name, prefix) {
-				err := c.docker.VolumeRemove(ctx, v.Name, false)
+				err := c.API.VolumeRemove(ctx, v.Name, false)
 				if err == nil || errdefs.IsNotFound(err) {
 					continue
 				}
@@ -334,14 +286,12 @@ func PurgeCache(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	unlock, err := c.lockCache(ctx, func(string) {})
+	unlock, err := c.LockCache(ctx, func(string) {})
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	deploying, err := c.sweepLeases(ctx, func(lease *volume.Volume) bool {
-		return expired(lease) || strings.HasPrefix(lease.Name, cacheLeasePrefix)
-	})
+	deploying, err := c.EndCacheLeases(ctx)
 	if err != nil {
 		return err
 	}
@@ -349,30 +299,8 @@ func PurgeCache(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.removeImages(ctx, images.ServicesRepository+"*", deploying...); err != nil || !known {
+	if err := c.RemoveImages(ctx, images.ServicesRepository+"*", deploying...); err != nil || !known {
 		return err
 	}
-	return c.removeImages(ctx, "localhost/devctl/*", used...)
-}
-
-// lockCache prevents two devctl processes of one user from building the same artifacts. The lock ends with the process.
-func (c *Cloud) lockCache(ctx context.Context, log func(string)) (unlock func(), err error) {
-	return c.lockImages(ctx, "cache", "built", log)
-}
-
-// lockImages takes a lock that all processes of this user share. done says what its holder does to images.
-func (c *Cloud) lockImages(ctx context.Context, name, done string, log func(string)) (unlock func(), err error) {
-	path := fmt.Sprintf("/tmp/devctl-%s-%d.lock", name, os.Getuid()) // processes with another TMPDIR use the same Docker
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|unix.O_NOFOLLOW, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("lock the image cache: %w", err)
-	}
-	tell := sync.OnceFunc(func() { log("waiting until other images are " + done) })
-	return lockFile(ctx, file, "the image cache", func() error {
-		tell()
-		if c.stopped() {
-			return errors.New("interrupted while other images were being " + done)
-		}
-		return nil
-	})
+	return c.RemoveImages(ctx, "localhost/devctl/*", used...)
 }

@@ -12,6 +12,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
+	"devctl/internal/image/docker"
 )
 
 func TestArtifactsAreMadeOnce(t *testing.T) {
@@ -24,15 +25,15 @@ func TestArtifactsAreMadeOnce(t *testing.T) {
 	set.Store = strings.Replace(set.Store, "lctest-", "lctest2-", 1)
 	old := "lctest2-artifacts-000000000000"
 	for _, name := range []string{set.Store, old} {
-		if err := c.docker.VolumeRemove(t.Context(), name, true); err != nil && !errdefs.IsNotFound(err) {
+		if err := c.API.VolumeRemove(t.Context(), name, true); err != nil && !errdefs.IsNotFound(err) {
 			t.Fatal(err)
 		}
 		// Create it without content, like an interrupted run.
-		if _, err := c.docker.VolumeCreate(t.Context(), volume.CreateOptions{Name: name, Labels: map[string]string{labelCache: "true"}}); err != nil {
+		if _, err := c.API.VolumeCreate(t.Context(), volume.CreateOptions{Name: name, Labels: map[string]string{labelCache: "true"}}); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			if err := c.docker.VolumeRemove(context.Background(), name, true); err != nil && !errdefs.IsNotFound(err) {
+			if err := c.API.VolumeRemove(context.Background(), name, true); err != nil && !errdefs.IsNotFound(err) {
 				t.Error(err)
 			}
 		})
@@ -57,7 +58,7 @@ func TestArtifactsAreMadeOnce(t *testing.T) {
 	if filled := ensure(); filled != 0 {
 		t.Errorf("a complete store was filled %d times, want 0", filled)
 	}
-	found, err := c.docker.VolumeList(t.Context(), volume.ListOptions{Filters: labelled(labelCache + "=true")})
+	found, err := c.API.VolumeList(t.Context(), volume.ListOptions{Filters: docker.Labelled(labelCache + "=true")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +85,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 	t.Cleanup(func() {
 		endLeasesOf(t, c, stores)
 		_, _, err := c.removeStores(context.Background(), stores)
-		if err := errors.Join(err, c.removeImages(context.Background(), repository)); err != nil {
+		if err := errors.Join(err, c.RemoveImages(context.Background(), repository)); err != nil {
 			t.Error(err)
 		}
 	})
@@ -118,7 +119,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 
 	first := *shared
 	first.Store = stores + "first-release" // it does not say which images its stacks use
-	if _, err := c.docker.VolumeCreate(t.Context(), volume.CreateOptions{Name: first.Store, Labels: map[string]string{labelCache: "true"}}); err != nil {
+	if _, err := c.API.VolumeCreate(t.Context(), volume.CreateOptions{Name: first.Store, Labels: map[string]string{labelCache: "true"}}); err != nil {
 		t.Fatal(err)
 	}
 	err = c.withHelper(t.Context(), &first, nil, func(string) error {
@@ -135,25 +136,5 @@ func TestStacksWithOtherImages(t *testing.T) {
 	ensure("6", "1", "3", "4", "5", "6")
 	if exists, err := c.HasArtifacts(t.Context(), shared.Node.Ref, stores+"5"); err != nil || !exists {
 		t.Errorf("a store was removed before its stack could start: %v", err)
-	}
-}
-
-// TestWaitForOwnBuild checks that the message does not blame another devctl, because the same one may hold the lock.
-func TestWaitForOwnBuild(t *testing.T) {
-	var c Cloud
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var said []string
-	log := func(line string) {
-		said = append(said, line)
-		cancel()
-	}
-	unlock, err := c.lockCache(t.Context(), func(string) {}) // another test may build images
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer unlock()
-	if _, err := c.lockCache(ctx, log); !errors.Is(err, context.Canceled) || !slices.Equal(said, []string{"waiting until other images are built"}) {
-		t.Errorf("the second build says %q: %v", said, err)
 	}
 }

@@ -35,8 +35,8 @@ func (c *Cloud) authority(ctx context.Context, stack string) (pki.Pair, error) {
 func (c *Cloud) readPKI(ctx context.Context, n Node, name string) (string, error) {
 	const maxSize = 64 << 10
 	var text []byte
-	err := c.call(ctx, "read "+name+" on "+n.Name, func(ctx context.Context) (err error) {
-		text, err = c.readFile(ctx, n.ID, path.Join(api.PKIDir, name), maxSize)
+	err := c.Call(ctx, "read "+name+" on "+n.Name, func(ctx context.Context) (err error) {
+		text, err = c.ReadFile(ctx, n.ID, path.Join(api.PKIDir, name), maxSize)
 		return err
 	})
 	return string(text), err

@@ -82,9 +82,9 @@ func (stack BackupsOf) open(ctx context.Context, file string) (io.ReadCloser, er
 
 // openIn opens a file in a container that has the volume. It calls done when the file is closed, or after an error.
 func (stack BackupsOf) openIn(ctx context.Context, c *Cloud, helper, file string, done func() error) (io.ReadCloser, error) {
-	packed, _, err := c.docker.CopyFromContainer(ctx, helper, file)
+	packed, _, err := c.API.CopyFromContainer(ctx, helper, file)
 	if err != nil {
-		return nil, errors.Join(c.explain(ctx, "read volume "+BackupVolume(string(stack)), err), done())
+		return nil, errors.Join(c.Explain(ctx, "read volume "+BackupVolume(string(stack)), err), done())
 	}
 	content := packedFile{tar.NewReader(packed), sync.OnceValue(func() error { return errors.Join(packed.Close(), done()) })}
 	if _, err := content.Next(); err != nil {

@@ -73,7 +73,7 @@ func (c *Cloud) createMachine(ctx context.Context, machine *container.Config, ho
 	c.creating.Lock()
 	defer c.creating.Unlock()
 	for {
-		created, err := c.docker.ContainerCreate(ctx, machine, host, attachment, nil, name)
+		created, err := c.API.ContainerCreate(ctx, machine, host, attachment, nil, name)
 		if err == nil {
 			return created.ID, nil
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/image/docker"
 )
 
 // DeployedID returns the digest of the config of an image in a stack's store, or "" if the store lacks it.
@@ -35,7 +36,7 @@ func (c *Cloud) podman(ctx context.Context, stack string, stdout io.Writer, args
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, storeTimeout)
+	limited, cancel := context.WithTimeout(ctx, docker.TransferTimeout)
 	defer cancel()
 	action := "read the images of stack " + stack
 	for _, worker := range workers {
@@ -46,20 +47,9 @@ func (c *Cloud) podman(ctx context.Context, stack string, stdout io.Writer, args
 		command := ExecOptions{Argv: append([]string{"podman"}, args...), Stdout: stdout, Stderr: &stderr}
 		exit, err := c.execIn(limited, worker.ID, command)
 		if err == nil && exit != 0 {
-			err = fmt.Errorf("podman exited with code %d: %s", exit, lastLines(stderr.String(), 5))
+			err = fmt.Errorf("podman exited with code %d: %s", exit, docker.LastLines(stderr.String(), 5))
 		}
-		return c.explain(ctx, action, err)
+		return c.Explain(ctx, action, err)
 	}
-	return c.explain(ctx, action, errors.New("none of its workers runs on this machine"))
-}
-
-// LoadImage adds the image in an archive to Docker.
-func (c *Cloud) LoadImage(ctx context.Context, archive io.Reader) error {
-	limited, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	progress, err := c.docker.ImageLoad(limited, archive)
-	if err == nil {
-		err = awaitEnd(progress.Body)
-	}
-	return c.explain(ctx, "load an image", err)
+	return c.Explain(ctx, action, errors.New("none of its workers runs on this machine"))
 }

@@ -37,7 +37,7 @@ func (c *Cloud) exec(ctx context.Context, stack, node string, o ExecOptions) (ex
 		return 0, fmt.Errorf("node %q of stack %q is not running; run `devctl up -s %s` to bring it back", node, stack, stack)
 	}
 	exit, err = c.execIn(ctx, n.ID, throughShell(o, node))
-	return exit, c.explain(ctx, fmt.Sprintf("run %q on node %s", strings.Join(o.Argv, " "), node), err)
+	return exit, c.Explain(ctx, fmt.Sprintf("run %q on node %s", strings.Join(o.Argv, " "), node), err)
 }
 
 // throughShell runs the command through a shell. If the command does not exist, the result is the usual exit code 127
@@ -68,11 +68,11 @@ func (c *Cloud) execIn(ctx context.Context, id string, o ExecOptions) (exit int,
 	if o.TTY {
 		options.Env = append(options.Env, "TERM=xterm-256color")
 	}
-	created, err := c.docker.ContainerExecCreate(ctx, id, options)
+	created, err := c.API.ContainerExecCreate(ctx, id, options)
 	if err != nil {
 		return 0, err
 	}
-	streams, err := c.docker.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{Tty: o.TTY})
+	streams, err := c.API.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{Tty: o.TTY})
 	if err != nil {
 		return 0, err
 	}
@@ -105,7 +105,7 @@ func (c *Cloud) execIn(ctx context.Context, id string, o ExecOptions) (exit int,
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
 	}
-	result, err := c.docker.ContainerExecInspect(ctx, created.ID)
+	result, err := c.API.ContainerExecInspect(ctx, created.ID)
 	if err != nil {
 		return 0, err
 	}
@@ -124,7 +124,7 @@ func (c *Cloud) resize(ctx context.Context, exec string, sizes <-chan process.Si
 				return nil
 			}
 			// The command may have finished already. The other stream reports that.
-			_ = c.docker.ContainerExecResize(ctx, exec, container.ResizeOptions{Width: size.Width, Height: size.Height})
+			_ = c.API.ContainerExecResize(ctx, exec, container.ResizeOptions{Width: size.Width, Height: size.Height})
 		case <-done:
 			return nil
 		case <-ctx.Done():

@@ -80,7 +80,7 @@ func TestNetworkInUse(t *testing.T) {
 	}
 	nodes, _ := converge(t, c, group(t, c, beta, api.RoleData, 1), false)
 	other := nodes["data-1"].ID
-	if err := c.docker.NetworkConnect(t.Context(), NetworkName(alpha.name), other, nil); err != nil {
+	if err := c.API.NetworkConnect(t.Context(), NetworkName(alpha.name), other, nil); err != nil {
 		t.Fatal(err)
 	}
 	err := c.RemoveNetwork(t.Context(), alpha.name)
@@ -88,7 +88,7 @@ func TestNetworkInUse(t *testing.T) {
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v, want …%s", err, want)
 	}
-	if err := c.docker.NetworkDisconnect(t.Context(), NetworkName(alpha.name), other, true); err != nil {
+	if err := c.API.NetworkDisconnect(t.Context(), NetworkName(alpha.name), other, true); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.RemoveNetwork(t.Context(), alpha.name); err != nil {
@@ -134,10 +134,10 @@ func TestHalfCreatedGroup(t *testing.T) {
 		one := g
 		one.Nodes = g.Nodes[:2]
 		nodes, _ := converge(t, c, one, false)
-		if err := c.docker.ContainerPause(t.Context(), nodes["data-1"].ID); err != nil {
+		if err := c.API.ContainerPause(t.Context(), nodes["data-1"].ID); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.docker.ContainerKill(t.Context(), nodes["data-2"].ID, "KILL"); err != nil {
+		if err := c.API.ContainerKill(t.Context(), nodes["data-2"].ID, "KILL"); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.createNode(t.Context(), g, g.Nodes[2], "", nil); err != nil {
@@ -192,7 +192,7 @@ func TestStoppedGroup(t *testing.T) {
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 1)
 	nodes, _ := converge(t, c, g, false)
-	if err := c.docker.ContainerStop(t.Context(), nodes["data-1"].ID, container.StopOptions{}); err != nil {
+	if err := c.API.ContainerStop(t.Context(), nodes["data-1"].ID, container.StopOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	g.Config = strings.Replace(testConfig, "RemainAfterExit=yes", `Environment=CHANGED=1\nRemainAfterExit=yes`, 1)
@@ -205,8 +205,8 @@ func TestStoppedGroup(t *testing.T) {
 	}
 	nodes, _ = converge(t, c, g, true)
 
-	if err := errors.Join(c.docker.ContainerRemove(t.Context(), nodes["data-1"].ID, container.RemoveOptions{Force: true}),
-		c.docker.NetworkRemove(t.Context(), NetworkName(alpha.name))); err != nil {
+	if err := errors.Join(c.API.ContainerRemove(t.Context(), nodes["data-1"].ID, container.RemoveOptions{Force: true}),
+		c.API.NetworkRemove(t.Context(), NetworkName(alpha.name))); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.CheckNew(t.Context(), alpha.name, alpha.cidr()); err == nil || !strings.Contains(err.Error(), "new ones cannot use its disks") {
@@ -219,7 +219,7 @@ func TestMissingNode(t *testing.T) {
 	g := group(t, c, alpha, api.RoleData, 2)
 	before, _ := converge(t, c, g, false)
 	// Remove the container without devctl, and keep its volumes.
-	err := c.docker.ContainerRemove(t.Context(), before["data-1"].ID, container.RemoveOptions{Force: true})
+	err := c.API.ContainerRemove(t.Context(), before["data-1"].ID, container.RemoveOptions{Force: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -468,7 +468,7 @@ func TestSecretsStayInside(t *testing.T) {
 	c := connect(t, alpha)
 	nodes, lines := converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
 	n := nodes["data-1"]
-	details, err := c.docker.ContainerInspect(t.Context(), n.ID)
+	details, err := c.API.ContainerInspect(t.Context(), n.ID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -543,7 +543,7 @@ func TestExec(t *testing.T) {
 	if want := `stack "lctest-alpha" has no node "data-9"; run ` + "`devctl status -s lctest-alpha` to see its nodes"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if err := c.docker.ContainerKill(t.Context(), nodes["data-1"].ID, "KILL"); err != nil {
+	if err := c.API.ContainerKill(t.Context(), nodes["data-1"].ID, "KILL"); err != nil {
 		t.Fatal(err)
 	}
 	_, err = run("data-1", ExecOptions{Argv: []string{"true"}})

@@ -101,7 +101,7 @@ func (g *Gateway) findStack(ctx context.Context, c *Cloud) error {
 	}
 	networks, err := c.stackNetworks(ctx)
 	if err != nil {
-		return fmt.Errorf("%w at %s", ErrNoEngine, c.docker.DaemonHost())
+		return fmt.Errorf("%w at %s", ErrNoEngine, c.API.DaemonHost())
 	}
 	for stack, prefix := range networks {
 		if prefix.Contains(g.Endpoint) {

@@ -19,6 +19,7 @@ import (
 	"devctl/ignition"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/lists"
+	"devctl/internal/image/docker"
 )
 
 // Group is the desired state of the machines of one role. The supervisor gets it as JSON.
@@ -132,7 +133,7 @@ func (c *Cloud) converge(ctx context.Context, g Group, steps []step, formed bool
 		return err
 	}
 	for i, s := range oneByOne {
-		if c.stopped() {
+		if c.Stopped() {
 			return interrupted(oneByOne[i:], nil)
 		}
 		if formed && c.Spare != nil && s.kind != create && !(s.kind == replace && g.singleMain()) {
@@ -182,7 +183,7 @@ func (c *Cloud) applyTogether(ctx context.Context, g Group, steps []step, formed
 				return err
 			}
 			defer turn.done()
-			if c.stopped() {
+			if c.Stopped() {
 				leave(&left, s)
 				return nil
 			}
@@ -271,7 +272,7 @@ func (c *Cloud) apply(ctx context.Context, g Group, s step, formed bool, log fun
 		}
 		return err
 	}
-	log(fmt.Sprintf("%s: ready in %s", name, seconds(started)))
+	log(fmt.Sprintf("%s: ready in %s", name, docker.Seconds(started)))
 	return nil
 }
 
@@ -299,7 +300,7 @@ func (c *Cloud) begin(ctx context.Context, g Group, s step, formed bool) (id str
 	case start:
 		if !s.moving {
 			err = c.startNode(ctx, name, id)
-			if err == nil || silent(err) || ctx.Err() != nil || errdefs.IsConflict(err) { // a conflict: somebody removes it
+			if err == nil || docker.Silent(err) || ctx.Err() != nil || errdefs.IsConflict(err) { // a conflict: somebody removes it
 				return id, err
 			}
 		}
@@ -356,12 +357,12 @@ func (c *Cloud) endMains(ctx context.Context, stack string) error {
 		return err
 	}
 	for _, n := range nodes {
-		err := c.call(ctx, "stop node "+n.Name, func(ctx context.Context) error {
+		err := c.Call(ctx, "stop node "+n.Name, func(ctx context.Context) error {
 			never := container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: container.RestartPolicyDisabled}}
-			if _, err := c.docker.ContainerUpdate(ctx, n.ID, never); err != nil {
+			if _, err := c.API.ContainerUpdate(ctx, n.ID, never); err != nil {
 				return err
 			}
-			return c.docker.ContainerKill(ctx, n.ID, "KILL")
+			return c.API.ContainerKill(ctx, n.ID, "KILL")
 		})
 		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsConflict(err) { // removed or stopped by another process
 			return err
@@ -391,13 +392,13 @@ func (c *Cloud) removeMachines(ctx context.Context, stack string, role api.Role,
 
 // removeVolumes removes the volumes of deleted machines, for example after `docker rm` without -v.
 func (c *Cloud) removeVolumes(ctx context.Context, stack string, role api.Role) error {
-	return c.call(ctx, "remove unused volumes of stack "+stack, func(ctx context.Context) error {
-		found, err := c.docker.VolumeList(ctx, volume.ListOptions{Filters: ofRole(stack, role)})
+	return c.Call(ctx, "remove unused volumes of stack "+stack, func(ctx context.Context) error {
+		found, err := c.API.VolumeList(ctx, volume.ListOptions{Filters: ofRole(stack, role)})
 		if err != nil {
 			return err
 		}
 		for _, v := range found.Volumes {
-			if err := c.docker.VolumeRemove(ctx, v.Name, false); err != nil && !errdefs.IsConflict(err) && !errdefs.IsNotFound(err) {
+			if err := c.API.VolumeRemove(ctx, v.Name, false); err != nil && !errdefs.IsConflict(err) && !errdefs.IsNotFound(err) {
 				return err
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/version"
+	"devctl/internal/image/docker"
 )
 
 func TestPlan(t *testing.T) {
@@ -149,7 +150,7 @@ func TestLastLines(t *testing.T) {
 	t.Parallel()
 	const text = "one\r\n\n\x1b[91mtwo\x1b[0m\r\n  \nthree\n"
 	for n, want := range map[int]string{0: "", 1: "three", 2: "two\nthree", 9: "one\ntwo\nthree"} {
-		if got := lastLines(text, n); got != want {
+		if got := docker.LastLines(text, n); got != want {
 			t.Errorf("last %d lines are %q, want %q", n, got, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"devctl/api"
+	"devctl/internal/image/docker"
 )
 
 // helper is a container of a stack that is not a node: the supervisor or the backup store. Helpers do what a cloud would do. They
@@ -34,7 +35,7 @@ type helperSpec struct {
 // findHelper returns the stack's helper with this role, or nil if there is none.
 func (c *Cloud) findHelper(ctx context.Context, stack, role string) (*helper, error) {
 	options := container.ListOptions{All: true, Filters: ofRole(stack, api.Role(role))}
-	found, err := query(ctx, c, fmt.Sprintf("look for the %s of stack %s", role, stack), c.docker.ContainerList, options)
+	found, err := docker.Query(ctx, c.Engine, fmt.Sprintf("look for the %s of stack %s", role, stack), c.API.ContainerList, options)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -62,12 +63,12 @@ func (c *Cloud) ensureHelper(ctx context.Context, spec helperSpec) (*helper, err
 // createHelper creates the container and adds its program. After an error it leaves nothing behind.
 func (c *Cloud) createHelper(ctx context.Context, spec helperSpec, made string) (*helper, error) {
 	h := &helper{made: made}
-	err := c.call(ctx, fmt.Sprintf("create the %s of stack %s", spec.Role, spec.Stack), func(ctx context.Context) error {
-		created, err := c.docker.ContainerCreate(ctx, &container.Config{
+	err := c.Call(ctx, fmt.Sprintf("create the %s of stack %s", spec.Role, spec.Stack), func(ctx context.Context) error {
+		created, err := c.API.ContainerCreate(ctx, &container.Config{
 			Image:      spec.Image,
 			Entrypoint: []string{supervisorProgram},
 			Cmd:        spec.Args,
-			Env:        []string{"DOCKER_HOST=unix://" + dockerSocket},
+			Env:        []string{"DOCKER_HOST=unix://" + docker.Socket},
 			StopSignal: "SIGTERM",
 			Labels:     map[string]string{labelStack: spec.Stack, labelRole: spec.Role, labelConfig: made},
 		}, &container.HostConfig{

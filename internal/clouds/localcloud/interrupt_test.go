@@ -122,14 +122,14 @@ func TestRemoveNetworkWithEverythingOnIt(t *testing.T) {
 	if _, err := c.createNode(t.Context(), worker, worker.Nodes[0], "", nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.docker.ContainerPause(t.Context(), nodes["data-1"].ID); err != nil {
+	if err := c.API.ContainerPause(t.Context(), nodes["data-1"].ID); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.docker.ContainerKill(t.Context(), nodes["data-2"].ID, "KILL"); err != nil {
+	if err := c.API.ContainerKill(t.Context(), nodes["data-2"].ID, "KILL"); err != nil {
 		t.Fatal(err)
 	}
 	// Without -v, its volumes are kept.
-	if err := c.docker.ContainerRemove(t.Context(), nodes["data-3"].ID, container.RemoveOptions{Force: true}); err != nil {
+	if err := c.API.ContainerRemove(t.Context(), nodes["data-3"].ID, container.RemoveOptions{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 

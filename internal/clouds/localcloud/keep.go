@@ -1,7 +1,6 @@
 package localcloud
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +19,10 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/filelock"
 	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/wake"
+	"devctl/internal/image/docker"
 )
 
 const (
@@ -67,11 +68,11 @@ func (c *Cloud) Keep(ctx context.Context, stack, dir string, log *slog.Logger) e
 
 // watch wakes the keeper of a group when one of its machines stops or is removed.
 func (c *Cloud) watch(ctx context.Context, stack string, keepers map[string]*keeper) error {
-	selector := labelled(stackLabel(stack), labelNode)
+	selector := docker.Labelled(stackLabel(stack), labelNode)
 	selector.Add("type", string(events.ContainerEventType))
 	selector.Add("event", string(events.ActionDie))
 	selector.Add("event", string(events.ActionDestroy))
-	messages, failed := c.docker.Events(ctx, events.ListOptions{Filters: selector})
+	messages, failed := c.API.Events(ctx, events.ListOptions{Filters: selector})
 	for {
 		select {
 		case m := <-messages:
@@ -79,7 +80,7 @@ func (c *Cloud) watch(ctx context.Context, stack string, keepers map[string]*kee
 				k.look.Send()
 			}
 		case err := <-failed:
-			return c.explain(ctx, "watch the nodes of stack "+stack, err)
+			return c.Explain(ctx, "watch the nodes of stack "+stack, err)
 		}
 	}
 }
@@ -108,7 +109,7 @@ func (k *keeper) run(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && silent(err):
+		case err != nil && docker.Silent(err):
 			return err
 		case err != nil:
 			k.log.Warn("cannot repair the group, retrying", "error", err)
@@ -258,24 +259,7 @@ func lockExclusively(ctx context.Context, dir string) (unlock func(), err error)
 	if err != nil {
 		return nil, err
 	}
-	return lockFile(ctx, file, "the machines", func() error { return nil })
-}
-
-// lockFile waits for the only lock on a file, which it takes over. An error of busy ends the wait.
-func lockFile(ctx context.Context, file *os.File, what string, busy func() error) (unlock func(), err error) {
-	unlock = func() { _ = file.Close() }
-	for err == nil {
-		err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if err == nil {
-			return unlock, nil
-		}
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			_ = backoff.Sleep(ctx, 100*time.Millisecond)
-			err = cmp.Or(ctx.Err(), busy())
-		}
-	}
-	unlock()
-	return nil, fmt.Errorf("lock %s: %w", what, err)
+	return filelock.Take(ctx, file, "the machines", func() error { return nil })
 }
 
 // Hold stops the supervisor from changing machines until in is closed. It writes to out when it has the lock.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/system"
+
+	"devctl/internal/image/docker"
 )
 
 // Kernel describes the machine of the Docker engine. It may be a virtual one.
@@ -33,8 +35,8 @@ func ReadKernel(ctx context.Context) (k Kernel, err error) {
 }
 
 func (c *Cloud) info(ctx context.Context) (info system.Info, err error) {
-	err = c.call(ctx, "read Docker's system information", func(ctx context.Context) error {
-		info, err = c.docker.Info(ctx)
+	err = c.Call(ctx, "read Docker's system information", func(ctx context.Context) error {
+		info, err = c.API.Info(ctx)
 		return err
 	})
 	return info, err
@@ -65,13 +67,13 @@ func (c *Cloud) readInContainer(ctx context.Context, files map[string]*string) e
 	}
 	host := c.nodeHostConfig()
 	host.NetworkMode, host.AutoRemove = "none", true
-	config := &container.Config{Image: image, Entrypoint: []string{"sleep", fmt.Sprint(callTimeout.Seconds())}}
-	return c.call(ctx, "inspect the kernel of Docker's machine", func(ctx context.Context) error {
+	config := &container.Config{Image: image, Entrypoint: []string{"sleep", fmt.Sprint(docker.CallTimeout.Seconds())}}
+	return c.Call(ctx, "inspect the kernel of Docker's machine", func(ctx context.Context) error {
 		id, err := c.createMachine(ctx, config, host, nil, "")
 		if err != nil {
 			return err
 		}
-		err = c.docker.ContainerStart(ctx, id, container.StartOptions{})
+		err = c.API.ContainerStart(ctx, id, container.StartOptions{})
 		for file, content := range files {
 			if err == nil {
 				*content, _, err = c.run(ctx, id, "cat", file)

@@ -5,23 +5,22 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/docker/docker/api/types/volume"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
+	"devctl/internal/image/docker"
 )
 
 // endLeasesOf ends the leases of all images and stores with this text in their names.
 func endLeasesOf(t *testing.T, c *Cloud, text string) {
 	t.Helper()
-	matches := func(lease *volume.Volume) bool { return strings.Contains(lease.Labels[labelLease], text) }
-	if _, err := c.sweepLeases(context.Background(), matches); err != nil {
+	matches := func(lease *volume.Volume) bool { return strings.Contains(lease.Labels[docker.LabelLease], text) }
+	if _, err := c.SweepLeases(context.Background(), matches); err != nil {
 		t.Error(err)
 	}
 }
@@ -42,8 +41,8 @@ func TestConcurrentDeployments(t *testing.T) {
 	t.Cleanup(func() {
 		ctx := context.Background()
 		endLeasesOf(t, c, stack)
-		must(c.removeImages(ctx, images.ServicesRepository+stack+"*"))
-		must(c.docker.VolumeRemove(ctx, servicesMount(stack, false).Source, true))
+		must(c.RemoveImages(ctx, images.ServicesRepository+stack+"*"))
+		must(c.API.VolumeRemove(ctx, servicesMount(stack, false).Source, true))
 	})
 	versions := map[string]images.Service{}
 	for _, name := range []string{"a", "b", "c", "d"} {
@@ -54,7 +53,7 @@ func TestConcurrentDeployments(t *testing.T) {
 		index, err := c.readIndex(ctx, stack, set)
 		must(err)
 		for name, image := range versions {
-			exists, err := c.imageExists(ctx, image.Ref)
+			exists, err := c.ImageExists(ctx, image.Ref)
 			must(err)
 			if exists != strings.Contains(inDocker, name) || index.has(image.Ref) != strings.Contains(onWorkers, name) {
 				t.Errorf("version %s is in Docker: %v, on the workers: %v", name, exists, index.has(image.Ref))
@@ -83,34 +82,12 @@ func TestConcurrentDeployments(t *testing.T) {
 	want("cd", "acd")
 
 	must(errors.Join(commands["c"].Close(), c.Close()))
-	must(ReleaseImages(ctx, stack, []string{versions["d"].Ref}))
+	must(docker.ReleaseImages(ctx, stack, []string{versions["d"].Ref}))
 	must(c.pruneServices(ctx, stack, set.Node.Ref, used))
 	want("d", "a")
 
-	must(ReleaseImages(ctx, stack, nil))
-	if left, err := c.listImages(ctx, images.ServicesRepository+stack+"*"); err != nil || len(left) > 0 {
+	must(docker.ReleaseImages(ctx, stack, nil))
+	if left, err := c.ListImages(ctx, images.ServicesRepository+stack+"*"); err != nil || len(left) > 0 {
 		t.Errorf("a destroyed stack leaves %v: %v", left, err)
-	}
-}
-
-func TestLeaseOfKilledCommandExpires(t *testing.T) {
-	const name = leasePrefix + "lckilled"
-	c := connect(t)
-	if err := c.createLease(t.Context(), name, []string{"lckilled"}, -time.Second); err != nil {
-		t.Fatal(err)
-	}
-	if leased, err := c.leased(t.Context()); err != nil || slices.Contains(leased, "lckilled") {
-		t.Errorf("leased are %v: %v", leased, err)
-	}
-	if exists, err := c.hasVolume(t.Context(), "find the lease", name); exists || err != nil {
-		t.Errorf("its volume exists: %v, %v", exists, err)
-	}
-}
-
-func TestImagesNeedNoLeaseWithoutDocker(t *testing.T) {
-	t.Setenv("DOCKER_HOST", "unix://"+filepath.Join(t.TempDir(), "none"))
-	err := withCloud(func(c *Cloud) error { return c.LeaseImages(t.Context(), []string{"web"}) })
-	if err = errors.Join(err, ReleaseImages(t.Context(), "lcnone", nil)); err != nil {
-		t.Error(err)
 	}
 }

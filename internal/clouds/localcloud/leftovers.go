@@ -6,6 +6,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/volume"
+
+	"devctl/internal/image/docker"
 )
 
 // Leftovers lists all Docker objects of the stack as text: "container NAME", "network NAME", "volume NAME".
@@ -21,23 +23,23 @@ func RemoveStack(ctx context.Context, stack string) error {
 
 func (c *Cloud) leftovers(ctx context.Context, stack string) ([]string, error) {
 	var left []string
-	err := c.call(ctx, "look for leftovers of stack "+stack, func(ctx context.Context) error {
-		ours := labelled(stackLabel(stack))
-		containers, err := c.docker.ContainerList(ctx, container.ListOptions{All: true, Filters: ours})
+	err := c.Call(ctx, "look for leftovers of stack "+stack, func(ctx context.Context) error {
+		ours := docker.Labelled(stackLabel(stack))
+		containers, err := c.API.ContainerList(ctx, container.ListOptions{All: true, Filters: ours})
 		if err != nil {
 			return err
 		}
 		for _, found := range containers {
 			left = append(left, "container "+displayName(found))
 		}
-		networks, err := c.docker.NetworkList(ctx, network.ListOptions{Filters: ours})
+		networks, err := c.API.NetworkList(ctx, network.ListOptions{Filters: ours})
 		if err != nil {
 			return err
 		}
 		for _, found := range networks {
 			left = append(left, "network "+found.Name)
 		}
-		volumes, err := c.docker.VolumeList(ctx, volume.ListOptions{Filters: ours})
+		volumes, err := c.API.VolumeList(ctx, volume.ListOptions{Filters: ours})
 		if err != nil {
 			return err
 		}

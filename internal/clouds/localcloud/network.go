@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/image/docker"
 )
 
 // NetworkName returns the name of a stack's network.
@@ -41,8 +42,8 @@ func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 // checkNoDisks returns an error if the disks of a stack have outlived its machines, as after `docker system prune` of a stopped stack.
 // New machines would delete them, or not know which one has the volume of a service.
 func (c *Cloud) checkNoDisks(ctx context.Context, stack string) error {
-	options := volume.ListOptions{Filters: labelled(stackLabel(stack))}
-	disks, err := query(ctx, c, "list the volumes of stack "+stack, c.docker.VolumeList, options)
+	options := volume.ListOptions{Filters: docker.Labelled(stackLabel(stack))}
+	disks, err := docker.Query(ctx, c.Engine, "list the volumes of stack "+stack, c.API.VolumeList, options)
 	if err != nil || !slices.ContainsFunc(disks.Volumes, func(v *volume.Volume) bool {
 		return v.Labels[labelRole] != "" || strings.HasPrefix(v.Name, api.ResourceName(stack, "volumes"))
 	}) {
@@ -59,7 +60,7 @@ func (c *Cloud) EnsureNetwork(ctx context.Context, stack, cidr string) error {
 	if err != nil {
 		return fmt.Errorf("network of stack %q: %w", stack, err)
 	}
-	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 	defer cancel()
 	for {
 		found, err := c.FindNetwork(limited, stack)
@@ -87,8 +88,8 @@ func (c *Cloud) EnsureNetwork(ctx context.Context, stack, cidr string) error {
 
 // FindNetwork returns the CIDR of the stack's network, or "" if it has none.
 func (c *Cloud) FindNetwork(ctx context.Context, stack string) (cidr string, err error) {
-	options := network.ListOptions{Filters: labelled(stackLabel(stack))}
-	networks, err := query(ctx, c, "look for the network of stack "+stack, c.docker.NetworkList, options)
+	options := network.ListOptions{Filters: docker.Labelled(stackLabel(stack))}
+	networks, err := docker.Query(ctx, c.Engine, "look for the network of stack "+stack, c.API.NetworkList, options)
 	if err != nil {
 		return "", err
 	}
@@ -102,8 +103,8 @@ func (c *Cloud) FindNetwork(ctx context.Context, stack string) (cidr string, err
 
 func (c *Cloud) createNetwork(ctx context.Context, stack string, prefix netip.Prefix) error {
 	name := NetworkName(stack)
-	err := c.call(ctx, fmt.Sprintf("create network %q", name), func(ctx context.Context) error {
-		_, err := c.docker.NetworkCreate(ctx, name, network.CreateOptions{
+	err := c.Call(ctx, fmt.Sprintf("create network %q", name), func(ctx context.Context) error {
+		_, err := c.API.NetworkCreate(ctx, name, network.CreateOptions{
 			Driver: "bridge",
 			IPAM: &network.IPAM{Config: []network.IPAMConfig{{
 				Subnet:  prefix.Masked().String(),
@@ -136,13 +137,13 @@ func (c *Cloud) RemoveNetwork(ctx context.Context, stack string) error {
 	if err := c.RemoveGroup(ctx, stack, "", func(string) {}); err != nil {
 		return err
 	}
-	return c.call(ctx, fmt.Sprintf("remove network %q", NetworkName(stack)), func(ctx context.Context) error {
-		networks, err := c.docker.NetworkList(ctx, network.ListOptions{Filters: labelled(stackLabel(stack))})
+	return c.Call(ctx, fmt.Sprintf("remove network %q", NetworkName(stack)), func(ctx context.Context) error {
+		networks, err := c.API.NetworkList(ctx, network.ListOptions{Filters: docker.Labelled(stackLabel(stack))})
 		if err != nil {
 			return err
 		}
 		for _, n := range networks {
-			err := c.docker.NetworkRemove(ctx, n.ID)
+			err := c.API.NetworkRemove(ctx, n.ID)
 			if err != nil && !errdefs.IsNotFound(err) {
 				return c.explainInUse(ctx, stack, n.ID, err)
 			}
@@ -156,7 +157,7 @@ func (c *Cloud) explainInUse(ctx context.Context, stack, id string, err error) e
 	if !strings.Contains(err.Error(), "active endpoints") {
 		return err
 	}
-	details, inspectErr := c.docker.NetworkInspect(ctx, id, network.InspectOptions{})
+	details, inspectErr := c.API.NetworkInspect(ctx, id, network.InspectOptions{})
 	if inspectErr != nil {
 		return errors.Join(err, inspectErr)
 	}
@@ -181,8 +182,8 @@ func subnets(n network.Summary) []netip.Prefix {
 // stackNetworks returns the networks of all stacks, by stack.
 func (c *Cloud) stackNetworks(ctx context.Context) (map[string]netip.Prefix, error) {
 	all := map[string]netip.Prefix{}
-	options := network.ListOptions{Filters: labelled(labelStack)}
-	networks, err := query(ctx, c, "list the networks of stacks", c.docker.NetworkList, options)
+	options := network.ListOptions{Filters: docker.Labelled(labelStack)}
+	networks, err := docker.Query(ctx, c.Engine, "list the networks of stacks", c.API.NetworkList, options)
 	for _, n := range networks {
 		for _, prefix := range subnets(n) {
 			all[n.Labels[labelStack]] = prefix

@@ -22,6 +22,7 @@ import (
 	"devctl/images"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/version"
+	"devctl/internal/image/docker"
 )
 
 const (
@@ -57,15 +58,15 @@ type Node struct {
 // Nodes lists the machines of a role, sorted by name. With an empty role it lists all machines of the stack.
 func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node, error) {
 	var nodes []Node
-	err := c.call(ctx, "list the nodes of stack "+stack, func(ctx context.Context) error {
+	err := c.Call(ctx, "list the nodes of stack "+stack, func(ctx context.Context) error {
 		machines := ofRole(stack, role)
 		machines.Add("label", labelNode)
-		found, err := c.docker.ContainerList(ctx, container.ListOptions{All: true, Filters: machines})
+		found, err := c.API.ContainerList(ctx, container.ListOptions{All: true, Filters: machines})
 		if err != nil {
 			return err
 		}
 		for _, f := range found {
-			details, err := c.docker.ContainerInspect(ctx, f.ID)
+			details, err := c.API.ContainerInspect(ctx, f.ID)
 			if errdefs.IsNotFound(err) {
 				continue
 			} else if err != nil {
@@ -152,19 +153,19 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	attachment := &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
 		g.Network: {IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: node.Address}},
 	}}
-	err = c.call(ctx, "create node "+node.Name, func(ctx context.Context) error {
+	err = c.Call(ctx, "create node "+node.Name, func(ctx context.Context) error {
 		id, err = c.createMachine(ctx, machine, host, attachment, containerName(node))
 		return err
 	})
 	if err != nil {
 		return "", err
 	}
-	err = c.call(ctx, "copy the Ignition config to node "+node.Name, func(ctx context.Context) error {
-		packed, err := archive([]images.File{{Name: strings.TrimPrefix(machineConfig, "/"), Mode: 0o600, Data: config}})
+	err = c.Call(ctx, "copy the Ignition config to node "+node.Name, func(ctx context.Context) error {
+		packed, err := docker.Pack([]images.File{{Name: strings.TrimPrefix(machineConfig, "/"), Mode: 0o600, Data: config}})
 		if err != nil {
 			return err
 		}
-		return c.docker.CopyToContainer(ctx, id, "/", packed, container.CopyToContainerOptions{})
+		return c.API.CopyToContainer(ctx, id, "/", packed, container.CopyToContainerOptions{})
 	})
 	if err != nil {
 		if removeErr := c.removeContainer(context.WithoutCancel(ctx), id); removeErr != nil {
@@ -180,18 +181,18 @@ func (c *Cloud) startNode(ctx context.Context, name, id string) error {
 	defer joining.Unlock()
 	action := "start node " + name
 	if ctx.Err() != nil {
-		return c.explain(ctx, action, ctx.Err())
+		return c.Explain(ctx, action, ctx.Err())
 	}
 	// Docker continues a start that was abandoned, and the next command may already remove other machines.
-	return c.call(context.WithoutCancel(ctx), action, func(ctx context.Context) error {
-		details, err := c.docker.ContainerInspect(ctx, id)
+	return c.Call(context.WithoutCancel(ctx), action, func(ctx context.Context) error {
+		details, err := c.API.ContainerInspect(ctx, id)
 		if err != nil {
 			return err
 		}
 		if details.State.Paused {
-			return c.docker.ContainerUnpause(ctx, id)
+			return c.API.ContainerUnpause(ctx, id)
 		}
-		return c.docker.ContainerStart(ctx, id, container.StartOptions{})
+		return c.API.ContainerStart(ctx, id, container.StartOptions{})
 	})
 }
 
@@ -205,8 +206,8 @@ const movingSuffix = "-moving"
 func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old string) (id string, err error) {
 	name := containerName(node)
 	var disks []mount.Mount
-	err = c.call(ctx, "move node "+node.Name+" to a new container", func(ctx context.Context) error {
-		details, err := c.docker.ContainerInspect(ctx, old)
+	err = c.Call(ctx, "move node "+node.Name+" to a new container", func(ctx context.Context) error {
+		details, err := c.API.ContainerInspect(ctx, old)
 		if err != nil {
 			return err
 		}
@@ -219,16 +220,16 @@ func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old str
 			return fmt.Errorf("its disks are missing: it has %v", details.Mounts)
 		}
 		if details.State.Running { // a start that failed while Docker shut down can leave a process without files and network
-			if err := c.docker.ContainerKill(ctx, old, "KILL"); err != nil && !errdefs.IsConflict(err) {
+			if err := c.API.ContainerKill(ctx, old, "KILL"); err != nil && !errdefs.IsConflict(err) {
 				return err
 			}
 		}
 		if strings.TrimPrefix(details.Name, "/") == name {
-			return c.docker.ContainerRename(ctx, old, name+movingSuffix)
+			return c.API.ContainerRename(ctx, old, name+movingSuffix)
 		}
 		// An interrupted run has renamed it, and may have left an incomplete container.
-		err = c.docker.ContainerRemove(ctx, name, container.RemoveOptions{})
-		return ignoreNotFound(err)
+		err = c.API.ContainerRemove(ctx, name, container.RemoveOptions{})
+		return docker.IgnoreNotFound(err)
 	})
 	if err != nil {
 		return "", err
@@ -266,8 +267,8 @@ func (c *Cloud) waitReady(ctx context.Context, name, id string, units []string, 
 
 // keepRunning enables Docker's automatic restart, which marks the node as ready.
 func (c *Cloud) keepRunning(ctx context.Context, name, id string) error {
-	return c.call(ctx, "keep node "+name+" running", func(ctx context.Context) error {
-		_, err := c.docker.ContainerUpdate(ctx, id, container.UpdateConfig{
+	return c.Call(ctx, "keep node "+name+" running", func(ctx context.Context) error {
+		_, err := c.API.ContainerUpdate(ctx, id, container.UpdateConfig{
 			RestartPolicy: container.RestartPolicy{Name: restartPolicy},
 		})
 		return err
@@ -277,11 +278,11 @@ func (c *Cloud) keepRunning(ctx context.Context, name, id string) error {
 // waitBooted reads the console until systemd has reached its target. Before that, no command may run in the container.
 // On cgroup v2, a process outside systemd's own cgroups would stop systemd from creating them.
 func (c *Cloud) waitBooted(ctx context.Context, id string, settled func()) (boot, error) {
-	details, err := c.docker.ContainerInspect(ctx, id)
+	details, err := c.API.ContainerInspect(ctx, id)
 	if err != nil {
 		return boot{}, err
 	}
-	console, err := c.docker.ContainerLogs(ctx, id, container.LogsOptions{
+	console, err := c.API.ContainerLogs(ctx, id, container.LogsOptions{
 		ShowStdout: true, ShowStderr: true, Follow: true, Since: details.State.StartedAt,
 	})
 	if err != nil {
@@ -305,7 +306,7 @@ func (c *Cloud) waitBooted(ctx context.Context, id string, settled func()) (boot
 		return seen, err
 	}
 	// The console ends when the machine or Docker stops.
-	if details, err = c.docker.ContainerInspect(ctx, id); err != nil {
+	if details, err = c.API.ContainerInspect(ctx, id); err != nil {
 		return seen, err
 	}
 	if details.State.Running {
@@ -369,28 +370,28 @@ func (c *Cloud) bootError(ctx context.Context, name, id string, cause error) err
 	if ctx.Err() != nil {
 		return fmt.Errorf("boot node %s: %w", name, ctx.Err())
 	}
-	if silent(cause) {
-		return c.explain(ctx, "boot node "+name, cause)
+	if docker.Silent(cause) {
+		return c.Explain(ctx, "boot node "+name, cause)
 	}
 	evidence := c.lastLogLines(ctx, id, 15)
 	if unit, ok := cause.(*unitError); ok {
-		limited, cancel := context.WithTimeout(ctx, callTimeout)
+		limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 		defer cancel()
 		// The last messages of a unit may not be in the journal yet.
 		_, _, _ = c.run(limited, id, "journalctl", "--sync")
 		journal, _, err := c.run(limited, id, "journalctl", "--no-pager", "--output=cat", "--lines=15", "--unit="+unit.unit)
 		if err == nil && strings.TrimSpace(journal) != "" {
-			evidence = lastLines(journal, 15)
+			evidence = docker.LastLines(journal, 15)
 		}
 	}
-	return c.explain(ctx, "boot node "+name, fmt.Errorf("%w; last output:\n%s", cause, evidence))
+	return c.Explain(ctx, "boot node "+name, fmt.Errorf("%w; last output:\n%s", cause, evidence))
 }
 
 // lastLogLines returns the last n lines of a container's console, or "" after an error.
 func (c *Cloud) lastLogLines(ctx context.Context, id string, n int) string {
-	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 	defer cancel()
-	console, err := c.docker.ContainerLogs(limited, id, container.LogsOptions{ShowStdout: true, ShowStderr: true, Tail: fmt.Sprint(n)})
+	console, err := c.API.ContainerLogs(limited, id, container.LogsOptions{ShowStdout: true, ShowStderr: true, Tail: fmt.Sprint(n)})
 	if err != nil {
 		return ""
 	}
@@ -402,9 +403,9 @@ func (c *Cloud) lastLogLines(ctx context.Context, id string, n int) string {
 	// Without a terminal, Docker puts a header before each line.
 	var plain strings.Builder
 	if size, err := stdcopy.StdCopy(&plain, &plain, bytes.NewReader(text)); err == nil && size > 0 {
-		return lastLines(plain.String(), n)
+		return docker.LastLines(plain.String(), n)
 	}
-	return lastLines(string(text), n)
+	return docker.LastLines(string(text), n)
 }
 
 // stopNode shuts a machine down cleanly, so that its services can finish.
@@ -413,34 +414,17 @@ func (c *Cloud) stopNode(ctx context.Context, node api.Identity, id string) erro
 	if node.Role == api.RoleWorker {
 		grace = workerGrace
 	}
-	limited, cancel := context.WithTimeout(ctx, grace+callTimeout)
+	limited, cancel := context.WithTimeout(ctx, grace+docker.CallTimeout)
 	defer cancel()
-	err := c.docker.ContainerStop(limited, id, container.StopOptions{Timeout: new(int(grace.Seconds()))})
-	return c.explain(ctx, "stop node "+node.Name, ignoreNotFound(err))
+	err := c.API.ContainerStop(limited, id, container.StopOptions{Timeout: new(int(grace.Seconds()))})
+	return c.Explain(ctx, "stop node "+node.Name, docker.IgnoreNotFound(err))
 }
 
 // removeContainer removes a container with its anonymous volumes, whatever its state.
 func (c *Cloud) removeContainer(ctx context.Context, id string) error {
 	joining.Lock()
 	defer joining.Unlock()
-	return c.call(ctx, "remove container "+id, func(ctx context.Context) error {
-		err := c.docker.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true})
-		if errdefs.IsConflict(err) {
-			return c.waitRemoved(ctx, id)
-		}
-		return ignoreNotFound(err)
-	})
-}
-
-// waitRemoved waits for a container that another process is removing, for example a stopped run.
-func (c *Cloud) waitRemoved(ctx context.Context, id string) error {
-	removed, failed := c.docker.ContainerWait(ctx, id, container.WaitConditionRemoved)
-	select {
-	case <-removed:
-		return nil
-	case err := <-failed:
-		return ignoreNotFound(err)
-	}
+	return c.RemoveContainer(ctx, id)
 }
 
 // displayName returns the readable name of a container.

@@ -74,12 +74,12 @@ func (c *Cloud) setPolicy(ctx context.Context, stack string, from, to container.
 	if err != nil {
 		return err
 	}
-	return c.call(ctx, "set the restart policy of stack "+stack, func(ctx context.Context) error {
+	return c.Call(ctx, "set the restart policy of stack "+stack, func(ctx context.Context) error {
 		update := container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: to}}
 		for _, one := range all {
-			details, err := c.docker.ContainerInspect(ctx, one.ID)
+			details, err := c.API.ContainerInspect(ctx, one.ID)
 			if err == nil && details.HostConfig.RestartPolicy.Name == from {
-				_, err = c.docker.ContainerUpdate(ctx, one.ID, update)
+				_, err = c.API.ContainerUpdate(ctx, one.ID, update)
 			}
 			if err != nil {
 				return err

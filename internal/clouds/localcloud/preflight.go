@@ -20,6 +20,7 @@ import (
 	"github.com/docker/docker/api/types/versions"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/image/docker"
 )
 
 const (
@@ -122,8 +123,8 @@ func (c *Cloud) checkInotify(ctx context.Context, args PreflightArgs, info syste
 
 // nodesOfOthers counts the running nodes of other stacks on this machine.
 func (c *Cloud) nodesOfOthers(ctx context.Context, stack string) (others int, err error) {
-	options := container.ListOptions{Filters: labelled(labelNode)}
-	all, err := query(ctx, c, "list the nodes on this machine", c.docker.ContainerList, options)
+	options := container.ListOptions{Filters: docker.Labelled(labelNode)}
+	all, err := docker.Query(ctx, c.Engine, "list the nodes on this machine", c.API.ContainerList, options)
 	return lists.Count(all, func(found container.Summary) bool { return found.Labels[labelStack] != stack }), err
 }
 
@@ -147,23 +148,23 @@ func crowded(nodes, others int, cgroups, limit string) error {
 
 // checkEngine checks that Docker responds and is new enough.
 func (c *Cloud) checkEngine(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 	defer cancel()
-	ping, err := c.docker.Ping(limited)
+	ping, err := c.API.Ping(limited)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("this user cannot access the Docker engine at %s (%w); run `sudo usermod -aG docker $USER`, then log out and in again",
-			c.docker.DaemonHost(), err)
+			c.API.DaemonHost(), err)
 	case err != nil:
-		advice := startAdvice()
+		advice := docker.StartAdvice()
 		if runtime.GOOS == "linux" {
 			advice += "; install it with `apt-get install docker.io`"
 		}
-		return fmt.Errorf("%w at %s (%w); %s; if it runs elsewhere, set DOCKER_HOST", ErrNoEngine, c.docker.DaemonHost(), err, advice)
+		return fmt.Errorf("%w at %s (%w); %s; if it runs elsewhere, set DOCKER_HOST", ErrNoEngine, c.API.DaemonHost(), err, advice)
 	}
 	if versions.LessThan(ping.APIVersion, minAPIVersion) {
 		return fmt.Errorf("the Docker engine at %s has API version %s, but devctl needs %s (Docker 20.10) or newer; upgrade it",
-			c.docker.DaemonHost(), ping.APIVersion, minAPIVersion)
+			c.API.DaemonHost(), ping.APIVersion, minAPIVersion)
 	}
 	return nil
 }
@@ -176,7 +177,7 @@ type claim struct {
 
 // networkClaims lists the address ranges of Docker's networks: the stack's own and all others.
 func (c *Cloud) networkClaims(ctx context.Context, stack string) (own, others []claim, err error) {
-	networks, err := query(ctx, c, "list Docker's networks", c.docker.NetworkList, network.ListOptions{})
+	networks, err := docker.Query(ctx, c.Engine, "list Docker's networks", c.API.NetworkList, network.ListOptions{})
 	for _, n := range networks {
 		by := fmt.Sprintf("Docker's network %q", n.Name)
 		if other := n.Labels[labelStack]; other != "" {

@@ -19,6 +19,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/base/version"
+	"devctl/internal/image/docker"
 	"devctl/internal/proxy/gateway"
 )
 
@@ -48,12 +49,12 @@ type proxySpec struct {
 
 // containers lists running and stopped containers, the newest first.
 func (c *Cloud) containers(ctx context.Context, selector filters.Args) (found []container.Summary, err error) {
-	return query(ctx, c, "list containers", c.docker.ContainerList, container.ListOptions{All: true, Filters: selector})
+	return docker.Query(ctx, c.Engine, "list containers", c.API.ContainerList, container.ListOptions{All: true, Filters: selector})
 }
 
 // findProxies returns the proxies of a role by stack. After an interrupted replacement, the newer one counts.
 func findProxies[T any](ctx context.Context, c *Cloud, role string) (map[string]proxy[T], error) {
-	found, err := c.containers(ctx, labelled(labelRole+"="+role))
+	found, err := c.containers(ctx, docker.Labelled(labelRole+"="+role))
 	all := map[string]proxy[T]{}
 	for _, f := range slices.Backward(found) {
 		p := proxy[T]{version: f.Labels[labelVersion], running: f.State == container.StateRunning, ports: f.Ports}
@@ -73,7 +74,7 @@ func (c *Cloud) replaceProxy(ctx context.Context, set func() (*images.Set, error
 	}
 	ctx = context.WithoutCancel(ctx)
 	var id string
-	err = c.call(ctx, "create container "+spec.name, func(ctx context.Context) error {
+	err = c.Call(ctx, "create container "+spec.name, func(ctx context.Context) error {
 		id, err = c.createProxy(ctx, ref, spec)
 		return err
 	})
@@ -85,11 +86,11 @@ func (c *Cloud) replaceProxy(ctx context.Context, set func() (*images.Set, error
 	}
 	joining.Lock()
 	defer joining.Unlock()
-	return c.call(ctx, "start container "+spec.name, func(ctx context.Context) error {
-		if err := c.docker.ContainerRename(ctx, id, spec.name); err != nil {
+	return c.Call(ctx, "start container "+spec.name, func(ctx context.Context) error {
+		if err := c.API.ContainerRename(ctx, id, spec.name); err != nil {
 			return err
 		}
-		return c.docker.ContainerStart(ctx, id, container.StartOptions{})
+		return c.API.ContainerStart(ctx, id, container.StartOptions{})
 	})
 }
 
@@ -120,12 +121,12 @@ func (c *Cloud) createProxy(ctx context.Context, ref string, spec proxySpec) (id
 		host.PortBindings[port] = []nat.PortBinding{{HostIP: gateway.Loopback.String(), HostPort: port.Port()}}
 	}
 	networks := &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{first: attachment(stacks[0])}}
-	created, err := c.docker.ContainerCreate(ctx, config, host, networks, nil, spec.name+"-"+strings.ToLower(rand.Text()[:8]))
+	created, err := c.API.ContainerCreate(ctx, config, host, networks, nil, spec.name+"-"+strings.ToLower(rand.Text()[:8]))
 	if err != nil {
 		return "", err
 	}
 	for _, stack := range stacks[1:] { // Docker before 25 creates a container with only one network
-		if err := c.docker.NetworkConnect(ctx, NetworkName(stack), created.ID, attachment(stack)); err != nil {
+		if err := c.API.NetworkConnect(ctx, NetworkName(stack), created.ID, attachment(stack)); err != nil {
 			return "", err
 		}
 	}
@@ -139,7 +140,7 @@ func (c *Cloud) createProxy(ctx context.Context, ref string, spec proxySpec) (id
 
 // removeProxies removes the containers of a proxy, except the one with the ID keep.
 func (c *Cloud) removeProxies(ctx context.Context, role, stack, keep string) error {
-	found, err := c.containers(ctx, labelled(labelRole+"="+role))
+	found, err := c.containers(ctx, docker.Labelled(labelRole+"="+role))
 	for _, f := range found {
 		if f.ID != keep && f.Labels[labelStack] == stack {
 			err = errors.Join(err, c.removeContainer(ctx, f.ID))
@@ -167,7 +168,7 @@ func (c *Cloud) proxyImage(ctx context.Context, load func() (*images.Set, error)
 // newestImage returns the latest version of one of devctl's images, or "".
 func (c *Cloud) newestImage(ctx context.Context, name string) (ref string, err error) {
 	named := filters.NewArgs(filters.Arg("reference", "localhost/devctl/"+name))
-	found, err := query(ctx, c, "look for image "+name, c.docker.ImageList, image.ListOptions{Filters: named})
+	found, err := docker.Query(ctx, c.Engine, "look for image "+name, c.API.ImageList, image.ListOptions{Filters: named})
 	if len(found) > 0 && len(found[0].RepoTags) > 0 {
 		ref = found[0].RepoTags[0]
 	}

@@ -17,7 +17,7 @@ func Scratch(ctx context.Context, image images.Image, log func(string), use func
 		return err
 	}
 	defer c.Close()
-	exists, err := c.imageExists(ctx, image.Ref)
+	exists, err := c.ImageExists(ctx, image.Ref)
 	if err == nil && !exists {
 		log("the build of image " + image.Name)
 		err = c.BuildImages(ctx, *image.Base, []images.Image{image}, log)
@@ -30,13 +30,13 @@ func Scratch(ctx context.Context, image images.Image, log func(string), use func
 		return err
 	}
 	defer func() { err = errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), id)) }()
-	input, err := c.docker.ContainerAttach(ctx, id, container.AttachOptions{Stream: true, Stdin: true})
+	input, err := c.API.ContainerAttach(ctx, id, container.AttachOptions{Stream: true, Stdin: true})
 	if err == nil {
 		defer input.Close()
-		err = c.docker.ContainerStart(ctx, id, container.StartOptions{})
+		err = c.API.ContainerStart(ctx, id, container.StartOptions{})
 	}
 	if err != nil {
-		return c.explain(ctx, "start a scratch container", err)
+		return c.Explain(ctx, "start a scratch container", err)
 	}
 	return use(func(ctx context.Context, o process.Options) (int, error) { return c.execIn(ctx, id, o) })
 }
@@ -48,8 +48,8 @@ func (c *Cloud) createScratch(ctx context.Context, image string) (id string, err
 		Volumes: map[string]struct{}{process.ScratchDir: {}},
 	}
 	host := &container.HostConfig{NetworkMode: "none", AutoRemove: true, SecurityOpt: []string{"no-new-privileges"}}
-	err = c.call(ctx, "create a scratch container", func(ctx context.Context) error {
-		created, err := c.docker.ContainerCreate(ctx, config, host, nil, nil, "")
+	err = c.Call(ctx, "create a scratch container", func(ctx context.Context) error {
+		created, err := c.API.ContainerCreate(ctx, config, host, nil, nil, "")
 		id = created.ID
 		return err
 	})

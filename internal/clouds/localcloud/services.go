@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/image/docker"
 )
 
 // servicesDir is where workers mount the image store of the stack's own services.
@@ -116,7 +117,7 @@ func (c *Cloud) changeStore(ctx context.Context, stack string, used func() ([]st
 	}
 	defer unlock()
 	// The order matters: a deployment ends its lease after the controllers have learned of its images.
-	leased, err := c.leased(ctx)
+	leased, err := c.Leased(ctx)
 	if err != nil {
 		return err
 	}
@@ -124,18 +125,18 @@ func (c *Cloud) changeStore(ctx context.Context, stack string, used func() ([]st
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, storeTimeout)
+	limited, cancel := context.WithTimeout(ctx, docker.TransferTimeout)
 	defer cancel()
-	return c.explain(ctx, "update the images of the workers", change(limited, append(leased, running...)))
+	return c.Explain(ctx, "update the images of the workers", change(limited, append(leased, running...)))
 }
 
 func (c *Cloud) lockStore(ctx context.Context, stack string, log func(string)) (unlock func(), err error) {
-	return c.lockImages(ctx, "store-"+stack, "sent to the workers", log)
+	return c.LockImages(ctx, "store-"+stack, "sent to the workers", log)
 }
 
 // ensureNodeImage builds the image for withStore. A new devctl may have another one than the stack's machines.
 func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(string)) error {
-	if exists, err := c.imageExists(ctx, set.Node.Ref); err != nil || exists {
+	if exists, err := c.ImageExists(ctx, set.Node.Ref); err != nil || exists {
 		return err
 	}
 	return c.BuildImages(ctx, set.Base, []images.Image{set.Node}, log)
@@ -146,7 +147,7 @@ func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(s
 func (c *Cloud) withStore(ctx context.Context, stack, nodeImage, script string, keep []string,
 	use func(helper string) error) (err error) {
 	helper := ""
-	err = c.call(ctx, "open the image store of stack "+stack, func(ctx context.Context) error {
+	err = c.Call(ctx, "open the image store of stack "+stack, func(ctx context.Context) error {
 		helper, err = c.createLoader(ctx, "", servicesMount(stack, false), container.Config{
 			Image:      nodeImage,
 			Entrypoint: []string{"/bin/sh", "-c", script},

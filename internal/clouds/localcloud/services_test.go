@@ -31,7 +31,7 @@ func TestProvideServices(t *testing.T) {
 	must(c.BuildImages(ctx, set.Base, []images.Image{set.Node}, log))
 	clean := func() {
 		ctx := context.Background()
-		must(errors.Join(c.removeImages(ctx, images.ServicesRepository+stack+"*"), c.docker.VolumeRemove(ctx, servicesMount(stack, false).Source, true)))
+		must(errors.Join(c.RemoveImages(ctx, images.ServicesRepository+stack+"*"), c.API.VolumeRemove(ctx, servicesMount(stack, false).Source, true)))
 	}
 	clean()
 	t.Cleanup(clean)
@@ -76,7 +76,7 @@ func TestProvideServices(t *testing.T) {
 	edited := version("a")[0]
 	must(os.WriteFile(filepath.Join(dir, "a"), []byte("saved during a deployment"), 0o644))
 	err = c.MakeImage(ctx, edited, log)
-	if exists, _ := c.imageExists(ctx, edited.Ref); exists || err == nil || !strings.Contains(err.Error(), "its files have changed") {
+	if exists, _ := c.ImageExists(ctx, edited.Ref); exists || err == nil || !strings.Contains(err.Error(), "its files have changed") {
 		t.Errorf("the name of the old sources exists: %v, and the error is %v", exists, err)
 	}
 }
@@ -89,66 +89,4 @@ func named(t *testing.T, stack, service string, build *images.Build) images.Serv
 		t.Fatal(err)
 	}
 	return images.Service{Stack: stack, Ref: images.ServiceRef(service, content), Build: build}
-}
-
-// TestStacksKeepTheirImages has two stacks whose services have the same name.
-func TestStacksKeepTheirImages(t *testing.T) {
-	const service = "lcshared"
-	c, dir := connect(t), t.TempDir()
-	t.Cleanup(func() {
-		if err := c.removeImages(context.Background(), images.ServicesRepository+service+"*"); err != nil {
-			t.Error(err)
-		}
-	})
-	image := func(stack, version string) images.Service {
-		return named(t, stack, service, &images.Build{Context: dir, Inline: "FROM scratch\nENV VERSION=" + version})
-	}
-	for _, step := range []struct{ stack, version, left string }{
-		{"one", "a", "a"}, {"one", "a", "a"}, {"two", "a", "a"}, {"one", "b", "ab"}, {"one", "c", "ac"}, {"two", "c", "c"},
-	} {
-		if err := c.MakeImage(t.Context(), image(step.stack, step.version), func(string) {}); err != nil {
-			t.Fatal(err)
-		}
-		for _, version := range []string{"a", "b", "c"} {
-			if exists, err := c.imageExists(t.Context(), image(step.stack, version).Ref); err != nil || exists != strings.Contains(step.left, version) {
-				t.Errorf("after %+v, version %s exists: %v, %v", step, version, exists, err)
-			}
-		}
-	}
-}
-
-// TestOldVersionsOfAnImageGo has two services that take different versions of an image, which devctl does not build.
-func TestOldVersionsOfAnImageGo(t *testing.T) {
-	const name = "lctaken"
-	c, dir := connect(t), t.TempDir()
-	t.Cleanup(func() {
-		if err := c.removeImages(context.Background(), images.ServicesRepository+name+"*"); err != nil {
-			t.Error(err)
-		}
-	})
-	ref := func(version string) string { return images.ServiceRef(name, strings.Repeat(version, 12)) }
-	for _, step := range []struct{ service, version, left string }{{"one", "a", "a"}, {"two", "b", "ab"}, {"one", "c", "bc"}} {
-		from := images.ServicesRepository + name + "-source:latest"
-		if err := c.buildImage(t.Context(), from, images.Build{Context: dir, Inline: "FROM scratch\nENV TAKEN=" + step.version}); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.MakeImage(t.Context(), images.Service{Stack: "local", Name: step.service, Ref: ref(step.version), From: from}, func(string) {}); err != nil {
-			t.Fatal(err)
-		}
-		for _, version := range []string{"a", "b", "c"} {
-			if exists, err := c.imageExists(t.Context(), ref(version)); err != nil || exists != strings.Contains(step.left, version) {
-				t.Errorf("after %+v, version %s exists: %v, %v", step, version, exists, err)
-			}
-		}
-	}
-}
-
-// TestDockersOwn checks that no build argument that may hold a secret appears in the list of processes.
-func TestDockersOwn(t *testing.T) {
-	t.Parallel()
-	for name, want := range map[string]bool{"HOME": true, "DOCKER_HOST": true, "DOCKER_PASSWORD": false, "BUILDX_TOKEN": false, "NPM_TOKEN": false} {
-		if got := dockersOwn.MatchString(name); got != want {
-			t.Errorf("%s is passed as an argument: %v, want %v", name, got, want)
-		}
-	}
 }

@@ -100,8 +100,8 @@ func (c *Cloud) putEtcdData(ctx context.Context, node api.Identity, id string) e
 		return err
 	}
 	defer data.Close()
-	return c.call(ctx, "copy etcd data to node "+node.Name, func(ctx context.Context) error {
-		return c.docker.CopyToContainer(ctx, id, path.Dir(api.EtcdDataDir), data, container.CopyToContainerOptions{})
+	return c.Call(ctx, "copy etcd data to node "+node.Name, func(ctx context.Context) error {
+		return c.API.CopyToContainer(ctx, id, path.Dir(api.EtcdDataDir), data, container.CopyToContainerOptions{})
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"devctl/api"
+	"devctl/internal/image/docker"
 )
 
 const (
@@ -30,7 +31,6 @@ const (
 	supervisorProgram = "/usr/local/bin/" + SupervisorBinary
 	// SupervisorDir contains the supervisor's groups, one file each. Only root can read them.
 	SupervisorDir = "/var/lib/devctl/supervisor"
-	dockerSocket  = "/var/run/docker.sock"
 	// held is what Hold writes when it has the lock.
 	held = "held\n"
 )
@@ -63,10 +63,10 @@ func Supervised(ctx context.Context, stack string) error {
 
 // socket returns the path of Docker's socket on this machine.
 func (c *Cloud) socket() (string, error) {
-	host, err := url.Parse(c.docker.DaemonHost())
+	host, err := url.Parse(c.API.DaemonHost())
 	if err != nil || host.Scheme != "unix" {
 		return "", fmt.Errorf("%w: Docker is at %s, but the supervisor needs a unix socket; the next `devctl up` replaces lost nodes",
-			ErrNoSocket, c.docker.DaemonHost())
+			ErrNoSocket, c.API.DaemonHost())
 	}
 	return host.Path, nil
 }
@@ -98,13 +98,13 @@ func (c *Cloud) Supervise(ctx context.Context, stack string) error {
 		return err
 	}
 	if here, _ := bridgeTo(networks[stack].Addr()); !here { // this machine's socket only leads to the engine's
-		socket = dockerSocket
+		socket = docker.Socket
 	}
 	var node string
 	for _, g := range c.wanted {
 		node = g.Image
 	}
-	mounts := []mount.Mount{{Type: mount.TypeBind, Source: socket, Target: dockerSocket}}
+	mounts := []mount.Mount{{Type: mount.TypeBind, Source: socket, Target: docker.Socket}}
 	if len(c.wanted[api.RoleWorker].Spares) > 0 {
 		mounts = append(mounts, snapshotMount(stack, true)) // for api.SparesFile
 	}
@@ -148,8 +148,8 @@ func (c *Cloud) put(ctx context.Context, id, file string, mode int64, data []byt
 	_ = w.WriteHeader(&tar.Header{Name: strings.TrimPrefix(file, "/"), Mode: mode, Size: int64(len(data)), ModTime: now})
 	_, _ = w.Write(data)
 	_ = w.Close()
-	return c.call(ctx, "write "+file+" into a container", func(ctx context.Context) error {
-		return c.docker.CopyToContainer(ctx, id, "/", &packed, container.CopyToContainerOptions{})
+	return c.Call(ctx, "write "+file+" into a container", func(ctx context.Context) error {
+		return c.API.CopyToContainer(ctx, id, "/", &packed, container.CopyToContainerOptions{})
 	})
 }
 
@@ -164,21 +164,21 @@ func (c *Cloud) hold(ctx context.Context, stack string) (release func(), err err
 	if !s.running() {
 		return func() {}, nil
 	}
-	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 	defer cancel()
 	const action = "stop the supervisor from changing machines"
-	created, err := c.docker.ContainerExecCreate(limited, s.id, container.ExecOptions{
+	created, err := c.API.ContainerExecCreate(limited, s.id, container.ExecOptions{
 		Cmd: []string{supervisorProgram, "hold"}, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 	})
 	if errdefs.IsNotFound(err) || errdefs.IsConflict(err) {
 		return func() {}, nil // removed or stopped in the meantime
 	}
 	if err != nil {
-		return nil, c.explain(ctx, action, err)
+		return nil, c.Explain(ctx, action, err)
 	}
-	streams, err := c.docker.ContainerExecAttach(limited, created.ID, container.ExecAttachOptions{})
+	streams, err := c.API.ContainerExecAttach(limited, created.ID, container.ExecAttachOptions{})
 	if err != nil {
-		return nil, c.explain(ctx, action, err)
+		return nil, c.Explain(ctx, action, err)
 	}
 	unwatch := context.AfterFunc(limited, streams.Close)
 	said, err := firstSaid(streams.Reader)
@@ -190,7 +190,7 @@ func (c *Cloud) hold(ctx context.Context, stack string) (release func(), err err
 		if now, findErr := c.findHelper(ctx, stack, roleSupervisor); findErr == nil && !now.running() {
 			return func() {}, nil // the supervisor was removed or stopped, which ended the process
 		}
-		return nil, c.explain(ctx, action, errors.Join(limited.Err(), err))
+		return nil, c.Explain(ctx, action, errors.Join(limited.Err(), err))
 	}
 	return streams.Close, nil
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
+
+	"devctl/internal/image/docker"
 )
 
 // errNotInVolume means that a volume does not exist or does not contain the file or folder. Docker also says "not
@@ -28,14 +30,14 @@ func stackVolume(stack, name, target string, readOnly bool) mount.Mount {
 }
 
 func (c *Cloud) hasVolume(ctx context.Context, action, name string) (bool, error) {
-	_, err := query(ctx, c, action, c.docker.VolumeInspect, name)
-	return err == nil, ignoreNotFound(err)
+	_, err := docker.Query(ctx, c.Engine, action, c.API.VolumeInspect, name)
+	return err == nil, docker.IgnoreNotFound(err)
 }
 
 // removeVolume also succeeds if the volume does not exist.
 func (c *Cloud) removeVolume(ctx context.Context, action, name string) error {
-	return c.call(ctx, action, func(ctx context.Context) error {
-		return ignoreNotFound(c.docker.VolumeRemove(ctx, name, false))
+	return c.Call(ctx, action, func(ctx context.Context) error {
+		return docker.IgnoreNotFound(c.API.VolumeRemove(ctx, name, false))
 	})
 }
 
@@ -46,8 +48,8 @@ func readVolume(ctx context.Context, stack string, m mount.Mount, what string, e
 		return err
 	}
 	defer c.Close()
-	err = c.call(ctx, "look for volume "+m.Source, func(ctx context.Context) error {
-		_, err := c.docker.VolumeInspect(ctx, m.Source) // creating the container would create the volume
+	err = c.Call(ctx, "look for volume "+m.Source, func(ctx context.Context) error {
+		_, err := c.API.VolumeInspect(ctx, m.Source) // creating the container would create the volume
 		if errdefs.IsNotFound(err) {
 			return errNotInVolume
 		}
@@ -67,10 +69,10 @@ func readVolume(ctx context.Context, stack string, m mount.Mount, what string, e
 
 // readMounted reads files from the volume of a container.
 func (c *Cloud) readMounted(ctx context.Context, id string, m mount.Mount, what string, each func(name string, r io.Reader) error) error {
-	return c.call(ctx, "read volume "+m.Source, func(ctx context.Context) error {
-		packed, _, err := c.docker.CopyFromContainer(ctx, id, path.Join(m.Target, what))
+	return c.Call(ctx, "read volume "+m.Source, func(ctx context.Context) error {
+		packed, _, err := c.API.CopyFromContainer(ctx, id, path.Join(m.Target, what))
 		if errdefs.IsNotFound(err) {
-			if _, err := c.docker.ContainerInspect(ctx, id); err != nil {
+			if _, err := c.API.ContainerInspect(ctx, id); err != nil {
 				return err
 			}
 			return errNotInVolume
@@ -95,31 +97,17 @@ func (c *Cloud) readMounted(ctx context.Context, id string, m mount.Mount, what 
 	})
 }
 
-// readFile reads at most limit bytes of a file in a container.
-func (c *Cloud) readFile(ctx context.Context, id, file string, limit int64) ([]byte, error) {
-	packed, _, err := c.docker.CopyFromContainer(ctx, id, file)
-	if err != nil {
-		return nil, err
-	}
-	defer packed.Close()
-	files := tar.NewReader(packed)
-	if _, err := files.Next(); err != nil {
-		return nil, err
-	}
-	return io.ReadAll(io.LimitReader(files, limit))
-}
-
 // createReader creates a container with the volume. Docker requires an image, but any image will do.
 func (c *Cloud) createReader(ctx context.Context, stack string, m mount.Mount) (id string, err error) {
-	err = c.call(ctx, "check volume "+m.Source, func(ctx context.Context) error {
-		images, err := c.docker.ImageList(ctx, image.ListOptions{})
+	err = c.Call(ctx, "check volume "+m.Source, func(ctx context.Context) error {
+		images, err := c.API.ImageList(ctx, image.ListOptions{})
 		if err != nil {
 			return err
 		}
 		if len(images) == 0 {
 			return fmt.Errorf("there is no image to create a container from; `devctl up -s %s` builds one", stack)
 		}
-		created, err := c.docker.ContainerCreate(ctx, &container.Config{
+		created, err := c.API.ContainerCreate(ctx, &container.Config{
 			Image: images[0].ID, Entrypoint: []string{"/bin/false"}, Labels: map[string]string{labelStack: stack, labelNode: "reader"},
 		}, &container.HostConfig{NetworkMode: "none", Mounts: []mount.Mount{m}}, nil, nil, "")
 		id = created.ID

@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/clouds/localcloud"
+	"devctl/internal/image/docker"
 	"devctl/internal/image/pins"
 	"devctl/internal/image/registry"
 	"devctl/internal/ops/compose"
@@ -39,7 +40,7 @@ func newProject(t *testing.T, files map[string]string) *project {
 	for name, text := range files {
 		p.write(name, text)
 	}
-	t.Cleanup(func() { p.must(localcloud.ReleaseImages(context.Background(), p.spec.Stack, nil)) })
+	t.Cleanup(func() { p.must(docker.ReleaseImages(context.Background(), p.spec.Stack, nil)) })
 	return p
 }
 
@@ -59,13 +60,13 @@ func (p *project) write(name, text string) {
 // try builds the images as a deployment does, and returns what the user reads.
 func (p *project) try() (output string, _ error) {
 	ctx := p.t.Context()
-	docker, err := localcloud.Connect()
+	engine, err := localcloud.Connect()
 	p.must(err)
-	defer docker.Close()
+	defer engine.Close()
 	store := struct {
 		*localcloud.Cloud
 		*registry.Client
-	}{docker, &registry.Client{}}
+	}{engine, &registry.Client{}}
 	found, err := compose.Load(p.spec, nil, &compose.Vault{})
 	if err != nil {
 		return "", err
@@ -177,7 +178,7 @@ func TestVolumeHidesChangedFiles(t *testing.T) {
 	if output := p.deploy(); !strings.Contains(output, "warning: The files in /app/node_modules have changed") {
 		t.Errorf("a hidden change only causes\n%s", output)
 	}
-	p.must(localcloud.ReleaseImages(t.Context(), p.spec.Stack, nil))
+	p.must(docker.ReleaseImages(t.Context(), p.spec.Stack, nil))
 	p.write("lib", "3")
 	if output := p.deploy(); strings.Count(output, "may have changed") != 1 {
 		t.Errorf("a machine without the running image prints\n%s", output)

@@ -11,6 +11,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/etcd/snapshot"
+	"devctl/internal/image/docker"
 	"devctl/stacks"
 )
 
@@ -20,7 +21,7 @@ func New() *driver.Driver {
 	d.Exec, d.Restorer = localcloud.Exec, restorer{}
 	d.Host = &driver.Host{
 		Preflight: preflight, Artifacts: artifacts, Purge: localcloud.PurgeCache,
-		ReleaseImages: localcloud.ReleaseImages, PruneServices: localcloud.PruneServices,
+		ReleaseImages: docker.ReleaseImages, PruneServices: localcloud.PruneServices,
 		Supervised: localcloud.Supervised, ErrNoSupervisor: localcloud.ErrNoSocket,
 		Leftovers: localcloud.Leftovers, Sweep: localcloud.RemoveStack, WithData: localcloud.WorkersWithData,
 		Park: localcloud.Park, Resume: localcloud.Resume, Parked: localcloud.Parked, Authority: localcloud.Authority,
@@ -53,12 +54,12 @@ func preflight(ctx context.Context, spec *stacks.Spec) []error {
 }
 
 func artifacts(ctx context.Context, set *images.Set, log func(string)) error {
-	docker, err := localcloud.Connect()
+	cloud, err := localcloud.Connect()
 	if err != nil {
 		return err
 	}
-	defer docker.Close()
-	return docker.EnsureArtifacts(ctx, set, log)
+	defer cloud.Close()
+	return cloud.EnsureArtifacts(ctx, set, log)
 }
 
 // backups are the backups in Docker volumes.

@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 )
 
 // importCopies creates the image with the files that a service mounts.
-func (c *Cloud) importCopies(ctx context.Context, s images.Service, log func(string)) error {
+func (e *Engine) importCopies(ctx context.Context, s images.Service, log func(string)) error {
 	file, err := layers.TempFile()
 	if err != nil {
 		return err
@@ -34,11 +34,11 @@ func (c *Cloud) importCopies(ctx context.Context, s images.Service, log func(str
 	if err != nil {
 		return err
 	}
-	options := image.ImportOptions{Platform: c.platformName()}
+	options := image.ImportOptions{Platform: e.platformName()}
 	meter := layers.NewMeter("files of "+s.Name+": packing", size, log)
-	progress, err := c.docker.ImageImport(ctx, image.ImportSource{Source: io.NewSectionReader(meter.Reading(file), 0, size), SourceName: "-"}, s.Ref, options)
+	progress, err := e.API.ImageImport(ctx, image.ImportSource{Source: io.NewSectionReader(meter.Reading(file), 0, size), SourceName: "-"}, s.Ref, options)
 	if err == nil {
 		err = awaitEnd(progress)
 	}
-	return c.explain(ctx, action, err)
+	return e.Explain(ctx, action, err)
 }

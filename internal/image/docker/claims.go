@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"context"
@@ -16,26 +16,26 @@ import (
 const usedBy = ".used-by:"
 
 // claim tags an image as the version that a user needs. It removes the versions that have neither a claim nor a lease.
-func (c *Cloud) claim(ctx context.Context, user, ref string) error {
+func (e *Engine) claim(ctx context.Context, user, ref string) error {
 	repository, _, _ := strings.Cut(ref, ":")
 	own := repository + usedBy + user
-	previous, err := c.docker.ImageInspect(ctx, own)
-	if ignoreNotFound(err) != nil || slices.Contains(previous.RepoTags, ref) {
+	previous, err := e.API.ImageInspect(ctx, own)
+	if IgnoreNotFound(err) != nil || slices.Contains(previous.RepoTags, ref) {
 		return err
 	}
-	if err := c.docker.ImageTag(ctx, ref, own); err != nil {
+	if err := e.API.ImageTag(ctx, ref, own); err != nil {
 		return err
 	}
-	return c.removeUnclaimed(ctx, repository)
+	return e.removeUnclaimed(ctx, repository)
 }
 
 // removeUnclaimed removes the images of a repository that have neither a claim nor a lease.
-func (c *Cloud) removeUnclaimed(ctx context.Context, repository string) error {
-	found, err := c.listImages(ctx, repository, repository+usedBy+"*")
+func (e *Engine) removeUnclaimed(ctx context.Context, repository string) error {
+	found, err := e.ListImages(ctx, repository, repository+usedBy+"*")
 	if err != nil {
 		return err
 	}
-	leased, err := c.leased(ctx) // after the list, because a lease is older than its images
+	leased, err := e.Leased(ctx) // after the list, because a lease is older than its images
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (c *Cloud) removeUnclaimed(ctx context.Context, repository string) error {
 			if !strings.HasPrefix(tag, repository+":") || slices.Contains(leased, tag) {
 				continue
 			}
-			if err := c.removeTag(ctx, tag); err != nil {
+			if err := e.removeTag(ctx, tag); err != nil {
 				return err
 			}
 		}
@@ -57,27 +57,32 @@ func (c *Cloud) removeUnclaimed(ctx context.Context, repository string) error {
 	return nil
 }
 
-// listImages returns the images with a name that matches one of the patterns.
-func (c *Cloud) listImages(ctx context.Context, patterns ...string) ([]image.Summary, error) {
+// ListImages returns the images with a name that matches one of the patterns.
+func (e *Engine) ListImages(ctx context.Context, patterns ...string) ([]image.Summary, error) {
 	selector := filters.NewArgs()
 	for _, pattern := range patterns {
 		selector.Add("reference", pattern)
 	}
-	return query(ctx, c, "list images", c.docker.ImageList, image.ListOptions{Filters: selector})
+	return Query(ctx, e, "list images", e.API.ImageList, image.ListOptions{Filters: selector})
 }
 
 // ReleaseImages removes the images of a stack's services from Docker, except those in keep and those that other stacks
 // or commands need. It does nothing on a machine without Docker.
 func ReleaseImages(ctx context.Context, stack string, keep []string) error {
-	err := withCloud(func(c *Cloud) error { return c.releaseImages(ctx, stack, keep) })
+	e, err := Connect()
+	if err != nil {
+		return err
+	}
+	defer e.Close()
+	err = e.releaseImages(ctx, stack, keep)
 	if client.IsErrConnectionFailed(err) {
 		return nil
 	}
 	return err
 }
 
-func (c *Cloud) releaseImages(ctx context.Context, stack string, keep []string) error {
-	found, err := c.listImages(ctx, images.ServicesRepository+"*")
+func (e *Engine) releaseImages(ctx context.Context, stack string, keep []string) error {
+	found, err := e.ListImages(ctx, images.ServicesRepository+"*")
 	if err != nil {
 		return err
 	}
@@ -93,14 +98,14 @@ func (c *Cloud) releaseImages(ctx context.Context, stack string, keep []string) 
 			if slices.ContainsFunc(img.RepoTags, kept) {
 				continue
 			}
-			if err := c.removeTag(ctx, tag); err != nil {
-				return c.explain(ctx, "remove image "+tag, err)
+			if err := e.removeTag(ctx, tag); err != nil {
+				return e.Explain(ctx, "remove image "+tag, err)
 			}
 		}
 	}
 	for repository := range repositories {
-		if err := c.removeUnclaimed(ctx, repository); err != nil {
-			return c.explain(ctx, "remove the images of "+repository, err)
+		if err := e.removeUnclaimed(ctx, repository); err != nil {
+			return e.Explain(ctx, "remove the images of "+repository, err)
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"context"
@@ -27,39 +27,39 @@ import (
 )
 
 // usesContainerd reports whether Docker keeps its images in containerd. A name can then stand for images of several processors.
-func (c *Cloud) usesContainerd(ctx context.Context) (bool, error) {
-	info, err := c.docker.Info(ctx)
+func (e *Engine) usesContainerd(ctx context.Context) (bool, error) {
+	info, err := e.API.Info(ctx)
 	return slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}), err
 }
 
 // platform returns the nodes' platform for a request that accepts one since a version of Docker's API, or nil. Without it, the
 // containerd store answers for this machine's processor.
-func (c *Cloud) platform(ctx context.Context, since string) *ocispec.Platform {
-	if c.Architecture == "" {
+func (e *Engine) platform(ctx context.Context, since string) *ocispec.Platform {
+	if e.Architecture == "" {
 		return nil
 	}
-	if engine, err := c.docker.ServerVersion(ctx); err != nil || engine.Arch == c.Architecture || versions.LessThan(c.docker.ClientVersion(), since) {
+	if engine, err := e.API.ServerVersion(ctx); err != nil || engine.Arch == e.Architecture || versions.LessThan(e.API.ClientVersion(), since) {
 		return nil
 	}
-	return &ocispec.Platform{OS: "linux", Architecture: c.Architecture}
+	return &ocispec.Platform{OS: "linux", Architecture: e.Architecture}
 }
 
 // platformName returns the nodes' platform, or "" for that of Docker.
-func (c *Cloud) platformName() string {
-	if c.Architecture == "" {
+func (e *Engine) platformName() string {
+	if e.Architecture == "" {
 		return ""
 	}
-	return "linux/" + c.Architecture
+	return "linux/" + e.Architecture
 }
 
 // inspect describes an image on this machine. Its ID is empty if there is none, or only one for other processors.
-func (c *Cloud) inspect(ctx context.Context, ref string) (found image.InspectResponse, err error) {
-	foreign := func() bool { return c.Architecture != "" && c.Architecture != found.Architecture }
-	err = c.call(ctx, fmt.Sprintf("look for image %q", ref), func(ctx context.Context) error {
-		found, err = c.docker.ImageInspect(ctx, ref)
+func (e *Engine) inspect(ctx context.Context, ref string) (found image.InspectResponse, err error) {
+	foreign := func() bool { return e.Architecture != "" && e.Architecture != found.Architecture }
+	err = e.Call(ctx, fmt.Sprintf("look for image %q", ref), func(ctx context.Context) error {
+		found, err = e.API.ImageInspect(ctx, ref)
 		if id := found.ID; err == nil && foreign() {
-			if platform := c.platform(ctx, "1.49"); platform != nil {
-				found, err = c.docker.ImageInspect(ctx, ref, client.ImageInspectWithPlatform(platform))
+			if platform := e.platform(ctx, "1.49"); platform != nil {
+				found, err = e.API.ImageInspect(ctx, ref, client.ImageInspectWithPlatform(platform))
 				found.ID = id
 			}
 		}
@@ -72,18 +72,18 @@ func (c *Cloud) inspect(ctx context.Context, ref string) (found image.InspectRes
 }
 
 // ImageID returns Docker's ID of an image on this machine. It is empty if there is none, or only one for other processors.
-func (c *Cloud) ImageID(ctx context.Context, ref string) (string, error) {
-	name, err := c.nameInDocker(ctx, ref)
+func (e *Engine) ImageID(ctx context.Context, ref string) (string, error) {
+	name, err := e.nameInDocker(ctx, ref)
 	if err != nil {
 		return "", err
 	}
-	found, err := c.inspect(ctx, name)
+	found, err := e.inspect(ctx, name)
 	return found.ID, err
 }
 
 // ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
-func (c *Cloud) ImagePorts(ctx context.Context, ref string) ([]int, error) {
-	found, err := c.inspect(ctx, ref)
+func (e *Engine) ImagePorts(ctx context.Context, ref string) ([]int, error) {
+	found, err := e.inspect(ctx, ref)
 	return exposedPorts(found), err
 }
 
@@ -95,8 +95,8 @@ func exposedPorts(found image.InspectResponse) []int {
 }
 
 // ImageVolumes returns the folders that an image on this machine names with VOLUME, sorted.
-func (c *Cloud) ImageVolumes(ctx context.Context, ref string) ([]string, error) {
-	found, err := c.inspect(ctx, ref)
+func (e *Engine) ImageVolumes(ctx context.Context, ref string) ([]string, error) {
+	found, err := e.inspect(ctx, ref)
 	return declaredVolumes(found), err
 }
 
@@ -108,8 +108,8 @@ func declaredVolumes(found image.InspectResponse) []string {
 }
 
 // ImageEntrypoint returns the entrypoint of an image on this machine.
-func (c *Cloud) ImageEntrypoint(ctx context.Context, ref string) ([]string, error) {
-	found, err := c.inspect(ctx, ref)
+func (e *Engine) ImageEntrypoint(ctx context.Context, ref string) ([]string, error) {
+	found, err := e.inspect(ctx, ref)
 	if found.Config == nil {
 		return nil, err
 	}
@@ -117,19 +117,19 @@ func (c *Cloud) ImageEntrypoint(ctx context.Context, ref string) ([]string, erro
 }
 
 // StoredImage describes an image on this machine. Its ID is the same in both of Docker's image stores, and empty as for ImageID.
-func (c *Cloud) StoredImage(ctx context.Context, name string) (images.Stored, error) {
-	found, err := c.inspect(ctx, name)
+func (e *Engine) StoredImage(ctx context.Context, name string) (images.Stored, error) {
+	found, err := e.inspect(ctx, name)
 	if err != nil || found.ID == "" {
 		return images.Stored{}, err
 	}
 	stored := images.Stored{ID: found.ID, DockerID: found.ID, Digest: repoDigest(name, found.RepoDigests), Ports: exposedPorts(found), Volumes: declaredVolumes(found)}
 	stored.Created, _ = time.Parse(time.RFC3339Nano, found.Created) // it is optional
-	reading, cancel := context.WithTimeout(ctx, storeTimeout)
+	reading, cancel := context.WithTimeout(ctx, TransferTimeout)
 	defer cancel()
-	if stored.MaybeBuilt, err = c.usesContainerd(reading); stored.MaybeBuilt {
-		stored.ID, err = c.configDigest(reading, name)
+	if stored.MaybeBuilt, err = e.usesContainerd(reading); stored.MaybeBuilt {
+		stored.ID, err = e.configDigest(reading, name)
 	}
-	return stored, c.explain(ctx, fmt.Sprintf("read image %q", name), err)
+	return stored, e.Explain(ctx, fmt.Sprintf("read image %q", name), err)
 }
 
 // repoDigest returns the digest that an image has in the repository of a name, or "".
@@ -147,8 +147,8 @@ func repoDigest(name string, all []string) string {
 }
 
 // configDigest returns the digest of an image's config. The containerd store only reveals it in an archive.
-func (c *Cloud) configDigest(ctx context.Context, name string) (string, error) {
-	archive, err := layers.Split(func(w io.Writer) error { return c.export(ctx, []string{name}, w) })
+func (e *Engine) configDigest(ctx context.Context, name string) (string, error) {
+	archive, err := layers.Split(func(w io.Writer) error { return e.Export(ctx, []string{name}, w) })
 	if err != nil {
 		return "", err
 	}
@@ -157,12 +157,12 @@ func (c *Cloud) configDigest(ctx context.Context, name string) (string, error) {
 }
 
 // archiveOf returns an archive of images for the nodes' processor.
-func (c *Cloud) archiveOf(ctx context.Context, refs ...string) (io.ReadCloser, error) {
+func (e *Engine) archiveOf(ctx context.Context, refs ...string) (io.ReadCloser, error) {
 	var options []client.ImageSaveOption
-	if platform := c.platform(ctx, "1.48"); platform != nil {
+	if platform := e.platform(ctx, "1.48"); platform != nil {
 		options = append(options, client.ImageSaveWithPlatforms(*platform))
 	}
-	saved, err := c.docker.ImageSave(ctx, refs, options...)
+	saved, err := e.API.ImageSave(ctx, refs, options...)
 	if err != nil && missingContent.MatchString(err.Error()) {
 		err = fmt.Errorf("%w\n%s", err, layers.IncompleteHint)
 	}
@@ -173,30 +173,30 @@ func (c *Cloud) archiveOf(ctx context.Context, refs ...string) (io.ReadCloser, e
 var missingContent = regexp.MustCompile(`content digest \S+ not found|no suitable export target`)
 
 // Pull downloads an image. login is USER:PASSWORD. Without it, Docker's own program pulls, because it has the logins of its user.
-func (c *Cloud) Pull(ctx context.Context, ref, login string) error {
+func (e *Engine) Pull(ctx context.Context, ref, login string) error {
 	action := fmt.Sprintf("pull image %q", ref)
 	if err := downloads.CheckImage(ref); err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
 	if login == "" {
-		return c.explain(ctx, action, runDocker(ctx, c.environ(), "pull", "--quiet", ref))
+		return e.Explain(ctx, action, runDocker(ctx, e.environ(), "pull", "--quiet", ref))
 	}
-	return c.explain(ctx, action, c.pullAs(ctx, ref, login))
+	return e.Explain(ctx, action, e.pullAs(ctx, ref, login))
 }
 
 // pullAs sends the login in a request to Docker's engine, so it is in no file and no argument.
-func (c *Cloud) pullAs(ctx context.Context, ref, login string) error {
+func (e *Engine) pullAs(ctx context.Context, ref, login string) error {
 	name, err := reference.ParseNormalizedNamed(ref)
 	if err != nil {
 		return err
 	}
-	options := image.PullOptions{Platform: c.platformName()}
+	options := image.PullOptions{Platform: e.platformName()}
 	user, password, _ := strings.Cut(login, ":")
 	options.RegistryAuth, err = registry.EncodeAuthConfig(registry.AuthConfig{Username: user, Password: password, ServerAddress: reference.Domain(name)})
 	if err != nil {
 		return err
 	}
-	progress, err := c.docker.ImagePull(ctx, ref, options)
+	progress, err := e.API.ImagePull(ctx, ref, options)
 	if err != nil {
 		return err
 	}

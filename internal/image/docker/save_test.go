@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"archive/tar"
@@ -18,9 +18,9 @@ import (
 )
 
 // TestSaveService checks that the archive only contains the service's image, with its name. Podman loads the same
-// format from Docker when a store is filled, see fillScript.
+// format from Docker when a store is filled.
 func TestSaveService(t *testing.T) {
-	c := connect(t)
+	e := connect(t)
 	set, err := localcloudtest.Set()
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func TestSaveService(t *testing.T) {
 	ref := set.Services[0].Ref
 	var archive bytes.Buffer
 	var told []string
-	if err := c.SaveService(t.Context(), set, ref, &archive, func(line string) { told = append(told, line) }); err != nil {
+	if err := e.SaveService(t.Context(), set, ref, &archive, func(line string) { told = append(told, line) }); err != nil {
 		t.Fatal(err)
 	}
 	if last := told[len(told)-1]; !strings.HasPrefix(last, "image bundle: ") || !strings.Contains(last, " MiB, saved in ") {
@@ -41,33 +41,33 @@ func TestSaveService(t *testing.T) {
 
 // TestSaveImage checks that the image of a service is built for the processors of its workers.
 func TestSaveImage(t *testing.T) {
-	c := connect(t)
+	e := connect(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM scratch\nCOPY Dockerfile /\nEXPOSE 5432 53/udp 80/tcp\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	image := named(t, "lctest", "lctest", &images.Build{Context: dir, Dockerfile: filepath.Join(dir, "Dockerfile")})
 	t.Cleanup(func() {
-		if err := c.removeImages(context.Background(), images.ServicesRepository+"lctest*"); err != nil {
+		if err := e.RemoveImages(context.Background(), images.ServicesRepository+"lctest*"); err != nil {
 			t.Error(err)
 		}
 	})
-	c.Architecture = "arm64"
+	e.Architecture = "arm64"
 	var archive bytes.Buffer
-	if err := c.SaveImage(t.Context(), image, &archive, func(string) {}); err != nil {
+	if err := e.SaveImage(t.Context(), image, &archive, func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	if refs := refsIn(t, &archive); !slices.Equal(refs, []string{image.Ref}) {
 		t.Errorf("images in the archive: %v", refs)
 	}
-	if ports, err := c.ImagePorts(t.Context(), image.Ref); err != nil || !slices.Equal(ports, []int{80, 5432}) {
+	if ports, err := e.ImagePorts(t.Context(), image.Ref); err != nil || !slices.Equal(ports, []int{80, 5432}) {
 		t.Errorf("the image exposes %v, %v", ports, err)
 	}
 	for _, found := range []bool{true, false} {
-		if id, err := c.ImageID(t.Context(), image.Ref); (id != "") != found || err != nil {
-			t.Errorf("the image for %s is %q, %v", c.Architecture, id, err)
+		if id, err := e.ImageID(t.Context(), image.Ref); (id != "") != found || err != nil {
+			t.Errorf("the image for %s is %q, %v", e.Architecture, id, err)
 		}
-		c.Architecture = "amd64"
+		e.Architecture = "amd64"
 	}
 }
 

@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"archive/tar"
@@ -37,48 +37,48 @@ const (
 // proxyVariables are passed to builds, so that apt-get uses the same proxy as devctl.
 var proxyVariables = []string{"http_proxy", "https_proxy", "no_proxy", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}
 
-// imageExists reports whether Docker has an image with this name.
-func (c *Cloud) imageExists(ctx context.Context, ref string) (exists bool, err error) {
-	id, err := c.ImageID(ctx, ref)
+// ImageExists reports whether Docker has an image with this name.
+func (e *Engine) ImageExists(ctx context.Context, ref string) (exists bool, err error) {
+	id, err := e.ImageID(ctx, ref)
 	return id != "", err
 }
 
 // ensureBase makes sure that the base image exists. It pulls the image from a registry, or builds it from Debian
 // packages if no registry responds.
-func (c *Cloud) ensureBase(ctx context.Context, base images.Image, log func(string)) error {
-	if exists, err := c.imageExists(ctx, base.Ref); err != nil || exists {
+func (e *Engine) ensureBase(ctx context.Context, base images.Image, log func(string)) error {
+	if exists, err := e.ImageExists(ctx, base.Ref); err != nil || exists {
 		return err
 	}
 	started := time.Now()
-	foreign, err := c.foreign(ctx)
+	foreign, err := e.foreign(ctx)
 	if err != nil {
 		return err
 	}
 	publisher := "library"
 	if foreign { // Docker Hub has the same images there. The usual tag must stay that of Docker's own processor.
-		publisher = c.Architecture
+		publisher = e.Architecture
 	}
 	registryBase := "docker.io/" + publisher + "/debian:" + base.Release() + "-slim"
-	pullErr := c.pullBase(ctx, registryBase)
+	pullErr := e.pullBase(ctx, registryBase)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	// The image may also be left from an earlier pull.
-	if exists, err := c.imageExists(ctx, registryBase); err != nil {
+	if exists, err := e.ImageExists(ctx, registryBase); err != nil {
 		return err
 	} else if exists {
-		log(fmt.Sprintf("%s image: got %s in %s", base.Name, registryBase, seconds(started)))
-		return c.tagBase(ctx, registryBase, base)
+		log(fmt.Sprintf("%s image: got %s in %s", base.Name, registryBase, Seconds(started)))
+		return e.tagBase(ctx, registryBase, base)
 	}
 	log(base.Name + " image: building it from Debian packages, without a registry")
-	if err := c.bootstrapBase(ctx, base); err != nil {
+	if err := e.bootstrapBase(ctx, base); err != nil {
 		return errors.Join(err, pullErr)
 	}
-	log(fmt.Sprintf("%s image: built in %s", base.Name, seconds(started)))
+	log(fmt.Sprintf("%s image: built in %s", base.Name, Seconds(started)))
 	return nil
 }
 
-func (c *Cloud) pullBase(ctx context.Context, registryBase string) error {
+func (e *Engine) pullBase(ctx context.Context, registryBase string) error {
 	action := "pull " + registryBase
 	if err := downloads.CheckImage(registryBase); err != nil {
 		return fmt.Errorf("%s: %w", action, err)
@@ -87,7 +87,7 @@ func (c *Cloud) pullBase(ctx context.Context, registryBase string) error {
 	defer cancel()
 	// Docker answers after the registry has answered. After that, do not give up because of a slow connection.
 	silence := time.AfterFunc(registryTimeout, cancel)
-	answer, err := c.docker.ImagePull(pulling, registryBase, image.PullOptions{Platform: c.platformName()})
+	answer, err := e.API.ImagePull(pulling, registryBase, image.PullOptions{Platform: e.platformName()})
 	if !silence.Stop() && err == nil {
 		err = context.DeadlineExceeded
 		answer.Close()
@@ -106,7 +106,7 @@ func (c *Cloud) pullBase(ctx context.Context, registryBase string) error {
 }
 
 // bootstrapBase builds the base image with mmdebstrap.
-func (c *Cloud) bootstrapBase(ctx context.Context, base images.Image) (err error) {
+func (e *Engine) bootstrapBase(ctx context.Context, base images.Image) (err error) {
 	const hint = "connect this machine to a registry, or run `apt-get install mmdebstrap` and then devctl as root"
 	tool, err := exec.LookPath("mmdebstrap")
 	if err != nil {
@@ -131,8 +131,8 @@ func (c *Cloud) bootstrapBase(ctx context.Context, base images.Image) (err error
 	if base.Release() == images.Suite { // otherwise a package with all of Perl merges /usr; later releases need neither
 		options = append(options, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
 	}
-	if c.Architecture != "" {
-		options = append(options, "--architectures="+c.Architecture)
+	if e.Architecture != "" {
+		options = append(options, "--architectures="+e.Architecture)
 	}
 	var complaint bytes.Buffer
 	command := exec.CommandContext(ctx, tool, append(options, "--extract-hook="+filepath.Join(dir, "unpacked"), base.Release(), "-")...)
@@ -145,52 +145,52 @@ func (c *Cloud) bootstrapBase(ctx context.Context, base images.Image) (err error
 		return fmt.Errorf("run mmdebstrap: %w", err)
 	}
 	// Only set the tag after mmdebstrap has succeeded, because an incomplete stream could also be a valid image.
-	id, importErr := c.importImage(ctx, rootfs)
+	id, importErr := e.importImage(ctx, rootfs)
 	if err := command.Wait(); err != nil {
-		return fmt.Errorf("build the base image with mmdebstrap: %w\n%s", err, lastLines(complaint.String(), 15))
+		return fmt.Errorf("build the base image with mmdebstrap: %w\n%s", err, LastLines(complaint.String(), 15))
 	}
 	if importErr != nil {
 		return importErr
 	}
-	return c.tagBase(ctx, id, base)
+	return e.tagBase(ctx, id, base)
 }
 
 // tagBase makes an image the base for the machines' processor.
-func (c *Cloud) tagBase(ctx context.Context, source string, base images.Image) error {
-	name, err := c.nameInDocker(ctx, base.Ref)
+func (e *Engine) tagBase(ctx context.Context, source string, base images.Image) error {
+	name, err := e.nameInDocker(ctx, base.Ref)
 	if err != nil {
 		return err
 	}
-	return c.call(ctx, fmt.Sprintf("tag image %q", name), func(ctx context.Context) error {
-		return c.docker.ImageTag(ctx, source, name)
+	return e.Call(ctx, fmt.Sprintf("tag image %q", name), func(ctx context.Context) error {
+		return e.API.ImageTag(ctx, source, name)
 	})
 }
 
-func (c *Cloud) importImage(ctx context.Context, rootfs io.Reader) (id string, err error) {
-	options := image.ImportOptions{Platform: c.platformName()}
-	answer, err := c.docker.ImageImport(ctx, image.ImportSource{Source: rootfs, SourceName: "-"}, "", options)
+func (e *Engine) importImage(ctx context.Context, rootfs io.Reader) (id string, err error) {
+	options := image.ImportOptions{Platform: e.platformName()}
+	answer, err := e.API.ImageImport(ctx, image.ImportSource{Source: rootfs, SourceName: "-"}, "", options)
 	if err != nil {
-		return "", c.explain(ctx, "import the base image", err)
+		return "", e.Explain(ctx, "import the base image", err)
 	}
 	defer answer.Close()
 	output, err := drain(answer)
 	if err != nil {
-		return "", c.explain(ctx, "import the base image", err)
+		return "", e.Explain(ctx, "import the base image", err)
 	}
-	return lastLines(output, 1), nil
+	return LastLines(output, 1), nil
 }
 
 // ensureImage builds the image if it does not exist.
-func (c *Cloud) ensureImage(ctx context.Context, img images.Image, base string, log func(string)) error {
-	if exists, err := c.imageExists(ctx, img.Ref); err != nil || exists {
+func (e *Engine) ensureImage(ctx context.Context, img images.Image, base string, log func(string)) error {
+	if exists, err := e.ImageExists(ctx, img.Ref); err != nil || exists {
 		return err
 	}
-	foreign, err := c.foreign(ctx)
+	foreign, err := e.foreign(ctx)
 	if err != nil {
 		return err
 	}
 	if foreign {
-		return c.buildForeign(ctx, img, base, log)
+		return e.buildForeign(ctx, img, base, log)
 	}
 	started := time.Now()
 	arguments := map[string]*string{"BASE": &base}
@@ -202,14 +202,14 @@ func (c *Cloud) ensureImage(ctx context.Context, img images.Image, base string, 
 			arguments[name] = &value
 		}
 	}
-	archive, err := archive(img.Files)
+	archive, err := Pack(img.Files)
 	if err != nil {
 		return fmt.Errorf("pack the build context of image %q: %w", img.Name, err)
 	}
 	building, cancel := context.WithTimeout(ctx, buildTimeout)
 	defer cancel()
 	action := fmt.Sprintf("build image %q", img.Ref)
-	answer, err := c.docker.ImageBuild(building, archive, build.ImageBuildOptions{
+	answer, err := e.API.ImageBuild(building, archive, build.ImageBuildOptions{
 		Tags:        []string{img.Ref},
 		Dockerfile:  "Containerfile",
 		BuildArgs:   arguments,
@@ -219,18 +219,18 @@ func (c *Cloud) ensureImage(ctx context.Context, img images.Image, base string, 
 		Version:     build.BuilderV1, // every engine supports it; BuildKit needs a session
 	})
 	if err != nil {
-		return c.explain(ctx, action, err)
+		return e.Explain(ctx, action, err)
 	}
 	defer answer.Body.Close()
 	if output, err := drain(answer.Body); err != nil {
-		return c.explain(ctx, action, fmt.Errorf("%w\n%s", err, lastLines(output, 15)))
+		return e.Explain(ctx, action, fmt.Errorf("%w\n%s", err, LastLines(output, 15)))
 	}
-	log(fmt.Sprintf("image %s: built in %s", img.Name, seconds(started)))
+	log(fmt.Sprintf("image %s: built in %s", img.Name, Seconds(started)))
 	return nil
 }
 
-// archive packs a build context. Times are fixed, so that Docker's build cache recognizes equal contexts.
-func archive(files []images.File) (io.Reader, error) {
+// Pack packs a build context. Times are fixed, so that Docker's build cache recognizes equal contexts.
+func Pack(files []images.File) (io.Reader, error) {
 	var packed bytes.Buffer
 	w := tar.NewWriter(&packed)
 	for _, f := range files {
@@ -276,10 +276,10 @@ func drain(stream io.Reader) (string, error) {
 	}
 }
 
-// removeImages removes the unused images of a repository (a pattern), except those in keep.
-func (c *Cloud) removeImages(ctx context.Context, repository string, keep ...string) error {
-	return c.call(ctx, fmt.Sprintf("remove unused images %s", repository), func(ctx context.Context) error {
-		found, err := c.docker.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("reference", repository))})
+// RemoveImages removes the unused images of a repository (a pattern), except those in keep.
+func (e *Engine) RemoveImages(ctx context.Context, repository string, keep ...string) error {
+	return e.Call(ctx, fmt.Sprintf("remove unused images %s", repository), func(ctx context.Context) error {
+		found, err := e.API.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("reference", repository))})
 		if err != nil {
 			return err
 		}
@@ -288,7 +288,7 @@ func (c *Cloud) removeImages(ctx context.Context, repository string, keep ...str
 				if slices.Contains(keep, tag) {
 					continue
 				}
-				if err := c.removeTag(ctx, tag); err != nil {
+				if err := e.removeTag(ctx, tag); err != nil {
 					return err
 				}
 			}
@@ -298,8 +298,8 @@ func (c *Cloud) removeImages(ctx context.Context, repository string, keep ...str
 }
 
 // removeTag removes a name of an image, and with its last name the image, unless a container uses it.
-func (c *Cloud) removeTag(ctx context.Context, tag string) error {
-	_, err := c.docker.ImageRemove(ctx, tag, image.RemoveOptions{PruneChildren: true})
+func (e *Engine) removeTag(ctx context.Context, tag string) error {
+	_, err := e.API.ImageRemove(ctx, tag, image.RemoveOptions{PruneChildren: true})
 	if errdefs.IsConflict(err) || errdefs.IsNotFound(err) {
 		return nil
 	}
@@ -309,12 +309,13 @@ func (c *Cloud) removeTag(ctx context.Context, tag string) error {
 // terminalCodes matches colour codes and carriage returns, which do not belong in error messages.
 var terminalCodes = regexp.MustCompile("\x1b\\[[0-9;]*[A-Za-z]|\r")
 
-// lastLines returns the last n lines of text that are not blank.
-func lastLines(text string, n int) string {
+// LastLines returns the last n lines of text that are not blank.
+func LastLines(text string, n int) string {
 	lines := slices.DeleteFunc(strings.Split(terminalCodes.ReplaceAllString(text, ""), "\n"), func(l string) bool { return strings.TrimSpace(l) == "" })
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
 
-func seconds(started time.Time) string {
+// Seconds returns the time since started, for a progress line.
+func Seconds(started time.Time) string {
 	return fmt.Sprintf("%.1fs", time.Since(started).Seconds())
 }

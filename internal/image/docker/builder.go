@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"cmp"
@@ -31,13 +31,13 @@ type builder struct {
 }
 
 // Builder describes what builds the images of services.
-func (c *Cloud) Builder(ctx context.Context) (dockerfile.Builder, error) {
-	b, err := c.findBuilder(ctx)
+func (e *Engine) Builder(ctx context.Context) (dockerfile.Builder, error) {
+	b, err := e.findBuilder(ctx)
 	return b.Builder, err
 }
 
 // findBuilder returns the first docker on the PATH that has BuildKit, or else the first one.
-func (c *Cloud) findBuilder(ctx context.Context) (b builder, err error) {
+func (e *Engine) findBuilder(ctx context.Context) (b builder, err error) {
 	if b.program, err = exec.LookPath("docker"); err != nil {
 		return b, errNoClient
 	}
@@ -45,7 +45,7 @@ func (c *Cloud) findBuilder(ctx context.Context) (b builder, err error) {
 		if downloads.CheckImage(image) == nil {
 			return true
 		}
-		_, err := c.docker.ImageInspect(ctx, image)
+		_, err := e.API.ImageInspect(ctx, image)
 		return err == nil
 	}
 	if wanted, err := strconv.ParseBool(os.Getenv("DOCKER_BUILDKIT")); err == nil && !wanted {
@@ -53,13 +53,13 @@ func (c *Cloud) findBuilder(ctx context.Context) (b builder, err error) {
 	}
 	for _, folder := range filepath.SplitList(os.Getenv("PATH")) {
 		program := filepath.Join(folder, "docker")
-		if filepath.IsAbs(program) && c.hasBuildKit(ctx, program) {
+		if filepath.IsAbs(program) && e.hasBuildKit(ctx, program) {
 			b.program, b.BuildKit = program, true
 			break
 		}
 	}
-	err = c.call(ctx, "ask Docker for its version", func(ctx context.Context) error {
-		engine, err := c.docker.Ping(ctx)
+	err = e.Call(ctx, "ask Docker for its version", func(ctx context.Context) error {
+		engine, err := e.API.Ping(ctx)
 		b.OldEngine = versions.LessThan(engine.APIVersion, "1.42")
 		return err
 	})
@@ -67,18 +67,18 @@ func (c *Cloud) findBuilder(ctx context.Context) (b builder, err error) {
 }
 
 // hasBuildKit asks a client. Before version 23, BuildKit is built in. Later ones fail without the plugin buildx.
-func (c *Cloud) hasBuildKit(ctx context.Context, program string) bool {
-	help, err := dockerOutput(ctx, program, append(c.environ(), "DOCKER_BUILDKIT=1"), "build", "--help")
+func (e *Engine) hasBuildKit(ctx context.Context, program string) bool {
+	help, err := dockerOutput(ctx, program, append(e.environ(), "DOCKER_BUILDKIT=1"), "build", "--help")
 	return err == nil && strings.Contains(help, "--secret")
 }
 
 // buildImage builds the image of a service.
-func (c *Cloud) buildImage(ctx context.Context, ref string, b images.Build) error {
+func (e *Engine) buildImage(ctx context.Context, ref string, b images.Build) error {
 	text, err := b.Text()
 	if err != nil {
 		return err
 	}
-	docker, err := c.findBuilder(ctx)
+	docker, err := e.findBuilder(ctx)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (c *Cloud) buildImage(ctx context.Context, ref string, b images.Build) erro
 		return unsupported
 	}
 	text, frontend := docker.Adapt(text)
-	call := buildCall{env: c.environ(), args: []string{"build", "--network=host", "--tag=" + ref}} // as in ensureImage
+	call := buildCall{env: e.environ(), args: []string{"build", "--network=host", "--tag=" + ref}} // as in ensureImage
 	call.useBuilder(docker.BuildKit, frontend)
 	call.addArgs(b)
 	if err := call.addSecrets(b.Secrets); err != nil {
@@ -197,19 +197,19 @@ func (c *buildCall) addFiles(ctx context.Context, private, text string, b images
 }
 
 // environ returns the environment of Docker's own program when it gets images for services.
-func (c *Cloud) environ() []string {
-	env := append(os.Environ(), "DOCKER_HOST="+c.docker.DaemonHost()) // its current context may be another engine
-	if c.Architecture == "" {
+func (e *Engine) environ() []string {
+	env := append(os.Environ(), "DOCKER_HOST="+e.API.DaemonHost()) // its current context may be another engine
+	if e.Architecture == "" {
 		return env
 	}
-	return append(env, "DOCKER_DEFAULT_PLATFORM=linux/"+c.Architecture)
+	return append(env, "DOCKER_DEFAULT_PLATFORM=linux/"+e.Architecture)
 }
 
 // runDocker runs Docker's own program. Its error contains the last lines of the output.
 func runDocker(ctx context.Context, env []string, args ...string) error {
 	output, err := dockerOutput(ctx, "docker", env, args...)
 	if errors.As(err, new(*exec.ExitError)) {
-		return fmt.Errorf("docker %s: %w\n%s", args[0], err, lastLines(output, 15))
+		return fmt.Errorf("docker %s: %w\n%s", args[0], err, LastLines(output, 15))
 	}
 	return err
 }

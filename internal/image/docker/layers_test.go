@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"context"
@@ -22,22 +22,22 @@ func (n *byteCount) Write(p []byte) (int, error) {
 func TestOnlyNewLayersLeaveDocker(t *testing.T) {
 	size.Long(t, "Docker compresses a large layer")
 	const name, second = "lclarge", 11 << 20 // Docker asks about layers over 10 MiB before it sends them
-	c, ctx, dir := connect(t), t.Context(), t.TempDir()
+	e, ctx, dir := connect(t), t.Context(), t.TempDir()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	t.Cleanup(func() { must(c.removeImages(context.Background(), images.ServicesRepository+name+"*")) })
+	t.Cleanup(func() { must(e.RemoveImages(context.Background(), images.ServicesRepository+name+"*")) })
 	for file, length := range map[string]int{"a": second + 2<<20, "b": second, "c": 1} {
 		must(os.WriteFile(filepath.Join(dir, file), make([]byte, length), 0o644))
 	}
 	ref := images.ServicesRepository + name + ":1"
-	must(c.buildImage(ctx, ref, images.Build{Context: dir, Inline: "FROM scratch\nCOPY c /first\nCOPY a /\nCOPY b /\nCOPY c /\n"}))
-	found, err := c.inspect(ctx, ref)
+	must(e.buildImage(ctx, ref, images.Build{Context: dir, Inline: "FROM scratch\nCOPY c /first\nCOPY a /\nCOPY b /\nCOPY c /\n"}))
+	found, err := e.inspect(ctx, ref)
 	must(err)
-	containerd, err := c.usesContainerd(ctx)
+	containerd, err := e.usesContainerd(ctx)
 	must(err)
 	for _, step := range []struct{ stored, most int }{{2, 3 * second}, {3, 1 << 20}, {2, second + 1<<20}} {
 		stored := map[string]bool{}
@@ -45,7 +45,7 @@ func TestOnlyNewLayersLeaveDocker(t *testing.T) {
 			stored[digest] = true
 		}
 		var read byteCount
-		archive, err := c.readLayers(ctx, []string{ref}, stored, second, &read)
+		archive, err := e.ReadLayers(ctx, []string{ref}, stored, second, &read)
 		must(err)
 		if count, _ := archive.Missing(stored); count != 4-step.stored {
 			t.Errorf("%+v: %d new layers", step, count)
@@ -55,7 +55,7 @@ func TestOnlyNewLayersLeaveDocker(t *testing.T) {
 		}
 		must(archive.Close())
 	}
-	if after, err := c.inspect(ctx, ref); err != nil || len(after.RepoTags) != 1 || len(after.RepoDigests) != len(found.RepoDigests) {
+	if after, err := e.inspect(ctx, ref); err != nil || len(after.RepoTags) != 1 || len(after.RepoDigests) != len(found.RepoDigests) {
 		t.Errorf("the image has the names %v %v: %v", after.RepoTags, after.RepoDigests, err)
 	}
 }

@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 )
 
 // ImageCheck returns the HEALTHCHECK of an image on this machine, or nil. What the image does not set is zero.
-func (c *Cloud) ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, error) {
-	found, err := c.inspect(ctx, ref)
+func (e *Engine) ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, error) {
+	found, err := e.inspect(ctx, ref)
 	if found.Config == nil || found.Config.Healthcheck == nil || len(found.Config.Healthcheck.Test) < 2 {
 		return nil, err
 	}

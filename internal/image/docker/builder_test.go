@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"context"
@@ -20,20 +20,20 @@ import (
 )
 
 // prepareBuild returns a build whose argument BASE is an image with a shell, and a name for its result.
-func prepareBuild(t *testing.T, c *Cloud) (b images.Build, ref string) {
+func prepareBuild(t *testing.T, e *Engine) (b images.Build, ref string) {
 	t.Helper()
 	set, err := localcloudtest.Set()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.BuildImages(t.Context(), set.Base, nil, func(string) {}); err != nil {
+	if err := e.BuildImages(t.Context(), set.Base, nil, func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("TMPDIR", t.TempDir())
 	t.Setenv(downloads.Variable, "1")
 	ref = images.ServiceRef("lcbuilder", strings.ToLower(rand.Text()))
 	t.Cleanup(func() {
-		if err := c.removeImages(context.Background(), ref); err != nil {
+		if err := e.RemoveImages(context.Background(), ref); err != nil {
 			t.Error(err)
 		}
 	})
@@ -52,8 +52,8 @@ func savedOutput(t *testing.T, failure error) string {
 }
 
 func TestBuildWithBuildKit(t *testing.T) {
-	c := connect(t)
-	b, ref := prepareBuild(t, c)
+	e := connect(t)
+	b, ref := prepareBuild(t, e)
 	secret := filepath.Join(b.Context, "npm, rc")
 	for _, file := range []string{secret, filepath.Join(b.Context, "run")} {
 		if err := os.WriteFile(file, []byte("token=hunter2-of-a-file\n"), 0o600); err != nil {
@@ -72,31 +72,31 @@ ARG KEY
 COPY --link --chmod=751 . /app/
 RUN --mount=type=cache,target=/cache test "$(stat -c %n:%a /app/*)" = /app/run:751
 `
-	if err := c.buildImage(t.Context(), ref, b); err != nil {
+	if err := e.buildImage(t.Context(), ref, b); err != nil {
 		t.Fatal(err)
 	}
 	b.Inline += "RUN --mount=type=secret,id=a --mount=type=secret,id=b echo got $(cut -d= -f2 /run/secrets/*); false $KEY"
-	err := c.buildImage(t.Context(), ref, b)
+	err := e.buildImage(t.Context(), ref, b)
 	if all := fmt.Sprint(err, savedOutput(t, err)); !strings.Contains(all, "got [secret] [secret]\n") || strings.Contains(all, "-of-a") {
 		t.Errorf("a step that prints its secrets:\n%s", all)
 	}
 
 	t.Setenv("DOCKER_BUILDKIT", "0")
 	for _, b.Secrets = range []map[string]images.BuildSecret{b.Secrets, nil} {
-		if err := c.buildImage(t.Context(), ref, b); !errors.As(err, new(*dockerfile.UnsupportedError)) {
+		if err := e.buildImage(t.Context(), ref, b); !errors.As(err, new(*dockerfile.UnsupportedError)) {
 			t.Errorf("the old builder with %d secrets: %v", len(b.Secrets), err)
 		}
 	}
 }
 
 func TestFailedBuild(t *testing.T) {
-	c := connect(t)
-	b, ref := prepareBuild(t, c)
+	e := connect(t)
+	b, ref := prepareBuild(t, e)
 	b.Inline = "ARG BASE\nFROM $BASE\nRUN echo error: harmless\n" +
 		"RUN echo error: cause $((6*7)); seq -f 'detail %g' 300; false " + ref
 	for _, buildKit := range []string{"0", "1"} {
 		t.Setenv("DOCKER_BUILDKIT", buildKit)
-		err := c.buildImage(t.Context(), ref, b)
+		err := e.buildImage(t.Context(), ref, b)
 		if saved := savedOutput(t, err); !strings.Contains(saved, "detail 150") {
 			t.Errorf("BuildKit=%s: the file has only\n%s", buildKit, saved)
 		}
@@ -106,8 +106,18 @@ func TestFailedBuild(t *testing.T) {
 			t.Errorf("BuildKit=%s: the error is\n%s", buildKit, shown)
 		}
 	}
-	all, err := c.docker.ContainerList(t.Context(), container.ListOptions{All: true})
+	all, err := e.API.ContainerList(t.Context(), container.ListOptions{All: true})
 	if err != nil || slices.ContainsFunc(all, func(one container.Summary) bool { return strings.Contains(one.Command, ref) }) {
 		t.Errorf("the container of the failed step is left (%v)", err)
+	}
+}
+
+// TestDockersOwn checks that no build argument that may hold a secret appears in the list of processes.
+func TestDockersOwn(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{"HOME": true, "DOCKER_HOST": true, "DOCKER_PASSWORD": false, "BUILDX_TOKEN": false, "NPM_TOKEN": false} {
+		if got := dockersOwn.MatchString(name); got != want {
+			t.Errorf("%s is passed as an argument: %v, want %v", name, got, want)
+		}
 	}
 }

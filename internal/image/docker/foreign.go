@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"context"
@@ -18,39 +18,39 @@ import (
 const ownRepository = "localhost/devctl/"
 
 // foreign reports whether the machines have another processor than Docker, as cloud machines have for a new Mac.
-func (c *Cloud) foreign(ctx context.Context) (bool, error) {
-	if c.Architecture == "" {
+func (e *Engine) foreign(ctx context.Context) (bool, error) {
+	if e.Architecture == "" {
 		return false, nil
 	}
-	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	limited, cancel := context.WithTimeout(ctx, CallTimeout)
 	defer cancel()
-	engine, err := c.docker.ServerVersion(limited)
+	engine, err := e.API.ServerVersion(limited)
 	if err != nil {
-		return false, c.explain(ctx, "ask Docker for its processor type", err)
+		return false, e.Explain(ctx, "ask Docker for its processor type", err)
 	}
-	return engine.Arch != c.Architecture, nil
+	return engine.Arch != e.Architecture, nil
 }
 
 // foreignName returns the name in Docker of one of devctl's images for another processor. On the machines it has its
 // usual name, but here that belongs to the image of local stacks.
-func (c *Cloud) foreignName(ref string) string {
-	return strings.Replace(ref, ":", "."+c.Architecture+":", 1)
+func (e *Engine) foreignName(ref string) string {
+	return strings.Replace(ref, ":", "."+e.Architecture+":", 1)
 }
 
 // nameInDocker returns the name under which Docker has an image of the machines.
-func (c *Cloud) nameInDocker(ctx context.Context, ref string) (string, error) {
+func (e *Engine) nameInDocker(ctx context.Context, ref string) (string, error) {
 	if !strings.HasPrefix(ref, ownRepository) {
 		return ref, nil
 	}
-	if foreign, err := c.foreign(ctx); !foreign {
+	if foreign, err := e.foreign(ctx); !foreign {
 		return ref, err
 	}
-	return c.foreignName(ref), nil
+	return e.foreignName(ref), nil
 }
 
 // buildForeign builds one of devctl's images for another processor. It runs Docker's own program, because the builder
 // in Docker's API cannot do that with the containerd store.
-func (c *Cloud) buildForeign(ctx context.Context, img images.Image, base string, log func(string)) error {
+func (e *Engine) buildForeign(ctx context.Context, img images.Image, base string, log func(string)) error {
 	started := time.Now()
 	dir, err := os.MkdirTemp(layers.TempDir(), "devctl-build-")
 	if err != nil {
@@ -67,31 +67,31 @@ func (c *Cloud) buildForeign(ctx context.Context, img images.Image, base string,
 			return fmt.Errorf("write the build context of image %q: %w", img.Name, err)
 		}
 	}
-	log(fmt.Sprintf("image %s: building it for %s with emulation", img.Name, c.Architecture))
+	log(fmt.Sprintf("image %s: building it for %s with emulation", img.Name, e.Architecture))
 	build := images.Build{
 		Context: dir, Dockerfile: filepath.Join(dir, "Containerfile"),
-		Args: map[string]string{"BASE": c.foreignName(base), "VERSIONS": img.Versions},
+		Args: map[string]string{"BASE": e.foreignName(base), "VERSIONS": img.Versions},
 	}
-	if err := c.buildImage(ctx, c.foreignName(img.Ref), build); err != nil {
+	if err := e.buildImage(ctx, e.foreignName(img.Ref), build); err != nil {
 		if strings.Contains(err.Error(), "exec format error") {
 			err = fmt.Errorf("%w\nDocker has no emulator: install qemu-user-static on its machine", err)
 		}
-		return fmt.Errorf("build image %q for %s: %w", img.Name, c.Architecture, err)
+		return fmt.Errorf("build image %q for %s: %w", img.Name, e.Architecture, err)
 	}
-	log(fmt.Sprintf("image %s: built in %s", img.Name, seconds(started)))
+	log(fmt.Sprintf("image %s: built in %s", img.Name, Seconds(started)))
 	return nil
 }
 
 // saveOwn writes an archive of one of devctl's images, with the name that it has on the machines.
-func (c *Cloud) saveOwn(ctx context.Context, ref string, w io.Writer, log func(string)) error {
-	name, err := c.nameInDocker(ctx, ref)
+func (e *Engine) saveOwn(ctx context.Context, ref string, w io.Writer, log func(string)) error {
+	name, err := e.nameInDocker(ctx, ref)
 	if err != nil {
 		return err
 	}
 	if name == ref {
-		return c.save(ctx, ref, w, log)
+		return e.save(ctx, ref, w, log)
 	}
-	saved, err := layers.Split(func(w io.Writer) error { return c.save(ctx, name, w, log) })
+	saved, err := layers.Split(func(w io.Writer) error { return e.save(ctx, name, w, log) })
 	if err != nil {
 		return err
 	}

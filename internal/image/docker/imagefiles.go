@@ -1,4 +1,4 @@
-package localcloud
+package docker
 
 import (
 	"archive/tar"
@@ -13,25 +13,25 @@ import (
 )
 
 // HashFolder returns a hash of the names and contents of the files in a folder of an image, or "" if there are none.
-func (c *Cloud) HashFolder(ctx context.Context, stack, ref, folder string) (sum string, err error) {
+func (e *Engine) HashFolder(ctx context.Context, stack, ref, folder string) (sum string, err error) {
 	action := fmt.Sprintf("read %s in image %q", folder, ref)
-	limited, cancel := context.WithTimeout(ctx, storeTimeout)
+	limited, cancel := context.WithTimeout(ctx, TransferTimeout)
 	defer cancel()
-	created, err := c.docker.ContainerCreate(limited, &container.Config{
+	created, err := e.API.ContainerCreate(limited, &container.Config{
 		Image: ref, Entrypoint: []string{"/bin/false"}, // it never starts
-		Labels: map[string]string{labelStack: stack, labelNode: "reader"},
-	}, &container.HostConfig{NetworkMode: "none"}, nil, c.platform(limited, "1.41"), "")
+		Labels: map[string]string{LabelStack: stack, LabelNode: "reader"},
+	}, &container.HostConfig{NetworkMode: "none"}, nil, e.platform(limited, "1.41"), "")
 	if err != nil {
-		return "", c.explain(ctx, action, err)
+		return "", e.Explain(ctx, action, err)
 	}
-	defer func() { err = errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), created.ID)) }()
-	archive, _, err := c.docker.CopyFromContainer(limited, created.ID, folder+"/.")
+	defer func() { err = errors.Join(err, e.RemoveContainer(context.WithoutCancel(ctx), created.ID)) }()
+	archive, _, err := e.API.CopyFromContainer(limited, created.ID, folder+"/.")
 	if err != nil {
-		return "", c.explain(ctx, action, ignoreNotFound(err))
+		return "", e.Explain(ctx, action, IgnoreNotFound(err))
 	}
 	defer archive.Close()
 	sum, err = hashFiles(tar.NewReader(archive))
-	return sum, c.explain(ctx, action, err)
+	return sum, e.Explain(ctx, action, err)
 }
 
 func hashFiles(files *tar.Reader) (string, error) {

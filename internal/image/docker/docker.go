@@ -1,0 +1,145 @@
+// Package docker builds, pulls, inspects and saves images with this machine's Docker engine, for stacks of all
+// providers.
+package docker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/client"
+)
+
+// Socket is where an engine listens by default.
+const Socket = "/var/run/docker.sock"
+
+// TransferTimeout limits saving or loading images.
+const TransferTimeout = 10 * time.Minute
+
+// CallTimeout limits a normal call of Docker's API.
+const CallTimeout = 60 * time.Second
+
+// Engine is a connection to a Docker engine.
+type Engine struct {
+	API *client.Client
+	// Stop, if set, is closed to stop cleanly: current work finishes and nothing new starts. To stop current work too,
+	// cancel the context.
+	Stop <-chan struct{}
+	// Architecture, if set, is the processor type of the machines that run services, for example amd64. Their images are
+	// pulled and built for it. By default it is this machine's.
+	Architecture string
+
+	leases []string // of LeaseImages
+}
+
+// Stopped reports whether no new work may start.
+func (e *Engine) Stopped() bool {
+	select {
+	case <-e.Stop:
+		return true
+	default:
+		return false
+	}
+}
+
+// Connect returns the Docker engine in the environment (DOCKER_HOST and related variables), or the
+// default one. If that has no socket, it takes the engine of Docker's current context. It sends no request yet.
+func Connect(opts ...client.Opt) (*Engine, error) {
+	if host := contextHost(); host != "" {
+		opts = append([]client.Opt{client.WithHost(host)}, opts...)
+	}
+	connection, err := client.NewClientWithOpts(append([]client.Opt{client.FromEnv, client.WithAPIVersionNegotiation()}, opts...)...)
+	if err != nil {
+		return nil, fmt.Errorf("connect to Docker: %w; check DOCKER_HOST", err)
+	}
+	return &Engine{API: connection}, nil
+}
+
+// contextHost returns the socket of Docker's current context, or "" if there is no need for it. Colima has no
+// other one. On a Mac, the default socket is Docker Desktop's, even while the user works with another engine.
+func contextHost() string {
+	_, err := os.Stat(Socket)
+	if err == nil && runtime.GOOS == "linux" || os.Getenv(client.EnvOverrideHost) != "" {
+		return ""
+	}
+	out, err := exec.Command("docker", "context", "inspect", "--format={{.Endpoints.docker.Host}}").Output()
+	if host := strings.TrimSpace(string(out)); err == nil && strings.HasPrefix(host, "unix://") {
+		return host
+	}
+	return ""
+}
+
+// StartAdvice says how to start Docker on this system.
+func StartAdvice() string {
+	if runtime.GOOS == "darwin" {
+		return "open Docker Desktop or OrbStack, or run `colima start`"
+	}
+	return "start it with `systemctl start docker`, or with `dockerd` if there is no systemd"
+}
+
+// Close ends the leases of LeaseImages, and closes idle connections.
+func (e *Engine) Close() error { return errors.Join(e.endLeases(), e.API.Close()) }
+
+// Call sends a request with a timeout and explains errors: what failed and, if Docker did not respond, what to do.
+func (e *Engine) Call(ctx context.Context, action string, request func(context.Context) error) error {
+	limited, cancel := context.WithTimeout(ctx, CallTimeout)
+	defer cancel()
+	return e.Explain(ctx, action, request(limited))
+}
+
+// Query is Call for a single request with an answer.
+func Query[In, Out any](ctx context.Context, e *Engine, action string,
+	request func(context.Context, In) (Out, error), in In) (Out, error) {
+	limited, cancel := context.WithTimeout(ctx, CallTimeout)
+	defer cancel()
+	found, err := request(limited, in)
+	return found, e.Explain(ctx, action, err)
+}
+
+// IgnoreNotFound drops the error for something that is already gone.
+func IgnoreNotFound(err error) error {
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// Explain wraps the error of a request.
+func (e *Engine) Explain(ctx context.Context, action string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("%s: %w", action, ctx.Err())
+	case Silent(err):
+		return fmt.Errorf("%s: Docker stopped answering (%w); %s, then run the command again; it continues where it stopped",
+			action, err, StartAdvice())
+	default:
+		return fmt.Errorf("%s: %w", action, err)
+	}
+}
+
+// Silent reports whether an error means that Docker did not respond completely.
+func Silent(err error) bool {
+	var transport net.Error
+	return client.IsErrConnectionFailed(err) || errors.Is(err, context.DeadlineExceeded) || errors.As(err, &transport) ||
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// Labelled returns a filter for objects with all given labels, each as "name=value".
+func Labelled(labels ...string) filters.Args {
+	args := filters.NewArgs()
+	for _, l := range labels {
+		args.Add("label", l)
+	}
+	return args
+}

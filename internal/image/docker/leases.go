@@ -1,0 +1,112 @@
+package docker
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/volume"
+	"github.com/docker/docker/client"
+
+	"devctl/api"
+	"devctl/images"
+)
+
+// A lease keeps other commands from removing images and stores that no stack uses yet. It is an empty volume with these
+// labels, because CI jobs may share a Docker engine without sharing any file.
+const (
+	LabelLease   = "devctl.lease"   // the names of images and volumes
+	labelExpires = "devctl.expires" // in RFC 3339
+)
+
+const (
+	// deploymentLease ends the lease of a deployment that was killed.
+	deploymentLease = 6 * time.Hour
+	// cacheLease is the time for a stack to start with the images that were prepared for it.
+	cacheLease = time.Hour
+
+	leasePrefix      = "devctl.lease."
+	cacheLeasePrefix = leasePrefix + "cache-"
+)
+
+// LeaseImages keeps images of services in Docker and in the workers' stores until Close. They need not exist yet.
+func (e *Engine) LeaseImages(ctx context.Context, refs []string) error {
+	name := leasePrefix + rand.Text()
+	err := e.createLease(ctx, name, refs, deploymentLease)
+	if client.IsErrConnectionFailed(err) { // a cloud stack that has all its images needs no Docker
+		return nil
+	}
+	e.leases = append(e.leases, name) // an interrupted request may have created it
+	return err
+}
+
+// endLeases ends the leases of LeaseImages.
+func (e *Engine) endLeases() (err error) {
+	for _, name := range e.leases {
+		err = errors.Join(err, e.removeLease(context.Background(), name))
+	}
+	e.leases = nil
+	return err
+}
+
+// LeaseCache starts or renews a lease of devctl's own images and stores. The caller holds the cache lock.
+func (e *Engine) LeaseCache(ctx context.Context, all []images.Image, stores ...string) error {
+	names := stores
+	for _, img := range append(OwnBases(all), all...) {
+		names = append(names, img.Ref)
+	}
+	name := cacheLeasePrefix + api.HashOf(strings.Join(names, " "))[:12]
+	if err := e.removeLease(ctx, name); err != nil { // labels cannot change
+		return err
+	}
+	return e.createLease(ctx, name, names, cacheLease)
+}
+
+func (e *Engine) createLease(ctx context.Context, name string, kept []string, life time.Duration) error {
+	labels := map[string]string{
+		LabelLease:   strings.Join(kept, " "),
+		labelExpires: time.Now().Add(life).Format(time.RFC3339),
+	}
+	_, err := Query(ctx, e, "reserve images", e.API.VolumeCreate, volume.CreateOptions{Name: name, Labels: labels})
+	return err
+}
+
+func (e *Engine) removeLease(ctx context.Context, name string) error {
+	return e.Call(ctx, "release reserved images", func(ctx context.Context) error {
+		return e.API.VolumeRemove(ctx, name, true)
+	})
+}
+
+// Leased returns the images and stores that have a lease. It removes the leases that have expired.
+func (e *Engine) Leased(ctx context.Context) ([]string, error) { return e.SweepLeases(ctx, expired) }
+
+// EndCacheLeases ends the leases of LeaseCache, and returns the images that deployments have leased.
+func (e *Engine) EndCacheLeases(ctx context.Context) ([]string, error) {
+	return e.SweepLeases(ctx, func(lease *volume.Volume) bool {
+		return expired(lease) || strings.HasPrefix(lease.Name, cacheLeasePrefix)
+	})
+}
+
+func expired(lease *volume.Volume) bool {
+	end, err := time.Parse(time.RFC3339, lease.Labels[labelExpires])
+	return err != nil || end.Before(time.Now())
+}
+
+// SweepLeases removes the leases that have ended, and returns the images and stores of the others.
+func (e *Engine) SweepLeases(ctx context.Context, ended func(*volume.Volume) bool) (kept []string, _ error) {
+	options := volume.ListOptions{Filters: Labelled(LabelLease)}
+	found, err := Query(ctx, e, "list reserved images", e.API.VolumeList, options)
+	if err != nil {
+		return nil, err
+	}
+	for _, lease := range found.Volumes {
+		if !ended(lease) {
+			kept = append(kept, strings.Fields(lease.Labels[LabelLease])...)
+		} else if err := e.removeLease(ctx, lease.Name); err != nil {
+			return nil, err
+		}
+	}
+	return kept, nil
+}

@@ -1,0 +1,69 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"devctl/images"
+	"devctl/internal/image/layers"
+)
+
+// SaveService writes an archive of a service image for cloud machines, in podman's format. It first builds all missing
+// images of the set, because the others are usually needed next.
+func (e *Engine) SaveService(ctx context.Context, set *images.Set, image string, w io.Writer, log func(string)) error {
+	builder := &Engine{API: e.API, Stop: e.Stop, Architecture: "amd64"}
+	if err := builder.BuildImages(ctx, set.Base, set.Services, log); err != nil {
+		return err
+	}
+	return builder.saveOwn(ctx, image, w, log)
+}
+
+// SaveImage writes an archive of the image of one of a stack's own services. It first builds the image if it is missing.
+func (e *Engine) SaveImage(ctx context.Context, image images.Service, w io.Writer, log func(string)) error {
+	if err := e.MakeImage(ctx, image, log); err != nil {
+		return err
+	}
+	return e.save(ctx, image.Ref, w, log)
+}
+
+func (e *Engine) save(ctx context.Context, image string, w io.Writer, log func(string)) error {
+	started := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, TransferTimeout)
+	defer cancel()
+	action := "save image " + image
+	saved, err := e.archiveOf(ctx, image)
+	if err != nil {
+		return e.Explain(ctx, action, err)
+	}
+	defer func() { _ = saved.Close() }()
+	size, err := io.Copy(io.MultiWriter(w, layers.NewMeter("image bundle: reading "+image, 0, log)), saved)
+	if err != nil {
+		return e.Explain(ctx, action, err)
+	}
+	log(fmt.Sprintf("image bundle: %s, %d MiB, saved in %s", image, size>>20, Seconds(started)))
+	return nil
+}
+
+// Export writes an archive of images.
+func (e *Engine) Export(ctx context.Context, refs []string, w io.Writer) error {
+	saved, err := e.archiveOf(ctx, refs...)
+	if err != nil {
+		return err
+	}
+	defer saved.Close()
+	_, err = io.Copy(w, saved)
+	return err
+}
+
+// LoadImage adds the image in an archive to Docker.
+func (e *Engine) LoadImage(ctx context.Context, archive io.Reader) error {
+	limited, cancel := context.WithTimeout(ctx, TransferTimeout)
+	defer cancel()
+	progress, err := e.API.ImageLoad(limited, archive)
+	if err == nil {
+		err = awaitEnd(progress.Body)
+	}
+	return e.Explain(ctx, "load an image", err)
+}
