@@ -1,0 +1,20 @@
+package api
+
+// Places on main nodes whose provider has no bucket for the stack.
+const (
+	// DepotDir has the folders BucketImages and BucketServices.
+	DepotDir = "/var/lib/devctl/depot"
+	// DepotURL stands for the DepotDir of any main node.
+	DepotURL = "depot://mains"
+	// SystemBackupsDir is Debian's folder for backups.
+	SystemBackupsDir = "/var/backups"
+)
+
+// NodeBackupsDir returns where the first main node keeps the backups of a stack without a bucket. It outlives the stack.
+func NodeBackupsDir(stack string) string { return SystemBackupsDir + "/devctl/" + stack }
+
+// Secrets with the key for BackupSpec.Store.
+const (
+	SecretStoreAccessKey = "backup-access-key"
+	SecretStoreSecretKey = "backup-secret-key"
+)
