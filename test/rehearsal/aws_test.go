@@ -16,7 +16,15 @@ func amazon(l *lab.Lab) provider {
 }
 
 func TestAWS(t *testing.T) {
-	lab.Run(t, "aws", func(l *lab.Lab) { rehearse(l, amazon(l)) })
+	lab.Run(t, "aws", func(l *lab.Lab) {
+		p := amazon(l)
+		// ssh-keys also loses a worker. team comes late, because its servers slow down each later step.
+		p.share = []string{
+			"firewall", "verify", "previewer", "operator", "ssh-keys", "lose-two", "autoscale", "bad-release",
+			"roll-data", "team", "backup", "restore", "etcd", "destroy",
+		}
+		rehearse(l, p)
+	})
 }
 
 func TestSmallAWS(t *testing.T) {

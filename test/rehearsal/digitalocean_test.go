@@ -31,6 +31,9 @@ func TestDigitalOcean(t *testing.T) {
 		p := digitalOcean(l, cloud, "manageDroplets: true, hostedZone: "+account.Zone)
 		p.scaling = scalesByMemory
 		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
+		p.share = []string{
+			"firewall", "verify", "chaos", "operator", "lose-three", "autoscale", "roll", "backup", "etcd", "recover",
+		}
 		rehearse(l, p)
 	})
 }
@@ -39,7 +42,11 @@ func TestDigitalOcean(t *testing.T) {
 func TestDigitalOceanWithPool(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		p := digitalOcean(l, dosim.New(l), "")
-		p.needsUp, p.skip = true, []string{"firewall", "verify", "team", "ssh-keys", "autoscale", "backup", "restore", "etcd", "recover"}
+		p.needsUp = true
+		p.skip = []string{
+			"firewall", "verify", "team", "ssh-keys", "lose-two", "lose-three", "autoscale", "roll-data",
+			"backup", "restore", "etcd", "recover",
+		}
 		rehearse(l, p)
 	})
 }

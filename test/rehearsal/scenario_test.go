@@ -13,14 +13,16 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/test/clouds/account"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/network"
+	testsize "devctl/test/size"
 )
 
-var chosen = flag.String("steps", "", "run only these steps of the scenario after up, such as lose-data,destroy")
+var chosen = flag.String("steps", "", "run only these steps of the scenario after up, in this order, such as lose-data,destroy")
 
 // provider is what differs between clouds.
 type provider struct {
@@ -33,6 +35,7 @@ type provider struct {
 	zones         int                   // of a region
 	scaling       string                // more keys for the workers
 	skip          []string              // steps
+	share         []string              // if set, the steps outside `make soak`, in their order
 }
 
 // backups is the user's own bucket.
@@ -99,13 +102,17 @@ var steps = []step{
 	{"verify", (*scenario).verify},
 	{"chaos", (*scenario).chaos},
 	{"team", (*scenario).team},
+	{"previewer", (*scenario).previewer},
 	{"operator", (*scenario).operator},
 	{"ssh-keys", (*scenario).sshKeys},
-	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},
-	{"lose-data", func(s *scenario) { s.loseNode(s.volumeNode()) }},
-	{"lose-main", func(s *scenario) { s.loseNode(s.waitHealthy().Etcd.Leader) }},
+	{"lose-worker", func(s *scenario) { s.loseNodes(s.waitHealthy().Endpoint.Holder) }},
+	{"lose-data", func(s *scenario) { s.loseNodes(s.volumeNode()) }},
+	{"lose-main", func(s *scenario) { s.loseNodes(s.waitHealthy().Etcd.Leader) }},
+	{"lose-two", func(s *scenario) { s.loseNodes(s.volumeNode(), s.waitHealthy().Etcd.Leader) }},
+	{"lose-three", (*scenario).loseOneOfEachRole},
 	{"autoscale", (*scenario).autoscale},
 	{"bad-release", (*scenario).badRelease},
+	{"roll-data", (*scenario).rollVolumeNode},
 	{"roll", (*scenario).rollNodes},
 	{"backup", func(s *scenario) { s.Devctl("backup", "create") }},
 	{"restore", (*scenario).restore},
@@ -121,18 +128,30 @@ func rehearse(l *lab.Lab, p provider) {
 }
 
 func (s *scenario) runAll(up func(*scenario), steps []step) {
-	only := strings.Fields(strings.ReplaceAll(*chosen, ",", " "))
-	for _, name := range only {
-		if !slices.ContainsFunc(steps, func(one step) bool { return one.name == name }) {
-			s.T.Fatalf("-steps: unknown step %q", name)
-		}
-	}
+	steps = s.choose(steps)
 	s.run(step{"up", up})
 	for _, one := range steps {
-		if slices.Contains(only, one.name) || len(only) == 0 && !slices.Contains(s.skip, one.name) {
-			s.run(one)
-		}
+		s.run(one)
 	}
+}
+
+// choose returns the steps of this run.
+func (s *scenario) choose(all []step) (some []step) {
+	names := strings.Fields(strings.ReplaceAll(*chosen, ",", " "))
+	if len(names) == 0 && !testsize.Soaking() {
+		names = s.share
+	}
+	if len(names) == 0 {
+		return slices.DeleteFunc(slices.Clone(all), func(one step) bool { return slices.Contains(s.skip, one.name) })
+	}
+	for _, name := range names {
+		one, found := lists.Find(all, func(one step) bool { return one.name == name })
+		if !found {
+			s.T.Fatalf("unknown step %q", name)
+		}
+		some = append(some, one)
+	}
+	return some
 }
 
 func (s *scenario) run(one step) {
@@ -242,18 +261,28 @@ func hasMachine(st api.Status, id string) bool {
 	return slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.ID == id })
 }
 
-func (s *scenario) loseNode(name string) {
-	lost := s.node(name)
-	s.Check(s.lose(lost.ID))
-	s.waitFor("the loss of "+name, func(st api.Status) bool { return !hasMachine(st, lost.ID) })
-	if check := s.checks["the Redis Cluster"]; check != nil {
-		poll.Until(s.T, "the Redis Cluster without "+name, check)
+// loseNodes ends machines at the same time, and waits for their successors.
+func (s *scenario) loseNodes(names ...string) {
+	lost, all := lists.Map(names, s.node), strings.Join(names, ", ")
+	for _, n := range lost {
+		s.Check(s.lose(n.ID))
 	}
-	if s.needsUp && lost.Role != api.RoleWorker {
+	for _, n := range lost {
+		s.waitFor("the loss of "+n.Name, func(st api.Status) bool { return !hasMachine(st, n.ID) })
+	}
+	if check := s.checks["the Redis Cluster"]; check != nil {
+		poll.Until(s.T, "the Redis Cluster without "+all, check)
+	}
+	if s.needsUp && slices.ContainsFunc(lost, func(n api.NodeStatus) bool { return n.Role != api.RoleWorker }) {
 		s.Devctl("up")
 	}
-	s.waitFor("the successor of "+name, func(st api.Status) bool { return len(st.Nodes) == s.nodes() })
+	s.waitFor("new machines for "+all, func(st api.Status) bool { return len(st.Nodes) == s.nodes() })
 	s.waitHealthy()
+}
+
+func (s *scenario) loseOneOfEachRole() {
+	st := s.waitHealthy()
+	s.loseNodes(st.Endpoint.Holder, s.volumeNode(), st.Etcd.Leader)
 }
 
 // autoscale deploys three instances that need a worker each, and removes them.
@@ -279,7 +308,12 @@ func (s *scenario) badRelease() {
 	before := s.waitHealthy()
 	s.Hang.Store(true)
 	s.writeSpec(s.larger, s.small)
-	if _, err := s.Try("up", "--timeout", "90s"); err == nil || !strings.Contains(err.Error(), "these old workers keep running") {
+	timeout := "30s"
+	if testsize.Soaking() {
+		timeout = "90s" // it also limits the deployment, which then has a database
+	}
+	_, err := s.Try("up", "--timeout", timeout)
+	if err == nil || !strings.Contains(err.Error(), "these old workers keep running") {
 		s.T.Fatalf("up with a bad release: %v", err)
 	}
 	after := s.waitHealthy()
@@ -292,6 +326,17 @@ func (s *scenario) badRelease() {
 	s.writeSpec(s.small, s.small)
 	s.Devctl("up")
 	s.waitHealthy()
+}
+
+// rollVolumeNode replaces the node with the volume, and no other.
+func (s *scenario) rollVolumeNode() {
+	before, name := s.waitHealthy(), s.volumeNode()
+	s.Devctl("roll", name)
+	for _, n := range s.waitHealthy().Nodes {
+		if kept := hasMachine(before, n.ID); kept == (n.Name == name) {
+			s.T.Errorf("after a roll of %s, %s has its old machine: %t", name, n.Name, kept)
+		}
+	}
 }
 
 // rollNodes gives another machine type to the workers, and to the node with the volume.
@@ -343,8 +388,10 @@ func (s *scenario) verify() {
 
 // recoverStack keeps only the spec, the secrets and the backups.
 func (s *scenario) recoverStack() {
-	s.Devctl("destroy")
+	checks := s.checks
+	s.destroy()
 	s.Devctl("recover")
+	s.checks = checks
 	s.waitHealthy()
 }
 

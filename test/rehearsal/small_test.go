@@ -18,11 +18,12 @@ import (
 var smallSteps = []step{
 	{"roll", (*scenario).rollSystem},
 	{"lose-main", (*scenario).loseOnlyMain},
-	{"lose-data", func(s *scenario) { s.wantAlarms(func() { s.loseNode("data-1") }, "NodeDown") }},
-	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},
+	{"lose-data", func(s *scenario) { s.wantAlarms(func() { s.loseNodes("data-1") }, "NodeDown") }},
+	{"lose-worker", func(s *scenario) { s.loseNodes(s.waitHealthy().Endpoint.Holder) }},
 	{"verify", (*scenario).verify},
 	{"etcd", (*scenario).restoreOnlyMain},
 	{"grow", (*scenario).grow},
+	{"previewer", (*scenario).previewer},
 	{"operator", (*scenario).operator},
 	{"destroy", (*scenario).destroy},
 }

@@ -72,7 +72,7 @@ func (s *scenario) sshKeys() {
 		alice.becomesRoot(n.Name)
 	}
 
-	s.loseNode(before.Endpoint.Holder)
+	s.loseNodes(before.Endpoint.Holder)
 	for _, n := range s.waitHealthy().Nodes {
 		if !hasMachine(before, n.ID) {
 			alice.becomesRoot(n.Name)
