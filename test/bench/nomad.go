@@ -63,7 +63,8 @@ const nomadGroup = `  group "s%d" {
 `
 
 // nomad is a development agent in a network namespace with only a loopback. It reaches Docker through the socket, and
-// Docker publishes the ports on the machine's loopback.
+// Docker publishes the ports on the machine's loopback. The agent also has its own mount namespace, because it does not
+// unmount the folders of its allocations when it stops.
 type nomad struct {
 	bench *bench
 	agent *exec.Cmd
@@ -77,7 +78,7 @@ func (b *bench) startNomad() (*nomad, error) {
 		return nil, err
 	}
 	n := &nomad{bench: b.uninterrupted(), enter: []string{"--net"}}
-	unshare := []string{"--net"}
+	unshare := []string{"--net", "--mount"}
 	if os.Geteuid() != 0 {
 		unshare = append(unshare, "--map-root-user")
 		n.enter = append(n.enter, "--user", "--preserve-credentials")
