@@ -7,10 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"devctl/test/program"
+	"devctl/test/size"
 )
 
 // TestPlugin makes the real pulumi start the plugin, like `pulumi preview`, and print its schema.
 func TestPlugin(t *testing.T) {
+	size.Long(t, "it links the plugin")
 	t.Parallel()
 	bin, err := filepath.Abs("../../bin")
 	if err != nil {
@@ -23,9 +27,7 @@ func TestPlugin(t *testing.T) {
 		}
 	}
 	plugin := filepath.Join(dir, "pulumi-resource-devctl")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", plugin, ".").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
+	program.Build(t, plugin, "../pulumi-resource-devctl")
 	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "pulumi"), "package", "get-schema", plugin)
 	cmd.Env = append(os.Environ(), "PULUMI_HOME="+t.TempDir(), "PULUMI_SKIP_UPDATE_CHECK=true", "PULUMI_BACKEND_URL=file://"+t.TempDir())
 	cmd.Dir = dir // this repository's Pulumi.yaml names a folder that only exists after `make plugin`

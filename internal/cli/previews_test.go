@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -74,6 +75,16 @@ var changes = []change{
 	{name: "more-workers", spec: [2]string{"min: 2", "min: 3"}, on: []string{stacks.ProviderDigitalOcean}},
 }
 
+// repeats reports whether another provider previews the change with this index. The providers take turns, except for
+// a new stack.
+func (c change) repeats(index int, provider string) bool {
+	providers := c.on
+	if providers == nil {
+		providers = slices.Sorted(maps.Keys(clitest.ExampleSpecs))
+	}
+	return !c.first && provider != providers[index%len(providers)]
+}
+
 func newEtcd(set *images.Set) { set.Services[0].Ref = "localhost/devctl/etcd:ba9876543210" }
 
 func TestPreviewsOfTypicalChanges(t *testing.T) {
@@ -83,11 +94,14 @@ func TestPreviewsOfTypicalChanges(t *testing.T) {
 		t.Run(provider, func(t *testing.T) {
 			t.Parallel()
 			home := upOnPaper(t, provider, spec)
-			for _, c := range changes {
+			for i, c := range changes {
 				if c.on != nil && !slices.Contains(c.on, provider) {
 					continue
 				}
 				t.Run(c.name, func(t *testing.T) {
+					if c.repeats(i, provider) && !*clitest.Update {
+						size.Repeat(t, "another provider previews this change")
+					}
 					t.Parallel()
 					previewGolden(t, provider, spec, home, c)
 				})

@@ -37,6 +37,7 @@ func TestOfflinePreviewOfServices(t *testing.T) {
 
 // TestPreviewAgainstFewerImages adds the first database. Local nodes only get its image when they are replaced.
 func TestPreviewAgainstFewerImages(t *testing.T) {
+	size.Long(t, "it runs the engine several times")
 	t.Parallel()
 	text, home := clitest.ExampleSpecs["local"]+"  devctl:services: [team.yaml]\n", t.TempDir()
 	base, w := paperWorld(t, "local", text, home), paperWorld(t, "local", text, home)

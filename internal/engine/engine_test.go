@@ -18,6 +18,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 const password = "correct-horse-battery"
@@ -248,6 +249,7 @@ func (b *bench) noSecrets(t *testing.T) {
 }
 
 func TestTwoStacksAtOnce(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	result := make(chan error)
@@ -311,6 +313,7 @@ func TestRunLogs(t *testing.T) {
 }
 
 func TestPassphraseLost(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	s := b.open(t, declare(thingNamed("a")))

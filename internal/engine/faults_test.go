@@ -18,6 +18,7 @@ import (
 
 	"devctl/internal/engine"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 func TestFailureHalfWay(t *testing.T) {
@@ -55,6 +56,7 @@ func TestProgramFails(t *testing.T) {
 }
 
 func TestCancelled(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	release := b.block("b")
@@ -117,6 +119,7 @@ func (b *bench) waitForLog(t *testing.T, text string) {
 }
 
 func TestStoppedAtOnce(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	release := b.block("b")
@@ -145,6 +148,7 @@ func TestStoppedAtOnce(t *testing.T) {
 
 // TestKilled kills pulumi with SIGKILL during an operation. The lock and the pending operation stay behind.
 func TestKilled(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	release := b.block("b")
@@ -190,6 +194,7 @@ func TestKilled(t *testing.T) {
 
 // TestHalfWritten creates the files of a pulumi that was killed while it wrote the state and its backup.
 func TestHalfWritten(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	s := b.open(t, declare(thingNamed("a")))
@@ -237,6 +242,7 @@ func noWarnings(t *testing.T, events []engine.Event) {
 }
 
 func TestLocks(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	s := b.open(t, declare(thingNamed("a")))

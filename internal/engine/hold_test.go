@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 func TestHold(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	o := engine.Options{Project: "test", Stack: "alpha", Home: t.TempDir()}
 	release, err := engine.Hold(o, "devctl up")

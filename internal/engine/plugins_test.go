@@ -10,11 +10,13 @@ import (
 
 	"devctl/internal/base/downloads"
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 // TestNobodyIsAskedForPlugins checks that pulumi does not search for providers of this process elsewhere, even if
 // downloads are allowed.
 func TestNobodyIsAskedForPlugins(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	var asked atomic.Int32
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked.Add(1)

@@ -148,6 +148,7 @@ func TestLifeInABucket(t *testing.T) {
 
 // TestBucketWithoutChecksums also asks for the checksum, to show that the bucket refuses it.
 func TestBucketWithoutChecksums(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
 	b := newBench(t)
 	b.options.Backend = s3.url
@@ -189,6 +190,7 @@ func TestMigrationInABucket(t *testing.T) {
 
 // TestLockInABucket checks that the error names the holder of the lock, and that you can remove the lock.
 func TestLockInABucket(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
 	b := newBench(t)
 	b.options.Backend = s3.url
@@ -339,6 +341,7 @@ func TestBucketThatHangs(t *testing.T) {
 // TestFolderElsewhere checks that a file backend can be any folder, and that a stack is not created again in another
 // one.
 func TestFolderElsewhere(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	elsewhere := filepath.Join(t.TempDir(), "shared states [2]")
@@ -440,6 +443,7 @@ func TestMoveOfASharedState(t *testing.T) {
 // TestStateOfAnOlderDevctl tests a stack whose folder has the name of an older devctl. The state says how the secrets
 // are encrypted.
 func TestStateOfAnOlderDevctl(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	run(t, b.open(t, declare(thingNamed("a"))).Up)

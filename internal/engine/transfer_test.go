@@ -90,6 +90,7 @@ func reading(got *[]string) pulumi.RunFunc {
 }
 
 func TestSecrets(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	var got []string

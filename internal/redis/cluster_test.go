@@ -281,9 +281,13 @@ func TestCluster(t *testing.T) {
 // order, and starts them again at once or later. One copy of every shard keeps its disk. In the end, all data must be
 // there.
 func TestRandomFaults(t *testing.T) {
-	size.Long(t, "a cluster recovers six times")
+	size.Long(t, "a cluster recovers several times")
 	t.Parallel()
-	const seed, rounds = 10753, 6
+	const seed = 10753
+	rounds := 3
+	if size.Soaking() {
+		rounds = 6
+	}
 	random := rand.New(rand.NewPCG(seed, 0))
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 500}

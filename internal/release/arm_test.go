@@ -11,7 +11,7 @@ import (
 
 // TestInstallOnARM runs the Makefile with tiny programs. Cloud machines must get the same bytes as from CI on amd64.
 func TestInstallOnARM(t *testing.T) {
-	size.Long(t, "it compiles Go's runtime for another processor")
+	size.Repeat(t, "it installs for another processor than TestInstall")
 	files := fstest.MapFS{
 		"go.mod":         {Data: []byte("module tiny\n")},
 		"tools/go.mod":   {Data: []byte("module tools\n")},

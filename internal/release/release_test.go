@@ -19,21 +19,21 @@ import (
 
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/layers"
+	"devctl/test/program"
 	"devctl/test/size"
 )
 
-// TestInstall runs the lines from the README that install devctl, and uses the installed devctl in an empty folder. The
-// archive is real. It contains the programs from bin/. Stacks on clouds use the
-// programs in the folder cloud.
+// TestInstall runs the lines of the guide that install devctl, and uses it in an empty folder. The archive has the
+// programs from bin/. Stacks on clouds use those in its folder cloud.
 func TestInstall(t *testing.T) {
 	size.Long(t, "it compresses all programs")
-	readme, err := os.ReadFile("../../README.md")
+	guide, err := os.ReadFile("../../docs/guides/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := regexp.MustCompile("```sh\n(tar .*\n.*\n)```").FindSubmatch(readme)
+	lines := regexp.MustCompile("```sh\n(tar .*\n.*\n)```").FindSubmatch(guide)
 	if lines == nil {
-		t.Fatal("the README has no two lines that start with tar")
+		t.Fatal("the guide has no two lines that start with tar")
 	}
 	own, err := filepath.Abs("../../bin")
 	if err != nil {
@@ -81,23 +81,21 @@ func link(t *testing.T, target, path string) {
 // TestSameBytes packs the same programs twice, and an image from two builds. The times of the builds differ, and one Docker
 // compresses layers.
 func TestSameBytes(t *testing.T) {
-	program, err := filepath.Abs("../../bin/devctl-supervisor")
-	if err != nil {
-		t.Fatal(err)
-	}
+	tiny := filepath.Join(t.TempDir(), "tiny")
+	program.Build(t, tiny, "./testdata/tiny")
 	t.Chdir("../..")
 	const platform, image = "darwin/arm64", "localhost/devctl/redis:0123456789ab"
 	var archives, debs [2][]byte
 	for i := range archives {
 		bin := t.TempDir()
 		for _, name := range client {
-			link(t, program, filepath.Join(bin, platform, name))
+			link(t, tiny, filepath.Join(bin, platform, name))
 		}
 		for _, name := range local {
-			link(t, program, filepath.Join(bin, "linux/arm64", name))
+			link(t, tiny, filepath.Join(bin, "linux/arm64", name))
 		}
 		for _, name := range cloud {
-			link(t, program, filepath.Join(bin, cloudPlatform, name))
+			link(t, tiny, filepath.Join(bin, cloudPlatform, name))
 		}
 		images := filepath.Join(bin, cloudPlatform, "images")
 		if err := os.Mkdir(images, 0o755); err != nil {

@@ -68,6 +68,9 @@ func TestChangesWhileMoving(t *testing.T) {
 	t.Parallel()
 	for _, pkg := range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
 		t.Run(pkg, func(t *testing.T) {
+			if pkg == stacks.ProviderAWS {
+				size.Repeat(t, "the same test runs on DigitalOcean")
+			}
 			t.Parallel()
 			s, v := newReleasedStack(t, pkg)
 			_, _, err := s.run(up, v)

@@ -123,6 +123,7 @@ func TestDigitalOceanDisks(t *testing.T) {
 }
 
 func TestDisksWithoutRedis(t *testing.T) {
+	size.Long(t, "it creates two stacks")
 	t.Parallel()
 	for _, s := range []*stack{newStack(t, "aws", map[string]string{awsImage: ami}, amazon), newStack(t, "digitalocean", nil, digitalOcean)} {
 		v := shipped(t, s.options.Stack).withDisks(t).edit(t, "shards: 3", "shards: 0")

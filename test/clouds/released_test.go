@@ -18,6 +18,7 @@ import (
 	"devctl/api"
 	"devctl/components"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 // released has a spec for each cloud, and the state that release f13d7ef7 exported after `up` with it. The release ran
@@ -62,6 +63,7 @@ func newReleasedStack(t *testing.T, pkg string) (*stack, setting) {
 
 // TestReleasedState checks that the program changes no resource of a released stack, except for two settings and a policy on AWS.
 func TestReleasedState(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	for _, pkg := range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
 		t.Run(pkg, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"golang.org/x/tools/go/packages"
@@ -37,7 +38,23 @@ func load(t *testing.T, config packages.Config, patterns ...string) []*packages.
 	return all
 }
 
+// sources has the checkouts that a test has loaded. Loading this repository takes many seconds.
+var sources = struct {
+	sync.Mutex
+	byFolder map[string]*source
+}{byFolder: map[string]*source{}}
+
 func loadSource(t *testing.T, checkout string) *source {
+	t.Helper()
+	sources.Lock()
+	defer sources.Unlock()
+	if sources.byFolder[checkout] == nil {
+		sources.byFolder[checkout] = parseSource(t, checkout)
+	}
+	return sources.byFolder[checkout]
+}
+
+func parseSource(t *testing.T, checkout string) *source {
 	t.Helper()
 	s := &source{
 		functions: map[types.Object]*ast.FuncDecl{},

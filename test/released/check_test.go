@@ -26,6 +26,9 @@ type savedBackup struct {
 func eachBackup(t *testing.T, test func(*testing.T, savedBackup)) {
 	size.Long(t, "it runs the engines in Docker")
 	eachRelease(t, first, func(t *testing.T, dir string) {
+		if releaseOf(t) != latest {
+			size.Repeat(t, "the latest release has the same test")
+		}
 		folder := dir + "/home/backups/" + stack
 		all, err := backup.Dir(folder).List()
 		check(t, err)

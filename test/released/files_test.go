@@ -17,6 +17,7 @@ import (
 	"devctl/internal/pki"
 	"devctl/stacks"
 	"devctl/test/program"
+	"devctl/test/size"
 )
 
 func TestSpecs(t *testing.T) {
@@ -52,6 +53,9 @@ func open(t *testing.T, dir string) (*engine.Stack, error) {
 
 func TestStates(t *testing.T) {
 	eachRelease(t, "", func(t *testing.T, dir string) {
+		if releaseOf(t) != latest {
+			size.Long(t, "it runs the engine for each release")
+		}
 		s, err := open(t, dir)
 		check(t, err)
 		checkState(t, s)

@@ -18,10 +18,14 @@ import (
 	"devctl/test/size"
 )
 
-// TestLocalProgram runs today's program on released states, whose resources are not in components.
+// TestLocalProgram runs today's program on released states. The older ones have no components.
 func TestLocalProgram(t *testing.T) {
 	size.Long(t, "it runs the engine several times")
+	const lastWithoutComponents = "f13d7ef7"
 	eachRelease(t, "", func(t *testing.T, dir string) {
+		if releaseOf(t) != lastWithoutComponents {
+			size.Repeat(t, "another release has the same test")
+		}
 		bin, file := filepath.Dir(program.Built(t, "pulumi")), dir+"/Pulumi.released.yaml"
 		set, err := images.Load(os.DirFS(bin))
 		check(t, err)

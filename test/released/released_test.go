@@ -16,6 +16,9 @@ import (
 // first is the first release. It had no backups, volumes or access files.
 const first = "32380fd"
 
+// latest is the latest release.
+const latest = "c657627f"
+
 // stack and password are those of the script record.
 const stack, password = "released", "imported-password-of-a-test"
 
@@ -30,6 +33,9 @@ func eachRelease(t *testing.T, except string, test func(t *testing.T, dir string
 		}
 	}
 }
+
+// releaseOf returns the release of a test from eachRelease.
+func releaseOf(t *testing.T) string { return filepath.Base(t.Name()) }
 
 // unpack copies a folder, and decompresses its large files.
 func unpack(t *testing.T, from string) string {

@@ -14,6 +14,7 @@ import (
 
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
+	"devctl/test/size"
 )
 
 // settings are the variable parts of the program.
@@ -165,6 +166,7 @@ func (b *bench) names() []string {
 
 // TestLife creates, changes and destroys a stack in a world.
 func TestLife(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b, _ := newBench(t, standin.NewWorld(), map[string]string{"fedora-coreos-42.1-x86_64": "ami-1", "fedora-coreos-43.1-x86_64": "ami-2"})
 	s := defaults()
@@ -222,6 +224,7 @@ func TestLife(t *testing.T) {
 
 // TestWithoutWorld checks previews that only use a state.
 func TestWithoutWorld(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b, _ := newBench(t, standin.NewWorld(), map[string]string{"fedora-coreos-42.1-x86_64": "ami-1"})
 	s := defaults()
@@ -285,6 +288,7 @@ func TestRefusals(t *testing.T) {
 
 // TestDoubts checks that unknown new values only cause a warning, because the cloud may support them.
 func TestDoubts(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b, _ := newBench(t, nil, nil)
 	o := b.options

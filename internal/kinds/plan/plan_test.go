@@ -191,7 +191,7 @@ func without(node string) func(*api.Deployment) {
 
 // TestProperties changes a stack randomly. After every step it checks rules that must always hold.
 func TestProperties(t *testing.T) {
-	size.Long(t, "it plans hundreds of histories")
+	size.Long(t, "it plans many histories")
 	t.Parallel()
 	history := func(seed int64) bool {
 		r := rand.New(rand.NewSource(seed))
@@ -224,7 +224,11 @@ func TestProperties(t *testing.T) {
 		}
 		return true
 	}
-	if err := quick.Check(history, &quick.Config{MaxCount: 300, Rand: rand.New(rand.NewSource(1))}); err != nil {
+	count := 60
+	if size.Soaking() {
+		count = 300
+	}
+	if err := quick.Check(history, &quick.Config{MaxCount: count, Rand: rand.New(rand.NewSource(1))}); err != nil {
 		t.Error(err)
 	}
 }

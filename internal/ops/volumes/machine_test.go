@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/test/poll"
 	"devctl/test/program"
+	"devctl/test/size"
 	"devctl/units"
 )
 
@@ -21,6 +23,9 @@ const machineImage = "localhost/app:1"
 
 func bootMachine(t *testing.T, suite string) machine {
 	t.Helper()
+	if suite == images.Suite {
+		size.Repeat(t, "the same test runs with the podman of clouds")
+	}
 	image := "localhost/devctl-test/machine:" + suite
 	program.Must(t, "docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+program.Debian(t, suite), "--tag="+image,
 		"--file=testdata/machine.Containerfile", "../../../images/node")

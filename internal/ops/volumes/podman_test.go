@@ -19,7 +19,7 @@ import (
 
 // TestVolumesKeepTheirOwner runs real units and the scripts of `devctl volume` with the podman of clouds, and with that of local nodes.
 func TestVolumesKeepTheirOwner(t *testing.T) {
-	size.Long(t, "it builds and boots two machines")
+	size.Long(t, "it builds and boots a machine")
 	t.Parallel()
 	for version, suite := range map[string]string{"4": "bookworm", "5": "trixie"} {
 		t.Run("podman"+version, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 // TestStaleRedirections puts back the rules of an instance's old container, as podman leaves them if it is killed.
 func TestStaleRedirections(t *testing.T) {
-	size.Long(t, "it builds and boots two machines")
+	size.Long(t, "it builds and boots a machine")
 	t.Parallel()
 	for suite, rules := range map[string]struct{ save, load string }{
 		"bookworm": {"iptables-save >/rules", "iptables-restore /rules"},
