@@ -1,0 +1,122 @@
+package lab
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/test/program"
+	"devctl/test/rehearsal/machine"
+	"devctl/test/rehearsal/network"
+	"devctl/test/rehearsal/store"
+	"devctl/test/size"
+)
+
+// Servers is a LAN for servers, and a user with an SSH key and an empty folder. It has no cloud.
+type Servers struct {
+	*Lab
+	Home string // of the user
+
+	servers map[int]*machine.Server
+	orders  string // the file of -hold
+}
+
+// RunServers is Run for a rehearsal on existing servers.
+func RunServers(t *testing.T, rehearse func(*Servers)) {
+	size.Long(t, "it boots servers")
+	if os.Getenv(keyInside) == "" {
+		buildImages(t)
+		machine.BuildServers(t)
+		repeatIsolated(t)
+		return
+	}
+	noZone := func(string) string { return "" }
+	l := &Servers{
+		Lab:     &Lab{T: t, Net: network.New(t, noZone), Store: store.New(), Dir: filepath.Join(t.TempDir(), "shop")},
+		Home:    os.TempDir(), // of this process alone, and short enough for the paths of sockets
+		servers: map[int]*machine.Server{},
+	}
+	l.Check(l.Net.AddLAN())
+	l.Env = append(inherited("TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE", "DEVCTL_NO_DOWNLOADS"),
+		"HOME="+l.Home, "DEVCTL_HOME="+l.Home+"/devctl", "DEVCTL_YES=true", "PATH="+l.Home+"/bin:"+os.Getenv("PATH"))
+	l.setUpSSH()
+	rehearse(l)
+}
+
+// sshConfig takes the user's folder for SSH.
+const sshConfig = `Include %[1]s/*.host
+IdentityFile %[1]s/id_ed25519
+UserKnownHostsFile %[1]s/known_hosts
+`
+
+// setUpSSH gives the user a key and a config. ssh ignores HOME, so a script keeps it from the real user's files.
+func (l *Servers) setUpSSH() {
+	ssh, err := exec.LookPath("ssh")
+	l.Check(err)
+	dir := filepath.Join(l.Home, ".ssh")
+	l.write(dir+"/config", fmt.Sprintf(sshConfig, dir), 0o600)
+	l.write(l.Home+"/bin/ssh", fmt.Sprintf("#!/bin/sh\nexec %s -F %s/config \"$@\"\n", ssh, dir), 0o755)
+	program.Must(l.T, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "user", "-f", dir+"/id_ed25519")
+	l.SSHKey = program.Must(l.T, "ssh-keygen", "-y", "-f", dir+"/id_ed25519")
+}
+
+// Server returns a running server, to which the user has logged in. It creates the server the first time.
+// Its name is an alias in the user's SSH config.
+func (l *Servers) Server(c machine.ServerConfig) *machine.Server {
+	s := l.servers[c.Number]
+	if s == nil {
+		var err error
+		s, err = machine.NewServer(l.Net, c, l.SSHKey)
+		l.Check(err)
+		l.servers[c.Number] = s
+		alias := fmt.Sprintf("Host %s\nHostName %s\nUser %s\nPort %d\n", s.Name, s.IPv4, c.User, c.Port)
+		l.write(filepath.Join(l.Home, ".ssh", s.Name+".host"), alias, 0o600)
+	}
+	l.Check(s.PowerOn())
+	l.Until("a login to "+s.Name, func() error {
+		_, err := l.SSH(s, "true")
+		return err
+	})
+	return s
+}
+
+// SSH runs a command on a server as the user would, with a new connection.
+func (l *Servers) SSH(s *machine.Server, command string) (string, error) {
+	return program.Output(l.Home+"/bin/ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5",
+		"-o", "StrictHostKeyChecking=accept-new", s.Name, command)
+}
+
+// Sh runs a script that must succeed as root, on a server's console.
+func (l *Servers) Sh(s *machine.Server, script string) string {
+	l.T.Helper()
+	out, err := s.Sh(script)
+	l.Check(err)
+	return out
+}
+
+// Reboot reboots a server from inside, and waits for a login.
+func (l *Servers) Reboot(s *machine.Server) {
+	l.Sh(s, "touch /run/last-boot; systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot")
+	l.Until("the reboot of "+s.Name, func() error {
+		_, err := l.SSH(s, "test ! -e /run/last-boot")
+		return err
+	})
+}
+
+// showJournals logs the end of each journal, and writes the whole ones to bin/logs.
+func (l *Servers) showJournals() {
+	for _, s := range l.servers {
+		journal, err := s.Sh("journalctl --no-hostname")
+		if err != nil {
+			l.T.Logf("%s is off:\n%s", s.Name, s.Log())
+			continue
+		}
+		file := filepath.Join(program.Built(l.T, "."), "logs", s.Name+".journal")
+		l.write(file, journal+"\n", 0o644)
+		lines := strings.Split(journal, "\n")
+		l.T.Logf("%s ends with:\n%s", file, strings.Join(lines[max(0, len(lines)-20):], "\n"))
+	}
+}
