@@ -1,4 +1,5 @@
 // Package machine boots cloud machines from their user data, as containers with Debian 13, Ignition, systemd, podman and sshd.
+// It also has servers with plain Debian.
 package machine
 
 import (
@@ -8,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -27,13 +29,18 @@ var sources embed.FS
 // Build builds the image. It needs the host's network.
 func Build(t *testing.T) {
 	t.Helper()
+	build(t, "testdata", Debian13, Image)
+}
+
+func build(t *testing.T, folder, suite, tag string) {
+	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, sources); err != nil {
 		t.Fatal(err)
 	}
-	dir = filepath.Join(dir, "testdata")
-	program.Must(t, "docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+program.Debian(t, "trixie"),
-		"--tag="+Image, "--file="+filepath.Join(dir, "Containerfile"), dir)
+	dir = filepath.Join(dir, folder)
+	program.Must(t, "docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+program.Debian(t, suite),
+		"--tag="+tag, "--file="+filepath.Join(dir, "Containerfile"), dir)
 }
 
 // Config describes a machine.
@@ -63,16 +70,27 @@ const label = "devctl.rehearsal"
 func Boot(n *network.Network, c Config) (*Machine, error) {
 	owner := strconv.Itoa(os.Getpid())
 	m := &Machine{Config: c, Link: network.Link(c.ID), Container: "devctl-rehearsal-" + owner + "-" + c.Name + "-" + c.ID}
-	_, err := program.Output("docker", "run", "--detach", "--name="+m.Container, "--hostname="+c.Name, "--label="+label+"="+owner,
-		"--network=none", "--cgroupns=private", "--tmpfs=/run:exec,mode=755", "--tmpfs=/tmp", fmt.Sprintf("--device-cgroup-rule=b %d:* rwm", loopMajor),
-		"--tmpfs=/var/lib/containers:exec,suid,dev", // to delete the volumes of all machines, Docker would block for minutes
-		"--cap-add=SYS_ADMIN", "--cap-add=NET_ADMIN", "--cap-add=NET_BROADCAST", "--cap-add=SYS_PTRACE", "--cap-add=SYS_NICE", "--cap-add=DAC_READ_SEARCH",
-		"--security-opt=seccomp=unconfined", "--security-opt=apparmor=unconfined", "--security-opt=systempaths=unconfined",
-		"--env=DNS="+network.Gateway, "--env=CA="+n.CA, "--env=VARIABLES="+Variables, Image)
+	_, err := program.Output("docker", slices.Concat([]string{"run", "--detach"}, m.flags(n), []string{
+		fmt.Sprintf("--device-cgroup-rule=b %d:* rwm", loopMajor),
+		"--tmpfs=/var/lib/containers:exec,suid,dev", // Docker would take minutes to delete the volumes of all machines
+		"--env=VARIABLES=" + Variables, Image,
+	})...)
 	if err != nil {
 		return nil, err
 	}
 	return m, m.equip(n)
+}
+
+// flags returns what Docker needs for a container with systemd and podman.
+func (m *Machine) flags(n *network.Network) []string {
+	return []string{
+		"--name=" + m.Container, "--hostname=" + m.Name, fmt.Sprintf("--label=%s=%d", label, os.Getpid()),
+		"--network=none", "--cgroupns=private", "--tmpfs=/run:exec,mode=755", "--tmpfs=/tmp",
+		"--cap-add=SYS_ADMIN", "--cap-add=NET_ADMIN", "--cap-add=NET_BROADCAST", "--cap-add=SYS_PTRACE",
+		"--cap-add=SYS_NICE", "--cap-add=DAC_READ_SEARCH", "--security-opt=seccomp=unconfined",
+		"--security-opt=apparmor=unconfined", "--security-opt=systempaths=unconfined",
+		"--env=DNS=" + network.Gateway, "--env=CA=" + n.CA,
+	}
 }
 
 // equip gives a new container its network, the disks of its Config, and then the user data, for which it waits.
