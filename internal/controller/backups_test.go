@@ -401,6 +401,7 @@ func (always) Find(_ context.Context, name string) (backup.Info, error) {
 
 // TestBackupsByMostClocks has a leader whose clock is first an hour behind, and then right.
 func TestBackupsByMostClocks(t *testing.T) {
+	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.backups = always{}

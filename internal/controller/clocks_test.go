@@ -9,10 +9,12 @@ import (
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/status"
+	"devctl/test/size"
 )
 
 // TestWrongClock sets the clock of a worker an hour ahead. The status must name it, and nothing else may change.
 func TestWrongClock(t *testing.T) {
+	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())

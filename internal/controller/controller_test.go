@@ -20,6 +20,7 @@ import (
 	"devctl/internal/kinds/plan"
 	"devctl/internal/redis"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // events follows the events of a cluster from the start until the test ends.
@@ -357,6 +358,7 @@ func TestConfirm(t *testing.T) {
 // TestNoQuorum checks that with one of three members left, all reads and changes fail, and that the error says which
 // member responds.
 func TestNoQuorum(t *testing.T) {
+	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.control(1, wholeRedis())

@@ -80,7 +80,9 @@ func TestRollback(t *testing.T) {
 		}
 		return nil
 	})
-	want := api.Rollback{Deployed: failed, Unit: "app-web-1.service", Node: worker.Name, Log: "no such colour"}
+	want := api.Rollback{
+		Deployed: failed, Service: "web", Unit: "app-web-1.service", Node: worker.Name, Log: "no such colour",
+	}
 	if *st.Rollback != want || st.Deployed == failed {
 		t.Errorf("deployment %s runs instead of %s: %+v", st.Deployed, failed, st.Rollback)
 	}

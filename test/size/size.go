@@ -2,7 +2,10 @@
 package size
 
 import (
+	"flag"
 	"os"
+	"runtime"
+	"strconv"
 	"testing"
 )
 
@@ -24,4 +27,13 @@ func Repeat(t *testing.T, reason string) {
 	if !Soaking() {
 		t.Skipf("%s: run `make soak`", reason)
 	}
+}
+
+// RunWaiting is the TestMain of a package whose tests mostly wait for servers and timers. It runs two of them for each
+// processor, unless -parallel is set.
+func RunWaiting(m *testing.M) {
+	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
+		panic(err)
+	}
+	m.Run()
 }

@@ -13,9 +13,11 @@ import (
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/image/docker"
+	"devctl/test/size"
 )
 
 func TestArtifactsAreMadeOnce(t *testing.T) {
+	size.Long(t, "it fills image stores")
 	c := connect(t)
 	set, err := localcloudtest.Set()
 	if err != nil {
@@ -76,6 +78,7 @@ func TestArtifactsAreMadeOnce(t *testing.T) {
 // TestStacksWithOtherImages lets a stack stay with its images while another one gets newer ones twice. Each of them must then be
 // able to change to the other's store, where its new nodes first run its old images.
 func TestStacksWithOtherImages(t *testing.T) {
+	size.Long(t, "it fills image stores")
 	c := connect(t)
 	shared, err := localcloudtest.Set()
 	if err != nil {

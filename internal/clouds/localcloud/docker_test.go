@@ -127,12 +127,15 @@ func on(t *testing.T, c *Cloud, n Node, command string) string {
 
 func TestNodeBoots(t *testing.T) {
 	c := connect(t, alpha)
+	// A Docker that is older than the kernel, or that runs in a container, knows fewer capabilities.
+	c.Dropped = append(c.Dropped, "OF_TOMORROW", "OF_NEXT_YEAR")
 	nodes, lines := converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
 	t.Log(lines)
 	n := nodes["data-1"]
 	if !n.Ready || !n.Running {
 		t.Fatalf("data-1 is %+v, want it running and ready", n)
 	}
+	t.Run("secrets stay inside", func(t *testing.T) { secretsStayInside(t, c, n, lines) })
 	for command, want := range map[string]string{
 		"systemctl is-system-running":                                            "running",
 		"cat /run/devctl/platform.env":                                           "DEVCTL_INSTANCE_ID=" + n.ID,
@@ -169,4 +172,5 @@ func TestNodeBoots(t *testing.T) {
 	if got := on(t, c, n, "cat /etc/devctl/kept /run/devctl/platform.env"); got != "kept\nDEVCTL_INSTANCE_ID="+n.ID {
 		t.Errorf("after a restart the node has %q", got)
 	}
+	t.Run("exec", func(t *testing.T) { runsCommands(t, c, n) })
 }

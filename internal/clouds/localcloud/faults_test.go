@@ -74,6 +74,7 @@ func TestNetworkConflicts(t *testing.T) {
 
 // TestNetworkInUse connects a foreign container to the stack's network.
 func TestNetworkInUse(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha, beta)
 	if err := c.EnsureNetwork(t.Context(), alpha.name, alpha.cidr()); err != nil {
 		t.Fatal(err)
@@ -96,14 +97,8 @@ func TestNetworkInUse(t *testing.T) {
 	}
 }
 
-// TestDockerKnowsFewerCapabilities tests a Docker that is older than the kernel, or that runs in a container.
-func TestDockerKnowsFewerCapabilities(t *testing.T) {
-	c := connect(t, alpha)
-	c.Dropped = append(c.Dropped, "OF_TOMORROW", "OF_NEXT_YEAR")
-	converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
-}
-
 func TestDestroyLeavesOthers(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha, beta)
 	converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
 	before, _ := converge(t, c, group(t, c, beta, api.RoleData, 1), false)
@@ -127,6 +122,7 @@ func TestDestroyLeavesOthers(t *testing.T) {
 }
 
 func TestHalfCreatedGroup(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 3)
 	half := func() {
@@ -162,6 +158,7 @@ func TestHalfCreatedGroup(t *testing.T) {
 }
 
 func TestSizeChangeTouchesNothingElse(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	two, _ := converge(t, c, group(t, c, alpha, api.RoleData, 2), false)
 	three, lines := converge(t, c, group(t, c, alpha, api.RoleData, 3), true)
@@ -189,6 +186,7 @@ func TestSizeChangeTouchesNothingElse(t *testing.T) {
 
 // TestStoppedGroup changes the configuration of a stopped group. Then it loses everything but its disks.
 func TestStoppedGroup(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 1)
 	nodes, _ := converge(t, c, g, false)
@@ -215,6 +213,7 @@ func TestStoppedGroup(t *testing.T) {
 }
 
 func TestMissingNode(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 2)
 	before, _ := converge(t, c, g, false)
@@ -241,6 +240,7 @@ func TestMissingNode(t *testing.T) {
 }
 
 func TestChangedConfigRollsOneByOne(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 3)
 	before, _ := converge(t, c, g, false)
@@ -284,6 +284,7 @@ func TestChangedConfigRollsOneByOne(t *testing.T) {
 }
 
 func TestMainsJoinOnceThereIsACluster(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleMain, 2)
 	nodes, _ := converge(t, c, g, false)
@@ -381,6 +382,7 @@ func TestMainsAreRemovedLast(t *testing.T) {
 // TestSnapshotsOutliveTheMains checks that snapshots are kept when main nodes are removed, and deleted with the stack.
 // Backups are kept after that too.
 func TestSnapshotsOutliveTheMains(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	mains := group(t, c, alpha, api.RoleMain, 1)
 	nodes, _ := converge(t, c, mains, false)
@@ -431,6 +433,7 @@ func TestSnapshotsOutliveTheMains(t *testing.T) {
 }
 
 func TestFailedBootExplainsItself(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	good := group(t, c, alpha, api.RoleData, 1)
 	tests := map[string]struct {
@@ -464,10 +467,8 @@ func TestFailedBootExplainsItself(t *testing.T) {
 	}
 }
 
-func TestSecretsStayInside(t *testing.T) {
-	c := connect(t, alpha)
-	nodes, lines := converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
-	n := nodes["data-1"]
+// secretsStayInside looks for the secret of a node that has booted with these lines of progress.
+func secretsStayInside(t *testing.T, c *Cloud, n Node, lines []string) {
 	details, err := c.API.ContainerInspect(t.Context(), n.ID)
 	if err != nil {
 		t.Fatal(err)
@@ -494,9 +495,8 @@ func TestSecretsStayInside(t *testing.T) {
 	}
 }
 
-func TestExec(t *testing.T) {
-	c := connect(t, alpha)
-	nodes, _ := converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
+// runsCommands runs commands on data-1, and kills it in the end.
+func runsCommands(t *testing.T, c *Cloud, n Node) {
 	var out, complaint bytes.Buffer
 	run := func(node string, o ExecOptions) (int, error) {
 		out.Reset()
@@ -543,7 +543,7 @@ func TestExec(t *testing.T) {
 	if want := `stack "lctest-alpha" has no node "data-9"; run ` + "`devctl status -s lctest-alpha` to see its nodes"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if err := c.API.ContainerKill(t.Context(), nodes["data-1"].ID, "KILL"); err != nil {
+	if err := c.API.ContainerKill(t.Context(), n.ID, "KILL"); err != nil {
 		t.Fatal(err)
 	}
 	_, err = run("data-1", ExecOptions{Argv: []string{"true"}})
@@ -600,10 +600,7 @@ func TestDockerDiesHalfWay(t *testing.T) {
 // backupStore starts the backup store of these main nodes, and returns its container.
 func backupStore(t *testing.T, c *Cloud, mains Group) Node {
 	t.Helper()
-	var err error
-	if c.Supervisor, err = supervisorProgramFile(); err != nil {
-		t.Fatal(err)
-	}
+	c.Supervisor = builtSupervisor(t)
 	c.Want(mains)
 	if err := c.StoreBackups(t.Context(), mains.Stack, api.BackupSpec{Keep: 2}); err != nil {
 		t.Fatal(err)

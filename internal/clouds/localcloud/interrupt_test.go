@@ -10,10 +10,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/test/size"
 )
 
 // TestStopFinishesTheNodeInWork stops a roll while its first node is being replaced.
 func TestStopFinishesTheNodeInWork(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 3)
 	before, _ := converge(t, c, g, false)
@@ -67,6 +69,7 @@ func TestStopFinishesTheNodeInWork(t *testing.T) {
 // TestStopGivesFirstNodesUp checks that devctl stops waiting for first nodes, because they may wait for nodes that will
 // not be created. Nothing is lost, and the next run continues.
 func TestStopGivesFirstNodesUp(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 1)
 	const waits = `ExecStart=/bin/sh -c 'until test -e /run/others; do sleep 0.1; done'\n`
@@ -113,6 +116,7 @@ func TestStoppedBeginsNothing(t *testing.T) {
 // TestRemoveNetworkWithEverythingOnIt checks that machines are removed in every state that a killed run can leave.
 // Machines of other stacks are kept.
 func TestRemoveNetworkWithEverythingOnIt(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha, beta)
 	neighbour, _ := converge(t, c, group(t, c, beta, api.RoleData, 1), false)
 
@@ -160,6 +164,7 @@ func TestRemoveNetworkWithEverythingOnIt(t *testing.T) {
 // TestRemovedByTwo removes the same container from two sides at once. This happens when a destroy follows a stopped
 // one.
 func TestRemovedByTwo(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	nodes, _ := converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
 	errs := make(chan error)

@@ -8,10 +8,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,6 +19,8 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
+	"devctl/test/size"
 )
 
 func TestRepairs(t *testing.T) {
@@ -82,29 +82,20 @@ func TestRepairs(t *testing.T) {
 	}
 }
 
-// supervisorProgramFile returns the real supervisor. It is built once.
-var supervisorProgramFile = sync.OnceValues(func() ([]byte, error) {
-	dir, err := os.MkdirTemp("", "devctl-supervisor")
+// builtSupervisor returns the real supervisor.
+func builtSupervisor(t *testing.T) []byte {
+	t.Helper()
+	data, err := os.ReadFile(program.Built(t, SupervisorBinary))
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
-	defer os.RemoveAll(dir)
-	built := filepath.Join(dir, SupervisorBinary)
-	cmd := exec.Command("go", "build", "-o", built, "devctl/cmd/devctl-supervisor")
-	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%w: %s", err, out)
-	}
-	return os.ReadFile(built)
-})
+	return data
+}
 
 // supervise starts the supervisor of the groups.
 func supervise(t *testing.T, c *Cloud, groups ...Group) *helper {
 	t.Helper()
-	var err error
-	if c.Supervisor, err = supervisorProgramFile(); err != nil {
-		t.Fatal(err)
-	}
+	c.Supervisor = builtSupervisor(t)
 	for _, g := range groups {
 		c.Want(g)
 	}
@@ -140,6 +131,7 @@ func waitNodes(t *testing.T, c *Cloud, stack, what string, so func(map[string]No
 func working(n Node) bool { return n.Running && n.Ready }
 
 func TestGroupKeepsItsSize(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha, beta)
 	g := group(t, c, alpha, api.RoleData, 3)
 	before, _ := converge(t, c, g, false)
@@ -216,6 +208,7 @@ func TestGroupKeepsItsSize(t *testing.T) {
 // TestNewMainsJoin removes one main node, whose replacement joins the cluster. Then it removes all main nodes, and none
 // is created again.
 func TestNewMainsJoin(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleMain, 2)
 	before, _ := converge(t, c, g, false)
@@ -271,6 +264,7 @@ func TestMain(m *testing.M) {
 // TestSupervisorWaitsForDevctl kills a node while another process works on the stack. Then it kills that process with
 // SIGKILL.
 func TestSupervisorWaitsForDevctl(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 1)
 	before, _ := converge(t, c, g, false)
@@ -321,6 +315,7 @@ func TestSupervisorWaitsForDevctl(t *testing.T) {
 
 // TestShrunkGroupStaysSmall checks that nodes that you removed from the group are not created again.
 func TestShrunkGroupStaysSmall(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 2)
 	converge(t, c, g, false)
@@ -343,6 +338,7 @@ func TestShrunkGroupStaysSmall(t *testing.T) {
 // TestSupervisorThatDoesNotRun checks that a stopped supervisor is created again. A killed devctl may have left it
 // incomplete.
 func TestSupervisorThatDoesNotRun(t *testing.T) {
+	size.Long(t, "it boots nodes")
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 1)
 	converge(t, c, g, false)

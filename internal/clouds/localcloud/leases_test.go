@@ -14,6 +14,7 @@ import (
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/image/docker"
+	"devctl/test/size"
 )
 
 // endLeasesOf ends the leases of all images and stores with this text in their names.
@@ -27,6 +28,7 @@ func endLeasesOf(t *testing.T, c *Cloud, text string) {
 
 // TestConcurrentDeployments sends three versions of a service at once, before the controllers know any of them.
 func TestConcurrentDeployments(t *testing.T) {
+	size.Long(t, "it fills image stores")
 	const stack = "lcoverlap"
 	c, ctx, dir, quiet := connect(t), t.Context(), t.TempDir(), func(string) {}
 	must := func(err error) {

@@ -12,10 +12,12 @@ import (
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/image/layers"
+	"devctl/test/size"
 )
 
 // TestProvideServices checks that podman refuses wrong layers, and that an image can use those of the image that it replaces.
 func TestProvideServices(t *testing.T) {
+	size.Long(t, "it fills image stores")
 	const stack = "lclayers"
 	c, ctx, dir := connect(t), t.Context(), t.TempDir()
 	var last string

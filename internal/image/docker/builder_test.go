@@ -17,6 +17,7 @@ import (
 	"devctl/internal/base/downloads"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/image/dockerfile"
+	"devctl/test/size"
 )
 
 // prepareBuild returns a build whose argument BASE is an image with a shell, and a name for its result.
@@ -52,6 +53,7 @@ func savedOutput(t *testing.T, failure error) string {
 }
 
 func TestBuildWithBuildKit(t *testing.T) {
+	size.Long(t, "it builds several images")
 	e := connect(t)
 	b, ref := prepareBuild(t, e)
 	secret := filepath.Join(b.Context, "npm, rc")
@@ -90,6 +92,7 @@ RUN --mount=type=cache,target=/cache test "$(stat -c %n:%a /app/*)" = /app/run:7
 }
 
 func TestFailedBuild(t *testing.T) {
+	size.Long(t, "it builds several images")
 	e := connect(t)
 	b, ref := prepareBuild(t, e)
 	b.Inline = "ARG BASE\nFROM $BASE\nRUN echo error: harmless\n" +

@@ -14,11 +14,13 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"devctl/images"
+	"devctl/test/size"
 )
 
 // TestImagesForTwoProcessors builds one image for local nodes and for machines with another processor. It runs no
 // program in them, so it needs no emulator.
 func TestImagesForTwoProcessors(t *testing.T) {
+	size.Long(t, "it builds several images")
 	const name = ownRepository + "lcforeign"
 	e, ctx, quiet := connect(t), t.Context(), func(string) {}
 	must := func(err error) {

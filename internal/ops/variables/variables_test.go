@@ -11,10 +11,12 @@ import (
 	"devctl/internal/base/secretfile"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 // TestKeys follows a file from before the first update of its stack into a copy for another one.
 func TestKeys(t *testing.T) {
+	size.Long(t, "it derives many keys from passphrases")
 	t.Parallel()
 	ctx, path := t.Context(), filepath.Join(t.TempDir(), "secrets")
 	user := func(owner, passphrase, stackKey string) Keys {

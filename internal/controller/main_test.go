@@ -1,0 +1,9 @@
+package controller
+
+import (
+	"testing"
+
+	"devctl/test/size"
+)
+
+func TestMain(m *testing.M) { size.RunWaiting(m) }

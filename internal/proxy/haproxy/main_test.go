@@ -1,0 +1,9 @@
+package haproxy
+
+import (
+	"testing"
+
+	"devctl/test/size"
+)
+
+func TestMain(m *testing.M) { size.RunWaiting(m) }
