@@ -4,9 +4,9 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"devctl/api"
+	"devctl/internal/api/secretref"
 	"devctl/internal/kinds/web/front"
 )
 
@@ -14,8 +14,8 @@ import (
 // secret returns "" for one that does not exist.
 func CheckCertificates(s api.Service, secret func(name string) (string, error)) error {
 	read := func(placeholder string) (string, error) {
-		name := strings.TrimSuffix(strings.TrimPrefix(placeholder, "${secret:"), "}")
-		if placeholder != "${secret:"+name+"}" || !IsServiceSecret(name) {
+		name, found := secretref.Name(placeholder)
+		if !found || !IsServiceSecret(name) {
 			return "", nil
 		}
 		return secret(name)

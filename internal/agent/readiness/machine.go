@@ -2,14 +2,12 @@ package readiness
 
 import (
 	"net"
-	"net/netip"
 	"os"
 	"strconv"
 	"time"
 
-	"github.com/prometheus/procfs"
-
 	"devctl/internal/agent/usage"
+	"devctl/internal/base/sockets"
 )
 
 // Machine is the real Node.
@@ -54,28 +52,19 @@ func (Machine) Listeners(unit string) (all []Listener, known bool) {
 
 // listenersOf returns the listeners in the network of the process with this folder.
 func listenersOf(process string) (all []Listener, known bool) {
-	const listening = 10 // the kernel's TCP_LISTEN
-	proc, err := procfs.NewFS(process)
+	table, err := sockets.Of(process)
 	if err != nil {
 		return nil, false
 	}
-	sockets, err := proc.NetTCP()
-	if err != nil {
-		return nil, false
-	}
-	six, _ := proc.NetTCP6() // a kernel may lack IPv6
-	sockets = append(sockets, six...)
-	serves := map[uint64]bool{}
-	for _, s := range sockets {
-		if s.St != listening && s.Inode != 0 { // a connection gets its inode when it is accepted
-			serves[s.LocalPort] = true
+	serves := map[uint16]bool{}
+	for _, s := range table {
+		if s.State != sockets.Listening && s.Owned {
+			serves[s.Local.Port()] = true
 		}
 	}
-	for _, s := range sockets {
-		if s.St == listening {
-			address, _ := netip.AddrFromSlice(s.LocalAddr)
-			at := netip.AddrPortFrom(address.Unmap(), uint16(s.LocalPort))
-			all = append(all, Listener{AddrPort: at, Stalled: s.RxQueue > 0 && !serves[s.LocalPort]})
+	for _, s := range table {
+		if s.State == sockets.Listening {
+			all = append(all, Listener{AddrPort: s.Local, Stalled: s.Queued && !serves[s.Local.Port()]})
 		}
 	}
 	return all, true

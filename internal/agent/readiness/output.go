@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/internal/base/excerpt"
 	"devctl/internal/base/lists"
 )
 
@@ -41,12 +42,9 @@ func (Machine) Output(ctx context.Context, unit string, of Attempt, lines int) (
 
 func timestamp(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.Nanosecond()/1000) }
 
-var (
-	// noise matches what podman, systemd and devctld write into the log of a service.
-	noise = regexp.MustCompile(`^time="[^"]+" level=warning |^level=WARN msg="the program has ended"` +
-		`|^Failed to stop health-|^open pidfd: No such process$|^app-\S+_run-\d+$`)
-	colour = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
-)
+// noise matches what podman, systemd and devctld write into the log of a service.
+var noise = regexp.MustCompile(`^time="[^"]+" level=warning |^level=WARN msg="the program has ended"` +
+	`|^Failed to stop health-|^open pidfd: No such process$|^app-\S+_run-\d+$`)
 
 // parseOutput returns the lines of one attempt, from journal entries that start with the newest.
 func parseOutput(entries []byte, invocation string) (lines []string) {
@@ -59,7 +57,7 @@ func parseOutput(entries []byte, invocation string) (lines []string) {
 			continue
 		}
 		ofAnother := invocation != "" && e.Invocation != "" && e.Invocation != invocation
-		line := strings.TrimRight(colour.ReplaceAllString(string(e.Message), ""), " \r\n")
+		line := strings.TrimRight(excerpt.Plain(string(e.Message)), " \r\n")
 		if !ofAnother && line != "" && !noise.MatchString(line) {
 			lines = append(lines, strings.ReplaceAll(line, "\t", "  "))
 		}

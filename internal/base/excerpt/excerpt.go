@@ -22,8 +22,12 @@ var (
 	// warning matches lines that use such words, although the program has continued.
 	warning = regexp.MustCompile(`(?i)\b(warn|warning|deprecated|deprecation)\b`)
 	// frame matches the lines of stack traces in Ruby, Node.js, Java, Python, PHP and Go.
-	frame = regexp.MustCompile(`^\s+(from|at) \S|^\s+File ".*", line \d|^#\d+ /|^\s+/\S+:\d+|^\S+:\d+:in .[^']*'$`)
+	frame  = regexp.MustCompile(`^\s+(from|at) \S|^\s+File ".*", line \d|^#\d+ /|^\s+/\S+:\d+|^\S+:\d+:in .[^']*'$`)
+	colour = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
 )
+
+// Plain returns an output without the codes for a terminal's colours and cursor.
+func Plain(output string) string { return colour.ReplaceAllString(output, "") }
 
 // Cause returns the first and the last error lines of an output, and its end. It says where it has left lines out.
 // A short output only loses its empty lines.

@@ -14,7 +14,6 @@ import (
 )
 
 var (
-	colour = regexp.MustCompile(`\x1b\[[0-9;]*[A-Za-z]`)
 	// BuildKit starts each line with the number of its step. The output of a program also has its seconds.
 	stepError = regexp.MustCompile(`(?m)^(#\d+ )ERROR`)
 	stepNoise = regexp.MustCompile(`^(\d+\.\d+( |$)|sha256:[0-9a-f]{64}$|\.\.\.$)`)
@@ -27,7 +26,7 @@ var (
 
 // reportBuild describes a failed build: its step, the cause, and a file with the whole output.
 func reportBuild(output string) string {
-	output = colour.ReplaceAllString(output, "")
+	output = excerpt.Plain(output)
 	step, lines := failedStep(output)
 	report := fmt.Sprintf("%s failed:\n  %s", step, strings.Join(excerpt.Cause(lines), "\n  "))
 	file, err := saveOutput(output)

@@ -14,6 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
+	"devctl/internal/api/secretref"
 	"devctl/stacks"
 )
 
@@ -141,12 +142,13 @@ func (v *Vault) assumeVariables(s *api.Service, other api.Service) {
 
 // isStandIn reports whether a text is the placeholder of a value with a stand-in.
 func (v *Vault) isStandIn(text string) bool {
-	name, hidden := strings.CutPrefix(text, "${secret:")
-	return hidden && strings.Contains(v.Values[strings.TrimSuffix(name, "}")], standInPrefix)
+	name, hidden := secretref.Name(text)
+	return hidden && strings.Contains(v.Values[name], standInPrefix)
 }
 
 func (v *Vault) isKnownSecret(text string) bool {
-	return strings.HasPrefix(text, "${secret:") && !v.isStandIn(text)
+	_, hidden := secretref.Name(text)
+	return hidden && !v.isStandIn(text)
 }
 
 // PublishOffline is Publish on a machine that may lack the secrets.

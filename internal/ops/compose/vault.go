@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"devctl/api"
+	"devctl/internal/api/secretref"
 )
 
 // Vault collects the values of services that must not appear in a preview or a log. The deployment contains placeholders
@@ -81,8 +82,8 @@ func (v *Vault) Hide(service, key, value string) string {
 
 // reveal returns the value of a placeholder, and any other text as it is.
 func (v *Vault) reveal(text string) string {
-	if name, hidden := strings.CutPrefix(text, "${secret:"); hidden {
-		return v.Values[strings.TrimSuffix(name, "}")]
+	if name, hidden := secretref.Name(text); hidden {
+		return v.Values[name]
 	}
 	return text
 }

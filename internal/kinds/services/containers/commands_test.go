@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"devctl/internal/base/sockets"
 	"devctl/test/poll"
 )
 
@@ -34,13 +35,14 @@ func TestAccepted(t *testing.T) {
 	}
 	defer client.Close()
 	poll.Until(t, "the table has the connection", func() error { // it may skip lines while other sockets come and go
-		table, err := os.ReadFile("/proc/self/net/tcp")
-		if open := accepted(string(table)); !slices.Contains(open, netip.MustParseAddrPort(l.Addr().String())) {
+		table, err := sockets.Of("/proc/self")
+		if open := accepted(table); !slices.Contains(open, netip.MustParseAddrPort(l.Addr().String())) {
 			return fmt.Errorf("it has %v: %w", open, err)
 		}
 		return nil
 	})
-	if open := accepted("0: 0100007F:9C40 0700007F:1F90 01\n"); len(open) > 0 {
+	outgoing := sockets.Socket{Local: netip.MustParseAddrPort("127.0.0.1:40000"), State: sockets.Established}
+	if open := accepted([]sockets.Socket{outgoing}); len(open) > 0 {
 		t.Errorf("a connection to another server counts: %v", open)
 	}
 }

@@ -2,7 +2,6 @@ package containers
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/sockets"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/routes"
 	"devctl/units"
@@ -105,9 +105,8 @@ func leave(ctx context.Context, c kind.Call) error {
 // waitIdle waits for a limited time until the network of a process has no clients at the addresses that count.
 func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(netip.AddrPort) bool) error {
 	for begun := time.Now(); time.Since(begun) < limit; {
-		four, _ := os.ReadFile("/proc/" + pid + "/net/tcp") // a process that has ended has no clients
-		six, _ := os.ReadFile("/proc/" + pid + "/net/tcp6")
-		if !slices.ContainsFunc(accepted(string(four)+string(six)), counts) {
+		table, _ := sockets.Of("/proc/" + pid) // a process that has ended has no clients
+		if !slices.ContainsFunc(accepted(table), counts) {
 			break
 		}
 		if err := backoff.Sleep(ctx, 100*time.Millisecond); err != nil {
@@ -117,21 +116,15 @@ func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(
 	return nil
 }
 
-// accepted returns the local addresses of the clients' connections in the kernel's table of TCP sockets. Nodes only have IPv4.
-func accepted(table string) (open []netip.AddrPort) {
-	const established, synReceived, closeWait, listening = "01", "03", "08", "0A"
+// accepted returns the local addresses of the clients' connections.
+func accepted(table []sockets.Socket) (open []netip.AddrPort) {
 	listens := map[uint16]bool{}
-	for line := range strings.Lines(table) {
-		fields := append(strings.Fields(line), "", "", "", "")
-		host, port, _ := strings.Cut(fields[1], ":")
-		number, _ := strconv.ParseUint(host[max(0, len(host)-8):], 16, 32)
-		at, _ := strconv.ParseUint(port, 16, 16)
-		switch fields[3] {
-		case listening:
-			listens[uint16(at)] = true
-		case established, synReceived, closeWait:
-			address, _ := netip.AddrFromSlice(binary.NativeEndian.AppendUint32(nil, uint32(number)))
-			open = append(open, netip.AddrPortFrom(address, uint16(at)))
+	for _, s := range table {
+		switch s.State {
+		case sockets.Listening:
+			listens[s.Local.Port()] = true
+		case sockets.Established, sockets.SynReceived, sockets.CloseWait:
+			open = append(open, s.Local)
 		}
 	}
 	return slices.DeleteFunc(open, func(local netip.AddrPort) bool { return !listens[local.Port()] })

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/secretref"
 	"devctl/internal/kinds/kind"
 )
 
@@ -81,7 +81,8 @@ func noteOwn(ctx context.Context, l kind.Leader, s kind.State) error {
 		if r.Own.Placeholder == placeholder {
 			continue
 		}
-		text, err := l.Secret(ctx, strings.TrimSuffix(strings.TrimPrefix(placeholder, "${secret:"), "}"))
+		name, _ := secretref.Name(placeholder) // the deployment was checked
+		text, err := l.Secret(ctx, name)
 		if err != nil {
 			return fmt.Errorf("read the certificate of %s: %w", host, err)
 		}

@@ -1,0 +1,14 @@
+// Package secretref reads the placeholders that stand for secrets in a deployment.
+package secretref
+
+import "strings"
+
+// Name returns the NAME of a text of the form ${secret:NAME}, and reports whether the text has that form.
+func Name(text string) (name string, found bool) {
+	rest, opens := strings.CutPrefix(text, "${secret:")
+	name, closes := strings.CutSuffix(rest, "}")
+	if !opens || !closes {
+		return "", false
+	}
+	return name, true
+}
