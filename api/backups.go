@@ -15,8 +15,10 @@ import (
 type BackupSpec struct {
 	Minutes int `json:"minutes"` // between two backups; 0 means only on request
 	Keep    int `json:"keep"`
-	// Folder is the location of the backups, as s3://bucket/folder. It is only set on clouds.
+	// Folder is the location of the backups, as s3://bucket/folder. It is empty without a bucket.
 	Folder string `json:"folder,omitempty"`
+	// Store has that bucket, unless the stack's cloud has it.
+	Store ObjectStore `json:"store,omitzero"`
 	// Recovering names the backup whose data a new stack still waits for. Until then it has no services, and takes no backups.
 	Recovering string `json:"recovering,omitempty"`
 }

@@ -12,9 +12,3 @@ const (
 
 // NodeBackupsDir returns where the first main node keeps the backups of a stack without a bucket. It outlives the stack.
 func NodeBackupsDir(stack string) string { return SystemBackupsDir + "/devctl/" + stack }
-
-// Secrets with the key for BackupSpec.Store.
-const (
-	SecretStoreAccessKey = "backup-access-key"
-	SecretStoreSecretKey = "backup-secret-key"
-)

@@ -302,6 +302,11 @@ type ServiceImages struct {
 	Source string `json:"source,omitempty"`
 }
 
+// Refs returns the references of all these images.
+func (i ServiceImages) Refs() []string {
+	return append([]string{i.Redis, i.HAProxy, i.Keepalived}, strings.Fields(i.Others)...)
+}
+
 // Names of a deployment's secrets. They are keys of DeployRequest.Secrets and arguments of discovery.SecretKey.
 const (
 	SecretStats = "haproxy-stats" // for HAProxy's stats page, user "stats"

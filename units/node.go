@@ -123,6 +123,10 @@ func (a NodeArgs) controller() Unit {
 	if a.Platform.Facts().SnapshotsOnNodes {
 		writable = []string{api.SnapshotsDir} // a separate volume that exists before systemd starts
 	}
+	if a.Platform.Facts().Depot {
+		writable = append(writable, api.DepotDir, api.SystemBackupsDir)
+		s.StartPre = Command{"+/bin/mkdir", "-p", api.SnapshotsDir, api.DepotDir, api.SystemBackupsDir}
+	}
 	s.hardening = hardening(writable, nil)
 	return s.Unit(ControllerName)
 }

@@ -34,6 +34,8 @@ type Provider struct {
 	OwnBucket bool
 	// BackupBucket is set if a stack only has backups when its spec names a bucket.
 	BackupBucket bool
+	// Depot is set if the main nodes keep the images, and the backups unless the spec names a bucket in any store.
+	Depot bool
 	// ImageArchives is set if machines start without images, and load them from archives.
 	ImageArchives bool
 	// SnapshotsOnNodes is set if main nodes have a folder for etcd's snapshots.
@@ -45,8 +47,8 @@ var (
 
 	servers = Provider{
 		Remote: true, WholeMachines: true,
-		Firewall:     true,
-		BackupBucket: true, ImageArchives: true, SnapshotsOnNodes: true,
+		Firewall: true,
+		Depot:    true, ImageArchives: true, SnapshotsOnNodes: true,
 	}
 
 	everyCloud = Provider{

@@ -178,7 +178,7 @@ func (s server) readEntry(w http.ResponseWriter, r *http.Request) error {
 func entryPath(e wal.Entry) string { return LogDir + "/" + url.PathEscape(e.Name()) }
 
 // AddEntry implements LogWriter.
-func (s Socket) AddEntry(ctx context.Context, e wal.Entry, content []byte) error {
+func (s Remote) AddEntry(ctx context.Context, e wal.Entry, content []byte) error {
 	answer, err := s.ask(ctx, http.MethodPut, entryPath(e), bytes.NewReader(content))
 	if err != nil {
 		return err
@@ -187,7 +187,7 @@ func (s Socket) AddEntry(ctx context.Context, e wal.Entry, content []byte) error
 }
 
 // Entries implements LogReader.
-func (s Socket) Entries(ctx context.Context, server string) ([]wal.Entry, error) {
+func (s Remote) Entries(ctx context.Context, server string) ([]wal.Entry, error) {
 	answer, err := s.ask(ctx, http.MethodGet, LogDir, nil)
 	if err != nil {
 		return nil, err
@@ -199,6 +199,6 @@ func (s Socket) Entries(ctx context.Context, server string) ([]wal.Entry, error)
 }
 
 // ReadEntries implements LogReader.
-func (s Socket) ReadEntries(ctx context.Context, entries []wal.Entry, use func(wal.Entry, []byte) error) error {
+func (s Remote) ReadEntries(ctx context.Context, entries []wal.Entry, use func(wal.Entry, []byte) error) error {
 	return ReadEach(entries, func(e wal.Entry) (io.ReadCloser, error) { return s.ask(ctx, http.MethodGet, entryPath(e), nil) }, use)
 }

@@ -21,9 +21,10 @@ func base(days int) []wal.Entry {
 
 func TestServeLog(t *testing.T) {
 	t.Parallel()
-	ctx, dir, socket := t.Context(), backup.Dir(t.TempDir()), backup.Socket(filepath.Join(t.TempDir(), "socket"))
+	socketFile := filepath.Join(t.TempDir(), "socket")
+	ctx, dir, socket := t.Context(), backup.Dir(t.TempDir()), backup.Socket(socketFile)
 	served := make(chan error)
-	go func() { served <- backup.Serve(ctx, string(socket), dir, backup.Rule{Keep: 1, Age: 48 * time.Hour}) }()
+	go func() { served <- backup.Serve(ctx, socketFile, dir, backup.Rule{Keep: 1, Age: 48 * time.Hour}) }()
 	t.Cleanup(func() { <-served })
 	poll.Until(t, "the server answers", func() error { _, err := socket.Entries(ctx, ""); return err })
 	add := func(content string, entries []wal.Entry) {

@@ -1,18 +1,26 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
+
+	"devctl/api"
 )
 
 // Rule says which backups stay.
 type Rule struct {
 	Keep int           // the latest ones stay
 	Age  time.Duration // those that were stored more recently stay too, so new backups cannot push them out
+}
+
+// RuleOf returns the rule for a schedule. A backup stays until shortly before the schedule replaces it, or else a day.
+func RuleOf(spec api.BackupSpec) Rule {
+	return Rule{Keep: spec.Keep, Age: cmp.Or(time.Duration(spec.Keep)*spec.Every()-spec.Every()/2, 24*time.Hour)}
 }
 
 // Prune removes the backups that the rule does not keep. The one that was just added stays, even if its clock was wrong.

@@ -27,6 +27,16 @@ func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
 	if err != nil {
 		return err
 	}
+	web := &http.Server{Handler: Handler(dir, rule), ReadHeaderTimeout: time.Minute}
+	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
+	if err := web.Serve(listener); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+// Handler answers the requests of a Remote.
+func Handler(dir Dir, rule Rule) http.Handler {
 	s, routes := server{dir, rule}, http.NewServeMux()
 	routes.Handle("PUT /{name}/{shard}", handler(s.write))
 	routes.Handle("PUT /{name}", handler(s.finish))
@@ -35,12 +45,7 @@ func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
 	routes.Handle("GET /"+LogDir, handler(s.entries))
 	routes.Handle("PUT /"+LogDir+"/{entry}", handler(s.addEntry))
 	routes.Handle("GET /"+LogDir+"/{entry}", handler(s.readEntry))
-	web := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute}
-	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
-	if err := web.Serve(listener); ctx.Err() == nil {
-		return err
-	}
-	return nil
+	return routes
 }
 
 type handler func(http.ResponseWriter, *http.Request) error

@@ -19,12 +19,13 @@ import (
 
 func TestServe(t *testing.T) {
 	t.Parallel()
-	dir, socket := backup.Dir(t.TempDir()), backup.Socket(filepath.Join(t.TempDir(), "socket"))
+	socketFile := filepath.Join(t.TempDir(), "socket")
+	dir, socket := backup.Dir(t.TempDir()), backup.Socket(socketFile)
 	if _, err := socket.Find(t.Context(), backup.Name(noon)); err == nil || errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a server, the backup counts as missing: %v", err)
 	}
 	served := make(chan error)
-	go func() { served <- backup.Serve(t.Context(), string(socket), dir, backup.Rule{Keep: 1, Age: time.Hour}) }()
+	go func() { served <- backup.Serve(t.Context(), socketFile, dir, backup.Rule{Keep: 1, Age: time.Hour}) }()
 	t.Cleanup(func() {
 		if err := <-served; err != nil {
 			t.Error(err)

@@ -17,11 +17,21 @@ import (
 // answerTimeout is how long the server may take to answer a complete request.
 const answerTimeout = 2 * time.Minute
 
-// Socket is a client of Serve. Its methods are those of Dir.
-type Socket string
+// Remote is a client of a Handler. Its methods are those of Dir.
+type Remote struct {
+	URL       string
+	Transport http.RoundTripper
+}
+
+// Socket returns the client of Serve.
+func Socket(path string) Remote {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return dialSocket(ctx, path) }
+	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true, ResponseHeaderTimeout: answerTimeout}
+	return Remote{URL: "http://backups", Transport: transport}
+}
 
 // Write stores one file.
-func (s Socket) Write(ctx context.Context, name string, number int, file io.Reader) (kept File, err error) {
+func (s Remote) Write(ctx context.Context, name string, number int, file io.Reader) (kept File, err error) {
 	answer, err := s.ask(ctx, http.MethodPut, fmt.Sprint(url.PathEscape(name), "/", number), io.NopCloser(file))
 	if err != nil {
 		return File{}, err
@@ -32,7 +42,7 @@ func (s Socket) Write(ctx context.Context, name string, number int, file io.Read
 }
 
 // Finish turns the written files into a backup.
-func (s Socket) Finish(ctx context.Context, info Info) error {
+func (s Remote) Finish(ctx context.Context, info Info) error {
 	text, err := json.Marshal(info)
 	if err != nil {
 		return fmt.Errorf("describe backup %s: %w", info.Name, err)
@@ -45,7 +55,7 @@ func (s Socket) Finish(ctx context.Context, info Info) error {
 }
 
 // Find describes one backup.
-func (s Socket) Find(ctx context.Context, name string) (Info, error) {
+func (s Remote) Find(ctx context.Context, name string) (Info, error) {
 	answer, err := s.ask(ctx, http.MethodGet, url.PathEscape(name), nil)
 	if err != nil {
 		return Info{}, err
@@ -55,16 +65,16 @@ func (s Socket) Find(ctx context.Context, name string) (Info, error) {
 }
 
 // Open opens one file.
-func (s Socket) Open(ctx context.Context, info Info, number int) (io.ReadCloser, error) {
+func (s Remote) Open(ctx context.Context, info Info, number int) (io.ReadCloser, error) {
 	return s.ask(ctx, http.MethodGet, fmt.Sprint(url.PathEscape(info.Name), "/", number), nil)
 }
 
-func (s Socket) ask(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://backups/"+path, body)
+func (s Remote) ask(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
+	req, err := http.NewRequestWithContext(ctx, method, s.URL+"/"+path, body)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := (&http.Transport{DialContext: s.dial, DisableKeepAlives: true, ResponseHeaderTimeout: answerTimeout}).RoundTrip(req)
+	resp, err := s.Transport.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
@@ -79,8 +89,8 @@ func (s Socket) ask(ctx context.Context, method, path string, body io.Reader) (i
 	return nil, errors.Join(errors.New(string(bytes.TrimSpace(reason))), err)
 }
 
-func (s Socket) dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", string(s))
+func dialSocket(ctx context.Context, path string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", path)
 	if err != nil { // not wrapped: a missing socket is not a missing backup
 		return nil, fmt.Errorf("the backup store does not run (%v), `devctl up` starts it", err)
 	}

@@ -21,8 +21,10 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/controller/access"
+	"devctl/internal/controller/deploy"
 	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/imagerelay"
+	"devctl/internal/controller/mainfiles"
 	"devctl/internal/controller/nodeauth"
 	"devctl/internal/controller/relay"
 	"devctl/internal/controller/scaling"
@@ -57,6 +59,8 @@ type Config struct {
 	Bucket snapshots.KeyedBucket
 	// Images is the bucket with the images of services; nil if there is none.
 	Images imagerelay.Open
+	// Disk takes the place of Images and Backups where the main nodes keep these; nil elsewhere.
+	Disk *mainfiles.Disk
 	// Workers is the group of elastic workers; nil if the controllers do not manage their number.
 	Workers fleet.Workers
 	// Machines are all machines of the stack; nil if the controllers cannot replace them.
@@ -81,6 +85,7 @@ type controller struct {
 	users     access.API
 	agents    relay.Agents
 	places    snapshots.Places
+	files     *mainfiles.Files // nil without Config.Disk
 }
 
 // connect creates the parts of a controller.
@@ -89,7 +94,12 @@ func connect(config Config, db *store.Store, authority pki.Pair) *controller {
 		config.Workers = fleet.Group{Store: db, Open: config.Fleet}
 	}
 	b := server.Backend{Store: db, Leading: new(atomic.Bool)}
-	c := &controller{Backend: b, config: config, authority: authority}
+	var files *mainfiles.Files
+	if config.Disk != nil {
+		files = &mainfiles.Files{Backend: b, Disk: *config.Disk}
+		config.Images, config.Backups = files.OpenImages, files.BackupPlace
+	}
+	c := &controller{Backend: b, config: config, authority: authority, files: files}
 	c.nodes = &nodeauth.Registry{Backend: b, Authority: authority, Lifetime: config.Lifetime}
 	c.users = access.API{Backend: b, Authority: authority, Nodes: c.nodes}
 	c.places = snapshots.Places{Store: db, Snapshots: config.Snapshots, Backups: config.Backups, Bucket: config.Bucket}
@@ -166,6 +176,9 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	g.Go(func() error { return con.nodes.Enroll(gctx) })
 	g.Go(func() error { return discovery.Reap(gctx, etcd, c.Log) })
 	g.Go(func() error { return upkeep.KeepSpace(db).Run(gctx, c.Log) })
+	if con.files != nil {
+		g.Go(func() error { return con.files.KeepImages(gctx, deploy.API{Backend: con.Backend}.Assigned) })
+	}
 	if c.Ready != nil {
 		c.Ready() // the listener accepts connections; without a quorum, the API reports that
 	}

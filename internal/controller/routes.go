@@ -38,6 +38,9 @@ func (c *controller) routes(caExpires time.Time) []kind.Route {
 		events.API{Backend: b}.Routes(), history.API{Backend: b}.Routes(), runs.API{Backend: b}.Routes(),
 		snapshots.API{Backend: b}.Routes(), volumes.API{Backend: b}.Routes(),
 	)
+	if c.files != nil {
+		all = append(all, c.files.Routes()...)
+	}
 	for _, k := range c.Keepers {
 		all = append(all, k.Routes...)
 	}

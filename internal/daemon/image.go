@@ -24,11 +24,10 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 	if archive == "" {
 		archive = folder + "/" + api.ImageArchive(image)
 	}
-	c, err := newCloud(get)
-	if c == nil {
-		return cmp.Or(err, errors.New("only nodes on a cloud load images from a bucket"))
+	loader, err := newLoader(get, log)
+	if err != nil {
+		return err
 	}
-	loader := imageload.Loader{Open: c.Open, Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Units: units.ImageFiles, Log: log}
 	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
 	for {
 		err := loader.Load(ctx, image, archive)
@@ -40,4 +39,20 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 			return cause
 		}
 	}
+}
+
+// newLoader returns a loader for the stack's bucket, or for the folders of its main nodes.
+func newLoader(get getter, log *slog.Logger) (imageload.Loader, error) {
+	loader := imageload.Loader{Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Units: units.ImageFiles, Log: log}
+	if api.Platform(get(keyPlatform)).Facts().Depot {
+		folders, err := openDepot(get)
+		loader.Open, loader.NoSums = folders.Open, true
+		return loader, err
+	}
+	c, err := newCloud(get)
+	if c == nil {
+		return loader, cmp.Or(err, errors.New("only nodes on a cloud load images from a bucket"))
+	}
+	loader.Open = c.Open
+	return loader, nil
 }

@@ -105,6 +105,7 @@ var clouds = rule{
 	homes: []string{
 		"stacks", "components/aws", "components/digitalocean", "clouds/aws/...", "clouds/digitalocean/...",
 		"api/facts", "clouds/drivers.go", "clouds/program", "daemon/clouds.go",
+		"daemon/depot.go", "clouds/servers/serverstore/serverstore.go", // any store has the protocol of S3
 		"postgres/dump/extensions.go", // dumps come from the clouds' hosted servers
 	},
 }

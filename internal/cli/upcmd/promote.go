@@ -64,7 +64,7 @@ func promotion(ctx context.Context, d *session.Session, project *stacks.Project,
 	}
 	defer controllers.Close()
 	buckets := d.BucketsWith(other.AccessKey)
-	if other.Global.Access != "" {
+	if other.Global.Access != "" || spec.Facts().Depot {
 		buckets = bundle.Through(controllers, buckets) // Close only ends idle connections
 	}
 	return serviceimages.NewPromotion(ctx, spec, to, controllers, buckets)

@@ -30,6 +30,8 @@ type Client struct {
 	Region      string
 	// Endpoint returns the URL of a service (ec2, s3), without a slash at its end; nil for AWS's own.
 	Endpoint func(service string) string
+	// VirtualHosted puts the name of a bucket into the host, instead of the path.
+	VirtualHosted bool
 	// Settings are those of the user's profile, such as retries and endpoints. Nodes have none.
 	Settings aws.Config
 }

@@ -26,7 +26,7 @@ func (c Client) Expiries(ctx context.Context, folder string) (all []Expiry, err 
 		return nil, err
 	}
 	found, err := c.S3().GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &bucket})
-	if Code(err) == "NoSuchLifecycleConfiguration" {
+	if Code(err) == "NoSuchLifecycleConfiguration" || refusedWith(err, http.StatusNotImplemented) {
 		return nil, nil
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ func (c Client) putInParts(ctx context.Context, object string, header http.Heade
 	if err != nil {
 		return err
 	}
-	client := newS3(c.transferConfig("s3"))
+	client := c.newS3(c.transferConfig("s3"))
 	upload, err := client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key}, withHeader(header))
 	if err != nil {
 		return err

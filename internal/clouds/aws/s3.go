@@ -19,9 +19,9 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-func newS3(config aws.Config) *s3.Client {
+func (c Client) newS3(config aws.Config) *s3.Client {
 	return s3.NewFromConfig(config, func(o *s3.Options) {
-		o.UsePathStyle = true
+		o.UsePathStyle = !c.VirtualHosted
 		// The signature covers an object's SHA-256. Not every service with S3's protocol accepts further checksums.
 		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
@@ -29,7 +29,7 @@ func newS3(config aws.Config) *s3.Client {
 }
 
 // S3 returns the SDK's client for calls with small requests and answers.
-func (c Client) S3() *s3.Client { return newS3(c.Config("s3")) }
+func (c Client) S3() *s3.Client { return c.newS3(c.Config("s3")) }
 
 // split returns the parts of s3://bucket/key.
 func split(object string) (bucket, key string, err error) {
@@ -70,7 +70,7 @@ func (c Client) Open(ctx context.Context, object string) (*http.Response, error)
 	if err != nil {
 		return nil, err
 	}
-	found, err := newS3(c.transferConfig("s3")).GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
+	found, err := c.newS3(c.transferConfig("s3")).GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
 	if err != nil {
 		return nil, Cause(err)
 	}
@@ -103,7 +103,7 @@ func (c Client) Put(ctx context.Context, object string, header http.Header, body
 		err = c.putInParts(ctx, object, header, body, partSize, hash)
 	} else {
 		input := &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: body, ContentLength: &size}
-		_, err = newS3(c.transferConfig("s3")).PutObject(ctx, input, s3.WithAPIOptions(signHash(hash)), withHeader(header))
+		_, err = c.newS3(c.transferConfig("s3")).PutObject(ctx, input, s3.WithAPIOptions(signHash(hash)), withHeader(header))
 	}
 	// If only the answer to an attempt was lost, If-None-Match refuses the next one.
 	if err == nil || refusedWith(err, http.StatusPreconditionFailed) && c.hasHash(ctx, object, hash) {

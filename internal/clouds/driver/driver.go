@@ -57,6 +57,8 @@ type Driver struct {
 	Backups   func(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error)
 	// Folder reads them on a cloud.
 	Folder Folder
+	// Stored takes its place where the spec says more than a region and a bucket.
+	Stored Stored
 	// Sweeper is for clouds whose Account does not find machines.
 	Sweeper func(token string) Sweeper
 	// SnapshotPlace and BackupPlace say where controllers store these, unless it is a bucket of the spec.

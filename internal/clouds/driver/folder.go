@@ -59,3 +59,44 @@ func (open Folder) SnapshotsOf(ctx context.Context, spec *stacks.Spec) (BucketSn
 	_, kept, err := open(ctx, region, spec.SnapshotFolder())
 	return kept, err
 }
+
+// Stored opens what the controllers of a stack have stored.
+type Stored func(ctx context.Context, spec *stacks.Spec) (BucketBackups, BucketSnapshots, error)
+
+// Backups implements Driver.Backups.
+func (open Stored) Backups(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error) {
+	kept, _, err := open(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return kept.List(ctx)
+}
+
+// Snapshots implements Driver.Snapshots.
+func (open Stored) Snapshots(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
+	_, kept, err := open(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return kept.List(ctx)
+}
+
+// OpenBackups opens the backups of a stack with Stored or Folder.
+func (d Driver) OpenBackups(ctx context.Context, spec *stacks.Spec) (kept BucketBackups, err error) {
+	if d.Stored != nil {
+		kept, _, err = d.Stored(ctx, spec)
+		return kept, err
+	}
+	region, _ := spec.Bucket()
+	kept, _, err = d.Folder(ctx, region, spec.BackupFolder())
+	return kept, err
+}
+
+// OpenSnapshots opens the snapshots of a stack with Stored or Folder.
+func (d Driver) OpenSnapshots(ctx context.Context, spec *stacks.Spec) (BucketSnapshots, error) {
+	if d.Stored == nil {
+		return d.Folder.SnapshotsOf(ctx, spec)
+	}
+	_, kept, err := d.Stored(ctx, spec)
+	return kept, err
+}

@@ -1,11 +1,9 @@
 package localcloud
 
 import (
-	"cmp"
 	"context"
 	"path"
 	"strconv"
-	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
@@ -32,18 +30,13 @@ func (c *Cloud) StoreBackups(ctx context.Context, stack string, spec api.BackupS
 	}
 	s, err := c.ensureHelper(ctx, helperSpec{
 		Stack: stack, Role: roleBackups, Image: mains.Image,
-		Args:   []string{"backups", strconv.Itoa(spec.Keep), minimumAge(spec).String()},
+		Args:   []string{"backups", strconv.Itoa(spec.Keep), backup.RuleOf(spec).Age.String()},
 		Mounts: []mount.Mount{backupMount(stack, false), socketMount(stack, false)},
 	})
 	if err != nil {
 		return err
 	}
 	return c.startNode(ctx, roleBackups, s.id)
-}
-
-// minimumAge returns how long a backup stays in any case: until shortly before the schedule replaces it, or else a day.
-func minimumAge(spec api.BackupSpec) time.Duration {
-	return cmp.Or(time.Duration(spec.Keep)*spec.Every()-spec.Every()/2, 24*time.Hour)
 }
 
 // restartStore starts the backup store if it has stopped.

@@ -20,7 +20,7 @@ import (
 
 // getAssignments returns what the nodes have to run, as stored in etcd: with placeholders for secrets.
 func (h API) getAssignments(w http.ResponseWriter, r *http.Request) error {
-	out, err := h.assigned(r.Context())
+	out, err := h.Assigned(r.Context())
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (h API) getAssignments(w http.ResponseWriter, r *http.Request) error {
 // getServices returns what getAssignments does, but nothing about passwords: users may have chosen weak ones, and a hash
 // helps to guess them.
 func (h API) getServices(w http.ResponseWriter, r *http.Request) error {
-	out, err := h.assigned(r.Context())
+	out, err := h.Assigned(r.Context())
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,8 @@ func (h API) getServices(w http.ResponseWriter, r *http.Request) error {
 	return sendAssigned(w, r, out)
 }
 
-func (h API) assigned(ctx context.Context) (api.Assigned, error) {
+// Assigned returns what the nodes have to run, and what a rollback may need.
+func (h API) Assigned(ctx context.Context) (api.Assigned, error) {
 	s, err := h.Read(ctx)
 	if err != nil {
 		return api.Assigned{}, h.Unavailable(ctx, err)

@@ -165,9 +165,14 @@ type Place interface {
 	Add(ctx context.Context, begun time.Time, revision int64, r io.Reader) (snapshot.Info, error)
 }
 
-// KeyedBucket returns the places in a folder of a bucket. key reads api.SecretBackupBucket, and seal the key that encrypts
-// the snapshots.
-type KeyedBucket func(folder string, key, seal func(context.Context) (string, error)) (backup.Place, Place)
+// Secrets reads one of the stack's secrets.
+type Secrets = func(ctx context.Context, name string) (string, error)
+
+// Seal returns the key that encrypts snapshots.
+type Seal = func(context.Context) (string, error)
+
+// KeyedBucket returns the places in a folder of a bucket, whose access key is among the secrets.
+type KeyedBucket func(api.BackupSpec, Secrets, Seal) (backup.Place, Place)
 
 // Places are where a controller can store snapshots and backups. See controller.Config.
 type Places struct {
@@ -181,7 +186,7 @@ type Places struct {
 func (p Places) Of(d *api.Deployment) (backup.Place, Place) {
 	switch {
 	case d != nil && p.Bucket != nil && d.Backups.Folder != "":
-		return p.Bucket(d.Backups.Folder, func(ctx context.Context) (string, error) { return p.Secret(ctx, api.SecretBackupBucket) }, p.backupKey)
+		return p.Bucket(d.Backups, p.Secret, p.backupKey)
 	case d != nil && p.Backups != nil:
 		return p.Backups(d.Backups), p.Snapshots
 	}

@@ -16,6 +16,7 @@ import (
 	"math"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,13 +35,13 @@ const uploadTimeout = 30 * time.Minute
 type Location struct {
 	Platform api.Platform // whose bucket it is
 	Region   string
-	Bucket   string
+	Bucket   string // empty for the folders of the main nodes
 	Key      string
 }
 
-func (l Location) String() string { return l.Bucket + "/" + l.Key }
+func (l Location) String() string { return path.Join(l.Bucket, l.Key) }
 
-func (l Location) url() string { return "s3://" + l.String() }
+func (l Location) url() string { return "s3://" + l.Bucket + "/" + l.Key }
 
 // Client reads and writes objects with the protocol of S3. Their URLs are s3://bucket/key.
 type Client interface {

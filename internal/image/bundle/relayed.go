@@ -33,6 +33,11 @@ func Through(c Controllers, direct Buckets) Buckets {
 	}
 }
 
+// Relayed is Through for a stack whose images only the controllers reach.
+func Relayed(c Controllers) Buckets {
+	return func(context.Context, api.Platform, string) (Client, error) { return relayed{c}, nil }
+}
+
 type relayed struct{ Controllers }
 
 func keyOf(object string) string {

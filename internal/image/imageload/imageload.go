@@ -45,6 +45,8 @@ type Loader struct {
 	Podman string        // program
 	Dir    string        // for an archive until it is loaded
 	Stall  time.Duration // maximum time without new data
+	// NoSums is set if objects come without a SHA-256. gzip's checksum and the digests of layers still apply.
+	NoSums bool
 	// Units are the files of the units that load images, as a pattern. The images that they name stay.
 	Units string
 	Log   *slog.Logger
@@ -227,7 +229,7 @@ func (l Loader) fetch(ctx context.Context, url, file string) (err error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	want := resp.Header.Get(headerSHA256)
-	if want == "" {
+	if want == "" && !l.NoSums {
 		return errors.New("its SHA-256 is missing")
 	}
 	out, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -245,7 +247,7 @@ func (l Loader) fetch(ctx context.Context, url, file string) (err error) {
 	if _, err := io.Copy(out, unpacked); err != nil {
 		return err
 	}
-	if got := hex.EncodeToString(hash.Sum(nil)); got != want {
+	if got := hex.EncodeToString(hash.Sum(nil)); got != want && !l.NoSums {
 		return fmt.Errorf("its SHA-256 is %s, expected %s", got, want)
 	}
 	return nil

@@ -74,7 +74,7 @@ func (c Catalog) Dir() backup.Dir { return backup.Dir(filepath.Join(c.Home, "bac
 
 // KeptIn returns where the controllers store backups.
 func (c Catalog) KeptIn() string {
-	if c.Cloud.BackupPlace == nil {
+	if c.Cloud.BackupPlace == nil || c.Spec.BackupFolder() != "" {
 		return c.Spec.BackupFolder()
 	}
 	return c.Cloud.BackupPlace(c.Spec.Stack)
@@ -106,9 +106,7 @@ func (c Catalog) Reader(ctx context.Context, b Stored) (backup.Reader, error) {
 	case c.Cloud.Host != nil:
 		return c.Cloud.Host.ReadBackups(c.Spec.Stack), nil
 	}
-	region, _ := c.Spec.Bucket()
-	kept, _, err := c.Cloud.Folder(ctx, region, c.Spec.BackupFolder())
-	return kept, err
+	return c.Cloud.OpenBackups(ctx, c.Spec)
 }
 
 // Choose returns the named backup, or else the latest one with data of the parts. Without parts, it selects all.
@@ -199,8 +197,7 @@ func (c Catalog) CheckRetention(ctx context.Context) (days int, err error) {
 	if c.Spec.BackupFolder() == "" {
 		return 0, nil
 	}
-	region, _ := c.Spec.Bucket()
-	kept, _, err := c.Cloud.Folder(ctx, region, c.Spec.BackupFolder())
+	kept, err := c.Cloud.OpenBackups(ctx, c.Spec)
 	if err == nil {
 		days, err = ops.Ask(ctx, kept.RetentionDays)
 	}

@@ -96,6 +96,11 @@ func (d Deploy) checkSettings(ctx context.Context) error {
 			return err
 		}
 	}
+	if d.Spec.BackupSchedule().Store.Endpoint != "" {
+		if err := d.checkSecret("devctl:backups", api.SecretStoreAccessKey); err != nil {
+			return err
+		}
+	}
 	if err := d.checkIssuerPort(ctx); err != nil {
 		return err
 	}

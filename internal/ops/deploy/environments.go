@@ -57,6 +57,7 @@ func (d Deploy) provideAs(ctx context.Context, store serviceimages.Store, name s
 func (d Deploy) forEnvironment(ctx context.Context, name string, operator bool) (Deploy, *compose.Vault) {
 	variables := append(slices.Clip(d.Services.Environ()), environmentVariable+"="+name)
 	d.Services.Environ = func() []string { return variables }
+	d.Services = d.Services.withDepot(d.Spec, d.Stack)
 	vault := VaultOf(d.Outputs)
 	if operator {
 		vault = remoteVault(ctx, d.Stack)

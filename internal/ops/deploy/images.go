@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +26,7 @@ import (
 func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	running func(context.Context) (api.Assigned, error), vault *compose.Vault,
 	check func([]api.Service) error) ([]api.Service, []images.Service, error) {
+	d.Services = d.Services.withDepot(d.Spec, d.Stack)
 	own, stack, spec := d.Services, d.Stack, d.Spec
 	stack.Show.Wait("the images of the stack's own services")
 	before, err := d.Running(ctx, running)
@@ -70,9 +70,17 @@ func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	serviceimages.WarnOfServers(ctx, store, services, d.log)
 	used := func() ([]string, error) { // another user may deploy while images are built
 		now, err := d.Running(ctx, running)
-		return imagesOf(now), err
+		return bundle.Needed(now), err
 	}
 	return services, sources, d.ship(ctx, store, sources, used, vault.Hash != nil)
+}
+
+// withDepot sends all images through the controllers if the main nodes keep them.
+func (own Services) withDepot(spec *stacks.Spec, stack ops.Stack) Services {
+	if spec.Facts().Depot {
+		own.Buckets = bundle.Relayed(stack.API)
+	}
+	return own
 }
 
 func (d Deploy) log(line string) { d.Stack.Say("%s", line) }
@@ -100,6 +108,9 @@ func (d Deploy) ship(ctx context.Context, store serviceimages.Store, sources []i
 	if clouds.Driver(d.Spec.Provider).HostImages {
 		return store.ProvideServices(ctx, d.Spec.Stack, d.Images, wanted, used, d.log)
 	}
+	if d.Spec.Facts().Depot { // it needs no reservations, because it keeps what it was asked for
+		return d.upload(ctx, store, wanted)
+	}
 	known, err := used()
 	if err != nil {
 		return err
@@ -114,23 +125,6 @@ func (d Deploy) ship(ctx context.Context, store serviceimages.Store, sources []i
 		wanted = added
 	}
 	return d.upload(ctx, store, wanted)
-}
-
-// imagesOf returns the images of the services that run, that will, or that may have to run again.
-func imagesOf(now api.Assigned) (refs []string) {
-	for _, a := range now.Assignments {
-		for word := range strings.FieldsSeq(a.Text) {
-			if strings.HasPrefix(word, images.ServicesRepository) {
-				refs = append(refs, word)
-			}
-		}
-	}
-	for _, s := range slices.Concat(now.Worked, cmp.Or(now.Deployment, &api.Deployment{}).Services) {
-		if refs = append(refs, s.Image); s.Copies.Image != "" {
-			refs = append(refs, s.Copies.Image)
-		}
-	}
-	return append(refs, now.Kept...)
 }
 
 // errUpload means that an image is not in the stack's bucket.
@@ -172,7 +166,7 @@ func (d Deploy) upload(ctx context.Context, store serviceimages.Store, wanted []
 		}
 	}
 	upload := (*bundle.Store).Upload
-	if (signer != nil || !facts.Of(spec.Provider).Anonymous) && d.nodesLoadLayers(ctx) {
+	if spec.Facts().Depot || (signer != nil || !facts.Of(spec.Provider).Anonymous) && d.nodesLoadLayers(ctx) {
 		upload = (*bundle.Store).UploadLayers
 	}
 	folder, err := own.Bundles()

@@ -41,7 +41,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	if err == nil {
 		services, err = d.Services.withOthers(services, now.Deployment, vault)
 	}
-	if errors.Is(err, errUpload) && ctx.Err() == nil {
+	if errors.Is(err, errUpload) && d.Spec.Facts().OwnBucket && ctx.Err() == nil {
 		err = ops.WithNext(err, "an admin can deploy this image; once the stack is upgraded, you need no credentials for its cloud")
 	}
 	if err != nil {

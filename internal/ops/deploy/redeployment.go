@@ -117,6 +117,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 		return Redeployment{Unknown: err.Error()}
 	}
 	defer stack.API.Close()
+	own = own.withDepot(spec, stack)
 	now, err := ops.Ask(ctx, stack.API.Assignments)
 	refusal := &api.Error{}
 	switch {

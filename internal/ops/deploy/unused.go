@@ -6,7 +6,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/bundle"
@@ -22,7 +21,7 @@ func RemoveUnusedImages(ctx context.Context, r rollout.Rollout, host *driver.Hos
 	if err != nil || now.Deployment == nil {
 		return err
 	}
-	if err := host.ReleaseImages(ctx, r.Stack.Name, imagesOf(now)); err != nil {
+	if err := host.ReleaseImages(ctx, r.Stack.Name, bundle.Needed(now)); err != nil {
 		return err
 	}
 	if inBucket := now.Deployment.Images.Source != ""; inBucket || !hasState {
@@ -30,7 +29,7 @@ func RemoveUnusedImages(ctx context.Context, r rollout.Rollout, host *driver.Hos
 	}
 	return host.PruneServices(ctx, r.Stack.Name, func() ([]string, error) {
 		now, err := r.Running(ctx, r.Stack.API.Services)
-		return imagesOf(now), err
+		return bundle.Needed(now), err
 	})
 }
 
@@ -42,7 +41,7 @@ func imageFolder(spec *stacks.Spec) bundle.Location {
 
 // cleanBucket deletes old images of services from the stack's bucket, if it has one.
 func (d Deploy) cleanBucket(ctx context.Context) error {
-	if clouds.Driver(d.Spec.Provider).HostImages || len(d.Spec.Services) == 0 {
+	if !d.Spec.Facts().OwnBucket || len(d.Spec.Services) == 0 {
 		return nil
 	}
 	folder := imageFolder(d.Spec)
@@ -55,7 +54,7 @@ func (d Deploy) cleanBucket(ctx context.Context) error {
 	if err != nil || now.Deployment == nil {
 		return err
 	}
-	cleanup := bundle.Cleanup{Bucket: owner, Folder: folder, Needed: imagesOf(now), Now: time.Now()}
+	cleanup := bundle.Cleanup{Bucket: owner, Folder: folder, Needed: bundle.Needed(now), Now: time.Now()}
 	cleanup.Snapshots = func(ctx context.Context) ([]time.Time, error) {
 		all, err := d.Services.Snapshots(ctx, d.Spec)
 		return lists.Map(all, func(s snapshot.Info) time.Time { return s.Time }), err

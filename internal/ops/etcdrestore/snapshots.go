@@ -63,7 +63,7 @@ func (s Snapshots) List(ctx context.Context) ([]Snapshot, error) {
 
 // place returns where the controllers have stored a snapshot.
 func (s Snapshots) place(info snapshot.Info) string {
-	if s.Cloud.SnapshotPlace != nil {
+	if s.Cloud.SnapshotPlace != nil && s.Spec.BackupFolder() == "" {
 		return s.Cloud.SnapshotPlace(s.Spec.Stack)
 	}
 	return s.Spec.SnapshotFolder() + "/" + info.Object()
@@ -118,7 +118,7 @@ func (s Snapshots) open(ctx context.Context, chosen Snapshot) (io.ReadCloser, er
 	if chosen.file != "" {
 		return os.Open(chosen.file)
 	}
-	kept, err := s.Cloud.Folder.SnapshotsOf(ctx, s.Spec)
+	kept, err := s.Cloud.OpenSnapshots(ctx, s.Spec)
 	if err != nil {
 		return nil, err
 	}
@@ -139,10 +139,10 @@ func (s Snapshots) latest(ctx context.Context) (*snapshot.Latest, error) {
 	switch {
 	case s.Cloud.Restorer != nil:
 		return s.Cloud.Restorer.Latest(ctx, s.Spec.Stack)
-	case s.Spec.SnapshotFolder() == "":
+	case s.Cloud.Stored == nil && s.Spec.SnapshotFolder() == "":
 		return nil, nil
 	}
-	kept, err := s.Cloud.Folder.SnapshotsOf(ctx, s.Spec)
+	kept, err := s.Cloud.OpenSnapshots(ctx, s.Spec)
 	if err != nil {
 		return nil, err
 	}

@@ -10,11 +10,18 @@ import (
 	"net/http"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/clouds/aws"
 )
 
 // Connect returns the client for the bucket. Each operation calls it, because a key may change.
 type Connect func(context.Context) (aws.Client, error)
+
+// Places returns the backups in a folder, and the snapshots next to them. seal is Snapshots.Key.
+func Places(connect Connect, folder string, seal func(context.Context) (string, error)) (Backups, Snapshots) {
+	snapshots := Snapshots{Connect: connect, Folder: folder + "/" + api.BucketSnapshots, Key: seal}
+	return Backups{Connect: connect, Folder: folder}, snapshots
+}
 
 // putTimeout is the time limit for an object that fits into memory.
 const putTimeout = time.Minute

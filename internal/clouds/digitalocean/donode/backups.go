@@ -14,9 +14,9 @@ import (
 )
 
 // backupSpace is a snapshots.KeyedBucket in Spaces.
-func backupSpace(folder string, key, seal func(context.Context) (string, error)) (backup.Place, snapshots.Place) {
+func backupSpace(spec api.BackupSpec, secret snapshots.Secrets, seal snapshots.Seal) (backup.Place, snapshots.Place) {
 	connect := func(ctx context.Context) (aws.Client, error) {
-		text, err := key(ctx)
+		text, err := secret(ctx, api.SecretBackupBucket)
 		if err != nil {
 			return aws.Client{}, errors.Join(errNoBackupKey, err)
 		}
@@ -26,7 +26,7 @@ func backupSpace(folder string, key, seal func(context.Context) (string, error))
 		}
 		return digitalocean.Spaces(parts[0], parts[1], parts[2]), nil
 	}
-	return s3store.Backups{Connect: connect, Folder: folder}, s3store.Snapshots{Connect: connect, Folder: folder + "/" + api.BucketSnapshots, Key: seal}
+	return s3store.Places(connect, spec.Folder, seal)
 }
 
 var errNoBackupKey = errors.New("cannot read the access key for the bucket of backups, which `devctl up` creates")

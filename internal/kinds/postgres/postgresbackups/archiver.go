@@ -81,6 +81,7 @@ type archiver struct {
 	codec     Codec
 	entries   []wal.Entry // of all archives of the server
 	listed    time.Time
+	listedIn  string // see placeOf
 	marked    time.Time
 	preserved time.Time
 	// ranges, lastBase and broken follow from the entries, for the archive in summed.
@@ -156,6 +157,9 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 		a.base, a.listed, a.nextBase = nil, time.Time{}, time.Now().Add(a.basePause.Next())
 	default:
 	}
+	if now := placeOf(s); now != a.listedIn { // a new place needs a base backup at once
+		a.listed, a.listedIn = time.Time{}, now
+	}
 	failed := a.list(ctx, place)
 	if a.listed.IsZero() {
 		return failed
@@ -176,6 +180,20 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 		return failed
 	}
 	return a.extend(ctx, s, one, place)
+}
+
+// placeOf returns a text that changes when the backups may be in another place. Without a bucket, they may be on the
+// machine of a main node.
+func placeOf(s kind.State) (place string) {
+	if backups := s.Deployment.Backups; backups.Folder != "" {
+		return backups.Store.Endpoint + " " + backups.Folder
+	}
+	for _, n := range s.Nodes {
+		if n.Role == api.RoleMain {
+			place += n.ID + " "
+		}
+	}
+	return place
 }
 
 // list reads the entries, if that is due.

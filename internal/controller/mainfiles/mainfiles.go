@@ -1,0 +1,128 @@
+// Package mainfiles keeps images and backups on the disks of the main nodes, for a stack without buckets.
+package mainfiles
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/api/mainlink"
+	"devctl/internal/backup"
+	"devctl/internal/base/backoff"
+	"devctl/internal/controller/imagerelay"
+	"devctl/internal/controller/server"
+	"devctl/internal/image/bundle"
+	"devctl/internal/image/depot"
+	"devctl/internal/kinds/kind"
+)
+
+// Disk has the folders of one main node.
+type Disk struct {
+	Images  depot.Dir
+	Backups backup.Dir
+	// Transport reaches the other main nodes, see package mainlink.
+	Transport http.RoundTripper
+}
+
+// Files is the part in one controller.
+type Files struct {
+	server.Backend
+	Disk
+}
+
+// Routes returns its part of the controllers' API.
+func (f Files) Routes() (all []kind.Route) {
+	for path, handle := range map[string]httpbody.Handler{mainlink.Images: f.images, mainlink.Backups: f.backups} {
+		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPut} {
+			route := kind.Route{Method: method, Path: path + "/", Stream: true, Foreign: true, Handle: forMains(handle)}
+			all = append(all, route)
+		}
+	}
+	return all
+}
+
+// forMains refuses other nodes, and lets a transfer take as long as it needs.
+func forMains(handle httpbody.Handler) httpbody.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if holder, _ := server.HolderOf(r); holder != "bootstrap-"+string(api.RoleMain) {
+			return kind.Refuse(http.StatusForbidden, "", "the certificate of %q is not that of a main node", holder)
+		}
+		if err := httpbody.Unlimited(w); err != nil {
+			return err
+		}
+		return handle(w, r)
+	}
+}
+
+func (f Files) images(w http.ResponseWriter, r *http.Request) error {
+	http.StripPrefix(mainlink.Images, f.Images).ServeHTTP(w, r)
+	return nil
+}
+
+func (f Files) backups(w http.ResponseWriter, r *http.Request) error {
+	s, err := f.Look(r.Context())
+	if err != nil {
+		return f.Unavailable(r.Context(), err)
+	}
+	if s.Deployment == nil || s.Deployment.Backups.Folder != "" { // there is no rule for the folder
+		return kind.Refuse(http.StatusConflict, "", "the stack does not keep its backups on %s", f.Self.Name)
+	}
+	store := backup.Handler(f.Backups, backup.RuleOf(s.Deployment.Backups))
+	http.StripPrefix(mainlink.Backups, store).ServeHTTP(w, r)
+	return nil
+}
+
+// BackupPlace returns the folder of the first main node. All leaders use it, because backups build on each other.
+func (f Files) BackupPlace(api.BackupSpec) backup.Place {
+	return backup.Remote{URL: mainlink.URL(f.Mains[0].Address, mainlink.Backups), Transport: f.Transport}
+}
+
+// OpenImages is an imagerelay.Open.
+func (f Files) OpenImages(ctx context.Context, _ func(context.Context, string) (string, error)) (imagerelay.Bucket, error) {
+	s, err := f.Look(ctx)
+	if err != nil {
+		return imagerelay.Bucket{}, f.Unavailable(ctx, err)
+	}
+	live, _ := s.Around()
+	return imagerelay.Bucket{Client: f.depot(live)}, nil
+}
+
+func (f Files) depot(live []api.Identity) depot.Depot {
+	d := depot.Depot{Own: f.Images, Transport: f.Transport}
+	for _, node := range live {
+		if node.Role == api.RoleMain && node.Name != f.Self.Name {
+			d.Peers = append(d.Peers, mainlink.URL(node.Address, mainlink.Images))
+		}
+	}
+	return d
+}
+
+// Pauses of KeepImages. Uploads do not wait for it, because they go to all running nodes at once.
+const (
+	keepEvery  = time.Minute
+	quorumLook = 2 * time.Second
+)
+
+// KeepImages gives this node all images that the stack needs and deletes old ones, until ctx ends.
+func (f Files) KeepImages(ctx context.Context, assigned func(context.Context) (api.Assigned, error)) error {
+	retry := backoff.Backoff{Min: time.Second, Max: keepEvery}
+	for {
+		pause := keepEvery
+		if now, err := assigned(ctx); err != nil || now.Deployment == nil {
+			pause = quorumLook
+		} else if err := f.depot(now.Live).Keep(ctx, needed(now)); err != nil {
+			pause = retry.Next()
+			f.Log.Warn("cannot copy all images to this node, retrying", "error", err)
+		}
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// needed returns the images of the stack's services, and devctl's own.
+func needed(now api.Assigned) []string {
+	return append(bundle.Needed(now), now.Deployment.Images.Refs()...)
+}
