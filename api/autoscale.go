@@ -49,7 +49,7 @@ type Scaling struct {
 // ServiceWorkers returns the workers that run services from Compose files. Spares only do so if the workers follow the load.
 func (d *Deployment) ServiceWorkers() (out []Identity) {
 	for _, n := range d.Nodes {
-		if n.Role == RoleWorker && (d.Autoscale != nil || !d.IsSpare(n.Name)) {
+		if n.Has(RoleWorker) && (d.Autoscale != nil || !d.IsSpare(n.Name)) {
 			out = append(out, n)
 		}
 	}

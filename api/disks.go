@@ -36,7 +36,7 @@ func (d *Deployment) VolumeNodes() []Identity {
 		if d.Facts().Disks {
 			return d.Disks[n.Name].ID == ""
 		}
-		return n.Role != RoleWorker
+		return !n.Has(RoleWorker)
 	})
 }
 
@@ -44,6 +44,9 @@ func (d *Deployment) VolumeNodes() []Identity {
 func (d *Deployment) VolumeHost() string {
 	if d != nil && d.Facts().Disks {
 		return "data node"
+	}
+	if d.MainsWork() {
+		return "node"
 	}
 	return "worker"
 }

@@ -40,6 +40,8 @@ func (d *Deployment) AllNodes() []Identity { return append(d.Regular(d.Nodes), d
 func (d *Deployment) RoomHint() string {
 	more := "raise devctl:nodes.worker.max in the spec and run `devctl up`"
 	switch cloud := facts.Of(d.Endpoint.Platform); {
+	case d.MainsWork():
+		more = "give the spec more main nodes and run `devctl up`"
 	case cloud.Slots:
 		more = "raise devctl:nodes.data.max in the spec and run `devctl up`"
 	case cloud.Anonymous:

@@ -92,6 +92,8 @@ type NodeStatus struct {
 	Outdated bool `json:"outdated,omitempty"`
 	// Spare is set if the node only runs while Redis servers or the load need it.
 	Spare bool `json:"spare,omitempty"`
+	// Works is as in an Identity.
+	Works bool `json:"works,omitempty"`
 }
 
 // ReadyUnits returns how many units of the node are ready.

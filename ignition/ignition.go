@@ -106,6 +106,11 @@ func Role(c RoleConfig) (Rendered, error) {
 	case api.RoleData:
 		out.Storage.Files = append(out.Storage.Files, newFile(sysctlFile, 0o644, overcommit))
 	}
+	if c.Works {
+		out.Storage.Files = append(out.Storage.Files,
+			newFile(sysctlFile, 0o644, overcommit),
+			newFile(units.SystemSliceFile, 0o644, units.SystemSlice))
+	}
 	if c.Machine != "" {
 		out.Storage.Files = append(out.Storage.Files, newFile(machineFile, 0o644, c.Machine))
 	}

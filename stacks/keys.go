@@ -120,9 +120,10 @@ func commonKeys() []key {
 		machineType("main", func(s *Spec) any { return &s.Nodes.Main.MachineType }),
 		{path: "devctl:nodes.worker", doc: "Worker nodes: load balancers and services.",
 			want: "a mapping with the keys min, max, machineType and autoscale"},
-		{path: "devctl:nodes.worker.min", example: 2, min: 1, max: maxWorkers,
-			doc:   "Number of workers. If their number changes, it is the minimum and initial one. With 2 or more, two of them run the load balancers. With 1, clients wait while it is away.",
-			want:  "a number from 1 to 500, to 79 on the local provider",
+		{path: "devctl:nodes.worker.min", example: 2, min: 0, max: maxWorkers,
+			doc: "Number of workers. If their number changes, it is the minimum and initial one. With 2 or more, two of them run the load balancers. With 1, clients wait while it is away. " +
+				"With 0, the main nodes of a local stack run everything, as on your own servers. An existing stack cannot change to or from 0.",
+			want:  "a number from 1 to 500, or from 0 to 79 on the local provider",
 			field: func(s *Spec) any { return &s.Nodes.Worker.Min }},
 		{path: "devctl:nodes.worker.max", example: 2, min: 1, max: maxWorkers,
 			doc:   "Maximum number of workers, for autoscale and devctl scale. A local stack also adds workers when Redis servers need room. Default: min.",

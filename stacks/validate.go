@@ -28,6 +28,7 @@ func checkStackName(name string) string {
 // validate checks rules that concern several keys. Single values were already checked, and invalid ones are in unsound.
 func (l *loader) validate() {
 	l.validateProvider()
+	l.validateWorkingMains()
 	l.validateGroups()
 	l.validateRedis()
 	l.validateZones()

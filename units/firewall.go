@@ -19,6 +19,8 @@ const FirewallFile = "firewall.nft"
 // nft has the same path on Debian and Fedora CoreOS.
 const nft = "/usr/sbin/nft"
 
+const refuse = "reject with icmpx host-unreachable"
+
 // sharedRules is the format of the rules that are the same for all units.
 const sharedRules = `# What containers of this node can reach. Rendered by devctl.
 table inet devctl
@@ -60,7 +62,6 @@ table inet devctl {
 //
 // bus is a range of ports that only data nodes may use among each other. The cloud's firewall cannot keep their containers from it.
 func Firewall(s api.Service, unit, network, bus string) string {
-	const refuse = "reject with icmpx host-unreachable"
 	text := fmt.Sprintf(sharedRules, refuse, network, ContainerNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.ControllerPort, api.PagePort)
 	if s.Disk != "" { // it runs on a data node
 		for _, hook := range []string{"input", "forward"} {
@@ -78,6 +79,17 @@ add rule inet devctl bus_%[1]s iifname podman0 ip daddr %[2]s tcp dport %[3]s %[
 		text += "add element inet devctl allowed { " + own + " . " + cidr + " }\n"
 	}
 	return text
+}
+
+// MainFirewall returns the rules that follow those of Firewall on a main node that works. Packets to the node itself
+// are not forwarded. A service may have etcd's ports at its own address, but the controller may listen on all addresses.
+func MainFirewall() string {
+	const rules = `add chain inet devctl own_node { type filter hook input priority filter; }
+add rule inet devctl own_node iifname podman0 tcp dport %[2]d %[1]s
+add rule inet devctl own_node iifname podman0 ip daddr != %[3]s tcp dport { %[4]d, %[5]d, %[6]d } %[1]s
+`
+	return fmt.Sprintf(rules, refuse, api.ControllerPort,
+		ServiceNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.PagePort)
 }
 
 // Unready returns the rules that close the ready ports of an instance. They also open its other ports, which an earlier instance may

@@ -21,6 +21,7 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
+	"devctl/internal/etcd/reserve"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
@@ -144,7 +145,7 @@ func Run(outer context.Context, c Config) error {
 	g.Go(func() error { return beat(ctx, cli, c, board) })
 	g.Go(func() error { return serve(ctx, c, ca, routesOf(c, node, sd, board.desiredOrApplied)) })
 	for _, k := range hooks {
-		if slices.Contains(k.Roles, c.Identity.Role) {
+		if slices.ContainsFunc(k.Roles, c.Identity.Has) {
 			n := node
 			n.Report = board.reporter()
 			g.Go(func() error { return k.Attend(ctx, n) })
@@ -155,6 +156,9 @@ func Run(outer context.Context, c Config) error {
 	}
 	if c.Identity.Role == api.RoleMain {
 		g.Go(func() error { return promote(ctx, c, ca) })
+	}
+	if c.Identity.Works {
+		g.Go(func() error { return reserve.Keep(ctx, api.EtcdDataDir, c.Log) })
 	}
 	err = g.Wait() // every part returns the cause when the context ends
 	if errors.Is(err, errDenied) {

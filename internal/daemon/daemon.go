@@ -23,6 +23,7 @@ import (
 	"devctl/internal/base/version"
 	"devctl/internal/controller"
 	"devctl/internal/etcd/etcdmember"
+	"devctl/internal/etcd/reserve"
 	"devctl/units"
 )
 
@@ -200,6 +201,9 @@ func prepareEtcd(ctx context.Context, get getter, log *slog.Logger) error {
 	n, err := parseNode(get)
 	if err != nil {
 		return err
+	}
+	if err := reserve.Release(api.EtcdDataDir, log); err != nil {
+		log.Warn("cannot give etcd its reserved disk space", "error", err)
 	}
 	// Act as etcd's root user: where authentication is on, the member's own certificate may not change members.
 	tls, err := clientTLS(api.NodePKIDir, "controller")

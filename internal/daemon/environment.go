@@ -20,6 +20,7 @@ const (
 	keyStack    = "DEVCTL_STACK"
 	keyNode     = "DEVCTL_NODE"
 	keyRole     = "DEVCTL_ROLE"
+	keyWorks    = "DEVCTL_WORKS"
 	keyZone     = "DEVCTL_ZONE"
 	keyAddress  = "DEVCTL_ADDRESS"
 	keyConfig   = "DEVCTL_CONFIG"
@@ -79,7 +80,7 @@ func parseNode(get getter) (node, error) {
 	n := node{
 		Identity: api.Identity{
 			Stack: need(keyStack), Name: need(keyNode), Role: api.Role(need(keyRole)),
-			Zone: need(keyZone), Address: need(keyAddress),
+			Zone: need(keyZone), Address: need(keyAddress), Works: get(keyWorks) == "true",
 		},
 		Platform: api.Platform(get(keyPlatform)),
 		ID:       get(keyInstance),

@@ -54,7 +54,23 @@ func WorkerPorts(d api.Deployment) map[int]string {
 	if d.Facts().WholeMachines {
 		taken[routes.SSHPort] = "SSH"
 	}
+	if d.MainsWork() {
+		maps.Copy(taken, MainPorts())
+	}
 	return addTaken(taken, d, "tcp")
+}
+
+// MainPorts returns the ports that every main node uses, and for what.
+func MainPorts() map[int]string {
+	return map[int]string{
+		api.EtcdClientPort: "etcd",
+		api.EtcdPeerPort:   "etcd",
+		api.ControllerPort: "the controllers' API",
+		api.PagePort:       "the controllers' web page",
+		api.MrRedisPort:    "the controllers' interface for mr-redis",
+		api.LoginPort:      "the login",
+		api.ConsolePort:    "the console",
+	}
 }
 
 // TakenUDP is TakenPorts for UDP.

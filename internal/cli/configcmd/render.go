@@ -220,7 +220,7 @@ func (r renderer) units() ([]rendered, error) {
 	var files []rendered
 	assigned := Assignments(r.spec, r.set.Deployed(), r.services...)
 	for _, id := range r.opts.identities(r.spec, anyWorker(r.spec)...) {
-		for _, unit := range units.Node(id.Role, units.NodeArgs{Platform: r.boot.Platform, EtcdImage: r.set.Etcd(), Images: r.boot.Images}) {
+		for _, unit := range units.Node(id.Role, units.NodeArgs{Platform: r.boot.Platform, EtcdImage: r.set.Etcd(), Images: r.boot.Images, Works: id.Works}) {
 			files = append(files, rendered{filepath.Join(id.Name, unit.Name), unit.Text})
 		}
 		for _, a := range assigned {

@@ -20,7 +20,7 @@ import (
 )
 
 // ensureNodeUser ensures that etcd knows the user of a node and allows it exactly what the node's role and its
-// assignments need. Main nodes have no assignments, so the age of their agents does not matter.
+// assignments need.
 func (reg *Registry) ensureNodeUser(ctx context.Context, user string, role api.Role, agent age, assignments ...api.Assignment) error {
 	node := state.NodeOf(user)
 	want, err := reg.grantsByAge(ctx, node, role, agent, assignments)
@@ -71,11 +71,10 @@ func (reg *Registry) Grant(ctx context.Context, s *state.State, due []plan.Opera
 	defer cancel()
 	coming := byNode(plan.Apply(nil, due))
 	for _, node := range slices.Sorted(maps.Keys(coming)) {
-		name := NodeUser.FindStringSubmatch(node) // a record may have a false role
-		if name == nil {
+		role, found := reg.workOf(node)
+		if !found {
 			continue
 		}
-		role := api.Role(name[1])
 		if ageOf(*s, node) != firstRelease && slices.Equal(grants(node, role, coming[node]), grants(node, role, nil)) {
 			continue
 		}
@@ -88,6 +87,15 @@ func (reg *Registry) Grant(ctx context.Context, s *state.State, due []plan.Opera
 		}
 	}
 	return nil
+}
+
+// workOf returns the role for which a user's node gets units that need rights. It follows from the name, because a
+// record may have a false role. Either all main nodes of a stack work, or none.
+func (reg *Registry) workOf(user string) (role api.Role, found bool) {
+	if name := NodeUser.FindStringSubmatch(user); name != nil {
+		return api.Role(name[1]), true
+	}
+	return api.RoleWorker, reg.Self.Works && strings.HasPrefix(user, string(api.RoleMain)+"-")
 }
 
 func byNode(all []api.Assignment) map[string][]api.Assignment {

@@ -34,7 +34,7 @@ func (reg *Registry) Bootstrap(ctx context.Context) error {
 	users, each := errgroup.WithContext(ctx)
 	users.Go(func() error { return reg.ensureUser(each, RootUser, RootUser, nil) })
 	for _, m := range reg.Mains {
-		users.Go(func() error { return reg.ensureNodeUser(each, m.Name, api.RoleMain, laterRelease) })
+		users.Go(func() error { return reg.ensureMainUser(each, m.Name) })
 	}
 	if err := users.Wait(); err != nil {
 		return err
@@ -90,7 +90,23 @@ func (reg *Registry) enrollOnce(ctx context.Context) error {
 	if !status.Enabled {
 		return errors.New("etcd's authentication is not on yet") // the leader creates the users of all main nodes before it turns this on
 	}
-	return reg.ensureNodeUser(ctx, reg.Self.Name, api.RoleMain, laterRelease)
+	return reg.ensureMainUser(ctx, reg.Self.Name)
+}
+
+// ensureMainUser ensures that etcd knows a main node. One that works keeps the rights that its units have got.
+func (reg *Registry) ensureMainUser(ctx context.Context, name string) error {
+	if !reg.Self.Works {
+		return reg.ensureNodeUser(ctx, name, api.RoleMain, laterRelease)
+	}
+	user, err := reg.Etcd.UserGet(ctx, name)
+	switch {
+	case errors.Is(err, rpctypes.ErrUserNotFound):
+	case err != nil:
+		return fmt.Errorf("ask for etcd user %q: %w", name, err)
+	case slices.Contains(user.Roles, roleOf(name)):
+		return nil
+	}
+	return reg.ensureNodeUser(ctx, name, api.RoleWorker, laterRelease)
 }
 
 // KeepUsers removes the users of deleted nodes. Elastic workers always get new names. Without KeepUsers,
@@ -131,11 +147,11 @@ func (reg *Registry) Tidy(ctx context.Context, absences map[string]int) error {
 	}
 	assigned := byNode(s.Assignments)
 	for _, name := range users.Users {
-		role := NodeUser.FindStringSubmatch(name)
-		if role == nil || slices.Contains(absent, name) {
+		role, found := reg.workOf(name)
+		if !found || slices.Contains(absent, name) {
 			continue
 		}
-		if err := reg.ensureNodeUser(ctx, name, api.Role(role[1]), ageOf(s, state.NodeOf(name)), assigned[state.NodeOf(name)]...); err != nil {
+		if err := reg.ensureNodeUser(ctx, name, role, ageOf(s, state.NodeOf(name)), assigned[state.NodeOf(name)]...); err != nil {
 			return err
 		}
 	}

@@ -188,7 +188,7 @@ func place(r *state.Runs, s state.State, now time.Time) {
 	expects := s.Expected()
 	var live []string
 	for _, n := range s.Nodes {
-		if n.Role == api.RoleWorker && !n.Leaving && expects(n.Name) && !s.Deployment.IsSpare(n.Name) {
+		if n.Has(api.RoleWorker) && !n.Leaving && expects(n.Name) && !s.Deployment.IsSpare(n.Name) {
 			live = append(live, n.Name)
 		}
 	}

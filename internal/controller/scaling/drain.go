@@ -20,7 +20,7 @@ import (
 // putDrain starts or ends the drain of a worker.
 func (h API) putDrain(w http.ResponseWriter, r *http.Request, req api.DrainRequest, s state.State) error {
 	n, live := s.Node(req.Node)
-	if !live || n.Role != api.RoleWorker || s.Deployment == nil {
+	if !live || !n.Has(api.RoleWorker) || s.Deployment == nil {
 		return &api.Error{Status: http.StatusNotFound, Message: "no running worker has this name", Hint: "`devctl status` shows the workers."}
 	}
 	if req.Undo {

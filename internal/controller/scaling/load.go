@@ -129,7 +129,7 @@ func moving(s state.State) bool {
 func rolling(s state.State) bool {
 	configs := map[string]bool{}
 	for _, n := range s.Nodes {
-		if n.Role == api.RoleWorker {
+		if n.Has(api.RoleWorker) {
 			configs[n.Config] = true
 		}
 	}

@@ -24,7 +24,7 @@ func (s State) Target() api.Deployment {
 	for _, n := range d.Nodes {
 		record, responds := records[n.Name]
 		switch {
-		case n.Role != api.RoleWorker && d.Disks[n.Name].ID == "":
+		case !n.Has(api.RoleWorker) && d.Disks[n.Name].ID == "":
 		case !responds:
 			d.Silent = append(d.Silent, n.Name)
 		case record.Memory > 0:
@@ -36,9 +36,15 @@ func (s State) Target() api.Deployment {
 	return d
 }
 
+// ownMemory is what a main node that works keeps for its system, etcd and devctl's programs.
+const ownMemory = 512 << 20
+
 // memoryForServices returns how many bytes services may reserve on a node. A data node keeps half of its memory free, because
 // a server may hold its data twice while it saves it.
 func (s State) memoryForServices(n api.NodeRecord) int64 {
+	if n.Works {
+		return max(1, int64(n.Memory)-ownMemory)
+	}
 	if n.Role != api.RoleData {
 		return int64(n.Memory)
 	}

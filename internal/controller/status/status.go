@@ -34,7 +34,7 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 	for _, id := range missing {
 		t := s.Told.Nodes[id.Name] // empty if the node has never joined
 		st.Missing = append(st.Missing, api.NodeStatus{
-			Name: id.Name, ID: t.ID, Role: id.Role, Zone: id.Zone, Address: id.Address,
+			Name: id.Name, ID: t.ID, Role: id.Role, Works: id.Works, Zone: id.Zone, Address: id.Address,
 			State: api.NodeMissing, LastHeartbeat: t.Silent, Units: []api.UnitStatus{}, Spare: s.Deployment.IsSpare(id.Name),
 		})
 	}
@@ -166,7 +166,7 @@ func services(s state.State) []api.ServiceStatus {
 
 func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeStatus {
 	out := api.NodeStatus{
-		Name: n.Name, ID: n.ID, Role: n.Role, Zone: n.Zone, Address: n.Address,
+		Name: n.Name, ID: n.ID, Role: n.Role, Works: n.Works, Zone: n.Zone, Address: n.Address,
 		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust, Layers: n.Layers,
 	}
 	for _, u := range observed {

@@ -147,7 +147,7 @@ const (
 
 // Group returns the nodes of a role, in their order.
 func Group(nodes []api.Identity, role api.Role) []api.Identity {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool { return n.Role != role })
+	return slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool { return !n.Has(role) })
 }
 
 // HasNode reports whether one of the nodes has this name.

@@ -58,7 +58,7 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 
 func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
 	services, err := compose.Load(spec, own.Environ(), vault)
-	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker })
+	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return !n.Has(api.RoleWorker) })
 	var plain []api.Service
 	for i := range services {
 		if services[i].Global {

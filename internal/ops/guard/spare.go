@@ -41,7 +41,7 @@ func WaitSpared(ctx context.Context, s ops.Stack, spec *stacks.Spec, configs map
 		return nil
 	}
 	role, _, _ := strings.Cut(losses[i].Name, "-")
-	node := api.Identity{Stack: spec.Stack, Name: losses[i].Name, Role: api.Role(role)}
+	node := api.Identity{Stack: spec.Stack, Name: losses[i].Name, Role: api.Role(role), Works: spec.MainsWork()}
 	if facts.Of(spec.Provider).FixedMains && node.Role == api.RoleMain {
 		if err := checkAddressesKnown(ctx, s, configs, node); err != nil {
 			return fmt.Errorf("move %s, nothing was changed: %w", node.Name, err)

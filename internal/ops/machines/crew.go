@@ -134,7 +134,7 @@ func (c crew) lacks(old worker, ignored []string) (out []string) {
 // the stack has only one load balancer.
 func takesLastBalancer(st api.Status, node string) bool {
 	own, _ := ops.NodeOf(st, node)
-	others := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return n.Role != api.RoleWorker || n.Name == node || n.Spare })
+	others := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return !n.Has(api.RoleWorker) || n.Name == node || n.Spare })
 	return own.State == api.NodeReady && balancer.RunsOn(own) &&
 		!slices.ContainsFunc(others, func(n api.NodeStatus) bool { return n.State == api.NodeReady && balancer.RunsOn(n) }) &&
 		slices.ContainsFunc(others, func(n api.NodeStatus) bool { return n.State != api.NodeReady })

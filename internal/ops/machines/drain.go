@@ -66,7 +66,7 @@ func mayHaveServers(ctx context.Context, c ops.Observer, node string) bool {
 
 func vacate(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
 	st, err := WaitReplaceable(ctx, s, node)
-	if err != nil || node.Role != api.RoleWorker || len(st.Services) == 0 || !ready(st, node.Name) {
+	if err != nil || !node.Has(api.RoleWorker) || len(st.Services) == 0 || !ready(st, node.Name) {
 		return st, err
 	}
 	if err := checkRoom(ctx, s, st, node); err != nil {
@@ -81,7 +81,7 @@ func vacate(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, er
 // checkRoom refuses to stop a worker while all others are drained. Its instances could not move.
 func checkRoom(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) error {
 	now, _ := ops.Ask(ctx, s.API.Assignments) // without an answer, the drain reports more
-	others := ops.NamesOf(st.Nodes, func(n api.NodeStatus) bool { return n.Role == api.RoleWorker && n.Name != node.Name })
+	others := ops.NamesOf(st.Nodes, func(n api.NodeStatus) bool { return n.Has(api.RoleWorker) && n.Name != node.Name })
 	if len(others) == 0 || slices.ContainsFunc(others, func(name string) bool { return !slices.Contains(now.Drained, name) }) {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 
 // serversNeeding describes the Redis servers whose copies on other nodes cannot take over from this node yet.
 func serversNeeding(ctx context.Context, c ops.Servers, node api.Identity) (problems []string, err error) {
-	if node.Role == api.RoleMain {
+	if node.Role == api.RoleMain && !node.Works {
 		return nil, nil
 	}
 	servers, err := c.ServersNeeding(ctx, node.Name)

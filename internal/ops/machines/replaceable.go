@@ -54,19 +54,21 @@ func replaceable(st api.Status, node api.Identity) bool {
 	if needed, _ := kinds.Needs(st, node); needed {
 		return false
 	}
-	switch node.Role {
-	case api.RoleMain:
-		return st.Etcd.Members == 1 || KeepsQuorum(st, node.Name) // the only member has its data on a disk that stays
-	case api.RoleData:
-		return true
-	default:
-		if takesLastBalancer(st, node.Name) {
-			return false
-		}
-		other := func(n api.NodeStatus) bool { return n.Role == node.Role && n.Name != node.Name && !n.Spare }
-		return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||
-			slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return other(n) && n.State == api.NodeReady })
+	alone := st.Etcd.Members == 1 // the only member has its data on a disk that stays
+	if node.Has(api.RoleMain) && !alone && !KeepsQuorum(st, node.Name) {
+		return false
 	}
+	return !node.Has(api.RoleWorker) || keepsEndpoint(st, node.Name)
+}
+
+// keepsEndpoint reports whether another worker can serve the clients of this one, if the stack has another.
+func keepsEndpoint(st api.Status, worker string) bool {
+	if takesLastBalancer(st, worker) {
+		return false
+	}
+	other := func(n api.NodeStatus) bool { return n.Has(api.RoleWorker) && n.Name != worker && !n.Spare }
+	return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||
+		slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return other(n) && n.State == api.NodeReady })
 }
 
 // KeepsQuorum reports whether etcd has a quorum without these main nodes. A node may vote although its agent or its controller fails.

@@ -21,6 +21,8 @@ const scaleAnswer = 5 * time.Minute
 func CheckScale(spec *stacks.Spec, role api.Role, count int) error {
 	var err error
 	switch group := spec.Nodes.Worker; {
+	case spec.MainsWork():
+		err = fmt.Errorf("stack %q has only main nodes, and their number is in the spec", spec.Stack)
 	case role != api.RoleWorker:
 		err = fmt.Errorf("the number of %s nodes is in the spec: devctl:nodes.%[1]s.count", role)
 	case clouds.Driver(spec.Provider).FixedWorkers && group.Autoscale.CPU == 0, facts.Of(spec.Provider).Anonymous && !spec.ManagesMachines():

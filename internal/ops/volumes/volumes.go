@@ -189,7 +189,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 		counts[other.Node]++
 		homes[other.Name] = other.Node
 	}
-	nodes := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker && v.disks[n.Name].ID == "" })
+	nodes := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return !n.Has(api.RoleWorker) && v.disks[n.Name].ID == "" })
 	if len(nodes) == 0 {
 		return "", ops.WithNext(fmt.Errorf("restore volume %s: stack %q has no disks for volumes", name, spec.Stack), "set devctl:nodes.data.disk in the spec, and run %s", "up")
 	}

@@ -52,7 +52,7 @@ func (k *keeper) pages() map[int]http.Handler {
 func (k *keeper) callerOf(r *http.Request) (string, error) {
 	peer, _, _ := net.SplitHostPort(r.RemoteAddr) // the server has set it
 	s, err := look(r.Context(), k.Controller)
-	if err == nil && s.Deployment != nil && slices.ContainsFunc(s.Target().Nodes, func(n api.Identity) bool { return n.Role == api.RoleWorker && n.Address == peer }) {
+	if err == nil && s.Deployment != nil && slices.ContainsFunc(s.Target().Nodes, func(n api.Identity) bool { return n.Has(api.RoleWorker) && n.Address == peer }) {
 		return cmp.Or(r.Header.Get(forwardedFor), peer), nil
 	}
 	return peer, err

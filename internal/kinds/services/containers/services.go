@@ -60,8 +60,12 @@ func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
 		fmt.Fprintf(&b, "%s=%s\n", key, i.Service.Environment[key])
 	}
 	bus := fmt.Sprintf("%d-%d", api.RedisBusPort(1), api.RedisBusPort(api.MaxShards))
+	rules := units.Firewall(i.Service, unit, routes.StackNetwork(d).String(), bus)
+	if d.MainsWork() {
+		rules += units.MainFirewall()
+	}
 	out := []api.File{
-		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.Service, unit, routes.StackNetwork(d).String(), bus) + units.Unready(i.Reach)},
+		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: rules + units.Unready(i.Reach)},
 		{Path: path.Join(api.ServicesDir, unit, units.EnvironmentFile), Mode: 0o400, Content: b.String()},
 	}
 	for n, f := range i.Service.Files {

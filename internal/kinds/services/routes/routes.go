@@ -32,7 +32,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	})
 	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
 	front := frontOf(d, services)
-	routes := slices.Concat(withoutSSH(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
+	routes := slices.Concat(withoutMachinePorts(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
 	out = relays(d, reachable)
 	shared := slices.Concat(hosts(reachable), networkMap(d, current, own, routes), drainFiles(d, current))
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
@@ -49,10 +49,18 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	}
 	unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
 	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
-		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[w.Role], Shared: hashes[w.Role], Service: api.ServiceProxy, Reloads: true}
+		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[hostRole(w)], Shared: hashes[hostRole(w)], Service: api.ServiceProxy, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
 	}
 	return out
+}
+
+// hostRole returns the role whose routes a node gets.
+func hostRole(n api.Identity) api.Role {
+	if n.Has(api.RoleWorker) {
+		return api.RoleWorker
+	}
+	return n.Role
 }
 
 // leaving returns the instances that are no longer wanted, or that still have ports that are not. They serve until they end. A copy
@@ -185,11 +193,13 @@ func withoutNodePorts(all []haproxy.Listener, current []api.Assignment) []haprox
 	return all
 }
 
-// withoutSSH takes port 22 off the addresses of services on clouds. The machine's SSH server has it on all addresses, so the proxy
-// would not start. Its published ports still work.
-func withoutSSH(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+// withoutMachinePorts takes the ports of a node's SSH server and controller off the addresses of services. These
+// programs listen on all addresses, so the proxy would not start. The services' published ports still work.
+func withoutMachinePorts(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
 	for i := range all {
-		if d.Facts().WholeMachines && all[i].Port == SSHPort {
+		ofSSH := all[i].Port == SSHPort && d.Facts().WholeMachines
+		ofController := all[i].Port == api.ControllerPort && d.MainsWork()
+		if ofSSH || ofController {
 			all[i].Address = ""
 		}
 	}

@@ -49,7 +49,7 @@ func relays(d api.Deployment, all []schedule.Instance) (out []kind.Unit) {
 		hashes[role] = api.Share(files[role])
 	}
 	for _, n := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
-		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files[n.Role], Shared: hashes[n.Role], Service: api.ServiceRelay, Reloads: true}
+		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files[hostRole(n)], Shared: hashes[hostRole(n)], Service: api.ServiceRelay, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Reason: "leads to the UDP ports of the stack's own services"})
 	}
 	return out

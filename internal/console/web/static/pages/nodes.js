@@ -53,7 +53,7 @@ export function Node({ stack, name }) {
     "Last heartbeat": ago(node.lastHeartbeat),
   };
   return html`
-    <${Heading} title=${name} state=${node.state}>${node.role === "worker" && !node.missing && html`<${Drain} node=${node} />`}<//>
+    <${Heading} title=${name} state=${node.state}>${(node.role === "worker" || node.works) && !node.missing && html`<${Drain} node=${node} />`}<//>
     <${Card}><${Facts} of=${facts} /><//>
     <${Charts} stack=${stack} live=${(used) => used.ofNode(name)} queries=${nodeQueries(name)} />
     <${Units} title="Units" units=${node.units} oneNode />

@@ -1,0 +1,37 @@
+package units
+
+// On a main node that works, etcd and the controller compete with services and databases. Those are in app.slice, which
+// gets at most half of the processors when system.slice needs them.
+
+// A drop-in for such nodes. The kernel only protects a unit's memory as far as it protects that of its slice.
+const (
+	SystemSliceFile = Dir + "/system.slice.d/50-devctl.conf"
+	SystemSlice     = "[Slice]\nMemoryLow=300M\nIOWeight=1000\n"
+)
+
+// electionTimeout returns that of etcd in milliseconds.
+func (a NodeArgs) electionTimeout() int {
+	if a.Works { // a database can delay etcd's writes, and the members may be at different hosts
+		return 1500
+	}
+	// This is half of etcd's default, but still at least 10 round trips within a region. The first election, and each
+	// one after the leader is lost, then takes less than a second.
+	return 500
+}
+
+// favorEtcd gives etcd the processors, the memory and the disk before other units.
+func favorEtcd(s *Service) {
+	s.Urgent = true
+	s.hardening = append(s.hardening,
+		setting{"MemoryLow", "128M"},
+		setting{"MemorySwapMax", "0"},
+		setting{"OOMScoreAdjust", "-900"},
+		setting{"IOWeight", "10000"},
+	)
+}
+
+// favorController keeps the controller small, and running when services have filled the memory.
+func favorController(s *Service) {
+	s.Environment = append(s.Environment, "GOGC=50")
+	s.hardening = append(s.hardening, setting{"OOMScoreAdjust", "-500"})
+}
