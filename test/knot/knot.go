@@ -90,18 +90,21 @@ func (s *Server) Stop() {
 // Await waits until a name has exactly these addresses.
 func (s *Server) Await(t *testing.T, name string, want ...string) {
 	t.Helper()
-	poll.Until(t, fmt.Sprintf("%s leads to %v", name, want), func() error {
-		reply, err := dns.Exchange(new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeA), s.Address())
-		if err != nil {
-			return err
-		}
-		var got []string
-		for _, record := range reply.Answer {
-			got = append(got, dns.Field(record, 1))
-		}
-		if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-			return fmt.Errorf("it leads to %v", got)
-		}
-		return nil
-	})
+	poll.Until(t, fmt.Sprintf("%s leads to %v", name, want), func() error { return s.Check(name, want...) })
+}
+
+// Check returns an error unless a name has exactly these addresses.
+func (s *Server) Check(name string, want ...string) error {
+	reply, err := dns.Exchange(new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeA), s.Address())
+	if err != nil {
+		return err
+	}
+	var got []string
+	for _, record := range reply.Answer {
+		got = append(got, dns.Field(record, 1))
+	}
+	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		return fmt.Errorf("it leads to %v", got)
+	}
+	return nil
 }

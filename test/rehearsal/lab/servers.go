@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -106,6 +108,8 @@ func (l *Servers) Reboot(s *machine.Server) {
 	})
 }
 
+var aboutLogin = regexp.MustCompile(` (sshd|sshd-session|sudo)\[`)
+
 // showJournals logs the end of each journal, and writes the whole ones to bin/logs.
 func (l *Servers) showJournals() {
 	for _, s := range l.servers {
@@ -116,7 +120,7 @@ func (l *Servers) showJournals() {
 		}
 		file := filepath.Join(program.Built(l.T, "."), "logs", s.Name+".journal")
 		l.write(file, journal+"\n", 0o644)
-		lines := strings.Split(journal, "\n")
+		lines := slices.DeleteFunc(strings.Split(journal, "\n"), aboutLogin.MatchString)
 		l.T.Logf("%s ends with:\n%s", file, strings.Join(lines[max(0, len(lines)-20):], "\n"))
 	}
 }

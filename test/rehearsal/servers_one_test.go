@@ -1,0 +1,157 @@
+package rehearsal
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/test/program"
+	"devctl/units"
+)
+
+// describeServer leaves out the folders in which a login leaves traces.
+const describeServer = `find /etc /usr /opt /root /home /tmp /var/tmp /var/lib ! -type d \
+	! -path '/var/lib/systemd/*' -printf '%p %s %T@\n'
+find /etc /var /run -name '*devctl*'
+ip -brief link`
+
+func (s *shop) previewChangesNothing() {
+	server := s.nodes["main-1"]
+	before := s.Sh(server, describeServer)
+	if plan := s.must("preview"); !strings.Contains(plan, "main-1") {
+		s.T.Error("the preview does not name the server")
+	}
+	if changed := changedLines(before, s.Sh(server, describeServer)); len(changed) > 0 {
+		s.T.Errorf("the preview has changed %q", changed)
+	}
+}
+
+func (s *shop) refuseTakenPort() {
+	server := s.nodes["main-1"]
+	s.Sh(server, fmt.Sprintf(listenScript, api.HTTPSPort))
+	defer s.Sh(server, "systemctl disable --now own-443.socket")
+	said, err := s.run("preview")
+	s.wantRefusal(said, err, "main-1", "443")
+}
+
+func (s *shop) refuseOtherStack() {
+	s.stackInit("other")
+	defer s.removeSpec("other")
+	said, err := s.Follow("preview", "-s", "other")
+	s.wantRefusal(said, err, "main-1", "prod")
+}
+
+// cutSessions ends the sessions of the server's sshd while dpkg is at work.
+const cutSessions = `until [ -e /usr/bin/crun ]; do sleep 0.05; done
+kill $(pgrep --parent "$(systemctl show --property=MainPID --value ssh)") && touch /run/cut`
+
+// loseConnection leaves half an installation, unless up continues by itself.
+func (s *shop) loseConnection() {
+	server := s.nodes["main-1"]
+	s.Sh(server, "("+cutSessions+") >/dev/null 2>&1 &")
+	said, err := s.run("up")
+	if _, missing := server.Sh("rm /run/cut"); missing != nil {
+		s.T.Fatalf("up has ended before its connection was cut: %v", err)
+	}
+	if err != nil {
+		s.wantRefusal(said, err, "main-1")
+	}
+}
+
+func (s *shop) install() {
+	if said := s.must("up"); !strings.Contains(said, "https://"+shopHost) {
+		s.T.Error("up does not print the shop's URL")
+	}
+	s.waitHealthy()
+	s.Devctl("-s", "prod", "redis", "send", "--to", "cache", "SET", "key", value)
+	s.checkData()
+	s.must("preview", "--detailed-exitcode")
+}
+
+func (s *shop) backUp() {
+	s.uploads.Store(0)
+	s.must("backup", "create")
+	if s.uploads.Load() == 0 {
+		s.T.Error("the bucket has received nothing")
+	}
+}
+
+// deploy releases a new image with another greeting.
+func (s *shop) deploy() {
+	s.releaseNumber++
+	greeting := fmt.Sprintf("Release %d.", s.releaseNumber)
+	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
+	s.Check(err)
+	s.Write("compose.yaml", regexp.MustCompile("GREETING: .*").ReplaceAllString(string(compose), "GREETING: "+greeting))
+	s.Write("Dockerfile", "FROM scratch\nCOPY app /\nCOPY compose.yaml /\nENTRYPOINT [\"/app\"]\n")
+	s.must("deploy")
+	for _, address := range s.living() {
+		s.Until("the release at "+address, func() error {
+			page, err := s.customer.request(s.T.Context(), http.MethodGet, "https://"+address)
+			got, _, _ := strings.Cut(page, " Orders:")
+			return wantText(got, err, greeting)
+		})
+	}
+}
+
+// lockOut allows SSH only from a range that is not the user's.
+func (s *shop) lockOut() {
+	s.set("adminCidrs", []string{"198.51.100.0/24"})
+	said, err := s.run("up")
+	s.set("adminCidrs", nil)
+	s.wantRefusal(said, err, "firewall", "adminCidrs")
+	s.Until("the old firewall", func() error {
+		_, err := s.SSH(s.nodes["main-1"], "true")
+		return err
+	})
+	s.must("up")
+}
+
+// writeOtherBuild gives the user the programs of bin, but a devctld with another checksum, which it returns.
+func (s *shop) writeOtherBuild() (checksum string) {
+	const script = `rm -rf "$1"; mkdir "$1"; ln -s "$0"/* "$1"; cd "$1"
+cp --remove-destination "$0/$2" .; echo other >>"$2"; sha256sum <"$2"`
+	dir := filepath.Join(s.Home, "other")
+	if !s.upgraded {
+		s.Env, s.upgraded = append(s.Env, "DEVCTL_BIN_DIR="+dir), true
+	}
+	return program.Must(s.T, "sh", "-ec", script, program.Built(s.T, "."), dir, images.DaemonBinary)
+}
+
+func (s *shop) upgrade() {
+	checksum := s.writeOtherBuild()
+	s.must("up", "--new-build")
+	for name, server := range s.nodes {
+		for _, unit := range []string{units.AgentName, units.ControllerName} {
+			if s.Sh(server, "sha256sum </proc/$(systemctl show --property=MainPID --value "+unit+")/exe") != checksum {
+				s.T.Errorf("%s on %s runs the old devctld", unit, name)
+			}
+		}
+	}
+}
+
+func (s *shop) destroy() {
+	s.must("destroy")
+	for _, server := range s.nodes {
+		s.checkReturned(server)
+	}
+}
+
+// recoverElsewhere brings the destroyed stack back from its bucket, on one new server.
+func (s *shop) recoverElsewhere() {
+	server := s.rent(recoveryServer)
+	clear(s.nodes)
+	s.nodes["main-1"] = server
+	s.listServers()
+	s.set("endpoint", nil)
+	s.Net.Resolve(shopHost, server.IPv4)
+	s.issuer.Resolve(s.T, server.IPv4)
+	s.must("recover")
+	s.waitHealthy()
+	s.checkData()
+}
