@@ -67,6 +67,8 @@ type RedisServer struct {
 	Linked bool `json:"linked,omitempty"`
 	// Environment names the one with which it is deleted, if any.
 	Environment string `json:"environment,omitempty"`
+	// Single keeps a server that services name from getting a replica by itself, on a stack whose main nodes work.
+	Single bool `json:"single,omitempty"`
 	// Replicas is the wanted number of copies in addition to the first one. The fields below are only used if there are any.
 	Replicas int    `json:"replicas,omitempty"`
 	Group    string `json:"group,omitempty"`   // its name for the Sentinels; no other server ever had it

@@ -12,3 +12,6 @@ func (n NodeStatus) Has(role Role) bool { return Identity{Role: n.Role, Works: n
 func (d *Deployment) MainsWork() bool {
 	return d != nil && slices.ContainsFunc(d.Nodes, func(n Identity) bool { return n.Works })
 }
+
+// OneCopyRow names the rows among a status' Kinds with data that is on only one of several working main nodes.
+const OneCopyRow = "one copy"

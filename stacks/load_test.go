@@ -101,7 +101,7 @@ func badSpecs() []badSpec {
 		// Nodes.
 		{"even main count", local + "  devctl:nodes: {main: {count: 4}}\n", "3:32: devctl:nodes.main.count: is 4, " + oddCount, true},
 		{"eleven mains", local + "  devctl:nodes: {main: {count: 11}}\n", "3:32: devctl:nodes.main.count: is 11, " + oddCount, true},
-		{"no worker", local + "  devctl:nodes: {worker: {min: 0}}\n", "3:32: devctl:nodes.worker.min: is 0, must be a number from 1 to 500, to 79 on the local provider", true},
+		{"fewer than no worker", local + "  devctl:nodes: {worker: {min: -1}}\n", "3:32: devctl:nodes.worker.min: is -1, must be a number from 1 to 500, or from 0 to 79 on the local provider", true},
 		{"too many workers", local + "  devctl:nodes: {worker: {max: 80}}\n", "3:32: devctl:nodes.worker.max: is 80, must be at most 79 on the local provider, the limit of its address plan", false},
 		{"too many workers anywhere", awsSpec + "  devctl:nodes: {worker: {max: 501}}\n", "5:32: devctl:nodes.worker.max: is 501, must be a number from min to 500, to 79 on the local provider", true},
 		{"fewer workers than min", local + "  devctl:nodes: {worker: {min: 4, max: 3}}\n", "3:40: devctl:nodes.worker.max: is 3, must be a number from min, 4, to 500", false},

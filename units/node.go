@@ -110,6 +110,7 @@ func (a NodeArgs) etcdGate() Unit {
 	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
 	s.Environment = small
 	s.hardening = append(hardening(nil, nil), setting{"OOMScoreAdjust", "-500"}) // as for the agent
+	s.Urgent = a.Works
 	return s.Unit(EtcdGateName)
 }
 
@@ -128,6 +129,9 @@ func (a NodeArgs) controller() Unit {
 		s.StartPre = Command{"+/bin/mkdir", "-p", api.SnapshotsDir, api.DepotDir, api.SystemBackupsDir}
 	}
 	s.hardening = hardening(writable, nil)
+	if a.Works {
+		favorController(&s)
+	}
 	return s.Unit(ControllerName)
 }
 
@@ -198,9 +202,7 @@ func (a NodeArgs) etcd() Unit {
 			"--tls-min-version=TLS1.3",
 			"--enable-grpc-gateway=false",
 			fmt.Sprint("--max-txn-ops=", api.EtcdMaxChanges),
-			// The election timeout is half of etcd's default, but still at least 10 round trips within a region. The
-			// first election, and each one after the leader is lost, then takes less than a second.
-			"--heartbeat-interval=100", "--election-timeout=500",
+			"--heartbeat-interval=100", fmt.Sprint("--election-timeout=", a.electionTimeout()),
 			// Nodes write every few seconds and old values are never read. A watch that missed some of them lists all
 			// keys.
 			"--auto-compaction-mode=periodic", "--auto-compaction-retention=5m",
@@ -218,5 +220,8 @@ func (a NodeArgs) etcd() Unit {
 	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile, api.PlatformEnvFile}
 	s.StartPre = Command{api.Daemon, "etcd-prepare"}
 	s.StartTimeout = "infinity" // finding a quorum may take long
+	if a.Works {
+		favorEtcd(&s)
+	}
 	return s.Unit(EtcdName)
 }

@@ -12,7 +12,7 @@ const (
 // electionTimeout returns that of etcd in milliseconds.
 func (a NodeArgs) electionTimeout() int {
 	if a.Works { // a database can delay etcd's writes, and the members may be at different hosts
-		return 1500
+		return 1000
 	}
 	// This is half of etcd's default, but still at least 10 round trips within a region. The first election, and each
 	// one after the leader is lost, then takes less than a second.

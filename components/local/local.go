@@ -4,6 +4,7 @@ package local
 
 import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+	"slices"
 
 	"devctl/api"
 	"devctl/components"
@@ -85,6 +86,9 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 	}
 	if len(args.Spares) > 0 {
 		inputs["spares"] = slots(args.Spares)
+	}
+	if slices.ContainsFunc(args.Nodes, func(n api.Identity) bool { return n.Works }) {
+		inputs["works"] = pulumi.Bool(true)
 	}
 	var g nodeGroup
 	err := components.Register(ctx, "devctl:local:NodeGroup", string(args.Role), inputs, &g, pulumi.DependsOn(args.DependsOn))

@@ -92,5 +92,10 @@ func CheckEnvironment(d api.Deployment, s []api.Service) error {
 	return environments.CheckServers(d, s)
 }
 
+// CheckDeployer refuses a role that must not run its services on the stack's nodes.
+func CheckDeployer(d api.Deployment, role api.AccessRole) error {
+	return containers.CheckDeployer(d, role)
+}
+
 // Remains says what the removal of an environment waits for, or returns "".
 func Remains(e api.Environment, s kind.State) string { return environments.Remains(e, s) }

@@ -125,9 +125,12 @@ func (o *renderOptions) complete(cmd *cobra.Command, spec *stacks.Spec) error {
 	return nil
 }
 
-func (o *renderOptions) roles() []api.Role {
+func (o *renderOptions) roles(spec *stacks.Spec) []api.Role {
 	if o.role != "" {
 		return []api.Role{api.Role(o.role)}
+	}
+	if spec.MainsWork() {
+		return []api.Role{api.RoleMain}
 	}
 	return api.Roles()
 }
@@ -170,7 +173,7 @@ func (r renderer) role(role api.Role) (public, secrets ignition.Rendered, err er
 
 func (r renderer) ignition() ([]rendered, error) {
 	var files []rendered
-	for _, role := range r.opts.roles() {
+	for _, role := range r.opts.roles(r.spec) {
 		public, secrets, err := r.role(role)
 		if err != nil {
 			return nil, err
@@ -203,7 +206,7 @@ func (r renderer) machine(public, secrets ignition.Rendered, node api.Identity) 
 
 func (r renderer) butane() ([]rendered, error) {
 	var files []rendered
-	for _, role := range r.opts.roles() {
+	for _, role := range r.opts.roles(r.spec) {
 		public, secrets, err := r.role(role)
 		if err != nil {
 			return nil, err

@@ -407,6 +407,10 @@ func (b *builder) noticeOf(role api.Role, m Machines, down int) (Notice, string)
 	switch {
 	case m.Action == ActionCreate, m.grows:
 		return NoticeNothing, ""
+	case b.in.MainsWork && m.Action == ActionReplace && !atOnce && len(b.mains) == 1:
+		return NoticeOutage, "all services stop until the node is back; their data stays"
+	case b.in.MainsWork && m.Action == ActionReplace && !atOnce:
+		return NoticeReconnect, "etcd keeps its quorum; the clients of each node reconnect to another one"
 	case role == api.RoleMain && len(b.mains) == 1 && m.Action == ActionReplace && !atOnce:
 		return NoticeReconnect, "etcd keeps its data; the controller and singletons stop until the main node is back"
 	case role == api.RoleMain && down > 0 && down >= len(b.mains):

@@ -112,6 +112,8 @@ type Input struct {
 	Replicas int
 	// NoShards is set if the stack has no Redis Cluster.
 	NoShards bool
+	// MainsWork is set if the main nodes also run the services.
+	MainsWork bool
 	// Secrets are all secret values of the stack, old and new. The plan contains none of them.
 	Secrets []string
 	// Outdated are the nodes that run an older machine configuration than the last update's.

@@ -17,7 +17,10 @@ import (
 
 // InputOf returns what a plan takes from the spec.
 func InputOf(spec *stacks.Spec) Input {
-	return Input{Stack: spec.Stack, Provider: spec.Provider, Replicas: spec.Redis.Replicas, NoShards: spec.Redis.Shards == 0, Displaced: spec.Displaced()}
+	return Input{
+		Stack: spec.Stack, Provider: spec.Provider, Displaced: spec.Displaced(), MainsWork: spec.MainsWork(),
+		Replicas: spec.Redis.Replicas, NoShards: spec.Redis.Shards == 0,
+	}
 }
 
 // pinned returns what cannot run while one of these nodes is away: services with a volume, and Redis servers with one copy. A group

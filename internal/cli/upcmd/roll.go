@@ -241,11 +241,13 @@ func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string 
 func noticed(spec *stacks.Spec, role api.Role) string {
 	alone := len(spec.Group(role)) == 1
 	switch {
+	case alone && spec.MainsWork():
+		return "users notice an outage: all services stop until the node is back"
 	case alone && role == api.RoleMain:
 		return "etcd keeps its data; the controller, the login and singletons stop until the node is back"
 	case alone:
 		return "users notice an outage: databases and services with volumes stop until the node is back"
-	case role == api.RoleData && planview.InputOf(spec).NoShards:
+	case spec.MainsWork(), role == api.RoleData && planview.InputOf(spec).NoShards:
 		return "users notice a pause: databases fail over, and services with volumes stop until their node is back"
 	}
 	return planview.InputOf(spec).NoticedOfRoll(role)

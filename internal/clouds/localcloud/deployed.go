@@ -7,7 +7,8 @@ import (
 	"io"
 	"strings"
 
-	"devctl/api"
+	"github.com/docker/docker/api/types/filters"
+
 	"devctl/internal/image/docker"
 )
 
@@ -32,7 +33,7 @@ func (c *Cloud) SaveDeployed(ctx context.Context, stack, ref string, w io.Writer
 
 // podman runs podman on one of a stack's workers, which all have the same images.
 func (c *Cloud) podman(ctx context.Context, stack string, stdout io.Writer, args ...string) error {
-	workers, err := c.Nodes(ctx, stack, api.RoleWorker)
+	workers, err := c.containers(ctx, ofWorkers(stack))
 	if err != nil {
 		return err
 	}
@@ -52,4 +53,12 @@ func (c *Cloud) podman(ctx context.Context, stack string, stdout io.Writer, args
 		return c.Explain(ctx, action, err)
 	}
 	return c.Explain(ctx, action, errors.New("none of its workers runs on this machine"))
+}
+
+// ofWorkers selects the nodes that run services, whatever their role.
+func ofWorkers(stack string) filters.Args {
+	selector := ofRole(stack, "")
+	selector.Add("label", labelNode)
+	selector.Add("volume", servicesDir)
+	return selector
 }

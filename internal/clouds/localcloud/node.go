@@ -137,7 +137,7 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 		}
 		host.Mounts = append(host.Mounts, data...)
 	}
-	if node.Role == api.RoleWorker {
+	if node.Has(api.RoleWorker) {
 		host.Mounts = append(host.Mounts, servicesMount(node.Stack, true), volumesMount(node))
 	}
 	machine := &container.Config{
@@ -411,7 +411,7 @@ func (c *Cloud) lastLogLines(ctx context.Context, id string, n int) string {
 // stopNode shuts a machine down cleanly, so that its services can finish.
 func (c *Cloud) stopNode(ctx context.Context, node api.Identity, id string) error {
 	grace := stopGrace
-	if node.Role == api.RoleWorker {
+	if node.Has(api.RoleWorker) {
 		grace = workerGrace
 	}
 	limited, cancel := context.WithTimeout(ctx, grace+docker.CallTimeout)

@@ -62,7 +62,8 @@ func plan(g Group, have []Node) []step {
 		surplus = append(surplus, existing[name])
 	}
 	for _, n := range surplus {
-		steps = append(steps, step{kind: remove, node: api.Identity{Stack: g.Stack, Name: n.Name, Role: g.Role}, id: n.ID})
+		node := api.Identity{Stack: g.Stack, Name: n.Name, Role: g.Role, Works: g.works()}
+		steps = append(steps, step{kind: remove, node: node, id: n.ID})
 	}
 	order := []kind{start, await, create, replace, remove}
 	slices.SortStableFunc(steps, func(a, b step) int { return slices.Index(order, a.kind) - slices.Index(order, b.kind) })
@@ -105,3 +106,6 @@ func schedule(role api.Role, steps []step, formed bool) (together, oneByOne []st
 	}
 	return together, oneByOne
 }
+
+// works reports whether the group has main nodes that are also workers.
+func (g Group) works() bool { return len(g.Nodes) > 0 && g.Nodes[0].Works }

@@ -25,6 +25,7 @@ type nodeGroupArgs struct {
 	Config  string        `pulumi:"config"`                    // the public Ignition config
 	Secrets string        `pulumi:"secrets" provider:"secret"` // the Ignition config with the role's keys
 	Units   []string      `pulumi:"units"`                     // must be active before a node counts as ready
+	Works   *bool         `pulumi:"works,optional"`            // see api.Identity; it only changes with Config
 }
 
 type machineArgs struct {
@@ -49,7 +50,9 @@ func (args nodeGroupArgs) group() localcloud.Group {
 		Config: args.Config, Secrets: args.Secrets, Units: args.Units,
 	}
 	for _, m := range args.Nodes {
-		g.Nodes = append(g.Nodes, api.Identity{Stack: args.Stack, Name: m.Name, Role: g.Role, Zone: m.Zone, Address: m.Address})
+		node := api.Identity{Stack: args.Stack, Name: m.Name, Role: g.Role, Zone: m.Zone, Address: m.Address}
+		node.Works = args.Works != nil && *args.Works
+		g.Nodes = append(g.Nodes, node)
 	}
 	for _, m := range args.Spares {
 		g.Spares = append(g.Spares, api.Identity{Stack: args.Stack, Name: m.Name, Role: g.Role, Zone: m.Zone, Address: m.Address})

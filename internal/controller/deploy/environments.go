@@ -47,6 +47,9 @@ func (h API) tryEnvironment(ctx context.Context, req api.EnvironmentRequest, rol
 	if s.Deployment == nil {
 		return false, errNotDeployed
 	}
+	if err := kinds.CheckDeployer(*s.Deployment, role); err != nil {
+		return false, err
+	}
 	if role != api.Admin {
 		req.Services = slices.Clone(req.Services)
 		if req.Secrets, err = h.admit(ctx, s, api.ServicesRequest{Services: req.Services, Secrets: req.Secrets}); err != nil {

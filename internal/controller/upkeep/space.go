@@ -68,7 +68,7 @@ func makeRoom(ctx context.Context, db *store.Store) (leads bool, err error) {
 			compacted = true
 			continue
 		}
-		m, found := fragmented(members)
+		m, found := fragmented(members, len(db.Mains))
 		switch {
 		case found && m.Leader && len(members) > 1:
 			// The controller on the next leader's machine continues with this member.
@@ -88,9 +88,10 @@ func makeRoom(ctx context.Context, db *store.Store) (leads bool, err error) {
 
 // fragmented returns the member to defragment next, the leader last. A member does not respond meanwhile. So fragmented
 // returns none while another member is missing, unless a database is full: then etcd rejects all writes anyway.
-func fragmented(members []store.Member) (store.Member, bool) {
+func fragmented(members []store.Member, mains int) (store.Member, bool) {
 	full := slices.ContainsFunc(members, func(m store.Member) bool { return m.Full })
-	missing := len(members)%2 == 0 || // the number of main nodes is odd, so one is being replaced
+	replacing := len(members)%2 == 0 && len(members) != mains // few stacks have an even number of main nodes
+	missing := replacing ||
 		slices.ContainsFunc(members, func(m store.Member) bool { return !m.Answers || m.Learner })
 	if missing && !full {
 		return store.Member{}, false

@@ -40,7 +40,7 @@ func TestFragmented(t *testing.T) {
 			}
 			members = append(members, m)
 		}
-		if got, _ := fragmented(members); got.Name != tc.want {
+		if got, _ := fragmented(members, 3); got.Name != tc.want {
 			t.Errorf("%s: next is %q, want %q", tc.members, got.Name, tc.want)
 		}
 	}

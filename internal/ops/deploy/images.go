@@ -191,6 +191,6 @@ func (d Deploy) upload(ctx context.Context, store serviceimages.Store, wanted []
 // nodesLoadLayers reports whether all nodes that can run services are known to download images layer by layer.
 func (d Deploy) nodesLoadLayers(ctx context.Context) bool {
 	st, err := ops.Ask(ctx, d.Stack.API.Status)
-	nodes := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return n.Role == api.RoleMain })
+	nodes := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return n.Role == api.RoleMain && !n.Works })
 	return err == nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return !n.Layers })
 }

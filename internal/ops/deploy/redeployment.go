@@ -180,6 +180,10 @@ func (r Redeployment) lacking(vault *compose.Vault, unreadable error) Redeployme
 	return r
 }
 
+// errOtherShape refuses to move everything between workers and main nodes. The data would stay behind.
+var errOtherShape = ops.WithNext(errors.New("devctl:nodes.worker.min cannot change to or from 0, nothing was changed"),
+	"change the spec back, or create another stack: %s and %s move the data", "backup save", "recover")
+
 // Compare compares a deployment with the current assignments.
 func Compare(want api.Deployment, now api.Assigned) Redeployment {
 	// Runs of services that end by themselves come and go without a deployment.
@@ -199,6 +203,9 @@ func Compare(want api.Deployment, now api.Assigned) Redeployment {
 	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
 	r.ServicesAfter = want.OwnServices()
 	if now.Deployment != nil {
+		if now.Deployment.MainsWork() != want.MainsWork() {
+			r.Incompatible = errOtherShape
+		}
 		r.ServicesBefore = now.Deployment.Services
 		r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
 		r.ValuesBefore, r.ValuesAfter = stacks.DeployedValues(*now.Deployment), stacks.DeployedValues(want)

@@ -157,24 +157,39 @@ func Discards(d api.Deployment, current []api.Assignment) []kind.Unit {
 // waits for the disk.
 func serverImage(d api.Deployment, node string, engine api.Engine) kind.Unit {
 	unit := units.Image(string(cmp.Or(engine, api.EngineRedis))+"_servers", d.Images.Of(engine), d.Images.Source)
-	a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Needs: units.DiskName(d.Disks[node].ID)}
+	a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text}
+	if disk := d.Disks[node].ID; disk != "" {
+		a.Needs = units.DiskName(disk)
+	}
 	return kind.Unit{Assignment: a, Reason: "a Redis server there needs it"}
 }
 
-// Refillable reports whether a volume was on a disk that is replaced, and belongs to a Redis server that still has another copy.
+// Refillable reports whether a volume is lost, and belongs to a Redis server that still has another copy. It is lost
+// with a disk that is replaced, or with a working main node that leaves the stack.
 func Refillable(d api.Deployment, volume string) bool {
 	node, disk := api.SplitLocation(d.Volumes[volume])
-	if now := d.Disks[node].ID; now == "" || now == disk {
+	replaced := d.Disks[node].ID != "" && d.Disks[node].ID != disk
+	left := node != "" && d.MainsWork() && !kind.HasNode(d.Nodes, node)
+	if !replaced && !left {
 		return false
 	}
 	for _, s := range d.Servers {
 		for number := 1; s.CopyOf(volume) > 0 && number <= s.Copies(); number++ {
-			if node, disk := api.SplitLocation(d.Volumes[api.CopyVolume(s.Service(), number)]); disk != "" && disk == d.Disks[node].ID {
+			if intact(d, api.CopyVolume(s.Service(), number)) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// intact reports whether the stack still has the disk of a volume.
+func intact(d api.Deployment, volume string) bool {
+	node, disk := api.SplitLocation(d.Volumes[volume])
+	if d.MainsWork() {
+		return kind.HasNode(d.Nodes, node)
+	}
+	return disk != "" && disk == d.Disks[node].ID
 }
 
 // portObstacles returns the published ports that Redis servers on request already use, one sentence each.

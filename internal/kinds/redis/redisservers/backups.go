@@ -99,6 +99,9 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 	one, err := s.servers.find(saved.Name)
 	switch {
 	case err != nil:
+		if tooFewMains(s.Deployment) { // a replica would stay next to its primary when the stack grows
+			saved.Replicas = 0
+		}
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
 		req.Settings = saved.Settings
 		if s.hasValkey() { // otherwise Redis gets its keys

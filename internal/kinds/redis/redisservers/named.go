@@ -47,6 +47,10 @@ func (all *List) arrange(d api.Deployment, create func(api.RedisServerRequest) s
 			all.All[i].Engine = api.EngineValkey
 		}
 		all.All[i].ServiceSettings = namedSettings(d, one.Name)
+		if gainsReplica(d, one.RedisServer) {
+			grown := create(api.RedisServerRequest{Name: one.Name, Replicas: new(1)})
+			all.All[i].Replicas, all.All[i].Group = grown.Replicas, grown.Group
+		}
 		keeps := func(e api.Environment) bool { return e.Owns(one.Name) && !e.Removing }
 		if one.Environment != "" && !slices.ContainsFunc(d.Environments, keeps) {
 			all.All[i].Deleted = true
@@ -62,11 +66,20 @@ func (all List) index(name string) int {
 // replicasFor returns 1 if the stack has the nodes for a failover. The data of an environment is not worth a replica.
 func replicasFor(d api.Deployment, service api.Service) int {
 	needed := 2 // a main node runs the third Sentinel
-	if d.Facts().ElasticWorkers {
+	if d.Facts().ElasticWorkers || d.MainsWork() {
 		needed = api.Sentinels
 	}
 	return kind.Bit(service.OfEnvironment == "" && len(d.Regular(d.VolumeNodes())) >= needed)
 }
+
+// gainsReplica reports whether a server that services name only lacks its replica because the stack had a single node.
+func gainsReplica(d api.Deployment, one api.RedisServer) bool {
+	lacks := one.Replicas == 0 && !one.Single && !one.Deleted && one.Restoring == "" && one.Environment == ""
+	return lacks && d.MainsWork() && !tooFewMains(&d) && userOf(d, one.Name) != ""
+}
+
+// tooFewMains reports whether a stack without workers lacks the nodes for a failover.
+func tooFewMains(d *api.Deployment) bool { return d.MainsWork() && len(d.Nodes) < api.Sentinels }
 
 // namedEngine returns the engine that services ask of a server, or "".
 func namedEngine(d api.Deployment, name string) api.Engine {

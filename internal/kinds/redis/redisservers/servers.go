@@ -92,6 +92,9 @@ func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api
 		}
 		stored := &all.All[at]
 		stored.apply(req)
+		if req.Replicas != nil && s.Deployment.MainsWork() {
+			stored.Single = *req.Replicas == 0
+		}
 		stored.Manager = one.Manager
 		*one = *stored
 		return nil
@@ -162,6 +165,10 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	if d := s.Deployment; alone && one.Replicas > 0 && d.Facts().ElasticWorkers && len(d.Regular(d.VolumeNodes())) < api.Sentinels {
 		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
 			"Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, api.Sentinels)
+	}
+	if alone && one.Replicas > 0 && tooFewMains(s.Deployment) {
+		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or add nodes to the spec and run `devctl up`.",
+			"Redis server %s cannot have replicas: a failover needs %d nodes", one.Name, api.Sentinels)
 	}
 	if one.Manager, err = manager(ctx, k.Controller, s); err != nil {
 		return k.Unavailable(ctx, err)

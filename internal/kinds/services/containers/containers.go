@@ -17,7 +17,7 @@ import (
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
 var Kind = kind.Kind{
 	Units:     place,
-	Spec:      kind.Spec{Ports: ports},
+	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	Access:    kind.Access{Rights: rights},
 	Health:    kind.Health{Status: status},
@@ -71,7 +71,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	if err := CheckLimits(d.Services); err != nil {
 		return []string{err.Error()} // the other checks look at each instance
 	}
-	out := tooLarge(d, current)
+	out := append(tooLarge(d, current), tooPrivileged(d)...)
 	for _, s := range d.Servers {
 		if volume := redishost.Borrowed(d.Services, s); volume != "" {
 			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))

@@ -36,6 +36,7 @@ func supports(before, after api.Deployment, nodes kind.Nodes) error {
 
 // status names the old nodes that were silent when the egress was deployed.
 func status(v kind.View) (st kind.Status) {
+	st.Rows = singleCopies(v)
 	for _, name := range ignoringEgress(v.Deployment, v.Nodes) {
 		st.Warnings = append(st.Warnings, name+" runs an older devctl, which ignores devctl:egress; `devctl roll` replaces it")
 	}

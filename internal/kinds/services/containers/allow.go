@@ -1,0 +1,56 @@
+package containers
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+// A program that leaves its container on a main node gets the CA's key. These keys of the spec accept that risk.
+const (
+	allowKey      = "devctl:allow"
+	privilegesKey = allowKey + ".privileges"
+	previewersKey = allowKey + ".previewers"
+)
+
+var settings = []kind.Setting{
+	{Key: allowKey, Want: "a mapping with the keys privileges and previewers",
+		Doc: "What a stack without workers accepts, although its services run next to the CA's key."},
+	{Key: privilegesKey, Default: false, Want: "true or false",
+		Doc: "Lets admins deploy services that add capabilities, or turn off a security profile. Default: false."},
+	{Key: previewersKey, Default: false, Want: "true or false",
+		Doc: "Lets users with the role previewer deploy environments. Default: false."},
+}
+
+// tooPrivileged returns the services that could take over the main nodes on which they run.
+func tooPrivileged(d api.Deployment) (out []string) {
+	if !d.MainsWork() || kind.Value[bool](d, privilegesKey) {
+		return nil
+	}
+	const risk = ", so it could control the whole stack (remove this, or add `" +
+		allowKey + ": {privileges: true}` to the spec)"
+	for _, s := range d.Services {
+		for _, name := range s.CapAdd {
+			if !slices.Contains(harmless, Capability(name)) {
+				out = append(out, fmt.Sprintf("%s adds the capability %s on a main node%s", s.Name, name, risk))
+			}
+		}
+		for _, profile := range s.Process.Unconfined {
+			out = append(out, fmt.Sprintf("%s turns off %s on a main node%s", s.Name, profile, risk))
+		}
+	}
+	return out
+}
+
+// CheckDeployer refuses to run the code of a previewer on main nodes. It often comes from a pull request.
+func CheckDeployer(d api.Deployment, role api.AccessRole) error {
+	if role.Includes(api.Operator) || !d.MainsWork() || kind.Value[bool](d, previewersKey) {
+		return nil
+	}
+	const hint = "Use another stack, or let an admin add `" + allowKey + ": {previewers: true}` to the spec."
+	return kind.Refuse(http.StatusForbidden, hint,
+		"a previewer cannot deploy on this stack, because its services run on the main nodes")
+}

@@ -1,0 +1,72 @@
+package containers
+
+import (
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/kind"
+)
+
+const untilCopied = "until a replica has its data"
+
+// singleCopies returns a row for all data that a stack of several working main nodes would lose with one of them.
+func singleCopies(v kind.View) []api.KindStatus {
+	if !v.Deployment.MainsWork() || len(v.Deployment.Nodes) == 1 {
+		return nil
+	}
+	d := kind.Complete(v.Deployment, v.Values)
+	texts := slices.Concat(singleVolumes(d, v.Assignments), singlePostgres(d), singleRedis(d, v.Assignments))
+	return lists.Map(texts, func(text string) api.KindStatus { return api.KindStatus{Name: api.OneCopyRow, Text: text} })
+}
+
+func singleVolumes(d api.Deployment, current []api.Assignment) (out []string) {
+	for _, a := range current {
+		if s := d.Service(a.Service); s == nil || s.OfEnvironment != "" || a.Instance == nil {
+			continue
+		}
+		for _, volume := range a.Instance.Volumes {
+			out = append(out, fmt.Sprintf("volume %s of %s is on %s", volume, a.Service, a.Node))
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+func singlePostgres(d api.Deployment) (out []string) {
+	for _, s := range d.Postgres {
+		complete := lists.Filter(s.Copies, api.PostgresCopy.InSync)
+		if s.Deleted || len(complete) != 1 {
+			continue
+		}
+		next := untilCopied
+		if s.Replicas == 0 && !s.Grows {
+			next = fmt.Sprintf("until you run `devctl postgres update %s --replicas 2`", s.Name)
+		}
+		out = append(out, fmt.Sprintf("PostgreSQL server %s is on %s, %s", s.Name, complete[0].Node, next))
+	}
+	return out
+}
+
+func singleRedis(d api.Deployment, current []api.Assignment) (out []string) {
+	hosts := map[string][]string{} // by service
+	for _, a := range current {
+		if !a.Once() && !slices.Contains(hosts[a.Service], a.Node) {
+			hosts[a.Service] = append(hosts[a.Service], a.Node)
+		}
+	}
+	for _, s := range d.Servers {
+		nodes := hosts[s.Service()]
+		temporary := s.Deleted || s.Environment != "" || s.FromPage()
+		if temporary || len(nodes) != 1 {
+			continue
+		}
+		next := untilCopied
+		if s.Replicas == 0 {
+			next = fmt.Sprintf("until you run `devctl redis update %s --replicas 1`", s.Name)
+		}
+		out = append(out, fmt.Sprintf("Redis server %s is on %s, %s", s.Name, nodes[0], next))
+	}
+	return out
+}
