@@ -93,7 +93,7 @@ func (c *container) prepare(ctx context.Context) error {
 }
 
 // setAddress gives the container the address of its instance.
-func (c *container) setAddress(ctx context.Context, address netip.Addr) error {
+func (c *container) setAddress(ctx context.Context, address netip.Addr, mtu int) error {
 	return inNamespace(c.Namespace, func() error {
 		commands := fmt.Sprintf("address replace %s/32 dev eth0\nroute replace %s via %s src %[1]s mtu %[4]d\n", address, units.InstanceNetwork, units.Gateway, mtu)
 		if err := feed(ctx, commands, "ip", "-batch", "-"); err != nil {

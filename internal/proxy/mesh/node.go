@@ -189,7 +189,7 @@ func (n *Node) update(ctx context.Context, c *container) error {
 		c.Service = service
 	}
 	if address.IsValid() && address != c.Address {
-		n.warn(c.setAddress(ctx, address))
+		n.warn(c.setAddress(ctx, address, tunnelMTU(n.Address)))
 	}
 	if c.Service == nil || !n.known.Stack.IsValid() {
 		return c.save(n.Dir, n.shared)
@@ -212,7 +212,7 @@ func (n *Node) apply(ctx context.Context) error {
 	n.closed = n.known.divided()
 	if _, err := net.InterfaceByName(tunnel); err != nil {
 		n.warn(feed(ctx, fmt.Sprintf("link add %s address %s mtu %d type vxlan id 1 local %s dstport %d nolearning\n",
-			tunnel, hardwareAddress(n.Address), mtu, n.Address, api.TunnelPort), "ip", "-batch", "-"))
+			tunnel, hardwareAddress(n.Address), tunnelMTU(n.Address), n.Address, api.TunnelPort), "ip", "-batch", "-"))
 	}
 	routes, peers := n.known.routes(n.Address, n.containers)
 	n.warn(errors.Join(n.change(ctx, peers, "bridge", "-batch", "-"), n.change(ctx, routes, "ip", "-force", "-batch", "-")))

@@ -16,8 +16,6 @@ import (
 const (
 	bridge = "podman0"
 	tunnel = "devctl0"
-	// mtu leaves room for VXLAN's headers in a packet of 1,500 bytes.
-	mtu = 1450
 )
 
 // fill replaces the constants in rules.
