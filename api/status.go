@@ -18,6 +18,7 @@ type Status struct {
 	Etcd     EtcdStatus      `json:"etcd"`
 	Redis    RedisStatus     `json:"redis"`
 	Endpoint EndpointStatus  `json:"endpoint"`
+	Serving  []string        `json:"serving,omitempty"`  // the nodes that serve an endpoint without a single holder
 	Services []ServiceStatus `json:"services,omitempty"` // from Compose files
 	Rollback *Rollback       `json:"rollback,omitempty"` // nil if the last deployment's own services worked, or may still do
 	Backups  BackupStatus    `json:"backups,omitzero"`

@@ -288,6 +288,10 @@ type EndpointSpec struct {
 	TrustedProxies []string `json:"trustedProxies,omitempty"`
 	// Allocation is the ID of the Elastic IP, on AWS only.
 	Allocation string `json:"allocation,omitempty"`
+	// Servers are the public addresses of the user's own servers, by node. Address is then local to each of them.
+	Servers map[string]string `json:"servers,omitempty"`
+	// Floating is an address in the LAN of the Servers that moves between them, or "".
+	Floating string `json:"floating,omitempty"`
 }
 
 // ServiceImages are the references of the services' container images.

@@ -60,6 +60,9 @@ func render(a api.Assignment, lookup func(name string) (string, error), device f
 			}
 			f.Content = strings.ReplaceAll(f.Content, api.DevicePlaceholder, name)
 		}
+		if f.Content, err = fillDevices(f.Content); err != nil {
+			return nil, "", fmt.Errorf("fill in %s: %w", f.Path, err)
+		}
 		if f.Content, err = fill(f.Content, lookup); err != nil {
 			return nil, "", fmt.Errorf("fill in %s: %w", f.Path, err)
 		}
@@ -70,6 +73,21 @@ func render(a api.Assignment, lookup func(name string) (string, error), device f
 		return nil, "", fmt.Errorf("hash the files of %s: %w", a.Unit, err)
 	}
 	return files, hex.EncodeToString(hash.Sum(nil)), nil
+}
+
+// deviceWith matches the results of api.DeviceWith.
+var deviceWith = regexp.MustCompile(`\$\{device:([0-9.]+)\}`)
+
+// fillDevices replaces them with the names of network interfaces.
+func fillDevices(content string) (string, error) {
+	for _, found := range deviceWith.FindAllStringSubmatch(content, -1) {
+		name, err := deviceOf(found[1])
+		if err != nil {
+			return "", err
+		}
+		content = strings.ReplaceAll(content, found[0], name)
+	}
+	return content, nil
 }
 
 // deviceOf returns the name of the network interface that has the address.

@@ -67,6 +67,9 @@ func TestDevice(t *testing.T) {
 	if _, _, err := render(a, secrets, func() (string, error) { return deviceOf("192.0.2.77") }); err == nil || err.Error() != "fill in /etc/a: no interface has the address 192.0.2.77" {
 		t.Errorf("error = %v", err)
 	}
+	if text, err := fillDevices("on " + api.DeviceWith("127.0.0.1")); text != "on lo" || err != nil {
+		t.Errorf("the device with another address is %q (%v)", text, err)
+	}
 	if name, err := deviceOf("127.0.0.1"); name != "lo" || err != nil {
 		t.Errorf("127.0.0.1 is on %q, %v", name, err)
 	}

@@ -25,6 +25,9 @@ func (l *leader) keepCertificate(ctx context.Context, s state.State) error {
 		return nil
 	}
 	names := append([]string{s.Deployment.Endpoint.Address}, s.Deployment.Endpoint.Names...)
+	if len(s.Deployment.Endpoint.Servers) > 0 {
+		names = append(names, s.Deployment.Endpoint.Public()...)
+	}
 	if !s.Deployment.Facts().Remote {
 		names = append(names, "127.0.0.1") // for the clients of a gateway
 	}

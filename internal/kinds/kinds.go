@@ -21,6 +21,7 @@ import (
 	"devctl/internal/kinds/watch/chaos"
 	"devctl/internal/kinds/watch/monitoring"
 	"devctl/internal/kinds/web/balancer"
+	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/kinds/web/front"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/kinds/web/transport"
@@ -35,6 +36,7 @@ var All = []kind.Kind{
 	routes.Kind,
 	routes.Network,
 	front.Kind,
+	dnsrecords.Kind,
 	login.Kind,
 	redishost.Kind,
 	redisservers.Kind,

@@ -18,7 +18,7 @@ import (
 
 const secret = "b25seSBmb3IgdGVzdHMsIG9ubHkgZm9yIHRlc3RzISE="
 
-// Key may update the zone. It has the format of knsupdate.
+// Key may update and transfer the zone. It has the format of knsupdate.
 const Key = "hmac-sha256:updates:" + secret
 
 const config = `server:
@@ -33,7 +33,7 @@ key:
 acl:
   - id: updates
     key: updates
-    action: update
+    action: [update, transfer]
 zone:
   - domain: test
     file: %[3]s/test.zone

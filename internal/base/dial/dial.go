@@ -19,6 +19,9 @@ func Context(ctx context.Context, network, address string) (net.Conn, error) {
 	if route, found := routeTo(target.Addr()); found {
 		return Through(ctx, route.Tunnel, route.Token, target)
 	}
+	if targets := alternatives(address); len(targets) > 1 {
+		return fastest(ctx, network, targets)
+	}
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 

@@ -146,7 +146,9 @@ func unitLines(nodes []api.NodeStatus, s output.Style) []string {
 // serviceLines describes etcd, Redis, the endpoint and the stack's own services.
 func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 	endpoint := "none yet"
-	if st.Endpoint.Address != "" {
+	if len(st.Serving) > 0 {
+		endpoint = "served by " + strings.Join(st.Serving, ", ")
+	} else if st.Endpoint.Address != "" {
 		endpoint = fmt.Sprintf("%s, held by %s, stats %s", view.ClientAddress(st.Endpoint.Address, st.Endpoint.Port),
 			view.OrNone(st.Endpoint.Holder), view.ClientURL(st.Endpoint.StatsURL))
 	}

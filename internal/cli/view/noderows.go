@@ -81,7 +81,7 @@ func WaitingFor(spec *stacks.Spec, st api.Status) string {
 		return strings.Join(busy, ", ")
 	case lacking != "":
 		return lacking
-	case st.Endpoint.Holder == "":
+	case st.Endpoint.Holder == "" && len(st.Serving) == 0:
 		return "a worker to take the endpoint's address"
 	case len(st.Problems) > 0:
 		return "the stack to become healthy: " + st.Problems[0]

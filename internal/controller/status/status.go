@@ -47,13 +47,7 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 		return st
 	}
 	d := *s.Deployment
-	st.Endpoint = api.EndpointStatus{
-		Address: d.Endpoint.Address, Port: d.Balancer.Port,
-		StatsURL: fmt.Sprintf("%s://%s/stats", api.StatsScheme(d.Balancer.TLS), kind.HostPort(d.Endpoint.Address, d.Balancer.StatsPort)),
-	}
-	if holders := s.Holders(); len(holders) == 1 {
-		st.Endpoint.Holder = holders[0]
-	}
+	st.Endpoint, st.Serving = endpoint(d, s.Holders())
 	st.Services = services(s)
 	judged.AddTo(&st)
 	if s.Worked != nil {
@@ -214,4 +208,18 @@ func AddEtcd(ctx context.Context, db *store.Store, s state.State, st *api.Status
 	}
 	st.Healthy = len(st.Problems) == 0
 	return nil
+}
+
+// endpoint returns where clients connect. If each server serves them, that is the first one that responds.
+func endpoint(d api.Deployment, holders []string) (e api.EndpointStatus, serving []string) {
+	e = api.EndpointStatus{Address: d.Endpoint.ForClients(), Port: d.Balancer.Port}
+	switch {
+	case d.Endpoint.Everywhere() && len(holders) > 0:
+		e.Address, serving = d.Endpoint.Servers[holders[0]], holders
+	case len(holders) == 1:
+		e.Holder = holders[0]
+	}
+	stats := kind.HostPort(e.Address, d.Balancer.StatsPort)
+	e.StatsURL = fmt.Sprintf("%s://%s/stats", api.StatsScheme(d.Balancer.TLS), stats)
+	return e, serving
 }

@@ -25,7 +25,11 @@ func (t Trial) health(context.Context) (string, error) {
 	if !st.Healthy || ops.Down(st) != "" {
 		return "", ops.WithNext(errors.New(cmp.Or(strings.Join(st.Problems, "\n"), "the stack is not healthy")), "%s shows more", "status")
 	}
-	return fmt.Sprintf("%s ready, and %s has the endpoint", ops.Count(len(st.Nodes), "node is", "nodes are"), st.Endpoint.Holder), nil
+	nodes := ops.Count(len(st.Nodes), "node is", "nodes are")
+	if len(st.Serving) > 0 {
+		return fmt.Sprintf("%s ready, and the endpoint is on %s", nodes, strings.Join(st.Serving, ", ")), nil
+	}
+	return fmt.Sprintf("%s ready, and %s has the endpoint", nodes, st.Endpoint.Holder), nil
 }
 
 func (t Trial) logs(ctx context.Context) (string, error) {

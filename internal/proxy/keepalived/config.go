@@ -5,10 +5,12 @@ package keepalived
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"path"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Files returns keepalived's configuration on the balancer self. peers are the other balancers. HAProxy answers /livez
@@ -21,11 +23,24 @@ import (
 // that leads nowhere. This is slower, with one advertisement per second: the cloud's move takes seconds as well, and
 // cloud machines sometimes stop for a moment.
 func Files(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity) []api.File {
+	if ep.Floating != "" {
+		ep, self, peers = onLAN(ep, self, peers)
+	}
 	return []api.File{{
 		Path:    path.Join(api.ServicesDir, "keepalived.service", "keepalived.conf"),
 		Mode:    0o644,
 		Content: config(ep, statsPort, self, peers),
 	}}
+}
+
+// onLAN returns the endpoint and the balancers of the user's own servers, as their LAN knows them.
+func onLAN(ep api.EndpointSpec, self api.Identity, peers []api.Identity) (api.EndpointSpec, api.Identity, []api.Identity) {
+	outside := func(n api.Identity) api.Identity { return api.Identity{Name: n.Name, Address: ep.Servers[n.Name]} }
+	lan := api.EndpointSpec{Address: ep.Floating, Prefix: 32, Interface: api.DeviceWith(ep.Servers[self.Name])}
+	// Other routers may share the LAN. They have other addresses, so the last byte is probably a free ID.
+	floating, _ := netip.ParseAddr(ep.Floating) // the spec was checked
+	lan.RouterID = max(1, int(floating.As16()[15]))
+	return lan, outside(self), lists.Map(peers, outside)
 }
 
 func config(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity) string {

@@ -96,7 +96,7 @@ func (i instances) describe(ctx context.Context, s state, one server) mrredis.In
 			out.Slaves = append(out.Slaves, found)
 		}
 	}
-	out.Master.IP, out.Master.Port = s.Deployment.Endpoint.Address, strconv.Itoa(one.Port)
+	out.Master.IP, out.Master.Port = s.Deployment.Endpoint.ForClients(), strconv.Itoa(one.Port)
 	return out
 }
 

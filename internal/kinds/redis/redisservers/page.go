@@ -96,7 +96,7 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 	}
 	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}); ; {
 		if err = v.reachable(ctx, s, one); err == nil {
-			return getaredis.Server{Address: s.Deployment.Endpoint.Address, Port: one.Port, Password: one.Password}, nil
+			return getaredis.Server{Address: s.Deployment.Endpoint.ForClients(), Port: one.Port, Password: one.Password}, nil
 		}
 		if retry.Wait(ctx) != nil {
 			break

@@ -35,7 +35,8 @@ func relays(d api.Deployment, all []schedule.Instance) (out []kind.Unit) {
 			add(api.RoleData, addrPort(i.Reach.Address, port.Target), to)
 			add(api.RoleWorker, addrPort(i.Reach.Address, port.Target), to)
 			add(api.RoleWorker, addrPort(d.Endpoint.Address, port.Published), to)
-			if d.Facts().MappedEndpoint { // it translates the endpoint's address to one of the machine
+			add(api.RoleWorker, addrPort(d.Endpoint.Floating, port.Published), to) // answers must come from there
+			if d.Facts().Remote {                                                  // clients arrive at an address of the machine
 				add(api.RoleWorker, addrPort("0.0.0.0", port.Published), to)
 			}
 		}

@@ -81,9 +81,12 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	for _, b := range balancers {
 		unit := haproxy.Unit(d.Images.HAProxy)
 		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: haproxy.Files(Spec(d, current), b), Dirs: haproxy.Dirs(), Service: api.ServiceBalancer, Reloads: true}
+		if d.Endpoint.Everywhere() {
+			a.Endpoint = d.Endpoint.Address
+		}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: fmt.Sprintf("one of %d load balancers", len(balancers))})
 	}
-	if d.Endpoint.Address == "" {
+	if d.Endpoint.Address == "" || d.Endpoint.Everywhere() {
 		return out
 	}
 	return append(out, movers(d, balancers)...)
@@ -155,7 +158,7 @@ func choose(count int, workers []api.Identity, current []api.Assignment) []api.I
 // because firewalls there block VRRP.
 func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 	var out []kind.Unit
-	reason := "keeps " + d.Endpoint.Address + " available"
+	reason := "keeps " + d.Endpoint.ForClients() + " available"
 	for _, b := range balancers {
 		if d.Facts().MappedEndpoint {
 			unit := units.Endpoint(unitName)
@@ -171,7 +174,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 		files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, b, peers)
 		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Service: api.ServiceBalancer}
 		if !d.Facts().MappedEndpoint {
-			a.Endpoint = d.Endpoint.Address
+			a.Endpoint = d.Endpoint.ForClients()
 		}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Keepalived, Reason: reason})
 	}

@@ -44,8 +44,8 @@ func status(v kind.View) kind.Status {
 	if len(out.Lines) == 0 {
 		problem("no load balancer is assigned to a worker yet")
 	}
-	address := v.Deployment.Endpoint.Address
-	if address == "" {
+	address := v.Deployment.Endpoint.ForClients()
+	if address == "" || v.Deployment.Endpoint.Everywhere() {
 		return out
 	}
 	out.Warnings = repeatedMoves(v)

@@ -9,9 +9,12 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/pki"
+	"devctl/units"
 )
 
 // keeper keeps the certificates while its controller leads.
@@ -117,6 +120,7 @@ func orders(s kind.State) (hosts []string) {
 	}
 	known := key.In(s.Values)
 	hosts, _ = known.withinBudget(*s.Deployment, known.due(*s.Deployment, s.Time), s.Time)
+	hosts = slices.DeleteFunc(hosts, func(host string) bool { return dnsrecords.Awaited(s, host) })
 	if len(hosts) == 0 || !answers(s) {
 		return nil
 	}
@@ -125,10 +129,15 @@ func orders(s kind.State) (hosts []string) {
 
 // answers reports whether the endpoint answers challenges. An order would otherwise fail, and count against the server's limits.
 func answers(s kind.State) bool {
-	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
+	proxies := lists.Filter(s.Assignments, func(a api.Assignment) bool {
 		n, _ := s.Node(a.Node)
-		return n.HoldsEndpoint && s.Done(a) && needs(a, thumbprintSecret)
+		return n.HoldsEndpoint && a.Service == api.ServiceProxy && !units.IsImage(a.Unit)
 	})
+	ready := lists.Count(proxies, func(a api.Assignment) bool { return s.Done(a) && needs(a, thumbprintSecret) })
+	if s.Deployment.Endpoint.Everywhere() && ready < len(proxies) { // the ACME server may ask any of them
+		return false
+	}
+	return ready > 0
 }
 
 // work orders certificates, one after the other, until ctx ends.

@@ -103,7 +103,7 @@ func warnings(s kind.State) (out []string) {
 			state = "the certificate of " + host + " has expired"
 		}
 		out = append(out, fmt.Sprintf("%s: %s; %s must reach it at %s, port %d; the next try is at %s UTC",
-			state, f.Problem, nameOf(from.directory), s.Deployment.Endpoint.Address, api.HTTPPort, f.Next.UTC().Format(time.TimeOnly)))
+			state, f.Problem, nameOf(from.directory), strings.Join(s.Deployment.Endpoint.Public(), " or "), api.HTTPPort, f.Next.UTC().Format(time.TimeOnly)))
 	}
 	return slices.Concat(out, known.overBudget(*s.Deployment, s.Time), known.ownWarnings(*s.Deployment, s.Time))
 }
