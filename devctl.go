@@ -11,5 +11,5 @@ var DefaultProject embed.FS
 
 // Examples holds a stack file for every provider, in the folder stacks. A pattern would also embed your own stacks.
 //
-//go:embed stacks/Pulumi.local.yaml stacks/Pulumi.aws.yaml stacks/Pulumi.digitalocean.yaml
+//go:embed stacks/Pulumi.local.yaml stacks/Pulumi.servers.yaml stacks/Pulumi.aws.yaml stacks/Pulumi.digitalocean.yaml
 var Examples embed.FS

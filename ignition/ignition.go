@@ -130,6 +130,11 @@ func Role(c RoleConfig) (Rendered, error) {
 			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
 		}
 	}
+	if c.Platform == api.PlatformServers {
+		if err := addServer(&out, c); err != nil {
+			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
+		}
+	}
 	return render(fmt.Sprintf("Every %s node of stack %s.", c.Role, c.Stack), out)
 }
 

@@ -132,6 +132,9 @@ func (s *Spec) Group(role api.Role) []api.Identity {
 	if role == api.RoleWorker && s.Facts().ElasticWorkers {
 		return nil
 	}
+	if role == api.RoleMain && len(s.Servers) > 0 {
+		return s.serverNodes()
+	}
 	size := map[api.Role]int{api.RoleMain: s.Nodes.Main.Count, api.RoleWorker: s.Nodes.Worker.Min, api.RoleData: s.Nodes.Data.Count}[role]
 	return s.slots(role, size)
 }

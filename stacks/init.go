@@ -17,7 +17,7 @@ import (
 )
 
 // Providers returns the providers with an example stack.
-func Providers() []string { return append([]string{ProviderLocal}, facts.Names()...) }
+func Providers() []string { return append([]string{ProviderLocal, ProviderServers}, facts.Names()...) }
 
 // Created is a stack file that Create wrote.
 type Created struct {
@@ -137,7 +137,7 @@ func (p *Project) adapt(c *Created) ([]byte, error) {
 	lines := strings.Split(string(example), "\n")
 	spec.source.replace(lines, "devctl:network.cidr", spec.Network.CIDR, c.CIDR)
 	spec.source.replace(lines, "devctl:domain", spec.Domain, c.Domain)
-	if place, cloud := spec.source.positions["devctl:"+c.From]; cloud {
+	if place, cloud := spec.source.positions["devctl:"+c.From]; cloud && spec.Facts().OwnBucket {
 		lines = slices.Insert(lines, place.line, "    bucket: "+newBucket(c.Stack)+"  # files for machines; a new name replaces all machines")
 	}
 	for len(lines) > 0 && strings.HasPrefix(lines[0], "#") { // the comment is about the example
@@ -162,7 +162,7 @@ func (p *Project) adapt(c *Created) ([]byte, error) {
 }
 
 // ownersKeys are the keys with placeholders in the examples for clouds.
-var ownersKeys = []string{"devctl:domain", "devctl:adminCidrs", "devctl:sshKeys", "devctl:endpoint.clientCidrs", "devctl:state.backend",
+var ownersKeys = []string{serversPath, "devctl:domain", "devctl:adminCidrs", "devctl:sshKeys", "devctl:endpoint.clientCidrs", "devctl:state.backend",
 	"devctl:aws.region", "devctl:aws.coreos.release", "devctl:aws.hostedZone", "devctl:digitalocean.region", "devctl:digitalocean.coreos.url"}
 
 // replace replaces the value at path in the lines of the source.

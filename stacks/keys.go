@@ -76,16 +76,16 @@ func keys() []key {
 		doc:   "Version of this file's format. Default: 1. Leave it out while devctl 0.1 must read the file.",
 		want:  "the version of the file's format, for example 1",
 		field: func(s *Spec) any { return &s.format }}
-	return slices.Concat(commonKeys(), cloudKeys(), []key{format})
+	return slices.Concat(commonKeys(), cloudKeys(), []key{serversKey, format})
 }
 
 // commonKeys returns the keys that are not specific to one provider.
 func commonKeys() []key {
 	return slices.Concat([]key{
 		{path: "devctl:provider", required: true, example: ProviderLocal,
-			doc:   "Where the environment is: containers on this machine, or a cloud.",
-			want:  "local, aws or digitalocean",
-			enum:  []string{ProviderLocal, ProviderAWS, ProviderDigitalOcean},
+			doc:   "Where the environment is: containers on this machine, your own servers, or a cloud.",
+			want:  "local, servers, aws or digitalocean",
+			enum:  []string{ProviderLocal, ProviderServers, ProviderAWS, ProviderDigitalOcean},
 			field: func(s *Spec) any { return &s.Provider }},
 		{path: "devctl:domain", example: "local.devctl.test",
 			doc:     "DNS domain of the environment. Default: the stack's name below devctl.test.",

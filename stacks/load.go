@@ -195,6 +195,8 @@ func (l *loader) value(k key, n *yaml.Node) {
 		l.text(k, n, k.path, field)
 	case *PortCIDRs:
 		*field = l.portCIDRs(k, n)
+	case *Servers:
+		*field = l.servers(k, n)
 	case *Size:
 		var size Size
 		if n.Kind != yaml.ScalarNode || size.UnmarshalText([]byte(n.Value)) != nil || size < Size(k.min) || k.wholeGiB && size%GiB != 0 {

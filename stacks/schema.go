@@ -98,6 +98,9 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 		}
 		s.AdditionalProperties = &jsonschema.Schema{Type: "array", Items: &jsonschema.Schema{Type: "string", Pattern: patternCIDR}}
 		return s
+	case *Servers:
+		describeServers(s)
+		return s
 	case *Size:
 		text.Pattern = patternSize
 		if *field > 0 {

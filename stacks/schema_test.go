@@ -81,7 +81,7 @@ func TestKeys(t *testing.T) {
 		if k.field == nil {
 			continue
 		}
-		base := map[string]string{"": local, ProviderLocal: local, ProviderAWS: awsSpec, ProviderDigitalOcean: digitaloceanSpec}[k.provider]
+		base := map[string]string{"": local, ProviderLocal: local, ProviderServers: oneServer, ProviderAWS: awsSpec, ProviderDigitalOcean: digitaloceanSpec}[k.provider]
 		if strings.HasSuffix(k.path, ".machineType") || k.path == "devctl:backups.bucket" || k.path == "devctl:endpoint.clientCidrs" || k.path == portCIDRsKey || k.path == "devctl:nodes.data.disk" {
 			base = awsSpec // not valid for local stacks
 		}
@@ -121,6 +121,8 @@ func TestKeys(t *testing.T) {
 		}
 	}
 }
+
+const oneServer = "config:\n  devctl:provider: servers\n  devctl:servers: {main-1: {ssh: root@203.0.113.1}}\n"
 
 func compileSchema(t *testing.T) *jsonschema.Schema {
 	t.Helper()

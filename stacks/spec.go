@@ -51,6 +51,7 @@ type Spec struct {
 	// Only the one for the provider is set.
 	AWS          AWS          `json:"aws,omitzero"`
 	DigitalOcean DigitalOcean `json:"digitalocean,omitzero"`
+	Servers      Servers      `json:"servers,omitempty"`
 
 	// Published are the ports of the stack's own services for clients, sorted. They are not in the stack file: package
 	// compose reads them from the Compose files. Only the firewalls of clouds need them.
@@ -335,6 +336,8 @@ func (s *Spec) fillIn() {
 	case ProviderLocal:
 		setDefault(&s.Backups.Every, "6h")
 		setDefault(&s.Backups.Keep, 28)
+	case ProviderServers:
+		s.fillInServers()
 	case ProviderAWS:
 		s.fillInCloud([]string{s.AWS.Region + "a", s.AWS.Region + "b", s.AWS.Region + "c"}, "t3.small", "t3.medium")
 		setDefault(&s.AWS.Bucket, components.Bucket(s.Stack, s.Domain))

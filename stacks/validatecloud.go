@@ -21,6 +21,8 @@ func (l *loader) validateProvider() {
 	switch l.spec.Provider {
 	case ProviderLocal:
 		l.validateLocal()
+	case ProviderServers:
+		l.validateServers()
 	case ProviderAWS:
 		l.validateCloud()
 		l.validateAWS()

@@ -29,7 +29,7 @@ import (
 )
 
 // stateFile is where the agent stores its own state.
-const stateFile = "/var/lib/devctl/agent/units.json"
+const stateFile = units.DeployedFile
 
 // ErrJoined ends Run when etcd no longer knew the node and the node has joined again. The next start continues from
 // there.

@@ -86,7 +86,7 @@ func realDeps(s session.Streams) *session.Session {
 	}
 	d.Revive = func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
 		if data == nil { // on clouds, the names of their machines and files start with the role
-			return openStack(ctx, d, spec.Stack, spec, nil, "**::main* **::"+api.DiskPrefix+"main*", nil)
+			return openStack(ctx, d, spec.Stack, spec, nil, lostMains, nil)
 		}
 		return openStack(ctx, d, spec.Stack, spec, nil, "**NodeGroup::"+string(api.RoleMain), data)
 	}
@@ -184,6 +184,9 @@ func (r replacing) Up(ctx context.Context, each func(engine.Event)) (engine.Summ
 	return r.Replace(ctx, r.node, each)
 }
 
+// lostMains matches the resources that a restore of etcd over SSH creates first.
+const lostMains = "**::main* **::" + api.DiskPrefix + "main*"
+
 // closeGrace is how long a stopped provider has to clean up.
 const closeGrace = 10 * time.Second
 
@@ -224,7 +227,9 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 		return nil, err
 	}
 	bundles := &bundle.Store{Dir: dir, Buckets: d.Buckets}
-	work := provider.Options{Cloud: cloud, Bundles: bundles}
+	own := newServers(ctx, d)
+	own.Restoring = only == lostMains
+	work := provider.Options{Cloud: cloud, Bundles: bundles, Servers: own}
 	made := make(chan *stacks.Outputs, 1)
 	if spec != nil {
 		if err = compose.Publish(spec, d.Environ()); err != nil {
@@ -238,6 +243,7 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 				return nil, err
 			}
 		}
+		own.Daemon = work.Images.Daemon.Data
 		spec.Build = provision.BuildOf(work.Images)
 		if only != "" { // the other machines keep their programs
 			last, _ := session.ReadOutputs(ctx, d, stack) // the update reports an unreadable state
@@ -271,6 +277,9 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 	if err != nil {
 		return nil, err
 	}
+	if err = survey(ctx, own, spec, opened); err != nil {
+		return nil, err
+	}
 	if spec != nil && spec.HasHostsAndZone() {
 		if err = opened.ReopenSecrets(ctx); err != nil { // for the cloud's token
 			return nil, err
@@ -286,6 +295,8 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 			return machines.Vacate(ctx, s, spec, node)
 		})
 		cloud.Healthy = upcmd.Gate(d, before, machines.WaitHealthy)
+		own.Vacate = cloud.Spare
+		own.Spare, own.Joined = upcmd.Gate(d, before, machines.WaitReplaceable), upcmd.Gate(d, before, machines.WaitJoined)
 	}
 	supervise := func(ctx context.Context) error {
 		supervised := cloud.Supervise(ctx, stack)

@@ -11,6 +11,7 @@ import (
 	"devctl/internal/clouds/aws/awsdriver"
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/servers/serversdriver"
 	"devctl/stacks"
 )
 
@@ -18,6 +19,7 @@ import (
 var drivers = map[string]driver.Driver{
 	facts.AWS:          awsdriver.Driver,
 	facts.DigitalOcean: dodriver.Driver,
+	facts.Servers:      serversdriver.Driver,
 	stacks.ProviderLocal: {Traits: driver.Traits{
 		Rolls: true, FixedWorkers: true, WorkerVolumes: true, HostImages: true, OpenPorts: true, SpecSuffices: true,
 	}},

@@ -44,6 +44,8 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
                 start a singleton, and confirm that no other node may run it (workers)
 ` + usageOfKinds() + `  ended UNIT    decide when systemd starts a unit again that has just ended
   old-logs JSON print the requested lines that the journal has deleted
+  install LAYER apply the Ignition config on the standard input (servers)
+  uninstall     remove devctl and all data of its stack (servers)
   version       print the version
 `
 
@@ -61,7 +63,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	switch {
 	case ofKind:
 		wanted = len(strings.Fields(command.Use))
-	case len(args) > 0 && (args[0] == "ended" || args[0] == "old-logs"):
+	case len(args) > 0 && (args[0] == "ended" || args[0] == "old-logs" || args[0] == "install"):
 		wanted = 2
 	case len(args) > 2 && args[0] == "fence":
 		wanted = len(args)
@@ -74,6 +76,10 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	switch args[0] {
 	case "setup":
 		run = setup
+	case "install":
+		run = func(ctx context.Context, _ getter, _ *slog.Logger) error { return installLayer(ctx, args[1]) }
+	case "uninstall":
+		run = uninstallNode
 	case "agent":
 		run = runAgent
 	case "image":

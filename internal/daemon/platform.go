@@ -26,11 +26,11 @@ type cloud interface {
 	Equip(config *controller.Config) error
 }
 
-// newCloud returns the cloud that the environment names, or nil for a local node.
+// newCloud returns the cloud that the environment names, or nil for a local node or a server.
 func newCloud(get getter) (cloud, error) {
 	p := api.Platform(get(keyPlatform))
 	c, known := clouds(get(keyRegistry))[p]
-	if !known && p != "" && p != api.PlatformLocal {
+	if !known && p != "" && p != api.PlatformLocal && p != api.PlatformServers {
 		return nil, fmt.Errorf("%s: unknown cloud %q", keyPlatform, p)
 	}
 	return c, nil

@@ -31,7 +31,11 @@ func setup(ctx context.Context, get getter, log *slog.Logger) error {
 		return err
 	}
 	var known []setting
-	if where != nil {
+	if api.Platform(get(keyPlatform)) == api.PlatformServers {
+		if known, err = installation(); err != nil {
+			return err
+		}
+	} else if where != nil {
 		founded, err := etcdmember.HasData(api.EtcdDataDir)
 		if err != nil {
 			return err

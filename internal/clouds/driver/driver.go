@@ -43,6 +43,8 @@ type Driver struct {
 	Cipher func(address string) Cipher
 	// Places finds the ranges of zones and the addresses of nodes in a state. Clouds with facts.Cloud.Zones need it.
 	Places func(saved []Resource) (ranges, addresses map[string]string)
+	// Complete adds to a spec what else only the state knows.
+	Complete func(spec *stacks.Spec, saved []Resource)
 	// Migrate returns the resources that take the place of one in an older state, with the properties that differ.
 	// It returns nil if the resource stays.
 	Migrate func(old Resource) []Resource
@@ -75,6 +77,8 @@ type Driver struct {
 type Traits struct {
 	// Rolls is set if an update replaces and deletes machines one by one, and waits for the stack before each.
 	Rolls bool
+	// InPlace is set if machines belong to the user. An update changes them, and nothing creates new ones.
+	InPlace bool
 	// FixedWorkers is set if the spec decides the names and the number of the workers.
 	FixedWorkers bool
 	// WorkerVolumes is set if volumes are on the workers' own disks, and are lost with them.

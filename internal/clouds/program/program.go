@@ -12,14 +12,16 @@ import (
 	"devctl/components/aws"
 	"devctl/components/digitalocean"
 	"devctl/components/local"
+	"devctl/components/servers"
 	"devctl/images"
 	"devctl/stacks"
 )
 
-// clouds has a constructor for each of facts.Clouds.
+// clouds has a constructor for each provider except the local one.
 var clouds = map[string]func(*stacks.Spec, components.Daemon, *images.Set, func(node string) bool) components.Cloud{
 	facts.AWS:          newAWS,
 	facts.DigitalOcean: newDigitalOcean,
+	facts.Servers:      newServers,
 }
 
 // Cloud returns the cloud of a spec for machines that run the images in set. It sends no requests and changes nothing.
@@ -35,6 +37,13 @@ func Cloud(spec *stacks.Spec, set *images.Set, bin string, keep func(node string
 	sum := sha256.Sum256(set.Daemon.Data)
 	daemon := components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: hex.EncodeToString(sum[:])}
 	return create(spec, daemon, set, keep)
+}
+
+func newServers(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ func(string) bool) components.Cloud {
+	return servers.New(servers.Options{
+		Server: func(node string) servers.Server { return servers.Server(spec.Servers[node]) },
+		Daemon: daemon, Images: set.Refs(),
+	})
 }
 
 func newAWS(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ func(string) bool) components.Cloud {

@@ -34,6 +34,8 @@ type Options struct {
 	Images *images.Set
 	// Bundles manage the Bundle resources in the clouds' modules. Without them, these resources do not exist.
 	Bundles Bundles
+	// Servers manage the resource of module servers. Without them, it does not exist.
+	Servers Servers
 }
 
 // New returns the provider.
@@ -42,6 +44,9 @@ func New(o Options) (p.Provider, error) {
 	if o.Cloud != nil {
 		resources = append(resources, infer.Resource(network{o.Cloud}), infer.Resource(image{o.Cloud, o.Images}),
 			infer.Resource(nodeGroup{o.Cloud}))
+	}
+	if o.Servers != nil {
+		resources = append(resources, infer.Resource(serverGroup{o.Servers}))
 	}
 	if o.Bundles != nil {
 		for _, cloud := range facts.Names() {

@@ -29,7 +29,12 @@ import (
 )
 
 // providerTitle returns the name of a provider in messages.
-func providerTitle(provider string) string { return cmp.Or(facts.Of(provider).Title, "Docker") }
+func providerTitle(provider string) string {
+	if clouds.Driver(provider).InPlace {
+		return "the group of servers"
+	}
+	return cmp.Or(facts.Of(provider).Title, "Docker")
+}
 
 // Options describe a preview.
 type Options struct {
@@ -189,7 +194,9 @@ func (s *Stack) serve(ctx, serving context.Context, o engine.Options, set *image
 	if s.served, err = standin.Serve(serving, options); err != nil {
 		return nil, err
 	}
-	port, _, err := provider.Serve(serving, provider.Options{Cloud: provider.Paper{}, Images: set, Bundles: provider.Paper{}})
+	port, _, err := provider.Serve(serving, provider.Options{
+		Cloud: provider.Paper{}, Images: set, Bundles: provider.Paper{}, Servers: provider.PaperServers{},
+	})
 	if err != nil {
 		return nil, err
 	}

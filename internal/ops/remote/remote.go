@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"strings"
 
-	"devctl/internal/base/lists"
+	"devctl/internal/clouds/servers/shell"
 )
 
 // user is the user of Fedora CoreOS that may become root.
@@ -20,6 +19,8 @@ type Machine struct {
 	// ID is the cloud's ID of the machine. A new machine can get the address of an old one, but has another key.
 	ID      string
 	Address string // host, or host:port
+	// Own takes their place for the user's own server, see shell.Host. The user's SSH config then decides about its key.
+	Own string
 }
 
 // Session is where a command runs, and with which streams.
@@ -58,15 +59,22 @@ func Exec(ctx context.Context, s Session, argv []string) (exit int, err error) {
 
 // args returns the arguments of ssh. The remote shell gets each word of argv as it is.
 func (s Session) args(argv []string) []string {
+	if s.Own != "" {
+		terminal := "-T"
+		if s.Terminal {
+			terminal = "-t"
+		}
+		return append([]string{terminal}, shell.Host{Target: s.Own}.Args(argv...)...)
+	}
 	args := s.options(s.Machine)
 	if s.Via.Address != "" {
 		jump := append([]string{"ssh"}, s.options(s.Via)...)
-		args = append(args, "-o", "ProxyCommand="+quote(append(jump, "-W", "[%h]:%p", target(s.Via))))
+		args = append(args, "-o", "ProxyCommand="+shell.Quote(append(jump, "-W", "[%h]:%p", target(s.Via))))
 	}
 	if s.Terminal {
 		args = append(args, "-t")
 	}
-	return append(args, target(s.Machine), "--", quote(append([]string{"sudo", "--"}, argv...)))
+	return append(args, target(s.Machine), "--", shell.Quote(append([]string{"sudo", "--"}, argv...)))
 }
 
 // options makes SSH remember the key of a machine, and not of an address. SSH gives up on a machine that does not respond.
@@ -78,9 +86,3 @@ func (s Session) options(m Machine) []string {
 }
 
 func target(m Machine) string { return "ssh://" + user + "@" + m.Address }
-
-// quote returns the words as text that a shell splits into the same words.
-func quote(words []string) string {
-	out := lists.Map(words, func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" })
-	return strings.Join(out, " ")
-}

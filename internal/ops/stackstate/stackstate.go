@@ -118,6 +118,9 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 			current = append(current, resourceOf(r))
 		}
 	}
+	if complete := clouds.Driver(spec.Provider).Complete; complete != nil {
+		complete(spec, current)
+	}
 	if places := clouds.Driver(spec.Provider).Places; places != nil {
 		ranges, addresses := places(current)
 		spec.Keep(ranges, addresses, allowed)

@@ -1,0 +1,29 @@
+package ignition
+
+import (
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/units"
+)
+
+// podmanDebian chooses among the alternatives of Debian's package. It continues the section [engine].
+const podmanDebian = "runtime = \"crun\"\n[network]\nnetwork_backend = \"netavark\"\n"
+
+// addServer adds what an existing Debian server needs to a role's config. devctl uploads the daemon itself.
+func addServer(out *config, c RoleConfig) error {
+	i := slices.IndexFunc(c.Downloads, func(d Download) bool { return d.Path == api.Daemon })
+	if i < 0 {
+		return fmt.Errorf("%s is not in the downloads", api.Daemon)
+	}
+	out.Storage.Directories = slices.Concat(out.Storage.Directories, []directory{
+		{api.SnapshotsDir, 0o700}, {api.VolumesDir, 0o755},
+	})
+	out.Storage.Files = append(out.Storage.Files,
+		newFile(units.DaemonSumFile, 0o644, c.Downloads[i].Source.SHA256+"\n"),
+		newFile(podmanFile, 0o644, podmanDefaults+podmanVolumes+podmanDebian),
+		newFile(swapFile, 0o644, swapOff),
+	)
+	return nil
+}

@@ -1,0 +1,222 @@
+package servers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"devctl/internal/base/lists"
+)
+
+// update is one run of Converge.
+type update struct {
+	*Cloud
+	Group
+	log   func(string)
+	found map[string]report
+
+	mu    sync.Mutex
+	state State
+}
+
+// Converge brings all servers that answer to their desired state. It returns how far it got, even with an error.
+func (c *Cloud) Converge(ctx context.Context, g Group, last State, log func(string)) (State, error) {
+	defer c.reports.Clear()
+	u := &update{Cloud: c, Group: g, log: log, found: c.inspectAll(ctx, g.Servers)}
+	u.state = State{Installed: slices.Clone(last.Installed), Applied: map[string]string{}, Formed: last.Formed}
+	maps.Copy(u.state.Applied, last.Applied)
+	for _, r := range u.found { // a killed update has not saved its state
+		u.state.Formed = u.state.Formed || r.applied().Node != ""
+	}
+	err := u.run(ctx)
+	return u.state, err
+}
+
+func (u *update) run(ctx context.Context) error {
+	present := lists.Filter(u.Servers, func(s Server) bool { return !u.found[s.Name].away() })
+	added := lists.Filter(present, func(s Server) bool { return u.found[s.Name].applied().Node == "" })
+	// A new server may fail here, so no old one goes before.
+	if err := together(ctx, added, u.installPackages); err != nil {
+		return err
+	}
+	if err := u.oneByOne(ctx, leaving(u.Servers, u.state.Installed), u.remove); err != nil {
+		return err
+	}
+	if err := together(ctx, present, u.prepare); err != nil {
+		return err
+	}
+	if !u.state.Formed || u.Restoring { // the first members of etcd wait for each other
+		err := together(ctx, added, u.start)
+		u.state.Formed = u.state.Formed || err == nil
+		return err
+	}
+	// A server that an earlier update has left halfway comes first, because the others must wait for it.
+	var broken, outdated []Server
+	for _, s := range present {
+		switch u.found[s.Name].applied().Node {
+		case "":
+		case u.Wanted().Node:
+			u.finished(s)
+		case unfinished:
+			broken = append(broken, s)
+		default:
+			outdated = append(outdated, s)
+		}
+	}
+	if err := u.oneByOne(ctx, slices.Concat(broken, added), u.start); err != nil {
+		return err
+	}
+	if len(outdated) > 0 && len(u.Servers) > 1 && 2*(len(present)-1) <= len(u.Servers) {
+		return fmt.Errorf("cannot restart devctl on %s, because etcd would lose its quorum: bring back or replace %s; "+
+			"`devctl deploy` still works", names(outdated), names(leaving(present, u.Servers)))
+	}
+	return u.oneByOne(ctx, outdated, u.upgrade)
+}
+
+// prepare gives a server everything that interrupts nothing.
+func (u *update) prepare(ctx context.Context, s Server) error {
+	has, wanted := u.found[s.Name].applied(), u.Wanted()
+	if err := claim(ctx, u.StackID, s); err != nil {
+		return err
+	}
+	u.mu.Lock()
+	u.state.Installed = append(slices.DeleteFunc(u.state.Installed, s.is), s)
+	u.mu.Unlock()
+	if has.Node == "" {
+		if err := uploadDaemon(ctx, s, u.Daemon); err != nil {
+			return err
+		}
+	}
+	if has.Network != wanted.Network {
+		u.log(s.Name + ": setting up the network and the firewall")
+		if err := track(ctx, s, partNetwork, wanted.Network, func() error { return connect(ctx, u.Group, s) }); err != nil {
+			return err
+		}
+	}
+	if has.Images == wanted.Images {
+		return nil
+	}
+	return track(ctx, s, partImages, wanted.Images, func() error { return u.Cloud.Images(ctx, s, u.Group.Images, u.log) })
+}
+
+// upgrade restarts the changed parts of a node, as soon as the others can do without it.
+func (u *update) upgrade(ctx context.Context, s Server) error {
+	if len(u.Servers) > 1 {
+		if err := u.pass(ctx, u.Spare, s); err != nil {
+			return err
+		}
+	}
+	if err := note(ctx, s, partNode, unfinished); err != nil {
+		return err
+	}
+	return u.start(ctx, s)
+}
+
+// start installs the node's config, and waits until the node works.
+func (u *update) start(ctx context.Context, s Server) error {
+	u.log(s.Name + ": starting")
+	err := track(ctx, s, partNode, u.Wanted().Node, func() error {
+		if err := uploadDaemon(ctx, s, u.Daemon); err != nil {
+			return err
+		}
+		if err := installNode(ctx, u.Group, s, u.state.Formed); err != nil || u.Restoring {
+			return err
+		}
+		waiting, cancel := u.untilStop(ctx)
+		defer cancel()
+		if err := awaitUnits(waiting, s); err != nil {
+			return err
+		}
+		return u.pass(ctx, u.Joined, s)
+	})
+	if err == nil {
+		u.finished(s)
+		u.log(s.Name + ": ready")
+	}
+	return err
+}
+
+func (u *update) finished(s Server) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.state.Applied[s.Name] = u.Wanted().String()
+}
+
+// remove takes a server out of the stack. If it does not answer, the stack only forgets it.
+func (u *update) remove(ctx context.Context, s Server) error {
+	if err := u.pass(ctx, u.Vacate, s); err != nil {
+		return err
+	}
+	if err := u.release(ctx, u.StackID, s, u.log); err != nil {
+		return err
+	}
+	u.state.Installed = slices.DeleteFunc(u.state.Installed, s.is)
+	delete(u.state.Applied, s.Name)
+	return nil
+}
+
+// pass waits at a gate, if there is a running stack to ask.
+func (u *update) pass(ctx context.Context, gate Gate, s Server) error {
+	if gate == nil || !u.state.Formed || u.Restoring {
+		return nil
+	}
+	ctx, cancel := u.untilStop(ctx)
+	defer cancel()
+	return gate(ctx, s.Identity)
+}
+
+var errInterrupted = errors.New("interrupted")
+
+func (c *Cloud) untilStop(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-c.Stop:
+			cancel(errInterrupted)
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+func (c *Cloud) oneByOne(ctx context.Context, servers []Server, do step) error {
+	for i, s := range servers {
+		select {
+		case <-c.Stop:
+			return fmt.Errorf("%w; not started: %s", errInterrupted, names(servers[i:]))
+		default:
+		}
+		if err := do.on(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func together(ctx context.Context, servers []Server, do step) error {
+	failures := make([]error, len(servers))
+	var running sync.WaitGroup
+	for i, s := range servers {
+		running.Go(func() { failures[i] = do.on(ctx, s) })
+	}
+	running.Wait()
+	return errors.Join(failures...)
+}
+
+// Refresh returns State.Applied as the servers report it. Those that do not answer keep their last value.
+func (c *Cloud) Refresh(ctx context.Context, stackID string, last State) map[string]string {
+	applied, installed := map[string]string{}, lists.Map(last.Installed, c.retarget)
+	reports := c.inspectAll(ctx, installed)
+	for _, s := range installed {
+		switch r := reports[s.Name]; {
+		case r.err != nil && last.Applied[s.Name] != "":
+			applied[s.Name] = last.Applied[s.Name]
+		case r.runs(stackID, s) && r.applied().Node != "":
+			applied[s.Name] = r.applied().String()
+		}
+	}
+	return applied
+}

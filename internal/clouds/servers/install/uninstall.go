@@ -1,0 +1,91 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"syscall"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/units"
+)
+
+// ownFolders contain only devctl's files and the stack's data.
+var ownFolders = []string{
+	"/etc/devctl", "/var/lib/devctl", "/var/lib/devctl-firewall", api.VolumesDir, "/run/devctl", units.NetworkDir,
+}
+
+// Uninstall removes devctl's units, containers and files, with all data. Debian's packages stay.
+func (m Machine) Uninstall(ctx context.Context) error {
+	r, err := m.readRecord(Node)
+	if err != nil {
+		return err
+	}
+	if err := m.stopAll(ctx, r); err != nil {
+		return err
+	}
+	network, err := m.readRecord(Network)
+	if err != nil {
+		return err
+	}
+	if err := m.retire(ctx, network.Units); err != nil {
+		return err
+	}
+	if err := m.remove(slices.Concat(r.Files, network.Files, ownFolders, []string{units.NetworkSocket})...); err != nil {
+		return err
+	}
+	for _, folder := range slices.Backward(union(r.Folders, network.Folders)) {
+		_ = os.Remove(m.path(folder)) // it stays if others have added files
+	}
+	if err := m.Run(ctx, "systemctl", "daemon-reload"); err != nil {
+		return err
+	}
+	return m.remove(api.Daemon, Dir)
+}
+
+func (m Machine) stopAll(ctx context.Context, r record) error {
+	if len(r.Units) == 0 {
+		return nil
+	}
+	if err := m.retire(ctx, []string{units.AgentName}); err != nil { // it would start the others again
+		return err
+	}
+	deployed, err := m.deployedUnits()
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(m.retire(ctx, deployed), m.retire(ctx, r.Units)); err != nil {
+		return err
+	}
+	if err := m.Run(ctx, units.Podman, "rmi", "--all", "--force"); err != nil { // with their containers
+		return err
+	}
+	return m.remove(podmanDatabases...)
+}
+
+// retire stops and deletes those of the units that exist.
+func (m Machine) retire(ctx context.Context, names []string) error {
+	names = lists.Filter(names, func(unit string) bool { return m.exists(unitFile(unit)) })
+	if err := errors.Join(m.systemctl(ctx, "stop", names...), m.systemctl(ctx, "disable --no-reload", names...)); err != nil {
+		return err
+	}
+	_ = m.systemctl(ctx, "reset-failed", names...) // systemd has already forgotten those that stopped cleanly
+	for _, unit := range names {
+		if err := m.remove(unitFile(unit)+".d", unitFile(unit)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// remove deletes files and folders. A folder at which the user has mounted a disk only loses its content.
+func (m Machine) remove(names ...string) error {
+	for _, name := range names {
+		if err := os.RemoveAll(m.path(name)); err != nil && !errors.Is(err, syscall.EBUSY) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+package servers
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"devctl/api"
+	"devctl/internal/clouds/servers/install"
+)
+
+// Destroy removes devctl and the stack's data from all servers. It changes nothing unless all in the spec answer.
+func (c *Cloud) Destroy(ctx context.Context, stackID string, installed []Server, log func(string)) error {
+	defer c.reports.Clear()
+	reports := c.inspectAll(ctx, installed)
+	for _, s := range installed {
+		if err := reports[s.Name].err; err != nil && c.Targets[s.Name] == s.SSH {
+			return fmt.Errorf("%s: %w; if it is lost, delete it from devctl:servers, and try again", s.Name, err)
+		}
+	}
+	return together(ctx, installed, func(ctx context.Context, s Server) error {
+		if moved := c.retarget(s); c.inspect(ctx, moved.SSH).runs(stackID, s) {
+			s = moved
+		}
+		return c.release(ctx, stackID, s, log)
+	})
+}
+
+// retarget returns a server of the state with its SSH target in the spec.
+func (c *Cloud) retarget(s Server) Server {
+	s.SSH = cmp.Or(c.Targets[s.Name], s.SSH)
+	return s
+}
+
+// An installation may have stopped before it had the daemon.
+const uninstallScript = lock + `if [ -x ` + api.Daemon + ` ]; then ` + api.Daemon + ` uninstall; fi
+rm -rf ` + install.Dir + ` ` + api.Daemon + `.new`
+
+// release uninstalls a node. It leaves a machine alone that has become something else.
+func (c *Cloud) release(ctx context.Context, stackID string, s Server, log func(string)) error {
+	switch r := c.inspect(ctx, s.SSH); {
+	case r.err != nil:
+		c.Warn("%s does not answer, so it keeps the data and keys of %s. If it comes back, run `devctld uninstall` on it.",
+			s.SSH, s.Name)
+	case r.runs(stackID, s):
+		if _, err := s.Host().Script(ctx, nil, uninstallScript); err != nil {
+			return fmt.Errorf("uninstall: %w", err)
+		}
+	}
+	log(s.Name + ": removed")
+	return ctx.Err()
+}

@@ -1,0 +1,137 @@
+package servers
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	_ "embed"
+	"errors"
+	"fmt"
+	"time"
+
+	"devctl/api"
+	"devctl/ignition"
+	"devctl/internal/base/backoff"
+	"devctl/internal/clouds/servers/install"
+	"devctl/internal/clouds/servers/shell"
+	"devctl/units"
+)
+
+// step changes one server. It can be repeated.
+type step func(context.Context, Server) error
+
+// attempts is how often a step starts if its connection breaks.
+const attempts = 4
+
+func (do step) on(ctx context.Context, s Server) error {
+	retry := backoff.Backoff{Min: time.Second, Max: 10 * time.Second}
+	for attempt := 1; ; attempt++ {
+		err := do(ctx, s)
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, shell.ErrUnreachable) || attempt == attempts || retry.Wait(ctx) != nil {
+			return fmt.Errorf("%s: %w", s.Name, err)
+		}
+	}
+}
+
+// lock waits for a script whose connection broke, and which still runs.
+const lock = "exec 9</usr/local/bin; flock --verbose --wait 900 9 >/dev/null\n"
+
+//go:embed packages.sh
+var packagesScript string
+
+func (u *update) installPackages(ctx context.Context, s Server) error {
+	u.log(s.Name + ": installing Debian's packages")
+	if _, err := s.Host().Script(ctx, nil, lock+packagesScript); err != nil {
+		return fmt.Errorf("install packages with apt: %w", err)
+	}
+	return nil
+}
+
+const claimScript = lock + `file=` + install.OwnerFile + `
+if [ ! -e $file ]; then mkdir -p ${file%/*}; echo "$1" >$file.new; sync $file.new; mv $file.new $file; fi
+[ "$(cat $file)" = "$1" ] || { echo "another node has been installed there since the preview" >&2; exit 1; }`
+
+// claim marks a machine as this server, unless it is another one.
+func claim(ctx context.Context, stackID string, s Server) error {
+	owner := fmt.Sprintf("STACK=%s\nSTACK_ID=%s\nNODE=%s\nMACHINE=%s", s.Stack, stackID, s.Name, s.Machine)
+	_, err := s.Host().Script(ctx, nil, claimScript, owner)
+	return err
+}
+
+// unfinished is the hash of a part while it changes.
+const unfinished = "unfinished"
+
+// track changes a part of a server, and records that there.
+func track(ctx context.Context, s Server, part, hash string, change func() error) error {
+	if err := change(); err != nil {
+		return err
+	}
+	return note(ctx, s, part, hash)
+}
+
+func note(ctx context.Context, s Server, part, hash string) error {
+	_, err := s.Host().Script(ctx, nil, `cd "$1"; echo "$2=$3" >new; sync new; mv new "applied-$2"`, install.Dir, part, hash)
+	return err
+}
+
+// The script takes no lock, because after a broken connection it may wait for its input for hours.
+const uploadScript = `rm -f "$1.new"; gzip -d >"$1.new"; echo "$2  $1.new" | sha256sum --check --quiet >&2
+chmod 755 "$1.new"; sync "$1.new"; mv "$1.new" "$1"`
+
+// uploadDaemon replaces devctld if it differs. Running processes keep the old one.
+func uploadDaemon(ctx context.Context, s Server, daemon []byte) error {
+	sum := fmt.Sprintf("%x", sha256.Sum256(daemon))
+	has, err := s.Host().Script(ctx, nil, `sha256sum "$1" 2>/dev/null | cut -c 1-64`, api.Daemon)
+	if err != nil || has == sum {
+		return err
+	}
+	var packed bytes.Buffer
+	packer, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // neither the level nor a buffer can fail
+	_, _ = packer.Write(daemon)
+	_ = packer.Close()
+	if _, err := s.Host().Script(ctx, &packed, uploadScript, api.Daemon, sum); err != nil {
+		return fmt.Errorf("upload devctld: %w", err)
+	}
+	return nil
+}
+
+const installScript = "config=$(cat)\n" + lock + `printf %s "$config" | ` + api.Daemon + ` install "$1"`
+
+// apply installs the Ignition config of a layer. It does not wait for new units to start.
+func apply(ctx context.Context, s Server, layer string, config []byte) error {
+	_, err := s.Host().Script(ctx, bytes.NewReader(config), installScript, layer)
+	return err
+}
+
+func installNode(ctx context.Context, g Group, s Server, formed bool) error {
+	etcd := ignition.EtcdNew
+	if formed {
+		etcd = ignition.EtcdJoin
+	}
+	config, err := ignition.Machine([]byte(g.Config), []byte(g.Secrets), s.Identity, etcd)
+	if err != nil {
+		return err
+	}
+	return apply(ctx, s, install.Node, config)
+}
+
+const awaitScript = `end=$(($(date +%s) + 300))
+for unit; do
+	until systemctl --quiet is-active "$unit"; do
+		if [ "$(date +%s)" -gt $end ]; then
+			echo "$unit has not started in 5 minutes:" >&2
+			journalctl --quiet --boot --lines=15 --output=cat --unit="$unit" --unit=devctl-setup --unit='devctl-image-*' >&2
+			exit 1
+		fi
+		sleep 0.5
+	done
+done`
+
+func awaitUnits(ctx context.Context, s Server) error {
+	_, err := s.Host().Script(ctx, nil, awaitScript, units.EtcdName, units.EtcdGateName, units.ControllerName, units.AgentName)
+	return err
+}
