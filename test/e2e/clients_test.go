@@ -51,6 +51,12 @@ func persistent(o *redis.ClusterOptions) {
 	o.MaxRedirects, o.DialTimeout, o.ReadTimeout = 20, time.Minute, time.Minute
 }
 
+// unhurried spreads a client's retries over more than a second, as docs/guides/clients.md advises. After a handover, a
+// member of Redis may answer CLUSTERDOWN for that long.
+func unhurried(o *redis.ClusterOptions) {
+	o.MinRetryBackoff, o.MaxRetryBackoff = 250*time.Millisecond, 500*time.Millisecond
+}
+
 // strict returns a patient client that knows the shards. Only for this, it needs the endpoint, which may move on a busy machine.
 func (s *stack) strict(t *testing.T) *redis.ClusterClient {
 	t.Helper()
@@ -80,7 +86,7 @@ func pace() time.Duration {
 	if soaking() {
 		return 5 * time.Millisecond
 	}
-	return 20 * time.Millisecond
+	return 50 * time.Millisecond
 }
 
 // startTraffic calls op with 0, 1, … until the traffic is stopped or the test ends.

@@ -70,7 +70,7 @@ func (r release) upgrade(t *testing.T) {
 		t.Error("no node runs Redis")
 	}
 
-	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t), "upgrade-"))
+	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t, unhurried), "upgrade-"))
 	stop := func() {}
 	if r.services {
 		stop = mixedLoad(t, endpoint)
@@ -85,6 +85,7 @@ func (r release) upgrade(t *testing.T) {
 	}
 
 	readBack(t, s.client(t), "before")
+	writeAndReadBack(t, s.client(t), "after")
 	users.check(t, s)
 	if r.services {
 		waitForPage(t, endpoint+":8082/note", "kept")
