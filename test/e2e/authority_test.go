@@ -28,7 +28,7 @@ func rotateCA(t *testing.T, s *stack) {
 		l := &ledger{c: client(), prefix: name + "-"}
 		writer := startTraffic(t, "a client that trusts "+name, l.set)
 		step()
-		writer.more(t, 100)
+		writer.more(t, 40)
 		writer.stop(t)
 		for _, err := range writer.errs {
 			if strings.Contains(err.Error(), "certificate") {

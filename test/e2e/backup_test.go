@@ -30,6 +30,7 @@ func backUpAndRestore(t *testing.T, s *stack) {
 	if soaking() {
 		total = 1_000_000
 	}
+	s.lean(t)
 	s.editSpec(t, "maxmemory: 64MiB", "maxmemory: 256MiB")
 	s.must(t, "up", "--yes")
 	docker(t, "kill", "devctl-"+s.name+"-backup-store") // the supervisor starts it again

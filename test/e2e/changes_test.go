@@ -13,7 +13,7 @@ import (
 )
 
 // TestChanges previews changes of a running stack and applies a saved plan. It checks that up refuses an outdated plan. Then
-// it changes the number of main nodes, and replaces all nodes.
+// it changes the number of main nodes.
 func TestChanges(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eprev", "198.18.76.0/24")
@@ -45,7 +45,9 @@ func TestChanges(t *testing.T) {
 	})
 	t.Run("what has moved on", func(t *testing.T) { movedOn(t, s, secrets) })
 	s.step(t, "more main nodes, then fewer", func(t *testing.T, s *stack) { moreMains(t, s, secrets) })
-	s.step(t, "all nodes, one by one", replaceAll)
+	if soaking() { // TestUpgrade checks the same roll
+		s.step(t, "all nodes, one by one", replaceAll)
+	}
 }
 
 // previewed checks that the preview of a change contains these texts and no secrets.

@@ -30,6 +30,7 @@ import (
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/imageload"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // Three files as users write them for `docker compose`.
@@ -62,7 +63,7 @@ secrets:
 	databasesFile = `x-database: &database
   image: ${REDIS_IMAGE:-redis:7}
   restart: on-failure
-  command: --port 5432 --protected-mode no --dir /var/lib/redis
+  command: redis-server --port 5432 --protected-mode no --dir /srv
   expose:
     - 5432
   healthcheck:
@@ -74,7 +75,7 @@ services:
     <<: *database
     container_name: orders-db
     volumes:
-      - orders_data:/var/lib/redis
+      - orders_data:/srv
   users:
     <<: *database
     depends_on:
@@ -139,11 +140,13 @@ func TestCompose(t *testing.T) {
 	s := newStack(t, "e2ecompose", "198.18.71.0/24")
 	const web, private = "http://198.18.71.10:8080", "http://198.18.71.10:8081"
 	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
-	s.must(t, "up", "--yes") // it builds the image with Redis
+	s.withOneMain(t)
+	s.serve(t, database)
+	s.must(t, "up", "--yes")
+	s.step(t, "a database", changeDatabase)
 	machines := s.complete(t)
 
-	s.serve(t, siteFile)
+	s.write(t, "stacks/team.yaml", siteFile)
 	s.editSpec(t, "[team.yaml]", "[team.yaml, databases.yaml, monitor.yaml]")
 	var many strings.Builder // more than etcd changes at a time by default
 	for i := range 150 {
@@ -152,7 +155,7 @@ func TestCompose(t *testing.T) {
 	for name, content := range map[string]string{
 		"many.env": many.String(), "databases.yaml": databasesFile, "monitor.yaml": monitorFile, "changes.yaml": changesFile,
 		"common.yaml": "services:\n  tool:\n    image: ${REDIS_IMAGE:-redis:7}\n    labels: {team: ops}\n",
-		".env":        "REDIS_IMAGE=" + newestImage(t, "localhost/devctl/redis"),
+		".env":        "REDIS_IMAGE=" + program.Shell(t, "redis-server", "redis-cli"),
 		"web.env":     "TOKEN=hidden-variable", "password.txt": "hidden-file", "note.txt": "hello", "web/note": "first",
 		"web/Dockerfile": "FROM scratch\nCOPY app /site\nCOPY note /data/note\nEXPOSE 8080\nENTRYPOINT [\"/site\"]\n",
 	} {

@@ -2,13 +2,15 @@ package e2e
 
 import "testing"
 
-// TestContainers has the steps that only need the smallest stack. Each one deploys its own stacks/team.yaml.
+// TestContainers has the steps that only need the smallest stack. Each one runs `up` with its own stacks/team.yaml, so
+// it also works alone.
 func TestContainers(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2econtainers", "198.18.143.0/24")
 	s.small(t)
-	s.must(t, "up", "--yes")
-	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
+	s.withPages(t)
+	s.serve(t, "")
+	s.step(t, "operating services", operateServices)
 	s.step(t, "mounts", mountFiles)
 	s.step(t, "commands through the controllers", commandsThroughControllers)
 }

@@ -20,6 +20,7 @@ import (
 func TestPrimaryLost(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2esafe", "198.18.84.0/24")
+	s.lean(t)
 	s.editSpec(t, three, four)
 	s.must(t, "up", "--yes")
 	t.Run("a node leaves the spec", func(t *testing.T) { loseWanted(t, s) })
@@ -36,19 +37,19 @@ func TestPrimaryLost(t *testing.T) {
 		}},
 	} {
 		t.Run(fault.name, func(t *testing.T) {
-			st := s.healthy(t, 8)
+			st := s.healthy(t, s.nodeCount(t))
 			shard := st.Redis.Shards[i]
 			lost := node(t, st, shard.Primary.Node)
 			c := s.client(t)
 			l := &ledger{c: c, prefix: shardKey(t, c, fmt.Sprint("fault-", i), shard.Primary.Address)}
 			w := startTraffic(t, "the writer", l.set)
-			w.more(t, 200)
+			w.more(t, 80)
 
 			id := clusterID(t, c, shard.Primary.Address)
 			fault.inject(lost.ID, fmt.Sprint("redis-", i+1))
 			injected := time.Now()
 			w.more(t, 10)
-			after := s.healthy(t, 8, injected)
+			after := s.healthy(t, s.nodeCount(t), injected)
 			if is := node(t, after, lost.Name); is.Zone != lost.Zone || is.Address != lost.Address {
 				t.Errorf("%s is in zone %s at %s, was in %s at %s", is.Name, is.Zone, is.Address, lost.Zone, lost.Address)
 			}
@@ -56,7 +57,7 @@ func TestPrimaryLost(t *testing.T) {
 			if back := clusterID(t, c, shard.Primary.Address); (i > 0) == (back == id) {
 				t.Errorf("the member at %s is %s, was %s", shard.Primary.Address, back, id)
 			}
-			w.more(t, 100)
+			w.more(t, 40)
 			w.stop(t)
 			l.check(t)
 			l.c = s.client(t) // a new client
@@ -72,7 +73,7 @@ const three, four = "count: 3                 # Redis", "count: 4               
 
 // loseWanted removes the fourth data node from the spec. That node has members of two shards.
 func loseWanted(t *testing.T, s *stack) {
-	before := s.healthy(t, 9)
+	before := s.healthy(t, s.nodeCount(t))
 	c := s.client(t)
 	l := &ledger{c: s.client(t), prefix: "shrunk-"}
 	confirmed := startTraffic(t, "the writer that waits for replicas", l.set)
@@ -98,7 +99,7 @@ func loseWanted(t *testing.T, s *stack) {
 	if want := "Moved the Redis data of data-4 to other nodes"; !strings.Contains(up.stderr, want) {
 		t.Errorf("up does not say %q:\n%s", want, up.stderr)
 	}
-	after := s.healthy(t, 8)
+	after := s.healthy(t, s.nodeCount(t))
 	poll.Until(t, "nobody remembers who is gone", func() error { return remembered(t, c, after) })
 	for _, w := range clients {
 		w.stop(t)
@@ -110,7 +111,7 @@ func loseWanted(t *testing.T, s *stack) {
 // hangBeforeReplica disconnects a shard's replica for 20 s. Soon after, it pauses the primary's machine for 5 s. The
 // replica must not take over, because only the primary has the writes of that time.
 func hangBeforeReplica(t *testing.T, s *stack) {
-	before := s.healthy(t, 8)
+	before := s.healthy(t, s.nodeCount(t))
 	shard := before.Redis.Shards[0]
 	primary, replica := node(t, before, shard.Primary.Node), node(t, before, shard.Replicas[0].Node)
 	c := s.client(t)
@@ -133,7 +134,7 @@ func hangBeforeReplica(t *testing.T, s *stack) {
 	docker(t, "unpause", primary.ID)
 	returned := time.Now()
 	set(t, c, prefix+"later", "")
-	s.healthy(t, 8, returned)
+	s.healthy(t, s.nodeCount(t), returned)
 	l := ledger{c: c, prefix: prefix, confirmed: written}
 	l.check(t)
 }

@@ -25,14 +25,9 @@ const database = `services:
 volumes: {data: , copy: }
 `
 
-// TestDatabase changes a service with a volume. Two of its containers never run at once.
-func TestDatabase(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2edatabase", "198.18.51.0/24")
-	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
-	s.serve(t, database)
-	s.must(t, "up", "--yes")
+// changeDatabase changes a service with a volume on a stack that runs the file database. Two of its
+// containers never run at once.
+func changeDatabase(t *testing.T, s *stack) {
 	s.must(t, "exec", "db", "--", "/app", "note", "kept")
 	page, first := "http://"+s.endpoint()+":8080/note", home(t, s.healthy(t, 3), "app-db-1.service")
 	change := func(t *testing.T, pairs ...string) {

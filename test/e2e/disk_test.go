@@ -23,13 +23,14 @@ import (
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2edisk", "198.18.61.0/24")
+	s.withOneWorker(t)
 	s.must(t, "up", "--yes")
-	st := s.healthy(t, 8)
+	st := s.healthy(t, s.nodeCount(t))
 	first := st.Redis.Shards[0]
 	home, spare := node(t, st, first.Primary.Node), node(t, st, first.Replicas[0].Node)
 	for _, n := range []api.NodeStatus{home, spare} {
 		ownDisk(t, n, "redis-1")
-		st = s.healthy(t, 8, time.Now())
+		st = s.healthy(t, s.nodeCount(t), time.Now())
 	}
 	first = st.Redis.Shards[0] // from now on the primary belongs on its current node
 	home, spare = node(t, st, first.Primary.Node), node(t, st, first.Replicas[0].Node)
@@ -93,7 +94,7 @@ func TestDiskFull(t *testing.T) {
 	t.Run("a main node's is full: etcd continues without it", func(t *testing.T) {
 		n := node(t, st, "main-2")
 		ownDisk(t, n, "etcd")
-		s.healthy(t, 8)
+		s.healthy(t, s.nodeCount(t))
 		s.waitStatus(t, "status tells what is wrong", func(st api.Status) error {
 			if len(st.Missing) > 0 {
 				return fmt.Errorf("%s is missing", st.Missing[0].Name)
@@ -110,7 +111,7 @@ func TestDiskFull(t *testing.T) {
 			return fmt.Errorf("units %+v", units)
 		})
 		room(t, n, "etcd", 256)
-		s.healthy(t, 8, time.Now())
+		s.healthy(t, s.nodeCount(t), time.Now())
 	})
 	for _, w := range others {
 		w.faultless(t)
@@ -181,7 +182,7 @@ func (s *stack) healthyAgain(t *testing.T, primary string) {
 	t.Helper()
 	begun := time.Now()
 	s.waitStatus(t, "the primary is back where it belongs", leads(primary))
-	s.healthy(t, 8, begun)
+	s.healthy(t, s.nodeCount(t), begun)
 }
 
 // leads returns a check that the first shard's primary is on a node.

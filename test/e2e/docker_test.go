@@ -162,8 +162,9 @@ func TestDockerDiesHalfWay(t *testing.T) {
 	s := newStack(t, "e2edocker", "198.18.83.0/24")
 	s.env = append(s.env, "DOCKER_HOST=unix://"+f.socket)
 	s.withoutRedis(t)
+	s.lean(t)
 
-	for _, m := range moments(t, s, 5)[1:4] {
+	for _, m := range moments(t, s, s.nodeCount(t))[1:4] {
 		t.Run("when "+m.name, func(t *testing.T) {
 			p := s.start(t, "up", "--yes")
 			p.until(m.name, func() bool { return m.reached(p) })
@@ -183,5 +184,6 @@ func TestDockerDiesHalfWay(t *testing.T) {
 		})
 	}
 	s.must(t, "up", "--yes")
-	s.healthy(t, 5)
+	s.healthy(t, s.nodeCount(t))
+	s.step(t, "destroy without state and spec", destroyWithoutStateAndSpec)
 }

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // dockerd is a separate Docker that the test can kill. It runs in a separate network namespace, so it cannot change the
@@ -118,10 +120,28 @@ func (d *dockerd) end(signal syscall.Signal) {
 	_ = os.Remove(file) // the next dockerd would think that containerd still runs until init has reaped it
 }
 
+// builtImages returns the images of this checkout that every stack needs, and all with these further names. It leaves
+// out those that this machine has not built.
+func builtImages(t *testing.T, more ...string) []string {
+	t.Helper()
+	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	list := []string{"images", "--format={{.Repository}}:{{.Tag}}"}
+	for _, ref := range append(set.Refs(), set.Base.Ref, set.Node.Ref) {
+		list = append(list, "--filter=reference="+ref)
+	}
+	for _, name := range more {
+		list = append(list, "--filter=reference=localhost/devctl/"+name)
+	}
+	return strings.Fields(docker(t, list...))
+}
+
 // load copies the machine's devctl images, so that devctl does not need to build them.
 func (d *dockerd) load() {
 	d.t.Helper()
-	images := strings.Fields(docker(d.t, "images", "--format", "{{.Repository}}:{{.Tag}}", "--filter", "reference=localhost/devctl/*"))
+	images := builtImages(d.t)
 	if len(images) == 0 {
 		return
 	}
@@ -170,9 +190,10 @@ func TestDockerRestarted(t *testing.T) {
 	t.Parallel()
 	d := newDockerd(t) // before the stack, because the cleanup destroys the stack through it
 	s := newStack(t, "e2edockerd", "198.18.82.0/24")
+	s.withOneWorker(t)
 	s.env, s.within = append(s.env, "DOCKER_HOST="+d.host()), d.inside()
 	s.must(t, "up", "--yes")
-	before := s.healthy(t, 8)
+	before := s.healthy(t, s.nodeCount(t))
 	names := []string{"one", "two", "three", "four", "five", "six"} // keys of all shards
 	send := func(t *testing.T, words ...string) (r result) {
 		t.Helper()
@@ -197,6 +218,9 @@ func TestDockerRestarted(t *testing.T) {
 		{"it cannot start its containers again", syscall.SIGTERM, true},
 	} {
 		t.Run(fault.name, func(t *testing.T) {
+			if fault.name == "stopped" && !soaking() {
+				t.Skip("TestDockerInVM stops Docker too: run `make soak`")
+			}
 			d.end(fault.signal)
 			if fault.lost {
 				d.lose(before)
@@ -205,7 +229,7 @@ func TestDockerRestarted(t *testing.T) {
 			d.start()
 			answers := time.Now()
 			note(t, "Docker answers after %v", answers.Sub(begun).Round(100*time.Millisecond))
-			after := s.healthy(t, 8, answers)
+			after := s.healthy(t, s.nodeCount(t), answers)
 			if !fault.lost {
 				sameMachines(t, before, after)
 			}
@@ -220,6 +244,6 @@ func TestDockerRestarted(t *testing.T) {
 		host, name := "--host="+d.host(), "devctl-"+s.name+"-main-3"
 		docker(t, host, "rename", name, name+"-moving")
 		poll.Until(t, "it has a new container", func() error { return exec.Command("docker", host, "container", "inspect", name).Run() })
-		s.healthy(t, 8, time.Now())
+		s.healthy(t, s.nodeCount(t), time.Now())
 	})
 }

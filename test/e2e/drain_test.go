@@ -65,13 +65,17 @@ func TestDrain(t *testing.T) {
 	s.withoutControl(t)
 	stop()
 
-	before := node(t, s.healthy(t, 5), "worker-1")
-	if soaking() {
-		defer mixedLoad(t, endpoint)()
-		s.allowKey(t, "one")
-	} else {
-		s.editSpec(t, "[a, b, d]", "[c, b, d]") // this only replaces main-1 and worker-1
+	if soaking() { // TestUpgrade replaces the workers of the same services
+		s.step(t, "all machines are replaced", replaceUnderLoad)
 	}
+}
+
+// replaceUnderLoad replaces the machines of the services in drained. The volume must keep its data.
+func replaceUnderLoad(t *testing.T, s *stack) {
+	endpoint := "http://" + s.endpoint()
+	before := node(t, s.healthy(t, 5), "worker-1")
+	defer mixedLoad(t, endpoint)()
+	s.allowKey(t, "one")
 	s.must(t, "up", "--yes")
 	if node(t, s.healthy(t, 5), "worker-1").ID == before.ID {
 		t.Error("worker-1 was not replaced")
@@ -133,9 +137,13 @@ func (s *stack) instancesOn(t *testing.T, name string, want int) {
 	})
 }
 
-// mixedLoad sends requests to both published ports until stop is called, and at least 10,000. Half of them are GETs over connections
-// that stay open, the others are POSTs.
+// mixedLoad sends requests to both published ports until stop is called, and in a soak at least 10,000. Half of them
+// are GETs over connections that stay open, the others are POSTs.
 func mixedLoad(t *testing.T, host string) (stop func()) {
+	least := 1000 // for each client
+	if soaking() {
+		least = 2500
+	}
 	var clients []*traffic
 	for _, url := range []string{host + ":8080/slow", host + ":8081/slow"} {
 		for _, method := range []string{http.MethodGet, http.MethodPost} {
@@ -144,7 +152,7 @@ func mixedLoad(t *testing.T, host string) (stop func()) {
 	}
 	return func() {
 		for _, c := range clients {
-			for served, failed := c.count(); served < 2500 && failed == 0; served, failed = c.count() {
+			for served, failed := c.count(); served < least && failed == 0; served, failed = c.count() {
 				c.more(t, 100)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // reviewedShop takes the colour of its pages. Its volume is external, and its port published.
@@ -76,13 +77,15 @@ func TestEnvironments(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2ereview", "198.18.54.0/24")
 	s.small(t)
+	s.editSpec(t, "config:\n", "config:\n  devctl:postgres: {}\n")               // the last step has no line for it
+	s.editSpec(t, "devctl:endpoint:\n", "devctl:endpoint:\n    tls: required\n") // as on a cloud
 	s.serve(t, fmt.Sprintf(reviewedShop, "green"))
 	s.must(t, "up", "--yes")
 	s.must(t, "exec", "store", "--", "/app", "note", "of staging")
 	checkOut := func(t *testing.T, colour, statement string) {
 		file := fmt.Sprintf(reviewedShop, colour)
 		if statement != "" {
-			image := newestImage(t, "localhost/devctl/postgres")
+			image := program.Shell(t, "psql")
 			file += fmt.Sprintf(reviewedMigration, image, statement) + fmt.Sprintf(reviewedTasks, image, statement)
 		}
 		s.write(t, "stacks/team.yaml", file)
@@ -225,4 +228,5 @@ func TestEnvironments(t *testing.T) {
 			t.Errorf("the seed has run on the stack itself:\n%s", got)
 		}
 	})
+	s.step(t, "a line gives a service its Redis", redisLine)
 }

@@ -16,15 +16,20 @@ import (
 )
 
 const shellServices = `services:
-  box: {image: IMAGE, command: [sleep, infinity], stop_signal: SIGKILL, volumes: ['data:/data']}
+  box:
+    image: IMAGE
+    command: [sleep, infinity]
+    stop_signal: SIGKILL
+    volumes: ['data:/data']
+    healthcheck: {test: [CMD, 'true'], interval: 1h}
   task: {image: IMAGE, command: ['true'], restart: "no", environment: {WORD: done}}
 volumes: {data: {}}
 `
 
 // commandsThroughControllers uses access files, without the stack's state and without Docker.
 func commandsThroughControllers(t *testing.T, s *stack) {
-	s.write(t, "stacks/team.yaml", strings.ReplaceAll(shellServices, "IMAGE", program.Debian(t, "bookworm")))
-	s.must(t, "deploy")
+	s.write(t, "stacks/team.yaml", strings.ReplaceAll(shellServices, "IMAGE", program.Shell(t)))
+	s.must(t, "up", "--yes")
 	user := *s
 	user.home = t.TempDir()
 	user.env = []string{"DOCKER_HOST=unix://" + filepath.Join(user.home, "none")}

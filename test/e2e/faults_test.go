@@ -41,7 +41,7 @@ func injectFaults(t *testing.T, s *stack) {
 		{"HAProxy misses a reload", missReload, ""},
 		{"an agent hangs", hangAgent, "internal/etcd/discovery: TestAliveWithoutEtcd"},
 		{"the holder of the virtual IP is killed", killHolder, "a zone is killed"},
-		{"the other worker is removed", removing(otherWorker), ""},
+		{"the other worker is removed", removing(otherWorker), "TestServices"},
 		{"the leader of etcd is killed", killing(leader), "the leader of etcd is removed"},
 		{"the leader of etcd is removed", removing(leader), ""},
 		{"etcd loses its quorum", loseQuorum, ""},

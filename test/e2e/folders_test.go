@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // Both services are users without rights. wiki has an instance in each zone, and mail has only one.
@@ -19,6 +20,7 @@ const foldersFile = `x-user: &user
   command: [sleep, infinity]
   user: '70:71'
   stop_signal: SIGKILL
+  healthcheck: {test: [CMD, 'true'], interval: 1h}
   volumes: ['uploads:/uploads']
 services:
   mail: {<<: *user}
@@ -103,10 +105,10 @@ func TestReplicatedFolders(t *testing.T) {
 	t.Parallel()
 	s := sharedFolder{stack: newStack(t, "e2efolders", "198.18.191.0/24")}
 	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
+	s.withOneMain(t)
 	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	s.must(t, "up", "--yes")
-	s.image = newestImage(t, "localhost/devctl/restic")
+	s.image = program.Shell(t)
 	s.replicate(t, false)
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
 	s.must(t, "deploy", "--yes")

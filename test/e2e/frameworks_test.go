@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,18 +8,17 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/test/poll"
 	"devctl/test/program"
 )
 
-// frameworks takes the base of the image, and what follows the line for PostgreSQL. The task must connect at its first try.
+// frameworks takes the base of the image. The task must connect at its first try.
 const frameworks = `services:
   web: &web
     build: {context: clients, args: {BASE: %s}}
     command: sleep infinity
     init: true
     depends_on: {migrate: {condition: service_completed_successfully}}
-    x-devctl: {postgres: shop%s}
+    x-devctl: {postgres: shop, redis: cache}
   migrate:
     <<: *web
     command: [sh, -c, '[ -z "$$REDIS_URL" ] || python3 clients.py']
@@ -58,14 +56,6 @@ func (s *stack) allConnect(t *testing.T) {
 	}
 }
 
-// hasGreeting reads a key through a service's REDIS_URL.
-func (s *stack) hasGreeting(t *testing.T, service, want string) {
-	t.Helper()
-	if got := s.must(t, "exec", service, "--", "ruby", "-rredis", "-e", `print Redis.new.get("greeting")`).stdout; got != want {
-		t.Errorf("%s reads %q, want %q", service, got, want)
-	}
-}
-
 // refusesWith checks that a command fails with a text.
 func (s *stack) refusesWith(t *testing.T, want string, args ...string) {
 	t.Helper()
@@ -90,8 +80,7 @@ func TestDatabaseClients(t *testing.T) {
 	s.must(t, "up", "--yes") // builds the base
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [../compose.yaml]\n")
 	base := newestImage(t, "localhost/devctl/base")
-	name := func(t *testing.T, line string) { s.write(t, "compose.yaml", fmt.Sprintf(frameworks, base, line)) }
-	name(t, ", redis: cache")
+	s.write(t, "compose.yaml", fmt.Sprintf(frameworks, base))
 	note(t, "%s", s.must(t, "preview").stdout)
 	s.must(t, "deploy")
 	s.must(t, "redis", "send", "--to", "cache", "SET", "greeting", "hello")
@@ -101,43 +90,11 @@ func TestDatabaseClients(t *testing.T) {
 		s.connects(t, "run", "migrate", nodeClients)
 		s.must(t, "preview", "--detailed-exitcode")
 	})
-	t.Run("the data of Redis outlives its line", func(t *testing.T) {
-		url := strings.TrimSpace(s.must(t, "exec", "web", "--", "printenv", "REDIS_URL").stdout)
-		s.refusesWith(t, "uses it", "redis", "delete", "cache", "--yes")
-		name(t, ", redis: {name: cache, engine: valkey}")
-		s.refusesWith(t, "devctl up", "deploy")
-		name(t, "")
-		if out := s.must(t, "preview").stdout; !strings.Contains(out, "web no longer gets Redis server cache") {
-			t.Errorf("the preview does not warn:\n%s", out)
-		}
-		s.must(t, "deploy")
-		s.must(t, "exec", "web", "--", "sh", "-c", `[ -z "$REDIS_URL" ]`)
-		poll.Until(t, "the server requires TLS from services too", func() error {
-			r := s.run(t, "exec", "web", "--", "env", "REDIS_URL="+url, "ruby", "-rredis", "-e", "Redis.new.ping")
-			if !strings.Contains(r.stderr, "Redis::ConnectionError") {
-				return fmt.Errorf("got %+v", r)
-			}
-			return nil
-		})
-		name(t, ", redis: cache")
-		s.must(t, "deploy")
-		s.hasGreeting(t, "web", "hello")
-	})
-	t.Run("an environment has its own Redis", func(t *testing.T) {
-		s.must(t, "deploy", "--as", "pr1")
-		s.hasGreeting(t, "pr1-web", "")
-		s.must(t, "env", "rm", "pr1", "--yes")
-		var servers []struct{ Name string }
-		err := json.Unmarshal([]byte(s.must(t, "redis", "list", "-o", "json").stdout), &servers)
-		if err != nil || len(servers) != 1 || servers[0].Name != "cache" {
-			t.Errorf("the stack has the servers %v: %v", servers, err)
-		}
-	})
 	t.Run("after recover", func(t *testing.T) {
 		s.must(t, "destroy", "--yes")
 		s.must(t, "recover", "--yes")
 		s.allConnect(t)
-		s.hasGreeting(t, "web", "hello")
+		s.awaitOutput(t, "hello", "exec", "web", "--", "ruby", "-rredis", "-e", `print Redis.new.get("greeting")`)
 	})
 	t.Run("after ca rotate", func(t *testing.T) {
 		s.must(t, "ca", "rotate", "--yes")

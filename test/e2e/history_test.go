@@ -10,19 +10,14 @@ import (
 	"devctl/test/poll"
 )
 
-// TestOperatingServices uses the commands for services that already run.
-func TestOperatingServices(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2eoperate", "198.18.167.0/24")
-	s.small(t)
-	s.withPages(t)
+// operateServices uses the commands for services that already run. It needs a stack with pages and without releases.
+func operateServices(t *testing.T, s *stack) {
 	const file = `services:
   web: {build: web, ports: ['80:8080'], environment: {COLOUR: %[1]s}, secrets: [password], depends_on: [store]}
   store: {build: web, ports: ['81:8080'], environment: {COLOUR: %[1]s}, volumes: ['data:/data']}
 volumes: {data: {}}
 secrets: {password: {file: password}}
 `
-	s.serve(t, "")
 	version := func(t *testing.T, colour string) { // with another image and another secret
 		s.write(t, "stacks/team.yaml", fmt.Sprintf(file, colour))
 		s.write(t, "stacks/password", "secret-"+colour)

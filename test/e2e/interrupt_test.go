@@ -38,13 +38,13 @@ func moments(t *testing.T, s *stack, nodes int) []moment {
 }
 
 // laterMoments returns moments of a `deploy` that changes Redis, and of a `destroy`.
-func laterMoments() []moment {
+func laterMoments(nodes int) []moment {
 	return []moment{
 		{"deploy", "it starts", false, said(1, "Deploying on stack")},
 		{"deploy", "the first service is renewed", false, said(1, " is active")},
 		{"destroy", "the engine starts", true, said(1, "Destroying stack")},
 		{"destroy", "the first node is gone", true, said(1, ": removed")},
-		{"destroy", "half of the nodes are gone", true, said(4, ": removed")},
+		{"destroy", "half of the nodes are gone", true, said(nodes/2, ": removed")},
 	}
 }
 
@@ -128,9 +128,13 @@ func combinations(moments []moment) []combination {
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eint", "198.18.94.0/24")
+	s.lean(t)
+	s.step(t, "one command at a time", oneAtATime)
+	s.must(t, "up", "--yes")
+	nodes := s.nodeCount(t)
 	// Some commands need a new stack, the others a running one. Each test starts with what the previous test left.
-	waiting := map[bool][]combination{false: combinations(moments(t, s, 8)), true: combinations(laterMoments())}
-	isUp := false
+	waiting := map[bool][]combination{false: combinations(moments(t, s, nodes)), true: combinations(laterMoments(nodes))}
+	isUp := true
 	for len(waiting[false])+len(waiting[true]) > 0 {
 		if len(waiting[isUp]) == 0 {
 			s.must(t, map[bool]string{false: "up", true: "destroy"}[isUp], "--yes")
@@ -166,7 +170,7 @@ func (s *stack) interrupt(t *testing.T, c combination) {
 		s.nothingLeft(t)
 		return
 	}
-	s.healthy(t, 8)
+	s.healthy(t, s.nodeCount(t))
 	if now := s.containers(t); c.way.name == ctrlC.name && slices.ContainsFunc(left, func(id string) bool { return !slices.Contains(now, id) }) {
 		t.Errorf("up replaced healthy nodes: there are %v, were %v", now, left)
 	}

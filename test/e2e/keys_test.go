@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"devctl/test/program"
 )
 
 const keysFile = `services:
@@ -60,7 +62,7 @@ func TestInit(t *testing.T) {
 	waitForPage(t, url, "web-1 green\n")
 
 	s.write(t, "compose.yaml", keysFile)
-	s.write(t, ".env", "KEY=\"hidden\nlines\"\nBASE="+newestImage(t, "localhost/devctl/base"))
+	s.write(t, ".env", "KEY=\"hidden\nlines\"\nBASE="+program.Shell(t))
 	if r := s.must(t, "preview", "--verbose"); !strings.Contains(r.stderr, "services.shell.logging: has no effect") || strings.Contains(r.stdout, "hidden\n") {
 		t.Errorf("the preview lacks the note, or shows a secret:\n%s%s", r.stdout, r.stderr)
 	}

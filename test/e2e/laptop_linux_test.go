@@ -192,10 +192,13 @@ func (l *laptop) loginAndConsole(t *testing.T) {
 	l.openConsole(t, b)
 }
 
-// mainJob runs the default stack next to the laptop's, with the same ports.
+// mainJob runs a stack with a Redis Cluster next to the laptop's, with the same ports.
 func (l *laptop) mainJob(t *testing.T) {
 	s := newStack(t, "e2esecond", "198.18.101.0/24")
 	s.within = l.within
+	if !soaking() {
+		s.withOneMain(t)
+	}
 	occupy(t, "127.0.0.1:7101") // as another Redis Cluster would
 	services := strings.Replace(site, "x-devctl: {", "x-devctl: {host: second.localhost, ", 1)
 	s.serve(t, services)
@@ -212,18 +215,21 @@ func (l *laptop) mainJob(t *testing.T) {
 	}
 	followsRedirects()
 
-	st := s.healthy(t, 8)
+	st := s.healthy(t, s.nodeCount(t))
 	lost := []string{node(t, st, st.Redis.Shards[0].Primary.Node).ID, node(t, st, st.Endpoint.Holder).ID}
 	remove(t, lost...) // the supervisor needs Docker's socket to bring them back
 	followsRedirects()
-	s.healthy(t, 8, time.Now())
+	s.healthy(t, s.nodeCount(t), time.Now())
 	readBack(t, s.client(t), "main")
 
-	stop := load(t, web)
-	s.write(t, "stacks/team.yaml", strings.Replace(services, "green", "blue", 1))
-	s.must(t, "deploy")
-	waitForPage(t, web, "web-2 blue\n")
-	stop()
+	waitForPage(t, web, "web-2 green\n")
+	if soaking() { // TestMainJob does this without a gateway
+		stop := load(t, web)
+		s.write(t, "stacks/team.yaml", strings.Replace(services, "green", "blue", 1))
+		s.must(t, "deploy")
+		waitForPage(t, web, "web-2 blue\n")
+		stop()
+	}
 	mustFind(t, "3 shards", s.must(t, "verify").stdout)
 	s.must(t, "backup", "create")
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"devctl/test/program"
 )
 
 const uploadsFile = `services:
@@ -12,6 +14,7 @@ const uploadsFile = `services:
     entrypoint: [sh, -c, 'touch /uploads/index; exec sleep infinity']
     user: root
     stop_signal: SIGKILL
+    healthcheck: {test: [CMD, 'true'], interval: 1h}
     volumes: ['uploads:/uploads']
     x-devctl: {postgres: shop}
 volumes: {uploads: {}}
@@ -21,13 +24,10 @@ volumes: {uploads: {}}
 func TestLastBackup(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2elast", "198.18.32.0/24")
-	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
-	s.editSpec(t, "min: 2", "min: 1")
-	s.editSpec(t, "max: 2", "max: 1")
+	s.small(t)
 	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n  devctl:postgres: {}\n")
 	s.must(t, "up", "--yes")
-	s.write(t, "stacks/team.yaml", fmt.Sprintf(uploadsFile, newestImage(t, "localhost/devctl/restic")))
+	s.write(t, "stacks/team.yaml", fmt.Sprintf(uploadsFile, program.Shell(t)))
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
 	s.must(t, "deploy")
 	sql := func(statement string) string {

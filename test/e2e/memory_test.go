@@ -15,7 +15,7 @@ import (
 // copyFull checks that a full Redis can send a new replica its first copy while clients write all the time. Its machine
 // has only the memory that the docs require, and no process on it may be killed.
 func copyFull(t *testing.T, s *stack) {
-	before := s.healthy(t, 8)
+	before := s.healthy(t, s.nodeCount(t))
 	shard := before.Redis.Shards[0]
 	home := node(t, before, shard.Primary.Node)
 	const memory = "520m" // two and a half times maxmemory for each of two members, and 200 MiB for the rest
@@ -41,7 +41,7 @@ func copyFull(t *testing.T, s *stack) {
 		if time.Since(begun) > time.Minute { // the replica gets too little of a busy machine, and starts its copy again and again
 			time.Sleep(200 * time.Millisecond)
 		}
-		for range 20 { // each write makes the copying process keep another old page
+		for range max(20, pace().Milliseconds()) { // each write makes the copying process keep another old page
 			i := random.IntN(count - 1)
 			if err := c.Del(ctx, key(i)).Err(); err != nil {
 				return err
@@ -53,7 +53,7 @@ func copyFull(t *testing.T, s *stack) {
 		return nil
 	})
 	remove(t, node(t, before, shard.Replicas[0].Node).ID)
-	s.healthy(t, 8, time.Now())
+	s.healthy(t, s.nodeCount(t), time.Now())
 	writer.more(t, 20)
 	writer.stop(t)
 	now := s.startedOn(t, api.RoleData)

@@ -6,15 +6,19 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"devctl/test/program"
 )
 
 const mounting = `services:
   app:
     build: ./shell
+    healthcheck: {test: [CMD, 'true'], interval: 1h}
     user: "1234:1234"
     volumes: ["./state:/state", "./code:/code", /code/modules, "./settings:/settings:ro", "./logo:/state/logo:ro", "./app.conf:/app.conf", "./app.db:/app.db"]
   member:
     build: ./shell
+    healthcheck: {test: [CMD, 'true'], interval: 1h}
     deploy: {replicas: 2}
 `
 
@@ -33,13 +37,13 @@ func mountFiles(t *testing.T, s *stack) {
 		}
 	}
 	write(t, map[string]string{
-		"shell/Dockerfile": "FROM " + newestImage(t, "localhost/devctl/base") + "\n" +
+		"shell/Dockerfile": "FROM " + program.Shell(t) + "\n" +
 			"RUN mkdir -p /code/modules /settings && touch /code/hidden /code/modules/built /settings/hidden\n" +
 			"VOLUME /own\nSTOPSIGNAL SIGKILL\nCMD [\"sleep\", \"infinity\"]\nCOPY version /\n",
 		"shell/version": "1", "team.yaml": mounting, "logo": strings.Repeat("\xff", 2<<20), "app.conf": "conf\n", "app.db": "",
 		"code/main": "one\n", "code/old": "old\n", "code/both": "one\n", "code/modules/laptop": "x", "settings/more/a": "one\n",
 	})
-	note(t, "deploy printed:\n%s", s.must(t, "deploy").stderr)
+	note(t, "up printed:\n%s", s.must(t, "up", "--yes").stderr)
 	expect(t, "app-1", "ls /code; ls /code/modules; ls /settings; wc -c </state/logo", "both main modules old built more 2097152")
 	expect(t, "app-1", "for f in /state/rows /code/upload /code/both /app.conf /app.db; do echo written >$f; done; grep -c ' /settings .* ro,' /proc/mounts", "1")
 	for _, member := range []string{"member-1", "member-2"} {

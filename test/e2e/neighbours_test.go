@@ -15,7 +15,7 @@ func destroyNeighbour(t *testing.T, s *stack) {
 	address := newFront(t).overTCP() // before the stack, because the cleanup destroys the stack through it
 	other := newStack(t, "e2eother", "198.18.86.0/24")
 	other.home, other.env = s.home, []string{"DOCKER_HOST=" + address}
-	other.withoutRedis(t)
+	other.small(t)
 	upWithoutSocket(t, other)
 
 	w := startTraffic(t, "the neighbour's client", setting(s.strict(t), "writer-"))

@@ -60,7 +60,7 @@ func TestNetwork(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2enetwork", "198.18.153.0/24")
 	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
+	s.withOneMain(t)
 	s.serve(t, networksFile)
 	s.must(t, "up", "--yes")
 	gets := func(t *testing.T, from, host, want string) {
@@ -108,19 +108,23 @@ func TestNetwork(t *testing.T) {
 		names(t, s)
 		apart(t, s)
 	})
-	s.step(t, "no request fails during an update", func(t *testing.T, s *stack) {
-		stop := load(t, "http://"+s.endpoint()+"/store/")
-		s.write(t, "stacks/team.yaml", strings.Replace(networksFile, "green", "blue", 1))
-		s.must(t, "deploy")
-		stop()
-		gets(t, "gate", "front-2", "front-2 blue")
-	})
+	colour := "green"
+	if soaking() { // TestServices does this with one network
+		s.step(t, "no request fails during an update", func(t *testing.T, s *stack) {
+			stop := load(t, "http://"+s.endpoint()+"/store/")
+			s.write(t, "stacks/team.yaml", strings.Replace(networksFile, "green", "blue", 1))
+			s.must(t, "deploy")
+			stop()
+			colour = "blue"
+			gets(t, "gate", "front-2", "front-2 blue")
+		})
+	}
 	s.step(t, "another project has the same names", func(t *testing.T, s *stack) {
 		s.write(t, "stacks/shop.yaml", "x-devctl: {egress: []}\nservices: {gate: {build: ./web}, front: {build: ./web, environment: {COLOUR: red}}}")
 		s.editSpec(t, "[team.yaml]", "[team.yaml, shop=shop.yaml]")
 		s.must(t, "deploy")
 		gets(t, "shop-gate", "front", "shop-front-1 red")
-		gets(t, "gate", "front", " blue")
+		gets(t, "gate", "front", " "+colour)
 		gets(t, "shop-gate", "door", "no such host")
 	})
 	s.step(t, "the spec limits connections to the outside", func(t *testing.T, s *stack) {

@@ -18,9 +18,8 @@ volumes: {data: {}}
 func TestBackupWithoutAShard(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2epartial", "198.18.24.0/24")
-	s.editSpec(t, "main:\n      count: 3", "main:\n      count: 1")
-	s.editSpec(t, "min: 2", "min: 1")
-	s.editSpec(t, "max: 2", "max: 1")
+	s.withOneMain(t)
+	s.withOneWorker(t)
 	s.editSpec(t, "replicas: 1", "replicas: 0")
 	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	s.serve(t, notesFile)

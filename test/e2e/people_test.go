@@ -13,16 +13,6 @@ import (
 	"time"
 )
 
-// TestPeople checks common mistakes of users. They change a stack at the same time, cancel a command, or lose their
-// local files.
-func TestPeople(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2eintb", "198.18.95.0/24")
-	s.step(t, "one at a time", oneAtATime)
-	s.must(t, "up", "--yes")
-	s.step(t, "destroy without state and spec", destroyWithoutStateAndSpec)
-}
-
 // oneAtATime checks that devctl refuses other changes while an up runs, and names the user who runs it. If that user
 // interrupts it while services are deployed, the machines must still heal by themselves.
 func oneAtATime(t *testing.T, s *stack) {
@@ -49,7 +39,7 @@ func oneAtATime(t *testing.T, s *stack) {
 			t.Errorf("the up that began at %v is said to run since %s", begun, said[1])
 		}
 	}
-	exist := moments(t, s, 8)[2]
+	exist := moments(t, s, s.nodeCount(t))[2]
 	up.until(exist.name, func() bool { return exist.reached(up) })
 	refused("destroy", "--yes")
 	// While a node does not respond, the deployment cannot end before the interrupt.
@@ -107,7 +97,7 @@ func destroyAsksForTheName(t *testing.T, s *stack) {
 // destroyWithoutStateAndSpec destroys a stack that only Docker knows. One of its nodes is stopped and one is paused.
 func destroyWithoutStateAndSpec(t *testing.T, s *stack) {
 	st := s.complete(t)
-	pause(t, node(t, st, "data-1").ID)
+	pause(t, node(t, st, "worker-1").ID)
 	docker(t, "stop", "--time", "0", node(t, st, "main-1").ID)
 	for _, path := range []string{filepath.Join(s.home, "state"), filepath.Join(s.dir, s.specFile())} {
 		if err := os.RemoveAll(path); err != nil {
@@ -115,7 +105,8 @@ func destroyWithoutStateAndSpec(t *testing.T, s *stack) {
 		}
 	}
 	r := s.must(t, "destroy", "--yes")
-	if want := "Removing resources of stack e2eintb that are not in its state: "; !strings.Contains(r.stderr, want) {
+	want := "Removing resources of stack " + s.name + " that are not in its state: "
+	if !strings.Contains(r.stderr, want) {
 		t.Errorf("destroy does not say %q:\n%s", want, r.stderr)
 	}
 	s.nothingLeft(t)

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	shopService = "  web: {image: %s, entrypoint: [sleep, infinity], stop_signal: SIGKILL%s}\n"
-	shopLine    = ", x-devctl: {postgres: shop}"
+	shopService = "  web: {image: %s, entrypoint: [sleep, infinity], stop_signal: SIGKILL, " +
+		"healthcheck: {test: [CMD, 'true'], interval: 1h}%s}\n"
+	shopLine = ", x-devctl: {postgres: shop}"
 	// reportsTask gets one attempt, so it fails if it starts before its database exists.
 	reportsTask = `  migrate:
     image: %s
@@ -113,14 +114,14 @@ func TestPostgres(t *testing.T) {
 	s := &shop{stack: newStack(t, "e2epostgres", "198.18.193.0/24"), nodes: 6}
 	s.withoutRedis(t)
 	if !soaking() {
-		s.editSpec(t, "count: 3", "count: 1")
+		s.withOneMain(t)
 		s.nodes = 4
 	}
 	s.editSpec(t, "min: 2", "min: 3")
 	s.editSpec(t, "max: 2", "max: 3")
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
-	debian := program.Debian(t, "bookworm")
-	web := fmt.Sprintf(shopService, debian, shopLine)
+	image := program.Shell(t, "psql")
+	web := fmt.Sprintf(shopService, image, shopLine)
 	s.write(t, "stacks/team.yaml", "services:\n"+web)
 	s.must(t, "up", "--yes")
 	s.url = strings.TrimSpace(s.must(t, "exec", "web", "--", "printenv", "DATABASE_URL").stdout)
@@ -139,7 +140,7 @@ func TestPostgres(t *testing.T) {
 		s.prints(t, `devctl_data_replicas_wanted{kind="postgres",name="shop"} 2`, "metrics", "show")
 		s.prints(t, "devctl_postgres_replication_lag_seconds{", "metrics", "show", "worker-1")
 		s.prints(t, "database system is ready", "logs", "shop_postgres")
-		s.write(t, "stacks/team.yaml", "services:\n"+web+fmt.Sprintf(reportsTask, newestImage(t, "localhost/devctl/postgres")))
+		s.write(t, "stacks/team.yaml", "services:\n"+web+fmt.Sprintf(reportsTask, image))
 		s.prints(t, "shop/reports", "preview")
 		s.must(t, "deploy", "--yes")
 		s.prints(t, "reports|one,two", "postgres", "connect", "shop/reports", "-Atc",
@@ -225,7 +226,7 @@ func TestPostgres(t *testing.T) {
 		s.recovered(t)
 	})
 	s.step(t, "without its line, the server stays until it is deleted", func(t *testing.T, _ *stack) {
-		s.write(t, "stacks/team.yaml", "services:\n"+fmt.Sprintf(shopService, debian, ""))
+		s.write(t, "stacks/team.yaml", "services:\n"+fmt.Sprintf(shopService, image, ""))
 		s.must(t, "deploy", "--yes")
 		s.must(t, "postgres", "update", "shop", "--replicas", "0")
 		s.recovered(t)

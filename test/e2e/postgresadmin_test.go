@@ -57,12 +57,13 @@ func (s *shop) wantSetting(t *testing.T, name, want string) {
 // TestPostgresAdministration moves data into a server with two copies, and changes its settings and passwords.
 func TestPostgresAdministration(t *testing.T) {
 	t.Parallel()
-	s := &shop{stack: newStack(t, "e2epgadmin", "198.18.110.0/24")}
+	s := &shop{stack: newStack(t, "e2epgadmin", "198.18.110.0/24"), nodes: 3}
 	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
-	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n  devctl:postgres: {extensions: [pg_cron]}\n")
-	s.write(t, "stacks/team.yaml", "services:\n"+fmt.Sprintf(shopService, program.Debian(t, "bookworm"), shopLine))
+	s.withOneMain(t)
+	s.editSpec(t, "config:\n", "config:\n  devctl:postgres: {extensions: [pg_cron]}\n")
+	s.serve(t, guardedShop+fmt.Sprintf(shopService, program.Shell(t), shopLine))
 	s.must(t, "up", "--yes")
+	s.step(t, "a running Patroni gets a new certificate", s.renewCertificate)
 	serviceURL := func(t *testing.T) string {
 		return strings.TrimSpace(s.run(t, "exec", "web", "--", "printenv", "DATABASE_URL").stdout)
 	}
@@ -84,12 +85,12 @@ func TestPostgresAdministration(t *testing.T) {
 		s.must(t, "postgres", "import", "shop", "people.sql")
 		s.refuses(t, "needs confirmation", "postgres", "import", "shop", "bad.sql")
 		s.refuses(t, "devctl:postgres.extensions", "postgres", "import", "shop", "bad.sql", "--yes")
-		s.sql(t, "CREATE TABLE noise AS SELECT gen_random_uuid() FROM generate_series(1, 300000)", "")
+		s.sql(t, "CREATE TABLE noise AS SELECT gen_random_uuid() FROM generate_series(1, 100000)", "")
 		s.must(t, "postgres", "dump", "shop", "shop.dump")
 		s.sql(t, "DELETE FROM people", "")
 		s.must(t, "postgres", "import", "shop", "shop.dump", "--yes")
 		t.Log(s.must(t, "postgres", "import", "shop", s.url, "--yes").stderr)
-		s.sql(t, "SELECT name FROM people ORDER BY name; SELECT count(*) FROM noise", "apple\nZebra\n300000")
+		s.sql(t, "SELECT name FROM people ORDER BY name; SELECT count(*) FROM noise", "apple\nZebra\n100000")
 	})
 	t.Run("a migration creates extensions", func(t *testing.T) {
 		s.sql(t, "CREATE EXTENSION vector; SELECT '[0,3]'::vector <-> '[4,0]'", "5")

@@ -129,11 +129,10 @@ func (p *process) engines() []int {
 // until waits for a moment, and fails the test if devctl exits before it.
 func (p *process) until(what string, moment func() bool) {
 	p.t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(poll.Limit); !moment(); {
+	deadline := time.After(poll.Limit)
+	for begun := time.Now(); !moment(); begun = time.Now() {
 		select {
-		case <-tick.C:
+		case <-time.After(max(20*time.Millisecond, time.Since(begun))): // devctl needs the processor too
 		case <-p.over:
 			p.t.Fatalf("devctl ended with exit code %d before %s:\n%s", p.cmd.ProcessState.ExitCode(), what, &p.said)
 		case <-deadline:

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"devctl/test/program"
 )
 
 // Like a database, db sets its password when it finds an empty volume.
@@ -16,6 +18,7 @@ const recoveredFile = `services:
     entrypoint: [sh, -c, 'cd /db; [ -e password ] || { cp /run/secrets/db password; date +%%N >created; }; exec sleep infinity']
     user: root
     stop_signal: SIGKILL
+    healthcheck: {test: [CMD, 'true'], interval: 1h}
     volumes: ['db:/db']
     secrets: [db]
 volumes: {db: {}}
@@ -26,13 +29,12 @@ secrets: {db: {external: true}}
 func TestRecoverFromBackup(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2erecover", "198.18.177.0/24")
-	s.editSpec(t, "main:\n      count: 3", "main:\n      count: 1")
-	s.editSpec(t, "min: 2", "min: 1")
-	s.editSpec(t, "max: 2", "max: 1")
+	s.withOneMain(t)
+	s.withOneWorker(t)
 	s.editSpec(t, "replicas: 1", "replicas: 0")
 	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
-	s.write(t, "stacks/team.yaml", fmt.Sprintf(recoveredFile, newestImage(t, "localhost/devctl/restic")))
+	s.write(t, "stacks/team.yaml", fmt.Sprintf(recoveredFile, program.Shell(t)))
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
 	s.must(t, "deploy")
 	s.must(t, "redis", "create", "cache")

@@ -34,10 +34,10 @@ func badReleases(t *testing.T, s *stack) {
 
 	mistakes := map[string]string{
 		`environment: {BIND: "127.0.0.1:8080"}`:       "shop listens on 127.0.0.1:8080, not on 0.0.0.0",
-		"environment: {FAIL: trace, BOOT: 6s}":        "KeyError: STRIPE_KEY",
 		"environment: {FAIL: memory}, mem_limit: 64m": "shop ran out of memory",
 	}
-	if soaking() { // it takes two minutes
+	if soaking() { // TestServices has another crash, and a wrong port takes two minutes
+		mistakes["environment: {FAIL: trace, BOOT: 6s}"] = "KeyError: STRIPE_KEY"
 		mistakes[`environment: {BIND: ":3000"}`] = "shop listens on port 3000, not on port 8080"
 	}
 	for keys, cause := range mistakes {

@@ -22,9 +22,12 @@ func TestReshard(t *testing.T) {
 	t.Parallel()
 	const filled, batch = 200_000, 5000
 	s := newStack(t, "e2eshards", "198.18.187.0/24")
+	if !soaking() {
+		s.withOneWorker(t)
+	}
 	s.editSpec(t, "statsPort: 7020", "statsPort: 7020\n    tls: optional")
 	s.must(t, "up", "--yes")
-	before, c := s.healthy(t, 8), s.client(t, persistent)
+	before, c := s.healthy(t, s.nodeCount(t)), s.client(t, persistent)
 	// eachKey sends a command for each key. A missing key is an error of GET.
 	eachKey := func(what string, command func(p redis.Pipeliner, key string)) {
 		for first := 0; first < filled; first += batch {
@@ -80,7 +83,7 @@ func TestReshard(t *testing.T) {
 	s.start(t, "preview").end(1, "the Redis data does not fit into 3 shards")
 	s.editSpec(t, "maxmemory: 16MiB", "maxmemory: 64MiB")
 	s.start(t, "up", "--yes", "--verbose", "--allow-replace", "data-4").end(0, "changing to 3 shards")
-	s.healthy(t, 8)
+	s.healthy(t, s.nodeCount(t))
 
 	writer.more(t, 20)
 	writer.stop(t)

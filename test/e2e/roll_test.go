@@ -23,12 +23,11 @@ func replaceAll(t *testing.T, s *stack) {
 	s.roll(t, "main-1", "main-2", "main-3")
 	readBack(t, s.client(t), "before")
 	writeAndReadBack(t, s.client(t), "after")
-	if soaking() { // moreMains does this to a main node
-		s.allowKey(t, "two")
-		s.rollWithObstacle(t, "data-2", "data-3")
-		s.healthy(t, 8)
-		readBack(t, s.client(t), "before")
-	}
+
+	s.allowKey(t, "two")
+	s.rollWithObstacle(t, "data-2", "data-3")
+	s.healthy(t, 8)
+	readBack(t, s.client(t), "before")
 }
 
 // rollWithObstacle checks that a roll stops at a node that does not come back, and that another up continues with the next node.

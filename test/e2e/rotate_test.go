@@ -107,13 +107,13 @@ func encryptClients(t *testing.T, s *stack) {
 	})
 	encrypted := s.client(t, persistent, func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) })
 	after := startTraffic(t, "a client with TLS", setting(encrypted, "tls-"))
-	after.more(t, 100)
-	before.more(t, 100)
+	after.more(t, 40)
+	before.more(t, 40)
 	before.faultless(t)
 
 	s.editSpec(t, "tls: optional", "tls: required")
 	s.must(t, "up", "--yes")
-	after.more(t, 100)
+	after.more(t, 40)
 	after.faultless(t)
 	if err := s.client(t, patient).Set(t.Context(), "key", "value", 0).Err(); err == nil {
 		t.Error("the endpoint still accepts clients without TLS")

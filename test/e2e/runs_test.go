@@ -55,7 +55,7 @@ func awaitRun(t *testing.T, nodes []api.NodeStatus, service, text string, since 
 
 // storeAndOther returns the worker with the service store, and the other one.
 func (s *stack) storeAndOther(t *testing.T) []api.NodeStatus {
-	st := s.healthy(t, 8)
+	st := s.healthy(t, s.nodeCount(t))
 	store := home(t, st, "app-store-1.service")
 	other := slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Role == api.RoleWorker && n.Name != store.Name })
 	return []api.NodeStatus{store, st.Nodes[other]}
@@ -82,7 +82,7 @@ func interruptRun(t *testing.T, s *stack) {
 	})
 	s.must(t, "service", "mark", "store", "auto")
 	awaitRun(t, workers, "alert", up, killed)
-	s.healthy(t, 8, killed)
+	s.healthy(t, s.nodeCount(t), killed)
 }
 
 // loseMajority pauses two main nodes for two times of a schedule, and the machine of a watched service. Nothing may run meanwhile.
@@ -117,5 +117,5 @@ func loseMajority(t *testing.T, s *stack) {
 	if missed := slices.DeleteFunc(slices.Clone(late), func(r run) bool { return r.due.Before(paused) }); len(late) == 0 || len(missed) > 1 {
 		t.Errorf("the late runs are %v, want one for the time from %v", late, paused)
 	}
-	s.healthy(t, 8, time.Now())
+	s.healthy(t, s.nodeCount(t), time.Now())
 }

@@ -48,5 +48,5 @@ func followLoad(t *testing.T, s *stack, kib int) {
 	s.must(t, "scale", "worker", "1")
 	busy.faultless(t)
 	reach(1)
-	s.healthy(t, 4)
+	s.healthy(t, 2)
 }

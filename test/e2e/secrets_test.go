@@ -45,6 +45,7 @@ var allowed = []struct {
 func TestSecretsStaySecret(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2esec", "198.18.77.0/24")
+	s.lean(t)
 	temporary := t.TempDir()
 	s.env = append(s.env, "TMPDIR="+temporary)
 	said := map[string]string{} // output by command
@@ -321,7 +322,9 @@ func (s *stack) secrets(t *testing.T) *needles {
 		t.Fatal(err)
 	}
 	n.add(t, "passphrase", strings.TrimSpace(string(passphrase)))
-	if len(n.names) < 5+5+3*3+5+1 { // passwords; keys of the authority, the user and each role; keys on mains; keys on other nodes; the passphrase
+	// Passwords; keys of the authority, the user and each role; one key on each node, and two more on main nodes; the
+	// passphrase.
+	if len(n.names) < 5+5+s.nodeCount(t)+2*len(s.mains(t))+1 {
 		t.Fatalf("only %d secrets are known: %v", len(n.names), n.names)
 	}
 	return n

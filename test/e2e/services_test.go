@@ -48,6 +48,9 @@ secrets:
 func TestServices(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eteam", "198.18.88.0/24")
+	if !soaking() { // only a soak lets a data node hang
+		s.withoutRedis(t)
+	}
 	s.env = []string{"TEAM_PASSWORD=geheim"}
 	s.serve(t, team)
 	up := s.must(t, "up", "--yes")
@@ -55,7 +58,7 @@ func TestServices(t *testing.T) {
 	if !strings.Contains(up.stdout, strings.TrimPrefix(web, "http://")) {
 		t.Errorf("up does not say where web is:\n%s", up.stdout)
 	}
-	s.healthy(t, 8)
+	s.healthy(t, s.nodeCount(t))
 	worker := s.atWorker(web)
 
 	t.Run("services answer, and find each other and their secrets", func(t *testing.T) {
@@ -100,7 +103,7 @@ func TestServices(t *testing.T) {
 
 	t.Run("containers reach only what they may, and never the cloud's metadata", func(t *testing.T) {
 		const metadata, outside = "169.254.169.254", "203.0.113.7"
-		st := s.healthy(t, 8)
+		st := s.healthy(t, s.nodeCount(t))
 		here := home(t, st, "app-store-1.service")
 		neighbour := "web-1"
 		if home(t, st, "app-web-1.service").Name != here.Name {
@@ -210,7 +213,7 @@ func TestServices(t *testing.T) {
 	t.Run("a lost machine's services come back with their data", func(t *testing.T) {
 		s.write(t, "stacks/team.yaml", team) // with an instance of web on each worker
 		s.must(t, "deploy")
-		home := home(t, s.healthy(t, 8), "app-store-1.service")
+		home := home(t, s.healthy(t, s.nodeCount(t)), "app-store-1.service")
 		s.must(t, "run", "store", "--", "note", "kept")
 		begun, supervisor := time.Now(), "devctl-"+s.name+"-supervisor"
 		pause(t, supervisor) // it would replace the machine at once
@@ -232,7 +235,7 @@ func TestServices(t *testing.T) {
 			return nil
 		})
 		docker(t, "unpause", supervisor)
-		s.healthy(t, 8, begun)
+		s.healthy(t, s.nodeCount(t), begun)
 		poll.Until(t, "the data is there", func() error {
 			if text, err := fetch(http.DefaultClient, web+"/store/note"); err != nil || text != "kept" {
 				return fmt.Errorf("store answers %q: %w", text, err)
@@ -245,7 +248,7 @@ func TestServices(t *testing.T) {
 	})
 
 	t.Run("a watcher runs once, although the leader changes in the middle", func(t *testing.T) {
-		home := home(t, s.healthy(t, 8), "app-store-1.service")
+		home := home(t, s.healthy(t, s.nodeCount(t)), "app-store-1.service")
 		mark := func(state string) {
 			s.must(t, "service", "mark", "store", state)
 			want := regexp.MustCompile(`stack e2eteam, zone ` + home.Zone + `, at 2\S+Z, because .* is ` + state + `: somebody has marked it`)
@@ -272,7 +275,7 @@ func TestServices(t *testing.T) {
 	t.Run("a service that takes too much memory starts again, and harms nothing else", func(t *testing.T) {
 		s.must(t, "redis", "create", "near", "--replicas", "1") // one copy on each worker
 		defer s.must(t, "redis", "delete", "near", "--yes")
-		home := home(t, s.healthy(t, 8), "app-store-1.service")
+		home := home(t, s.healthy(t, s.nodeCount(t)), "app-store-1.service")
 		others := func() string {
 			return docker(t, "exec", home.ID, "systemctl", "show", "--property=Id,MainPID", "devctl-agent", "haproxy", "services-proxy", "app-near*")
 		}
@@ -415,51 +418,56 @@ func TestServices(t *testing.T) {
 		s.step(t, "nothing runs without a majority, and missed times run once", loseMajority)
 	}
 
-	example, err := filepath.Abs("../../examples/guestbook/compose.yaml")
-	if err != nil {
-		t.Fatal(err)
+	if soaking() { // TestTutorial runs another example
+		s.step(t, "the guestbook works", guestbook)
 	}
-	t.Run("the README's example works", func(t *testing.T) {
-		compile(t, filepath.Dir(example)+"/", "../../examples/guestbook")
-		images, err := exec.Command("docker", "images", "-q", "localhost/devctl/redis").Output()
-		if err != nil || len(images) == 0 {
-			t.Fatalf("find an image with Redis: %v", err)
-		}
-		s.env = []string{"REDIS_IMAGE=" + strings.Fields(string(images))[0]}
-		s.editSpec(t, "[team.yaml]", "["+example+"]")
-		s.must(t, "deploy")
-		poll.Until(t, "the page takes an entry and shows it", func() error {
-			resp, err := http.PostForm(strings.TrimSuffix(web, ":8080"), url.Values{"text": {"a < b"}})
-			if err != nil {
-				return err
-			}
-			defer resp.Body.Close()
-			text, err := io.ReadAll(resp.Body) // it leads back to the page
-			if err == nil && !strings.Contains(string(text), "<li>a &lt; b</li>") {
-				err = fmt.Errorf("%s: %s", resp.Status, text)
-			}
-			return err
-		})
-		s.must(t, "run", "tidy")
-		s.must(t, "service", "mark", "db", "down")
-		poll.Until(t, "alert has run", func() error {
-			if logs := s.run(t, "logs", "alert").stdout; !strings.Contains(logs, "web on 198.18.88.") || !strings.Contains(logs, "has marked it") {
-				return fmt.Errorf("its logs are:\n%s", logs)
-			}
-			return nil
-		})
-	})
-
 	t.Run("services that are no longer in the spec end", func(t *testing.T) {
-		s.editSpec(t, "  devctl:services: ["+example+"]\n", "")
+		s.editSpec(t, "  devctl:services: [team.yaml]\n", "")
 		s.must(t, "deploy")
-		for _, n := range s.healthy(t, 8).Nodes {
+		for _, n := range s.healthy(t, s.nodeCount(t)).Nodes {
 			for _, u := range n.Units {
 				if strings.HasPrefix(u.Name, api.InstancePrefix) {
 					t.Errorf("%s still runs on %s", u.Name, n.Name)
 				}
 			}
 		}
+	})
+}
+
+// guestbook runs the example in place of the stack's services.
+func guestbook(t *testing.T, s *stack) {
+	example, err := filepath.Abs("../../examples/guestbook/compose.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	compile(t, filepath.Dir(example)+"/", "../../examples/guestbook")
+	images, err := exec.Command("docker", "images", "-q", "localhost/devctl/redis").Output()
+	if err != nil || len(images) == 0 {
+		t.Fatalf("find an image with Redis: %v", err)
+	}
+	s.env = []string{"REDIS_IMAGE=" + strings.Fields(string(images))[0]}
+	s.editSpec(t, "[team.yaml]", "["+example+"]")
+	defer s.editSpec(t, "["+example+"]", "[team.yaml]")
+	s.must(t, "deploy")
+	poll.Until(t, "the page takes an entry and shows it", func() error {
+		resp, err := http.PostForm("http://"+s.endpoint(), url.Values{"text": {"a < b"}})
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		text, err := io.ReadAll(resp.Body) // it leads back to the page
+		if err == nil && !strings.Contains(string(text), "<li>a &lt; b</li>") {
+			err = fmt.Errorf("%s: %s", resp.Status, text)
+		}
+		return err
+	})
+	s.must(t, "run", "tidy")
+	s.must(t, "service", "mark", "db", "down")
+	poll.Until(t, "alert has run", func() error {
+		if logs := s.run(t, "logs", "alert").stdout; !strings.Contains(logs, "web on 198.18.88.") || !strings.Contains(logs, "has marked it") {
+			return fmt.Errorf("its logs are:\n%s", logs)
+		}
+		return nil
 	})
 }
 

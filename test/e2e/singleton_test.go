@@ -135,11 +135,15 @@ func TestSingleton(t *testing.T) {
 	const address = "198.18.81.1:18081" // of this machine, so that no fault hits the store
 	s.serve(t, "services:\n  clock: {build: ./web, command: [beat], environment: {STORE: '"+address+"'}, x-devctl: {singleton: true}}\n")
 	s.withoutRedis(t)
+	if !soaking() {
+		s.withOneMain(t)
+	}
 	s.must(t, "up", "--yes")
 	store := startStore(t, address)
 	defer store.check(t)
 	store.waitForNewer(t, 0)
-	const nodes, unit = 5, "app-clock-1.service"
+	const unit = "app-clock-1.service"
+	nodes := s.nodeCount(t)
 	fence := func(signal string) func(*testing.T, api.NodeStatus) func() {
 		return func(t *testing.T, n api.NodeStatus) func() {
 			poll.Until(t, "the fence gets "+signal, func() error { // on a busy machine, it may be starting again

@@ -7,15 +7,6 @@ import (
 	"devctl/api"
 )
 
-// small leaves one main node and one worker in the spec, as `devctl init` does. It is the fastest stack.
-func (s *stack) small(t *testing.T) {
-	t.Helper()
-	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
-	s.editSpec(t, "min: 2", "min: 1")
-	s.editSpec(t, "max: 2", "max: 1")
-}
-
 // TestSmallStack checks that a single main node never loses etcd's data, and that the stack can grow.
 func TestSmallStack(t *testing.T) {
 	t.Parallel()

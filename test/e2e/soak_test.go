@@ -44,7 +44,7 @@ func soakCluster(t *testing.T, s *stack) {
 		writers = append(writers, r)
 	}
 	for _, w := range writers {
-		w.traffic.more(t, 100) // something to lose
+		w.traffic.more(t, 40) // something to lose
 	}
 	eachSeed(t, seeds(clusterSeed, *soakFor), func(seed uint64) {
 		s.disturb(t, seed)

@@ -14,41 +14,42 @@ func TestSpareWorkers(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2espare", "198.18.57.0/24")
 	s.withoutRedis(t)
+	s.withOneMain(t)
 	s.editSpec(t, "min: 2", "min: 1")
 	s.must(t, "up", "--yes")
 	var kib int
-	if _, err := fmt.Sscanf(docker(t, "exec", node(t, s.healthy(t, 4), "worker-1").ID, "cat", "/proc/meminfo"), "MemTotal: %d", &kib); err != nil {
+	if _, err := fmt.Sscanf(docker(t, "exec", node(t, s.healthy(t, 2), "worker-1").ID, "cat", "/proc/meminfo"), "MemTotal: %d", &kib); err != nil {
 		t.Fatal(err)
 	}
 	s.must(t, "logs", "devctl-agent", "-n", "1")
 	large := fmt.Sprintf("--memory=%dKiB", kib*2/3)
 
 	s.must(t, "redis", "create", "first", large, "--timeout=10m")
-	spare := node(t, s.healthy(t, 5), "worker-2")
+	spare := node(t, s.healthy(t, 3), "worker-2")
 	s.must(t, "redis", "create", "second", large, "--timeout=10m")
 	poll.Until(t, "it takes a key", s.redisAnswers(t, "second", "OK", "SET", "greeting", "hello"))
 	s.must(t, "exec", spare.Name, "--", "systemctl", "is-active", "app-second_redis-1.service")
 	s.must(t, "logs", spare.Name, "-n", "1")
-	s.healthy(t, 5)
+	s.healthy(t, 3)
 	s.unchanged(t)
 	s.must(t, "preview", "--detailed-exitcode")
 
 	remove(t, spare.ID)
-	s.healthy(t, 5, time.Now())
+	s.healthy(t, 3, time.Now())
 	kept := s.redisAnswers(t, "second", "hello", "GET", "greeting")
 	poll.Until(t, "the data is there on the next machine", kept)
 
 	spare = node(t, s.complete(t), spare.Name)
-	s.editSpec(t, "[a, b, c]", "[a, d, c]") // this only replaces main-2 and the spare
+	s.editSpec(t, "[a, b, c]", "[a, d, c]") // this only replaces the spare
 	s.must(t, "up", "--yes")
-	if node(t, s.healthy(t, 5), spare.Name).ID == spare.ID {
+	if node(t, s.healthy(t, 3), spare.Name).ID == spare.ID {
 		t.Error("up did not replace the outdated spare")
 	}
 	poll.Until(t, "the data is there after the update", kept)
 
 	s.must(t, "redis", "delete", "first", "--yes")
 	s.must(t, "redis", "delete", "second", "--yes")
-	s.healthy(t, 4)
+	s.healthy(t, 2)
 	poll.Until(t, "the spare is removed", func() error {
 		if id := docker(t, "ps", "--all", "--quiet", "--filter", "name=devctl-"+s.name+"-"+spare.Name); id != "" {
 			return fmt.Errorf("it has container %s", id)

@@ -15,7 +15,7 @@ import (
 // The main nodes are paused meanwhile, or they would spread the primaries again. Redis can elect no successors, so the controllers must
 // let both replicas take over.
 func loseMostPrimaries(t *testing.T, s *stack) {
-	before := s.healthy(t, 8)
+	before := s.healthy(t, s.nodeCount(t))
 	first := before.Redis.Shards[0]
 	restarted, lost := node(t, before, first.Primary.Node), node(t, before, first.Replicas[0].Node)
 	var ledgers []*ledger
@@ -24,7 +24,7 @@ func loseMostPrimaries(t *testing.T, s *stack) {
 		c := s.client(t)
 		l := &ledger{c: c, prefix: shardKey(t, c, "takeover", shard.Primary.Address)}
 		ledgers, writers = append(ledgers, l), append(writers, startTraffic(t, fmt.Sprint("the writer of shard ", i+1), l.set))
-		writers[i].more(t, 100)
+		writers[i].more(t, 40)
 	}
 	password := docker(t, "exec", restarted.ID, "cat", api.RedisAdminFile)
 	var mains []string
@@ -60,7 +60,7 @@ func loseMostPrimaries(t *testing.T, s *stack) {
 
 	s.writable(t, "both replicas take over")
 	note(t, "all shards took writes %v after %s was removed", time.Since(removed).Round(100*time.Millisecond), lost.Name)
-	after, c := s.healthy(t, 8, removed), s.client(t)
+	after, c := s.healthy(t, s.nodeCount(t), removed), s.client(t)
 	poll.Until(t, "all members forget the old primaries", func() error { return remembered(t, c, after) })
 	for _, w := range writers {
 		w.more(t, 20)

@@ -18,7 +18,9 @@ import (
 	"devctl/test/poll"
 )
 
-const guardedShop = "services: {web: {build: web, expose: [8080], x-devctl: {host: shop.test, auth: true, postgres: shop}}}"
+const guardedShop = `services:
+  door: {build: web, expose: [8080], x-devctl: {host: shop.test, auth: true, postgres: shop}}
+`
 
 // patroniPort is where the Patronis of a stack's first server listen.
 const patroniPort = 32020
@@ -130,42 +132,15 @@ func TestPlainStackGetsTLS(t *testing.T) {
 	s.prints(t, "No changes", "up", "--yes")
 }
 
-// TestTLSBetweenNodes replaces the certificates of Patroni and the controllers in each way.
+// TestTLSBetweenNodes replaces the certificates of Patroni and the controllers together with their CA.
 func TestTLSBetweenNodes(t *testing.T) {
 	t.Parallel()
 	s := &shop{stack: newStack(t, "e2etls", "198.18.37.0/24"), nodes: 3}
 	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
+	s.withOneMain(t)
 	s.serve(t, guardedShop)
 	s.must(t, "up", "--yes")
 	s.commit(t)
-	s.step(t, "a running Patroni gets a new certificate", func(t *testing.T, _ *stack) {
-		primary, _ := s.primary(t)
-		if log := s.must(t, "logs", "shop_postgres").stdout; strings.Contains(log, "SSL") {
-			t.Errorf("Patroni complains about its clients:\n%s", log)
-		}
-		address := fmt.Sprint(primary.Address, ":", patroniPort)
-		before, started := s.onlyTLS(t)[address], s.started(t)
-		read := func(file string) string { return docker(t, "exec", s.mains(t)[0], "cat", api.NodePKIDir+"/"+file) }
-		root := s.etcd(t, pki.Pair{Cert: read("controller.crt"), Key: read("controller.key")})
-		if _, err := root.Delete(t.Context(), api.SecretsPrefix+"patroni-certificate-"+primary.Name); err != nil {
-			t.Fatal(err)
-		}
-		poll.Until(t, "the certificate is new", func() error {
-			conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true}) // onlyTLS verifies it
-			if err != nil {
-				return err
-			}
-			defer conn.Close()
-			if conn.ConnectionState().PeerCertificates[0].SerialNumber.String() == before {
-				return errors.New("it is the same")
-			}
-			return nil
-		})
-		s.onlyTLS(t)
-		sameProcesses(t, started, s.started(t))
-		s.switchOver(t)
-	})
 	s.step(t, "the CA is replaced", func(t *testing.T, _ *stack) {
 		s.must(t, "ca", "rotate", "--yes")
 		s.must(t, "ca", "rotate", "--finish", "--yes")
@@ -181,4 +156,36 @@ func TestTLSBetweenNodes(t *testing.T) {
 		s.onlyTLS(t)
 		s.switchOver(t)
 	})
+}
+
+// renewCertificate gives a running Patroni a new certificate. It leaves the database empty.
+func (s *shop) renewCertificate(t *testing.T, _ *stack) {
+	s.commit(t)
+	primary, _ := s.primary(t)
+	if log := s.must(t, "logs", "shop_postgres").stdout; strings.Contains(log, "SSL") {
+		t.Errorf("Patroni complains about its clients:\n%s", log)
+	}
+	address := fmt.Sprint(primary.Address, ":", patroniPort)
+	before, started := s.onlyTLS(t)[address], s.started(t)
+	read := func(file string) string { return docker(t, "exec", s.mains(t)[0], "cat", api.NodePKIDir+"/"+file) }
+	root := s.etcd(t, pki.Pair{Cert: read("controller.crt"), Key: read("controller.key")})
+	if _, err := root.Delete(t.Context(), api.SecretsPrefix+"patroni-certificate-"+primary.Name); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the certificate is new", func() error {
+		conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true}) // onlyTLS verifies it
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if conn.ConnectionState().PeerCertificates[0].SerialNumber.String() == before {
+			return errors.New("it is the same")
+		}
+		return nil
+	})
+	s.onlyTLS(t)
+	sameProcesses(t, started, s.started(t))
+	s.switchOver(t)
+	s.commits.stop()
+	s.sql(t, "DROP TABLE commits", "")
 }

@@ -63,8 +63,7 @@ func startVM(t *testing.T) vm {
 		_ = machine.Wait()
 	})
 	v.awaitDocker(t)
-	images := strings.Fields(docker(t, "images", "--format", "{{.Repository}}:{{.Tag}}", "localhost/devctl/*"))
-	images = slices.DeleteFunc(images, func(ref string) bool { return strings.Contains(ref, "monitoring") })
+	images := builtImages(t, "base-trixie", "postgres", "restic", "syncthing")
 	copyImages := []string{"-c", `docker save "$@" | docker --host="unix://$0" load`, v.path("docker.sock")}
 	program.Must(t, "sh", append(copyImages, images...)...)
 	return v
@@ -97,7 +96,8 @@ const vmVariable = "DEVCTL_TEST_VM"
 // rerunOnLaptop runs the test again in a network that only has a loopback, with the vm as its Docker.
 func (v vm) rerunOnLaptop(t *testing.T) {
 	t.Helper()
-	cmd := exec.Command("unshare", "--net", os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$")
+	cmd := exec.Command("unshare", "--net", os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$",
+		"-soak", soakFor.String())
 	cmd.Env = append(os.Environ(), vmVariable+"="+string(v))
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Run(); err != nil {

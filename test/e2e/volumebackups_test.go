@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/test/program"
 )
 
 // store is paused for its backups, and db has a command.
@@ -31,7 +32,7 @@ func TestVolumeBackups(t *testing.T) {
 	s.small(t)
 	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
-	s.serve(t, fmt.Sprintf(backedUpFile, newestImage(t, "localhost/devctl/restic")))
+	s.serve(t, fmt.Sprintf(backedUpFile, program.Shell(t)))
 	s.must(t, "deploy", "--yes")
 	note := "http://" + s.endpoint() + "/note"
 	worker := "worker-1"

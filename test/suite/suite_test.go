@@ -60,7 +60,7 @@ func newProject(t *testing.T) project {
 	for folder, tests := range map[string][]string{
 		"other":          {"Other"},
 		"controller":     {"Controller"},
-		"test/e2e":       {"Upgrade", "New", "Services", "Chaos", "Trouble", "People", "PlainStackGetsTLS", "Dist"},
+		"test/e2e":       {"Upgrade", "New", "Services", "Chaos", "Trouble", "Login", "PlainStackGetsTLS", "Dist"},
 		"test/rehearsal": {"AWS", "SmallAWS"},
 	} {
 		text := source
@@ -108,7 +108,7 @@ func (p project) wantRun(args, fault, want string) string {
 func TestRunsContinue(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	out := p.wantRun("faults", "FAIL=TestChaos", "Controller Chaos Trouble")
+	out := p.wantRun("faults", "FAIL=TestChaos", "Controller Trouble Chaos")
 	for _, want := range []string{"the reason", "The slowest parts:", "s  devctl/controller", "Failed:\n  TestChaos"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the output lacks %q:\n%s", want, out)
@@ -117,18 +117,18 @@ func TestRunsContinue(t *testing.T) {
 	p.wantRun("faults", "", "Chaos")
 	p.wantRun("faults", "", "")
 	p.wantRun("all", "INTERRUPT=TestNew", "Other Services New")
-	p.wantRun("all", "", "New People Upgrade AWS Dist")
-	p.wantRun("TestPeople", "", "People")
+	p.wantRun("all", "", "New Login Upgrade AWS Dist")
+	p.wantRun("TestLogin", "", "Login")
 	p.write("changed", "")
-	p.wantRun("security", "FAIL=TestController", "Controller People")
+	p.wantRun("security", "FAIL=TestController", "Controller Login")
 	p.wantRun("security", "", "Controller")
 }
 
 func TestSoakAddsLongFormsAndRepeats(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.wantRun("e2e", "", "Services Chaos Trouble New People Upgrade")
-	p.wantRun("soak e2e", "", "Services2h Chaos2h Trouble2h New2h People2h PlainStackGetsTLS2h Upgrade2h")
+	p.wantRun("e2e", "", "Trouble Services Chaos New Login Upgrade")
+	p.wantRun("soak e2e", "", "Trouble2h Services2h Chaos2h New2h Login2h PlainStackGetsTLS2h Upgrade2h")
 	p.wantRun("soak TestChaos", "", "Chaos2h")
 }
 

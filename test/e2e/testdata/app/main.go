@@ -102,7 +102,7 @@ func main() {
 		}
 		http.DefaultServeMux.ServeHTTP(w, r)
 	})}
-	boot, _ := time.ParseDuration(cmp.Or(os.Getenv("BOOT"), "2s"))
+	boot, _ := time.ParseDuration(cmp.Or(os.Getenv("BOOT"), "500ms"))
 	time.AfterFunc(boot, func() {
 		failAtBoot(os.Getenv("FAIL"))
 		log.Print("listens")
