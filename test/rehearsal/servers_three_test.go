@@ -39,8 +39,7 @@ func (s *shop) lose(name string) {
 	s.waitHealthy()
 	s.Check(s.nodes[name].Kill())
 	s.waitFor("the loss of "+name, func(st api.Status) bool { return slices.Contains(st.Lost(), name) })
-	s.checkOrders(s.living()...)
-	s.checkRecords()
+	s.checkData()
 }
 
 func (s *shop) loseForAWhile(name string, meanwhile ...func()) {
