@@ -53,7 +53,11 @@ func (s *Spec) clients(key string) (cidrs []string, path string) {
 	if own, found := s.Endpoint.PortCIDRs[key]; found {
 		return distinct(own), child(portCIDRsKey, key)
 	}
-	return distinct(s.Endpoint.ClientCIDRs), "devctl:endpoint.clientCidrs"
+	cidrs = distinct(s.Endpoint.ClientCIDRs)
+	if key == "" { // a service has published the port
+		cidrs = s.orAnywhere(cidrs)
+	}
+	return cidrs, "devctl:endpoint.clientCidrs"
 }
 
 func (l *loader) validateClients() {
@@ -97,7 +101,7 @@ func (s *Spec) OpenToAll() (out []Problem) {
 	}{
 		{nameRedis, "the Redis Cluster", s.Redis.Shards > 0 && !s.Redis.Open},
 		{nameRedis, "the Redis Cluster, which needs no login because of devctl:redis.open", s.Redis.Shards > 0 && s.Redis.Open},
-		{nameServers, "the Redis servers on request", s.Nodes.Data.Disk > 0},
+		{nameServers, "the Redis servers on request", s.Nodes.Data.Disk > 0 || len(s.Servers) > 0},
 		{namePostgres, "the PostgreSQL servers", postgreshost.Wanted(s.onCloud())},
 		{"page", "the page, which creates Redis servers without a login", s.Page.Port > 0},
 		{"mrRedis", "mr-redis, which creates Redis servers without a login", s.MrRedis.Port > 0},

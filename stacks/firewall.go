@@ -10,6 +10,7 @@ import (
 	"devctl/components"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/hostnet"
 )
 
 // Firewall returns all connections that the firewall of a cloud must allow, always in the same order.
@@ -44,7 +45,7 @@ func (s *Spec) Firewall() []components.Rule {
 // APIRanges returns the ranges that reach the controllers' API on a cloud.
 func (s *Spec) APIRanges() []string {
 	if len(s.APICIDRs) == 0 {
-		return distinct(s.AdminCIDRs)
+		return s.orAnywhere(s.AdminCIDRs)
 	}
 	return distinct(s.APICIDRs)
 }
@@ -89,6 +90,10 @@ func (s *Spec) ports() (out []kind.Port) {
 	}
 	for first, last := range s.portRanges(s.PublishedUDP, true, listeners) {
 		udp(kind.Open(fmt.Sprint("udp-", first), api.RoleWorker, first, last, kind.Clients))
+	}
+
+	if len(s.Servers) > 0 {
+		udp(kind.Open("wireguard", api.RoleMain, hostnet.Port, hostnet.Port, api.RoleMain))
 	}
 
 	const ssh = 22

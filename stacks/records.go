@@ -8,6 +8,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
+	"devctl/internal/kinds/web/dnsrecords"
 )
 
 // InZone reports whether a name is that of a DNS zone, or below it.
@@ -19,6 +20,9 @@ func (s *Spec) HasHostsAndZone() bool { return s.EndpointName() != "" && len(s.H
 // HasRecord reports whether the stack gives a host of its services a DNS record. If the cloud was not asked, it assumes that no other
 // record is in the way. It then also takes the parent of devctl:domain for a zone of which the spec only has the ID.
 func (s *Spec) HasRecord(host string) bool {
+	if s.KeepsRecords() {
+		return dnsrecords.Covers(s.HostsDeployment(nil), host)
+	}
 	if s.EndpointName() == "" {
 		return false
 	}
@@ -35,12 +39,14 @@ func (s *Spec) HasRecord(host string) bool {
 // addRecords registers the DNS records of the hosts, each under its host's name, and adds Outputs.Records.
 func (c *Cluster) addRecords(ctx *pulumi.Context, s *Spec, cloud components.Cloud) error {
 	namer, hasZones := cloud.(components.Namer)
-	if !hasZones || len(s.Hosts()) == 0 {
+	if (!hasZones && len(s.Servers) == 0) || len(s.Hosts()) == 0 {
 		return nil
 	}
 	records := map[string]bool{}
 	for _, host := range s.Hosts() {
-		if records[host] = s.HasRecord(host); !records[host] || host == s.Domain { // the endpoint has that one
+		records[host] = s.HasRecord(host)
+		// The endpoint has the record of the domain. On servers, the controllers keep all records.
+		if !records[host] || host == s.Domain || !hasZones {
 			continue
 		}
 		if err := namer.Record(ctx, host, host, c.Endpoint.Address); err != nil {

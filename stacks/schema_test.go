@@ -88,6 +88,9 @@ func TestKeys(t *testing.T) {
 		if k.path == "devctl:nodes.data.max" {
 			base = awsSpec + "  devctl:nodes: {data: {disk: 20GiB}}\n"
 		}
+		if strings.HasPrefix(k.path, "devctl:dns.") {
+			base = oneServer + "  devctl:dns: {provider: rfc2136, zone: test, server: ns.test, key: other}\n"
+		}
 		if strings.HasPrefix(k.path, "devctl:console.") {
 			base += "  devctl:console: {host: other.example.com}\n"
 		}

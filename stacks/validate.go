@@ -39,6 +39,8 @@ func (l *loader) validate() {
 	l.validateEgress()
 	l.validateRequired(kindKeys())
 	l.validateLogin()
+	l.validateFloating()
+	l.validateDNS()
 	l.validateAlarms()
 }
 

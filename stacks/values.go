@@ -49,6 +49,9 @@ func DeployedValues(d api.Deployment) Values {
 	if d.Endpoint.Platform == "" { // a cloud chooses it
 		values.set("endpoint.address", d.Endpoint.Address)
 	}
+	if d.Endpoint.Floating != "" {
+		values.set("endpoint.address", d.Endpoint.Floating)
+	}
 	if d.Page != nil {
 		values.set("page.port", d.Page.Port)
 	}

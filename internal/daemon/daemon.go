@@ -194,6 +194,9 @@ func runController(ctx context.Context, get getter, log *slog.Logger) error {
 		Identity: n.Identity, Mains: n.Mains, CADir: api.PKIDir, CertDir: api.NodePKIDir, Lifetime: n.Lifetime, Log: log,
 		Ready: func() { notify(log, "serving") },
 	}
+	if n.Platform == api.PlatformServers { // devctl connects to the public address
+		config.Listen = fmt.Sprint(":", api.ControllerPort)
+	}
 	if err := equip(&config, get); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/routes"
+	"devctl/internal/proxy/hostnet"
 )
 
 // gather returns what all kinds declare for a deployment in one of their fields.
@@ -78,6 +79,9 @@ func TakenUDP(d api.Deployment) map[int]string {
 	taken := map[int]string{}
 	if d.Facts().WholeMachines {
 		taken[68] = "the machine's DHCP client"
+	}
+	if d.Endpoint.Platform == api.PlatformServers {
+		taken[hostnet.Port] = "WireGuard"
 	}
 	return addTaken(taken, d, "udp")
 }

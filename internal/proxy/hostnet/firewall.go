@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/api"
 	"devctl/units"
 )
 
@@ -72,10 +71,6 @@ table inet devctl_host {
 		ip saddr @peers ip protocol $vrrp accept
 		jump declared
 	}
-	chain input {
-		type filter hook input priority 0
-		iifname "podman0" ip daddr != $services tcp dport $api reject with tcp reset
-	}
 	chain forward {
 		type filter hook forward priority -10
 		# Containers do not know that the way has a smaller MTU than their bridge.
@@ -98,7 +93,7 @@ const vrrp = "112"
 // rules returns the input for nft. The script adds the ports of SSH.
 func (n Network) rules(peers []Server) string {
 	fill := strings.NewReplacer(
-		"$link", Link, "$wireguard", strconv.Itoa(Port), "$vrrp", vrrp, "$api", strconv.Itoa(api.ControllerPort),
+		"$link", Link, "$wireguard", strconv.Itoa(Port), "$vrrp", vrrp,
 		"$stack", n.Range.String(), "$services", units.ServiceNetwork, "$containers", units.ContainerNetwork,
 	)
 	text := fill.Replace(table)

@@ -4,6 +4,7 @@ package hostnet
 
 import (
 	_ "embed"
+	"encoding/json"
 	"fmt"
 	"net/netip"
 
@@ -35,6 +36,12 @@ type Server struct {
 	Key    Key
 }
 
+// Names of the units.
+const (
+	FirewallUnit  = "devctl-firewall.service"
+	WireGuardUnit = "devctl-wireguard.service"
+)
+
 // Files on a server.
 const (
 	dir             = "/etc/devctl/network"
@@ -65,7 +72,18 @@ func (n Network) Files(self Server, peers []Server) []api.File {
 // Units returns the units of a server. They do not depend on its peers or ports, so these change without a restart.
 func (n Network) Units(self Server) []units.Unit {
 	return []units.Unit{
-		{Name: "devctl-firewall.service", Text: fmt.Sprintf(firewallUnit, firewallScript, firewallState)},
-		{Name: "devctl-wireguard.service", Text: fmt.Sprintf(wireGuardUnit, n.linkCommand(self), Link)},
+		{Name: FirewallUnit, Text: fmt.Sprintf(firewallUnit, firewallScript, firewallState)},
+		{Name: WireGuardUnit, Text: fmt.Sprintf(wireGuardUnit, n.linkCommand(self), Link)},
 	}
+}
+
+// JSON returns the network with a hash of its files, so that servers also get the changes of a new devctl.
+func (n Network) JSON() string {
+	var example Server
+	files := fmt.Sprint(n.Files(example, []Server{example}), n.Units(example))
+	text, _ := json.Marshal(struct { // it is plain data
+		Network
+		Files string `json:"files"`
+	}{n, api.HashOf(files)[:12]})
+	return string(text)
 }

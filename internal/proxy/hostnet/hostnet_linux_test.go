@@ -38,7 +38,7 @@ func TestOnlyDeclaredPortsAnswer(t *testing.T) {
 	lan := newLAN(t)
 	one, admin, visitor := lan.plug(1), lan.plug(8), lan.plug(9)
 	container := one.container()
-	one.serve(22, 443, 2222, 2379, api.ControllerPort, 32001)
+	one.serve(22, 443, 2222, 2379, 32001)
 	visitor.serve(80)
 	visitor.sh("ip route add default via 203.0.113.1")
 	before := one.sh("nft list ruleset")
@@ -54,7 +54,6 @@ func TestOnlyDeclaredPortsAnswer(t *testing.T) {
 	visitor.misses(closed...)
 	one.reaches("203.0.113.9:80", "[2001:db8::9]:80")
 	container.reaches("203.0.113.9:80", "198.18.0.10:32001")
-	container.misses("203.0.113.1:9443")
 
 	one.sh(firewallScript, firewallState, "remove")
 	visitor.reaches(closed...)

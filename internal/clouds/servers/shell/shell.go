@@ -30,7 +30,7 @@ var ErrUnreachable = errors.New("no connection")
 // failed is ssh's own exit code.
 const failed = 255
 
-const asRoot = `[ "$(id -u)" = 0 ] || set -- sudo -n -- "$@"; exec "$@"`
+const asRoot = `[ "$(id -u)" = 0 ] || set -- sudo -n -- env "SSH_CONNECTION=$SSH_CONNECTION" "$@"; exec "$@"`
 
 // Args returns the last arguments of ssh for a command that runs as root. It gets each word of argv as it is.
 func (h Host) Args(argv ...string) []string {

@@ -1,0 +1,42 @@
+package servers
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/clouds/servers/install"
+	"devctl/internal/proxy/hostnet"
+)
+
+func TestNewPeerOnlyReloadsWireGuard(t *testing.T) {
+	var commands []string
+	machine := install.Machine{Root: t.TempDir(), Run: func(_ context.Context, argv ...string) error {
+		commands = append(commands, strings.Join(argv, " "))
+		return nil
+	}}
+	g := Group{Key: "secret", Network: `{"range": "198.18.0.0/24", "endpoint": "198.18.0.10"}`}
+	for _, number := range []string{"1", "2"} {
+		node := api.Identity{Name: "main-" + number, Address: "198.18.0.1" + number}
+		g.Servers, commands = append(g.Servers, Server{Identity: node, Public: "192.0.2." + number}), nil
+		config, err := networkConfig(g, g.Servers[0])
+		if err == nil {
+			err = machine.Install(t.Context(), install.Network, config)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	reloads := slices.Contains(commands, "systemctl try-reload-or-restart "+hostnet.WireGuardUnit)
+	if !reloads || strings.Contains(strings.Join(commands, "\n"), "systemctl stop") {
+		t.Errorf("the commands are %q", commands)
+	}
+	text, err := os.ReadFile(filepath.Join(machine.Root, "etc/devctl/network/wireguard.conf"))
+	if strings.Count(string(text), "[Peer]") != 1 || !strings.Contains(string(text), "192.0.2.2:51821") {
+		t.Errorf("the config is %q (%v)", text, err)
+	}
+}
