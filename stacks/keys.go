@@ -125,7 +125,7 @@ func commonKeys() []key {
 				"With 0, the main nodes of a local stack run everything, as on your own servers. An existing stack cannot change to or from 0.",
 			want:  "a number from 1 to 500, or from 0 to 79 on the local provider",
 			field: func(s *Spec) any { return &s.Nodes.Worker.Min }},
-		{path: "devctl:nodes.worker.max", example: 2, min: 1, max: maxWorkers,
+		{path: "devctl:nodes.worker.max", example: 2, min: 0, max: maxWorkers,
 			doc:   "Maximum number of workers, for autoscale and devctl scale. A local stack also adds workers when Redis servers need room. Default: min.",
 			want:  "a number from min to 500, to 79 on the local provider",
 			field: func(s *Spec) any { return &s.Nodes.Worker.Max }},

@@ -325,7 +325,9 @@ func (s *Spec) fillIn() {
 	if s.source.has(autoscaleKey) {
 		setDefault(&s.Nodes.Worker.Autoscale.CPU, 70)
 	}
-	setDefault(&s.Nodes.Worker.Max, s.Nodes.Worker.Min)
+	if !s.source.has("devctl:nodes.worker.max") {
+		s.Nodes.Worker.Max = s.Nodes.Worker.Min
+	}
 	if s.MainsWork() && !s.source.has("devctl:redis.shards") {
 		s.Redis.Shards = 0
 	}

@@ -64,6 +64,18 @@ func ElasticDeployment() api.Deployment {
 	return d
 }
 
+// WorkingMains returns a deployment that has only the main nodes with these numbers.
+func WorkingMains(numbers ...int) api.Deployment {
+	d := Deployment(0, 0)
+	d.Nodes, d.Redis.Shards, d.Balancer.Port, d.Balancer.Instances = nil, 0, 0, len(numbers)
+	for _, number := range numbers {
+		node := Node(api.RoleMain, number, 10)
+		node.Works = true
+		d.Nodes = append(d.Nodes, node)
+	}
+	return d
+}
+
 // WholeState returns a stack on which everything runs and everything has been reported.
 func WholeState() state.State {
 	d := Deployment(2, 3)

@@ -148,7 +148,7 @@ func (s State) Judge() kind.Status {
 		return out
 	}
 	out = s.judgeScaling()
-	v := kind.View{Nodes: s.Nodes, Holders: s.Holders(), Values: s.Values}
+	v := kind.View{Nodes: s.Nodes, Units: s.Units, Holders: s.Holders(), Values: s.Values}
 	v.Deployment, v.Assignments = plan.Sorted(*s.WithEnvironments().Deployment, s.Assignments)
 	out.Merge(kinds.Status(v))
 	return out

@@ -60,6 +60,7 @@ type View struct {
 	Deployment  api.Deployment
 	Assignments []api.Assignment
 	Nodes
+	Units   Units
 	Holders []string // the nodes that have the endpoint's address
 	Values  Values
 }

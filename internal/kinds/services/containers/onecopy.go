@@ -17,7 +17,7 @@ func singleCopies(v kind.View) []api.KindStatus {
 		return nil
 	}
 	d := kind.Complete(v.Deployment, v.Values)
-	texts := slices.Concat(singleVolumes(d, v.Assignments), singlePostgres(d), singleRedis(d, v.Assignments))
+	texts := slices.Concat(singleVolumes(d, v.Assignments), singlePostgres(d), singleRedis(d, v))
 	return lists.Map(texts, func(text string) api.KindStatus { return api.KindStatus{Name: api.OneCopyRow, Text: text} })
 }
 
@@ -49,15 +49,22 @@ func singlePostgres(d api.Deployment) (out []string) {
 	return out
 }
 
-func singleRedis(d api.Deployment, current []api.Assignment) (out []string) {
-	hosts := map[string][]string{} // by service
-	for _, a := range current {
-		if !a.Once() && !slices.Contains(hosts[a.Service], a.Node) {
-			hosts[a.Service] = append(hosts[a.Service], a.Node)
+// singleRedis relies on the units of replicas, which only become ready when they can take over.
+func singleRedis(d api.Deployment, v kind.View) (out []string) {
+	members := map[string][]api.Assignment{} // by service
+	for _, a := range v.Assignments {
+		if api.IsRedisServer(a.Service) && a.Instance != nil && !a.Once() {
+			members[a.Service] = append(members[a.Service], a)
 		}
 	}
 	for _, s := range d.Servers {
-		nodes := hosts[s.Service()]
+		var nodes []string
+		for _, a := range members[s.Service()] {
+			complete := a.Instance.Number == max(1, s.Primary) || v.Units[a.Node][a.Unit].Ready()
+			if complete && !slices.Contains(nodes, a.Node) {
+				nodes = append(nodes, a.Node)
+			}
+		}
 		temporary := s.Deleted || s.Environment != "" || s.FromPage()
 		if temporary || len(nodes) != 1 {
 			continue

@@ -1,0 +1,140 @@
+package kinds_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/redis/redisservers"
+	"devctl/units"
+)
+
+// appOnMain returns a single node with an app, its volume and its two databases.
+func appOnMain() api.Deployment {
+	d := controllertest.WorkingMains(1)
+	d.Images.Others, d.Images.Source = "localhost/devctl/postgres:1", "s3://images"
+	web := api.Service{Name: "web", Image: "web:1", Instances: 1, Postgres: "shop"}
+	web.Server, web.Volumes = "cache", []api.Volume{{Name: "uploads", Target: "/uploads"}}
+	d.Services = []api.Service{web}
+	d = onMains(d, 1)
+	d.Servers[0].Created, d.Servers[0].Linked = time.Now(), true
+	d.Postgres[0].Copies[0].State = api.CopyPrimary
+	return d
+}
+
+func onMains(d api.Deployment, numbers ...int) api.Deployment {
+	d.Nodes, d.Balancer.Instances = controllertest.WorkingMains(numbers...).Nodes, len(numbers)
+	d.Servers, d.Postgres = redisservers.Arrange(d), postgreshost.Arrange(d)
+	return d
+}
+
+func TestWorkingMainsGrow(t *testing.T) {
+	t.Parallel()
+	var current []api.Assignment
+	check := func(d api.Deployment, want map[string]string, wantRows ...string) {
+		t.Helper()
+		current = plan.Apply(current, plan.Assignments(d, current))
+		d, current = plan.Sorted(d, current)
+		got := map[string]string{}
+		for _, a := range current {
+			if _, asked := want[a.Service]; asked && !units.IsImage(a.Unit) {
+				got[a.Service] += strings.TrimPrefix(a.Node, "main-")
+			}
+			needed := func(other api.Assignment) bool { return other.Node == a.Node && other.Unit == a.Needs }
+			if a.Needs != "" && !slices.ContainsFunc(current, needed) {
+				t.Errorf("%s on %s waits for %s, which is not there", a.Unit, a.Node, a.Needs)
+			}
+			if a.Unit == units.ServicesProxyName && len(a.Files) == 0 {
+				t.Errorf("the proxy on %s has no routes", a.Node)
+			}
+		}
+		var rows []string
+		for _, row := range kinds.Status(kind.View{Deployment: d, Assignments: current}).Rows {
+			if row.Name == api.OneCopyRow {
+				rows = append(rows, row.Text)
+			}
+		}
+		if diff := cmp.Diff(want, got) + cmp.Diff(wantRows, rows); diff != "" {
+			t.Errorf("on %d nodes (-want +got):\n%s", len(d.Nodes), diff)
+		}
+	}
+	d := appOnMain()
+	check(d, map[string]string{"web": "1", "shop_postgres": "1", "cache_redis": "1", api.ServiceProxy: "1"})
+	check(onMains(d, 1, 2, 4),
+		map[string]string{
+			"web": "1", "shop_postgres": "124", "cache_redis": "12", api.ServiceProxy: "124", api.ServiceSentinel: "124",
+		},
+		"volume uploads of web is on main-1",
+		"PostgreSQL server shop is on main-1, until a replica has its data",
+		"Redis server cache is on main-1, until a replica has its data")
+
+	d.Servers[0].Single = true
+	if got := onMains(d, 1, 2, 3).Servers[0].Replicas; got != 0 {
+		t.Errorf("a server that should have no replica has got %d", got)
+	}
+}
+
+func TestWorkingMainLeaves(t *testing.T) {
+	t.Parallel()
+	d := onMains(appOnMain(), 1, 2, 3)
+	first, second := api.CopyVolume("cache_redis", 1), api.CopyVolume("cache_redis", 2)
+	for _, tc := range []struct {
+		volumes map[string]string
+		refused bool
+	}{
+		{map[string]string{first: "main-4", second: "main-2"}, false},
+		{map[string]string{first: "main-4", second: "main-5"}, true},
+		{map[string]string{first: "main-4"}, true},
+		{map[string]string{"uploads": "main-4"}, true},
+	} {
+		d.Volumes = tc.volumes
+		if got := plan.Obstacles(d, nil); (len(got) > 0) != tc.refused {
+			t.Errorf("with %v, the obstacles are %q", tc.volumes, got)
+		}
+	}
+}
+
+func TestWhatWorkingMainsRefuse(t *testing.T) {
+	t.Parallel()
+	allowing := func(key string) api.Deployment {
+		d := controllertest.WorkingMains(1)
+		d.Settings = map[string]json.RawMessage{"devctl:allow." + key: json.RawMessage("true")}
+		return d
+	}
+	for name, tc := range map[string]struct {
+		d          api.Deployment
+		obstacles  int
+		previewers bool
+	}{
+		"by default":   {controllertest.WorkingMains(1), 2, false},
+		"privileges":   {allowing("privileges"), 0, false},
+		"previewers":   {allowing("previewers"), 2, true},
+		"with workers": {controllertest.Deployment(2, 3), 0, true},
+	} {
+		vpn := api.Service{Name: "vpn", Image: "vpn:1", Instances: 1, CapAdd: []string{"cap_chown", "NET_ADMIN"}}
+		vpn.Process.Unconfined = []string{"seccomp"}
+		tc.d.Services = []api.Service{vpn}
+		if got := plan.Obstacles(tc.d, nil); len(got) != tc.obstacles {
+			t.Errorf("%s: the obstacles are %q, want %d", name, got, tc.obstacles)
+		}
+		if err := kinds.CheckDeployer(tc.d, api.Previewer); (err == nil) != tc.previewers {
+			t.Errorf("%s: a previewer gets %v", name, err)
+		}
+		if err := kinds.CheckDeployer(tc.d, api.Operator); err != nil {
+			t.Errorf("%s: an operator gets %v", name, err)
+		}
+		if user := kinds.TakenPorts(tc.d)[api.ControllerPort]; (user != "") != tc.d.MainsWork() {
+			t.Errorf("%s: the controller's port belongs to %q", name, user)
+		}
+	}
+}
