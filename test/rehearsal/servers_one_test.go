@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/test/program"
+	"devctl/test/rehearsal/network"
 	"devctl/units"
 )
 
@@ -68,9 +69,18 @@ func (s *shop) install() {
 		s.T.Error("up does not print the shop's URL")
 	}
 	s.waitHealthy()
+	s.checkOrders(s.living()...)
+	s.must("preview", "--detailed-exitcode")
+}
+
+// databasesForUser are the portCidrs that `redis send` and the probes of verify and chaos need.
+var databasesForUser = map[string][]string{"redisServers": {network.Admin + "/32"}, "postgres": {network.Admin + "/32"}}
+
+func (s *shop) admitUser() {
+	s.set("endpoint", map[string]any{"portCidrs": databasesForUser})
+	s.must("up")
 	s.Devctl("-s", "prod", "redis", "send", "--to", "cache", "SET", "key", value)
 	s.checkData()
-	s.must("preview", "--detailed-exitcode")
 }
 
 func (s *shop) backUp() {
@@ -148,7 +158,7 @@ func (s *shop) recoverElsewhere() {
 	clear(s.nodes)
 	s.nodes["main-1"] = server
 	s.listServers()
-	s.set("endpoint", nil)
+	s.set("endpoint", map[string]any{"portCidrs": databasesForUser})
 	s.Net.Resolve(shopHost, server.IPv4)
 	s.issuer.Resolve(s.T, server.IPv4)
 	s.must("recover")

@@ -77,19 +77,18 @@ func (s *shop) checkOpen(address string, ports ...int) {
 	}
 }
 
-// scan tries all TCP ports of the stack's servers from outside.
-func (s *shop) scan() {
-	for name, server := range s.nodes {
-		declared := []int{server.Port, api.HTTPPort, api.HTTPSPort, api.ControllerPort}
-		s.checkOpen(server.IPv4, declared...)
-		s.checkOpen(server.IPv6, server.Port)
-		ipv4, ipv6, err := server.OpenPorts()
-		s.Check(err)
-		s.T.Logf("%s answers at %v with IPv4, and at %v with IPv6", name, ipv4, ipv6)
-		for _, port := range slices.Concat(ipv4, ipv6) {
-			if !slices.Contains(declared, port) {
-				s.T.Errorf("port %d of %s is open", port, name)
-			}
+// scan tries all TCP ports of a node from outside.
+func (s *shop) scan(name string) {
+	server := s.nodes[name]
+	declared := []int{server.Port, api.HTTPPort, api.HTTPSPort, api.ControllerPort}
+	s.checkOpen(server.IPv4, declared...)
+	s.checkOpen(server.IPv6, server.Port)
+	ipv4, ipv6, err := server.OpenPorts()
+	s.Check(err)
+	s.T.Logf("%s answers at %v with IPv4, and at %v with IPv6", name, ipv4, ipv6)
+	for _, port := range slices.Concat(ipv4, ipv6) {
+		if !slices.Contains(declared, port) {
+			s.T.Errorf("port %d of %s is open", port, name)
 		}
 	}
 }

@@ -21,7 +21,7 @@ var (
 	recoveryServer = machine.ServerConfig{Number: 6, System: machine.Debian13, User: "admin", Port: 22}
 )
 
-// TestServers is the life of the tutorial's app on existing servers. With -steps, init and install always run.
+// TestServers is the life of the tutorial's app on existing servers. With -steps, init, install and clients always run.
 // The steps from dns to chaos need grow, and recover needs destroy.
 func TestServers(t *testing.T) {
 	lab.RunServers(t, func(l *lab.Servers) {
@@ -34,7 +34,8 @@ func TestServers(t *testing.T) {
 			s.step("interrupt", s.loseConnection),
 			s.step("install", s.install),
 			s.step("other-stack", s.refuseOtherStack),
-			s.step("scan-one", s.scan),
+			s.step("scan-one", func() { s.scan("main-1") }),
+			s.step("clients", s.admitUser),
 			s.step("backup", s.backUp),
 			s.busyStep("deploy", s.deploy),
 			s.busyStep("lock-out", s.lockOut),
@@ -44,7 +45,7 @@ func TestServers(t *testing.T) {
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),
 			s.busyStep("lose-2", func() { s.loseForAWhile("main-2") }),
 			s.busyStep("replace-3", s.replaceDead),
-			s.step("scan-three", s.scan),
+			s.step("scan-three", func() { s.scan("main-2") }),
 			s.busyStep("add", s.addFourth),
 			s.busyStep("remove", s.removeFourth),
 			s.busyStep("keepalived", s.moveAddress),
@@ -61,7 +62,7 @@ func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
 	if *chosen == "" {
 		return all
 	}
-	names := strings.Split("init,install,"+*chosen, ",")
+	names := strings.Split("init,install,clients,"+*chosen, ",")
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(step lab.Step) bool { return step.Name == name }) {
 			t.Fatalf("-steps: unknown step %q", name)

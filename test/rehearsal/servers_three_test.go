@@ -79,7 +79,8 @@ func (s *shop) moveAddress() {
 	address, _ := network.OnLAN(50)
 	s.managesDNS = false
 	s.set("dns", nil)
-	s.set("endpoint", map[string]string{"address": address})
+	s.set("endpoint", map[string]any{"address": address, "portCidrs": databasesForUser})
+	s.Net.Resolve(shopHost, address)
 	s.must("up")
 	s.checkOrders(address)
 	st := s.waitFor("a server with the address", func(st api.Status) bool { return s.nodes[st.Endpoint.Holder] != nil })

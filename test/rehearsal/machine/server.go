@@ -127,21 +127,22 @@ func (s *Server) finishReboots() {
 	}
 }
 
-// OpenPorts tries all TCP ports of the server from the test's side, and returns those that accept a connection.
+// OpenPorts tries all TCP ports of the server as a client, and returns those that accept a connection.
 func (s *Server) OpenPorts() (ipv4, ipv6 []int, err error) {
-	if ipv4, err = openPorts(s.IPv4); err == nil {
-		ipv6, err = openPorts(s.IPv6)
+	if ipv4, err = openPorts(&net.TCPAddr{IP: net.ParseIP(network.Client)}, s.IPv4); err == nil {
+		ipv6, err = openPorts(nil, s.IPv6)
 	}
 	return ipv4, ipv6, err
 }
 
-func openPorts(address string) (open []int, err error) {
+func openPorts(source net.Addr, address string) (open []int, err error) {
+	dialer := net.Dialer{LocalAddr: source, Timeout: 500 * time.Millisecond}
 	var accepts [1 << 16]bool
 	var tries errgroup.Group
 	tries.SetLimit(4000)
 	for port := 1; port < len(accepts); port++ {
 		tries.Go(func() error {
-			conn, err := net.DialTimeout("tcp", net.JoinHostPort(address, strconv.Itoa(port)), 500*time.Millisecond)
+			conn, err := dialer.Dial("tcp", net.JoinHostPort(address, strconv.Itoa(port)))
 			if os.IsTimeout(err) || errors.Is(err, syscall.ECONNREFUSED) {
 				return nil
 			}
