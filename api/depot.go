@@ -6,6 +6,8 @@ const (
 	DepotDir = "/var/lib/devctl/depot"
 	// DepotURL stands for the DepotDir of any main node.
 	DepotURL = "depot://mains"
+	// DepotImages is the ServiceImages.Source of such a stack.
+	DepotImages = DepotURL + "/" + BucketImages
 	// SystemBackupsDir is Debian's folder for backups.
 	SystemBackupsDir = "/var/backups"
 )

@@ -224,6 +224,9 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 	if s.Facts().ElasticWorkers {
 		workers = &api.ElasticWorkers{Network: s.Network.CIDR, Min: s.Nodes.Worker.Min}
 	}
+	if s.Facts().Depot {
+		images.Source = api.DepotImages
+	}
 	if s.Facts().OwnBucket {
 		images.Source = s.BucketURL() + "/" + components.FolderImages
 	}
@@ -334,6 +337,10 @@ func ControllerSettings(d api.Deployment) map[string]string {
 	if d.Backups.Folder != "" {
 		out["backups.bucket"] = d.Backups.Folder
 	}
+	if store := d.Backups.Store; store.Endpoint != "" {
+		out["backups.endpoint"], out["backups.region"] = store.Endpoint, store.SigningRegion()
+		out["backups.virtualHosted"] = fmt.Sprint(store.VirtualHosted)
+	}
 	for key, value := range d.Settings { // only their kind knows whether a unit contains them
 		out[strings.TrimPrefix(key, namespace)] = string(value)
 	}
@@ -350,13 +357,16 @@ func ControllerSettings(d api.Deployment) map[string]string {
 // BackupSchedule returns when backups are taken, and how many stay.
 func (s *Spec) BackupSchedule() api.BackupSpec {
 	every, _ := time.ParseDuration(s.Backups.Every) // 0 if there are no backups
-	return api.BackupSpec{Minutes: int(every / time.Minute), Keep: s.Backups.Keep, Folder: s.BackupFolder()}
+	store := api.ObjectStore{
+		Endpoint: strings.TrimSuffix(s.Backups.Endpoint, "/"), Region: s.Backups.Region, VirtualHosted: s.Backups.VirtualHosted,
+	}
+	return api.BackupSpec{Minutes: int(every / time.Minute), Keep: s.Backups.Keep, Folder: s.BackupFolder(), Store: store}
 }
 
 // SnapshotFolder returns where the controllers of a cloud stack store snapshots, as s3://bucket/folder. It is empty if they cannot.
 func (s *Spec) SnapshotFolder() string {
 	switch {
-	case !facts.Of(s.Provider).Anonymous:
+	case s.Facts().OwnBucket && !facts.Of(s.Provider).Anonymous:
 		return s.BucketURL() + "/" + api.BucketSnapshots
 	case s.Backups.Bucket != "":
 		return s.BackupFolder() + "/" + api.BucketSnapshots

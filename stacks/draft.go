@@ -30,7 +30,7 @@ type Answers struct {
 	HostedZone     string
 	SSHKeys        []string
 	AdminCIDRs     []string
-	Backups        string // a bucket
+	Backups        string // a bucket; for servers, its URL
 	State          string // a bucket, or the URL of a backend
 }
 
@@ -200,7 +200,9 @@ func (a Answers) apply(config *yaml.Node, model *Spec) error {
 		fixed := slices.DeleteFunc(slices.Clone(a.AdminCIDRs), func(cidr string) bool { return cidr == "0.0.0.0/0" })
 		setNode(entry(config, "devctl:endpoint", "clientCidrs"), fixed)
 	}
-	setKey(config, "devctl:backups.bucket", a.Backups)
+	if err := setBackups(config, model, a.Backups); err != nil {
+		return err
+	}
 	setKey(config, "devctl:state.backend", backendURL(model.Provider, region, a.State))
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 var loginSecret = Secret{
 	Key: api.SecretLoginClient, Config: SecretNamespace + ":" + api.SecretLoginClient,
 	Doc:       "Only with devctl:login: the client secret that your OpenID Connect provider has given you.",
-	Providers: []string{ProviderLocal, ProviderAWS, ProviderDigitalOcean},
+	Providers: []string{ProviderLocal, ProviderServers, ProviderAWS, ProviderDigitalOcean},
 	want:      "up to 512 letters, digits and punctuation marks", pattern: regexp.MustCompile(`^[!-~]{1,512}$`),
 }
 

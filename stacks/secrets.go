@@ -74,6 +74,8 @@ func Secrets() []Secret {
 				"DigitalOcean adds droplet:read, which shows the workers' keys of every stack in the team that does not set manageDroplets."),
 		digitalocean(facts.FleetToken, SecretNamespace+":"+facts.FleetToken,
 			"Only with manageDroplets: API token with which the controllers create and delete droplets. It works for all droplets of the team."),
+		storeAccessKey,
+		storeSecretKey,
 		loginSecret,
 	}, alarmSecrets()...)
 }
@@ -105,6 +107,9 @@ func secretNames() []string {
 func (s *Spec) Secrets() []Secret {
 	receivers := s.AlarmSecrets()
 	return slices.DeleteFunc(Secrets(), func(secret Secret) bool {
+		if secret.Key == storeAccessKey.Key || secret.Key == storeSecretKey.Key {
+			return s.Backups.Endpoint == ""
+		}
 		if slices.Contains(alarms.Secrets, secret.Key) {
 			return !slices.Contains(receivers, secret.Key)
 		}
@@ -249,6 +254,8 @@ func SecretsExample() []byte {
 			heading = "The login, for every provider."
 		} else if slices.Contains(alarms.Secrets, s.Key) {
 			heading = "Receivers of alarms, for every provider."
+		} else if !s.Generated && !s.on(ProviderDigitalOcean) {
+			heading = "Credentials for stacks on your own servers."
 		} else if !s.Generated {
 			heading = "Credentials for stacks on " + strings.Join(s.Providers, ", ") + ". You can set the names in capitals as environment variables instead."
 		}

@@ -215,9 +215,13 @@ type Endpoint struct {
 // Backups is the schedule of Redis backups. The backups are kept when the stack is destroyed.
 type Backups struct {
 	Every string `json:"every"`          // never, or the interval, for example 6h
-	Keep  int    `json:"keep,omitempty"` // maximum number of backups; local only
-	// Bucket contains the backups on a cloud. It is not part of the stack, so it is kept when the stack is destroyed.
+	Keep  int    `json:"keep,omitempty"` // maximum number of backups without a bucket
+	// Bucket contains the backups. It is not part of the stack, so it is kept when the stack is destroyed.
 	Bucket string `json:"bucket,omitempty"`
+	// Endpoint, Region and VirtualHosted are as in an api.ObjectStore, for the provider servers.
+	Endpoint      string `json:"endpoint,omitempty"`
+	Region        string `json:"region,omitempty"`
+	VirtualHosted bool   `json:"virtualHosted,omitempty"`
 }
 
 // Page is the web page on which anybody can get a Redis server. There is none if the port is 0. The other values are limits.
@@ -336,10 +340,10 @@ func (s *Spec) fillIn() {
 	}
 	switch s.Provider {
 	case ProviderLocal:
-		setDefault(&s.Backups.Every, "6h")
-		setDefault(&s.Backups.Keep, 28)
+		s.fillInKeptBackups()
 	case ProviderServers:
 		s.fillInServers()
+		s.fillInKeptBackups()
 	case ProviderAWS:
 		s.fillInCloud([]string{s.AWS.Region + "a", s.AWS.Region + "b", s.AWS.Region + "c"}, "t3.small", "t3.medium")
 		setDefault(&s.AWS.Bucket, components.Bucket(s.Stack, s.Domain))

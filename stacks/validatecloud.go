@@ -23,6 +23,7 @@ func (l *loader) validateProvider() {
 		l.validateLocal()
 	case ProviderServers:
 		l.validateServers()
+		l.validateBackupStore()
 	case ProviderAWS:
 		l.validateCloud()
 		l.validateAWS()
@@ -85,6 +86,9 @@ func (l *loader) machineTypes() []machineTypeOf {
 }
 
 func (l *loader) validateCloud() {
+	if l.spec.source.has(backupsKeep) {
+		l.invalid(backupsKeep, "given", "must be left out with provider %s: the bucket's rule deletes old backups", l.spec.Provider)
+	}
 	_, own := l.spec.Bucket()
 	if bucket := l.spec.Backups.Bucket; bucket == "" && l.spec.source.has("devctl:backups") && l.sound("devctl:backups.bucket") {
 		l.missing("devctl:backups.bucket", "the name of a bucket that you have created, for example example-backups")

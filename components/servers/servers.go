@@ -19,10 +19,9 @@ type Server struct{ SSH, Address, Machine string }
 
 // Options describe the servers of a stack.
 type Options struct {
-	Server   func(node string) Server // the program calls it when it runs
-	Daemon   components.Daemon
-	Images   []string // references
-	Archives string   // URL of the folder with their archives, for nodes
+	Server func(node string) Server // the program calls it when it runs
+	Daemon components.Daemon
+	Images []string // references
 }
 
 // Cloud registers the resources of a stack on servers.
@@ -41,7 +40,7 @@ func New(o Options) *Cloud { return &Cloud{options: o} }
 // Boot names the daemon by its hash alone, because devctl uploads it.
 func (c *Cloud) Boot() components.Boot {
 	daemon := ignition.Download{Path: api.Daemon, Mode: 0o755, Source: ignition.Source{SHA256: c.options.Daemon.SHA256}}
-	return components.Boot{Platform: api.PlatformServers, Images: c.options.Archives, Downloads: []ignition.Download{daemon}}
+	return components.Boot{Platform: api.PlatformServers, Images: api.DepotImages, Downloads: []ignition.Download{daemon}}
 }
 
 // Network creates the secret of the private network. The network itself comes with the servers.

@@ -2,10 +2,14 @@ package cli
 
 import (
 	"context"
+	"path/filepath"
 
+	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/servers"
 	"devctl/internal/clouds/servers/serversdriver"
+	"devctl/internal/image/bundle"
+	"devctl/internal/image/depot"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
@@ -31,4 +35,12 @@ func survey(ctx context.Context, own *servers.Cloud, spec *stacks.Spec, state st
 		return err
 	}
 	return own.Survey(ctx, spec, saved.Id, serversdriver.StateIn(saved.Resources))
+}
+
+// sendImages returns servers.Cloud.Images.
+func sendImages(bundles *bundle.Store) func(context.Context, servers.Server, []string, func(string)) error {
+	sender := &depot.Sender{Cache: depot.Dir(filepath.Join(bundles.Dir, "depot")), To: api.DepotDir, Save: bundles.Save}
+	return func(ctx context.Context, s servers.Server, refs []string, log func(string)) error {
+		return sender.Send(ctx, s.Host().Run, refs, func(line string) { log(s.Name + ": " + line) })
+	}
 }

@@ -257,6 +257,7 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 			}
 			return cloud.SaveService(ctx, work.Images, image, w, log)
 		}
+		own.Images = sendImages(bundles)
 		if err = stackstate.CompleteSpec(ctx, func() (*engine.Stack, error) { return d.Engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
 			return nil, err
 		}

@@ -45,6 +45,9 @@ func equip(config *controller.Config, get getter) error {
 	if c != nil {
 		return c.Equip(config)
 	}
+	if api.Platform(get(keyPlatform)).Facts().Depot {
+		return equipWithDepot(config)
+	}
 	config.Snapshots = snapshot.Dir(api.SnapshotsDir)
 	config.Backups = func(api.BackupSpec) backup.Place { return backup.Socket(api.BackupsSocket) }
 	config.Spares = sparesFile(filepath.Join(api.SnapshotsDir, api.SparesFile))

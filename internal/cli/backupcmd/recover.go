@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/backup"
 	"devctl/internal/cli/session"
@@ -45,6 +46,7 @@ With --from, it uses the backups of another stack, which may have been on anothe
 
 - the name of that stack
 - its folder in a bucket: aws://REGION/BUCKET/STACK or digitalocean://REGION/BUCKET/STACK
+- its folder in any S3-compatible store: https://HOST/BUCKET/STACK
 - a folder that "backup save" has written, with a slash in its path
 
 Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does not have it, give your copy with --key.`,
@@ -135,6 +137,8 @@ func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts 
 func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, from string) (backups.Catalog, error) {
 	switch cloud, rest, isURL := strings.Cut(from, "://"); {
 	case from == "" || from == spec.Stack:
+	case isURL && (cloud == "https" || cloud == "http"):
+		return sourceInStore(ctx, d, from)
 	case isURL:
 		region, folder, _ := strings.Cut(strings.TrimSuffix(rest, "/"), "/")
 		open := d.Driver(cloud).Folder
@@ -160,6 +164,23 @@ func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, fr
 		driver.SessionOf(ctx).Keys = other.AccessKey
 	}
 	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, nil
+}
+
+// sourceInStore returns the backups at a URL of an S3-compatible store.
+func sourceInStore(ctx context.Context, d *session.Session, from string) (backups.Catalog, error) {
+	store, folder, err := api.ParseObjectURL(from)
+	if err == nil && !strings.Contains(folder, "/") {
+		err = errors.New("it lacks the bucket or the stack")
+	}
+	if err != nil {
+		return backups.Catalog{}, ops.Inputf("--from must be https://HOST/BUCKET/STACK: %v", err)
+	}
+	kept, _, err := d.Driver(stacks.ProviderServers).Store(ctx, store, "s3://"+folder)
+	if err != nil {
+		return backups.Catalog{}, err
+	}
+	all, err := kept.List(ctx)
+	return backups.CatalogOf(path.Base(folder), from, kept, all), err
 }
 
 // findVariables gets the key of the stack's secret variables from a backup, if the passphrase is lost too. All later

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"devctl/components"
 	"devctl/images"
@@ -50,8 +51,19 @@ func (d *Session) AccessKey(ctx context.Context, key driver.Key) (id, secret str
 		return "", "", err
 	}
 	id, secret = cmp.Or(id, d.Getenv(key.ID.Env)), cmp.Or(secret, d.Getenv(key.Secret.Env))
+	id, secret = d.orDeployed(ctx, id, key.ID), d.orDeployed(ctx, secret, key.Secret)
 	if id == "" || secret == "" {
 		return "", "", ops.WithNext(errors.New("there is no access key to "+key.Service), d.Command("secrets list")+" shows what is missing")
 	}
 	return id, secret, nil
+}
+
+// orDeployed returns the value, or else that of a credential in the stack's state. A colleague may have imported it.
+func (d *Session) orDeployed(ctx context.Context, value string, c driver.Credential) string {
+	name, deployed := strings.CutPrefix(c.Config, stacks.SecretNamespace+":")
+	if value != "" || !deployed {
+		return value
+	}
+	out, _ := ReadOutputs(ctx, d, d.Global.Stack) // the stack may not be up
+	return cmp.Or(out, &stacks.Outputs{}).Secrets[name]
 }

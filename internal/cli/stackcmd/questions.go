@@ -43,7 +43,7 @@ var questions = []question{
 		key: "devctl:sshKeys", set: addKeys},
 	{flag: "admin-cidr", usage: "address or `RANGE` that can use SSH; repeatable", key: "devctl:adminCidrs",
 		prompt: "Your public address or range, for SSH", set: addRanges},
-	{flag: "backups", usage: "your `BUCKET` for backups", prompt: "Name of a bucket for backups",
+	{flag: "backups", usage: "your `BUCKET` for backups; for servers, https://HOST/BUCKET", prompt: "Name of a bucket for backups",
 		key: "devctl:backups.bucket",
 		set: text(func(a *stacks.Answers) *string { return &a.Backups })},
 	{flag: "state", usage: "your `BUCKET` for the shared state, or the URL of a backend", key: "devctl:state.backend",

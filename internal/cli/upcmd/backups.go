@@ -71,9 +71,22 @@ func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan 
 
 // warnOfBucketRule warns if the bucket would delete backups too early. It stops no update, which may be a repair.
 func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec) {
-	_, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
-	if err != nil && ctx.Err() == nil {
+	days, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
 		warnAboutBackups(d, err.Error())
+	case days == 0 && spec.Backups.Endpoint != "": // on clouds, `cloud setup` creates the rule
+		d.Warnf("bucket %s will keep growing: give it a rule that deletes files after %d days.",
+			spec.Backups.Bucket, backups.RetentionDays(spec))
+	}
+}
+
+// warnOfBackupsOnServer warns if the backups are on a machine that also has the data.
+func warnOfBackupsOnServer(d *session.Session, spec *stacks.Spec) {
+	if spec.Facts().Depot && spec.BackupFolder() == "" {
+		warnAboutBackups(d, "the backups are only on the disk of "+spec.Mains()[0].Name+", and are lost with it. "+
+			"To keep them in any S3-compatible store, add the line `devctl:backups: {bucket: NAME, endpoint: URL}`")
 	}
 }
 

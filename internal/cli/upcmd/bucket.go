@@ -5,17 +5,21 @@ import (
 
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/ops/backups"
 	"devctl/stacks"
 )
 
-// tellOfBucket says whether the bucket of a destroyed stack has a backup.
+// tellOfBucket says whether the bucket or the server of a destroyed stack has a backup.
 func tellOfBucket(ctx context.Context, d *session.Session, spec *stacks.Spec) {
-	folder := spec.BackupFolder()
+	folder := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.KeptIn()
 	switch count, known := countBackups(ctx, d, spec); {
 	case !known:
 		d.Say("If it has backups, they stay in %s. %s shows them.", folder, d.Command("backup list"))
 	case count == 0:
 		d.Say("There is no backup of the whole stack in %s.", folder)
+	case spec.BackupFolder() == "":
+		d.Say("Its backups stay in %s, until you delete them.\n  %s creates the stack again with their data.",
+			folder, d.Command("recover"))
 	default:
 		d.Say("Its backups stay in %s, until the bucket's rule deletes them.\n  %s creates the stack again with their data.",
 			folder, d.Command("recover"))
@@ -23,6 +27,10 @@ func tellOfBucket(ctx context.Context, d *session.Session, spec *stacks.Spec) {
 }
 
 func countBackups(ctx context.Context, d *session.Session, spec *stacks.Spec) (count int, known bool) {
+	if stored := d.Driver(spec.Provider).Stored; stored != nil {
+		all, err := stored.Backups(ctx, spec)
+		return len(all), err == nil
+	}
 	opened, err := d.Account(ctx, spec, "")
 	account, inspects := opened.(driver.Inspector)
 	if err != nil || !inspects {

@@ -133,7 +133,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	default:
 		d.Say("Nothing to destroy: stack %s is not up.", stack)
 	}
-	if spec != nil && spec.BackupFolder() != "" && left.Found {
+	if spec != nil && (spec.BackupFolder() != "" || spec.Facts().Depot) && left.Found {
 		tellOfBucket(ctx, d, spec)
 	}
 	remindOfTrust(d, stack)

@@ -137,6 +137,7 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 	}
 	d.SayNotes(spec)
 	warnOfBucketRule(ctx, d, spec)
+	warnOfBackupsOnServer(d, spec)
 	d.WarnOfOtherProject(spec.Stack)
 	release, err := d.Hold(spec.Stack, "up")
 	if err != nil {

@@ -61,6 +61,8 @@ type Driver struct {
 	Folder Folder
 	// Stored takes its place where the spec says more than a region and a bucket.
 	Stored Stored
+	// Store is Folder for a store that a URL names.
+	Store func(ctx context.Context, store api.ObjectStore, folder string) (BucketBackups, BucketSnapshots, error)
 	// Sweeper is for clouds whose Account does not find machines.
 	Sweeper func(token string) Sweeper
 	// SnapshotPlace and BackupPlace say where controllers store these, unless it is a bucket of the spec.

@@ -1,0 +1,141 @@
+package serverstore
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/servers/shell"
+	"devctl/internal/etcd/snapshot"
+)
+
+var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// here returns a folder on this machine that does not exist yet.
+func here(t *testing.T) folder {
+	run := func(ctx context.Context, stdin io.Reader, stdout io.Writer, argv ...string) error {
+		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+		cmd.Stdin, cmd.Stdout = stdin, stdout
+		return cmd.Run()
+	}
+	return folder{server: "main-1", path: t.TempDir() + "/a folder", run: run}
+}
+
+var away = folder{run: func(context.Context, io.Reader, io.Writer, ...string) error { return shell.ErrUnreachable }}
+
+func TestBackupsOnServer(t *testing.T) {
+	t.Parallel()
+	ctx, b, name := t.Context(), backups{here(t)}, backup.Name(noon)
+	if _, err := b.Find(ctx, name); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a new server: got %v", err)
+	}
+	if _, err := (backups{away}).List(ctx); !errors.Is(err, shell.ErrUnreachable) {
+		t.Errorf("a server that is away: got %v", err)
+	}
+	const content = "age-encryption.org/v1\nsome data"
+	file, err := backup.Dir(b.path).Write(ctx, name, 0, strings.NewReader(content))
+	must(t, err)
+	must(t, backup.Dir(b.path).Finish(ctx, backup.Info{Name: name, Time: noon, Shards: []backup.File{file}}))
+	all, err := b.List(ctx)
+	if err != nil || len(all) != 1 {
+		t.Fatalf("got %v, %v", all, err)
+	}
+	opened, err := b.Open(ctx, all[0], 0)
+	must(t, err)
+	if got, err := io.ReadAll(opened); err != nil || string(got) != content {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestArchiveOnServer(t *testing.T) {
+	t.Parallel()
+	ctx, b := t.Context(), backups{here(t)}
+	piece := func(number int) wal.Entry {
+		archive := wal.Archive{Server: "shop", KeyID: backup.KeyID("key"), ID: backup.Name(noon)}
+		point := wal.Point{Archive: archive, Time: noon}
+		return wal.Entry{Point: point, Kind: wal.Piece, Segment: wal.Segment{Timeline: 1, Number: 1}, Number: number}
+	}
+	for number, content := range []string{"a", "b"} {
+		must(t, backup.Dir(b.path).AddEntry(ctx, piece(number), []byte(content)))
+	}
+	if all, err := b.Entries(ctx, "shop"); err != nil || len(all) != 2 {
+		t.Errorf("got %v, %v", all, err)
+	}
+	read := func(entries ...wal.Entry) (got string, err error) {
+		err = b.ReadEntries(ctx, entries, func(_ wal.Entry, content []byte) error {
+			got += string(content)
+			return nil
+		})
+		return got, err
+	}
+	if got, err := read(piece(1), piece(0), piece(1)); err != nil || got != "bab" {
+		t.Errorf("got %q, %v", got, err)
+	}
+	if got, err := read(piece(0), piece(7), piece(1)); !errors.Is(err, fs.ErrNotExist) || got != "a" {
+		t.Errorf("with a gap: got %q, %v", got, err)
+	}
+}
+
+func TestSnapshotsOfLastLeader(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), snapshots{here(t), here(t), away}
+	var content []byte
+	for i, f := range s[:2] {
+		database := bytes.Repeat([]byte{byte(i)}, 512)
+		sum := sha256.Sum256(database)
+		content = slices.Concat(database, sum[:])
+		_, err := snapshot.Dir(f.path).Add(ctx, noon.AddDate(0, 0, i), 1, bytes.NewReader(content))
+		must(t, err)
+		must(t, snapshot.Dir(f.path).SetLatest(snapshot.Latest{Pattern: f.path}))
+	}
+	all, err := s.List(ctx)
+	must(t, err)
+	opened, err := s.Open(ctx, all[0], nil)
+	must(t, err)
+	if got, err := io.ReadAll(opened); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("it is not the latest snapshot: %v", err)
+	}
+	if keys, err := s.Latest(ctx, nil); err != nil || keys.Pattern != s[1].path {
+		t.Errorf("got %v, %v", keys, err)
+	}
+}
+
+func TestStoreWithoutRules(t *testing.T) {
+	t.Parallel()
+	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		signed := r.Header.Get("Authorization")
+		if r.URL.Path != "/shop" || !strings.Contains(signed, "=ID/") || !strings.Contains(signed, "/garage/s3/") {
+			t.Errorf("got %s with %s", r.URL, signed)
+		}
+		w.WriteHeader(http.StatusNotImplemented)
+	}))
+	defer store.Close()
+	keys := func(context.Context, driver.Key) (string, string, error) { return "ID", "secret", nil }
+	ctx := driver.WithSession(t.Context(), &driver.Session{Keys: keys})
+	kept, _, err := OpenBucket(ctx, api.ObjectStore{Endpoint: store.URL, Region: "garage"}, "s3://shop/prod")
+	must(t, err)
+	if days, err := kept.RetentionDays(ctx); days != 0 || err != nil {
+		t.Errorf("got %d, %v", days, err)
+	}
+}

@@ -1,0 +1,84 @@
+package mainfiles_test
+
+import (
+	"errors"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/mainlink"
+	"devctl/internal/backup"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/mainfiles"
+	"devctl/internal/controller/server"
+	"devctl/internal/image/depot"
+	"devctl/internal/pki"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// serve starts a controller's routes for its files. as returns the transport of a node with a role.
+func serve(t *testing.T, disk mainfiles.Disk) (url string, as func(api.Role) http.RoundTripper) {
+	term := controllertest.Lead(t)
+	controllertest.PutJSON(t, term.Etcd, api.DeploymentKey, controllertest.Deployment(1, 0))
+	files := mainfiles.Files{Backend: server.Backend{Store: term.Store}, Disk: disk}
+	ca, err := pki.NewAuthority("test", time.Now())
+	must(t, err)
+	issue := func(p pki.Profile) pki.Pair {
+		p.Validity = time.Hour
+		pair, err := ca.Issue(p, time.Now())
+		must(t, err)
+		return pair
+	}
+	s := httptest.NewUnstartedServer(&server.Router{Routes: files.Routes(), Log: term.Log})
+	own := issue(pki.Profile{CommonName: "root", Server: true, Addresses: []string{api.ControllerName}})
+	s.TLS, err = pki.ServerTLS(ca.Cert, own)
+	must(t, err)
+	s.StartTLS()
+	t.Cleanup(s.Close)
+	return s.URL, func(role api.Role) http.RoundTripper {
+		pair := issue(pki.Profile{CommonName: "bootstrap-" + string(role), Organization: server.OrgBootstrap, Client: true})
+		config, err := pki.ClientTLS(ca.Cert, pair)
+		must(t, err)
+		return mainlink.Transport(config)
+	}
+}
+
+func TestFilesOfMainNodes(t *testing.T) {
+	t.Parallel()
+	ctx, disk := t.Context(), mainfiles.Disk{Images: depot.Dir(t.TempDir()), Backups: backup.Dir(t.TempDir() + "/devctl/test")}
+	url, as := serve(t, disk)
+	node := func(role api.Role) depot.Depot {
+		return depot.Depot{Own: depot.Dir(t.TempDir()), Peers: []string{url + mainlink.Images}, Transport: as(role)}
+	}
+	const object = api.DepotImages + "/web-1.tar.gz"
+	must(t, node(api.RoleMain).Put(ctx, object, nil, strings.NewReader("image"), 5, api.HashOf("image")))
+	for role, want := range map[api.Role]bool{api.RoleMain: true, api.RoleWorker: false} {
+		if got, err := node(role).Exists(ctx, object); got != want {
+			t.Errorf("a node of role %s finds the image: %v, %v", role, got, err)
+		}
+	}
+
+	place := backup.Remote{URL: url + mainlink.Backups, Transport: as(api.RoleMain)}
+	info := backup.Info{Time: time.Now()}
+	info.Name = backup.Name(info.Time)
+	if _, err := place.Find(ctx, info.Name); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("before the first backup: got %v", err)
+	}
+	file, err := place.Write(ctx, info.Name, 0, strings.NewReader("age-encryption.org/v1\nsome data"))
+	must(t, err)
+	info.Shards = []backup.File{file}
+	must(t, place.Finish(ctx, info))
+	if all, err := disk.Backups.List(); len(all) != 1 {
+		t.Errorf("the disk has %v, %v", all, err)
+	}
+}
