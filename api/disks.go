@@ -50,3 +50,6 @@ func (d *Deployment) VolumeHost() string {
 	}
 	return "worker"
 }
+
+// HasDataDisks reports whether data nodes keep the volumes. On the user's own servers, the Disks are the main nodes'.
+func (d *Deployment) HasDataDisks() bool { return len(d.Disks) > 0 && !d.MainsWork() }

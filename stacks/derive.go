@@ -287,6 +287,9 @@ func (s *Spec) wanted() api.Deployment {
 
 // disks returns the disks for volumes by node. For previews, those that are not in out yet have a placeholder as their ID.
 func (s *Spec) disks(out *Outputs) map[string]api.Disk {
+	if len(s.Servers) > 0 {
+		return s.serverDisks(out)
+	}
 	if s.Nodes.Data.Disk == 0 {
 		return nil
 	}

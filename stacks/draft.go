@@ -27,6 +27,7 @@ import (
 // Answers are what only the user knows about a new stack. Each can be empty.
 type Answers struct {
 	Region, Domain string
+	Servers        []Server
 	HostedZone     string
 	SSHKeys        []string
 	AdminCIDRs     []string
@@ -76,6 +77,9 @@ func (p *Project) Draft(r Request) (*Draft, error) {
 	if err := d.separate(config, model, r); err != nil {
 		return nil, err
 	}
+	if err := r.setServers(config, model); err != nil {
+		return nil, err
+	}
 	if err := r.Answers.apply(config, model); err != nil {
 		return nil, err
 	}
@@ -122,6 +126,7 @@ func (p *Project) textOf(r Request) ([]byte, error) {
 	if err != nil || len(r.App.Parts) == 0 && r.Preset == "" {
 		return text, err
 	}
+	r.App.Redis = r.App.Redis && !example.MainsWork()
 	r.App.Volumes = r.App.Volumes || len(r.App.Parts) == 0 // its services come later, and most have data
 	var derived bytes.Buffer
 	err = template.Must(template.New("spec").Parse(appTemplate)).Execute(&derived, struct {
@@ -180,7 +185,7 @@ func newBucket(stack string) string {
 
 func (a Answers) apply(config *yaml.Node, model *Spec) error {
 	if !model.Facts().Rented && a.Region+a.HostedZone != "" {
-		return errors.New("a local stack has no region and no hosted zone")
+		return errors.New("a " + model.Provider + " stack has no region and no hosted zone")
 	}
 	if a.State != "" && a.State == a.Backups {
 		return errors.New("the state needs another bucket than the backups, because a rule deletes old files there")

@@ -80,7 +80,11 @@ func TestCreate(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if !strings.HasPrefix(string(text), "# The stack "+name+", created by") || !strings.Contains(string(text), "# per shard, ") {
+				comment := "# per shard, "
+				if provider == ProviderServers {
+					comment = "# only between the servers"
+				}
+				if !strings.HasPrefix(string(text), "# The stack "+name+", created by") || !strings.Contains(string(text), comment) {
 					t.Errorf("the file has no comments, or those of the example:\n%s", text)
 				}
 				lines := strings.Split(string(text), "\n")
@@ -124,7 +128,7 @@ func TestNoNewFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, provider := range Providers() {
+	for _, provider := range []string{ProviderLocal, ProviderAWS, ProviderDigitalOcean} { // those of that release
 		p := findProject(t, writeProject(t, nil))
 		if _, err := p.Create(".", "prod", provider); err != nil {
 			t.Fatal(err)

@@ -150,6 +150,13 @@ func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 	if data := c.Groups[api.RoleData]; data != nil && len(data.Disks) > 0 {
 		outputs["disks"] = data.Disks
 	}
+	if len(s.Servers) > 0 {
+		disks := pulumi.Map{}
+		for name, disk := range s.serverDisks(nil) {
+			disks[name] = pulumi.Map{"id": pulumi.String(disk.ID), "device": pulumi.String(disk.Device)}
+		}
+		outputs["disks"] = disks
+	}
 	if s.plan().zoneBits > 0 {
 		zones := pulumi.StringMap{}
 		for _, zone := range s.zones() {

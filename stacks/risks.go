@@ -27,6 +27,9 @@ func isExampleKey(line string) bool {
 
 // ExampleValues returns the placeholders that would lock the owner out of a cloud stack, or let a stranger in.
 func (s *Spec) ExampleValues() (out []Problem) {
+	if s.Servers.hasExample() {
+		return []Problem{s.source.problem(serversPath, "", "has the example's server: write your own")}
+	}
 	for _, value := range []struct {
 		path, message string
 		found         bool
@@ -37,7 +40,7 @@ func (s *Spec) ExampleValues() (out []Problem) {
 			slices.Contains(s.AdminCIDRs, exampleAdmins)},
 		{"devctl:sshKeys", "has the example's key: write your public key", slices.ContainsFunc(s.SSHKeys, isExampleKey)},
 	} {
-		if value.found && s.Facts().Remote {
+		if value.found && s.Facts().Rented {
 			out = append(out, s.source.problem(value.path, "", value.message))
 		}
 	}

@@ -183,3 +183,20 @@ func (s *Spec) ListensOn(protocol string, port int) bool {
 		return p.Name != "ssh" && cmp.Or(p.Protocol, "tcp") == protocol && p.First <= port && port <= p.Last
 	})
 }
+
+// serverDisks counts each installation as a disk. The controllers then know that a replaced server has lost its
+// volumes, and start nothing with empty ones. out may be nil.
+func (s *Spec) serverDisks(out *Outputs) map[string]api.Disk {
+	disks := map[string]api.Disk{}
+	for name, server := range s.Servers {
+		switch {
+		case server.Machine != "":
+			disks[name] = api.Disk{ID: server.Machine, Device: api.VolumesDir}
+		case out != nil && out.Disks[name].ID != "":
+			disks[name] = out.Disks[name]
+		default:
+			disks[name] = api.Disk{ID: "new"}
+		}
+	}
+	return disks
+}

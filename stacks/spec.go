@@ -80,6 +80,8 @@ type Spec struct {
 	ServiceKey string `json:"-"`
 	// KeepEtcdDisk is set if the stack's state has the disk of HasEtcdDisk. It stays when the stack grows.
 	KeepEtcdDisk bool `json:"-"`
+	// Away are the Servers that did not answer when they were checked.
+	Away []string `json:"-"`
 	// Build is for Outputs.Build.
 	Build string `json:"-"`
 

@@ -34,6 +34,9 @@ func run(ctx *pulumi.Context, dir, bin string) error {
 	if spec.Provider == stacks.ProviderLocal {
 		return fmt.Errorf("only devctl can manage the local stack %q: use `devctl -s %[1]s preview` and `devctl -s %[1]s up`", spec.Stack)
 	}
+	if len(spec.Servers) > 0 {
+		return fmt.Errorf("only devctl can check and change your own servers: use `devctl -s %s up`", spec.Stack)
+	}
 	if err := spec.FindEtcdDisk(ctx); err != nil {
 		return err
 	}

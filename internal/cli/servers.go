@@ -8,6 +8,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/servers"
 	"devctl/internal/clouds/servers/serversdriver"
+	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/depot"
 	"devctl/internal/ops/stackstate"
@@ -16,7 +17,7 @@ import (
 
 // newServers returns what reaches the user's own servers, if the stack has any.
 func newServers(ctx context.Context, d *session.Session) *servers.Cloud {
-	own := &servers.Cloud{Stop: ctx.Done(), Warn: d.Warnf, Targets: map[string]string{}}
+	own := &servers.Cloud{Stop: ctx.Done(), Warn: d.Warnf, ForgetLost: d.ForgetLost, Targets: map[string]string{}}
 	if spec, err := d.Spec(); err == nil { // destroy works without one
 		for name, s := range spec.Servers {
 			own.Targets[name] = s.SSH
@@ -43,4 +44,18 @@ func sendImages(bundles *bundle.Store) func(context.Context, servers.Server, []s
 	return func(ctx context.Context, s servers.Server, refs []string, log func(string)) error {
 		return sender.Send(ctx, s.Host().Run, refs, func(line string) { log(s.Name + ": " + line) })
 	}
+}
+
+// Destroy also removes the nodes that a killed update has installed on servers, and not saved in the state.
+func (s *openedStack) Destroy(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+	if len(s.servers.Targets) > 0 {
+		saved, err := stackstate.ReadCloud(ctx, s)
+		if err == nil {
+			err = s.servers.Sweep(ctx, saved.Id, serversdriver.StateIn(saved.Resources).Installed)
+		}
+		if err != nil {
+			return engine.Summary{}, err
+		}
+	}
+	return s.Stack.Destroy(ctx, each)
 }

@@ -21,6 +21,7 @@ import (
 	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/clouds/program"
 	"devctl/internal/clouds/provider"
+	"devctl/internal/clouds/servers"
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/registry"
@@ -159,6 +160,7 @@ func programName(args []string) string {
 // openedStack is a stack with the provider for its resources.
 type openedStack struct {
 	*engine.Stack
+	servers   *servers.Cloud
 	made      chan *stacks.Outputs
 	supervise func(ctx context.Context) error
 	close     func()
@@ -303,5 +305,5 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 		supervised := cloud.Supervise(ctx, stack)
 		return cmp.Or(cloud.StoreBackups(ctx, stack, spec.BackupSchedule()), supervised)
 	}
-	return &openedStack{Stack: opened, made: made, supervise: supervise, close: stop}, nil
+	return &openedStack{Stack: opened, servers: own, made: made, supervise: supervise, close: stop}, nil
 }

@@ -7,7 +7,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 
+	"devctl/api"
 	"devctl/internal/clouds/servers/install"
 	"devctl/units"
 )
@@ -35,4 +37,13 @@ func uninstallNode(ctx context.Context, _ getter, _ *slog.Logger) error {
 		return err
 	}
 	return install.This.Uninstall(context.WithoutCancel(ctx))
+}
+
+// markVolumes lets services use a server's volumes, unless the deployment means those of an earlier machine.
+func markVolumes(get getter) error {
+	disk := get(units.KeyDisk)
+	if disk != get(keyInstance) {
+		return errors.New("this server was replaced, and lacks the volumes of the old one: run `devctl up`")
+	}
+	return os.WriteFile(filepath.Join(api.VolumesDir, api.DiskMarker(disk)), nil, 0o644)
 }

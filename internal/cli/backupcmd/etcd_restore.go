@@ -135,6 +135,9 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	show.Close()
 	d.Say("Restored the main nodes of stack %s from snapshot %s: %d nodes, %s, deployment %s.",
 		spec.Stack, chosen.Name, len(st.Nodes), view.ShardCount(st), st.Deployed)
+	if snapshots.Cloud.InPlace {
+		d.Say("If you have replaced servers, run %s now: it copies the databases to them.", d.Command("up"))
+	}
 	return nil
 }
 

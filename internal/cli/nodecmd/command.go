@@ -108,11 +108,18 @@ func bySSH(ctx context.Context, d *session.Session, node string, argv, env []str
 		return d.SSH(ctx, s, append(prefix, argv...))
 	}
 	const next = "your SSH key must be in devctl:sshKeys or in your access, and your address in devctl:adminCidrs"
+	if s.Own != "" {
+		return way{run: run, setsMode: true, next: d.Command("doctor") + " checks SSH to the servers"}, err
+	}
 	return way{run: run, setsMode: true, next: next}, err
 }
 
 // sessionOn returns how SSH reaches a node on a cloud.
 func sessionOn(ctx context.Context, d *session.Session, node string) (s remote.Session, err error) {
+	if spec, err := d.Spec(); err == nil && spec.Servers[node].SSH != "" && d.Global.Access == "" {
+		s.Own = spec.Servers[node].SSH
+		return s, nil
+	}
 	home, err := host.DataDir(d.Getenv)
 	if err != nil {
 		return s, err
@@ -122,9 +129,17 @@ func sessionOn(ctx context.Context, d *session.Session, node string) (s remote.S
 		return s, err
 	}
 	defer c.Close()
+	if now, err := ops.Ask(ctx, c.Assignments); err == nil && onOwnServers(d, now.Deployment) {
+		return s, ops.WithNext(errors.New("an access file gives no SSH access to your own servers"),
+			"use your own ssh, or %s", "exec node/"+node+" -- bash")
+	}
 	s.KnownHosts = filepath.Join(home, "known_hosts")
 	s.Machine, s.Via, err = access.Route(ctx, d.Stack(c), out, node)
 	return s, err
+}
+
+func onOwnServers(d *session.Session, running *api.Deployment) bool {
+	return running != nil && d.Driver(string(running.Endpoint.Platform)).InPlace
 }
 
 // attach runs the command with devctl's own streams. devctl exits with the same exit code.

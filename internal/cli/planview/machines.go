@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -19,13 +20,15 @@ type Action string
 // Actions, in the order of execution and output.
 const (
 	ActionCreate  Action = "create"
+	ActionInstall Action = "install" // on the user's own server
 	ActionReplace Action = "replace" // replaced by a machine with the same name
+	ActionUpdate  Action = "update"  // in place
 	ActionRestart Action = "restart" // turned off and on
 	ActionResize  Action = "resize"  // the number of machines without fixed names changes
 	ActionRemove  Action = "remove"
 )
 
-var actions = []Action{ActionCreate, ActionReplace, ActionRestart, ActionResize, ActionRemove}
+var actions = []Action{ActionCreate, ActionInstall, ActionReplace, ActionUpdate, ActionRestart, ActionResize, ActionRemove}
 
 // Machines describes an action for some machines of a role.
 type Machines struct {
@@ -79,6 +82,9 @@ func (n Notice) worse(than Notice) bool {
 func (b *builder) machines(e engine.Event, c Change) []Machines {
 	switch resources.TypeOf(e.Type).Part {
 	case driver.PartLocalNodes:
+		if clouds.Driver(b.in.Provider).InPlace {
+			return serverMachines(e)
+		}
 		return localMachines(e)
 	case driver.PartTemplate:
 		return templateMachines(e, c)
@@ -405,6 +411,8 @@ func (in Input) NoticedOfRoll(role api.Role) string {
 func (b *builder) noticeOf(role api.Role, m Machines, down int) (Notice, string) {
 	atOnce := m.Order == together
 	switch {
+	case clouds.Driver(b.in.Provider).InPlace:
+		return serverNotice(m)
 	case m.Action == ActionCreate, m.grows:
 		return NoticeNothing, ""
 	case b.in.MainsWork && m.Action == ActionReplace && !atOnce && len(b.mains) == 1:

@@ -205,6 +205,7 @@ func (m Machines) title() string {
 	}
 	words := map[Action]string{
 		ActionCreate: "created", ActionReplace: "replaced", ActionRestart: "restarted", ActionResize: "resized", ActionRemove: "removed",
+		ActionInstall: "installed", ActionUpdate: "updated in place",
 	}
 	if slices.Contains(m.Why, whyZone) { // status does not mark these
 		return fmt.Sprintf("%s must be replaced with %s: %s; up keeps %s", title, m.By, whyZone, it)

@@ -104,6 +104,7 @@ func mark(op engine.Op, s output.Style) string {
 func machineMark(a Action, s output.Style) string {
 	return map[Action]string{
 		ActionCreate: s.Good("+"), ActionReplace: s.Bad("±"), ActionRestart: s.Warn("~"), ActionResize: s.Warn("~"), ActionRemove: s.Bad("-"),
+		ActionInstall: s.Good("+"), ActionUpdate: s.Warn("~"),
 	}[a]
 }
 

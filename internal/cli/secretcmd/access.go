@@ -120,6 +120,10 @@ func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessReque
 	if err != nil {
 		return err
 	}
+	if d.Driver(spec.Provider).InPlace {
+		d.Say("The SSH keys have no effect here, because devctl never changes who can log in to your own servers.")
+		return nil
+	}
 	if d.Driver(spec.Provider).Exec != nil {
 		d.Say("The SSH keys have no effect here, because the nodes of this stack run no SSH server.")
 		return nil

@@ -103,6 +103,8 @@ type Session struct {
 	Network reach.Network
 	// Gateway lets this process reach a local stack. It returns nil for other stacks, and may itself be nil.
 	Gateway func(context.Context, *stacks.Outputs) (Gateway, error)
+	// ForgetLost lets destroy skip servers that do not answer.
+	ForgetLost bool
 	// PublishLater is set by commands that call PublishAll at their end, so that the gateway restarts only once.
 	PublishLater bool
 }

@@ -38,6 +38,9 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 		d.Warnf("%s of service %s names %s, which is not a host of stack %s. ${%s} has the host on each stack.",
 			old.Variable, old.Service, old.Host, r.Stack, old.Instead)
 	}
+	if r.App.Redis && len(draft.Spec.Servers) > 0 {
+		d.Warnf("your own servers run no Redis Cluster. Services can use Redis servers: see docs/guides/redis.md.")
+	}
 	draft.Variables = compose.Unset(draft.Spec)
 	return output.Write(d.Streams.Out, format, draft.Created, func(w io.Writer) error {
 		next := nextSteps(d, &draft.Created, draft.Spec.Provider)
@@ -51,7 +54,12 @@ func describe(d *session.Session, draft *stacks.Draft) []string {
 	region, _ := spec.Bucket()
 	g := output.NewGrid()
 	g.Optional("  Provider", strings.TrimSpace(spec.Provider+" "+region))
-	g.Optional("  Nodes", fmt.Sprintf("%d main, %d worker, %d data", spec.Nodes.Main.Count, spec.Nodes.Worker.Min, spec.Nodes.Data.Count))
+	for _, name := range spec.Servers.Names() {
+		g.Optional("  "+name, spec.Servers[name].SSH)
+	}
+	if len(spec.Servers) == 0 {
+		g.Optional("  Nodes", fmt.Sprintf("%d main, %d worker, %d data", spec.Nodes.Main.Count, spec.Nodes.Worker.Min, spec.Nodes.Data.Count))
+	}
 	if disk := spec.Nodes.Data.Disk; disk > 0 {
 		g.Optional("  Disks", disk.String()+" for each data node")
 	}

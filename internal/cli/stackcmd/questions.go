@@ -14,6 +14,7 @@ import (
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/base/textfile"
 	"devctl/internal/cli/session"
+	"devctl/internal/clouds/servers/shell"
 	"devctl/stacks"
 )
 
@@ -33,6 +34,7 @@ func text(field func(*stacks.Answers) *string) func(*stacks.Answers, string) err
 }
 
 var questions = []question{
+	{flag: "server", usage: "your own server, as `USER@HOST` or an alias of ssh; repeatable", set: addServer},
 	{flag: "region", usage: "`REGION` of the cloud", prompt: "Region",
 		set: text(func(a *stacks.Answers) *string { return &a.Region })},
 	{flag: "domain", usage: "`DOMAIN` for the hosts of services", prompt: "Domain of the app", key: "devctl:domain",
@@ -48,6 +50,24 @@ var questions = []question{
 		set: text(func(a *stacks.Answers) *string { return &a.Backups })},
 	{flag: "state", usage: "your `BUCKET` for the shared state, or the URL of a backend", key: "devctl:state.backend",
 		prompt: "Name of a bucket for the shared state", set: text(func(a *stacks.Answers) *string { return &a.State })},
+}
+
+func addServer(a *stacks.Answers, target string) error {
+	a.Servers = append(a.Servers, stacks.Server{SSH: target})
+	return nil
+}
+
+// resolve adds the addresses of servers that are given by name.
+func resolve(ctx context.Context, servers []stacks.Server) (err error) {
+	for i, s := range servers {
+		if s.AddressInSSH() != "" {
+			continue
+		}
+		if servers[i].Address, err = (shell.Host{Target: s.SSH}).Address(ctx); err != nil {
+			return fmt.Errorf("--server: %w", err)
+		}
+	}
+	return nil
 }
 
 func addKeys(a *stacks.Answers, file string) error {
@@ -84,7 +104,7 @@ func answersOf(cmd *cobra.Command) (a stacks.Answers, given bool, err error) {
 			}
 		}
 	}
-	return a, given, nil
+	return a, given, resolve(cmd.Context(), a.Servers)
 }
 
 // interview completes the draft of a cloud stack on the terminal.

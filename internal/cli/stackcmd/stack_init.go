@@ -37,9 +37,12 @@ terminal, it lists the values that you must fill in.
 --size small is one main node, one worker and, for data, one data node. A lost machine means some downtime, but
 keeps its data. This is the default for an app without a Redis Cluster. --size ha keeps serving without any one machine.
 
-Without a Compose file and --size, it writes the provider's example, which is a Redis Cluster. --from STACK copies
+--from servers uses your own Debian servers. Give --server once, or three times for failover.
+
+Without a Compose file and --size, it writes the provider's example. --from STACK copies
 the spec of another stack, but not its secrets or its override file.`,
 		Example: `  devctl stack init alpha --from local && devctl up -s alpha
+  devctl stack init prod --from servers --server root@203.0.113.1 --domain shop.example.com
   devctl stack init staging --from aws
   devctl stack init prod --from staging --size ha --domain shop.example.com
   devctl stack init prod --from aws -o json | jq -r '.edit[].key'`,

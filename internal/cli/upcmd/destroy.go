@@ -36,6 +36,8 @@ again from them. You must type the stack's name to confirm. Without a terminal, 
 If the last backup fails, destroy warns and asks again. With --yes, it continues. A new stack takes no last backup if
 that would hide the backups of an earlier stack.
 
+On your own servers, it removes only what devctl has put there. Debian's packages and your SSH access stay.
+
 It also removes broken and partly created stacks, even if their spec or state is missing. It never changes other
 stacks. Cached images are kept for the next "up", unless you use --purge-cache.`,
 		Example: `  devctl destroy
@@ -48,6 +50,7 @@ stacks. Cached images are kept for the next "up", unless you use --purge-cache.`
 	}
 	cmd.Flags().BoolVar(&opts.purgeCache, "purge-cache", false, "also remove images and volumes that no stack owns")
 	cmd.Flags().BoolVar(&opts.noBackup, "no-backup", false, "skip the last backup")
+	cmd.Flags().BoolVar(&d.ForgetLost, "forget-lost", false, "skip those of your own servers that do not answer")
 	session.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 20s if the stack is not healthy)")
 	return cmd
 }

@@ -88,6 +88,10 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	if d.Driver(spec.Provider).Rolls && (workers || len(opts.nodes) == 0) {
 		return finishUpdate(ctx, d, spec)
 	}
+	if d.Driver(spec.Provider).InPlace {
+		return ops.WithNext(fmt.Errorf("stack %q runs on your own servers, so devctl cannot create new machines", spec.Stack),
+			"reinstall the server, or put another one into devctl:servers; then run %s", "up --allow-replace "+opts.nodes[0])
+	}
 	if workers {
 		return rollWorkers(ctx, d, spec, opts.timeout)
 	}

@@ -68,6 +68,7 @@ Main nodes, data nodes, their disks and the network are only deleted or replaced
 If the configuration of machines changes, main and data nodes are replaced one at a time:
 
 - On local, up replaces each node when the others can take over.
+- On your own servers, up restarts only the changed parts of devctl, and keeps the machines.
 - On clouds, run "devctl roll" after up.
 
 On clouds, up replaces outdated workers last. An old one goes when its successor is healthy and has taken over its

@@ -35,7 +35,7 @@ const (
 	PartNetwork Part = iota + 1
 	PartBucket
 	PartDisk
-	PartLocalNodes // all nodes of a role on a local stack
+	PartLocalNodes // all nodes of a role on a local stack, or on the user's own servers
 	PartMachine
 	PartConfig       // an object that may contain the configuration of each PartMachine of a role
 	PartScalingGroup // the slot of a node, or all workers

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"devctl/api"
 	"devctl/internal/clouds/servers/install"
@@ -14,8 +15,9 @@ func (c *Cloud) Destroy(ctx context.Context, stackID string, installed []Server,
 	defer c.reports.Clear()
 	reports := c.inspectAll(ctx, installed)
 	for _, s := range installed {
-		if err := reports[s.Name].err; err != nil && c.Targets[s.Name] == s.SSH {
-			return fmt.Errorf("%s: %w; if it is lost, delete it from devctl:servers, and try again", s.Name, err)
+		wanted := c.Targets[s.Name] == s.SSH || len(c.Targets) == 0 // without a spec, nothing says that it is lost
+		if err := reports[s.Name].err; err != nil && wanted && !c.ForgetLost {
+			return fmt.Errorf("%s: %w; if it is lost, add --forget-lost", s.Name, err)
 		}
 	}
 	return together(ctx, installed, func(ctx context.Context, s Server) error {
@@ -23,6 +25,21 @@ func (c *Cloud) Destroy(ctx context.Context, stackID string, installed []Server,
 			s = moved
 		}
 		return c.release(ctx, stackID, s, log)
+	})
+}
+
+// Sweep uninstalls the stack from those of the Targets that its state lacks.
+func (c *Cloud) Sweep(ctx context.Context, stackID string, installed []Server) error {
+	var strays []Server
+	for name, target := range c.Targets {
+		r := c.inspect(ctx, target)
+		s := Server{Identity: api.Identity{Name: name}, SSH: target, Machine: r.Get("MACHINE")}
+		if r.runs(stackID, s) && !slices.ContainsFunc(installed, s.is) {
+			strays = append(strays, s)
+		}
+	}
+	return together(ctx, strays, func(ctx context.Context, s Server) error {
+		return c.release(ctx, stackID, s, func(string) {})
 	})
 }
 

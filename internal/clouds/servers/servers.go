@@ -70,6 +70,8 @@ type Cloud struct {
 	Spare, Vacate, Joined Gate
 	// Restoring is set if etcd has lost its quorum, and gets a snapshot next. Then nothing waits for the stack.
 	Restoring bool
+	// ForgetLost lets Destroy skip servers that do not answer.
+	ForgetLost bool
 	// Targets are the SSH targets in the spec by name, which may be newer than those in the state.
 	Targets map[string]string
 	Stop    <-chan struct{} // once it is closed, no step starts

@@ -23,6 +23,10 @@ func Of(spec *stacks.Spec) []Server {
 // Survey checks the servers of a spec without changing them, and notes in the spec which machine each of them is.
 // Its error has all problems.
 func (c *Cloud) Survey(ctx context.Context, spec *stacks.Spec, stackID string, last State) error {
+	if problems := spec.ExampleValues(); len(problems) > 0 {
+		return &stacks.SpecError{Problems: problems, Next: "replace these values, and run the command again"}
+	}
+	spec.Away = nil
 	servers := Of(spec)
 	reports := c.inspectAll(ctx, servers)
 	if ctx.Err() != nil {
@@ -42,6 +46,7 @@ func (c *Cloud) Survey(ctx context.Context, spec *stacks.Spec, stackID string, l
 			problems = append(problems, s.Name+": "+problem)
 		}
 		if r.away() && len(found) == 0 {
+			spec.Away = append(spec.Away, s.Name)
 			c.Warn("%s is away, and gets its changes from a later up: %s.", s.Name, r.err)
 		}
 		spec.Servers.SetMachine(s.Name, machine)
@@ -50,10 +55,22 @@ func (c *Cloud) Survey(ctx context.Context, spec *stacks.Spec, stackID string, l
 		return fmt.Errorf("the servers cannot take stack %q, nothing was changed:\n  %s",
 			spec.Stack, strings.Join(problems, "\n  "))
 	}
-	if !last.Formed || c.Restoring {
-		return nil
+	switch {
+	case c.Restoring:
+		return c.checkLost(ctx, stackID, leaving(Of(spec), last.Installed))
+	case last.Formed:
+		return checkMajority(Of(spec), last.Installed)
 	}
-	return checkMajority(Of(spec), last.Installed)
+	return nil
+}
+
+// checkLost keeps a restore from removing servers that still have their data.
+func (c *Cloud) checkLost(ctx context.Context, stackID string, gone []Server) error {
+	alive := lists.Filter(gone, func(s Server) bool { return c.inspect(ctx, s.SSH).runs(stackID, s) })
+	if len(alive) > 0 {
+		return fmt.Errorf("nothing was restored: the spec lacks the running servers of %s; change it back", names(alive))
+	}
+	return nil
 }
 
 // identify returns the ID of the machine's installation, or the one that it will get. before is the node in the state.
@@ -95,6 +112,9 @@ func checkMajority(wanted, installed []Server) error {
 	case len(gone) == len(installed):
 		return errors.New("no server in the spec has the stack's data, nothing was changed: if the old servers are lost, " +
 			"run `devctl destroy` and `devctl recover`; if not, change the spec back")
+	case len(wanted) == 1:
+		return errors.New("a stack cannot go back to one server, nothing was changed: " +
+			"keep three, or move the data with `devctl destroy` and `devctl recover`")
 	}
 	return fmt.Errorf("etcd would lose its quorum without %s, nothing was changed: change one server at a time; "+
 		"if they are lost, run `devctl etcd snapshot restore --latest`", names(gone))

@@ -87,7 +87,7 @@ func (p Port) Of(user string) Port {
 
 // Hosts returns the roles that run the stack's own services.
 func Hosts(d api.Deployment) []api.Role {
-	if len(d.Disks) > 0 {
+	if d.HasDataDisks() {
 		return []api.Role{api.RoleWorker, api.RoleData}
 	}
 	return []api.Role{api.RoleWorker}

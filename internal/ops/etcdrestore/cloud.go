@@ -106,6 +106,10 @@ func (r CloudRecovery) stage(ctx context.Context, mains CloudMains, nodes []api.
 	for i, node := range nodes {
 		address, _, _ := net.SplitHostPort(mains.Outputs.Controllers[i])
 		m, err := r.reach(ctx, mains, node, address)
+		if err != nil && m.Own != "" {
+			return nil, ops.WithNext(fmt.Errorf("nothing was restored: reach %s: %w", node.Name, err),
+				"start the server, or put another one into devctl:servers")
+		}
 		if err != nil {
 			return nil, ops.WithNext(fmt.Errorf("nothing was restored: reach %s: %w", node.Name, err),
 				"check that its machine runs, and that it has your key from devctl:sshKeys and allows your address in devctl:adminCidrs")
@@ -140,6 +144,11 @@ func (r CloudRecovery) stage(ctx context.Context, mains CloudMains, nodes []api.
 
 // reach waits until a node has a machine that runs commands.
 func (r CloudRecovery) reach(ctx context.Context, mains CloudMains, node api.Identity, address string) (m remote.Machine, err error) {
+	if own, found := r.Snapshots.Spec.Servers[node.Name]; found { // no new machine will come
+		m.Own = own.SSH
+		_, err = r.run(ctx, m, "true", nil)
+		return m, err
+	}
 	m.Address = address
 	for end := time.Now().Add(bootTimeout); ; {
 		if m.ID, err = mains.Machine(ctx, node); err != nil {

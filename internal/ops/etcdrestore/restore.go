@@ -27,7 +27,7 @@ const recoverTimeout = 5 * time.Minute
 // CheckRestore refuses a restore that cannot work. force is the stack whose running main nodes may be deleted, or empty.
 func (s Snapshots) CheckRestore(force string) error {
 	switch {
-	case s.Cloud.Restorer == nil && len(s.Spec.SSHKeys) == 0:
+	case s.Cloud.Restorer == nil && !s.Cloud.InPlace && len(s.Spec.SSHKeys) == 0:
 		return ops.WithNext(fmt.Errorf("nothing was restored: this needs SSH, and stack %q has no devctl:sshKeys", s.Spec.Stack),
 			"add your key, and run %s until it waits for a controller; then end the main nodes in the cloud's console, and try again", "up")
 	case force != "" && force != s.Spec.Stack:
@@ -130,7 +130,12 @@ func (r Recovery) finish(ctx context.Context) (st api.Status, err error) {
 	}
 	defer stack.API.Close()
 	stack.Show.Start("Waiting for the other nodes of stack " + spec.Stack)
-	if st, err = waitRecovered(ctx, stack, len(spec.Mains()), r.Status); err == nil {
+	recovered := func(st api.Status) bool {
+		// A new server has another disk than the snapshot names, so it only works after the next deployment.
+		works := r.Snapshots.Cloud.InPlace || (st.Healthy && st.Settled)
+		return works && st.Etcd.Healthy == len(spec.Mains())
+	}
+	if st, err = waitRecovered(ctx, stack, recovered, r.Status); err == nil {
 		stack.Show.Done("Found the other nodes of stack " + spec.Stack)
 	}
 	return st, err
@@ -237,7 +242,7 @@ func packFile(file, data string) error {
 
 // waitRecovered waits until the stack is healthy after etcd was restored. It only counts new heartbeats, because the
 // snapshot contains old ones. seen receives each status before that.
-func waitRecovered(ctx context.Context, s ops.Stack, mains int, seen func(api.Status)) (last api.Status, err error) {
+func waitRecovered(ctx context.Context, s ops.Stack, recovered func(api.Status) bool, seen func(api.Status)) (last api.Status, err error) {
 	limited, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
 	beats := ops.Heartbeats{}
@@ -245,7 +250,7 @@ func waitRecovered(ctx context.Context, s ops.Stack, mains int, seen func(api.St
 		st, err := s.API.Status(limited)
 		if err == nil {
 			last = st
-			if beats.Renewed(st) && st.Healthy && st.Settled && st.Etcd.Healthy == mains {
+			if beats.Renewed(st) && recovered(st) {
 				return st, nil
 			}
 			seen(st)

@@ -106,6 +106,8 @@ func localLosses(e engine.Event) (all []Loss) {
 		switch {
 		case e.Op == engine.OpDelete, !slices.Contains(after, node):
 			all = append(all, Loss{Name: node, Action: engine.OpDelete})
+		case slices.Contains(resources.OtherMachines(e), node):
+			all = append(all, Loss{Name: node, Action: engine.OpReplace, Why: []string{"another machine, or reinstalled"}})
 		case e.Op == engine.OpReplace:
 			all = append(all, Loss{Name: node, Action: engine.OpReplace, Why: forcing(e)})
 		}

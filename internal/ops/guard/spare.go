@@ -28,6 +28,9 @@ func WaitSpared(ctx context.Context, s ops.Stack, spec *stacks.Spec, configs map
 	if err := checkDisksUnused(ctx, s, losses); err != nil {
 		return err
 	}
+	if clouds.Driver(spec.Provider).InPlace {
+		return checkDatabasesStay(ctx, s, losses)
+	}
 	if losesEtcdDisk(losses) { // the same update may only create the other main nodes
 		if st, err := s.Status(ctx); err != nil || st.Etcd.Members == 1 {
 			return cmp.Or(err, errOnlyEtcd)

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/servers/shell"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -80,6 +82,8 @@ func (d Doctor) Checks() []Check {
 	switch {
 	case d.Host != nil:
 		checks = append(checks, Check{"docker", d.checkDocker})
+	case d.Spec != nil && len(d.Spec.Servers) > 0:
+		checks, provider = append(checks, d.serverChecks()...), d.Spec.Provider
 	case d.Spec != nil:
 		checks, provider = append(checks, Check{"credentials", d.checkCredentials}), d.Spec.Provider
 	}
@@ -93,10 +97,28 @@ func (d Doctor) Checks() []Check {
 		checks = append(checks, nodeChecks(d.Spec.Size())...)
 	}
 	checks = append(checks, Check{"state", d.checkState})
-	if d.Spec != nil {
+	if d.Spec != nil && len(d.Spec.Servers) == 0 {
 		checks = append(checks, Check{"self-healing", d.checkSupervised})
 	}
 	return append(checks, Check{"leftovers", d.checkLeftovers})
+}
+
+// serverChecks log in to each of the user's own servers.
+func (d Doctor) serverChecks() []Check {
+	checks := []Check{{"credentials", d.checkCredentials}}
+	if len(d.Spec.ExampleValues()) > 0 {
+		return checks
+	}
+	for _, name := range d.Spec.Servers.Names() {
+		server := shell.Host{Target: d.Spec.Servers[name].SSH}
+		checks = append(checks, Check{name, func(ctx context.Context) Finding {
+			if err := server.Run(ctx, nil, nil, "true"); err != nil {
+				return Fail(err.Error(), "repair that, or put another server into devctl:servers")
+			}
+			return OK(server.Target + " runs commands as root; " + d.Command("preview") + " checks the rest")
+		}})
+	}
+	return checks
 }
 
 func (d Doctor) dockerProblems(ctx context.Context) []error {
@@ -138,7 +160,7 @@ func (d Doctor) checkCredentials(ctx context.Context) Finding {
 	if err := errors.Join(d.Secrets(ctx, d.Spec), d.Credentials(ctx, d.Spec)); err != nil {
 		return Fail(strings.ReplaceAll(err.Error(), "\n", " "), "solve these problems, then run "+d.Command("doctor")+" again")
 	}
-	return OK("all credentials for " + facts.Of(d.Spec.Provider).Title + " are set")
+	return OK("all credentials for " + cmp.Or(facts.Of(d.Spec.Provider).Title, "the stack") + " are set")
 }
 
 // checkState looks for runs that were killed or are still in progress.

@@ -137,7 +137,7 @@ func (u Update) deploy(ctx context.Context, d deploy.Deploy, now *Running, start
 	}
 	defer d.Stack.API.Close()
 	d.Outputs, d.Started, d.Previewed = now.Outputs, started, u.ran
-	d.Whole = u.changesMachines()
+	d.Whole = u.changesMachines() && len(d.Spec.Away) == 0
 	workers, err := u.up.Leftovers.Workers(ctx)
 	if err != nil {
 		return false, err

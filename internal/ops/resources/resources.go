@@ -133,6 +133,22 @@ func Nodes(value any) []string {
 	return names
 }
 
+// OtherMachines returns those of the user's own servers that keep their names, but not their installations.
+func OtherMachines(e engine.Event) []string {
+	machines := func(inputs map[string]any) map[any]any {
+		all := map[any]any{}
+		list, _ := inputs["nodes"].([]any)
+		for _, item := range list {
+			node, _ := item.(map[string]any)
+			all[node["name"]] = node["machine"]
+		}
+		return all
+	}
+	before, after := machines(e.Old), machines(e.New)
+	same := func(name string) bool { return before[name] == nil || before[name] == after[name] }
+	return slices.DeleteFunc(Nodes(e.New["nodes"]), same)
+}
+
 // ByNumber sorts names by their numbers: data-2 before data-10.
 func ByNumber(a, b string) int {
 	trimmedA, trimmedB := strings.TrimRight(a, "0123456789"), strings.TrimRight(b, "0123456789")

@@ -92,6 +92,9 @@ func (c Config) action() string {
 	return text
 }
 
+// OnServers reports whether a stack runs on the user's own servers, so that jobs need SSH.
+func (c Config) OnServers() bool { return len(c.Staging.Servers)+len(c.Production.Servers) > 0 }
+
 //go:embed templates
 var templates embed.FS
 

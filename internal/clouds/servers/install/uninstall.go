@@ -62,8 +62,18 @@ func (m Machine) stopAll(ctx context.Context, r record) error {
 	if err := m.Run(ctx, units.Podman, "rmi", "--all", "--force"); err != nil { // with their containers
 		return err
 	}
+	if err := m.Run(ctx, "sh", "-ec", disconnect); err != nil {
+		return err
+	}
 	return m.remove(podmanDatabases...)
 }
+
+// disconnect removes what the network between services leaves in the kernel until the next boot.
+const disconnect = `
+nft list tables | grep -E ' (devctl|devctl_network|drain|leave|netavark)$' | while read -r table; do nft delete $table; done
+for link in devctl0 podman0; do [ ! -e /sys/class/net/$link ] || ip link delete $link; done
+ip route flush table all root ` + units.ServiceNetwork + `
+ip route flush table all root ` + units.ContainerNetwork
 
 // retire stops and deletes those of the units that exist.
 func (m Machine) retire(ctx context.Context, names []string) error {

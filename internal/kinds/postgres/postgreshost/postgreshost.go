@@ -58,7 +58,7 @@ func ports(d api.Deployment) []kind.Port {
 	}
 	const user = "PostgreSQL"
 	out := []kind.Port{kind.Open("postgres", api.RoleWorker, api.FirstPostgresPort, api.LastPostgresPort, kind.Clients).Of(user)}
-	if len(d.Disks) == 0 {
+	if !d.HasDataDisks() {
 		return append(out, kind.Open("postgres-copies", api.RoleWorker, postgres.FirstPort, postgres.LastPort).Of(user))
 	}
 	return append(out, kind.Open("postgres-copies", api.RoleData, postgres.FirstPort, postgres.FirstBridgePort-1, api.Roles()...))

@@ -187,7 +187,7 @@ func Refillable(d api.Deployment, volume string) bool {
 func intact(d api.Deployment, volume string) bool {
 	node, disk := api.SplitLocation(d.Volumes[volume])
 	if d.MainsWork() {
-		return kind.HasNode(d.Nodes, node)
+		return kind.HasNode(d.Nodes, node) && disk == d.Disks[node].ID
 	}
 	return disk != "" && disk == d.Disks[node].ID
 }

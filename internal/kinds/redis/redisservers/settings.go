@@ -45,7 +45,7 @@ func listeners(d api.Deployment) (out []api.Listener) {
 }
 
 func ports(d api.Deployment) (out []kind.Port) {
-	if len(d.Disks) > 0 {
+	if d.HasDataDisks() {
 		out = append(out, kind.Open("servers", api.RoleWorker, api.FirstServerPort, api.LastServerPort, kind.Clients, api.RoleData),
 			// The controllers manage their copies and the Sentinels, whose port is in this range too.
 			kind.Open("instances", api.RoleData, api.FirstInstancePort, api.LastInstancePort, api.RoleMain))

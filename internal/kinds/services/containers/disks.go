@@ -13,8 +13,11 @@ import (
 func disks(d api.Deployment, needs string) []kind.Unit {
 	var out []kind.Unit
 	used := slices.Collect(maps.Values(d.Volumes))
-	for _, n := range kind.Group(d.VolumeNodes(), api.RoleData) {
-		disk := d.Disks[n.Name]
+	for _, n := range d.VolumeNodes() {
+		disk, has := d.Disks[n.Name]
+		if !has {
+			continue
+		}
 		unit := units.Disk(disk, !slices.Contains(used, api.Location(n.Name, disk.ID)))
 		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServiceDisk + n.Name, Needs: needs}
 		out = append(out, kind.Unit{Assignment: a, Reason: "keeps the volumes of services"})

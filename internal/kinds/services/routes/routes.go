@@ -39,7 +39,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 		shared = append(shared, redis.SentinelsFile(sentinels))
 	}
 	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(front.ServicesFiles(routes, ports), shared)}
-	if len(d.Disks) > 0 {
+	if d.HasDataDisks() {
 		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(slices.Concat(unpublished(routes), toServers(d, current, ports), atEndpoint(d, toPrimaries(d))), haproxy.Servers{}), shared)
 	}
 	hashes := map[api.Role]map[string]string{api.RoleWorker: api.Share(proxy[api.RoleWorker]), api.RoleData: api.Share(proxy[api.RoleData])}

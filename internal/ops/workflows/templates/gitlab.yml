@@ -60,6 +60,12 @@
     - (umask 077 && printf %s "$AWS_TOKEN" > "$work/token")
     - export AWS_WEB_IDENTITY_TOKEN_FILE="$work/token"
 [[- end]]
+[[- if .OnServers]]
+    - |
+          dir=$work/ssh
+          [[template "ssh"]]
+          export PATH="$dir:$PATH"
+[[- end]]
     - test -z "$DEVCTL_STAGING_SECRETS" || printenv DEVCTL_STAGING_SECRETS | devctl secrets import - -s [[.Staging.Stack]]
     - test -z "$DEVCTL_PRODUCTION_SECRETS" || printenv DEVCTL_PRODUCTION_SECRETS | devctl secrets import - -s [[.Production.Stack]]
 

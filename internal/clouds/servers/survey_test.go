@@ -1,0 +1,102 @@
+package servers
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/internal/clouds/servers/shell"
+	"devctl/stacks"
+)
+
+// plain returns the report of a fresh Debian. The given lines win.
+func plain(lines ...string) report {
+	r := parseReport(strings.Join(lines, "\n") + `
+system=debian 12
+processor=x86_64
+hardware=new
+time=1000
+memory=2000000
+disk= 9000000
+has=systemd
+route=default
+route=203.0.113.0/24
+listener=tcp LISTEN 0 128 0.0.0.0:22 0.0.0.0:* users:(("sshd",pid=7,fd=3))
+packaged=7`)
+	r.asked, r.answered = time.Unix(1000, 0), time.Unix(1001, 0)
+	return r
+}
+
+// installedAs returns the report of the node with this number.
+func installedAs(n int, lines ...string) report {
+	owner := fmt.Sprintf("STACK=prod\nSTACK_ID=id\nNODE=main-%d\nMACHINE=m%[1]d\nhardware=h%[1]d", n)
+	return plain(append(lines, owner)...)
+}
+
+func TestSurvey(t *testing.T) {
+	t.Parallel()
+	const onEtcdPort = `listener=tcp LISTEN 0 511 [::]:2379 [::]:* users:(("nginx",pid=9,fd=6))`
+	dead := report{err: shell.ErrUnreachable}
+	for name, test := range map[string]struct {
+		second, third report // the second is unchanged by default
+		renamed       bool   // the spec has another ssh for the third
+		replaced      bool
+		problems      []string
+	}{
+		"unchanged":     {third: installedAs(3, onEtcdPort)},
+		"other name":    {third: installedAs(3), renamed: true},
+		"away":          {third: dead},
+		"reinstalled":   {third: plain("hardware=h3"), replaced: true},
+		"other machine": {third: plain(), renamed: true, replaced: true},
+		"mistyped":      {third: dead, renamed: true, problems: []string{"main-3: no connection"}},
+		"login refused": {third: report{err: errors.New("refuses your keys")}, problems: []string{"refuses your keys"}},
+		"other stack":   {third: installedAs(3, "STACK=blog"), problems: []string{`belongs to stack "blog"`}},
+		"other state":   {third: installedAs(3, "STACK_ID=x"), problems: []string{"another state"}},
+		"other node":    {third: installedAs(1), problems: []string{"is main-1 of this stack"}},
+		"came back":     {third: installedAs(3, "MACHINE=old"), problems: []string{"before its replacement"}},
+		"port taken":    {third: installedAs(3, onEtcdPort, "packaged=9"), problems: []string{"port 2379/tcp"}},
+		"listed twice":  {second: plain(), third: plain(), problems: []string{"same machine as main-2"}},
+		"two lost":      {second: plain("hardware=h2"), third: plain(), problems: []string{"quorum without main-2, main-3"}},
+		"clashes": {
+			third: plain("system=ubuntu 24.04", "processor=aarch64", "time=1100", "memory=500000", "disk=1024",
+				"rival=docker.service", "has=ufw", "has=containers", "route=198.18.0.0/16", onEtcdPort),
+			problems: []string{"Debian 12 or 13", "x86-64", "by 1m39s", "488 MiB of memory", "1 MiB free", "--now docker.service",
+				"ufw disable", "podman system reset", "devctl:network.cidr", "nginx listens on port 2379/tcp"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			spec, err := stacks.Parse("spec", []byte(`config: {"devctl:provider": servers, "devctl:servers":
+  {main-1: {ssh: 203.0.113.1}, main-2: {ssh: 203.0.113.2}, main-3: {ssh: 203.0.113.3}}}`), "prod")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if test.second.Values == nil {
+				test.second = installedAs(2)
+			}
+			c, last := &Cloud{Warn: t.Logf}, State{Installed: Of(spec), Formed: true}
+			for i, r := range []report{installedAs(1), test.second, test.third} {
+				c.reports.Store(last.Installed[i].SSH, r)
+				last.Installed[i].Machine = fmt.Sprint("m", i+1)
+			}
+			if test.renamed {
+				last.Installed[2].SSH = "old-name"
+			}
+			err = c.Survey(t.Context(), spec, "id", last)
+			for _, problem := range test.problems {
+				if !strings.Contains(fmt.Sprint(err), problem) {
+					t.Errorf("the error lacks %q: %v", problem, err)
+				}
+			}
+			if len(test.problems) > 0 {
+				return
+			}
+			replaced, away := spec.Servers["main-3"].Machine != "m3", slices.Contains(spec.Away, "main-3")
+			if err != nil || replaced != test.replaced || away != test.third.away() {
+				t.Errorf("error %v, replaced %v, away %v", err, replaced, away)
+			}
+		})
+	}
+}
