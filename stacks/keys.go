@@ -217,13 +217,14 @@ func commonKeys() []key {
 			enum:  []string{tlsNone, api.TLSOptional, api.TLSRequired},
 			field: func(s *Spec) any { return &s.Endpoint.TLS }},
 		{path: "devctl:endpoint.address", example: "198.18.0.10",
-			doc:      "Address that moves between the load balancers. Default: .10 of the network. Clouds assign their own.",
-			want:     "an IPv4 address, for example 198.18.0.10",
-			provider: ProviderLocal,
-			pattern:  patternAddress, check: checkAddress,
+			doc: "Address that moves between the load balancers. Default: .10 of the network. Clouds assign their own. " +
+				"On servers, it is a free address in their shared LAN, and there is none by default.",
+			want:    "an IPv4 address, for example 198.18.0.10",
+			pattern: patternAddress, check: checkAddress,
 			field: func(s *Spec) any { return &s.Endpoint.Address }},
 		{path: "devctl:endpoint.clientCidrs", example: []string{"203.0.113.0/24"},
 			doc: "Ranges from which clients can connect to the load balancers, except at the ports in portCidrs. Default: none. " +
+				"On servers, hosts and published ports are open to all by default. " +
 				"Not for the local provider, where only this machine can connect.",
 			want:    "a list of IPv4 ranges, for example [203.0.113.0/24]",
 			pattern: patternCIDR, check: CheckCIDR,
@@ -257,12 +258,13 @@ func commonKeys() []key {
 			field:   func(s *Spec) any { return &s.Backups.Bucket }},
 	}, storeKeys, kindKeys(), []key{
 		{path: "devctl:adminCidrs", example: []string{"192.0.2.0/24"},
-			doc:     "Ranges that can reach SSH and the stats page. With the local provider, only this machine can.",
+			doc: "Ranges that can reach SSH and the stats page. With the local provider, only this machine can. " +
+				"On servers, SSH is open to all by default, and the stats page is closed.",
 			want:    "a list of IPv4 ranges, for example [192.0.2.0/24]",
 			pattern: patternCIDR, check: CheckCIDR,
 			field: func(s *Spec) any { return &s.AdminCIDRs }},
 		{path: "devctl:apiCidrs", example: []string{"0.0.0.0/0"},
-			doc:     "Ranges that can reach the controllers' API, which needs a certificate. Default: devctl:adminCidrs.",
+			doc:     "Ranges that can reach the controllers' API, which needs a certificate. Default: those that reach SSH.",
 			want:    "a list of IPv4 ranges, for example [0.0.0.0/0]",
 			pattern: patternCIDR, check: CheckCIDR,
 			field: func(s *Spec) any { return &s.APICIDRs }},

@@ -183,7 +183,7 @@ func badSpecs() []badSpec {
 		{"clients of local", local + "  devctl:endpoint: {clientCidrs: [192.0.2.0/24]}\n",
 			"3:34: devctl:endpoint.clientCidrs: is 192.0.2.0/24, must be left out on the local provider, whose endpoint only this machine reaches", false},
 		{"address on AWS", awsSpec + "  devctl:endpoint: {address: 10.10.0.10}\n",
-			"5:30: devctl:endpoint.address: is given, must be left out with provider aws: it is for provider local only", false},
+			"5:30: devctl:endpoint.address: is given, must be left out with provider aws: the cloud assigns it", false},
 		{"nothing about AWS", "config:\n  devctl:provider: aws\n",
 			"1:1: devctl:adminCidrs: is missing, must be a list of at least one IPv4 range on a cloud: devctl must reach the controllers from there\n" +
 				"1:1: devctl:aws: is missing, must be a mapping with the keys region, coreos, bucket, volumes, hostedZone and rulesPerGroup", false},

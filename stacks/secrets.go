@@ -76,6 +76,7 @@ func Secrets() []Secret {
 			"Only with manageDroplets: API token with which the controllers create and delete droplets. It works for all droplets of the team."),
 		storeAccessKey,
 		storeSecretKey,
+		dnsSecret,
 		loginSecret,
 	}, alarmSecrets()...)
 }
@@ -109,6 +110,9 @@ func (s *Spec) Secrets() []Secret {
 	return slices.DeleteFunc(Secrets(), func(secret Secret) bool {
 		if secret.Key == storeAccessKey.Key || secret.Key == storeSecretKey.Key {
 			return s.Backups.Endpoint == ""
+		}
+		if secret.Key == dnsSecret.Key {
+			return !s.KeepsRecords()
 		}
 		if slices.Contains(alarms.Secrets, secret.Key) {
 			return !slices.Contains(receivers, secret.Key)

@@ -2,8 +2,6 @@
 package servers
 
 import (
-	"encoding/json"
-
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
@@ -19,9 +17,10 @@ type Server struct{ SSH, Address, Machine string }
 
 // Options describe the servers of a stack.
 type Options struct {
-	Server func(node string) Server // the program calls it when it runs
-	Daemon components.Daemon
-	Images []string // references
+	Server  func(node string) Server // the program calls it when it runs
+	Network func() string            // see stacks.Spec.ServerNetwork
+	Daemon  components.Daemon
+	Images  []string // references
 }
 
 // Cloud registers the resources of a stack on servers.
@@ -49,9 +48,8 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err != nil {
 		return components.Network{}, err
 	}
-	network, err := json.Marshal(map[string]any{"cidr": args.CIDR, "rules": args.Rules})
-	c.stackID, c.network, c.key = args.ID, string(network), key.Result
-	return components.Network{ID: pulumi.String(args.CIDR).ToStringOutput()}, err
+	c.stackID, c.network, c.key = args.ID, c.options.Network(), key.Result
+	return components.Network{ID: pulumi.String(args.CIDR).ToStringOutput()}, nil
 }
 
 // Artifacts registers nothing, because each server gets its own copies.

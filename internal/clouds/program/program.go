@@ -41,8 +41,9 @@ func Cloud(spec *stacks.Spec, set *images.Set, bin string, keep func(node string
 
 func newServers(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ func(string) bool) components.Cloud {
 	return servers.New(servers.Options{
-		Server: func(node string) servers.Server { return servers.Server(spec.Servers[node]) },
-		Daemon: daemon, Images: set.Refs(),
+		Server:  func(node string) servers.Server { return servers.Server(spec.Servers[node]) },
+		Network: spec.ServerNetwork,
+		Daemon:  daemon, Images: set.Refs(),
 	})
 }
 
