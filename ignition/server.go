@@ -23,6 +23,7 @@ func addServer(out *config, c RoleConfig) error {
 	out.Storage.Files = append(out.Storage.Files,
 		newFile(units.DaemonSumFile, 0o644, c.Downloads[i].Source.SHA256+"\n"),
 		newFile(podmanFile, 0o644, podmanDefaults+podmanVolumes+podmanDebian),
+		newFile(units.RedirectionsFile, 0o644, units.Redirections),
 		newFile(swapFile, 0o644, swapOff),
 	)
 	return nil

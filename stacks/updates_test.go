@@ -43,7 +43,7 @@ func TestUpdate(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := []string{filepath.Join(dir, "stacks", "Pulumi.prod.packages"), file}
-		if provider == ProviderLocal {
+		if !spec.Facts().CoreOS {
 			files = files[:1]
 		}
 		if d := cmp.Diff(files, changed); d != "" {

@@ -123,6 +123,8 @@ func (b *builder) change(e engine.Event) Change {
 			}
 		case resources.TypeOf(e.Type).Part == driver.PartLocalNodes && p.Path == "machines":
 			p.Old, p.New = "", "" // hashes of their inputs
+		case known.Part == driver.PartLocalNodes && p.Path == "network" && json.Valid([]byte(p.New)):
+			p.Old, p.New = firewallText(p.Old), firewallText(p.New)
 		case known.One == "object" && p.Path == "source":
 			p.Old, p.New = asset(p.Old, p.New), asset(p.New, p.Old)
 		default:

@@ -28,6 +28,9 @@ func (in inbound) add(inputs map[string]any) {
 	}
 	text, _ := json.Marshal(inputs)
 	_ = json.Unmarshal(text, &r) // it skips values that are only known during the update
+	if network, ok := inputs["network"].(string); ok {
+		in.addServers(network)
+	}
 	if r.Type == "ingress" {
 		ports := fmt.Sprint(r.FromPort, "/", r.Protocol)
 		if r.ToPort != r.FromPort {

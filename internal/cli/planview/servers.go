@@ -1,11 +1,16 @@
 package planview
 
 import (
+	"encoding/json"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"devctl/internal/base/lists"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
+	"devctl/internal/proxy/hostnet"
 )
 
 // The inputs of the user's own servers whose changes restart parts of devctl, and those that interrupt nothing.
@@ -41,6 +46,29 @@ func serverMachines(e engine.Event) []Machines {
 		update,
 		each(ActionRemove, without(before, after)),
 	)
+}
+
+// addServers adds the rules in the network of the user's own servers.
+func (in inbound) addServers(text string) {
+	var network hostnet.Network
+	if json.Unmarshal([]byte(text), &network) != nil { // that of a local stack is a name
+		return
+	}
+	in["SSH"] = network.Admins
+	for _, open := range network.Open {
+		in[open.Ports.String()] = append(in[open.Ports.String()], open.From...)
+	}
+}
+
+// firewallText describes these rules, one on each line.
+func firewallText(network string) string {
+	in := inbound{}
+	in.addServers(network)
+	var b strings.Builder
+	for _, ports := range slices.SortedFunc(maps.Keys(in), resources.ByNumber) {
+		fmt.Fprintf(&b, "%s from %s\n", ports, strings.Join(in[ports], ", "))
+	}
+	return b.String()
 }
 
 // serverNotice returns the effect of one of these actions.

@@ -52,9 +52,11 @@ func (m Machine) activate(ctx context.Context, c config, changed []string) error
 			_ = m.systemctl(ctx, "try-restart", unit) // a server in a container may not change its kernel
 		}
 	}
+	others := without(stopping, []string{units.AgentName}) // it stops last, or the node would count as lost
 	return errors.Join(
 		m.systemctl(ctx, "enable --no-reload", c.enabled...),
-		m.systemctl(ctx, "stop", stopping...),
+		m.systemctl(ctx, "stop", others...),
+		m.systemctl(ctx, "stop", without(stopping, others)...),
 		m.systemctl(ctx, "try-reload-or-restart", reloading...),
 		m.systemctl(ctx, "start --no-block", c.enabled...),
 		m.systemctl(ctx, "try-restart --no-block", lists.Filter(union(without(c.units, c.enabled), deployed), stale)...),
