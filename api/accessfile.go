@@ -22,6 +22,8 @@ type AccessFile struct {
 	Key         string   `json:"key"`
 	// Nodes are the private addresses of nodes by name, for users with SSH keys. A main node with another one has left Controllers.
 	Nodes map[string]string `json:"nodes,omitempty"`
+	// Addresses are all addresses of the endpoint, on the user's own servers.
+	Addresses []string `json:"addresses,omitempty"`
 	// Directory is a URL with the current Controllers, on clouds where new main nodes get new addresses.
 	Directory string `json:"directory,omitempty"`
 }

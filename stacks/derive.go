@@ -171,7 +171,11 @@ func (s *Spec) EndpointName() string {
 
 // EndpointAddress returns the IPv4 address that moves between the load balancers. It is empty on clouds, which assign
 // the address.
+// Servers without such an address have the first one's.
 func (s *Spec) EndpointAddress() string {
+	if len(s.Servers) > 0 {
+		return s.clientAddresses()[0]
+	}
 	if s.Endpoint.Address != "" || s.Facts().MappedEndpoint {
 		return s.Endpoint.Address
 	}
@@ -246,6 +250,9 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		if name := s.EndpointName(); name != "" {
 			endpoint.Names = []string{name}
 		}
+	}
+	if len(s.Servers) > 0 {
+		endpoint = s.onServers(endpoint)
 	}
 	d := s.wanted()
 	d.Endpoint, d.Nodes, d.Spares, d.Workers, d.Disks, d.Images = endpoint, nodes, s.Spares(), workers, s.disks(out), images

@@ -25,6 +25,8 @@ type Outputs struct {
 	ServiceKey  string            `json:"serviceKey,omitempty"` // secret; the generated secrets of services depend on it
 	Endpoint    EndpointOutput    `json:"redis"`                // existing states have this key, also without Redis
 	StatsURL    string            `json:"statsUrl"`
+	// Addresses are those that DNS records should have. They are only set on servers. Endpoint has the first one.
+	Addresses []string `json:"addresses,omitempty"`
 	// EndpointID identifies the endpoint's address when a load balancer asks the cloud to move it, see
 	// components.Endpoint.
 	EndpointID string `json:"endpointID,omitempty"`
@@ -77,6 +79,14 @@ func (o *Outputs) ClientTLS(mode string) *tls.Config {
 	config := &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
 	config.RootCAs.AppendCertsFromPEM([]byte(o.CACert))
 	return config
+}
+
+// ClientAddresses returns Addresses, or else the endpoint's only address.
+func (o *Outputs) ClientAddresses() []string {
+	if len(o.Addresses) > 0 {
+		return o.Addresses
+	}
+	return []string{o.endpoint().Address}
 }
 
 // VaultKey returns ServiceKey, or what an older stack uses in its place.
@@ -143,6 +153,9 @@ func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 	}
 	if url := c.Groups[api.RoleMain].Directory; url != "" {
 		outputs["directory"] = pulumi.String(url)
+	}
+	if len(s.Servers) > 0 {
+		outputs["addresses"] = pulumi.ToStringArray(s.clientAddresses())
 	}
 	if len(nodes) > 0 {
 		outputs["nodes"] = nodes

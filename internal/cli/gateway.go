@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"devctl/api"
+	"devctl/internal/base/dial"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
@@ -21,6 +23,10 @@ var benchmarking = netip.MustParsePrefix("198.18.0.0/15")
 
 // openGateway implements Session.Gateway.
 func openGateway(ctx context.Context, d *session.Session, out *stacks.Outputs) (session.Gateway, error) {
+	if len(out.Addresses) > 0 { // the user's own servers need no gateway, and stand in for each other
+		dial.SetServers(dial.Servers{Addresses: out.Addresses, OwnPort: fmt.Sprint(api.ControllerPort)})
+		return nil, nil
+	}
 	endpoint, _ := netip.ParseAddr(out.Endpoint.Address)
 	onCloud := out.EndpointID != "" || len(out.Nodes) > 0
 	byAccess := d.Global.Access != ""

@@ -1,7 +1,9 @@
 package statuscmd
 
 import (
+	"cmp"
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +25,8 @@ type outputsView struct {
 	Stats    statsView    `json:"stats"`
 	API      []string     `json:"api"` // URLs of the controllers
 	CA       string       `json:"ca"`  // the certificate (PEM) with which clients check the endpoint
+	// Addresses are those for DNS records, on your own servers.
+	Addresses []string `json:"addresses,omitempty"`
 	// Instances are the addresses of Redis servers on request, for programs and users without devctl.
 	Instances view.Instances `json:"instances,omitzero"`
 }
@@ -75,7 +79,7 @@ func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) er
 	v := publicOutputs(compose.WithPorts(*spec, d.Environ()), out, opts.showSecrets)
 	g := output.NewGrid()
 	if !v.ClusterView.AddRows(d, g) {
-		g.Row("endpoint", v.Endpoint.Address)
+		g.Row("endpoint", cmp.Or(strings.Join(v.Addresses, ", "), v.Endpoint.Address))
 	}
 	g.Row("stats", v.Stats.URL)
 	g.Row("  user", v.Stats.Username)
@@ -96,6 +100,7 @@ func publicOutputs(spec *stacks.Spec, o *stacks.Outputs, showSecrets bool) outpu
 		Stats:       statsView{URL: view.ClientURL(o.StatsURL), Username: statsUser, Password: view.Masked},
 		API:         []string{},
 		CA:          o.CACert,
+		Addresses:   o.Addresses,
 	}
 	v.Endpoint.Address, v.Endpoint.Port = view.ForClients(o.Endpoint.Address, o.Endpoint.Port)
 	if showSecrets {

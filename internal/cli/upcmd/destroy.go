@@ -97,6 +97,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 			return err
 		}
 	}
+	removeRecords := planRecordRemoval(ctx, d, spec)
 	env, err := d.Open(ctx, stack, nil, nil)
 	if err != nil {
 		return err
@@ -113,6 +114,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err != nil {
 		return err
 	}
+	removeRecords()
 	if err := d.Host.ReleaseImages(ctx, stack, nil); err != nil {
 		d.Warnf("the images of its services stay in Docker: %s.", err)
 	}

@@ -46,7 +46,9 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	reach, try := output.NewGrid(), output.NewGrid()
 	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
 	head += view.IntroduceKinds(d, spec, out, st, reach, try)
-	reach.Row("  Stats page", view.ClientURL(out.StatsURL))
+	if closed := len(spec.Servers) > 0 && len(spec.AdminCIDRs) == 0; !closed {
+		reach.Row("  Stats page", view.ClientURL(out.StatsURL))
+	}
 	reach.Optional("  Console", st.ConsoleURL())
 	own, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
 	for _, service := range st.Services {
@@ -59,6 +61,7 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	if records := deploy.MissingRecords(out); len(records) > 0 {
 		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
 	}
+	lines = append(lines, afterLostServer(spec, out)...)
 	if names := ops.Outdated(st.Nodes); len(names) > 0 {
 		lines = append(lines, "", s.Warn(ops.OutdatedText(names)+"."))
 		for _, line := range renewal(d, spec.Provider, st.Nodes) {

@@ -46,6 +46,7 @@ func (f File) Outputs() *stacks.Outputs {
 	return &stacks.Outputs{
 		Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key,
 		Nodes: f.Nodes, Directory: f.Directory, Endpoint: stacks.EndpointOutput{Address: f.Endpoint},
+		Addresses: f.Addresses,
 	}
 }
 
@@ -78,6 +79,7 @@ func Grant(ctx context.Context, s ops.Stack, req api.AccessRequest, out *stacks.
 	if err := text.Encode(File{
 		Format: version.AccessFormat, Stack: s.Name, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Endpoint.Address,
 		CACert: out.CACert, Cert: granted.Certificate, Key: key, Nodes: nodes, Directory: out.Directory,
+		Addresses: out.Addresses,
 	}); err != nil {
 		return api.Access{}, fmt.Errorf("write the access of %s: %w", req.Name, err)
 	}

@@ -11,9 +11,11 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
+	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -112,6 +114,11 @@ func (d Deploy) checkSettings(ctx context.Context) error {
 		return ops.WithNext(d.refusal("%s is new", api.SettingConsoleHost),
 			"%s opens the firewall for it, and looks after its DNS record", "up")
 	}
+	if d.Spec.KeepsRecords() {
+		if err := d.checkSecret(dnsrecords.Setting, dnsrecords.Secret); err != nil {
+			return err
+		}
+	}
 	if d.Spec.LoginIssuer() != "" {
 		return d.checkSecret("devctl:login", api.SecretLoginClient)
 	}
@@ -198,14 +205,16 @@ func checkGrowth(spec *stacks.Spec, running *api.Deployment, want api.Deployment
 func MissingRecords(out *stacks.Outputs) (lines []string) {
 	for _, host := range slices.Sorted(maps.Keys(out.Records)) {
 		if !out.Records[host] {
-			lines = append(lines, recordOf(host, out))
+			lines = append(lines, recordsOf(host, out)...)
 		}
 	}
 	return lines
 }
 
-// recordOf returns the DNS record of a host, as a line of a zone file.
-func recordOf(host string, out *stacks.Outputs) string { return host + ". A " + out.Endpoint.Address }
+// recordsOf returns the DNS records of a host, as lines of a zone file.
+func recordsOf(host string, out *stacks.Outputs) []string {
+	return lists.Map(out.ClientAddresses(), func(address string) string { return host + ". A " + address })
+}
 
 // warnOfNewHosts names the hosts that are not among those with a known record. Only up creates records.
 func (d Deploy) warnOfNewHosts(services []api.Service, known []string) {
@@ -215,8 +224,11 @@ func (d Deploy) warnOfNewHosts(services []api.Service, known []string) {
 	for _, host := range api.Hosts(services) {
 		switch {
 		case slices.Contains(known, host) || host == d.Spec.EndpointName():
+		case d.Spec.KeepsRecords() && d.Spec.HasRecord(host):
 		case d.Spec.EndpointName() == "":
-			d.Stack.Say("warning: the new host %s needs this DNS record: %s", host, recordOf(host, d.Outputs))
+			for _, record := range recordsOf(host, d.Outputs) {
+				d.Stack.Say("warning: the new host %s needs this DNS record: %s", host, record)
+			}
 		default:
 			d.Stack.Say("warning: the new host %s has no DNS record from the stack yet. `devctl up` creates it, or prints it if the host is outside the stack's zone.", host)
 		}

@@ -28,7 +28,10 @@ func (d Drill) address(port int) string {
 // serviceProbes returns a probe for the endpoint, and for each URL and published TCP port of a service.
 func (d Drill) serviceProbes(st api.Status) []*probe {
 	web := d.transport()
-	out := []*probe{reading("endpoint", get(web, strings.TrimSuffix(st.Endpoint.StatsURL, "/stats")+"/livez"))}
+	var out []*probe
+	if len(d.Outputs.Addresses) == 0 { // servers close the stats page by default
+		out = append(out, reading("endpoint", get(web, strings.TrimSuffix(st.Endpoint.StatsURL, "/stats")+"/livez")))
+	}
 	for _, s := range st.Services {
 		if s.Instances == 0 {
 			continue

@@ -47,10 +47,12 @@ type Hosts struct {
 	Stack    ops.Stack
 	Network  Network
 	Now      func() time.Time
-	Endpoint string // its address
-	CA       string // the stack's, as PEM
-	Local    bool   // the stack is on this machine, so its names are not in DNS
-	Proxied  bool   // its names may lead to a CDN
+	Endpoint string   // its address
+	CA       string   // the stack's, as PEM
+	Local    bool     // the stack is on this machine, so its names are not in DNS
+	Proxied  bool     // its names may lead to a CDN
+	Others   []string // more addresses of the endpoint
+	Kept     bool     // the controllers create its DNS records
 }
 
 // finding is why a host does not work. The zero value means that it does.
@@ -109,9 +111,21 @@ func (h Hosts) visitAll(ctx context.Context, st api.Status, hosts []string) []fi
 }
 
 func (h Hosts) visit(ctx context.Context, st api.Status, host string) finding {
-	if problem := h.checkDNS(ctx, host); problem != "" {
+	if h.Kept { // DNS comes last, because a resolver remembers for long that a record was missing
+		if found := h.checkHTTPS(ctx, st, host); found.problem != "" {
+			return found
+		}
+	}
+	switch problem := h.checkDNS(ctx, host); {
+	case h.Kept && problem != "":
+		return finding{problem, proxyPatience}
+	case h.Kept || problem != "":
 		return finding{problem: problem}
 	}
+	return h.checkHTTPS(ctx, st, host)
+}
+
+func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) finding {
 	certificate, err := h.handshake(ctx, host)
 	switch {
 	case timedOut(err) && !h.Local:
@@ -147,13 +161,16 @@ func (h Hosts) checkDNS(ctx context.Context, host string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
+	own := append([]string{h.Endpoint}, h.Others...)
+	isOwn := func(address string) bool { return slices.Contains(own, address) }
+	wanted := strings.Join(own, ", ")
 	addresses, err := h.Network.LookupHost(ctx, nameOf(host))
 	switch {
 	case err != nil:
-		return fmt.Sprintf("this machine does not find %s in DNS yet: its record must lead to %s", host, h.Endpoint)
-	case !h.Proxied && !slices.Contains(addresses, h.Endpoint):
+		return fmt.Sprintf("this machine does not find %s in DNS yet: its record must lead to %s", host, wanted)
+	case !h.Proxied && !slices.ContainsFunc(addresses, isOwn):
 		const text = "%s leads to %s: point its DNS record at %s, or add your CDN to devctl:endpoint.trustedProxies"
-		return fmt.Sprintf(text, host, strings.Join(addresses, ", "), h.Endpoint)
+		return fmt.Sprintf(text, host, strings.Join(addresses, ", "), wanted)
 	}
 	return ""
 }

@@ -18,7 +18,11 @@ func (t Trial) closed(key string, err error) bool {
 // mayExclude reports whether a key of portCidrs leaves out some admins. This machine is one, but does not know its public address.
 func (t Trial) mayExclude(key string) bool {
 	clients, limited := t.Spec.Endpoint.PortCIDRs[key]
-	return limited && slices.ContainsFunc(t.Spec.AdminCIDRs, func(admin string) bool {
+	admins := t.Spec.AdminCIDRs
+	if len(admins) == 0 {
+		admins = t.Spec.APIRanges()
+	}
+	return t.Spec.Closes(key) || limited && slices.ContainsFunc(admins, func(admin string) bool {
 		return !slices.ContainsFunc(clients, func(client string) bool {
 			a, c := netip.MustParsePrefix(admin), netip.MustParsePrefix(client)
 			return c.Bits() <= a.Bits() && c.Contains(a.Addr())

@@ -110,6 +110,9 @@ func (t Trial) firewall(ctx context.Context) (string, error) {
 // reach connects to a port of the endpoint, which has this key in portCidrs.
 func (t Trial) reach(ctx context.Context, key string, port int) error {
 	err := knock(ctx, t.Outputs.Endpoint.Address, port)
+	if len(t.Outputs.Addresses) > 1 && err == nil {
+		err = knockAtEach(ctx, t.Outputs.Addresses, port)
+	}
 	if ctx.Err() == nil && t.closed(key, err) {
 		return errClosed
 	}
@@ -125,4 +128,17 @@ func knock(ctx context.Context, host string, port int) error {
 		return err
 	}
 	return conn.Close()
+}
+
+// knockAtEach does not let one server answer for another, as knock does.
+func knockAtEach(ctx context.Context, servers []string, port int) error {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	for _, host := range servers {
+		conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		if err != nil {
+			return err
+		}
+		_ = conn.Close() // nothing was sent
+	}
+	return nil
 }

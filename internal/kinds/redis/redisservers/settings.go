@@ -49,6 +49,8 @@ func ports(d api.Deployment) (out []kind.Port) {
 		out = append(out, kind.Open("servers", api.RoleWorker, api.FirstServerPort, api.LastServerPort, kind.Clients, api.RoleData),
 			// The controllers manage their copies and the Sentinels, whose port is in this range too.
 			kind.Open("instances", api.RoleData, api.FirstInstancePort, api.LastInstancePort, api.RoleMain))
+	} else if d.Facts().Firewall && !d.Facts().Disks {
+		out = append(out, kind.Open("servers", api.RoleWorker, api.FirstServerPort, api.LastServerPort, kind.Clients))
 	}
 	if d.Page == nil && d.MrRedis > 0 { // older controllers serve both there
 		out = append(out, kind.Open("page", api.RoleMain, api.PagePort, api.PagePort, api.RoleWorker))
