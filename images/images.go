@@ -233,7 +233,7 @@ func Hash(parent string, files []File) string {
 	sums := make([][sha256.Size]byte, len(files))
 	var hashing sync.WaitGroup
 	for i, f := range files {
-		hashing.Go(func() { sums[i] = sha256.Sum256(f.Data) })
+		hashing.Go(func() { sums[i] = f.SHA256() })
 	}
 	hashing.Wait()
 	h := sha256.New()
