@@ -27,7 +27,13 @@ func decrypted(ctx context.Context, checkpoint string, o Options) (json.RawMessa
 	if err != nil {
 		return nil, err
 	}
+	return decryptedState(ctx, data, o)
+}
+
+// decryptedState is decrypted for the text of a state file, or of an export.
+func decryptedState(ctx context.Context, data []byte, o Options) (json.RawMessage, error) {
 	var file struct {
+		Deployment map[string]any `json:"deployment"`
 		Checkpoint struct {
 			Latest map[string]any `json:"latest"`
 		} `json:"checkpoint"`
@@ -38,6 +44,9 @@ func decrypted(ctx context.Context, checkpoint string, o Options) (json.RawMessa
 		return nil, err
 	}
 	latest := file.Checkpoint.Latest
+	if latest == nil {
+		latest = file.Deployment
+	}
 	provider, _ := latest["secrets_providers"].(map[string]any)
 	state, _ := provider["state"].(map[string]any)
 	salt, _ := state["salt"].(string)
@@ -52,6 +61,29 @@ func decrypted(ctx context.Context, checkpoint string, o Options) (json.RawMessa
 		return nil, err
 	}
 	return json.Marshal(latest)
+}
+
+// decryptedConfig returns the values of SetSecret without starting pulumi, which would derive their key again.
+// It fails if that key is not the passphrase.
+func (s *Stack) decryptedConfig(ctx context.Context) (map[string]string, error) {
+	var file struct {
+		Salt   string `yaml:"encryptionsalt"`
+		Config map[string]struct{ Secure string }
+	}
+	if _, err := readYAML(s.home.config(s.options.Project, s.options.Stack), &file); err != nil {
+		return nil, err
+	}
+	key, err := decrypter(ctx, file.Salt, s.options)
+	if err != nil {
+		return nil, err
+	}
+	values := map[string]string{}
+	for name, value := range file.Config {
+		if values[name], err = key.DecryptValue(ctx, value.Secure); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
 }
 
 var errPassphrase = errors.New("the passphrase is wrong")

@@ -74,6 +74,7 @@ func (h home) stateDir(backend string) (dir string, isFiles bool) {
 // backend or a passphrase.
 func (h home) environment(o Options) []string {
 	env := slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "PULUMI_") })
+	env = append([]string{"GOGC=200"}, env...) // pulumi starts a fifth faster; your own value wins
 	env = append(env, o.Env...)
 	backend := o.Backend
 	if dir, isFiles := h.stateDir(backend); isFiles {

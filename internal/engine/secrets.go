@@ -47,6 +47,9 @@ func (s *Stack) Secret(ctx context.Context, key string) (string, error) {
 	if _, err := s.workspace(ctx, false); err != nil {
 		return "", err
 	}
+	if values, err := s.decryptedConfig(ctx); err == nil {
+		return values[key], nil
+	}
 	value, err := s.pulumi(ctx, s.dir(), nil, "config", "get", "--stack", s.options.Stack, "--", key)
 	if err != nil {
 		return "", fmt.Errorf("read secret %s: %w", key, err)
@@ -80,6 +83,9 @@ func (s *Stack) imported(ctx context.Context, stack *auto.Stack) (map[string]str
 	set, err := s.Secrets()
 	if err != nil || len(set) == 0 { // each request starts a process
 		return values, err
+	}
+	if values, err := s.decryptedConfig(ctx); err == nil {
+		return values, nil
 	}
 	config, err := stack.GetAllConfig(ctx)
 	if err != nil {

@@ -54,7 +54,7 @@ func (s *Stack) Outputs(ctx context.Context) (map[string]Output, error) {
 func (s *Stack) plainState(ctx context.Context, stack *auto.Stack) (apitype.UntypedDeployment, error) {
 	own, isFiles := s.backend.(files)
 	if !isFiles {
-		return stack.Export(ctx)
+		return s.plainRemoteState(ctx, stack)
 	}
 	path := own.checkpoint(s.options.Stack)
 	plainStates.Lock()
@@ -79,6 +79,21 @@ func (s *Stack) plainState(ctx context.Context, stack *auto.Stack) (apitype.Unty
 		plainStates.of[path] = plainState{key, state}
 	}
 	return state, err
+}
+
+// plainRemoteState decrypts the state itself if it can, because pulumi would derive the key again.
+func (s *Stack) plainRemoteState(ctx context.Context, stack *auto.Stack) (state apitype.UntypedDeployment, _ error) {
+	if s.options.secretsProvider() != passphraseProvider {
+		return stack.Export(ctx)
+	}
+	data, err := s.exportRaw(ctx)
+	if err != nil {
+		return state, err
+	}
+	if state.Deployment, err = decryptedState(ctx, data, s.options); err != nil {
+		return stack.Export(ctx) // which reports the error
+	}
+	return state, nil
 }
 
 // plainStates caches the states that this process has read, by file.
