@@ -1,12 +1,14 @@
 package localcloud
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,15 +26,19 @@ import (
 
 const (
 	// artifactsDir is where nodes mount the artifacts volume. It contains the daemon, and the image store in images/.
-	artifactsDir = "/usr/lib/devctl"
+	artifactsDir   = "/usr/lib/devctl"
+	artifactsStore = artifactsDir + "/images"
 	// completeFile is the last file written to the volume. It lists the images there.
 	completeFile = artifactsDir + "/complete"
 )
 
-// fillScript loads the images from stdin. Its arguments are their names. --storage-opt clears the list of additional stores,
-// because the node image lists this store there.
+// fillScript completes the store. Its first argument is the number of images on stdin, and the others are the names of
+// all new images. --storage-opt clears the list of additional stores, because the node image lists this store there.
 const fillScript = `set -eu
-podman --root ` + artifactsDir + `/images --runroot /run/fill --storage-opt "" load --quiet
+store() { podman --root ` + artifactsStore + ` --runroot /run/fill --storage-opt "" "$@"; }
+[ "$1" = 0 ] || store load --quiet
+shift
+store image inspect "$@" >/dev/null
 sync
 echo "$@" >>` + completeFile
 
@@ -55,7 +61,7 @@ func (c *Cloud) EnsureArtifacts(ctx context.Context, set *images.Set, log func(s
 	if exists {
 		stored, err := c.storedImages(ctx, set)
 		if err == nil {
-			return c.addImages(ctx, set, stored)
+			return c.addImages(ctx, set, stored, log)
 		}
 		if !errors.Is(err, errNotInVolume) {
 			return err
@@ -101,6 +107,9 @@ func (c *Cloud) storedImages(ctx context.Context, set *images.Set) (refs []strin
 // fillStore creates the artifacts volume. It first removes an incomplete one.
 func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)) error {
 	started := time.Now()
+	if err := c.removeSeeder(ctx); err != nil {
+		return err
+	}
 	action := fmt.Sprintf("fill volume %q", set.Store)
 	err := c.Call(ctx, action, func(ctx context.Context) error {
 		if err := c.API.VolumeRemove(ctx, set.Store, false); err != nil && !errdefs.IsNotFound(err) {
@@ -125,7 +134,7 @@ func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)
 	if err != nil {
 		return err
 	}
-	if err := c.addImages(ctx, set, nil); err != nil {
+	if err := c.addImages(ctx, set, nil, log); err != nil {
 		return err
 	}
 	log(fmt.Sprintf("image store: filled in %s", docker.Seconds(started)))
@@ -133,16 +142,31 @@ func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)
 }
 
 // addImages loads the images of services into the artifacts volume, except those that are stored there.
-func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string) error {
+func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string, log func(string)) error {
 	refs, err := c.serviceImages(ctx, set)
 	refs = slices.DeleteFunc(refs, func(ref string) bool { return slices.Contains(stored, ref) })
 	if err != nil || len(refs) == 0 {
 		return err
 	}
-	return c.withHelper(ctx, set, refs, func(helper string) error {
+	var copied storeIndex
+	if stored == nil {
+		labels := map[string]string{labelCache: "true"}
+		copied = c.seed(ctx, seeding{set, artifactsMount(set), artifactsStore, labels, refs}, log)
+	}
+	missing := slices.DeleteFunc(slices.Clone(refs), copied.has)
+	if len(missing) > 0 {
+		log(fmt.Sprintf("image store: loading %d of %d images", len(missing), len(stored)+len(refs)))
+	}
+	args := append([]string{strconv.Itoa(len(missing))}, refs...)
+	return c.withHelper(ctx, set, args, func(helper string) error {
 		filling, cancel := context.WithTimeout(ctx, docker.TransferTimeout)
 		defer cancel()
-		err := c.load(filling, helper, func(w io.Writer) error { return c.Export(filling, refs, w) })
+		err := c.load(filling, helper, func(w io.Writer) error {
+			if len(missing) == 0 {
+				return nil
+			}
+			return c.Export(filling, missing, w)
+		})
 		return c.Explain(ctx, fmt.Sprintf("fill volume %q", set.Store), err)
 	})
 }
@@ -163,7 +187,7 @@ func (c *Cloud) load(ctx context.Context, helper string, send func(io.Writer) er
 	if err := send(attached.Conn); err != nil && !errors.Is(err, unix.EPIPE) && !errors.Is(err, unix.ECONNRESET) {
 		return err
 	}
-	if err := attached.CloseWrite(); err != nil {
+	if err := attached.CloseWrite(); err != nil && !errors.Is(err, unix.ENOTCONN) {
 		return err
 	}
 	select {
@@ -198,9 +222,9 @@ func artifactsMount(set *images.Set) mount.Mount {
 	return mount.Mount{Type: mount.TypeVolume, Source: set.Store, Target: artifactsDir}
 }
 
-// withHelper calls use with a container that has the artifacts volume. If it is started, it loads the images refs. withHelper
+// withHelper calls use with a container that has the artifacts volume. If it is started, it runs fillScript with args. withHelper
 // removes one that an interrupted run left. That is safe, because this process holds the cache lock.
-func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, use func(helper string) error) error {
+func (c *Cloud) withHelper(ctx context.Context, set *images.Set, args []string, use func(helper string) error) error {
 	var id string
 	name := "devctl-fill-" + strings.TrimPrefix(set.Store, "devctl-artifacts-")
 	err := c.Call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
@@ -208,9 +232,9 @@ func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, 
 		if err != nil && !errdefs.IsNotFound(err) {
 			return err
 		}
-		id, err = c.createLoader(ctx, name, artifactsMount(set), container.Config{
+		id, err = c.createLoader(ctx, name, []mount.Mount{artifactsMount(set)}, container.Config{
 			Image:      set.Node.Ref,
-			Entrypoint: append([]string{"/bin/sh", "-c", fillScript, "fill"}, refs...),
+			Entrypoint: append([]string{"/bin/sh", "-c", fillScript, "fill"}, args...),
 			Labels:     map[string]string{labelCache: "true"},
 		})
 		return err
@@ -223,21 +247,26 @@ func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, 
 }
 
 // createLoader creates a container without a network, whose script reads images from stdin into a volume.
-func (c *Cloud) createLoader(ctx context.Context, name string, into mount.Mount, config container.Config) (string, error) {
+func (c *Cloud) createLoader(ctx context.Context, name string, mounts []mount.Mount, config container.Config) (string, error) {
 	host := c.nodeHostConfig()
-	host.NetworkMode, host.Mounts = "none", []mount.Mount{into}
+	host.NetworkMode, host.Mounts = "none", mounts
 	config.AttachStdin, config.OpenStdin, config.StdinOnce = true, true, true
 	return c.createMachine(ctx, &config, host, nil, name)
 }
 
+// storePrefix starts the names of all versions of a set's store. Tests have their own, and a deployment's set has no store.
+func storePrefix(set *images.Set) string {
+	kind, _, _ := strings.Cut(set.Store, "artifacts-")
+	return cmp.Or(kind, "devctl-") + "artifacts-"
+}
+
 // pruneCache removes the volumes and images of versions that no stack uses or is about to use.
 func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
-	kind, _, _ := strings.Cut(set.Store, "artifacts-")
 	leased, err := c.Leased(ctx)
 	if err != nil {
 		return err
 	}
-	used, known, err := c.removeStores(ctx, kind+"artifacts-", append(leased, set.Store)...)
+	used, known, err := c.removeStores(ctx, storePrefix(set), append(leased, set.Store)...)
 	if err != nil || !known {
 		return err
 	}
@@ -291,6 +320,9 @@ func PurgeCache(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
+	if err := c.removeSeeder(ctx); err != nil {
+		return err
+	}
 	deploying, err := c.EndCacheLeases(ctx)
 	if err != nil {
 		return err

@@ -86,7 +86,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 	}
 	const repository, stores = "localhost/lctest3/service", "lctest3-artifacts-"
 	t.Cleanup(func() {
-		endLeasesOf(t, c, stores)
+		endLeasesOf(t, c, "lctest3")
 		_, _, err := c.removeStores(context.Background(), stores)
 		if err := errors.Join(err, c.RemoveImages(context.Background(), repository)); err != nil {
 			t.Error(err)
@@ -111,7 +111,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 	}
 	err = c.withHelper(t.Context(), ensure("1", "1"), nil, func(string) error { // it uses the store, like a node
 		ensure("2", "1", "2")
-		endLeasesOf(t, c, stores)
+		endLeasesOf(t, c, "lctest3")
 		ensure("3", "1", "2", "3")
 		return nil
 	})
@@ -126,9 +126,9 @@ func TestStacksWithOtherImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = c.withHelper(t.Context(), &first, nil, func(string) error {
-		endLeasesOf(t, c, stores)
+		endLeasesOf(t, c, "lctest3")
 		ensure("4", "1", "3", "4")
-		endLeasesOf(t, c, stores)
+		endLeasesOf(t, c, "lctest3")
 		ensure("5", "1", "3", "4", "5")
 		return nil
 	})

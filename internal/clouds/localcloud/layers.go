@@ -10,6 +10,9 @@ import (
 	"devctl/internal/image/layers"
 )
 
+// slowToUnpack is the size of layers from which users notice that podman unpacks them.
+const slowToUnpack = 256 << 20
+
 // sendLayers loads images into the helper's store, without the layers that are stored there.
 func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, stored map[string]bool, log func(string)) error {
 	started := time.Now()
@@ -22,7 +25,7 @@ func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, st
 	meter := layers.NewMeter("service images: sending new layers", size, log)
 	err = c.load(ctx, helper, func(w io.Writer) error {
 		err := layers.Join(io.MultiWriter(w, meter), archive.Images, stored, func(digest string) (*io.SectionReader, error) { return archive.Layer(digest), nil })
-		if err == nil && size > docker.LargeImage {
+		if err == nil && size > slowToUnpack {
 			log(fmt.Sprintf("service images: unpacking %d MiB", size>>20))
 		}
 		return err

@@ -23,10 +23,10 @@ const (
 	labelRole    = "devctl.role"
 	labelNode    = docker.LabelNode // only nodes have it
 	labelZone    = "devctl.zone"
-	labelConfig  = "devctl.config"  // for nodes: hash of everything that defines the machine
-	labelVersion = "devctl.version" // for nodes: of the devctl that created the machine
-	labelCache   = "devctl.cache"   // "true": shared by all stacks, can be created again
-	labelImages  = "devctl.images"  // of an artifacts volume: the images that its stacks deploy
+	labelConfig  = "devctl.config"    // for nodes: hash of everything that defines the machine
+	labelVersion = "devctl.version"   // for nodes: of the devctl that created the machine
+	labelCache   = docker.LabelCache  // "true": shared by all stacks, can be created again
+	labelImages  = docker.LabelImages // of an artifacts volume: the images that its stacks deploy
 	// labelBackups marks a volume with a stack's backups. It has no labelStack, because it is kept when the stack is
 	// destroyed.
 	labelBackups = "devctl.backups"

@@ -83,6 +83,9 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 		if len(missing) == 0 {
 			return nil
 		}
+		if index.layers == nil {
+			index = c.seedServices(ctx, stack, set, missing, log)
+		}
 		return c.withStore(ctx, stack, set.Node.Ref, loadScript, append(keep, needed...), func(helper string) error {
 			return c.sendLayers(ctx, helper, missing, index.storedLayers(), log)
 		})
@@ -148,7 +151,7 @@ func (c *Cloud) withStore(ctx context.Context, stack, nodeImage, script string, 
 	use func(helper string) error) (err error) {
 	helper := ""
 	err = c.Call(ctx, "open the image store of stack "+stack, func(ctx context.Context) error {
-		helper, err = c.createLoader(ctx, "", servicesMount(stack, false), container.Config{
+		helper, err = c.createLoader(ctx, "", []mount.Mount{servicesMount(stack, false)}, container.Config{
 			Image:      nodeImage,
 			Entrypoint: []string{"/bin/sh", "-c", script},
 			Env:        []string{"KEEP=" + strings.Join(keep, " ")},

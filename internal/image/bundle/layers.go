@@ -2,7 +2,6 @@ package bundle
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +9,8 @@ import (
 	"io"
 	"maps"
 	"path"
+
+	"github.com/klauspost/compress/gzip"
 
 	"devctl/internal/image/layers"
 )

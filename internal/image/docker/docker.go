@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -38,7 +39,8 @@ type Engine struct {
 	// pulled and built for it. By default it is this machine's.
 	Architecture string
 
-	leases []string // of LeaseImages
+	leases   []string // of LeaseImages
+	buildKit sync.Map // the answers of hasBuildKit, by program
 }
 
 // Stopped reports whether no new work may start.

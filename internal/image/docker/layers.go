@@ -13,7 +13,13 @@ import (
 )
 
 // LargeImage is the size from which pushes are worth their first time, when Docker compresses the layers that it has built.
-const LargeImage = 256 << 20
+const LargeImage = 100 << 20
+
+// ImageLayers returns the digests of the layers of an image on this machine, the lowest first.
+func (e *Engine) ImageLayers(ctx context.Context, ref string) ([]string, error) {
+	found, err := e.inspect(ctx, ref)
+	return found.RootFS.Layers, err
+}
 
 // ReadLayers returns images with at least those layers that are not stored. It tries a push from the size large. meter gets all that Docker sends.
 func (e *Engine) ReadLayers(ctx context.Context, refs []string, stored map[string]bool, large int64, meter io.Writer) (*layers.Archive, error) {

@@ -21,11 +21,19 @@ const (
 	labelExpires = "devctl.expires" // in RFC 3339
 )
 
+// Labels of the volumes that all stacks share. Releases that know no leases keep the images that such a volume names.
+const (
+	LabelCache  = "devctl.cache"
+	LabelImages = "devctl.images"
+)
+
 const (
 	// deploymentLease ends the lease of a deployment that was killed.
 	deploymentLease = 6 * time.Hour
-	// cacheLease is the time for a stack to start with the images that were prepared for it.
-	cacheLease = time.Hour
+	// storeLease is the time for a stack to start with the store that was prepared for it.
+	storeLease = time.Hour
+	// imageLease keeps devctl's images while a user switches between versions, because a build takes minutes.
+	imageLease = 7 * 24 * time.Hour
 
 	leasePrefix      = "devctl.lease."
 	cacheLeasePrefix = leasePrefix + "cache-"
@@ -53,21 +61,31 @@ func (e *Engine) endLeases() (err error) {
 
 // LeaseCache starts or renews a lease of devctl's own images and stores. The caller holds the cache lock.
 func (e *Engine) LeaseCache(ctx context.Context, all []images.Image, stores ...string) error {
-	names := stores
+	var names []string
 	for _, img := range append(OwnBases(all), all...) {
 		names = append(names, img.Ref)
 	}
+	if err := e.renewLease(ctx, names, imageLease); err != nil || len(stores) == 0 {
+		return err
+	}
+	return e.renewLease(ctx, stores, storeLease)
+}
+
+func (e *Engine) renewLease(ctx context.Context, names []string, life time.Duration) error {
 	name := cacheLeasePrefix + api.HashOf(strings.Join(names, " "))[:12]
 	if err := e.removeLease(ctx, name); err != nil { // labels cannot change
 		return err
 	}
-	return e.createLease(ctx, name, names, cacheLease)
+	return e.createLease(ctx, name, names, life)
 }
 
 func (e *Engine) createLease(ctx context.Context, name string, kept []string, life time.Duration) error {
 	labels := map[string]string{
 		LabelLease:   strings.Join(kept, " "),
 		labelExpires: time.Now().Add(life).Format(time.RFC3339),
+	}
+	if strings.HasPrefix(name, cacheLeasePrefix) {
+		labels[LabelCache], labels[LabelImages] = "true", labels[LabelLease]
 	}
 	_, err := Query(ctx, e, "reserve images", e.API.VolumeCreate, volume.CreateOptions{Name: name, Labels: labels})
 	return err
