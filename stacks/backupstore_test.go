@@ -10,11 +10,6 @@ import (
 	"devctl/api"
 )
 
-const specWithServer = `config:
-  devctl:provider: servers
-  devctl:servers: {main-1: {ssh: root@203.0.113.1}}
-`
-
 func TestBackupsOfServers(t *testing.T) {
 	t.Parallel()
 	store := api.ObjectStore{Endpoint: "http://nas:3900", Region: "garage", VirtualHosted: true}
@@ -23,7 +18,7 @@ func TestBackupsOfServers(t *testing.T) {
 		"http://nas:3900/shop?region=garage&virtualHosted=true": {Minutes: 360, Folder: "s3://shop/prod", Store: store},
 	} {
 		var file yaml.Node
-		if err := yaml.Unmarshal([]byte(specWithServer), &file); err != nil {
+		if err := yaml.Unmarshal([]byte(oneServer), &file); err != nil {
 			t.Fatal(err)
 		}
 		if err := setBackups(entry(file.Content[0], "config"), &Spec{Provider: ProviderServers}, answer); err != nil {
@@ -51,7 +46,7 @@ func TestWrongBackupsOfServers(t *testing.T) {
 		"{bucket: shop, endpoint: https://s3.example.com/shop}":     "without the bucket",
 		"{bucket: shop, endpoint: https://s3.example.com, keep: 3}": "must be left out with a bucket",
 	} {
-		_, err := Parse("spec", []byte(specWithServer+"  devctl:backups: "+backups+"\n"), "prod")
+		_, err := Parse("spec", []byte(oneServer+"  devctl:backups: "+backups+"\n"), "prod")
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", backups, err, want)
 		}

@@ -88,6 +88,9 @@ func TestKeys(t *testing.T) {
 		if k.path == "devctl:nodes.data.max" {
 			base = awsSpec + "  devctl:nodes: {data: {disk: 20GiB}}\n"
 		}
+		if strings.HasPrefix(k.path, "devctl:backups.") && k.provider == ProviderServers {
+			base += "  devctl:backups: {bucket: other, endpoint: 'https://other.example.com'}\n"
+		}
 		if strings.HasPrefix(k.path, "devctl:dns.") {
 			base = oneServer + "  devctl:dns: {provider: rfc2136, zone: test, server: ns.test, key: other}\n"
 		}
