@@ -43,7 +43,9 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 
 // newLoader returns a loader for the stack's bucket, or for the folders of its main nodes.
 func newLoader(get getter, log *slog.Logger) (imageload.Loader, error) {
-	loader := imageload.Loader{Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Units: units.ImageFiles, Log: log}
+	loader := imageload.Loader{
+		Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Units: units.ImageFiles, Log: log,
+	}
 	if api.Platform(get(keyPlatform)).Facts().Depot {
 		folders, err := openDepot(get)
 		loader.Open, loader.NoSums = folders.Open, true

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/controller/imagerelay"
 	"devctl/internal/controller/server"
+	"devctl/internal/controller/snapshots"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/depot"
 	"devctl/internal/kinds/kind"
@@ -80,7 +81,7 @@ func (f Files) BackupPlace(api.BackupSpec) backup.Place {
 }
 
 // OpenImages is an imagerelay.Open.
-func (f Files) OpenImages(ctx context.Context, _ func(context.Context, string) (string, error)) (imagerelay.Bucket, error) {
+func (f Files) OpenImages(ctx context.Context, _ snapshots.Secrets) (imagerelay.Bucket, error) {
 	s, err := f.Look(ctx)
 	if err != nil {
 		return imagerelay.Bucket{}, f.Unavailable(ctx, err)

@@ -42,7 +42,8 @@ func (t *Taker) SaveLatest(s state.State) error {
 	keepers := slices.DeleteFunc(slices.Clone(t.Keepers), func(k kind.Keeper) bool {
 		return k.Latest == nil || slices.ContainsFunc(k.Secrets, func(name string) bool { return s.Secrets[name] == "" })
 	})
-	if before := t.wanted.Swap(s.Deployment); before != nil && s.Deployment != nil && before.Backups != s.Deployment.Backups {
+	before := t.wanted.Swap(s.Deployment)
+	if before != nil && s.Deployment != nil && before.Backups != s.Deployment.Backups {
 		t.saved = nil // the place may be a new one
 	}
 	_, snapshots := t.Places.Of(s.Deployment)

@@ -36,17 +36,20 @@ func BackupPlace(stack string) string { return api.NodeBackupsDir(stack) + " on 
 func SnapshotPlace(string) string { return api.SnapshotsDir + " on a server" }
 
 // OpenBucket opens s3://bucket/folder in a store.
-func OpenBucket(ctx context.Context, store api.ObjectStore, folder string) (driver.BucketBackups, driver.BucketSnapshots, error) {
+func OpenBucket(ctx context.Context, store api.ObjectStore,
+	folder string) (driver.BucketBackups, driver.BucketSnapshots, error) {
 	id, secret, err := findKey(ctx)
 	key := func(context.Context) (string, string, error) { return id, secret, nil }
 	backups, snapshots := s3store.Places(s3store.At(store, key), folder, nil)
 	return backups, snapshots, err
 }
 
+const imported = stacks.SecretNamespace + ":"
+
 var storeKey = driver.Key{
 	Service: "the bucket for backups",
-	ID:      driver.Credential{Config: stacks.SecretNamespace + ":" + api.SecretStoreAccessKey, Env: "DEVCTL_BACKUP_ACCESS_KEY"},
-	Secret:  driver.Credential{Config: stacks.SecretNamespace + ":" + api.SecretStoreSecretKey, Env: "DEVCTL_BACKUP_SECRET_KEY"},
+	ID:      driver.Credential{Config: imported + api.SecretStoreAccessKey, Env: "DEVCTL_BACKUP_ACCESS_KEY"},
+	Secret:  driver.Credential{Config: imported + api.SecretStoreSecretKey, Env: "DEVCTL_BACKUP_SECRET_KEY"},
 }
 
 // findKey prefers the environment, which needs no project, and can open the bucket of another stack.
