@@ -11,6 +11,8 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/volume"
+
+	"devctl/images"
 )
 
 // endLeasesOf ends the leases of all images and stores with this text in their names.
@@ -46,5 +48,19 @@ func TestImagesNeedNoLeaseWithoutDocker(t *testing.T) {
 	err = e.LeaseImages(t.Context(), []string{"web"})
 	if err = errors.Join(err, ReleaseImages(t.Context(), "lcnone", nil)); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestReleasesSeeLeasedImages asks like a release that knows no leases, before it removes images.
+func TestReleasesSeeLeasedImages(t *testing.T) {
+	const ref = "localhost/lcreleased:1"
+	e := connect(t)
+	t.Cleanup(func() { endLeasesOf(t, e, ref) })
+	if err := e.LeaseCache(t.Context(), []images.Image{{Ref: ref}}); err != nil {
+		t.Fatal(err)
+	}
+	options := volume.ListOptions{Filters: Labelled("devctl.cache=true", "devctl.images="+ref)}
+	if found, err := e.API.VolumeList(t.Context(), options); err != nil || len(found.Volumes) != 1 {
+		t.Errorf("%d volumes name the image, want 1: %v", len(found.Volumes), err)
 	}
 }
