@@ -142,7 +142,7 @@ func (s *Spec) Images(set *images.Set) (*images.Set, error) {
 func (s *Spec) LoadImages(bin fs.FS) (*images.Set, error) {
 	set, err := images.Load(bin, s.Packages)
 	if err != nil || !slices.ContainsFunc(s.kindImages(), func(i kind.Image) bool { return i.Sources != nil }) {
-		return set, err // hashing the programs again would delay each command
+		return set, err
 	}
 	return s.Images(set)
 }

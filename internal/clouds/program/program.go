@@ -3,7 +3,6 @@
 package program
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"path/filepath"
 
@@ -34,7 +33,7 @@ func Cloud(spec *stacks.Spec, set *images.Set, bin string, keep func(node string
 	if !found {
 		return local.New(set)
 	}
-	sum := sha256.Sum256(set.Daemon.Data)
+	sum := set.Daemon.SHA256()
 	daemon := components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: hex.EncodeToString(sum[:])}
 	return create(spec, daemon, set, keep)
 }
