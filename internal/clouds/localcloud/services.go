@@ -95,7 +95,7 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 // PruneServices removes the images that are neither leased nor in use from the workers of a stack.
 func PruneServices(ctx context.Context, stack string, used func() ([]string, error)) error {
 	return withCloud(func(c *Cloud) error {
-		workers, err := c.containers(ctx, ofRole(stack, api.RoleWorker))
+		workers, err := c.containers(ctx, ofWorkers(stack))
 		if err != nil || len(workers) == 0 {
 			return err
 		}

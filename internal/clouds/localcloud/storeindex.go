@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"devctl/api"
 	"devctl/images"
 )
 
@@ -69,7 +68,7 @@ func (c *Cloud) readIndex(ctx context.Context, stack string, set *images.Set) (i
 func (c *Cloud) indexOnWorker(ctx context.Context, stack string) (index storeIndex, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, indexTimeout)
 	defer cancel()
-	selector := ofRole(stack, api.RoleWorker)
+	selector := ofWorkers(stack)
 	selector.Add("status", "running")
 	workers, err := c.containers(ctx, selector)
 	if err != nil || len(workers) == 0 {
