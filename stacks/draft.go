@@ -280,7 +280,11 @@ func (d *Draft) finish(config *yaml.Node) (err error) {
 		d.suggest("devctl:backups.bucket", "BUCKET", "without it, the stack has no backups")
 	}
 	if d.Spec.Facts().Remote && d.Spec.State.Backend == "" {
-		d.suggest("devctl:state.backend", backendURL(d.Spec.Provider, region, "BUCKET"), "without it, only this machine has the state")
+		backend := "s3://BUCKET?region=REGION&endpoint=https://HOST"
+		if d.Spec.Facts().Rented {
+			backend = backendURL(d.Spec.Provider, region, "BUCKET")
+		}
+		d.suggest("devctl:state.backend", backend, "without it, only this machine has the state")
 	}
 	return nil
 }

@@ -177,7 +177,7 @@ func TestCreateRefuses(t *testing.T) {
 	if _, err := p.Create(".", "Bad_Name", ProviderLocal); err == nil || !strings.Contains(err.Error(), `stack name "Bad_Name" must be`) {
 		t.Errorf("bad name: %v", err)
 	}
-	if _, err := p.Create(".", "dev", "azure"); err == nil || !strings.Contains(err.Error(), `there is no example for "azure", only for local, aws, digitalocean`) {
+	if _, err := p.Create(".", "dev", "azure"); err == nil || !strings.Contains(err.Error(), `there is no example for "azure", only for local, servers, aws, digitalocean`) {
 		t.Errorf("no such example: %v", err)
 	}
 }

@@ -52,7 +52,7 @@ func badSpecs() []badSpec {
 		{"second document broken", local + "---\n[\n", "4: is not valid YAML: did not find expected node content", false},
 		{"no config", "encryptionsalt: v1:abc\n", "1:1: config: is missing, must be a mapping with at least the key devctl:provider", true},
 		{"config empty", "config:\n", "1:8: config: is empty, must be a mapping with at least the key devctl:provider", true},
-		{"no provider", "config:\n  aws:region: eu-central-1\n", "2:3: devctl:provider: is missing, must be local, aws or digitalocean", true},
+		{"no provider", "config:\n  aws:region: eu-central-1\n", "2:3: devctl:provider: is missing, must be local, servers, aws or digitalocean", true},
 		{"misspelt key of Pulumi", "encryptionslat: v1:abc\n" + local, "1:1: encryptionslat: unknown key in a stack file: did you mean encryptionsalt?", true},
 		{"unlike any key of Pulumi", "environment: [a]\n" + local, "1:1: environment: unknown key in a stack file; valid: config, secretsprovider, encryptedkey, encryptionsalt", true},
 		{"key outside config", "devctl:domain: a.test\n" + local, "1:1: devctl:domain: is at the top of the file, must be under config", true},
@@ -83,7 +83,7 @@ func badSpecs() []badSpec {
 		{"text for a list", local + "  devctl:network: {zones: a}\n", `3:27: devctl:network.zones: is "a", ` + zoneList, true},
 
 		// Provider and domain.
-		{"unknown provider", "config:\n  devctl:provider: azure\n", `2:20: devctl:provider: is "azure", must be local, aws or digitalocean`, true},
+		{"unknown provider", "config:\n  devctl:provider: azure\n", `2:20: devctl:provider: is "azure", must be local, servers, aws or digitalocean`, true},
 		{"bad domain", local + "  devctl:domain: Local_.test\n", `3:18: devctl:domain: is "Local_.test", must be a lower-case DNS name, for example local.devctl.test`, true},
 
 		// Network.
@@ -233,7 +233,7 @@ func badSpecs() []badSpec {
 				"7:14: devctl:nodes.main.count: is 4, " + oddCount + "\n" +
 				"8:5: devctl:nodes.data.count: is 3, must be at least 5: a primary and its 4 replicas each need their own node\n" +
 				"9:7: devctl:nodes.data.cuont: unknown key in devctl:nodes.data: did you mean count?\n" +
-				`10:20: devctl:provider: is "locla", must be local, aws or digitalocean`, true},
+				`10:20: devctl:provider: is "locla", must be local, servers, aws or digitalocean`, true},
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/hostnet"
 )
 
 // Servers are existing machines, by the names of their nodes. Each is a main node that also works.
@@ -179,6 +180,9 @@ func (l *loader) validateServers() {
 
 // ListensOn reports whether the stack may listen on a port of its nodes. protocol is tcp or udp. Call Publish first.
 func (s *Spec) ListensOn(protocol string, port int) bool {
+	if protocol == "udp" && port == hostnet.Port {
+		return true
+	}
 	return slices.ContainsFunc(s.ports(), func(p kind.Port) bool {
 		return p.Name != "ssh" && cmp.Or(p.Protocol, "tcp") == protocol && p.First <= port && port <= p.Last
 	})

@@ -34,7 +34,7 @@ func TestStackInit(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &created); err != nil || created.Stack != "prod-2" || created.CIDR == "10.60.0.0/20" || len(created.Edit) < 3 {
 		t.Errorf("created %+v, %v", created, err)
 	}
-	w.Run("stack", "init", "beta").Want(t, 2, "--from is missing: use local, aws, digitalocean", "next: devctl stack init --help")
+	w.Run("stack", "init", "beta").Want(t, 2, "--from is missing: use local, servers, aws, digitalocean", "next: devctl stack init --help")
 	w.Run("stack", "init", "beta", "--from", "azure").Want(t, 2, `there is no example for "azure"`)
 	w.Run("stack", "init", "Beta!", "--from", "local").Want(t, 2, `stack name "Beta!" must be`)
 }

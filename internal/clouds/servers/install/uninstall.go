@@ -83,7 +83,7 @@ func (m Machine) retire(ctx context.Context, names []string) error {
 	}
 	_ = m.systemctl(ctx, "reset-failed", names...) // systemd has already forgotten those that stopped cleanly
 	for _, unit := range names {
-		if err := m.remove(unitFile(unit)+".d", unitFile(unit)); err != nil {
+		if err := m.remove("/run/systemd/system/"+unit+".d", unitFile(unit)+".d", unitFile(unit)); err != nil {
 			return err
 		}
 	}
