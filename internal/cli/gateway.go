@@ -21,7 +21,7 @@ import (
 // benchmarking is the range of RFC 2544, in which local stacks are by default.
 var benchmarking = netip.MustParsePrefix("198.18.0.0/15")
 
-// openGateway implements Session.Gateway.
+// openGateway implements Connector.Gateway.
 func openGateway(ctx context.Context, d *session.Session, out *stacks.Outputs) (session.Gateway, error) {
 	if len(out.Addresses) > 0 { // the user's own servers need no gateway, and stand in for each other
 		dial.SetServers(dial.Servers{Addresses: out.Addresses, OwnPort: fmt.Sprint(api.ControllerPort)})

@@ -119,7 +119,7 @@ func paperWorld(t *testing.T, provider, spec, home string) *clitest.World {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Session.Images = func() (*images.Set, error) { return clitest.PaperImages(), nil }
+	w.Fake.Images = func() (*images.Set, error) { return clitest.PaperImages(), nil }
 	w.Environ["DEVCTL_BIN_DIR"], w.Environ["DEVCTL_HOME"] = bin, home
 	w.Session.Global.Dir, w.Session.Global.Stack = w.Dir, provider
 	return w
@@ -163,7 +163,7 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 		set = set.With(c.packages)
 		set.Services[0].Ref = etcd
 	}
-	w.Session.Images = func() (*images.Set, error) { return set, nil }
+	w.Fake.Images = func() (*images.Set, error) { return set, nil }
 	if c.secret != "" {
 		s, err := w.Session.Engine(t.Context(), engine.Options{Stack: provider})
 		if err != nil {
@@ -298,7 +298,7 @@ func TestPreviewAgainst(t *testing.T) {
 func TestPreviewThatFails(t *testing.T) {
 	t.Parallel()
 	w := paperWorld(t, "prod", clitest.ExampleSpecs[stacks.ProviderDigitalOcean], t.TempDir())
-	w.Session.Images = func() (*images.Set, error) {
+	w.Fake.Images = func() (*images.Set, error) {
 		set := clitest.PaperImages()
 		set.Services[0].Ref = "" // the program does not run without etcd
 		return set, nil
@@ -347,6 +347,6 @@ func TestPreviewNamesAddressesForEgress(t *testing.T) {
 func newWorld(t *testing.T) *clitest.World {
 	t.Helper()
 	w := clitest.NewWorld(t)
-	w.Session.Cloud = program.Cloud
+	w.Fake.Cloud = program.Cloud
 	return w
 }

@@ -22,7 +22,7 @@ func TestPullRequestOfAnApp(t *testing.T) {
 			w := paperWorld(t, "prod", change(spec)+"  devctl:services: [../compose.yaml]\n", t.TempDir())
 			w.Write("compose.yaml", change(app))
 			w.Write("Dockerfile", "FROM scratch\nCOPY . .\n")
-			w.Session.Images = func() (*images.Set, error) {
+			w.Fake.Images = func() (*images.Set, error) {
 				return w.Session.Services().ForImages(w.Spec("prod")).Images(clitest.PaperImages())
 			}
 			return w

@@ -17,9 +17,9 @@ func TestOfflinePreviewOfServices(t *testing.T) {
 	spec := clitest.ExampleSpecs["local"]
 	w := paperWorld(t, "local", spec+"  devctl:services: [team.yaml]\n", upOnPaper(t, "local", spec))
 	other, _ := clitest.WithServices(t)
-	w.Session.ImageStore = other.Session.ImageStore
+	w.Fake.ImageStore = other.Fake.ImageStore
 	w.DeployFile("services: {web: {image: web, environment: {COLOUR: green}}}")
-	w.Session.ImageStore, w.Session.Dial = nil, nil
+	w.Fake.ImageStore, w.Fake.Dial = nil, nil
 	w.Write("stacks/team.yaml", "services: {web: {image: web, environment: {COLOUR: blue}}}")
 	clitest.WantWords(t, w.Run("preview", "--offline", "--verbose").Want(t, 0).Out, "-COLOUR=green +COLOUR=blue", "since the last deployment from this machine")
 
@@ -43,7 +43,7 @@ func TestPreviewAgainstFewerImages(t *testing.T) {
 	base, w := paperWorld(t, "local", text, home), paperWorld(t, "local", text, home)
 	base.Write("stacks/team.yaml", "services: {web: {image: web}}")
 	w.Write("stacks/team.yaml", "services: {web: {image: web, x-devctl: {postgres: main}}}")
-	w.Session.Images = func() (*images.Set, error) {
+	w.Fake.Images = func() (*images.Set, error) {
 		spec := stacks.Spec{Composed: []api.Service{{Postgres: "main"}}}
 		return spec.Images(clitest.PaperImages())
 	}

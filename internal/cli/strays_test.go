@@ -51,7 +51,7 @@ func TestStraysWithTheEngine(t *testing.T) {
 		t.Fatalf("the state has the droplets %v", inState)
 	}
 	add("devctl-sea-main-2", "7", account.All[0].Network)
-	w.Session.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: account} }
+	w.Fake.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: account} }
 	env := &openedStack{Stack: s.Stack}
 	left := w.Session.LeftoversOf("sea", spec, env)
 	var found []driver.Stray

@@ -19,7 +19,7 @@ func TestPackagesAgainst(t *testing.T) {
 	}
 	base.Write("stacks/Pulumi.prod.packages", packages("3.0.17-1").String())
 	w.Write("stacks/Pulumi.prod.packages", packages("3.0.18-1").String())
-	w.Session.Images = func() (*images.Set, error) { return clitest.PaperImages().With(packages("3.0.18-1")), nil }
+	w.Fake.Images = func() (*images.Set, error) { return clitest.PaperImages().With(packages("3.0.18-1")), nil }
 	r := w.Run("-s", "prod", "preview", "--against", base.Dir, "--detailed-exitcode").Want(t, 2)
 	for _, want := range []string{"~ all images: openssl 3.0.17-1 → 3.0.18-1\n", "replace"} {
 		if !strings.Contains(r.Out, want) {

@@ -1,40 +1,18 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
-	"devctl/api"
-	"devctl/images"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/upcmd"
-	"devctl/internal/clouds"
-	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/localcloud/localdriver"
-	"devctl/internal/clouds/program"
-	"devctl/internal/clouds/provider"
-	"devctl/internal/clouds/servers"
-	"devctl/internal/engine"
-	"devctl/internal/image/bundle"
 	"devctl/internal/image/registry"
-	"devctl/internal/ops"
-	"devctl/internal/ops/compose"
-	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
-	"devctl/internal/ops/machines"
-	"devctl/internal/ops/provision"
 	"devctl/internal/ops/reach"
 	"devctl/internal/ops/remote"
-	"devctl/internal/ops/serviceimages"
-	"devctl/internal/ops/stackstate"
 	"devctl/internal/ops/updates"
 	"devctl/stacks"
 )
@@ -43,110 +21,20 @@ import (
 func realDeps(s session.Streams) *session.Session {
 	local := localdriver.New()
 	d := &session.Session{
-		Streams: s, Program: programName(os.Args), Getenv: os.Getenv, Environ: os.Environ, Now: time.Now, After: time.After,
-		Slots: openSlots, SSH: remote.Exec, Credentials: clouds.CheckCredentials,
-		Driver: localdriver.Among(local), Host: local.Host, Cloud: program.Cloud,
+		Streams: s,
+		Program: programName(os.Args),
+		Host:    local.Host,
+		Newest:  updates.Public(),
+		Trust:   host.Trust{Root: "/", Home: os.Getenv("HOME")},
+		Network: reach.System{},
 	}
-	d.Dial = d.DialControllers
-	d.Network = reach.System{}
-	d.Gateway = func(ctx context.Context, out *stacks.Outputs) (session.Gateway, error) {
-		return openGateway(ctx, d, out)
-	}
-	d.Images = sync.OnceValues(func() (*images.Set, error) {
-		_, spec, err := d.Files()
-		if err != nil {
-			return nil, err
-		}
-		bin := host.BinDir(d.Getenv)
-		dir := host.NodeDir(bin, spec.Provider)
-		if err := host.CheckProcessor(dir, spec.Provider); err != nil {
-			return nil, fmt.Errorf("%w; %s", err, engine.Reinstall(bin))
-		}
-		set, err := d.Services().ForImages(spec).LoadImages(os.DirFS(dir))
-		if err != nil {
-			return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, engine.Reinstall(bin))
-		}
-		return set, nil
-	})
-	d.DeployImages = func() (*images.Set, error) {
-		_, spec, err := d.Files()
-		if err != nil {
-			return nil, err
-		}
-		return d.Services().ForImages(spec).LoadImages(nil)
-	}
-	d.Open = func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (session.Environment, error) {
-		return openStack(ctx, d, stack, spec, allowed, "", nil)
-	}
-	d.Renew = func(ctx context.Context, spec *stacks.Spec, node string) (session.Environment, error) {
-		env, err := d.Open(ctx, spec.Stack, spec, []string{node})
-		if err == nil && node != "" {
-			env = replacing{env.(*openedStack), node}
-		}
-		return env, err
-	}
-	d.Revive = func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
-		if data == nil { // on clouds, the names of their machines and files start with the role
-			return openStack(ctx, d, spec.Stack, spec, nil, lostMains, nil)
-		}
-		return openStack(ctx, d, spec.Stack, spec, nil, "**NodeGroup::"+string(api.RoleMain), data)
-	}
-	d.Rotate = func(ctx context.Context, spec *stacks.Spec, resourceType string) (session.Environment, error) {
-		return openStack(ctx, d, spec.Stack, spec, nil, "**"+resourceType+"::*", nil)
-	}
-	d.Hold = func(stack, command string) (func(), error) {
-		o, err := d.EngineOptions(engine.Options{Stack: stack})
-		if err != nil {
-			return nil, err
-		}
-		return engine.Hold(o, "devctl "+command)
-	}
-	d.Account = func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error) {
-		return clouds.Driver(spec.Provider).Account(ctx, spec, token, d.AccessKey)
-	}
-	d.Sweeper = func(cloud, token string) driver.Sweeper { return clouds.Driver(cloud).Sweeper(token) }
-	d.Read = func(ctx context.Context, stack string) (map[string]engine.Output, error) {
-		s, err := d.Engine(ctx, engine.Options{Stack: stack})
-		if err != nil {
-			return nil, err
-		}
-		return s.Outputs(ctx)
-	}
-	d.Exists = func(stack string) bool {
-		s, err := d.Engine(context.Background(), engine.Options{Stack: stack})
-		return err == nil && s.Exists()
-	}
-	registries := &registry.Client{}
-	d.ImageStore = func(provider string) (serviceimages.Store, error) {
-		docker, err := localcloud.Connect()
-		if err != nil {
-			return nil, err
-		}
-		docker.Architecture = serviceimages.Architecture(provider)
-		return struct {
-			*localcloud.Cloud
-			*registry.Client
-		}{docker, registries}, nil
-	}
-	d.BucketsWith = func(keys driver.Keys) serviceimages.Buckets {
-		return func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
-			return clouds.Buckets(d.InSession(ctx), cloud, region, keys)
-		}
-	}
-	d.Buckets = d.BucketsWith(d.AccessKey)
-	d.Newest = updates.Public()
-	d.Trust = host.Trust{Root: "/", Home: d.Getenv("HOME")}
-	d.List, d.State = d.ListStacks, d.OpenState
-	d.Checks = func() []host.Check { return d.Doctor().Checks() }
+	d.System = system{d}
+	d.States = states{d}
+	d.Opener = opener{d}
+	d.Clouds = providers{d: d, local: local}
+	d.ImageSource = &imageSource{d: d, registries: &registry.Client{}}
+	d.Connector = connector{d}
 	return d
-}
-
-func openSlots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error) {
-	if !clouds.Driver(spec.Provider).Rolls {
-		return clouds.OpenSlots(ctx, spec)
-	}
-	err := localcloud.Supervised(ctx, spec.Stack)
-	return localcloud.Slots{Stack: spec.Stack}, ops.WithNext(err, "%s starts the supervisor, which creates the new machines", "up")
 }
 
 // programName returns how devctl was called, so that you can paste commands from messages.
@@ -157,153 +45,26 @@ func programName(args []string) string {
 	return "devctl"
 }
 
-// openedStack is a stack with the provider for its resources.
-type openedStack struct {
-	*engine.Stack
-	servers   *servers.Cloud
-	made      chan *stacks.Outputs
-	supervise func(ctx context.Context) error
-	close     func()
+// system implements session.System with the operating system.
+type system struct{ d *session.Session }
+
+func (system) Getenv(name string) string                 { return os.Getenv(name) }
+func (system) Environ() []string                         { return os.Environ() }
+func (system) Now() time.Time                            { return time.Now() }
+func (system) After(wait time.Duration) <-chan time.Time { return time.After(wait) }
+func (s system) Checks() []host.Check                    { return s.d.Doctor().Checks() }
+
+// connector implements session.Connector with the real network.
+type connector struct{ d *session.Session }
+
+func (c connector) Dial(out *stacks.Outputs) (session.Cluster, error) {
+	return c.d.DialControllers(out)
 }
 
-// Made sends the outputs of an update as soon as its program knows them.
-func (s *openedStack) Made() <-chan *stacks.Outputs { return s.made }
-
-// Supervise keeps the number of machines in the provider's groups.
-func (s *openedStack) Supervise(ctx context.Context) error { return s.supervise(ctx) }
-
-// Close stops the provider.
-func (s *openedStack) Close() { s.close() }
-
-// replacing is a stack whose update replaces the machine of a node.
-type replacing struct {
-	*openedStack
-	node string
+func (c connector) Gateway(ctx context.Context, out *stacks.Outputs) (session.Gateway, error) {
+	return openGateway(ctx, c.d, out)
 }
 
-// Up runs that update.
-func (r replacing) Up(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-	return r.Replace(ctx, r.node, each)
-}
-
-// lostMains matches the resources that a restore of etcd over SSH creates first.
-const lostMains = "**::main* **::" + api.DiskPrefix + "main*"
-
-// closeGrace is how long a stopped provider has to clean up.
-const closeGrace = 10 * time.Second
-
-// openStack implements Session.Open, Session.Revive and Session.Rotate. The last two only change the resources that match only, see
-// engine.Options. data is for Session.Revive.
-func openStack(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec, allowed []string, only string, data etcdrestore.EtcdData) (_ session.Environment, err error) {
-	cloud, err := localcloud.Connect()
-	if err != nil {
-		return nil, err
-	}
-	// After the first Ctrl-C (ctx) the provider finishes its current work and starts nothing new. The second one stops
-	// it.
-	cloud.Stop = ctx.Done()
-	serving, stopServing := context.WithCancel(d.Hard)
-	var served <-chan struct{}
-	stop := func() {
-		stopServing()
-		if served != nil {
-			select {
-			case <-served:
-			case <-d.After(closeGrace):
-			}
-		}
-		_ = cloud.Close()
-	}
-	defer func() {
-		if err != nil {
-			stop()
-		}
-	}()
-	o := engine.Options{
-		Stack: stack, Refresh: spec != nil, Kill: d.Hard.Done(), Download: true,
-		PassphraseCreated: d.TellPassphrase, Only: only,
-	}
-	cloud.EtcdData = data
-	dir, err := d.Bundles()
-	if err != nil {
-		return nil, err
-	}
-	bundles := &bundle.Store{Dir: dir, Buckets: d.Buckets}
-	own := newServers(ctx, d)
-	own.Restoring = only == lostMains
-	work := provider.Options{Cloud: cloud, Bundles: bundles, Servers: own}
-	made := make(chan *stacks.Outputs, 1)
-	if spec != nil {
-		if err = compose.Publish(spec, d.Environ()); err != nil {
-			return nil, err
-		}
-		if work.Images, err = d.Images(); err != nil {
-			return nil, err
-		}
-		if d.Driver(spec.Provider).Host != nil {
-			if cloud.Supervisor, err = readSupervisor(d); err != nil {
-				return nil, err
-			}
-		}
-		own.Daemon = work.Images.Daemon.Data
-		spec.Build = provision.BuildOf(work.Images)
-		if only != "" { // the other machines keep their programs
-			last, _ := session.ReadOutputs(ctx, d, stack) // the update reports an unreadable state
-			spec.Build = cmp.Or(last, &stacks.Outputs{}).Build
-		}
-		bundles.Images = work.Images.Refs()
-		bundles.Save = func(ctx context.Context, image string, w io.Writer, log func(string)) error {
-			shipped := os.DirFS(filepath.Join(host.NodeDir(host.BinDir(d.Getenv), spec.Provider), "images"))
-			if found, err := bundle.CopyShipped(shipped, image, w); err != nil || found {
-				return err
-			}
-			return cloud.SaveService(ctx, work.Images, image, w, log)
-		}
-		own.Images = sendImages(bundles)
-		if err = stackstate.CompleteSpec(ctx, func() (*engine.Stack, error) { return d.Engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
-			return nil, err
-		}
-		o.Program = stacks.Program(spec, d.CloudOf(spec, work.Images, allowed), work.Images.Etcd(), func(out *stacks.Outputs) {
-			select {
-			case made <- out:
-			default: // a preview of an existing stack sends them too
-			}
-		})
-	}
-	port, done, err := provider.Serve(serving, work)
-	if err != nil {
-		return nil, err
-	}
-	served = done
-	o.Providers = map[string]int{provider.Name: port}
-	opened, err := d.Engine(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	if err = survey(ctx, own, spec, opened); err != nil {
-		return nil, err
-	}
-	if spec != nil && spec.HasHostsAndZone() {
-		if err = opened.ReopenSecrets(ctx); err != nil { // for the cloud's token
-			return nil, err
-		}
-		if err = d.LeftoversOf(stack, spec, opened).ChooseRecords(ctx); err != nil { // the program reads the spec when it runs
-			return nil, err
-		}
-	}
-	if spec != nil && opened.Exists() {
-		// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
-		before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(serving, d, stack) })
-		cloud.Spare = upcmd.Gate(d, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
-			return machines.Vacate(ctx, s, spec, node)
-		})
-		cloud.Healthy = upcmd.Gate(d, before, machines.WaitHealthy)
-		own.Vacate = cloud.Spare
-		own.Spare, own.Joined = upcmd.Gate(d, before, machines.WaitReplaceable), upcmd.Gate(d, before, machines.WaitJoined)
-	}
-	supervise := func(ctx context.Context) error {
-		supervised := cloud.Supervise(ctx, stack)
-		return cmp.Or(cloud.StoreBackups(ctx, stack, spec.BackupSchedule()), supervised)
-	}
-	return &openedStack{Stack: opened, servers: own, made: made, supervise: supervise, close: stop}, nil
+func (connector) SSH(ctx context.Context, s remote.Session, argv []string) (int, error) {
+	return remote.Exec(ctx, s, argv)
 }

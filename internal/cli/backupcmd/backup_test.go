@@ -158,7 +158,7 @@ func TestBackupSave(t *testing.T) {
 
 	full := w.Cluster.Shards
 	w.Cluster.Shards = []string{redisFile(), redisFile(), redisFile()}
-	w.Session.Now = func() time.Time { return clitest.Time.Add(time.Minute) }
+	w.Fake.Now = func() time.Time { return clitest.Time.Add(time.Minute) }
 	w.Run("backup", "save").Want(t, 1, "save a backup: the stack has no data to back up")
 	if out := w.Run("backup", "list").Want(t, 0).Out; strings.Count(out, "\n") != 2 {
 		t.Errorf("after an empty one the list is\n%s", out)

@@ -34,8 +34,8 @@ func bucket(t *testing.T, folder string) (_ s3store.Backups, _ s3store.Snapshots
 	client.Endpoint = func(string) string { return server.URL }
 	connect := func(context.Context) (aws.Client, error) { return client, nil }
 	return s3store.Backups{Connect: connect, Folder: folder}, s3store.Snapshots{Connect: connect, Folder: folder}, func(w *clitest.World) {
-		usual := w.Session.Driver
-		w.Session.Driver = func(provider string) driver.Driver {
+		usual := w.Fake.Driver
+		w.Fake.Driver = func(provider string) driver.Driver {
 			d := usual(provider)
 			if d.Folder != nil {
 				d.Folder = func(_ context.Context, _, folder string) (driver.BucketBackups, driver.BucketSnapshots, error) {
@@ -76,8 +76,8 @@ func restoreOnACloud(t *testing.T, key func(context.Context) (string, error)) {
 	}
 	w.Write("i-main-1/member/db", "old")
 	booting, etcd := true, "active"
-	w.Session.Slots = func(context.Context, *stacks.Spec) (driver.Slots, error) { return filledSlots{}, nil }
-	w.Session.SSH = func(ctx context.Context, s remote.Session, argv []string) (int, error) {
+	w.Fake.Slots = func(context.Context, *stacks.Spec) (driver.Slots, error) { return filledSlots{}, nil }
+	w.Fake.SSH = func(ctx context.Context, s remote.Session, argv []string) (int, error) {
 		if s.ID == "i-main-2" && booting {
 			booting = false
 			return 0, remote.ErrSSH

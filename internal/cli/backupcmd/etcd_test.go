@@ -82,7 +82,7 @@ mkdir -p "$dir/member" && cp "$3" "$dir/member/db" && echo "$@" >"$dir/args"
 		t.Fatal(err)
 	}
 	handed := map[string]string{}
-	w.Session.Revive = func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
+	w.Fake.Revive = func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
 		w.Env.Calls = append(w.Env.Calls, "revive")
 		w.Env.OnRun = func(ctx context.Context) {
 			for _, m := range spec.Mains() {
@@ -278,8 +278,8 @@ func TestInterruptedRestore(t *testing.T) {
 	w, _, _ := restoreWorld(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	revive := w.Session.Revive
-	w.Session.Revive = func(c context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
+	revive := w.Fake.Revive
+	w.Fake.Revive = func(c context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
 		env, err := revive(c, spec, data)
 		w.Env.OnRun = func(context.Context) { cancel() }
 		return env, err

@@ -31,7 +31,7 @@ func withTwoBackups(t *testing.T, fault func(*clitest.World)) *clitest.World {
 	w.Cluster.Requested = []api.RedisServer{{Name: "cache"}}
 	w.Run("backup", "save").Want(t, 0, "has 4 keys", "The key for the backups is in")
 	fault(w)
-	w.Session.Now = func() time.Time { return clitest.Time.Add(time.Hour) }
+	w.Fake.Now = func() time.Time { return clitest.Time.Add(time.Hour) }
 	w.Run("backup", "save").Want(t, 1, "has 1 key.", "lacks the Redis Cluster")
 	w.Cluster.Statuses, w.Cluster.Shards, w.Cluster.Desired = []api.Status{st}, shards, nil
 	return w

@@ -6,8 +6,6 @@ import (
 	"fmt"
 
 	"devctl/api"
-	"devctl/internal/cli/session"
-	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
@@ -156,31 +154,8 @@ func (e *fakeEnvironment) Made() <-chan *stacks.Outputs {
 func (e *fakeEnvironment) Exists() bool { return e.Present }
 func (e *fakeEnvironment) Close()       {}
 
-// wire sets the fake environment as devctl's dependencies.
-func (w *World) wire() {
-	w.Session.Open = func(_ context.Context, _ string, _ *stacks.Spec, allowed []string) (session.Environment, error) {
-		w.Env.Allowed = allowed
-		w.Env.Calls = append(w.Env.Calls, "open")
-		return w.Env, nil
-	}
-	w.Session.Rotate = func(_ context.Context, _ *stacks.Spec, resourceType string) (session.Environment, error) {
-		w.Env.Calls = append(w.Env.Calls, "open "+resourceType)
-		return w.Env, nil
-	}
-	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) {
-		if w.Env.Outputs == nil {
-			return nil, engine.ErrNoStack
-		}
-		return w.Env.Outputs, nil
-	}
-	w.Session.Account = func(context.Context, *stacks.Spec, string) (driver.Account, error) { return nil, nil }
-	w.Session.Exists = func(string) bool { return w.Env.Present }
-	w.Session.State = func(_ context.Context, stack string, moved bool) (session.StateStore, error) {
-		return w.State.open(stack, moved)
-	}
-	w.Session.List = func(context.Context) ([]engine.StackInfo, error) {
-		return []engine.StackInfo{{Name: "local", LastUpdate: Time, Resources: 12}}, nil
-	}
+// simulateHost lets the fake environment answer for this machine.
+func (w *World) simulateHost() {
 	w.Session.Host.Leftovers = func(context.Context, string) ([]string, error) { return w.Env.Leftover, nil }
 	w.Session.Host.Sweep = func(context.Context, string) error {
 		w.Env.Calls = append(w.Env.Calls, "sweep")

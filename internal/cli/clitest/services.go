@@ -56,9 +56,9 @@ func WithServices(t *testing.T) (*World, *FakeImages) {
 	w.Write("stacks/Pulumi.local.yaml", LocalSpec+"  devctl:services: [team.yaml]\n")
 	w.Write("stacks/team.yaml", TeamFile)
 	w.Write("stacks/web/Dockerfile", "FROM scratch\n")
-	w.Session.Environ = func() []string { return []string{"TOKEN=geheim"} }
+	w.Fake.Environ = func() []string { return []string{"TOKEN=geheim"} }
 	store := &FakeImages{Ids: map[string]string{}}
-	w.Session.ImageStore = func(string) (serviceimages.Store, error) { return store, nil }
+	w.Fake.ImageStore = func(string) (serviceimages.Store, error) { return store, nil }
 	return w, store
 }
 

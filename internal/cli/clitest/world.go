@@ -10,19 +10,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/components"
-	"devctl/components/local"
-	"devctl/images"
 	"devctl/internal/cli/commands"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/localcloud/localdriver"
-	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 
@@ -62,6 +56,7 @@ const LocalSpec = `config:
 type World struct {
 	T        *testing.T
 	Session  *session.Session
+	Fake     *Fakes
 	Local    *driver.Driver // of local stacks
 	Dir      string
 	Environ  map[string]string
@@ -96,36 +91,22 @@ func NewWorld(t *testing.T) *World {
 	w.Write("stacks/Pulumi.local.yaml", LocalSpec)
 	w.Environ["DEVCTL_HOME"] = filepath.Join(t.TempDir(), "home")
 	w.Local = fakeLocal()
+	w.Fake = newFakes(w)
+	outside := simulated{w}
 	w.Session = &session.Session{
 		Streams: session.Streams{In: strings.NewReader(""), Out: &w.out, Err: &w.Err},
 		Program: "devctl",
 		Hard:    t.Context(),
-		Getenv:  func(name string) string { return w.Environ[name] },
-		Environ: func() []string { return nil },
-		Now:     func() time.Time { return Time },
-		After: func(time.Duration) <-chan time.Time {
-			c := make(chan time.Time, 1)
-			c <- Time
-			return c
-		},
-		Cloud: func(_ *stacks.Spec, set *images.Set, _ string, _ func(string) bool) components.Cloud {
-			return local.New(set)
-		},
-		Images: func() (*images.Set, error) { return Images(), nil },
-		Hold:   func(string, string) (func(), error) { return func() {}, nil },
-		Dial: func(o *stacks.Outputs) (session.Cluster, error) {
-			w.Cluster.Mu.Lock()
-			defer w.Cluster.Mu.Unlock()
-			w.Cluster.dialled = append(w.Cluster.dialled, o.Controllers...)
-			return w.Cluster, nil
-		},
-		Driver:      localdriver.Among(w.Local),
-		Host:        w.Local.Host,
-		Credentials: func(context.Context, *stacks.Spec) error { return nil },
-		Checks:      func() []host.Check { return nil },
+		Host:    w.Local.Host,
+
+		System:      outside,
+		States:      outside,
+		Opener:      outside,
+		Clouds:      outside,
+		ImageSource: outside,
+		Connector:   outside,
 	}
-	w.Session.DeployImages = func() (*images.Set, error) { return w.Session.Images() } // tests replace that
-	w.wire()
+	w.simulateHost()
 	spec, err := stacks.Parse("Pulumi.local.yaml", []byte(LocalSpec), "local")
 	if err != nil {
 		t.Fatal(err)

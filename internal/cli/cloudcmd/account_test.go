@@ -43,7 +43,7 @@ func newWorld(t *testing.T, provider, more string) (*clitest.World, *account) {
 	w := clitest.NewWorld(t)
 	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[provider]+strings.ReplaceAll(more, "ENDPOINT", a.url))
 	w.Environ["DEVCTL_STACK"] = "prod"
-	w.Session.Account = func(ctx context.Context, spec *stacks.Spec, _ string) (driver.Account, error) {
+	w.Fake.Account = func(ctx context.Context, spec *stacks.Spec, _ string) (driver.Account, error) {
 		keys := func(context.Context, driver.Key) (string, string, error) { return "key", "secret", nil }
 		opened, err := clouds.Driver(provider).Account(ctx, spec, "", keys)
 		if sea, is := opened.(dodriver.Account); is {

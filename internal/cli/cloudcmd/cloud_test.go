@@ -184,8 +184,8 @@ func TestUpSaysWhyALaunchFailed(t *testing.T) {
 
 func TestDoctorFindsALockInABucket(t *testing.T) {
 	w, a := newWorld(t, stacks.ProviderAWS, elsewhere)
-	w.Environ["DEVCTL_BIN_DIR"], w.Session.List = path.Dir(program.Built(t, "pulumi")), w.Session.ListStacks
-	w.Session.State = w.Session.OpenState
+	w.Environ["DEVCTL_BIN_DIR"], w.Fake.List = path.Dir(program.Built(t, "pulumi")), w.Session.ListStacks
+	w.Fake.State = w.Session.OpenState
 	w.Run("secrets", "ls").Want(t, 1, "the bucket does not exist; `devctl cloud setup -s prod` creates it")
 	w.Run("cloud", "setup", "--yes").Want(t, 0)
 	a.put(t, "shop-state", "team/.pulumi/stacks/devctl/prod.json", `{"version": 3, "checkpoint": {"stack": "organization/devctl/prod"}}`)

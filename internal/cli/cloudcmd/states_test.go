@@ -17,7 +17,7 @@ import (
 // TestStatesOnTwoClouds opens both states in one process, as --images-from does.
 func TestStatesOnTwoClouds(t *testing.T) {
 	w, a := newWorld(t, stacks.ProviderAWS, "")
-	w.Environ["DEVCTL_BIN_DIR"], w.Session.State = path.Dir(program.Built(t, "pulumi")), w.Session.OpenState
+	w.Environ["DEVCTL_BIN_DIR"], w.Fake.State = path.Dir(program.Built(t, "pulumi")), w.Session.OpenState
 	state := func(service, key, token string) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			signature := r.Header.Get("Authorization")

@@ -39,10 +39,10 @@ func TestOnlyNewStacksAreTooLarge(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Write("stacks/Pulumi.aws.yaml", strings.NewReplacer("min: 2", "min: 400", "max: 6", "max: 400", "0/20", "0/21").Replace(clitest.ExampleSpecs["aws"]))
-	w.Session.Exists = func(string) bool { return false }
+	w.Fake.Exists = func(string) bool { return false }
 	w.Run("-s", "aws", "config", "check").Want(t, 2, "addresses for workers")
 	w.Run("-s", "aws", "up", "--yes").Want(t, 2, "addresses for workers")
-	w.Session.Exists = func(string) bool { return true }
+	w.Fake.Exists = func(string) bool { return true }
 	w.Run("-s", "aws", "config", "check").Want(t, 0, "is valid")
 }
 

@@ -76,7 +76,7 @@ func TestCommandsOnCloudMachines(t *testing.T) {
 	st.Nodes, st.Missing = st.Nodes[1:], st.Nodes[:1]
 	w.Cluster.Statuses = []api.Status{st}
 	var calls []string
-	w.Session.SSH = func(_ context.Context, s remote.Session, argv []string) (int, error) {
+	w.Fake.SSH = func(_ context.Context, s remote.Session, argv []string) (int, error) {
 		calls = append(calls, fmt.Sprintf("%s via %q: %q", s.Address, s.Via.Address, argv))
 		return len(calls), nil
 	}
@@ -92,7 +92,7 @@ func TestCommandsOnCloudMachines(t *testing.T) {
 		t.Error(d)
 	}
 	w.Run("ssh", "main-9").Want(t, 2, `stack "local" has no node "main-9"`, "next: devctl status")
-	w.Session.SSH = func(context.Context, remote.Session, []string) (int, error) { return 0, remote.ErrSSH }
+	w.Fake.SSH = func(context.Context, remote.Session, []string) (int, error) { return 0, remote.ErrSSH }
 	w.Run("ssh", "main-2").Want(t, 1, `error: run "/bin/bash" on main-2: ssh failed`, "devctl:sshKeys")
 	if r := w.Run("logs", "main-2").Want(t, 0); r.Out != "line\n" { // the controllers send them
 		t.Errorf("the logs are %q", r.Out)

@@ -130,9 +130,7 @@ func redisAt(ctx context.Context, d *session.Session, name string) (address stri
 	if o == nil {
 		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+d.Command("up"))
 	}
-	if d.Gateway != nil {
-		_, err = d.Gateway(ctx, out)
-	}
+	_, err = d.Gateway(ctx, out)
 	credentials = redis.Credentials{User: o.Username, Password: o.Password}
 	return view.JoinPort(out.Endpoint.Address, out.Endpoint.Port), credentials, out.ClientTLS(out.Endpoint.TLS), err
 }

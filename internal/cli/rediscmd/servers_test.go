@@ -131,7 +131,7 @@ func TestRedisConnectOnACloud(t *testing.T) {
 	if _, err := w.Cluster.CreateRedis(t.Context(), api.RedisServerRequest{Name: "cache", Replicas: new(0)}); err != nil {
 		t.Fatal(err)
 	}
-	w.Session.SSH = func(ctx context.Context, s remote.Session, argv []string) (int, error) {
+	w.Fake.SSH = func(ctx context.Context, s remote.Session, argv []string) (int, error) {
 		if strings.Contains(strings.Join(argv, " "), "geheim") {
 			t.Errorf("the password is in %q", argv)
 		}

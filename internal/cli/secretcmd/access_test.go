@@ -54,7 +54,7 @@ func TestAccess(t *testing.T) {
 	alice.Run("--access", file, "destroy", "--yes").Want(t, session.ExitUsage, "--access does not work with this command")
 	alice.Run("--access", file, "run", "web", "--", "sh").Want(t, 1, `stack "local" runs no services`) // it asked the controllers
 	alice.Run("--access", filepath.Join(t.TempDir(), "none"), "status").Want(t, 1, "read the file of --access")
-	alice.Session.Now = func() time.Time { return clitest.Time.Add(time.Hour) }
+	alice.Fake.Now = func() time.Time { return clitest.Time.Add(time.Hour) }
 	alice.Run("--access", file, "status").Want(t, 1, "the access of alice to stack local ended at ", "ask an admin")
 
 	admin.Cluster.Refuse = nil

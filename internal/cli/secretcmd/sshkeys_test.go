@@ -34,7 +34,7 @@ func TestSSHKeys(t *testing.T) {
 	user := clitest.NewWorld(t) // without a state
 	user.Cluster.Statuses = []api.Status{clitest.Status()}
 	var reached []remote.Session
-	user.Session.SSH = func(_ context.Context, s remote.Session, _ []string) (int, error) {
+	user.Fake.SSH = func(_ context.Context, s remote.Session, _ []string) (int, error) {
 		reached = append(reached, s)
 		return 0, nil
 	}

@@ -64,7 +64,7 @@ func TestVariables(t *testing.T) {
 func TestEachLaptopHasItsOwnValues(t *testing.T) {
 	t.Parallel()
 	w := withApp(t)
-	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, engine.ErrNoStack }
+	w.Fake.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, engine.ErrNoStack }
 	author, colleague := t.TempDir(), t.TempDir()
 	w.Environ["DEVCTL_HOME"] = author
 	run(w, "STRIPE_KEY=a\nMAIL=a", "import").Want(t, 0, "commit this file")
@@ -88,7 +88,7 @@ func TestEachLaptopHasItsOwnValues(t *testing.T) {
 
 	// A stack that cannot be read may be the author's, and must not lose its values.
 	w.Environ["DEVCTL_HOME"], w.Environ["DEVCTL_PASSPHRASE"] = author, "of another stack"
-	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, os.ErrPermission }
+	w.Fake.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, os.ErrPermission }
 	if got, err := opened(t, w); err == nil {
 		t.Errorf("with a wrong passphrase, the values are %v", got)
 	}

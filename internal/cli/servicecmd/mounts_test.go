@@ -44,7 +44,7 @@ func TestCopiesOnClouds(t *testing.T) {
 	w.Write("stacks/Pulumi.local.yaml", string(text)+"  devctl:services: [team.yaml]\n")
 	w.Write("stacks/team.yaml", "services: {web: {image: 'web:1', volumes: ['./site:/site:ro']}}")
 	w.Write("stacks/site/index.html", "hello")
-	w.Session.Buckets = func(ctx context.Context, _ api.Platform, _ string) (bundle.Client, error) {
+	w.Fake.Buckets = func(ctx context.Context, _ api.Platform, _ string) (bundle.Client, error) {
 		return clouds.Buckets(ctx, facts.AWS, region, nil) // it is in memory
 	}
 	w.Cluster.Statuses = []api.Status{clitest.Status()}

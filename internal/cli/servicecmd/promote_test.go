@@ -18,7 +18,6 @@ import (
 	"devctl/internal/cli/clitest"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/aws/awstest"
-	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/layers"
@@ -66,11 +65,10 @@ func TestPromotionBetweenClouds(t *testing.T) {
 		check(memory.CreateBucket(bucket))
 		at[stack] = bundle.Location{Region: region, Bucket: bucket, Key: api.BucketServices + "/" + api.ImageArchive(ref)}
 	}
-	w.Session.Buckets = func(ctx context.Context, _ api.Platform, _ string) (bundle.Client, error) {
+	w.Fake.Buckets = func(ctx context.Context, _ api.Platform, _ string) (bundle.Client, error) {
 		return clouds.Buckets(ctx, facts.AWS, "eu-central-1", nil) // it is in memory
 	}
-	w.Session.BucketsWith = func(driver.Keys) serviceimages.Buckets { return w.Session.Buckets }
-	w.Session.ImageStore = func(string) (serviceimages.Store, error) { return &emptyDocker{FakeImages: store}, nil }
+	w.Fake.ImageStore = func(string) (serviceimages.Store, error) { return &emptyDocker{FakeImages: store}, nil }
 	w.Env.Outputs["reader"] = engine.Output{Value: map[string]any{"id": "READER", "secret": "geheim"}, Secret: true}
 	promote := []string{"-s", "prod", "deploy", "web", "--images-from", "staging"}
 	w.Run(promote...).Want(t, 1, `stack "staging" has lost the image of web`)
@@ -84,7 +82,7 @@ func TestPromotionBetweenClouds(t *testing.T) {
 	check(layers.Join(&want, []layers.Image{image}, nil, func(digest string) (*io.SectionReader, error) {
 		return io.NewSectionReader(strings.NewReader(content[digest]), 0, int64(len(content[digest]))), nil
 	}))
-	bundles := bundle.Store{Buckets: w.Session.Buckets, Save: func(_ context.Context, _ string, w io.Writer, _ func(string)) error {
+	bundles := bundle.Store{Buckets: w.Fake.Buckets, Save: func(_ context.Context, _ string, w io.Writer, _ func(string)) error {
 		_, err := io.WriteString(w, want.String())
 		return err
 	}}

@@ -56,7 +56,7 @@ func TestPasswordsChangeDuringADeploy(t *testing.T) {
 	t.Parallel()
 	w, store := clitest.WithServices(t)
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) {
+	w.Fake.Read = func(context.Context, string) (map[string]engine.Output, error) {
 		out := clitest.Outputs()
 		if store.Provided != nil {
 			out.Secrets[api.SecretRedisApp] = "rotated"
@@ -105,7 +105,7 @@ func TestServicesOnClouds(t *testing.T) {
 			if err := memory.CreateBucket(bucket); err != nil {
 				t.Fatal(err)
 			}
-			w.Session.Buckets = func(ctx context.Context, cloud api.Platform, in string) (bundle.Client, error) {
+			w.Fake.Buckets = func(ctx context.Context, cloud api.Platform, in string) (bundle.Client, error) {
 				if string(cloud) != provider || in != region {
 					t.Errorf("the bucket is looked for on %s in %s", cloud, in)
 				}
@@ -188,7 +188,7 @@ func TestServicesOnClouds(t *testing.T) {
 			w.Run("deploy").Want(t, 0, "Deleted 1 old image from the bucket.")
 
 			// An operator without rights in the bucket can only use the images that run.
-			w.Session.Buckets = func(context.Context, api.Platform, string) (bundle.Client, error) {
+			w.Fake.Buckets = func(context.Context, api.Platform, string) (bundle.Client, error) {
 				return aws.Client{}, errors.New("no credentials")
 			}
 			operator := accessFor(t, api.Operator)
@@ -225,10 +225,10 @@ func TestOperatorDeploys(t *testing.T) {
 	for _, op := range plan.Assignments(before.Deployment, nil) {
 		w.Cluster.Assigned = append(w.Cluster.Assigned, op.Assignment)
 	}
-	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) {
+	w.Fake.Read = func(context.Context, string) (map[string]engine.Output, error) {
 		return nil, errors.New("the state was read")
 	}
-	w.Session.Hold = func(string, string) (func(), error) { return nil, errors.New("the state was locked") }
+	w.Fake.Hold = func(string, string) (func(), error) { return nil, errors.New("the state was locked") }
 	w.Run("deploy").Want(t, 1, "the state was locked") // before it is read
 
 	store.Provided = nil

@@ -68,7 +68,7 @@ func TestVolumesOnClouds(t *testing.T) {
 	w.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
 	w.Cluster.Statuses, w.Cluster.Volumes = []api.Status{clitest.Status()}, map[string]string{"data": "data-1/vol-1"}
 	var calls []string
-	w.Session.SSH = func(_ context.Context, s remote.Session, argv []string) (int, error) {
+	w.Fake.SSH = func(_ context.Context, s remote.Session, argv []string) (int, error) {
 		for _, disk := range []string{"vol-1", "vol-2"} {
 			if strings.HasPrefix(argv[2], units.RequireDisk(disk)) {
 				calls = append(calls, s.Address+" "+disk)

@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/images"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/leftovers"
@@ -35,6 +37,11 @@ func (d *Session) LeftoversOf(stack string, spec *stacks.Spec, state stackstate.
 		left.Project = project.Name
 	}
 	return left
+}
+
+// Buckets returns the client for the buckets in a region of a cloud, with the keys of the selected stack.
+func (d *Session) Buckets(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
+	return d.BucketsWith(d.AccessKey)(ctx, cloud, region)
 }
 
 // AccessKey returns the value of a key: the one imported for the selected stack, or else the one in the environment.

@@ -44,10 +44,16 @@ func TestExitCodeAndMessage(t *testing.T) {
 				t.Errorf("exit code %d, want %d", got, tc.code)
 			}
 			var b bytes.Buffer
-			(&session.Session{Streams: session.Streams{Err: &b}, Program: "bin/devctl", Getenv: func(string) string { return "" }}).Explain(tc.err)
+			s := session.Session{System: noVariables{}, Streams: session.Streams{Err: &b}, Program: "bin/devctl"}
+			s.Explain(tc.err)
 			if d := cmp.Diff(tc.text, b.String()); d != "" {
 				t.Error(d)
 			}
 		})
 	}
 }
+
+// noVariables is a system with an empty environment.
+type noVariables struct{ session.System }
+
+func (noVariables) Getenv(string) string { return "" }

@@ -34,9 +34,6 @@ type publisher struct {
 
 // throughGateway prepares the way to the controllers of a stack.
 func (d *Session) throughGateway(c Cluster, out *stacks.Outputs) (Cluster, error) {
-	if d.Gateway == nil {
-		return c, nil
-	}
 	g, err := d.Gateway(d.Hard, out)
 	if err != nil || g == nil {
 		return c, err
@@ -145,9 +142,6 @@ func (p *publisher) addOutputs(w *gateway.Wants, spec *stacks.Spec) {
 
 // withPublisher does nothing for a stack on a cloud.
 func (d *Session) withPublisher(out *stacks.Outputs, use func(*publisher) error) error {
-	if d.Gateway == nil {
-		return nil
-	}
 	c, err := d.Dial(out)
 	if err != nil {
 		return err

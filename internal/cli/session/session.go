@@ -9,32 +9,31 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
-	"devctl/api"
-	"devctl/components"
-	"devctl/images"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/etcd/snapshot"
-	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
 	"devctl/internal/ops/access"
 	"devctl/internal/ops/deploy"
-	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/outdated"
-	"devctl/internal/ops/provision"
 	"devctl/internal/ops/reach"
-	"devctl/internal/ops/remote"
 	"devctl/internal/ops/serviceimages"
 	"devctl/stacks"
 )
 
-// Session is what commands work with: the streams, the global flags and functions for everything outside the process.
-// Tests replace these functions. The real ones are in package cli.
+// Session is what commands work with: the streams, the global flags, and interfaces to everything outside devctl.
+// Package cli has their real implementations, and package clitest has simulated ones.
 type Session struct {
+	System
+	States
+	Opener
+	Clouds
+	ImageSource
+	Connector
+
 	Streams Streams
 	Global  GlobalOptions
 	Access  access.File              // of --access, set by bind
@@ -49,73 +48,15 @@ type Session struct {
 
 	Variables Variables // set by Bind
 
-	Getenv  func(string) string
-	Environ func() []string // all variables, as NAME=VALUE
-	Now     func() time.Time
-	After   func(time.Duration) <-chan time.Time
-
-	// Cloud is program.Cloud. Only package cli names it, because it links the providers' SDKs.
-	Cloud  func(spec *stacks.Spec, set *images.Set, bin string, keep func(node string) bool) components.Cloud
-	Images func() (*images.Set, error)
-	// DeployImages is Images for a deployment, which sends no programs to nodes. It has no etcd, daemon or store.
-	DeployImages func() (*images.Set, error)
-	// Driver returns the driver for the provider of a spec.
-	Driver func(provider string) driver.Driver
-	// Host is this machine, for commands that work without a spec.
-	Host *driver.Host
-	// Hold locks a stack until release is called. Commands lock the stack before they read it, so it cannot change
-	// before they act.
-	Hold func(stack, command string) (release func(), err error)
-	// Open prepares a stack for changes. Without a spec, the stack can only be destroyed. allowed are the names given
-	// with --allow-replace. Machines that would otherwise be replaced all at once stay as they are.
-	Open func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (Environment, error)
-	// Renew is Open for an update that replaces the machine of this node, outdated or not. With "", it replaces none.
-	Renew func(ctx context.Context, spec *stacks.Spec, node string) (Environment, error)
-	// Revive prepares a stack for replacing all of its main nodes, and nothing else. data returns the compressed
-	// archive of a node's etcd folder.
-	Revive func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (Environment, error)
-	// Rotate prepares a stack for changes to the resources of one type, and nothing else.
-	Rotate func(ctx context.Context, spec *stacks.Spec, resourceType string) (Environment, error)
-	// Read returns the outputs of a stack: engine.ErrNoStack when there is none, empty when it has no resources.
-	Read   func(ctx context.Context, stack string) (map[string]engine.Output, error)
-	Exists func(stack string) bool // in the state
-	// State opens the stored state of a stack. If moved is set, the state may be in another backend than the spec says.
-	State      func(ctx context.Context, stack string, moved bool) (StateStore, error)
-	List       func(ctx context.Context) ([]engine.StackInfo, error)
-	Dial       func(*stacks.Outputs) (Cluster, error)
-	Slots      func(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)
-	SSH        func(ctx context.Context, s remote.Session, argv []string) (exit int, err error) // on cloud machines
-	ImageStore func(provider string) (serviceimages.Store, error)                               // of this machine, with images for the provider's nodes
-	Newest     outdated.Releases                                                                // of what machines run
-	// Buckets returns the client for the buckets in a region of a cloud.
-	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
-	// BucketsWith returns Buckets for a stack with other access keys.
-	BucketsWith func(driver.Keys) serviceimages.Buckets
-	// Sweeper returns the driver.Sweeper of a cloud that has one.
-	Sweeper func(cloud, token string) driver.Sweeper
-	// Account opens the account of the stack's cloud.
-	Account func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
-	// Credentials checks this machine's credentials for the stack's cloud.
-	Credentials func(ctx context.Context, spec *stacks.Spec) error
-	Checks      func() []host.Check
-	Trust       host.Trust
+	Host   *driver.Host      // this machine, for commands that work without a spec
+	Newest outdated.Releases // of what machines run
+	Trust  host.Trust
 	// Network leads to the hosts of a stack. If it is nil, commands do not visit them.
 	Network reach.Network
-	// Gateway lets this process reach a local stack. It returns nil for other stacks, and may itself be nil.
-	Gateway func(context.Context, *stacks.Outputs) (Gateway, error)
 	// ForgetLost lets destroy skip servers that do not answer.
 	ForgetLost bool
 	// PublishLater is set by commands that call PublishAll at their end, so that the gateway restarts only once.
 	PublishLater bool
-}
-
-// Environment is one stack as the engine sees it.
-type Environment interface {
-	provision.Previewable
-	provision.Updatable
-	provision.Destroyable
-	Refresh(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
-	Close()
 }
 
 // Spec loads the spec of the selected stack.

@@ -27,7 +27,7 @@ type StateStore interface {
 	Unlock(ctx context.Context) error
 }
 
-// OpenState implements Session.State.
+// OpenState implements States.State.
 func (d *Session) OpenState(ctx context.Context, stack string, moved bool) (StateStore, error) {
 	return d.Engine(ctx, engine.Options{Stack: stack, Moved: moved, PassphraseCreated: d.TellPassphrase})
 }
@@ -50,7 +50,7 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 	return o.AsBefore()
 }
 
-// ListStacks is Session.List. It lists the stacks in the data folder and in every backend that a spec of the project
+// ListStacks is States.List. It lists the stacks in the data folder and in every backend that a spec of the project
 // names. If a backend does not respond, its stacks have an unknown state.
 func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
 	project, names, err := d.Stacks()

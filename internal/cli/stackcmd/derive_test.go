@@ -46,8 +46,8 @@ func newApp(t *testing.T) (w *clitest.World, keyFile string) {
 		t.Fatal(err)
 	}
 	w.Write(".ssh/id_ed25519.pub", string(ssh.MarshalAuthorizedKey(key)))
-	w.Session.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, engine.ErrNoStack }
-	w.Session.Images = func() (*images.Set, error) {
+	w.Fake.Read = func(context.Context, string) (map[string]engine.Output, error) { return nil, engine.ErrNoStack }
+	w.Fake.Images = func() (*images.Set, error) {
 		return w.Session.Services().ForImages(w.Spec(w.Session.Global.Stack)).Images(clitest.Images())
 	}
 	w.Environ["HOME"] = w.Dir

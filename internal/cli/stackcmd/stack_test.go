@@ -180,7 +180,7 @@ func TestStackUnlock(t *testing.T) {
 func TestStackOfABackendThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Session.List = func(context.Context) ([]engine.StackInfo, error) {
+	w.Fake.List = func(context.Context) ([]engine.StackInfo, error) {
 		return []engine.StackInfo{{Name: "local", Unknown: errors.New("ask s3://states: no credentials")}}, nil
 	}
 	out := w.Run("stack", "ls").Want(t, 0, "warning: stack local is unknown: ask s3://states: no credentials").Out
@@ -194,7 +194,7 @@ func TestStackList(t *testing.T) {
 	w := clitest.NewWorld(t)
 	w.Write("stacks/Pulumi.alpha.yaml", clitest.LocalSpec)
 	w.Write("stacks/Pulumi.broken.yaml", "no: spec\n")
-	w.Session.List = func(context.Context) ([]engine.StackInfo, error) {
+	w.Fake.List = func(context.Context) ([]engine.StackInfo, error) {
 		return []engine.StackInfo{
 			{Name: "gone", LastUpdate: clitest.Time, Resources: 12},
 			{Name: "local", LastUpdate: clitest.Time, Resources: 12},

@@ -21,7 +21,7 @@ func TestDoctor(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	findings := []host.Finding{host.OK("all there"), host.Warn("5.0 GiB free", "free some space"), host.Fail("no Docker engine answers", "systemctl start docker")}
-	w.Session.Checks = func() []host.Check {
+	w.Fake.Checks = func() []host.Check {
 		var all []host.Check
 		for i, name := range []string{"binaries", "disk", "docker"} {
 			all = append(all, host.Check{Name: name, Run: func(context.Context) host.Finding { return findings[i] }})
@@ -96,7 +96,7 @@ func TestLeftoversAreCounted(t *testing.T) {
 	if want := host.Warn("stack alpha has 2 containers, 1 network, but no state", "`devctl destroy -s alpha` removes them, unless another user or DEVCTL_HOME owns them"); found != want {
 		t.Errorf("got %+v", found)
 	}
-	w.Session.List = func(context.Context) ([]engine.StackInfo, error) { return nil, errors.New("no engine") }
+	w.Fake.List = func(context.Context) ([]engine.StackInfo, error) { return nil, errors.New("no engine") }
 	if found := w.Check("leftovers"); found.Verdict != host.VerdictWarn || strings.Contains(found.Fix, "destroy") {
 		t.Errorf("without the state: got %+v", found)
 	}
@@ -107,7 +107,7 @@ func TestDataFolderThatIsNone(t *testing.T) {
 	w := clitest.NewWorld(t)
 	w.Write("home", "a file")
 	w.Environ["DEVCTL_HOME"] = filepath.Join(w.Dir, "home")
-	w.Session.Read = func(ctx context.Context, stack string) (map[string]engine.Output, error) {
+	w.Fake.Read = func(ctx context.Context, stack string) (map[string]engine.Output, error) {
 		_, err := w.Session.Engine(ctx, engine.Options{Stack: stack})
 		return nil, err
 	}

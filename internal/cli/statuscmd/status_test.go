@@ -108,7 +108,7 @@ func TestStatusWatchRedrawsATerminal(t *testing.T) {
 	w := clitest.NewWorld(t).Terminal()
 	ctx, cancel := context.WithCancel(t.Context())
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	w.Session.After = func(time.Duration) <-chan time.Time {
+	w.Fake.After = func(time.Duration) <-chan time.Time {
 		if w.Cluster.Asked == 2 {
 			cancel()
 		}

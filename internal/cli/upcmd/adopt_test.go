@@ -61,7 +61,7 @@ func TestAdopt(t *testing.T) {
 			for _, secret := range w.Spec("aws").Secrets() {
 				w.State.KnownSecrets[secret.Config] = clitest.Time
 			}
-			w.Session.Account = func(context.Context, *stacks.Spec, string) (driver.Account, error) {
+			w.Fake.Account = func(context.Context, *stacks.Spec, string) (driver.Account, error) {
 				return fakeAccount{t, tc.found, tc.err}, nil
 			}
 			w.Env.StateBasis = engine.Basis{Resources: []engine.BasisResource{{

@@ -110,7 +110,7 @@ func TestPlanThatIsNotWhatWouldRun(t *testing.T) {
 		"program": {func(w *clitest.World) {
 			set := clitest.Images()
 			set.Services[3].Ref = "localhost/devctl/redis:new"
-			w.Session.Images = func() (*images.Set, error) { return set, nil }
+			w.Fake.Images = func() (*images.Set, error) { return set, nil }
 		}, []string{"program: image redis was localhost/devctl/redis:0123456789ab in the plan, is localhost/devctl/redis:new\n"}},
 		"state":  {func(w *clitest.World) { w.Env.StateBasis = planBasis("{2}", "app-secret") }, []string{"state: data nodes: config changed since the plan was created\n"}},
 		"secret": {func(w *clitest.World) { w.Env.StateBasis = planBasis("{}", "other-secret") }, []string{"secrets: redis-app has a different value than in the plan\n"}},

@@ -19,7 +19,7 @@ func TestHeldStack(t *testing.T) {
 			t.Parallel()
 			w := clitest.NewWorld(t)
 			var asked []string
-			w.Session.Hold = func(stack, command string) (func(), error) {
+			w.Fake.Hold = func(stack, command string) (func(), error) {
 				asked = append(asked, stack, command)
 				return nil, &engine.LockedError{Stack: stack, PID: 42, User: "alice", Host: "here", Since: clitest.Time, Command: "devctl up"}
 			}
@@ -41,7 +41,7 @@ func TestHeldToTheEnd(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	w.Session.Hold = func(string, string) (func(), error) {
+	w.Fake.Hold = func(string, string) (func(), error) {
 		w.Env.Calls = append(w.Env.Calls, "hold")
 		return func() { w.Env.Calls = append(w.Env.Calls, "release") }, nil
 	}

@@ -134,7 +134,7 @@ func TestUpChecksEverythingFirst(t *testing.T) {
 			}
 		}, 1, []string{"not ready for stack \"local\", nothing was changed:\n  no Docker engine answers: start it\n  the network overlaps: choose another\n", "next: devctl doctor"}},
 		"credentials": {func(w *clitest.World) {
-			w.Session.Credentials = func(context.Context, *stacks.Spec) error { return errors.New("there are no credentials; sign in") }
+			w.Fake.Credentials = func(context.Context, *stacks.Spec) error { return errors.New("there are no credentials; sign in") }
 		}, 1, []string{"not ready for stack \"local\", nothing was changed:\n  there are no credentials; sign in\n", "next: devctl doctor"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -72,7 +72,7 @@ func TestStatusSeesAnUpdateMeanwhile(t *testing.T) {
 	w := clitest.NewWorld(t)
 	w.Cluster.Statuses, w.Env.Outputs = []api.Status{agedStatus()}, withConfigs(map[api.Role]string{api.RoleMain: "old", api.RoleWorker: "old", api.RoleData: "old"})
 	now := clitest.Time
-	w.Session.Now = func() time.Time { return now }
+	w.Fake.Now = func() time.Time { return now }
 	w.Session.Global.Dir = w.Dir
 	w.Session.Global.Stack = "local"
 	c, err := w.Session.Connect(t.Context())

@@ -18,7 +18,7 @@ func TestPull(t *testing.T) {
 	address, _ := registrytest.Start(t)
 	tag := address + "/db:17"
 	w, _ := withPackages(t)
-	w.Session.Newest, w.Session.Environ = fakeReleases{}, func() []string { return nil }
+	w.Session.Newest, w.Fake.Environ = fakeReleases{}, func() []string { return nil }
 	w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+"  devctl:services: [team.yaml]\n")
 	w.Write("stacks/web/Dockerfile", "FROM "+tag)
 	registrytest.Push(t, tag, "first")

@@ -28,8 +28,8 @@ func serveBucket(t *testing.T, w *clitest.World, days int, refusal error) {
 	client := digitalocean.Spaces("fra1", "id", "secret")
 	client.Endpoint = func(string) string { return server.URL }
 	connect := func(context.Context) (aws.Client, error) { return client, nil }
-	usual := w.Session.Driver
-	w.Session.Driver = func(provider string) driver.Driver {
+	usual := w.Fake.Driver
+	w.Fake.Driver = func(provider string) driver.Driver {
 		d := usual(provider)
 		d.Folder = func(_ context.Context, _, folder string) (driver.BucketBackups, driver.BucketSnapshots, error) {
 			return s3store.Backups{Connect: connect, Folder: folder}, nil, nil

@@ -32,7 +32,7 @@ func newRollWorld(t *testing.T) *rollWorld {
 	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
 	w.Environ["DEVCTL_STACK"] = "prod"
 	w.Cluster.Statuses, w.Env.Outputs = []api.Status{agedStatus()}, withConfigs(testConfigs)
-	w.Session.Slots = func(context.Context, *stacks.Spec) (driver.Slots, error) { return w, nil }
+	w.Fake.Slots = func(context.Context, *stacks.Spec) (driver.Slots, error) { return w, nil }
 	return w
 }
 

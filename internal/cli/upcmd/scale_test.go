@@ -73,7 +73,7 @@ func TestScaleDataOnDigitalOcean(t *testing.T) {
 	for _, secret := range spec.Secrets() {
 		w.State.KnownSecrets[secret.Config] = clitest.Time
 	}
-	w.Session.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &clitest.FakeDroplets{}} }
+	w.Fake.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &clitest.FakeDroplets{}} }
 	w.Run("scale", "data", "6", "--yes").Want(t, 2, "devctl:nodes.data.max")
 	w.Run("scale", "data", "5", "--yes").Want(t, 0, "Set devctl:nodes.data.count from 4 to 5")
 	if n := len(w.Cluster.Deploys); n == 0 || len(w.Cluster.Deploys[n-1].Deployment.Disks) != 5 {

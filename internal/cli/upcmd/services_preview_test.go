@@ -179,7 +179,7 @@ secrets:
 	w.DeployFile(file)
 	clitest.WantWords(t, preview(), "No changes", "since the last deployment from this machine", "no command ran")
 	w.Write("stacks/team.yaml", strings.Replace(file, "green", "blue", 1))
-	w.Session.Environ = func() []string { return []string{"TOKEN=neu"} }
+	w.Fake.Environ = func() []string { return []string{"TOKEN=neu"} }
 	clitest.WantWords(t, preview(), "+COLOUR=blue", "+TOKEN=${secret:")
 
 	record, _ := w.Session.Record("local")

@@ -71,7 +71,7 @@ func TestStrays(t *testing.T) {
 			if tc.pool {
 				pool("0d3d", "devctl-sea-worker", "ours")
 			}
-			w.Session.Sweeper = func(_, token string) driver.Sweeper {
+			w.Fake.Sweeper = func(_, token string) driver.Sweeper {
 				if token != "t0ken" {
 					t.Errorf("the token is %q", token)
 				}
@@ -114,7 +114,7 @@ func TestTagsWithoutASpec(t *testing.T) {
 	} {
 		w := clitest.NewWorld(t)
 		w.Write("stacks/Pulumi.local.yaml", "config: [")
-		w.Session.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &clitest.FakeDroplets{}} }
+		w.Fake.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &clitest.FakeDroplets{}} }
 		w.Env.StateBasis = engine.Basis{Resources: []engine.BasisResource{{Type: tc.resource}}, Secrets: map[string]string{"digitalocean:token": tc.token}}
 		w.Env.DestroyEvents, w.Env.OnRun = clitest.Creation(), func(context.Context) { w.Env.StateBasis.Resources = nil }
 		w.Run("destroy", "--yes").Want(t, 0, tc.says)

@@ -30,8 +30,7 @@ func TestTrust(t *testing.T) {
 	w.Cluster.Statuses[0].Services = []api.ServiceStatus{{Name: "web", URLs: []string{"https://a.test", "https://*.a.test", "https://a.test/api", "https://b.test\n1.2.3.4 c.test"}}}
 	w.Run("trust").Want(t, 1, "install libnss3-tools", "/etc/hosts cannot have *.a.test")
 	has("198.18.0.10 a.test # devctl trust: local\n")
-	getenv := w.Session.Getenv
-	w.Session.Getenv = func(name string) string { return getenv(name) + map[string]string{"WSL_DISTRO_NAME": "Debian"}[name] }
+	w.Environ["WSL_DISTRO_NAME"] = "Debian"
 	w.Run("trust").Want(t, 0, "certutil.exe -user -addstore Root", "and not these: a.test")
 	w.Run("destroy", "--yes").Want(t, 0, "devctl trust --undo")
 	w.Run("trust", "--undo").Want(t, 0)

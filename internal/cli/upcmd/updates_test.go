@@ -38,8 +38,8 @@ func withPackages(t *testing.T) (*clitest.World, *clitest.FakeImages) {
 		store.Ids[image.Ref] = "sha256:" + image.Name
 		store.Packages[image.Ref] = "Package: libssl3\nSource: openssl\nVersion: 3.0.17-1\n\nPackage: " + image.Name + "\nVersion: 1.0-1\n"
 	}
-	w.Session.Images = func() (*images.Set, error) { return set, nil }
-	w.Session.ImageStore = func(string) (serviceimages.Store, error) { return store, nil }
+	w.Fake.Images = func() (*images.Set, error) { return set, nil }
+	w.Fake.ImageStore = func(string) (serviceimages.Store, error) { return store, nil }
 	w.Session.Newest = fakeReleases{
 		packages: map[string]string{"openssl": "3.0.18-1", "redis": "1.1-1", "haproxy": "1.0-1", "node": "0.9-1"},
 		coreOS:   updates.CoreOS{"aws": {"eu-central-1": "44.20261018.3.0"}, "digitalocean": {"": "44.20261018.3.0"}},
@@ -107,7 +107,7 @@ func TestOutdatedOnAWS(t *testing.T) {
 	if spec.AWS.CoreOS.Release != "44.20261018.3.0" || len(spec.Packages) != 4 {
 		t.Errorf("the spec has %s and %v", spec.AWS.CoreOS.Release, spec.Packages)
 	}
-	w.Session.ImageStore = nil
+	w.Fake.ImageStore = nil
 	w.Session.Newest = fakeReleases{
 		packages: map[string]string{"openssl": "3.0.19-1"},
 		coreOS:   updates.CoreOS{"aws": {"eu-central-1": "44.20261101.3.0"}},
