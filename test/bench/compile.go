@@ -13,9 +13,9 @@ import (
 func (b *bench) compile() (section, error) {
 	s := section{
 		title: "The first `make build`",
-		text: "The processor time to build devctl and the programs that it needs, with an empty build cache. It is compared with Go's standard\n" +
-			"library (`go build std`). The time to download modules is not included.",
-		head: []string{"what", "processor time", "ratio", "bound", ""},
+		text: "The processor time to build devctl and the programs that it needs, with an empty build cache.\n" +
+			"The time to download modules is not included.",
+		head: []string{"what", "processor time"},
 	}
 	here, err := os.Getwd()
 	if err != nil {
@@ -25,19 +25,11 @@ func (b *bench) compile() (section, error) {
 	if err != nil {
 		return s, err
 	}
-	library, err := b.processorTime("go", "build", "std")
-	if err != nil {
-		return s, err
-	}
 	ours, err := b.processorTime("make", "build", "BIN="+bin, "PULUMI_FROM=source")
 	if err != nil {
 		return s, err
 	}
-	ratio := ours.Seconds() / library.Seconds()
-	s.rows = [][]string{
-		append([]string{"`go build std`", seconds(library), "1"}, unbounded()...),
-		append([]string{"`make build`", seconds(ours), fmt.Sprintf("%.1f", ratio)}, unbounded()...),
-	}
+	s.rows = [][]string{{"`make build`", seconds(ours)}}
 	return s, nil
 }
 

@@ -14,8 +14,8 @@ const maxFleetGrowth = 12
 
 // fleetUsage is a line that the program in the folder fleet prints.
 type fleetUsage struct {
-	Step                                                                    string
-	Time, Controllers, Etcd, ControllerMemory, EtcdMemory, ToEtcd, FromEtcd float64
+	Step                               string
+	Time, ControllerMemory, EtcdMemory float64
 }
 
 // fleet measures how the cost of the controllers grows with the size of a stack.
@@ -23,7 +23,7 @@ func (b *bench) fleet() (section, error) {
 	s := section{
 		title: "The controllers of a large stack",
 		text: "Three real controllers and etcd members, with simulated agents whose units are ready at once. For each worker, there is one HTTP service\n" +
-			"with 10 instances. Each tenth service uses `start-first`. Processor time is that of all three processes, and memory the peak of one.\n" +
+			"with 10 instances. Each tenth service uses `start-first`. Memory is the peak of one process.\n" +
 			"Each size runs once. [A decision](../dev/decisions/etcd.md#large-files-are-stored-once) says what grows faster than the stack, and why.",
 		head: []string{"what", fmt.Sprint(manyWorkers, " workers"), fmt.Sprint(fewWorkers, " workers"), "ratio", "bound", ""},
 	}
@@ -47,24 +47,11 @@ func (b *bench) fleet() (section, error) {
 		if !strings.HasPrefix(m.Step, "idle") {
 			row(m.Step+": time", "%.1f s", m.Time, f.Time)
 		}
-		row(m.Step+": controllers' processor time", "%.2f s", m.Controllers, f.Controllers)
-		row(m.Step+": etcd's processor time", "%.2f s", m.Etcd, f.Etcd)
 	}
-	m, f := totalOf(many), totalOf(few)
+	m, f := many[len(many)-1], few[len(few)-1]
 	row("memory of a controller", "%.0f MB", m.ControllerMemory, f.ControllerMemory)
 	row("memory of an etcd member", "%.0f MB", m.EtcdMemory, f.EtcdMemory)
-	row("sent to etcd", "%.1f MB", m.ToEtcd, f.ToEtcd)
-	row("sent by etcd", "%.1f MB", m.FromEtcd, f.FromEtcd)
 	return s, nil
-}
-
-// totalOf returns the memory and the traffic of all steps.
-func totalOf(steps []fleetUsage) (all fleetUsage) {
-	for _, u := range steps {
-		all.ControllerMemory, all.EtcdMemory = u.ControllerMemory, u.EtcdMemory
-		all.ToEtcd, all.FromEtcd = all.ToEtcd+u.ToEtcd, all.FromEtcd+u.FromEtcd
-	}
-	return all
 }
 
 // runFleet runs another program, because the providers' SDKs in this one would count as the controllers' memory.

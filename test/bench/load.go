@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -24,8 +23,7 @@ const (
 	// answerTime is how long a client waits for an answer before it fails.
 	answerTime = 10 * time.Second
 
-	valueSize = 64   // bytes
-	keys      = 1000 // of a cluster-aware client
+	valueSize = 64 // bytes
 )
 
 var value = strings.Repeat("v", valueSize)
@@ -80,50 +78,12 @@ func measure(ctx context.Context, l load, clients []client) (rate, error) {
 	}, nil
 }
 
-// cluster measures a load of one cluster-aware client that many goroutines share. The client only knows one address.
-func (l load) cluster(ctx context.Context, a access, address string) (rate, error) {
-	c := redis.NewClusterClient(&redis.ClusterOptions{
-		Addrs: []string{address}, Username: a.Username, Password: a.Password, PoolSize: l.clients, ReadTimeout: answerTime,
-	})
-	defer c.Close()
-	_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
-		for i := range keys {
-			p.Set(ctx, clusterKey(i), value, 0)
-		}
-		return nil
-	})
-	if err != nil {
-		return rate{}, err
-	}
+// plain measures a load of clients that do not support clusters. Each has one connection, and uses a key that its
+// server owns.
+func (l load) plain(ctx context.Context, a access, address string) (rate, error) {
 	var clients []client
-	for i := range l.clients {
-		next := i * keys / l.clients
-		clients = append(clients, func() error {
-			_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
-				for range l.pipeline {
-					if l.op == "SET" {
-						p.Set(ctx, clusterKey(next), value, 0)
-					} else {
-						p.Get(ctx, clusterKey(next))
-					}
-					next++
-				}
-				return nil
-			})
-			return err
-		})
-	}
-	return measure(ctx, l, clients)
-}
-
-func clusterKey(i int) string { return fmt.Sprintf("bench-%d", i%keys) }
-
-// plain measures a load of clients that do not support clusters. Each has one connection, the first to the first
-// address and so on. It uses a key that the server at its address owns.
-func (l load) plain(ctx context.Context, a access, addresses ...string) (rate, error) {
-	var clients []client
-	for i := range l.clients {
-		conn, err := net.DialTimeout("tcp", addresses[i%len(addresses)], answerTime)
+	for range l.clients {
+		conn, err := net.DialTimeout("tcp", address, answerTime)
 		if err != nil {
 			return rate{}, err
 		}

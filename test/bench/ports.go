@@ -50,11 +50,11 @@ func (b *bench) ports() (section, error) {
 		if err != nil {
 			return s, err
 		}
-		rows, err := contest(c.clients, load{"GET", 50, 1}, plain(c.port), rival{"minimal HAProxy", minRate, plain(minimalPort)})
+		row, err := contest(c.clients, load{"GET", 50, 1}, minRate, plain(c.port), plain(minimalPort))
 		if err != nil {
 			return s, err
 		}
-		s.rows = append(s.rows, rows...)
+		s.rows = append(s.rows, row)
 	}
 	return s, b.destroy()
 }

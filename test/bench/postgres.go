@@ -20,7 +20,7 @@ import (
 
 const (
 	maxCrash = 5 * time.Second  // for commits after the primary's container was killed
-	maxLoss  = 25 * time.Second // after its machine was lost
+	maxLoss  = 10 * time.Second // after its machine was lost
 
 	pgbenchTime = 3 // seconds of a turn
 )

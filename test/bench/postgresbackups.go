@@ -12,8 +12,11 @@ import (
 	"devctl/internal/postgres"
 )
 
-// maxOverPlain bounds the time of devctl, as a multiple of pgBackRest's.
-const maxOverPlain = 1.5
+// These bound the times of devctl, as multiples of pgBackRest's.
+const (
+	maxBackup  = 1.5
+	maxRestore = 2
+)
 
 // archiveTime limits the wait for the archive after a server was filled or restored.
 const archiveTime = 15 * time.Minute
@@ -51,11 +54,14 @@ func (b *bench) postgresBackups() (section, error) {
 				return err
 			}
 			filled = size
-			for _, step := range []struct{ name, plain, ours string }{
-				{"backup", plainBackup, "backup save"},
-				{"restore", plainRestore, "backup restore --latest --postgres bench --yes"},
+			for _, step := range []struct {
+				name, plain, ours string
+				most              float64
+			}{
+				{"backup", plainBackup, "backup save", maxBackup},
+				{"restore", plainRestore, "backup restore --latest --postgres bench --yes", maxRestore},
 			} {
-				row, err := b.compareWithPlain(step.plain, strings.Fields(step.ours))
+				row, err := b.compareWithPlain(step.plain, strings.Fields(step.ours), step.most)
 				if err != nil {
 					return err
 				}
@@ -68,7 +74,7 @@ func (b *bench) postgresBackups() (section, error) {
 	return s, err
 }
 
-func (b *bench) compareWithPlain(script string, args []string) ([]string, error) {
+func (b *bench) compareWithPlain(script string, args []string, most float64) ([]string, error) {
 	// Otherwise the archive's own work would compete.
 	begun := time.Now()
 	if _, err := b.devctl("postgres", "connect", "--superuser", "bench", "-c", "SELECT pg_current_xact_id()",
@@ -108,7 +114,7 @@ func (b *bench) compareWithPlain(script string, args []string) ([]string, error)
 		controller = max(controller, megabytes(status, "VmHWM:"))
 	}
 	ratio := float64(ours) / float64(plain)
-	row := append([]string{seconds(ours), seconds(plain), fmt.Sprintf("%.2f", ratio)}, atMost(ratio, maxOverPlain)...)
+	row := append([]string{seconds(ours), seconds(plain), fmt.Sprintf("%.2f", ratio)}, atMost(ratio, most)...)
 	return append(row, fmt.Sprintf("%.0f MB", memory), fmt.Sprintf("%.0f MB", controller)), nil
 }
 

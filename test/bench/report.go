@@ -65,7 +65,7 @@ func (b *bench) method() (string, error) {
 	return fmt.Sprintf(heading+`Method
 
 `+"`make bench`"+` generates this page: do not edit it. It needs a machine that does nothing else, and only measures the main sections.
-`+"`PARTS='servers fleet'`"+` chooses others, and `+"`PARTS=all`"+` takes two to five hours. Sections may come from
+`+"`PARTS='servers fleet'`"+` chooses others, and `+"`PARTS=all`"+` takes hours. Sections may come from
 processors of different speeds, so only compare times within a section.
 
 The machine has %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.

@@ -38,8 +38,8 @@ func (b *bench) servers() (section, error) {
 	s := section{
 		title: "Redis servers on request",
 		text: fmt.Sprintf("The time from the request until each server has confirmed a `SET`, and has all replicas in sync. The competitor is `podman run` with\n"+
-			"the same image, a volume and an append-only file, on the same workers. With replicas, devctl also starts three Sentinels.\n"+
-			"The last row leaves them out of the competitor. All containers start at once. %d turns.", serverTurns),
+			"the same image, a volume and an append-only file, on the same workers. With replicas, both also start three Sentinels.\n"+
+			"All containers start at once. %d turns.", serverTurns),
 		head: []string{"what", "devctl", "podman run", "ratio", "bound", ""},
 	}
 	if err := b.serveOld(); err != nil {
@@ -48,23 +48,18 @@ func (b *bench) servers() (section, error) {
 	for _, c := range []struct {
 		what                       string
 		count, replicas, sentinels int
-		most                       float64 // 0 means no bound
+		most                       float64
 	}{
 		{"one server", 1, 0, 0, maxOne},
 		{fmt.Sprintf("%d servers at once", manyServers), manyServers, 0, 0, maxMany},
 		{fmt.Sprintf("one server with %d replicas", manyCopies-1), 1, manyCopies - 1, 3, maxMany},
-		{"the same, against no Sentinels", 1, manyCopies - 1, 0, 0},
 	} {
 		all, err := turns(serverTurns, b.measured("devctl, "+c.what, func() error { return b.request(c.count, c.replicas) }, b.dismiss),
 			b.measured("podman, "+c.what, func() error { return b.podmanRedis(c.count, c.replicas, c.sentinels) }, b.podmanStop))
 		if err != nil {
 			return s, err
 		}
-		each, verdict := ratios(all[0], all[1]), unbounded()
-		if c.most > 0 {
-			verdict = atMost(median(each), c.most)
-		}
-		s.rows = append(s.rows, append([]string{c.what, seconds(median(all[0])), seconds(median(all[1])), spread(each)}, verdict...))
+		s.rows = append(s.rows, append([]string{c.what}, compared(all[0], all[1], c.most)...))
 	}
 	return s, nil
 }
@@ -73,7 +68,7 @@ func (b *bench) servers() (section, error) {
 func (b *bench) serversIdle() (section, error) {
 	s := section{
 		title: "Redis servers on request: cost and failover",
-		text: fmt.Sprintf("Memory and processor time of all nodes without the Redis processes themselves, with %d idle servers against the same number of\n"+
+		text: fmt.Sprintf("Memory of all nodes without the Redis processes themselves, with %d idle servers against the same number of\n"+
 			"containers from `podman run`. *Taken over* is the time from `kill -9` of a primary, whose data is gone, until the same address\n"+
 			"confirms a `SET`. The table shows the median of %d runs.", manyServers, serverTurns),
 		head: []string{"what", "value", "bound", ""},
@@ -81,27 +76,26 @@ func (b *bench) serversIdle() (section, error) {
 	if err := b.serveOld(); err != nil {
 		return s, err
 	}
-	cost := func(start, stop func() error) (memory, processor float64, err error) {
+	cost := func(start, stop func() error) (float64, error) {
 		if err := start(); err != nil {
-			return 0, 0, err
+			return 0, err
 		}
-		memory, processor, err = b.idleCost()
-		if err == nil {
-			err = stop()
+		memory, err := b.idleMemory()
+		if err != nil {
+			return 0, err
 		}
-		return memory, processor, err
+		return memory, stop()
 	}
-	memory, processor, err := cost(func() error { return b.request(manyServers, 0) }, b.dismiss)
+	memory, err := cost(func() error { return b.request(manyServers, 0) }, b.dismiss)
 	if err != nil {
 		return s, err
 	}
-	bareMemory, bareProcessor, err := cost(func() error { return b.podmanRedis(manyServers, 0, 0) }, b.podmanStop)
+	bareMemory, err := cost(func() error { return b.podmanRedis(manyServers, 0, 0) }, b.podmanStop)
 	if err != nil {
 		return s, err
 	}
 	each := (memory - bareMemory) / manyServers
-	s.rows = append(s.rows, append([]string{"memory of a server", fmt.Sprintf("%.2f MB", each)}, atMost(each, maxOverhead)...),
-		append([]string{"processor time of a server", fmt.Sprintf("%.3f %% of a core", (processor-bareProcessor)/manyServers*100)}, unbounded()...))
+	s.rows = append(s.rows, append([]string{"memory of a server", fmt.Sprintf("%.2f MB", each)}, atMost(each, maxOverhead)...))
 
 	took, err := b.takeovers()
 	if err != nil {
@@ -305,40 +299,30 @@ func (b *bench) podmanStop() error {
 	return nil
 }
 
-// idleCost returns the private memory of all nodes in MB, without that of Redis, and how many cores they use.
-func (b *bench) idleCost() (memory, processor float64, err error) {
+// idleMemory returns the private memory of all nodes in MB, without that of Redis, after they have come to rest.
+func (b *bench) idleMemory() (memory float64, err error) {
 	const script = `for p in /proc/[0-9]*; do
 	[ "$(cat $p/comm 2>/dev/null)" = redis-server ] || cat $p/smaps_rollup 2>/dev/null
-done | awk '/^Private/ {kib += $2} END {print kib}'
-` + processorSeconds
-	look := func() (memory, processor float64, err error) {
-		st, err := b.status()
-		if err != nil {
-			return 0, 0, err
-		}
-		for _, n := range st.Nodes {
-			out, err := b.onNode(n.Name, script)
-			if err != nil {
-				return 0, 0, err
-			}
-			var kib, used float64
-			if _, err := fmt.Sscan(out, &kib, &used); err != nil {
-				return 0, 0, fmt.Errorf("%s says %q: %w", n.Name, out, err)
-			}
-			memory, processor = memory+kib*1.024/1000, processor+used
-		}
-		return memory, processor, nil
-	}
-	if _, processor, err = look(); err != nil {
-		return 0, 0, err
-	}
-	begun := time.Now()
+done | awk '/^Private/ {kib += $2} END {print kib}'`
 	if err := backoff.Sleep(b.ctx, quietTime); err != nil {
-		return 0, 0, err
+		return 0, err
 	}
-	passed := time.Since(begun).Seconds()
-	memory, after, err := look()
-	return memory, (after - processor) / passed, err
+	st, err := b.status()
+	if err != nil {
+		return 0, err
+	}
+	for _, n := range st.Nodes {
+		out, err := b.onNode(n.Name, script)
+		if err != nil {
+			return 0, err
+		}
+		var kib float64
+		if _, err := fmt.Sscan(out, &kib); err != nil {
+			return 0, fmt.Errorf("%s says %q: %w", n.Name, out, err)
+		}
+		memory += kib * 1.024 / 1000
+	}
+	return memory, nil
 }
 
 // takeovers kills primaries whose data is gone, and returns how long their addresses took no write.

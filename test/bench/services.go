@@ -108,7 +108,7 @@ func (b *bench) servicesIdle() (section, error) {
 	if err := b.deployServices(fmt.Sprintf("%sconfigs: {web: {content: %q}}\n", &text, answering)); err != nil {
 		return s, err
 	}
-	all, load, err := b.idleLoad("devctld agent")
+	_, load, err := b.idleLoad("devctld agent")
 	if err != nil {
 		return s, err
 	}
@@ -119,9 +119,7 @@ func (b *bench) servicesIdle() (section, error) {
 	private, planned := megabytes(rollup, "Anonymous:"), planning()
 	s.rows = [][]string{
 		append([]string{"the workers' agents: the checks, and all their other work", fmt.Sprintf("%.1f %% of a core", load)}, atMost(load, 5)...),
-		append([]string{"the agents of all nodes", fmt.Sprintf("%.1f %% of a core", all)}, unbounded()...),
-		append([]string{"resident memory of a worker's agent", fmt.Sprintf("%.1f MB", megabytes(rollup, "Rss:"))}, unbounded()...),
-		append([]string{"the same without pages of the program's file", fmt.Sprintf("%.1f MB", private)}, atMost(private, 12)...),
+		append([]string{"memory of a worker's agent, without the program's file", fmt.Sprintf("%.1f MB", private)}, atMost(private, 12)...),
 		append([]string{"a plan for 50 nodes and 1,000 instances", seconds(planned)}, atMost(planned.Seconds(), 1)...),
 	}
 	return s, errors.Join(b.spec(), b.destroy())

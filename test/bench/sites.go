@@ -22,7 +22,7 @@ import (
 const (
 	openHost     = "open.test"
 	guardedHost  = "guarded.test"
-	minWithLogin = 0.7
+	minWithLogin = 0.8
 )
 
 // minimalFront is what a user would write who has one site, and its certificate.
@@ -64,11 +64,11 @@ func (b *bench) sites() (section, error) {
 		if err != nil {
 			return s, err
 		}
-		rows, err := contest(c.clients, load{"GET", 50, 1}, v.at(b.ctx, api.HTTPSPort), rival{"minimal HAProxy", c.least, v.at(b.ctx, minimalPort)})
+		row, err := contest(c.clients, load{"GET", 50, 1}, c.least, v.at(b.ctx, api.HTTPSPort), v.at(b.ctx, minimalPort))
 		if err = errors.Join(err, b.stopMinimal(holder)); err != nil {
 			return s, err
 		}
-		s.rows = append(s.rows, rows...)
+		s.rows = append(s.rows, row)
 	}
 	return s, errors.Join(b.spec(), b.destroy())
 }

@@ -21,18 +21,8 @@ const (
 	minimalName = "bench-haproxy"
 )
 
-// loads are all loads on Redis to measure.
-var loads = []load{
-	{"SET", 1, 1}, {"GET", 1, 1}, {"SET", 1, 16}, {"GET", 1, 16},
-	{"SET", 50, 1}, {"GET", 50, 1}, {"SET", 50, 16}, {"GET", 50, 16},
-}
-
-// rival is another way to Redis that ours is compared with.
-type rival struct {
-	name  string
-	least float64 // lowest allowed ratio of ours to it; 0: no bound
-	run   func(load) (rate, error)
-}
+// loads are all loads on Redis to measure. One command is enough, because the proxy only passes bytes on.
+var loads = []load{{"SET", 1, 1}, {"SET", 1, 16}, {"SET", 50, 1}, {"SET", 50, 16}}
 
 var throughputHead = []string{"clients", "compared with", "command", "clients at once", "pipeline", "turns", "ours", "p99", "theirs", "p99", "ratio", "bound", ""}
 
@@ -42,10 +32,8 @@ func (b *bench) throughput() (section, error) {
 		title: "Throughput and latency",
 		text: fmt.Sprintf("Commands per second, and the 99th percentile of a round trip. A pipeline of 16 commands is one round trip. Values have %d bytes.\n"+
 			"\n"+
-			"- Cluster-aware clients (go-redis) only know the virtual IP. They are compared with clients that only know a primary.\n"+
-			"- Plain clients use our HAProxy. They are compared with clients of a minimal hand-written HAProxy, which runs in a container of\n"+
-			"  the same image on the same node. They are also compared with clients without a proxy. That ratio has no bound, because each\n"+
-			"  proxy costs time.\n"+
+			"Plain clients use our HAProxy, or a minimal hand-written one with the same image on the same node.\n"+
+			"Cluster-aware clients send their commands straight to the primaries, so they are not measured.\n"+
 			"\n"+
 			"A turn takes %s, after a warm-up of %s. The ratio is that of all commands, with its standard error. There are at least %d turns,\n"+
 			"and more until the standard error is at most %.3g, up to %d.", valueSize, loadTime, warmTime, minTurns, maxError, maxTurns),
@@ -69,43 +57,30 @@ func (b *bench) throughput() (section, error) {
 	if err := b.startMinimal(st.Endpoint.Holder, primaries); err != nil {
 		return s, err
 	}
-	cluster := func(address string) func(load) (rate, error) {
-		return func(l load) (rate, error) { return l.cluster(b.ctx, a, address) }
+	plain := func(address string) func(load) (rate, error) {
+		return func(l load) (rate, error) { return l.plain(b.ctx, a, address) }
 	}
-	plain := func(addresses ...string) func(load) (rate, error) {
-		return func(l load) (rate, error) { return l.plain(b.ctx, a, addresses...) }
-	}
+	minimal := fmt.Sprintf("%s:%d", a.Address, minimalPort)
 	for _, l := range loads {
-		rows, err := contest("cluster-aware", l, cluster(a.endpoint()), rival{"from a primary", minRate, cluster(primaries[0])})
+		row, err := contest("plain", l, minRate, plain(a.endpoint()), plain(minimal))
 		if err != nil {
 			return s, err
 		}
-		s.rows = append(s.rows, rows...)
-	}
-	for _, l := range loads {
-		rows, err := contest("plain", l, plain(a.endpoint()),
-			rival{"minimal HAProxy", minRate, plain(fmt.Sprintf("%s:%d", a.Address, minimalPort))}, rival{"no proxy", 0, plain(primaries...)})
-		if err != nil {
-			return s, err
-		}
-		s.rows = append(s.rows, rows...)
+		s.rows = append(s.rows, row)
 	}
 	return s, b.stopMinimal(st.Endpoint.Holder)
 }
 
-// contest lets our way and its rivals take turns, and returns a row for each rival. The number of turns depends on the
-// first rival, which has a bound. A rival without a bound takes only the first few.
-func contest(clients string, l load, ours func(load) (rate, error), rivals ...rival) ([][]string, error) {
+// contest lets our proxy and the minimal HAProxy take turns, and returns their row. least bounds the ratio.
+func contest(clients string, l load, least float64, ours, minimal func(load) (rate, error)) ([]string, error) {
 	progress("%s clients: %s, %d at a time, pipeline %d", clients, l.op, l.clients, l.pipeline)
-	measured := make([][]rate, len(rivals)+1)
-	for turn := 0; turn < minTurns || turn < maxTurns && !known(measured[0], measured[1]); turn++ {
-		contenders := []func(load) (rate, error){ours}
-		for _, r := range rivals {
-			if r.least > 0 || turn < minTurns {
-				contenders = append(contenders, r.run)
-			}
+	contenders := []func(load) (rate, error){ours, minimal}
+	var measured [2][]rate
+	for turn := range maxTurns {
+		if turn >= minTurns && known(measured[0], measured[1]) {
+			break
 		}
-		for _, i := range rand.Perm(len(contenders)) { // in random order, so that none always follows the same one
+		for _, i := range rand.Perm(len(contenders)) { // in random order, so that neither always goes first
 			m, err := contenders[i](l)
 			if err != nil {
 				return nil, err
@@ -113,21 +88,16 @@ func contest(clients string, l load, ours func(load) (rate, error), rivals ...ri
 			measured[i] = append(measured[i], m)
 		}
 	}
-	var rows [][]string
-	for i, r := range rivals {
-		our, p99 := split(measured[0][:len(measured[i+1])])
-		their, theirP99 := split(measured[i+1])
-		ratio, deviation := quotient(our, their)
-		row := []string{clients, r.name, l.op, strconv.Itoa(l.clients), strconv.Itoa(l.pipeline), strconv.Itoa(len(our)),
-			fmt.Sprintf("%.0f/s", mean(our)), milliseconds(median(p99)), fmt.Sprintf("%.0f/s", mean(their)), milliseconds(median(theirP99)),
-			fmt.Sprintf("%.2f ± %.2f", ratio, deviation)}
-		bound := unbounded()
-		if r.least > 0 {
-			bound = atLeast(ratio, r.least)
-		}
-		rows = append(rows, append(row, bound...))
+	our, p99 := split(measured[0])
+	their, theirP99 := split(measured[1])
+	ratio, deviation := quotient(our, their)
+	row := []string{
+		clients, "minimal HAProxy", l.op, strconv.Itoa(l.clients), strconv.Itoa(l.pipeline), strconv.Itoa(len(our)),
+		fmt.Sprintf("%.0f/s", mean(our)), milliseconds(median(p99)),
+		fmt.Sprintf("%.0f/s", mean(their)), milliseconds(median(theirP99)),
+		fmt.Sprintf("%.2f ± %.2f", ratio, deviation),
 	}
-	return rows, nil
+	return append(row, atLeast(ratio, least)...), nil
 }
 
 // known reports whether there were enough turns to compare two rates.

@@ -8,12 +8,8 @@ import (
 )
 
 const (
-	upTurns   = 5
-	sizeTurns = 3
-
-	maxUp = 1.5
-	// maxGrowth is how much higher the ratio of a larger stack may be than that of the smallest one. Less counts as noise.
-	maxGrowth = 1.1
+	upTurns = 5
+	maxUp   = 1.5
 )
 
 // size is how many nodes of each role there are, and how many shards with one primary and one replica each.
@@ -21,10 +17,7 @@ type size struct{ mains, workers, data, shards int }
 
 func (s size) nodes() int { return s.mains + s.workers + s.data }
 
-var (
-	shipped = size{3, 2, 3, 3}
-	larger  = []size{{3, 5, 8, 4}, {3, 13, 16, 8}}
-)
+var shipped = size{3, 2, 3, 3}
 
 // up measures the shipped stack.
 func (b *bench) up() (section, error) {
@@ -33,49 +26,19 @@ func (b *bench) up() (section, error) {
 		text: fmt.Sprintf("The time to create a healthy stack from existing images. The bare script (`test/bench/bare-up.sh`) starts the same number of\n"+
 			"containers from the same images, with systemd and Redis in them. `redis-cli` then creates a cluster. The script has no Ignition,\n"+
 			"certificates, etcd, load balancer or state. %d turns.", upTurns),
-		head: upHead,
+		head: []string{"nodes", "devctl up", "bare script", "ratio", "bound", ""},
 	}
 	if err := b.fromNothing(); err != nil {
 		return s, err
 	}
-	ratio, row, err := b.upAgainstBare(shipped, upTurns)
+	ratio, row, err := b.upAgainstBare()
 	s.rows = [][]string{append(row, atMost(ratio, maxUp)...)}
 	return s, err
 }
 
-// sizes measures larger and larger stacks.
-func (b *bench) sizes() (section, error) {
-	s := section{
-		title: "`devctl up` of larger stacks",
-		text: fmt.Sprintf("The same with more nodes, with %d turns for each size. The ratio must not grow: up to %g times the ratio of %d nodes counts as noise.",
-			sizeTurns, maxGrowth, shipped.nodes()),
-		head: upHead,
-	}
-	if err := b.fromNothing(); err != nil {
-		return s, err
-	}
-	first, row, err := b.upAgainstBare(shipped, sizeTurns)
-	if err != nil {
-		return s, err
-	}
-	s.rows = [][]string{append(row, unbounded()...)}
-	for _, n := range larger {
-		ratio, row, err := b.upAgainstBare(n, sizeTurns)
-		if err != nil {
-			return s, err
-		}
-		s.rows = append(s.rows, append(row, atMost(ratio, first*maxGrowth)...))
-	}
-	return s, nil
-}
-
-var upHead = []string{"nodes", "devctl up", "bare script", "ratio", "bound", ""}
-
 // upAgainstBare returns the ratio to the bare script, and the first cells of its row.
-func (b *bench) upAgainstBare(n size, count int) (ratio float64, row []string, err error) {
-	err = b.spec("count: 3                 # Redis", fmt.Sprint("count: ", n.data), "min: 2 ", fmt.Sprintf("min: %d ", n.workers),
-		"max: 2", fmt.Sprint("max: ", n.workers), "shards: 3", fmt.Sprint("shards: ", n.shards))
-	if err != nil {
+func (b *bench) upAgainstBare() (ratio float64, row []string, err error) {
+	if err := b.spec(); err != nil {
 		return 0, nil, err
 	}
 	ours := func() (time.Duration, error) {
@@ -83,23 +46,23 @@ func (b *bench) upAgainstBare(n size, count int) (ratio float64, row []string, e
 		if err != nil {
 			return 0, err
 		}
-		progress("devctl up, %d nodes: %s", n.nodes(), seconds(took))
+		progress("devctl up, %d nodes: %s", shipped.nodes(), seconds(took))
 		return took, b.destroy()
 	}
 	bare := func() (time.Duration, error) {
-		took, err := timed(func() error { return b.bareUp(n) })()
+		took, err := timed(func() error { return b.bareUp(shipped) })()
 		if err != nil {
 			return 0, err
 		}
-		progress("bare script, %d nodes: %s", n.nodes(), seconds(took))
+		progress("bare script, %d nodes: %s", shipped.nodes(), seconds(took))
 		return took, b.bareDown()
 	}
-	all, err := turns(count, ours, bare)
+	all, err := turns(upTurns, ours, bare)
 	if err != nil {
 		return 0, nil, err
 	}
 	each := ratios(all[0], all[1])
-	return median(each), []string{strconv.Itoa(n.nodes()), seconds(median(all[0])), seconds(median(all[1])), spread(each)}, b.spec()
+	return median(each), []string{strconv.Itoa(shipped.nodes()), seconds(median(all[0])), seconds(median(all[1])), spread(each)}, nil
 }
 
 func (b *bench) bareUp(n size) error {

@@ -67,7 +67,7 @@ func (b *bench) measureEngine(engine api.Engine) (f engineFigures, err error) {
 		return f, err
 	}
 	for range engineRuns {
-		rates, err := b.ownTool(engineBytes)
+		rates, err := b.redisBench(engineBytes)
 		if err != nil {
 			return f, err
 		}
