@@ -15,6 +15,11 @@ sshd_ports() {
 	sshd -T 2>/dev/null | sed -n 's/^listenaddress .*:\([0-9][0-9]*\)$/add element inet devctl_host ssh { \1 }/p'
 }
 
+# vpn_ports keeps the user's own WireGuard open. A login through it would pass the trial, and fail after its next pause.
+vpn_ports() {
+	wg show all listen-port | awk '$1 != "devctl-wg" && $2 {print "add rule inet devctl_host declared udp dport", $2, "accept"}'
+}
+
 load() {
 	{ cat "$1"; sshd_ports; } | nft -f -
 }
@@ -37,7 +42,7 @@ try)
 	cancel_undo
 	systemd-run --quiet --collect --unit="$undo" --on-active="$seconds" --timer-property=AccuracySec=1 \
 		"$0" "$state" load
-	{ cat "$rules"; echo "add element inet devctl_host ssh { $port }"; } >"$state/new.nft"
+	{ cat "$rules"; vpn_ports; echo "add element inet devctl_host ssh { $port }"; } >"$state/new.nft"
 	load "$state/new.nft"
 	mv "$state/new.nft" "$state/trial.nft"
 	;;

@@ -91,6 +91,17 @@ func TestUnconfirmedRulesAreUndone(t *testing.T) {
 	admin.reaches("203.0.113.1:2200")
 }
 
+func TestOwnVPNStaysOpen(t *testing.T) {
+	t.Parallel()
+	one := newLAN(t).plug(1)
+	one.sh("ip link add own type wireguard || wireguard-go own; wg set own listen-port 51820")
+	one.try(network(Anywhere), server(1))
+	rules := one.sh("nft list chain inet devctl_host declared")
+	if !strings.Contains(rules, "udp dport 51820 accept") || strings.Contains(rules, "51821") {
+		t.Errorf("the rules are\n%s", rules)
+	}
+}
+
 func TestPeersChangeUnderTraffic(t *testing.T) {
 	t.Parallel()
 	lan, n := newLAN(t), network(Anywhere)
