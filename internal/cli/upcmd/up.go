@@ -150,6 +150,7 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 	if err != nil {
 		return err
 	}
+	checkBackupPlace(ctx, d, spec, now)
 	return publishAndWrite(ctx, d, spec, now)
 }
 
