@@ -15,3 +15,6 @@ func (d *Deployment) MainsWork() bool {
 
 // OneCopyRow names the rows among a status' Kinds with data that is on only one of several working main nodes.
 const OneCopyRow = "one copy"
+
+// UntilCopied ends the text of such a row if the stack creates another copy by itself.
+const UntilCopied = "until a replica has its data"

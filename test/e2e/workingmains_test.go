@@ -96,12 +96,11 @@ func TestWorkingMains(t *testing.T) {
 	s.step(t, "it grows to three nodes", func(t *testing.T, _ *stack) {
 		s.editSpec(t, "count: 1", "count: 3")
 		s.must(t, "up", "--yes")
-		s.waitStatus(t, "all data has a replica", func(st api.Status) error {
-			if slices.ContainsFunc(st.Kinds, func(row api.KindStatus) bool { return row.Name == api.OneCopyRow }) {
-				return fmt.Errorf("the status has %+v", st.Kinds)
-			}
-			return unwell(st, 3)
-		})
+		rows := s.status(t).Kinds
+		if slices.ContainsFunc(rows, func(row api.KindStatus) bool { return row.Name == api.OneCopyRow }) {
+			t.Errorf("up has not waited for the replicas: %+v", rows)
+		}
+		s.waitStatus(t, "the stack is healthy", func(st api.Status) error { return unwell(st, 3) })
 		if members := s.copies(t); len(members) != 3 {
 			t.Errorf("PostgreSQL has the members %+v, want three", members)
 		}

@@ -12,8 +12,7 @@ import (
 
 // checkDatabasesStay refuses to give up servers that have the last good copy of a database. The deployment's own checks
 // cover volumes, but expect a node with the same name to have the same database.
-func checkDatabasesStay(ctx context.Context, s ops.Stack, losses []Loss) error {
-	leaving := Names(losses, func(Loss) bool { return true })
+func checkDatabasesStay(ctx context.Context, s ops.Stack, leaving []string) error {
 	what := "give up " + strings.Join(leaving, ", ") + ", nothing was changed"
 	st, err := s.Status(ctx)
 	if err != nil {

@@ -29,7 +29,11 @@ func WaitSpared(ctx context.Context, s ops.Stack, spec *stacks.Spec, configs map
 		return err
 	}
 	if clouds.Driver(spec.Provider).InPlace {
-		return checkDatabasesStay(ctx, s, losses)
+		leaving := lists.Map(losses, func(l Loss) string { return l.Name })
+		if err := machines.CheckVolumesStay(ctx, s, leaving); err != nil {
+			return err
+		}
+		return checkDatabasesStay(ctx, s, leaving)
 	}
 	if losesEtcdDisk(losses) { // the same update may only create the other main nodes
 		if st, err := s.Status(ctx); err != nil || st.Etcd.Members == 1 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -62,6 +63,25 @@ func mayHaveServers(ctx context.Context, c ops.Observer, node string) bool {
 		}
 	}
 	return err != nil
+}
+
+// CheckVolumesStay refuses to wipe running nodes that have the only copy of a volume, even if no service uses it.
+// Databases and replicated folders have their own checks.
+func CheckVolumesStay(ctx context.Context, s ops.Stack, leaving []string) error {
+	now, err := ops.Ask(ctx, s.API.Assignments)
+	if err != nil {
+		return fmt.Errorf("list the volumes, nothing was changed: %w", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
+		node, _ := api.SplitLocation(now.Volumes[name])
+		runs := slices.ContainsFunc(now.Live, func(n api.Identity) bool { return n.Name == node })
+		hasOwnCheck := serverVolume.MatchString(name) || api.IsPostgres(name) || now.Folders.Named(name).Name != ""
+		if runs && slices.Contains(leaving, node) && !hasOwnCheck {
+			return ops.WithNext(fmt.Errorf("%s has the only copy of volume %s, nothing was changed", node, name),
+				"%s saves it, and %s deletes it", "volume export "+name+" FILE", "volume delete "+name)
+		}
+	}
+	return nil
 }
 
 func vacate(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {

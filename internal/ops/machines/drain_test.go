@@ -37,6 +37,21 @@ func TestVacateKeepsNewData(t *testing.T) {
 	}
 }
 
+func TestUnusedVolumesStay(t *testing.T) {
+	t.Parallel()
+	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
+		Live: []api.Identity{{Name: "main-1"}, {Name: "main-2"}},
+		Volumes: map[string]string{
+			"unused": api.Location("main-1", "disk"), "cache_redis-2": "main-2", "shop_postgres-a-2": "main-2", "lost": "main-3",
+		},
+	}})
+	for node, refused := range map[string]bool{"main-1": true, "main-2": false, "main-3": false} {
+		if err := machines.CheckVolumesStay(t.Context(), stack, []string{node}); (err != nil) != refused {
+			t.Errorf("without %s: %v", node, err)
+		}
+	}
+}
+
 func TestVacateNeedsAnotherWorker(t *testing.T) {
 	t.Parallel()
 	st := api.Status{Services: []api.ServiceStatus{{Name: "web"}}}

@@ -108,6 +108,15 @@ func checkUnseen(r deploy.Redeployment, spec *stacks.Spec, losses []guard.Loss) 
 	return r.Check()
 }
 
+// checkCompared refuses to wipe one of the user's own servers without the comparison, which finds the data on it.
+func checkCompared(r deploy.Redeployment, spec *stacks.Spec, losses []guard.Loss) error {
+	if r.Unknown == "" || len(losses) == 0 || !clouds.Driver(spec.Provider).InPlace {
+		return nil
+	}
+	err := fmt.Errorf("cannot check which data is only on %s, nothing was changed: %s", losses[0].Name, r.Unknown)
+	return ops.WithNext(err, "solve this, and run the command again")
+}
+
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
 func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err error) {
 	update = Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
@@ -131,6 +140,9 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 		if err := u.checkReach(ctx, found); err != nil {
 			return Update{}, err
 		}
+	}
+	if err := checkCompared(found.Deployment, u.Previewer.Spec, guard.Losses(found.Events)); err != nil {
+		return Update{}, err
 	}
 	op, strays, err := u.Leftovers.Sweeping(ctx, u.Engine.Up, func(strays []driver.Stray) error {
 		return u.Last.With(ctx, func(s ops.Stack, last *stacks.Outputs) error {

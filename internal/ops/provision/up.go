@@ -34,7 +34,7 @@ type Up struct {
 	Leftovers leftovers.Finder
 	Last      ops.Last
 	Hard      context.Context // ends what continues after an interrupt
-	// WorkerTimeout limits the replacement of each worker on a cloud.
+	// WorkerTimeout limits the replacement of each worker on a cloud, and the wait for replicas on working main nodes.
 	WorkerTimeout time.Duration
 	// WorkersWithData returns the workers of a local stack whose disks have files in volumes. It needs no controller.
 	WorkersWithData func(ctx context.Context, stack string) ([]string, error)
@@ -144,6 +144,9 @@ func (u Update) deploy(ctx context.Context, d deploy.Deploy, now *Running, start
 	}
 	if workers == nil {
 		now.Status, changed, err = d.Run(ctx)
+		if err == nil && d.Whole {
+			now.Status, err = machines.AwaitReplicas(ctx, d.Stack, now.Status, u.up.WorkerTimeout)
+		}
 		return changed, err
 	}
 	// Deploy first: a roll needs a healthy stack, and the deployment may be the repair.

@@ -9,8 +9,6 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-const untilCopied = "until a replica has its data"
-
 // singleCopies returns a row for all data that a stack of several working main nodes would lose with one of them.
 func singleCopies(v kind.View) []api.KindStatus {
 	if !v.Deployment.MainsWork() || len(v.Deployment.Nodes) == 1 {
@@ -40,7 +38,7 @@ func singlePostgres(d api.Deployment) (out []string) {
 		if s.Deleted || len(complete) != 1 {
 			continue
 		}
-		next := untilCopied
+		next := api.UntilCopied
 		if s.Replicas == 0 && !s.Grows {
 			next = fmt.Sprintf("until you run `devctl postgres update %s --replicas 2`", s.Name)
 		}
@@ -69,7 +67,7 @@ func singleRedis(d api.Deployment, v kind.View) (out []string) {
 		if temporary || len(nodes) != 1 {
 			continue
 		}
-		next := untilCopied
+		next := api.UntilCopied
 		if s.Replicas == 0 {
 			next = fmt.Sprintf("until you run `devctl redis update %s --replicas 1`", s.Name)
 		}
