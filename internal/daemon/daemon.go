@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -45,7 +46,8 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
 ` + usageOfKinds() + `  ended UNIT    decide when systemd starts a unit again that has just ended
   old-logs JSON print the requested lines that the journal has deleted
   install LAYER apply the Ignition config on the standard input (servers)
-  uninstall     remove devctl and all data of its stack (servers)
+  uninstall [--yes]
+                remove devctl and all data of its stack (servers)
   version       print the version
 `
 
@@ -65,6 +67,8 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		wanted = len(strings.Fields(command.Use))
 	case len(args) > 0 && (args[0] == "ended" || args[0] == "old-logs" || args[0] == "install"):
 		wanted = 2
+	case slices.Equal(args, []string{"uninstall", "--yes"}):
+		wanted = 2
 	case len(args) > 2 && args[0] == "fence":
 		wanted = len(args)
 	}
@@ -79,7 +83,10 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	case "install":
 		run = func(ctx context.Context, _ getter, _ *slog.Logger) error { return installLayer(ctx, args[1]) }
 	case "uninstall":
-		run = uninstallNode
+		confirmed := len(args) > 1
+		run = func(ctx context.Context, _ getter, _ *slog.Logger) error {
+			return uninstallNode(ctx, confirmed, stdout)
+		}
 	case "agent":
 		run = runAgent
 	case "image":
@@ -129,8 +136,9 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		err = run(ctx, get, log)
 	}
+	ignoresSignals := args[0] == "install" || args[0] == "uninstall"
 	switch {
-	case err == nil || ctx.Err() != nil:
+	case err == nil, ctx.Err() != nil && !ignoresSignals:
 		return exitOK
 	case errors.Is(err, agent.ErrJoined), errors.Is(err, errMainsMoved):
 		log.Info("restarting", "reason", err)

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
 
 	"devctl/api"
 	"devctl/internal/clouds/servers/install"
@@ -16,15 +17,20 @@ import (
 
 // installation returns the ID that devctl has given to this server. /etc/machine-id may be the same on all servers.
 func installation() ([]setting, error) {
+	owner, err := readOwner()
+	return []setting{{keyInstance, owner["MACHINE"]}}, err
+}
+
+func readOwner() (map[string]string, error) {
 	text, err := os.ReadFile(install.OwnerFile)
 	if err != nil {
 		return nil, fmt.Errorf("this is not a server of a stack: %w", err)
 	}
-	return []setting{{keyInstance, units.ParseEnv(string(text))["MACHINE"]}}, nil
+	return units.ParseEnv(string(text)), nil
 }
 
 func installLayer(ctx context.Context, layer string) error {
-	_, foreign := installation()
+	_, foreign := readOwner()
 	config, err := io.ReadAll(os.Stdin)
 	if err := errors.Join(foreign, err); err != nil {
 		return err
@@ -32,11 +38,30 @@ func installLayer(ctx context.Context, layer string) error {
 	return install.This.Install(context.WithoutCancel(ctx), layer, config)
 }
 
-func uninstallNode(ctx context.Context, _ getter, _ *slog.Logger) error {
-	if _, err := installation(); err != nil {
+// uninstallNode asks first, unless confirmed is set.
+func uninstallNode(ctx context.Context, confirmed bool, stdout io.Writer) error {
+	owner, err := readOwner()
+	if err != nil {
 		return err
 	}
-	return install.This.Uninstall(context.WithoutCancel(ctx))
+	if !confirmed {
+		signal.Reset(syscall.SIGINT, syscall.SIGTERM) // or they would not end the question
+		if err := confirmUninstall(owner["STACK"], os.Stdin, stdout); err != nil {
+			return err
+		}
+	}
+	return install.This.Uninstall(context.WithoutCancel(ctx), stdout)
+}
+
+func confirmUninstall(stack string, stdin io.Reader, stdout io.Writer) error {
+	const question = "This deletes all data of stack %s on this server, and takes no backup.\n" +
+		"Type the stack's name to continue: "
+	_, _ = fmt.Fprintf(stdout, question, stack)
+	var answer string
+	if _, err := fmt.Fscanln(stdin, &answer); err != nil || answer != stack {
+		return errors.New("nothing was removed: type the stack's name, or add --yes")
+	}
+	return nil
 }
 
 // markVolumes lets services use a server's volumes, unless the deployment means those of an earlier machine.

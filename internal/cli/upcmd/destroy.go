@@ -114,6 +114,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err != nil {
 		return err
 	}
+	if err := checkGone(ctx, d, spec); err != nil {
+		return err
+	}
 	removeRecords()
 	if err := d.Host.ReleaseImages(ctx, stack, nil); err != nil {
 		d.Warnf("the images of its services stay in Docker: %s.", err)
@@ -149,6 +152,14 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		d.Say("Removed cached images and volumes. The next up builds them again.")
 	}
 	return nil
+}
+
+// checkGone keeps destroy from reporting success for a stack whose state is lost. spec may be nil.
+func checkGone(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	if spec == nil || d.Driver(spec.Provider).CheckGone == nil {
+		return nil
+	}
+	return d.Driver(spec.Provider).CheckGone(ctx, spec)
 }
 
 // destroyable returns the selected stack. The spec is nil if it is broken or missing but parts of the stack still

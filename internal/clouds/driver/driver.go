@@ -45,6 +45,8 @@ type Driver struct {
 	Places func(saved []Resource) (ranges, addresses map[string]string)
 	// Complete adds to a spec what else only the state knows.
 	Complete func(spec *stacks.Spec, saved []Resource)
+	// CheckGone returns an error if a stack still runs after all in its state was destroyed.
+	CheckGone func(ctx context.Context, spec *stacks.Spec) error
 	// Migrate returns the resources that take the place of one in an older state, with the properties that differ.
 	// It returns nil if the resource stays.
 	Migrate func(old Resource) []Resource

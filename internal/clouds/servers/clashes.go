@@ -30,27 +30,26 @@ func (r report) clashes(spec *stacks.Spec) (all []string) {
 			all = append(all, fmt.Sprintf(format, args...))
 		}
 	}
-	memory, disk := stacks.Size(r.number("memory"))*stacks.KiB, stacks.Size(r.number("disk"))*stacks.KiB
-	clock := time.Unix(r.number("time"), 0)
-	skew := max(r.asked.Sub(clock), clock.Sub(r.answered)).Round(time.Second)
-	rivals := strings.Join(r.Values["rival"], " ")
-	add(!slices.Contains(systems, r.Get("system")), "runs %q: install Debian 12 or 13", r.Get("system"))
-	add(r.Get("processor") != "x86_64", "has the processor %q: use a server with x86-64", r.Get("processor"))
-	add(!r.has("systemd"), "does not run systemd: install systemd-sysv, and reboot")
-	add(memory < minMemory, "has %d MiB of memory: use a server with 1 GiB or more", memory/stacks.MiB)
-	add(disk < minDisk, "has %d MiB free in /var/lib: make room for %s", disk/stacks.MiB, minDisk)
+	skew := max(r.asked.Sub(r.clock), r.clock.Sub(r.answered)).Round(time.Second)
+	rivals := strings.Join(r.rivals, " ")
+	add(!slices.Contains(systems, r.system), "runs %q: install Debian 12 or 13", r.system)
+	add(r.processor != "x86_64", "has the processor %q: use a server with x86-64", r.processor)
+	add(!r.hasSystemd, "does not run systemd: install systemd-sysv, and reboot")
+	add(r.memory < minMemory, "has %d MiB of memory: use a server with 1 GiB or more", r.memory/stacks.MiB)
+	add(r.freeDisk < minDisk, "has %d MiB free in /var/lib: make room for %s", r.freeDisk/stacks.MiB, minDisk)
 	add(skew > maxSkew, "its clock differs from this machine's by %s: run `timedatectl set-ntp true` on both", skew)
 	add(rivals != "", "runs programs that change the firewall: run `systemctl disable --now %s`, and reboot", rivals)
-	add(r.has("ufw"), "ufw would block the stack: run `ufw disable`; devctl brings its own firewall")
-	add(r.Has("drops") && rivals == "" && !r.has("ufw"),
-		"the nftables table %q would block the stack: remove it, also from /etc/nftables.conf", r.Get("drops"))
-	add(r.has("containers"), "root's podman has images or volumes: save what you need, and run `podman system reset`")
-	add(r.Has("leftover"), "has files that devctl would overwrite: move %s away", strings.Join(r.Values["leftover"], ", "))
-	for _, text := range r.Values["route"] {
+	add(r.hasUFW, "ufw would block the stack: run `ufw disable`; devctl brings its own firewall")
+	add(r.droppingTable != "" && rivals == "" && !r.hasUFW,
+		"the nftables table %q would block the stack: remove it, also from /etc/nftables.conf", r.droppingTable)
+	add(r.hasContainers, "root's podman has images or volumes: save what you need, and run `podman system reset`")
+	add(len(r.leftovers) > 0, "has files that devctl would overwrite: move %s away", strings.Join(r.leftovers, ", "))
+	for _, text := range r.routes {
 		route, _ := netip.ParsePrefix(text) // the default route overlaps nothing
 		uses := func(cidr string) bool { return route.Bits() > 1 && route.Overlaps(netip.MustParsePrefix(cidr)) }
 		add(uses(spec.Network.CIDR), "already uses the network %s: choose another devctl:network.cidr", route)
-		add(uses(units.ContainerNetwork), "already uses the network %s, which containers need: remove that route", route)
+		add(uses(units.ContainerNetwork) || uses(units.ServiceNetwork),
+			"already uses the network %s, which containers need: remove that route", route)
 	}
 	return append(all, r.takenPorts(spec, false)...)
 }
@@ -61,9 +60,9 @@ var listenerLine = regexp.MustCompile(`^(tcp|udp)(?:\s+\S+){3}\s+\S+:(\d+)\s+\S+
 // takenPorts returns the ports of the stack on which other programs listen. Where devctl is installed, only the
 // services of Debian's packages count as others.
 func (r report) takenPorts(spec *stacks.Spec, installed bool) (all []string) {
-	for _, line := range r.Values["listener"] {
+	for _, line := range r.listeners {
 		found := listenerLine.FindStringSubmatch(line)
-		if found == nil || (installed && !slices.Contains(r.Values["packaged"], found[4])) {
+		if found == nil || (installed && !slices.Contains(r.packaged, found[4])) {
 			continue
 		}
 		protocol, program := found[1], cmp.Or(found[3], "the kernel")

@@ -29,7 +29,7 @@ func (c *Cloud) Converge(ctx context.Context, g Group, last State, log func(stri
 	u.state = State{Installed: slices.Clone(last.Installed), Applied: map[string]string{}, Formed: last.Formed}
 	maps.Copy(u.state.Applied, last.Applied)
 	for _, r := range u.found { // a killed update has not saved its state
-		u.state.Formed = u.state.Formed || r.applied().Node != ""
+		u.state.Formed = u.state.Formed || r.applied.Node != ""
 	}
 	err := u.run(ctx)
 	return u.state, err
@@ -37,7 +37,11 @@ func (c *Cloud) Converge(ctx context.Context, g Group, last State, log func(stri
 
 func (u *update) run(ctx context.Context) error {
 	present := lists.Filter(u.Servers, func(s Server) bool { return !u.found[s.Name].away() })
-	added := lists.Filter(present, func(s Server) bool { return u.found[s.Name].applied().Node == "" })
+	away := leaving(present, u.Servers)
+	if !u.isQuorum(len(present)) {
+		return fmt.Errorf("no server was changed, because SSH does not reach %s: %w", names(away), u.found[away[0].Name].err)
+	}
+	added := lists.Filter(present, func(s Server) bool { return u.found[s.Name].applied.Node == "" })
 	// A new server may fail here, so no old one goes before.
 	if err := together(ctx, added, u.installPackages); err != nil {
 		return err
@@ -56,7 +60,7 @@ func (u *update) run(ctx context.Context) error {
 	// A server that an earlier update has left halfway comes first, because the others must wait for it.
 	var broken, outdated []Server
 	for _, s := range present {
-		switch u.found[s.Name].applied().Node {
+		switch u.found[s.Name].applied.Node {
 		case "":
 		case u.Wanted().Node:
 			u.finished(s)
@@ -69,16 +73,18 @@ func (u *update) run(ctx context.Context) error {
 	if err := u.oneByOne(ctx, slices.Concat(broken, added), u.start); err != nil {
 		return err
 	}
-	if len(outdated) > 0 && len(u.Servers) > 1 && 2*(len(present)-1) <= len(u.Servers) {
+	if len(outdated) > 0 && len(u.Servers) > 1 && !u.isQuorum(len(present)-1) {
 		return fmt.Errorf("cannot restart devctl on %s, because etcd would lose its quorum: bring back or replace %s; "+
-			"`devctl deploy` still works", names(outdated), names(leaving(present, u.Servers)))
+			"`devctl deploy` still works", names(outdated), names(away))
 	}
 	return u.oneByOne(ctx, outdated, u.upgrade)
 }
 
+func (u *update) isQuorum(count int) bool { return count > len(u.Servers)/2 }
+
 // prepare gives a server everything that interrupts nothing.
 func (u *update) prepare(ctx context.Context, s Server) error {
-	has, wanted := u.found[s.Name].applied(), u.Wanted()
+	has, wanted := u.found[s.Name].applied, u.Wanted()
 	if err := claim(ctx, u.StackID, s); err != nil {
 		return err
 	}
@@ -118,25 +124,40 @@ func (u *update) upgrade(ctx context.Context, s Server) error {
 // start installs the node's config, and waits until the node works.
 func (u *update) start(ctx context.Context, s Server) error {
 	u.log(s.Name + ": starting")
-	err := track(ctx, s, partNode, u.Wanted().Node, func() error {
-		if err := uploadDaemon(ctx, s, u.Daemon); err != nil {
-			return err
-		}
-		if err := installNode(ctx, u.Group, s, u.state.Formed); err != nil || u.Restoring {
-			return err
-		}
-		waiting, cancel := u.untilStop(ctx)
-		defer cancel()
-		if err := awaitUnits(waiting, s); err != nil {
-			return err
-		}
-		return u.pass(ctx, u.Joined, s)
-	})
-	if err == nil {
-		u.finished(s)
-		u.log(s.Name + ": ready")
+	if err := uploadDaemon(ctx, s, u.Daemon); err != nil {
+		return err
 	}
-	return err
+	if err := installNode(ctx, u.Group, s, u.state.Formed); err != nil {
+		return err
+	}
+	if err := u.awaitNode(ctx, s); err != nil {
+		return err
+	}
+	if err := note(ctx, s, partNode, u.Wanted().Node); err != nil {
+		return err
+	}
+	u.finished(s)
+	u.log(s.Name + ": ready")
+	return nil
+}
+
+// awaitNode waits until a node could take over from another one.
+func (u *update) awaitNode(ctx context.Context, s Server) error {
+	if u.Restoring {
+		return nil
+	}
+	ctx, cancel := u.untilStop(ctx)
+	defer cancel()
+	if err := awaitUnits(ctx, s); err != nil {
+		return err
+	}
+	if err := u.pass(ctx, u.Joined, s); err != nil {
+		return err
+	}
+	if isAdded := u.state.Formed && u.found[s.Name].applied.Node == ""; !isAdded {
+		return nil
+	}
+	return u.awaitImages(ctx, s)
 }
 
 func (u *update) finished(s Server) {
@@ -214,8 +235,8 @@ func (c *Cloud) Refresh(ctx context.Context, stackID string, last State) map[str
 		switch r := reports[s.Name]; {
 		case r.err != nil && last.Applied[s.Name] != "":
 			applied[s.Name] = last.Applied[s.Name]
-		case r.runs(stackID, s) && r.applied().Node != "":
-			applied[s.Name] = r.applied().String()
+		case r.runs(stackID, s) && r.applied.Node != "":
+			applied[s.Name] = r.applied.String()
 		}
 	}
 	return applied

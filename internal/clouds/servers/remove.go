@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/servers/install"
 )
 
@@ -33,7 +34,7 @@ func (c *Cloud) Sweep(ctx context.Context, stackID string, installed []Server) e
 	var strays []Server
 	for name, target := range c.Targets {
 		r := c.inspect(ctx, target)
-		s := Server{Identity: api.Identity{Name: name}, SSH: target, Machine: r.Get("MACHINE")}
+		s := Server{Identity: api.Identity{Name: name}, SSH: target, Machine: r.owner.machine}
 		if r.runs(stackID, s) && !slices.ContainsFunc(installed, s.is) {
 			strays = append(strays, s)
 		}
@@ -43,6 +44,17 @@ func (c *Cloud) Sweep(ctx context.Context, stackID string, installed []Server) e
 	})
 }
 
+// CheckGone returns an error if a stack still runs on servers that answer. Without its state, Destroy finds none.
+func (c *Cloud) CheckGone(ctx context.Context, servers []Server) error {
+	reports := c.inspectAll(ctx, servers)
+	running := lists.Filter(servers, func(s Server) bool { return reports[s.Name].owner.stack == s.Stack })
+	if len(running) == 0 {
+		return ctx.Err()
+	}
+	return fmt.Errorf("a stack named %q still runs on %s, with another state: use its devctl:state; if that is lost, "+
+		"`devctld uninstall` on each server deletes it with its data", running[0].Stack, names(running))
+}
+
 // retarget returns a server of the state with its SSH target in the spec.
 func (c *Cloud) retarget(s Server) Server {
 	s.SSH = cmp.Or(c.Targets[s.Name], s.SSH)
@@ -50,18 +62,22 @@ func (c *Cloud) retarget(s Server) Server {
 }
 
 // An installation may have stopped before it had the daemon.
-const uninstallScript = lock + `if [ -x ` + api.Daemon + ` ]; then ` + api.Daemon + ` uninstall; fi
+const uninstallScript = lock + `if [ -x ` + api.Daemon + ` ]; then ` + api.Daemon + ` uninstall --yes; fi
 rm -rf ` + install.Dir + ` ` + api.Daemon + `.new`
 
 // release uninstalls a node. It leaves a machine alone that has become something else.
 func (c *Cloud) release(ctx context.Context, stackID string, s Server, log func(string)) error {
 	switch r := c.inspect(ctx, s.SSH); {
 	case r.err != nil:
-		c.Warn("%s does not answer, so it keeps the data and keys of %s. If it comes back, run `devctld uninstall` on it.",
-			s.SSH, s.Name)
+		c.Warn("%s does not answer, so it keeps the data and keys of %s. If it comes back, run `devctld uninstall` on it. "+
+			"If others may get its disk, run `devctl ca rotate` and `devctl secrets rotate`.", s.SSH, s.Name)
 	case r.runs(stackID, s):
-		if _, err := s.Host().Script(ctx, nil, uninstallScript); err != nil {
+		kept, err := s.Host().Script(ctx, nil, uninstallScript)
+		if err != nil {
 			return fmt.Errorf("uninstall: %w", err)
+		}
+		if kept != "" {
+			c.Warn("%s: %s", s.SSH, kept)
 		}
 	}
 	log(s.Name + ": removed")

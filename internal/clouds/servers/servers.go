@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/clouds/servers/shell"
 )
 
@@ -42,12 +41,15 @@ func (a Applied) String() string { return a.Network + "/" + a.Images + "/" + a.N
 
 // Wanted returns what a server has if it is up to date.
 func (g Group) Wanted() Applied {
-	peers := lists.Map(g.Servers, func(s Server) []string { return []string{s.Name, s.Public, s.Machine} })
-	return Applied{Network: hash(g.Network, g.Key, peers), Images: hash(g.Images), Node: hash(g.Config, g.Secrets)}
+	network := []string{g.Network, g.Key}
+	for _, s := range g.Servers {
+		network = append(network, s.Name, s.Public, s.Machine)
+	}
+	return Applied{Network: hash(network...), Images: hash(g.Images...), Node: hash(g.Config, g.Secrets)}
 }
 
-func hash(parts ...any) string {
-	text, _ := json.Marshal(parts) // they are plain data
+func hash(parts ...string) string {
+	text, _ := json.Marshal(parts) // it keeps the parts apart, and cannot fail
 	return api.HashOf(string(text))[:12]
 }
 

@@ -15,6 +15,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/clouds/servers/install"
 	"devctl/internal/clouds/servers/shell"
+	"devctl/internal/image/depot"
 	"devctl/units"
 )
 
@@ -133,5 +134,23 @@ done`
 
 func awaitUnits(ctx context.Context, s Server) error {
 	_, err := s.Host().Script(ctx, nil, awaitScript, units.EtcdName, units.EtcdGateName, units.ControllerName, units.AgentName)
+	return err
+}
+
+const awaitImagesScript = `end=$(($(date +%s) + 3600))
+until [ -e "$1" ]; do
+	[ "$(date +%s)" -le $end ] || { echo "it has not copied the images of your services in an hour" >&2; exit 1; }
+	sleep 0.5
+done
+cat "$1"`
+
+// awaitImages waits until a new server has copied the images of services. It only warns of those that it could not get,
+// because the next deployment may be their repair.
+func (u *update) awaitImages(ctx context.Context, s Server) error {
+	u.log(s.Name + ": copying the images of your services")
+	failures, err := s.Host().Script(ctx, nil, awaitImagesScript, depot.Dir(api.DepotDir).ResultFile())
+	if err == nil && failures != "" {
+		u.Warn("%s still lacks images, and tries again: %s.", s.Name, failures)
+	}
 	return err
 }

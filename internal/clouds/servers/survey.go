@@ -38,10 +38,10 @@ func (c *Cloud) Survey(ctx context.Context, spec *stacks.Spec, stackID string, l
 		r := reports[s.Name]
 		before, _ := lists.Find(last.Installed, func(old Server) bool { return old.Name == s.Name })
 		machine, found := r.identify(spec, stackID, s, before)
-		if other := owners[r.Get("hardware")]; other != "" && r.err == nil && !r.Has("MACHINE") {
+		if other := owners[r.hardware]; other != "" && r.err == nil && r.owner.machine == "" {
 			found = []string{"is the same machine as " + other + ": list each server once"}
 		}
-		owners[r.Get("hardware")] = s.Name
+		owners[r.hardware] = s.Name
 		for _, problem := range found {
 			problems = append(problems, s.Name+": "+problem)
 		}
@@ -77,8 +77,8 @@ func (c *Cloud) checkLost(ctx context.Context, stackID string, gone []Server) er
 func (r report) identify(spec *stacks.Spec, stackID string, s, before Server) (machine string, problems []string) {
 	const wipe = "`devctld uninstall` on the server deletes that with its data"
 	// It is not random, so that a saved plan and a repeated update find the same one.
-	next := hash(r.Get("hardware"), s.Name, before.Machine)
-	machine = r.Get("MACHINE")
+	next := hash(r.hardware, s.Name, before.Machine)
+	machine = r.owner.machine
 	var problem string
 	switch {
 	case before.Address != "" && before.Address != s.Address:
@@ -89,12 +89,13 @@ func (r report) identify(spec *stacks.Spec, stackID string, s, before Server) (m
 		problem = r.err.Error()
 	case machine == "":
 		return next, r.clashes(spec)
-	case r.Get("STACK") != s.Stack:
-		problem = fmt.Sprintf("belongs to stack %q: destroy that stack; without its state, %s", r.Get("STACK"), wipe)
-	case r.Get("STACK_ID") != stackID:
-		problem = "runs a stack of this name with another state: use its devctl:state; if that is lost, " + wipe
-	case r.Get("NODE") != s.Name:
-		problem = "is " + r.Get("NODE") + " of this stack: a server keeps its name until you remove it"
+	case r.owner.stack != s.Stack:
+		problem = fmt.Sprintf("belongs to stack %q: destroy that stack; without its state, %s", r.owner.stack, wipe)
+	case r.owner.stackID != stackID:
+		problem = "runs a stack of this name with another state: use its devctl:state; if that is lost, " +
+			"run `devctl recover` on a new server first; " + wipe
+	case r.owner.node != s.Name:
+		problem = "is " + r.owner.node + " of this stack: a server keeps its name until you remove it"
 	case machine != before.Machine && machine != next:
 		problem = "still has the node from before its replacement: " + wipe
 	default:

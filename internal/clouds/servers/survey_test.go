@@ -73,7 +73,7 @@ func TestSurvey(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if test.second.Values == nil {
+			if test.second.system == "" {
 				test.second = installedAs(2)
 			}
 			c, last := &Cloud{Warn: t.Logf}, State{Installed: Of(spec), Formed: true}
@@ -98,5 +98,21 @@ func TestSurvey(t *testing.T) {
 				t.Errorf("error %v, replaced %v, away %v", err, replaced, away)
 			}
 		})
+	}
+}
+
+func TestCheckGone(t *testing.T) {
+	t.Parallel()
+	c := &Cloud{}
+	var all []Server
+	for i, r := range []report{plain(), {err: shell.ErrUnreachable}, installedAs(3, "STACK=blog"), installedAs(4)} {
+		all = append(all, numbered(i+1))
+		c.reports.Store(all[i].SSH, r)
+	}
+	if err := c.CheckGone(t.Context(), all[:3]); err != nil {
+		t.Error(err)
+	}
+	if err := c.CheckGone(t.Context(), all); !strings.Contains(fmt.Sprint(err), "still runs on main-4,") {
+		t.Errorf("with a server that runs the stack: %v", err)
 	}
 }

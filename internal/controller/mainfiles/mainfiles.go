@@ -3,6 +3,7 @@ package mainfiles
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -111,9 +112,9 @@ func (f Files) KeepImages(ctx context.Context, assigned func(context.Context) (a
 	retry := backoff.Backoff{Min: time.Second, Max: keepEvery}
 	for {
 		pause := keepEvery
-		if now, err := assigned(ctx); err != nil || now.Deployment == nil {
+		if now, err := assigned(ctx); err != nil {
 			pause = quorumLook
-		} else if err := f.depot(now.Live).Keep(ctx, needed(now)); err != nil {
+		} else if err := f.copyImages(ctx, now); err != nil {
 			pause = retry.Next()
 			f.Log.Warn("cannot copy all images to this node, retrying", "error", err)
 		}
@@ -121,6 +122,17 @@ func (f Files) KeepImages(ctx context.Context, assigned func(context.Context) (a
 			return err
 		}
 	}
+}
+
+// copyImages leaves its result for an update that waits for this node.
+func (f Files) copyImages(ctx context.Context, now api.Assigned) (err error) {
+	if now.Deployment != nil {
+		err = f.depot(now.Live).Keep(ctx, needed(now))
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return errors.Join(err, f.Images.NoteResult(err))
 }
 
 // needed returns the images of the stack's services, and devctl's own.

@@ -1,10 +1,13 @@
 package mainfiles_test
 
 import (
+	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -15,8 +18,10 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/mainfiles"
 	"devctl/internal/controller/server"
+	"devctl/internal/controller/store"
 	"devctl/internal/image/depot"
 	"devctl/internal/pki"
+	"devctl/test/poll"
 )
 
 func must(t *testing.T, err error) {
@@ -80,5 +85,25 @@ func TestFilesOfMainNodes(t *testing.T) {
 	must(t, place.Finish(ctx, info))
 	if all, err := disk.Backups.List(); len(all) != 1 {
 		t.Errorf("the disk has %v, %v", all, err)
+	}
+}
+
+func TestCopyingImagesLeavesAResult(t *testing.T) {
+	t.Parallel()
+	for _, deployment := range []*api.Deployment{nil, new(controllertest.Deployment(1, 0))} {
+		files := mainfiles.Files{Disk: mainfiles.Disk{Images: depot.Dir(t.TempDir())}}
+		files.Store = &store.Store{Log: slog.New(slog.DiscardHandler)}
+		assigned := func(context.Context) (api.Assigned, error) { return api.Assigned{Deployment: deployment}, nil }
+		ended := make(chan error)
+		go func() { ended <- files.KeepImages(t.Context(), assigned) }()
+		t.Cleanup(func() { <-ended })
+		var failures []byte
+		poll.Until(t, "there is a result", func() (err error) {
+			failures, err = os.ReadFile(files.Images.ResultFile())
+			return err
+		})
+		if lacksImages := deployment != nil; lacksImages != (len(failures) > 0) {
+			t.Errorf("the node lacks images: %v, and reports %q", lacksImages, failures)
+		}
 	}
 }

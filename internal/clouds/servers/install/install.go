@@ -49,15 +49,28 @@ type record struct {
 type Machine struct {
 	Root string
 	Run  func(ctx context.Context, argv ...string) error
+	// Output is Run for a command whose standard output matters.
+	Output func(ctx context.Context, argv ...string) (string, error)
 }
 
 // This is the machine on which the program runs.
-var This = Machine{Root: "/", Run: func(ctx context.Context, argv ...string) error {
-	if out, err := exec.CommandContext(ctx, argv[0], argv[1:]...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", strings.Join(argv, " "), err, bytes.TrimSpace(out))
+var This = Machine{Root: "/", Run: run, Output: output}
+
+func run(ctx context.Context, argv ...string) error {
+	_, err := output(ctx, argv...)
+	return err
+}
+
+func output(ctx context.Context, argv ...string) (string, error) {
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w: %s", strings.Join(argv, " "), err, bytes.TrimSpace(stderr.Bytes()))
 	}
-	return nil
-}}
+	return string(out), nil
+}
 
 // Install writes the files of a config, deletes those that only the last one had, and restarts the units that are
 // affected. It does not wait for them to start, because they may need other servers.

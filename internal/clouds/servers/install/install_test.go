@@ -117,14 +117,50 @@ func TestUninstallLeavesOtherFiles(t *testing.T) {
 	write(units.DeployedFile, `{"app-web-1.service": {"hash": "1"}}`)
 	write(unitFile("app-web-1.service"), "")
 	write(units.VolumeFolder("files")+"/one", "")
+	m.Output = podmanWith(first.etcd+" "+unnamedImage, "")
 	for range 2 {
-		must(t, m.Uninstall(t.Context()))
+		must(t, m.Uninstall(t.Context(), t.Output()))
 	}
 	if diff := cmp.Diff(before, list()); diff != "" {
 		t.Errorf("files (-before +after):\n%s", diff)
 	}
 	if !slices.Contains(*stopped, "app-web-1.service") {
 		t.Error("the service was not stopped")
+	}
+}
+
+// podmanWith returns a Machine.Output that lists these names.
+func podmanWith(images, containers string) func(context.Context, ...string) (string, error) {
+	return func(_ context.Context, argv ...string) (string, error) {
+		return map[string]string{"images": images, "ps": containers}[argv[1]], nil
+	}
+}
+
+func TestUninstallLeavesOtherContainers(t *testing.T) {
+	t.Parallel()
+	const own = "localhost/devctl/etcd:1 localhost/devctl-services/web:1"
+	for image, container := range map[string]string{"localhost/wiki:1": "", unnamedImage: "wiki"} {
+		var commands []string
+		m := Machine{Root: t.TempDir(), Output: podmanWith(own+" "+image, container)}
+		m.Run = func(_ context.Context, argv ...string) error {
+			if argv[0] != "systemctl" {
+				commands = append(commands, strings.Join(argv[1:], " "))
+			}
+			return nil
+		}
+		must(t, m.Install(t.Context(), Node, first.config(t)))
+		kept := append([]string{units.VolumeFolder("pages")}, podmanDatabases...)
+		for _, name := range kept {
+			must(t, os.MkdirAll(m.path(name), 0o755))
+		}
+		var said strings.Builder
+		must(t, m.Uninstall(t.Context(), &said))
+		if diff := cmp.Diff([]string{"-ec " + disconnect, "rmi --force --ignore " + own}, commands); diff != "" {
+			t.Errorf("commands (-want +got):\n%s", diff)
+		}
+		if gone := slices.DeleteFunc(kept, m.exists); len(gone) > 0 || !strings.Contains(said.String(), "wiki") {
+			t.Errorf("it has deleted %q, and says %q", gone, said.String())
+		}
 	}
 }
 

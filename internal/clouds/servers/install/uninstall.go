@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"slices"
 	"syscall"
@@ -14,16 +15,17 @@ import (
 
 // ownFolders contain only devctl's files and the stack's data.
 var ownFolders = []string{
-	"/etc/devctl", "/var/lib/devctl", "/var/lib/devctl-firewall", api.VolumesDir, "/run/devctl", units.NetworkDir,
+	"/etc/devctl", "/var/lib/devctl", "/var/lib/devctl-firewall", "/run/devctl", units.NetworkDir,
 }
 
 // Uninstall removes devctl's units, containers and files, with all data. Debian's packages stay.
-func (m Machine) Uninstall(ctx context.Context) error {
+// It tells the user about data that it must keep.
+func (m Machine) Uninstall(ctx context.Context, user io.Writer) error {
 	r, err := m.readRecord(Node)
 	if err != nil {
 		return err
 	}
-	if err := m.stopAll(ctx, r); err != nil {
+	if err := m.stopAll(ctx, r, user); err != nil {
 		return err
 	}
 	network, err := m.readRecord(Network)
@@ -45,7 +47,7 @@ func (m Machine) Uninstall(ctx context.Context) error {
 	return m.remove(api.Daemon, Dir)
 }
 
-func (m Machine) stopAll(ctx context.Context, r record) error {
+func (m Machine) stopAll(ctx context.Context, r record, user io.Writer) error {
 	if len(r.Units) == 0 {
 		return nil
 	}
@@ -59,21 +61,17 @@ func (m Machine) stopAll(ctx context.Context, r record) error {
 	if err := errors.Join(m.retire(ctx, deployed), m.retire(ctx, r.Units)); err != nil {
 		return err
 	}
-	if err := m.Run(ctx, units.Podman, "rmi", "--all", "--force"); err != nil { // with their containers
-		return err
-	}
 	if err := m.Run(ctx, "sh", "-ec", disconnect); err != nil {
 		return err
 	}
-	return m.remove(podmanDatabases...)
+	return m.clearPodman(ctx, user)
 }
 
 // disconnect removes what the network between services leaves in the kernel until the next boot.
 const disconnect = `
-nft list tables | grep -E ' (devctl|devctl_network|drain|leave|netavark)$' | while read -r table; do nft delete $table; done
-for link in devctl0 podman0; do [ ! -e /sys/class/net/$link ] || ip link delete $link; done
-ip route flush table all root ` + units.ServiceNetwork + `
-ip route flush table all root ` + units.ContainerNetwork
+nft list tables | grep -E ' devctl(_network|_leave)?$' | while read -r table; do nft delete $table; done
+[ ! -e /sys/class/net/devctl0 ] || ip link delete devctl0
+ip route flush table all root ` + units.ServiceNetwork
 
 // retire stops and deletes those of the units that exist.
 func (m Machine) retire(ctx context.Context, names []string) error {

@@ -87,9 +87,9 @@ func leave(ctx context.Context, c kind.Call) error {
 	if err != nil || len(ports) == 0 || crashed() {
 		return err
 	}
-	rules := fmt.Sprintf("table inet leave { set ports { type inet_service; timeout %s; elements = { %s }; }; chain input { type filter hook input priority 0; "+
+	rules := fmt.Sprintf("table inet devctl_leave { set ports { type inet_service; timeout %s; elements = { %s }; }; chain input { type filter hook input priority 0; "+
 		"ip daddr != { %s, %s } tcp dport @ports %s drop; }; }", 2*drainTime, strings.Join(ports, ", "), n.Address, units.ServiceNetwork, newConnection)
-	if _, err := c.Output(ctx, "nft", "table inet leave; delete table inet leave; "+rules); err != nil {
+	if _, err := c.Output(ctx, "nft", "table inet devctl_leave; delete table inet devctl_leave; "+rules); err != nil {
 		return err
 	}
 	// After a reload, HAProxy closes each HTTP connection when it is between two requests.

@@ -1,0 +1,85 @@
+package servers
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"devctl/internal/clouds/servers/shell"
+	"devctl/stacks"
+)
+
+// report is what a server says about itself.
+type report struct {
+	asked, answered time.Time
+	err             error
+
+	owner   owner // zero without devctl
+	applied Applied
+
+	system, processor string
+	hardware          string // differs between machines
+	clock             time.Time
+	memory, freeDisk  stacks.Size
+
+	hasSystemd, hasUFW, hasContainers bool
+
+	rivals        []string // units that change the firewall
+	droppingTable string   // of nftables
+	leftovers     []string // files that devctl would overwrite
+	routes        []string
+	listeners     []string // lines of ss
+	packaged      []string // the processes among them that Debian's packages have started
+}
+
+// owner is the content of install.OwnerFile.
+type owner struct{ stack, stackID, node, machine string }
+
+// Parts of Applied, as a server records them.
+const (
+	partNetwork = "network"
+	partImages  = "images"
+	partNode    = "node"
+)
+
+// parseReport reads the output of inspectScript.
+func parseReport(text string) report {
+	first, all := map[string]string{}, map[string][]string{}
+	for line := range strings.Lines(text) {
+		key, value, _ := strings.Cut(line, "=")
+		all[key] = append(all[key], strings.TrimSpace(value))
+		first[key] = all[key][0]
+	}
+	number := func(key string) int64 {
+		n, _ := strconv.ParseInt(first[key], 10, 64) // 0 fails all checks
+		return n
+	}
+	return report{
+		owner:         owner{first["STACK"], first["STACK_ID"], first["NODE"], first["MACHINE"]},
+		applied:       Applied{Network: first[partNetwork], Images: first[partImages], Node: first[partNode]},
+		system:        first["system"],
+		processor:     first["processor"],
+		hardware:      first["hardware"],
+		clock:         time.Unix(number("time"), 0),
+		memory:        stacks.Size(number("memory")) * stacks.KiB,
+		freeDisk:      stacks.Size(number("disk")) * stacks.KiB,
+		hasSystemd:    slices.Contains(all["has"], "systemd"),
+		hasUFW:        slices.Contains(all["has"], "ufw"),
+		hasContainers: slices.Contains(all["has"], "containers"),
+		rivals:        all["rival"],
+		droppingTable: first["drops"],
+		leftovers:     all["leftover"],
+		routes:        all["route"],
+		listeners:     all["listener"],
+		packaged:      all["packaged"],
+	}
+}
+
+func (r report) away() bool { return errors.Is(r.err, shell.ErrUnreachable) }
+
+// runs reports whether the machine has this installation.
+func (r report) runs(stackID string, s Server) bool {
+	return r.owner.stackID == stackID && r.owner.node == s.Name && r.owner.machine == s.Machine
+}
