@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -36,8 +37,10 @@ const ForwardProtocol = "tcp"
 
 // ForwardRequest is the query of GET /v1/forward.
 type ForwardRequest struct {
-	Name string // of a service or an instance; for an agent, of the instance's unit
-	Port int    // in the container
+	// Name is that of a service or an instance; for an agent, of the instance's unit. On your own servers, ""
+	// stands for the databases at the endpoint.
+	Name string
+	Port int // in the container, or at the endpoint
 }
 
 // Query returns the request as the query of a URL.
@@ -59,5 +62,5 @@ func ParseForwardRequest(r *http.Request) (ForwardRequest, error) {
 // CloseWrite.
 func (c *Client) Forward(ctx context.Context, to ForwardRequest) (io.ReadWriteCloser, error) {
 	conn, err := c.upgrade(ctx, http.MethodGet, PathForward+"?"+to.Query(), ForwardProtocol, nil)
-	return conn, wrap(fmt.Sprintf("connect to port %d of %s", to.Port, to.Name), err)
+	return conn, wrap(fmt.Sprintf("connect to port %d of %s", to.Port, cmp.Or(to.Name, "the endpoint")), err)
 }

@@ -47,12 +47,6 @@ func (s *Spec) orAnywhere(cidrs []string) []string {
 	return distinct(cidrs)
 }
 
-// Closes reports whether the firewall of servers admits no client to the ports with this key of portCidrs.
-func (s *Spec) Closes(key string) bool {
-	cidrs, _ := s.clients(key)
-	return len(s.Servers) > 0 && len(cidrs) == 0
-}
-
 // ServerNetwork returns the private network and the firewall of the user's own servers, as JSON. Call Publish first.
 func (s *Spec) ServerNetwork() string {
 	n := hostnet.Network{

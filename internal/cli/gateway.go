@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
+	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
@@ -24,8 +26,7 @@ var benchmarking = netip.MustParsePrefix("198.18.0.0/15")
 // openGateway implements Connector.Gateway.
 func openGateway(ctx context.Context, d *session.Session, out *stacks.Outputs) (session.Gateway, error) {
 	if len(out.Addresses) > 0 { // the user's own servers need no gateway, and stand in for each other
-		dial.SetServers(dial.Servers{Addresses: out.Addresses, OwnPort: fmt.Sprint(api.ControllerPort)})
-		return nil, nil
+		return nil, routeToServers(out)
 	}
 	endpoint, _ := netip.ParseAddr(out.Endpoint.Address)
 	onCloud := out.EndpointID != "" || len(out.Nodes) > 0
@@ -46,6 +47,24 @@ func openGateway(ctx context.Context, d *session.Session, out *stacks.Outputs) (
 		d.Warnf("%s. Start Docker if the stack runs on this machine.", err)
 	}
 	return nil, nil
+}
+
+// routeToServers lets the controllers relay connections to databases, whose ports are closed by default.
+func routeToServers(out *stacks.Outputs) error {
+	servers := dial.Servers{Addresses: out.Addresses, OwnPort: fmt.Sprint(api.ControllerPort), Closed: kinds.IsDatabasePort}
+	for _, controller := range out.Controllers {
+		one := *out
+		one.Controllers = []string{controller} // a client for all would wait for a lost one
+		client, err := one.Client()
+		if err != nil {
+			return err
+		}
+		servers.Relays = append(servers.Relays, func(ctx context.Context, port int) (io.ReadWriteCloser, error) {
+			return client.Forward(ctx, api.ForwardRequest{Port: port})
+		})
+	}
+	dial.SetServers(servers)
+	return nil
 }
 
 // readSupervisor returns the program of a local stack's supervisor, backup store and gateway.

@@ -62,6 +62,13 @@ func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(
 // Lacks returns what a service waits for before it serves all its data, or "".
 func Lacks(st api.Status) string { return rediscluster.Lacks(st) }
 
+// IsDatabasePort reports whether the endpoint keeps a port for a Redis server or a PostgreSQL server.
+func IsDatabasePort(port int) bool {
+	ofRedis := port >= api.FirstServerPort && port <= api.LastServerPort
+	ofPostgres := port >= api.FirstPostgresPort && port <= api.LastPostgresPort
+	return ofRedis || ofPostgres
+}
+
 // Reserves returns the bytes of memory that an assignment takes before services get any.
 func Reserves(d *api.Deployment, a api.Assignment) int64 { return rediscluster.Reserves(d, a) }
 

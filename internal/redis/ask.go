@@ -47,7 +47,8 @@ func askMember(ctx context.Context, address string, creds Credentials, encryptio
 	if encryption != nil { // through the endpoint, so there is no other address to try
 		conn, err = dial.TLS(ctx, address, encryption)
 	} else {
-		conn, err = dial.Timeout(ctx, address, answerTimeout)
+		const connectTimeout = 5 * answerTimeout // a relay takes several round trips
+		conn, err = dial.Timeout(ctx, address, connectTimeout)
 	}
 	if err != nil {
 		return nil, err

@@ -11,7 +11,6 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/test/program"
-	"devctl/test/rehearsal/network"
 	"devctl/units"
 )
 
@@ -73,12 +72,7 @@ func (s *shop) install() {
 	s.must("preview", "--detailed-exitcode")
 }
 
-// databasesForUser are the portCidrs that `redis send` and the probes of verify and chaos need.
-var databasesForUser = map[string][]string{"redisServers": {network.Admin + "/32"}, "postgres": {network.Admin + "/32"}}
-
-func (s *shop) admitUser() {
-	s.set("endpoint", map[string]any{"portCidrs": databasesForUser})
-	s.must("up")
+func (s *shop) writeKey() {
 	s.Devctl("-s", "prod", "redis", "send", "--to", "cache", "SET", "key", value)
 	s.checkData()
 }
@@ -145,6 +139,12 @@ func (s *shop) upgrade() {
 	}
 }
 
+func (s *shop) verify() {
+	if report := s.must("verify"); !strings.Contains(report, "created a Redis server") {
+		s.T.Error("verify has not tried a Redis server")
+	}
+}
+
 func (s *shop) destroy() {
 	s.must("destroy")
 	for _, server := range s.nodes {
@@ -158,7 +158,7 @@ func (s *shop) recoverElsewhere() {
 	clear(s.nodes)
 	s.nodes["main-1"] = server
 	s.listServers()
-	s.set("endpoint", map[string]any{"portCidrs": databasesForUser})
+	s.set("endpoint", nil)
 	s.Net.Resolve(shopHost, server.IPv4)
 	s.issuer.Resolve(s.T, server.IPv4)
 	s.must("recover")

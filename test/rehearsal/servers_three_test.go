@@ -79,7 +79,7 @@ func (s *shop) moveAddress() {
 	address, _ := network.OnLAN(50)
 	s.managesDNS = false
 	s.set("dns", nil)
-	s.set("endpoint", map[string]any{"address": address, "portCidrs": databasesForUser})
+	s.set("endpoint", map[string]any{"address": address})
 	s.Net.Resolve(shopHost, address)
 	s.must("up")
 	s.checkOrders(address)

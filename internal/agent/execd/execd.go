@@ -53,7 +53,7 @@ func Handler() http.Handler {
 			return
 		}
 		defer unit.Close()
-		if controller, err := execstream.Upgrade(w); err == nil {
+		if controller, err := execstream.Upgrade(w, api.ExecProtocol); err == nil {
 			duplex.Join(r.Context(), controller, unit)
 		}
 	})

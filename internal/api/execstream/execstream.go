@@ -10,8 +10,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-
-	"devctl/api"
 )
 
 // Type is the type of a message.
@@ -114,10 +112,10 @@ func (w writer) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// Upgrade switches the connection of a request to this protocol. Clients send nothing before the answer.
-func Upgrade(w http.ResponseWriter) (net.Conn, error) {
+// Upgrade switches the connection of a request to a protocol. Clients send nothing before the answer.
+func Upgrade(w http.ResponseWriter, protocol string) (net.Conn, error) {
 	w.Header().Set("Connection", "Upgrade")
-	w.Header().Set("Upgrade", api.ExecProtocol)
+	w.Header().Set("Upgrade", protocol)
 	answer := http.Response{StatusCode: http.StatusSwitchingProtocols, ProtoMajor: 1, ProtoMinor: 1, Header: w.Header()}
 	// Take the connection first. Until then the server reads it too, and could take the client's first byte.
 	conn, _, err := http.NewResponseController(w).Hijack()

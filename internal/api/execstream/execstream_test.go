@@ -25,7 +25,7 @@ func TestUpgradeAnswersAfterItHasTheConnection(t *testing.T) {
 	client, server := net.Pipe()
 	go func() {
 		defer server.Close()
-		_, _ = Upgrade(hijackable{httptest.NewRecorder(), server})
+		_, _ = Upgrade(hijackable{httptest.NewRecorder(), server}, api.ExecProtocol)
 	}()
 	resp, err := http.ReadResponse(bufio.NewReader(client), nil)
 	if err != nil || resp.StatusCode != http.StatusSwitchingProtocols || resp.Header.Get("Upgrade") != api.ExecProtocol {

@@ -19,8 +19,8 @@ func Context(ctx context.Context, network, address string) (net.Conn, error) {
 	if route, found := routeTo(target.Addr()); found {
 		return Through(ctx, route.Tunnel, route.Token, target)
 	}
-	if targets := alternatives(address); len(targets) > 1 {
-		return fastest(ctx, network, targets)
+	if ways := waysTo(network, target); len(ways) > 0 {
+		return fastest(ctx, ways)
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)
 }

@@ -43,7 +43,7 @@ func (h Agents) postExec(w http.ResponseWriter, r *http.Request, req api.ExecReq
 	}
 	// Viewers read this log, and the arguments may have secrets.
 	h.Log.Info("running a command", "user", user, "action", req.Action, "node", req.Node, "unit", req.Unit)
-	if client, err := execstream.Upgrade(w); err == nil {
+	if client, err := execstream.Upgrade(w, api.ExecProtocol); err == nil {
 		duplex.Join(r.Context(), client, agent)
 	}
 	return nil
@@ -110,6 +110,9 @@ func (h Agents) getForward(w http.ResponseWriter, r *http.Request) error {
 	req, err := api.ParseForwardRequest(r)
 	if err != nil {
 		return err
+	}
+	if req.Name == "" {
+		return h.forwardToDatabase(w, r, req.Port)
 	}
 	s, err := h.Read(r.Context())
 	if err != nil {

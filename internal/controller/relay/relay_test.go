@@ -60,3 +60,20 @@ func TestCommandsOfOperators(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyDatabasesNeedNoName(t *testing.T) {
+	t.Parallel()
+	d := &api.Deployment{Endpoint: api.EndpointSpec{Address: "10.213.0.10"}}
+	if got, err := databaseAt(d, api.FirstServerPort); err == nil {
+		t.Errorf("a stack without servers forwards to %s", got)
+	}
+	d.Endpoint.Servers = map[string]string{"main-1": "203.0.113.1"}
+	for port, want := range map[int]string{
+		30000: "10.213.0.10:30000", 32000: "10.213.0.10:32000",
+		22: "", api.EtcdClientPort: "", api.FirstServerPort - 1: "", api.LastPostgresPort + 1: "",
+	} {
+		if got, err := databaseAt(d, port); got != want || (err != nil) != (want == "") {
+			t.Errorf("port %d: got %q, %v, want %q", port, got, err, want)
+		}
+	}
+}

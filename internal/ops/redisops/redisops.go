@@ -40,10 +40,6 @@ func Apply(ctx context.Context, s ops.Stack, action string, change Change, req a
 		}
 		if now.State == api.ServerRunning && (now.Problem == "" || len(now.Awaits) > 0) { // its replicas run too
 			_, err := redis.Ask(limited, address, login, out.ClientTLS(now.TLS), "PING")
-			if len(out.Addresses) > 0 && dropped(err) && limited.Err() == nil { // servers close the port by default
-				s.Say("Port %d does not answer this machine: devctl:endpoint.portCidrs.redisServers opens it.", now.Port)
-				err = nil
-			}
 			if err == nil {
 				s.Show.Done("Redis server " + wanted.Name + " is ready")
 				s.WarnOfCopies(now.Name, now.Awaits, ops.LacksCopies)
@@ -67,12 +63,6 @@ func Apply(ctx context.Context, s ops.Stack, action string, change Change, req a
 			return now, ops.WithNext(err, "it starts as soon as it can: %s", "redis show "+wanted.Name)
 		}
 	}
-}
-
-// dropped reports whether a connection failed as it does at a firewall.
-func dropped(err error) bool {
-	failure, is := errors.AsType[*net.OpError](err)
-	return is && failure.Op == "dial" && failure.Timeout()
 }
 
 // Delete deletes a Redis server. It waits until the data is gone from the nodes that respond.

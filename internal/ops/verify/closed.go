@@ -22,7 +22,7 @@ func (t Trial) mayExclude(key string) bool {
 	if len(admins) == 0 {
 		admins = t.Spec.APIRanges()
 	}
-	return t.Spec.Closes(key) || limited && slices.ContainsFunc(admins, func(admin string) bool {
+	return limited && slices.ContainsFunc(admins, func(admin string) bool {
 		return !slices.ContainsFunc(clients, func(client string) bool {
 			a, c := netip.MustParsePrefix(admin), netip.MustParsePrefix(client)
 			return c.Bits() <= a.Bits() && c.Contains(a.Addr())

@@ -120,6 +120,9 @@ func (t Trial) server(ctx context.Context) (_ string, err error) {
 
 // serversClosed reports whether the ports of Redis servers are closed to this machine on purpose.
 func (t Trial) serversClosed(ctx context.Context) bool {
+	if len(t.Spec.Servers) > 0 { // the controllers relay
+		return false
+	}
 	return t.mayExclude(serversKey) && errors.Is(t.reach(ctx, serversKey, api.FirstServerPort), errClosed)
 }
 
