@@ -150,14 +150,15 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 			spec.Build = cmp.Or(last, &stacks.Outputs{}).Build
 		}
 		bundles.Images = work.Images.Refs()
+		shipped := os.DirFS(filepath.Join(host.NodeDir(host.BinDir(d.Getenv), spec.Provider), "images"))
 		bundles.Save = func(ctx context.Context, image string, w io.Writer, log func(string)) error {
-			shipped := os.DirFS(filepath.Join(host.NodeDir(host.BinDir(d.Getenv), spec.Provider), "images"))
 			if found, err := bundle.CopyShipped(shipped, image, w); err != nil || found {
 				return err
 			}
 			return cloud.SaveService(ctx, work.Images, image, w, log)
 		}
-		own.Images = sendImages(bundles)
+		sender := newSender(dir, shipped, cloud.Engine, work.Images)
+		own.Images = sendImages(sender)
 		if err = stackstate.CompleteSpec(ctx, func() (*engine.Stack, error) { return d.Engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
 			return nil, err
 		}

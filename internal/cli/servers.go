@@ -2,15 +2,19 @@ package cli
 
 import (
 	"context"
+	"io/fs"
 	"path/filepath"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/servers"
 	"devctl/internal/clouds/servers/serversdriver"
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/depot"
+	"devctl/internal/image/docker"
+	"devctl/internal/image/layers"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
@@ -38,9 +42,20 @@ func survey(ctx context.Context, own *servers.Cloud, spec *stacks.Spec, state st
 	return own.Survey(ctx, spec, saved.Id, serversdriver.StateIn(saved.Resources))
 }
 
+// newSender takes devctl's images from those that it was installed with, or else from Docker. dir is for its cache.
+func newSender(dir string, shipped fs.FS, builder *docker.Engine, set *images.Set) *depot.Sender {
+	save := func(ctx context.Context, refs []string, into *layers.Archive, log func(string)) error {
+		others, err := bundle.AddShipped(shipped, refs, into)
+		if err != nil || len(others) == 0 {
+			return err
+		}
+		return builder.SaveServices(ctx, set, others, into, log)
+	}
+	return &depot.Sender{Cache: depot.Dir(filepath.Join(dir, "depot")), To: api.DepotDir, Save: save}
+}
+
 // sendImages returns servers.Cloud.Images.
-func sendImages(bundles *bundle.Store) func(context.Context, servers.Server, []string, func(string)) error {
-	sender := &depot.Sender{Cache: depot.Dir(filepath.Join(bundles.Dir, "depot")), To: api.DepotDir, Save: bundles.Save}
+func sendImages(sender *depot.Sender) func(context.Context, servers.Server, []string, func(string)) error {
 	return func(ctx context.Context, s servers.Server, refs []string, log func(string)) error {
 		return sender.Send(ctx, s.Host().Run, refs, func(line string) { log(s.Name + ": " + line) })
 	}

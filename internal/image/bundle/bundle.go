@@ -26,6 +26,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/image/layers"
 )
 
@@ -66,7 +67,7 @@ type Store struct {
 // Upload uploads the bundle of an image to its bucket. It keeps an existing bundle, because the same name means the
 // same content.
 func (s *Store) Upload(ctx context.Context, at Location, image string, log func(string)) error {
-	if found, err := s.keep(ctx, at, log); err != nil || found {
+	if found, err := s.keep(ctx, at); err != nil || found {
 		return err
 	}
 	if !slices.Contains(s.Images, image) {
@@ -81,7 +82,8 @@ func (s *Store) Upload(ctx context.Context, at Location, image string, log func(
 		return fmt.Errorf("read image bundle of %s: %w", image, err)
 	}
 	defer func() { _ = archive.Close() }()
-	if err := s.put(ctx, at, archive, log); err != nil {
+	named := func(line string) { log("image of " + layers.Title(image) + ": " + line) }
+	if err := s.put(ctx, at, archive, named); err != nil {
 		return fmt.Errorf("upload image bundle to %s: %w; `devctl up` continues with the archive in %s", at, err, file)
 	}
 	if err := os.RemoveAll(file); err != nil { // the update of another stack may have removed it
@@ -120,7 +122,7 @@ func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log f
 	if err != nil {
 		return err
 	}
-	log(fmt.Sprintf("image bundle: uploading %d MiB to %s", size>>20, at))
+	log("uploading " + bytesize.Rounded(size))
 	ctx, cancel := context.WithTimeout(ctx, uploadTimeout*time.Duration(1+size>>30))
 	defer cancel()
 	sum := hex.EncodeToString(hash.Sum(nil))
@@ -129,7 +131,7 @@ func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log f
 	if facts.Of(at.Platform).Anonymous && strings.HasPrefix(at.Key, api.BucketImages+"/") {
 		header.Set("X-Amz-Acl", "public-read")
 	}
-	archive = layers.NewMeter("image bundle: uploading", size, log).Reading(archive)
+	archive = layers.NewMeter("uploading", size, log).Reading(archive)
 	return client.Put(ctx, at.url(), header, io.NewSectionReader(archive, 0, size), size, sum)
 }
 

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,6 +39,7 @@ type buckets struct {
 	url    string
 	refuse string // method whose requests fail
 	put    http.Header
+	puts   int
 }
 
 func serve(t *testing.T, options ...s3mem.Option) *buckets {
@@ -54,6 +56,7 @@ func serve(t *testing.T, options ...s3mem.Option) *buckets {
 		}
 		if r.Method == http.MethodPut {
 			b.put = r.Header.Clone()
+			b.puts++
 		}
 		fake.ServeHTTP(w, r)
 	}))
@@ -154,7 +157,7 @@ func TestUploadOnce(t *testing.T) {
 	if found, err := s.Exists(t.Context(), where); err != nil || !found {
 		t.Errorf("Exists after = %v, %v", found, err)
 	}
-	if *saved != 1 || len(told) != 1 || !strings.Contains(told[0], "uploading 0 MiB to machines/images/"+name) {
+	if *saved != 1 || len(told) != 1 || !regexp.MustCompile(`^image of redis: uploading [1-9]\d* KiB$`).MatchString(told[0]) {
 		t.Errorf("made %d archives and told %q, want one of each", *saved, told)
 	}
 	if files := left(t, s); len(files) != 0 {

@@ -18,7 +18,7 @@ import (
 // UploadLayers is Upload for nodes that can read a layers.Index. It only uploads the layers that the bucket does not have. The
 // index comes last, so nodes never see an incomplete image.
 func (s *Store) UploadLayers(ctx context.Context, at Location, image string, log func(string)) error {
-	if found, err := s.keep(ctx, at, log); err != nil || found {
+	if found, err := s.keep(ctx, at); err != nil || found {
 		return err
 	}
 	archive, err := layers.Split(func(w io.Writer) error { return s.Save(ctx, image, w, log) })
@@ -26,7 +26,14 @@ func (s *Store) UploadLayers(ctx context.Context, at Location, image string, log
 		return fmt.Errorf("create image bundle of %s: %w", image, err)
 	}
 	defer archive.Close()
-	for _, digest := range archive.Images[0].Layers {
+	named := func(line string) { log("image of " + layers.Title(image) + ": " + line) }
+	return s.UploadFrom(ctx, at, archive, archive.Images[0], named)
+}
+
+// UploadFrom is UploadLayers for an image in an archive.
+func (s *Store) UploadFrom(ctx context.Context, at Location, archive *layers.Archive, image layers.Image,
+	log func(string)) error {
+	for _, digest := range image.Layers {
 		found, err := s.Exists(ctx, at.layer(digest))
 		if err == nil && !found {
 			err = s.putCompressed(ctx, at.layer(digest), archive.Layer(digest), log)
@@ -35,7 +42,7 @@ func (s *Store) UploadLayers(ctx context.Context, at Location, image string, log
 			return err
 		}
 	}
-	return s.putIndex(ctx, at, archive.Images[0], log)
+	return s.putIndex(ctx, at, image)
 }
 
 // layer returns the location of a layer of the image at l.
@@ -45,7 +52,7 @@ func (l Location) layer(digest string) Location {
 }
 
 // keep reports whether the bundle is in its bucket. If it is an index with the signatures of an old access key, keep renews them.
-func (s *Store) keep(ctx context.Context, at Location, log func(string)) (bool, error) {
+func (s *Store) keep(ctx context.Context, at Location) (bool, error) {
 	if found, err := s.Exists(ctx, at); !found || s.Sign == nil {
 		return found, err
 	}
@@ -56,7 +63,7 @@ func (s *Store) keep(ctx context.Context, at Location, log func(string)) (bool, 
 	if index == nil || maps.Equal(index.Queries, s.queries(at, index.Image)) {
 		return true, nil
 	}
-	return true, s.putIndex(ctx, at, index.Image, log)
+	return true, s.putIndex(ctx, at, index.Image)
 }
 
 func (s *Store) queries(at Location, image layers.Image) map[string]string {
@@ -70,9 +77,9 @@ func (s *Store) queries(at Location, image layers.Image) map[string]string {
 	return out
 }
 
-func (s *Store) putIndex(ctx context.Context, at Location, image layers.Image, log func(string)) error {
+func (s *Store) putIndex(ctx context.Context, at Location, image layers.Image) error {
 	text, _ := json.Marshal(layers.Index{Image: image, Queries: s.queries(at, image)}) // it is plain data
-	return s.putCompressed(ctx, at, bytes.NewReader(text), log)
+	return s.putCompressed(ctx, at, bytes.NewReader(text), func(string) {})
 }
 
 func (s *Store) putCompressed(ctx context.Context, at Location, content io.Reader, log func(string)) error {

@@ -40,10 +40,10 @@ func TestUploadLayers(t *testing.T) {
 		key     string
 		uploads int
 	}{{"old", 2}, {"old", 0}, {"new", 1}} {
-		before := uploads
+		before := b.puts
 		s.Sign = func(object string) string { return step.key + object }
-		if err := s.UploadLayers(t.Context(), at, image, log); err != nil || uploads-before != step.uploads {
-			t.Fatalf("%+v: %d uploads: %v", step, uploads-before, err)
+		if err := s.UploadLayers(t.Context(), at, image, log); err != nil || b.puts-before != step.uploads {
+			t.Fatalf("%+v: %d uploads: %v", step, b.puts-before, err)
 		}
 		index, err := layers.ReadIndex(bytes.NewReader(unpacked(t, b.content(t, at.Key))))
 		if err != nil || index.Queries[second] != step.key+"services/"+layers.Object(second) {

@@ -55,6 +55,28 @@ func CopyShipped(folder fs.FS, image string, w io.Writer) (found bool, err error
 	return true, archive.Close()
 }
 
+// AddShipped adds the shipped ones of some images to an archive, and returns the others.
+func AddShipped(folder fs.FS, images []string, into *layers.Archive) (others []string, _ error) {
+	all, err := Shipped(folder)
+	if err != nil {
+		return nil, err
+	}
+	for _, image := range images {
+		if !slices.ContainsFunc(all, func(m layers.Manifest) bool { return slices.Contains(m.RepoTags, image) }) {
+			others = append(others, image)
+			continue
+		}
+		err := into.Add(func(w io.Writer) error {
+			_, err := CopyShipped(folder, image, w)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return others, nil
+}
+
 func copyFile(archive *tar.Writer, folder fs.FS, name string) error {
 	file, err := folder.Open(name)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -152,7 +153,13 @@ func TestOldImagesGo(t *testing.T) {
 
 func TestSend(t *testing.T) {
 	t.Parallel()
-	s := depot.Sender{Cache: depot.Dir(t.TempDir()), To: depot.Dir(t.TempDir() + "/a depot"), Save: save}
+	s := depot.Sender{Cache: depot.Dir(t.TempDir()), To: depot.Dir(t.TempDir() + "/a depot")}
+	s.Save = func(ctx context.Context, images []string, into *layers.Archive, _ func(string)) error {
+		for _, image := range slices.Backward(images) { // Docker keeps no order
+			must(t, into.Add(func(w io.Writer) error { return save(ctx, image, w, quiet) }))
+		}
+		return nil
+	}
 	send := func(limit int64) (sentFiles int, err error) {
 		var sent bytes.Buffer
 		run := func(ctx context.Context, stdin io.Reader, stdout io.Writer, argv ...string) error {

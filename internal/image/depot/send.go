@@ -2,6 +2,7 @@ package depot
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"sync"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/layers"
 )
@@ -23,8 +25,8 @@ type Sender struct {
 	Cache Dir
 	// To is on the servers.
 	To Dir
-	// Save is as in a bundle.Store.
-	Save func(ctx context.Context, image string, w io.Writer, log func(string)) error
+	// Save adds images to an archive. It builds what is missing.
+	Save func(ctx context.Context, images []string, into *layers.Archive, log func(string)) error
 
 	packing sync.Mutex
 }
@@ -42,12 +44,16 @@ for key; do mkdir -p "${key%/*}"; sync "$new/$key"; mv "$new/$key" "$key"; done`
 
 // Send sends the layers that a server lacks. After an interruption, it continues with the same image.
 func (s *Sender) Send(ctx context.Context, run Run, images []string, log func(string)) error {
+	if err := s.Pack(ctx, images, log); err != nil {
+		return fmt.Errorf("pack devctl's images: %w", err)
+	}
 	parts := make([][]string, len(images))
 	for i, image := range images {
-		var err error
-		if parts[i], err = s.pack(ctx, image, log); err != nil {
+		keys, err := s.Cache.layersOf(indexKey(image))
+		if err != nil {
 			return err
 		}
+		parts[i] = append(keys, indexKey(image))
 	}
 	var answer strings.Builder
 	if err := run(ctx, nil, &answer, s.command(listMissing, slices.Concat(parts...))...); err != nil {
@@ -75,30 +81,47 @@ func (s *Sender) command(script string, keys []string) []string {
 	return append([]string{"sh", "-euc", script, "images", string(s.To)}, keys...)
 }
 
-// pack puts an image into the cache. It returns the keys of its layers, and then that of its index.
-func (s *Sender) pack(ctx context.Context, image string, log func(string)) ([]string, error) {
+// Pack puts images into the cache. It needs no server, so it can run long before Send.
+func (s *Sender) Pack(ctx context.Context, images []string, log func(string)) error {
 	s.packing.Lock()
 	defer s.packing.Unlock()
-	bundles := bundle.Store{
+	missing := lists.Filter(images, func(image string) bool {
+		found, _ := s.Cache.Exists(ctx, indexKey(image)) // writing reports a broken cache
+		return !found
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	log("packing devctl's images on this machine: " + strings.Join(lists.Map(missing, layers.Title), ", "))
+	archive, err := layers.NewArchive()
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	if err := s.Save(ctx, missing, archive, log); err != nil {
+		return err
+	}
+	cache := bundle.Store{
 		Buckets: func(context.Context, api.Platform, string) (bundle.Client, error) { return s.Cache, nil },
-		Save: func(ctx context.Context, image string, w io.Writer, _ func(string)) error {
-			log("packing image " + image)
-			return s.Save(ctx, image, w, log)
-		},
 	}
-	index := indexKey(image)
-	if err := bundles.UploadLayers(ctx, bundle.Location{Key: index}, image, func(string) {}); err != nil {
-		return nil, err
+	for _, ref := range missing {
+		image, found := lists.Find(archive.Images, func(i layers.Image) bool { return slices.Contains(i.Names, ref) })
+		if !found {
+			return fmt.Errorf("the archive lacks %s", ref)
+		}
+		err := cache.UploadFrom(ctx, bundle.Location{Key: indexKey(ref)}, archive, image, func(string) {})
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
 	}
-	keys, err := s.Cache.layersOf(index)
-	return append(keys, index), err
+	return nil
 }
 
 func (s *Sender) send(ctx context.Context, run Run, image string, keys []string, log func(string)) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	action := "sending image " + image
+	action := "receiving the image of " + layers.Title(image)
 	log(action)
 	r, w := io.Pipe()
 	defer r.Close()

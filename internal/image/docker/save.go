@@ -1,12 +1,16 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	"devctl/images"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/image/layers"
 )
 
@@ -18,6 +22,32 @@ func (e *Engine) SaveService(ctx context.Context, set *images.Set, image string,
 		return err
 	}
 	return builder.saveOwn(ctx, image, w, log)
+}
+
+// SaveServices is SaveService for several images. Docker reads the layers that they share only once.
+func (e *Engine) SaveServices(ctx context.Context, set *images.Set, refs []string, into *layers.Archive,
+	log func(string)) error {
+	builder := &Engine{API: e.API, Stop: e.Stop, Architecture: "amd64"}
+	if err := builder.BuildImages(ctx, set.Base, set.Services, log); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, TransferTimeout)
+	defer cancel()
+	refOf := map[string]string{}
+	for _, ref := range refs {
+		name, err := builder.nameInDocker(ctx, ref)
+		if err != nil {
+			return err
+		}
+		refOf[name] = ref
+	}
+	err := into.Add(func(w io.Writer) error { return builder.Export(ctx, slices.Sorted(maps.Keys(refOf)), w) })
+	for _, image := range into.Images {
+		for i, name := range image.Names {
+			image.Names[i] = cmp.Or(refOf[name], name)
+		}
+	}
+	return e.Explain(ctx, "save devctl's images", err)
 }
 
 // SaveImage writes an archive of the image of one of a stack's own services. It first builds the image if it is missing.
@@ -32,17 +62,17 @@ func (e *Engine) save(ctx context.Context, image string, w io.Writer, log func(s
 	started := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, TransferTimeout)
 	defer cancel()
-	action := "save image " + image
+	action, title := "save image "+image, "image of "+layers.Title(image)
 	saved, err := e.archiveOf(ctx, image)
 	if err != nil {
 		return e.Explain(ctx, action, err)
 	}
 	defer func() { _ = saved.Close() }()
-	size, err := io.Copy(io.MultiWriter(w, layers.NewMeter("image bundle: reading "+image, 0, log)), saved)
+	size, err := io.Copy(io.MultiWriter(w, layers.NewMeter(title+": reading", 0, log)), saved)
 	if err != nil {
 		return e.Explain(ctx, action, err)
 	}
-	log(fmt.Sprintf("image bundle: %s, %d MiB, saved in %s", image, size>>20, Seconds(started)))
+	log(fmt.Sprintf("%s: %s, saved in %s", title, bytesize.Rounded(size), Seconds(started)))
 	return nil
 }
 

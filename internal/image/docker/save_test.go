@@ -31,7 +31,7 @@ func TestSaveService(t *testing.T) {
 	if err := e.SaveService(t.Context(), set, ref, &archive, func(line string) { told = append(told, line) }); err != nil {
 		t.Fatal(err)
 	}
-	if last := told[len(told)-1]; !strings.HasPrefix(last, "image bundle: ") || !strings.Contains(last, " MiB, saved in ") {
+	if last := told[len(told)-1]; !strings.HasPrefix(last, "image of ") || !strings.Contains(last, " MiB, saved in ") {
 		t.Errorf("told %q at the end", last)
 	}
 	if refs, want := refsIn(t, &archive), []string{ref}; !slices.Equal(refs, want) {

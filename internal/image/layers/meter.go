@@ -3,6 +3,8 @@ package layers
 import (
 	"fmt"
 	"io"
+	"path"
+	"strings"
 	"sync"
 	"time"
 )
@@ -12,6 +14,12 @@ const (
 	firstPause = 5 * time.Second
 	maxPause   = 2 * time.Minute
 )
+
+// Title returns the short name of an image for a line of progress.
+func Title(ref string) string {
+	name, _, _ := strings.Cut(path.Base(ref), ":")
+	return name
+}
 
 // Meter reports the progress of a long transfer. It counts the bytes that are written to it.
 type Meter struct {
