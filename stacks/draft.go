@@ -294,7 +294,15 @@ func (d *Draft) suggest(path, value, why string) {
 	outer, inner := parent(path)
 	line := fmt.Appendf(nil, "  # %s: {%s: %q}\n", outer, inner, value)
 	d.text = append(bytes.ReplaceAll(d.text, line, nil), line...) // a copied spec may have it
-	d.Edit = append(d.Edit, EditedNext{Key: path, Line: bytes.Count(d.text, []byte("\n")), Doc: why})
+	d.Edit = append(d.Edit, EditedNext{Key: path, Line: bytes.Count(d.text, []byte("\n")), Doc: why, Optional: true})
+}
+
+// Warnings says what the app uses, and the new stack cannot have.
+func (d *Draft) Warnings(app App) []string {
+	if app.Redis && len(d.Spec.Servers) > 0 {
+		return []string{"your own servers run no Redis Cluster. Services can use Redis servers: see docs/guides/redis.md."}
+	}
+	return nil
 }
 
 // Write writes the files, the spec last, so that a command that has failed can run again. It overwrites none.

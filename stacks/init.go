@@ -39,6 +39,8 @@ type EditedNext struct {
 	Key  string `json:"key"`
 	Line int    `json:"line"` // in the file, from 1
 	Doc  string `json:"doc"`
+	// Optional is set if the stack also works without it.
+	Optional bool `json:"optional,omitempty"`
 }
 
 // Create writes the file of a new stack from a provider's example, with its own name, domain and network. Outside a

@@ -10,7 +10,7 @@ const (
 type Provider struct {
 	// Remote is set if the stack runs outside the user's machine. A team shares it, and clients use a real domain.
 	Remote bool
-	// Rented is set if devctl creates and deletes the machines, in a region of an account. Of then has more facts.
+	// Rented is set if devctl creates and deletes the machines, in a region of an account. See Of for more facts.
 	Rented bool
 	// WholeMachines is set if nodes have an SSH server and a DHCP client, whose ports services cannot use.
 	WholeMachines bool

@@ -133,8 +133,8 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 		return err
 	}
 	show.Close()
-	d.Say("Restored the main nodes of stack %s from snapshot %s: %d nodes, %s, deployment %s.",
-		spec.Stack, chosen.Name, len(st.Nodes), view.ShardCount(st), st.Deployed)
+	d.Say("Restored the main nodes of stack %s from snapshot %s: %s, %s, deployment %s.",
+		spec.Stack, chosen.Name, ops.Count(len(st.Nodes), "node", "nodes"), view.ShardCount(st), st.Deployed)
 	if snapshots.Cloud.InPlace {
 		d.Say("If you have replaced servers, run %s now: it copies the databases to them.", d.Command("up"))
 	}

@@ -13,6 +13,7 @@ import (
 
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -119,7 +120,8 @@ func checked(d *session.Session, what string, spec *stacks.Spec) error {
 	if d.Global.Quiet {
 		return nil
 	}
-	_, err := fmt.Fprintf(d.Streams.Err, "%s is valid: provider %s, %d nodes%s\n", what, spec.Provider, spec.Size(), endpointOf(spec))
+	nodes := ops.Count(spec.Size(), "node", "nodes")
+	_, err := fmt.Fprintf(d.Streams.Err, "%s is valid: provider %s, %s%s\n", what, spec.Provider, nodes, endpointOf(spec))
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"devctl/api/facts"
+	"devctl/components/servers"
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds"
@@ -206,6 +207,10 @@ func (v *RunView) Event(e engine.Event) {
 			return // already reported in our words
 		}
 		level := map[string]progress.Level{engine.SeverityWarning: progress.Warn, engine.SeverityError: progress.Bad}[e.Severity]
+		if e.Type == servers.GroupType { // this one resource does all the work
+			v.Show.Print(level, e.Message)
+			return
+		}
 		v.Show.Detail(level, e.Message)
 		return
 	default:

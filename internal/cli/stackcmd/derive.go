@@ -38,8 +38,8 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 		d.Warnf("%s of service %s names %s, which is not a host of stack %s. ${%s} has the host on each stack.",
 			old.Variable, old.Service, old.Host, r.Stack, old.Instead)
 	}
-	if r.App.Redis && len(draft.Spec.Servers) > 0 {
-		d.Warnf("your own servers run no Redis Cluster. Services can use Redis servers: see docs/guides/redis.md.")
+	for _, warning := range draft.Warnings(r.App) {
+		d.Warnf("%s", warning)
 	}
 	draft.Variables = compose.Unset(draft.Spec)
 	return output.Write(d.Streams.Out, format, draft.Created, func(w io.Writer) error {

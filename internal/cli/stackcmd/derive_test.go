@@ -130,7 +130,8 @@ func TestQuestions(t *testing.T) {
 	r := w.Run("stack", "init", "prod", "--from", "digitalocean", "--backups", "shop-backups").
 		Want(t, 0, "Region [fra1]: ", "must be a region with Spaces", "[DIR/.ssh/id_ed25519.pub]")
 	spec := w.Spec("prod")
-	if strings.Contains(r.Out, "Fill in") || len(spec.Endpoint.ClientCIDRs) > 0 || !strings.Contains(spec.State.Backend, "https://ams3.") {
+	incomplete := strings.Contains(r.Out, "Fill in") || strings.Contains(r.Out, "Optional")
+	if incomplete || len(spec.Endpoint.ClientCIDRs) > 0 || !strings.Contains(spec.State.Backend, "https://ams3.") {
 		t.Errorf("%s\n%s", r.Out, read(w, "stacks/Pulumi.prod.yaml"))
 	}
 }

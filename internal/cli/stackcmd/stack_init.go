@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -129,15 +130,21 @@ func createdLines(d *session.Session, c *stacks.Created) []string {
 // nextSteps returns what a new stack lacks, and the commands that create it.
 func nextSteps(d *session.Session, c *stacks.Created, provider string) (lines []string) {
 	s := d.OutStyle()
-	if len(c.Edit) > 0 {
-		lines = append(lines, "", "Fill in these values:")
+	list := func(title string, optional bool) {
+		edits := lists.Filter(c.Edit, func(e stacks.EditedNext) bool { return e.Optional == optional })
+		if len(edits) == 0 {
+			return
+		}
+		lines = append(lines, "", title)
 		g := output.NewGrid()
-		for _, edit := range c.Edit {
+		for _, edit := range edits {
 			sentence, _, _ := strings.Cut(edit.Doc, ". ")
 			g.Row(fmt.Sprintf("  %s:%d", c.File, edit.Line), edit.Key, s.Faint("# "+strings.TrimSuffix(sentence, ".")))
 		}
 		lines = append(lines, g.Lines()...)
 	}
+	list("Fill in these values:", false)
+	list("Optional, but recommended:", true)
 	lines = append(lines, "", "Then:")
 	then := output.NewGrid()
 	on := *d

@@ -77,6 +77,9 @@ func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec
 	case err != nil:
 		warnAboutBackups(d, err.Error())
 	case days == 0 && spec.Backups.Endpoint != "": // on clouds, `cloud setup` creates the rule
+		if last, _ := session.ReadOutputs(ctx, d, spec.Stack); last != nil { // once is enough: no data is at risk
+			return
+		}
 		d.Warnf("bucket %s will keep growing: give it a rule that deletes files after %d days.",
 			spec.Backups.Bucket, backups.RetentionDays(spec))
 	}

@@ -39,12 +39,13 @@ func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec,
 // writeUp prints the result of `up`: how to reach the stack and what to try.
 func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, changed bool) error {
 	s := d.OutStyle()
-	head := fmt.Sprintf("Stack %s is up: %d nodes", s.Bold(st.Stack), len(st.Nodes))
+	nodes := ops.Count(len(st.Nodes), "node", "nodes")
+	head := fmt.Sprintf("Stack %s is up: %s", s.Bold(st.Stack), nodes)
 	if !changed {
-		head = fmt.Sprintf("No changes: stack %s is up, %d nodes", s.Bold(st.Stack), len(st.Nodes))
+		head = fmt.Sprintf("No changes: stack %s is up, %s", s.Bold(st.Stack), nodes)
 	}
 	reach, try := output.NewGrid(), output.NewGrid()
-	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
+	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, services and the endpoint"))
 	head += view.IntroduceKinds(d, spec, out, st, reach, try)
 	if closed := len(spec.Servers) > 0 && len(spec.AdminCIDRs) == 0; !closed {
 		reach.Row("  Stats page", view.ClientURL(out.StatsURL))

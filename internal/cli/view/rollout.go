@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/stacks"
+	"devctl/units"
 )
 
 // Rollout shows a deployment: a line for each service, and the log of each instance that it waits for. If the display
@@ -117,11 +119,18 @@ func pendingCause(s api.ServiceStatus) string {
 	case u == nil:
 		return ""
 	case u.Cause == "" && u.Active == "deactivating" && s.Trigger == nil:
-		return "its last container stops"
+		return "the previous container stops"
 	case u.Cause == "":
 		return ""
 	}
-	return "it" + strings.TrimPrefix(s.Pending.Cause, s.Name)
+	subject, cause := "it", strings.TrimPrefix(s.Pending.Cause, s.Name)
+	if s.Ready > s.Outdated {
+		subject = "the next instance"
+	}
+	if s.Pending.Active == "activating" && strings.HasPrefix(cause, " does not ") {
+		cause += " yet"
+	}
+	return subject + cause
 }
 
 // briefWait is WaitingFor without units.
@@ -140,11 +149,26 @@ func briefWait(st api.Status) string {
 	case lacking != "":
 		return lacking
 	case len(services) > 0:
-		return strings.Join(services, ", ")
+		return cmp.Or(prerequisite(st), strings.Join(services, ", "))
 	case len(preparing) > 0:
 		return strings.Join(preparing, ", ") + " to get ready"
 	case st.Healthy && len(st.Services) > 0:
 		return "the new version to keep running"
 	}
 	return "the nodes to apply it"
+}
+
+// prerequisite returns what has to happen before services can start, or "".
+func prerequisite(st api.Status) string {
+	loads := func(u api.UnitStatus) bool { return units.IsImage(u.Name) && !u.Ready() }
+	loading := ops.NamesOf(st.Nodes, func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, loads) })
+	if len(loading) > 0 {
+		return strings.Join(loading, ", ") + " to load images"
+	}
+	for _, server := range st.Postgres {
+		if _, runs := server.Primary(); !runs && !server.Deleted {
+			return "PostgreSQL server " + server.Name + " to start"
+		}
+	}
+	return ""
 }

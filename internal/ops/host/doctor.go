@@ -142,7 +142,8 @@ func (d Doctor) checkSpec(context.Context) Finding {
 	case len(d.Spec.ExampleValues()) > 0:
 		return Warn("stack "+d.Stack+" has the example's SSH key or addresses", d.Command("config check")+" lists them")
 	}
-	return OK(fmt.Sprintf("stack %s: provider %s, %d nodes, %s", d.Spec.Stack, d.Spec.Provider, d.Spec.Size(), d.Spec.Network.CIDR))
+	nodes := ops.Count(d.Spec.Size(), "node", "nodes")
+	return OK(fmt.Sprintf("stack %s: provider %s, %s, %s", d.Spec.Stack, d.Spec.Provider, nodes, d.Spec.Network.CIDR))
 }
 
 func (d Doctor) checkDocker(ctx context.Context) Finding {

@@ -9,6 +9,7 @@ import (
 
 	"devctl/internal/base/bytesize"
 	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops"
 )
 
 const (
@@ -49,8 +50,8 @@ func checkMemory(k localcloud.Kernel, nodes int) Finding {
 		what, fix = what+" on Docker's machine", "give Docker more memory"
 	}
 	need := int64(nodes) * memoryPerNode
-	detail := fmt.Sprintf("%s %s, %d nodes take about %s",
-		bytesize.Rounded(int64(memory)), what, nodes, bytesize.Rounded(need))
+	detail := fmt.Sprintf("%s %s, %s about %s",
+		bytesize.Rounded(int64(memory)), what, ops.Count(nodes, "node takes", "nodes take"), bytesize.Rounded(need))
 	if memory < need {
 		return Warn(detail, fix+", or lower nodes.worker and nodes.data in the spec")
 	}

@@ -1,0 +1,33 @@
+package view
+
+import (
+	"testing"
+
+	"devctl/api"
+)
+
+func TestWaitNamesWhatComesFirst(t *testing.T) {
+	t.Parallel()
+	image := api.UnitStatus{Name: "devctl-image-postgres.service", Active: "activating"}
+	shop := []api.PostgresServer{{Name: "shop"}}
+	for want, st := range map[string]api.Status{
+		"main-1 to load images": {Postgres: shop, Nodes: []api.NodeStatus{{Name: "main-1", Units: []api.UnitStatus{image}}}},
+
+		"PostgreSQL server shop to start": {Postgres: shop},
+		"web":                             {},
+	} {
+		st.Services = []api.ServiceStatus{{Name: "web", Instances: 2}}
+		if got := briefWait(st); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestCauseOfAStartingInstance(t *testing.T) {
+	t.Parallel()
+	starting := &api.UnitStatus{Active: "activating", Cause: "web does not listen on port 80"}
+	got := pendingCause(api.ServiceStatus{Name: "web", Instances: 2, Ready: 1, Pending: starting})
+	if want := "the next instance does not listen on port 80 yet"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
