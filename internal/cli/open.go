@@ -158,7 +158,7 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 			return cloud.SaveService(ctx, work.Images, image, w, log)
 		}
 		sender := newSender(dir, shipped, cloud.Engine, work.Images)
-		own.Images = sendImages(sender)
+		own.Images, own.PackImages = sendImages(sender), sender.Pack
 		if err = stackstate.CompleteSpec(ctx, func() (*engine.Stack, error) { return d.Engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
 			return nil, err
 		}

@@ -42,6 +42,10 @@ func (u *update) run(ctx context.Context) error {
 		return fmt.Errorf("no server was changed, because SSH does not reach %s: %w", names(away), u.found[away[0].Name].err)
 	}
 	added := lists.Filter(present, func(s Server) bool { return u.found[s.Name].applied.Node == "" })
+	if len(added) > 0 && u.PackImages != nil {
+		stop := u.packAhead(ctx)
+		defer stop()
+	}
 	// A new server may fail here, so no old one goes before.
 	if err := together(ctx, added, u.installPackages); err != nil {
 		return err
@@ -123,12 +127,15 @@ func (u *update) upgrade(ctx context.Context, s Server) error {
 
 // start installs the node's config, and waits until the node works.
 func (u *update) start(ctx context.Context, s Server) error {
-	u.log(s.Name + ": starting")
+	u.log(s.Name + ": starting devctl")
 	if err := uploadDaemon(ctx, s, u.Daemon); err != nil {
 		return err
 	}
 	if err := installNode(ctx, u.Group, s, u.state.Formed); err != nil {
 		return err
+	}
+	if !u.state.Formed {
+		loadAhead(ctx, s, u.Group.Images)
 	}
 	if err := u.awaitNode(ctx, s); err != nil {
 		return err

@@ -68,6 +68,8 @@ type Cloud struct {
 	Daemon []byte // devctld
 	// Images gives a server the archives of devctl's own images.
 	Images func(ctx context.Context, s Server, refs []string, log func(string)) error
+	// PackImages, if set, does the part of Images that needs no server.
+	PackImages func(ctx context.Context, refs []string, log func(string)) error
 	// Spare comes before a node restarts, Vacate before it goes, and Joined after it has started.
 	Spare, Vacate, Joined Gate
 	// Restoring is set if etcd has lost its quorum, and gets a snapshot next. Then nothing waits for the stack.

@@ -2,13 +2,14 @@ package servers
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	_ "embed"
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/klauspost/compress/gzip"
 
 	"devctl/api"
 	"devctl/ignition"

@@ -41,7 +41,7 @@ func recordFile(layer string) string { return path.Join(Dir, layer+".json") }
 type record struct {
 	Files   []string `json:"files"`
 	Units   []string `json:"units"`
-	Folders []string `json:"folders"` // that did not exist before
+	NewDirs []string `json:"folders"` // that did not exist before
 	Changed []string `json:"changed"` // files whose units have not restarted yet
 }
 
@@ -99,7 +99,7 @@ func (m Machine) Install(ctx context.Context, layer string, ignition []byte) err
 	oldFiles, oldUnits := without(r.Files, files), without(r.Units, c.units)
 	r = record{
 		Files: union(r.Files, files), Units: union(r.Units, c.units),
-		Folders: union(r.Folders, m.missingFolders(files)), Changed: union(r.Changed, differing, oldFiles),
+		NewDirs: union(r.NewDirs, m.missingFolders(files)), Changed: union(r.Changed, differing, oldFiles),
 	}
 	if err := m.writeRecord(layer, r); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (m Machine) Install(ctx context.Context, layer string, ignition []byte) err
 	if err := m.activate(ctx, c, r.Changed); err != nil {
 		return err
 	}
-	return m.writeRecord(layer, record{Files: files, Units: c.units, Folders: r.Folders})
+	return m.writeRecord(layer, record{Files: files, Units: c.units, NewDirs: r.NewDirs})
 }
 
 // podmanDatabases remember the folder for volumes, whatever the configuration says later. Debian's package runs podman

@@ -38,7 +38,7 @@ func (m Machine) Uninstall(ctx context.Context, user io.Writer) error {
 	if err := m.remove(slices.Concat(r.Files, network.Files, ownFolders, []string{units.NetworkSocket})...); err != nil {
 		return err
 	}
-	for _, folder := range slices.Backward(union(r.Folders, network.Folders)) {
+	for _, folder := range slices.Backward(union(r.NewDirs, network.NewDirs)) {
 		_ = os.Remove(m.path(folder)) // it stays if others have added files
 	}
 	if err := m.Run(ctx, "systemctl", "daemon-reload"); err != nil {

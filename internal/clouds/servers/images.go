@@ -1,0 +1,38 @@
+package servers
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/base/lists"
+	"devctl/internal/image/layers"
+	"devctl/units"
+)
+
+// packAhead packs the images on this machine while new servers install their packages.
+func (u *update) packAhead(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var packing sync.WaitGroup
+	packing.Go(func() { _ = u.PackImages(ctx, u.Group.Images, u.log) }) // Images retries, and reports the error
+	return func() {
+		cancel()
+		packing.Wait()
+	}
+}
+
+// loadScript loads images in the background, one after the other, because they share layers. systemd turns $$ into $.
+const loadScript = `systemd-run --quiet --collect --unit=devctl-load-ahead --property=RuntimeMaxSec=300 \
+	--property=PartOf=` + units.AgentName + ` --setenv=` + units.KeyImages + `=` + api.BucketImages + ` \
+	/bin/sh -c 'for ref; do ` + units.KeyImage + `=$$ref ` + api.Daemon + ` image; done' devctl "$@"`
+
+// loadAhead starts to load the large images that the spec asks for, such as PostgreSQL's, while etcd starts.
+func loadAhead(ctx context.Context, s Server, refs []string) {
+	usual := slices.Concat(images.OfRole[api.RoleMain], images.OfRole[api.RoleWorker], images.OfRole[api.RoleData])
+	wanted := lists.Filter(refs, func(ref string) bool { return !slices.Contains(usual, layers.Title(ref)) })
+	if len(wanted) > 0 {
+		_, _ = s.Host().Script(ctx, nil, loadScript, wanted...) // the deployment loads what is missing
+	}
+}
