@@ -25,6 +25,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/bytesize"
+	"devctl/internal/base/filelock"
 	"devctl/internal/image/layers"
 )
 
@@ -142,6 +143,11 @@ func (l Loader) load(ctx context.Context, file string) error {
 
 // loadLayers loads the image of the index at url. It only downloads the layers that podman does not have.
 func (l Loader) loadLayers(ctx context.Context, index layers.Index, url, file string) error {
+	unlock, err := l.lockBase(ctx, index.Image)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	stored, err := l.storedLayers(ctx)
 	if err == nil {
 		if err := l.join(ctx, index, stored, url, file); err != nil {
@@ -157,6 +163,22 @@ func (l Loader) loadLayers(ctx context.Context, index layers.Index, url, file st
 		return err
 	}
 	return l.load(ctx, file)
+}
+
+// lockBase waits for other units that load an image with the same first layer. Each would fetch and unpack it.
+func (l Loader) lockBase(ctx context.Context, image layers.Image) (unlock func(), err error) {
+	if len(image.Layers) == 0 {
+		return func() {}, nil
+	}
+	file, err := os.Create(filepath.Join(l.Dir, api.HashOf(image.Layers[0])+".lock"))
+	if err != nil {
+		return nil, err
+	}
+	release, err := filelock.Take(ctx, file, "the image's base", func() error { return nil })
+	return func() {
+		_ = os.Remove(file.Name()) // later units find the layer in podman
+		release()
+	}, err
 }
 
 // storedLayers returns the digests of the layers that podman has.
