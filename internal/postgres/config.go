@@ -28,6 +28,7 @@ const (
 	configFile  = "patroni.yml"
 	accountFile = "bridge.json"
 	clientFile  = "client.env"
+	serviceFile = "pg_service.conf"
 )
 
 // certificate has the endpoint's certificate and key, because clients connect to that address. It belongs to the bridge: the secrets of
@@ -54,9 +55,16 @@ func (c Copy) Files() []api.File {
 		{Path: units.Config(unit, accountFile), Mode: 0o400, Content: fmt.Sprintf(`{"name": %q, "password": %q, "prefix": %q}`+"\n",
 			unit, Placeholder(c.Server, patroniUser), Keys(c.Server))},
 		{Path: units.Config(unit, clientFile), Mode: 0o400,
-			Content: fmt.Sprintf("PGHOST=%s\nPGPORT=%d\nPGOPTIONS=%s\n", sockets, Port(c.Server), dropFrozen)},
+			Content: fmt.Sprintf(clientEnvironment, sockets, Port(c.Server), dropFrozen, units.Config(unit, serviceFile))},
+		{Path: units.Config(unit, serviceFile), Mode: 0o444, Content: keepalives},
 	}
 }
+
+const clientEnvironment = "PGHOST=%s\nPGPORT=%d\nPGOPTIONS=%s\nPGSERVICE=devctl\nPGSERVICEFILE=%s\n"
+
+// keepalives end pg_rewind and pg_basebackup if their source is lost. They would wait for two hours, and so would the
+// commits of a new primary without another replica. libpq has no variables for these settings.
+const keepalives = "[devctl]\nkeepalives_idle=10\nkeepalives_interval=5\nkeepalives_count=4\n"
 
 // dropFrozen lets the primary close the connection of a replica that reads nothing for a minute. Without it, the primary's sender
 // blocks on its last message, and no checkpoint ends. Only the copies set it, because other clients may read slowly.

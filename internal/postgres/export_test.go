@@ -1,3 +1,5 @@
 package postgres
 
 const AdvanceWAL = advanceWAL
+
+const Keepalives = keepalives

@@ -56,6 +56,23 @@ func TestRewoundPrimaryStarts(t *testing.T) {
 	await("it is a replica", "5001", "SELECT pg_is_in_recovery()")
 }
 
+// showTimer prints the keepalive timer of a client's connection, in hexadecimal hundredths of a second.
+const showTimer = `cd /data
+{ initdb --no-sync db; pg_ctl start -D db -l log; } >/dev/null 2>&1
+printf %s "$0" >service
+export PGSERVICE=devctl PGSERVICEFILE=service
+psql -h 127.0.0.1 -c '\! cat /proc/net/tcp' | awk '$3 ~ /:1538$/ {print $6}'`
+
+func TestClientsProbeTheirSource(t *testing.T) {
+	size.Long(t, "it builds the image")
+	t.Parallel()
+	timer := program.Must(t, "docker", "exec", startContainer(t), "sh", "-ec", showTimer, postgres.Keepalives)
+	var left int
+	if _, err := fmt.Sscanf(timer, "02:%x", &left); err != nil || left > 1000 {
+		t.Errorf("the timer is %q, want a probe within 10 s: %v", timer, err)
+	}
+}
+
 // startContainer returns a container of PostgreSQL's image, in which no server runs yet.
 func startContainer(t *testing.T) string {
 	extra := images.Extra{Name: postgreshost.Image, Sources: postgreshost.Sources(nil), Suite: images.Trixie}

@@ -173,7 +173,7 @@ func (s *shop) waitHealthy() api.Status {
 	count := len(s.nodes)
 	return s.waitFor("a healthy stack", func(st api.Status) bool {
 		complete := len(st.Nodes) == count && st.Etcd.Members == count && st.Etcd.Healthy == count
-		replicated := count == 1 || postgresReplicas(st) > 0
+		replicated := postgresReplicas(st) == min(count-1, 2)
 		return st.Healthy && st.Settled && complete && replicated
 	})
 }
