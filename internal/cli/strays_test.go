@@ -13,6 +13,7 @@ import (
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/servers"
 	"devctl/internal/engine"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
@@ -52,7 +53,7 @@ func TestStraysWithTheEngine(t *testing.T) {
 	}
 	add("devctl-sea-main-2", "7", account.All[0].Network)
 	w.Fake.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: account} }
-	env := &openedStack{Stack: s.Stack}
+	env := &openedStack{Stack: s.Stack, servers: &servers.Cloud{}}
 	left := w.Session.LeftoversOf("sea", spec, env)
 	var found []driver.Stray
 	update, _, err := left.Sweeping(t.Context(), env.Up, func(strays []driver.Stray) error { found = strays; return nil })

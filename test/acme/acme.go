@@ -25,6 +25,7 @@ type Server struct {
 	Directory string
 	CA        string         // of its own HTTPS certificate, as PEM
 	Roots     *x509.CertPool // of the certificates that it issues
+	RootPEM   string         // the same
 
 	dir    string
 	dns    *knot.Server
@@ -62,7 +63,9 @@ func Start(t *testing.T, address string, challengePort int, lifetime time.Durati
 			}
 			defer resp.Body.Close()
 			text, err := io.ReadAll(resp.Body)
-			s.Roots.AppendCertsFromPEM(text)
+			if s.Roots.AppendCertsFromPEM(text) {
+				s.RootPEM = string(text)
+			}
 			return err
 		})
 	}

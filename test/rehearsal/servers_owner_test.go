@@ -25,8 +25,9 @@ systemctl enable --now own-%[1]d.socket`
 const sumOwnFiles = `find /etc/ssh /etc/sudoers* /root /home /etc/systemd/system/own-8099* \
 	/var/lib/own /usr/local/bin/own -type f -printf '%m %u ' -exec sha256sum {} ';' | sort`
 
-// findLeftovers prints nothing on a server without devctl.
-const findLeftovers = `find /etc /usr /opt /var -iname '*devctl*' -prune -print
+// findLeftovers prints nothing on a server without devctl. systemd removes the private folders of earlier boots, but
+// not in a container, whose boots all have one ID.
+const findLeftovers = `find /etc /usr /opt /var -path '/var/tmp/systemd-private-*' -prune -o -iname '*devctl*' -prune -print
 { nft list tables; ip -brief link; systemctl list-units --state=active; } | grep devctl || true
 ip -brief -4 address show scope global | grep -v '^eth0[^/]*/24 *$' || true
 podman ps --all --noheading`
@@ -36,6 +37,10 @@ func (s *shop) rent(c machine.ServerConfig) *machine.Server {
 	server := s.Server(c)
 	if s.ownFiles[server] == "" {
 		s.Sh(server, "echo mine | tee /var/lib/own /usr/local/bin/own; "+fmt.Sprintf(listenScript, ownPort))
+		if server.User != "root" {
+			_, err := s.SSH(server, "sudo true") // the first use leaves a mark in the user's home
+			s.Check(err)
+		}
 		s.ownFiles[server] = s.Sh(server, sumOwnFiles)
 	}
 	return server

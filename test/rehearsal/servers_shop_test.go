@@ -50,6 +50,9 @@ func newShop(l *lab.Servers) *shop {
 	s.issuer = acme.Start(l.T, network.Gateway, api.HTTPPort, 90*24*time.Hour)
 	s.issuer.Resolve(l.T, first)
 	s.customer = newCustomer(s.issuer.Roots)
+	trusted := l.T.TempDir()
+	s.Check(os.WriteFile(filepath.Join(trusted, "issuer.pem"), []byte(s.issuer.RootPEM), 0o644))
+	s.Env = append(s.Env, "SSL_CERT_DIR="+trusted)
 
 	s.Check(s.Store.Create(backups))
 	s.Check(s.Net.Serve(network.Storage, s.Store.Handler(s.admitToBucket), s3Host))

@@ -70,7 +70,7 @@ func recordSteps(t *testing.T, failing string) (c *Cloud, steps func() string) {
 
 func TestOrderOfSteps(t *testing.T) {
 	const config = `{"ignition": {"version": "3.3.0"}}`
-	g := Group{StackID: "id", Config: config, Secrets: config}
+	g := Group{StackID: "id", Config: config, Secrets: config + "\n"} // Ignition merges no text twice
 	g.Network = `{"range": "198.18.0.0/24", "endpoint": "198.18.0.10"}`
 	const old, away = "old", "away"
 	current := g.Wanted().Node

@@ -44,8 +44,8 @@ func (t Trial) logs(ctx context.Context) (string, error) {
 
 // shell runs a command on one node of each role.
 func (t Trial) shell(ctx context.Context) (string, error) {
-	ssh := t.Cloud.Exec == nil
-	if ssh && len(t.Spec.SSHKeys) == 0 {
+	needsKeys := t.Cloud.Exec == nil && !t.Cloud.InPlace
+	if needsKeys && len(t.Spec.SSHKeys) == 0 {
 		return "", skipped("the spec has no devctl:sshKeys")
 	}
 	var names []string
@@ -55,7 +55,7 @@ func (t Trial) shell(ctx context.Context) (string, error) {
 		if err == nil && code != 0 {
 			err = fmt.Errorf("exit code %d: %s", code, strings.TrimSpace(said.String()))
 		}
-		if ssh {
+		if needsKeys {
 			err = ops.WithNext(err, "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs")
 		}
 		if err != nil {
