@@ -4,6 +4,7 @@ package serverstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
@@ -11,6 +12,7 @@ import (
 	"devctl/internal/clouds/aws/s3store"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/servers/shell"
+	"devctl/internal/engine"
 	"devctl/stacks"
 )
 
@@ -57,7 +59,12 @@ func findKey(ctx context.Context) (id, secret string, err error) {
 	if id, secret = os.Getenv(storeKey.ID.Env), os.Getenv(storeKey.Secret.Env); id != "" && secret != "" {
 		return id, secret, nil
 	}
-	if id, secret, err = driver.SessionOf(ctx).Keys(ctx, storeKey); err != nil {
+	id, secret, err = driver.SessionOf(ctx).Keys(ctx, storeKey)
+	if errors.Is(err, engine.ErrNoStack) { // destroy deletes the secrets with the state
+		err = fmt.Errorf("the bucket's key is missing: run `devctl secrets set` for %s and %s",
+			api.SecretStoreAccessKey, api.SecretStoreSecretKey)
+	}
+	if err != nil {
 		return "", "", fmt.Errorf("%w; for reading, you can also set %s and %s", err, storeKey.ID.Env, storeKey.Secret.Env)
 	}
 	return id, secret, nil
