@@ -70,6 +70,9 @@ func (reg *Registry) Grant(ctx context.Context, s *state.State, due []plan.Opera
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
 	coming := byNode(plan.Apply(nil, due))
+	reg.promised.Lock()
+	defer reg.promised.Unlock()
+	reg.promised.add(coming)
 	for _, node := range slices.Sorted(maps.Keys(coming)) {
 		role, found := reg.workOf(node)
 		if !found {

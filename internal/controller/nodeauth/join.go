@@ -33,6 +33,7 @@ type Registry struct {
 	Authority pki.Pair
 	Lifetime  time.Duration // of the certificates; zero means the usual one
 	joining   sync.Mutex    // lets workers take turns at JoinedKey; otherwise, all but one would have to try again
+	promised  promises
 }
 
 // Routes returns its part of the controllers' API.

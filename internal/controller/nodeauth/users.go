@@ -129,6 +129,8 @@ func (reg *Registry) Tidy(ctx context.Context, absences map[string]int) error {
 	if err != nil {
 		return fmt.Errorf("list etcd's users: %w", err)
 	}
+	stop := reg.promised.collect()
+	defer stop()
 	s, err := reg.Read(ctx)
 	if err != nil {
 		return err
@@ -151,7 +153,8 @@ func (reg *Registry) Tidy(ctx context.Context, absences map[string]int) error {
 		if !found || slices.Contains(absent, name) {
 			continue
 		}
-		if err := reg.ensureNodeUser(ctx, name, role, ageOf(s, state.NodeOf(name)), assigned[state.NodeOf(name)]...); err != nil {
+		node := state.NodeOf(name)
+		if err := reg.updateRights(ctx, name, role, ageOf(s, node), assigned[node]); err != nil {
 			return err
 		}
 	}

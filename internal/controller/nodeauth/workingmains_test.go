@@ -35,5 +35,7 @@ func TestRightsOfWorkingMains(t *testing.T) {
 	check("at first", reg.ensureMainUser(ctx, "main-1"), false)
 	check("with a database", reg.Grant(ctx, &state.State{Deployment: &d}, due), true)
 	check("under a new leader", reg.ensureMainUser(ctx, "main-1"), true)
+	check("before the assignment is written", reg.Tidy(ctx, map[string]int{}), true)
+	check("after the next pass", reg.Grant(ctx, &state.State{Deployment: &d}, nil), true)
 	check("without the database", reg.Tidy(ctx, map[string]int{}), false)
 }

@@ -153,7 +153,7 @@ func (l Loader) loadLayers(ctx context.Context, index layers.Index, url, file st
 		if err := l.join(ctx, index, stored, url, file); err != nil {
 			return err
 		}
-		if err = l.load(ctx, file); err == nil || len(stored) == 0 {
+		if err = l.load(ctx, file); err == nil || len(stored) == 0 || ctx.Err() != nil {
 			return err
 		}
 	}
