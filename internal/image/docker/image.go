@@ -216,6 +216,7 @@ func (e *Engine) ensureImage(ctx context.Context, img images.Image, base string,
 		NetworkMode: "host", // Docker's bridge may not have a connection when the host has one
 		Remove:      true,
 		ForceRemove: true,
+		NoCache:     !runsCommands(img),
 		Version:     build.BuilderV1, // every engine supports it; BuildKit needs a session
 	})
 	if err != nil {
@@ -227,6 +228,14 @@ func (e *Engine) ensureImage(ctx context.Context, img images.Image, base string,
 	}
 	log(fmt.Sprintf("image %s: built in %s", img.Name, Seconds(started)))
 	return nil
+}
+
+// runsCommands reports whether an image gains from Docker's cache. Others do without it, because a search in that
+// cache fails if another process removes an image meanwhile.
+func runsCommands(img images.Image) bool {
+	return slices.ContainsFunc(img.Files, func(f images.File) bool {
+		return f.Name == "Containerfile" && bytes.Contains(f.Data, []byte("\nRUN "))
+	})
 }
 
 // Pack packs a build context. Times are fixed, so that Docker's build cache recognizes equal contexts.
