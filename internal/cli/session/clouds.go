@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -47,6 +48,16 @@ func (d *Session) Buckets(ctx context.Context, cloud api.Platform, region string
 // AccessKey returns the value of a key: the one imported for the selected stack, or else the one in the environment.
 // Pulumi's providers do the same.
 func (d *Session) AccessKey(ctx context.Context, key driver.Key) (id, secret string, err error) {
+	id, secret, err = d.findAccessKey(ctx, key)
+	if errors.Is(err, engine.ErrNoStack) { // destroy deletes the secrets with the state
+		const prefix = stacks.SecretNamespace + ":"
+		err = fmt.Errorf("there is no access key to %s: run %s for %s and %s", key.Service, d.Command("secrets set"),
+			strings.TrimPrefix(key.ID.Config, prefix), strings.TrimPrefix(key.Secret.Config, prefix))
+	}
+	return id, secret, err
+}
+
+func (d *Session) findAccessKey(ctx context.Context, key driver.Key) (id, secret string, err error) {
 	stack, err := d.Engine(ctx, engine.Options{Stack: d.Global.Stack})
 	if err != nil {
 		return "", "", err

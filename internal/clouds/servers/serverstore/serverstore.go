@@ -4,7 +4,6 @@ package serverstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 
@@ -12,7 +11,6 @@ import (
 	"devctl/internal/clouds/aws/s3store"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/servers/shell"
-	"devctl/internal/engine"
 	"devctl/stacks"
 )
 
@@ -59,12 +57,7 @@ func findKey(ctx context.Context) (id, secret string, err error) {
 	if id, secret = os.Getenv(storeKey.ID.Env), os.Getenv(storeKey.Secret.Env); id != "" && secret != "" {
 		return id, secret, nil
 	}
-	id, secret, err = driver.SessionOf(ctx).Keys(ctx, storeKey)
-	if errors.Is(err, engine.ErrNoStack) { // destroy deletes the secrets with the state
-		err = fmt.Errorf("the bucket's key is missing: run `devctl secrets set` for %s and %s",
-			api.SecretStoreAccessKey, api.SecretStoreSecretKey)
-	}
-	if err != nil {
+	if id, secret, err = driver.SessionOf(ctx).Keys(ctx, storeKey); err != nil {
 		return "", "", fmt.Errorf("%w; for reading, you can also set %s and %s", err, storeKey.ID.Env, storeKey.Secret.Env)
 	}
 	return id, secret, nil
