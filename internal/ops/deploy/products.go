@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"context"
 	"fmt"
 	"maps"
 
@@ -10,6 +11,7 @@ import (
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/postgresops"
 	"devctl/stacks"
 )
 
@@ -64,4 +66,9 @@ func (own Services) ForImages(spec *stacks.Spec) *stacks.Spec {
 		spec.Settings = settings
 	}
 	return spec
+}
+
+// AwaitServers waits for the servers that restart in the background after a deployment.
+func AwaitServers(ctx context.Context, s ops.Stack, st api.Status) error {
+	return postgresops.AwaitRestarts(ctx, s, st)
 }
