@@ -25,7 +25,7 @@ func TestNewCloud(t *testing.T) {
 // TestEquip checks a controller's snapshots, backups without a bucket, workers, machines and spares.
 func TestEquip(t *testing.T) {
 	t.Parallel()
-	const local = "snapshot.Dir backup.Socket <nil> <nil> daemon.sparesFile"
+	const local = "snapshot.Dir backup.Remote <nil> <nil> daemon.sparesFile"
 	for platform, want := range map[string]string{
 		"": local, "local": local,
 		"aws":          "s3store.Snapshots <nil> awsnode.scalingGroup awsnode.scalingGroups awsnode.scalingGroups",
