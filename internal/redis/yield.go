@@ -18,12 +18,17 @@ const (
 	// yieldAgain is the time after which Yield asks a replica again. Redis gives up a takeover without votes after twice
 	// that time.
 	yieldAgain = 2500 * time.Millisecond
+	// redirectTime is how long an old primary redirects its clients before it stops. go-redis waits up to 512 ms between
+	// two tries.
+	redirectTime = 600 * time.Millisecond
+	// redirectLimit ends the wait for redirects, because the new primary may have failed.
+	redirectLimit = 4 * time.Second
 )
 
 // Yield lets a replica take over from the member at address (host:port) before that member stops. The other members do
 // not have to detect a failure first, and no write is lost. Yield returns the address of the new primary once the old
-// one knows it. It returns "" if the member has no slots to hand over. While a replica runs, Yield retries until
-// ctx ends: that replica may have just started.
+// one has redirected its clients. It returns "" if the member has no slots to hand over. While a replica runs, Yield
+// retries until ctx ends: that replica may have just started.
 func Yield(ctx context.Context, address string, creds Credentials) (heir string, err error) {
 	own := newClient(address, creds)
 	defer own.Close()
@@ -34,7 +39,10 @@ func Yield(ctx context.Context, address string, creds Credentials) (heir string,
 		case slow(err):
 		case err != nil:
 			return "", fmt.Errorf("read the status of %s: %w", address, err)
+		case !o.owns() && heir == "":
+			return "", nil
 		case !o.owns():
+			awaitRedirects(ctx, own)
 			return heir, nil
 		case time.Since(asked) > yieldAgain:
 			var replica string
@@ -44,6 +52,21 @@ func Yield(ctx context.Context, address string, creds Credentials) (heir string,
 		}
 		if errors.Is(err, errNoReplica) || backoff.Sleep(ctx, yieldLook) != nil {
 			return "", fmt.Errorf("hand over the slots of %s: %w", address, cmp.Or(err, fmt.Errorf("%s has not taken over in time", heir)))
+		}
+	}
+}
+
+// awaitRedirects waits until an old primary has redirected its clients for redirectTime. Many clients only learn of
+// the new primary in this way. A late message can make the member forget the new owner of its slots until the next
+// ping, and it answers CLUSTERDOWN meanwhile.
+func awaitRedirects(ctx context.Context, old *client) {
+	ctx, cancel := context.WithTimeout(ctx, redirectLimit)
+	defer cancel()
+	since := time.Now()
+	for time.Since(since) < redirectTime && backoff.Sleep(ctx, yieldLook) == nil {
+		o, err := observe(ctx, old)
+		if redirects := err == nil && o.knowsSlots(o.self.primaryID); !redirects {
+			since = time.Now()
 		}
 	}
 }

@@ -34,6 +34,10 @@ func TestYield(t *testing.T) {
 		t.Fatalf("Yield(%s) = %q, %v, want %q", primary, heir, err, replica)
 	}
 	t.Logf("handed over in %v", time.Since(begun).Round(time.Millisecond))
+	err = c.servers[primary].as(appCreds).Get(ctx, "b").Err()
+	if want := "MOVED 3300 " + replica; err == nil || err.Error() != want {
+		t.Errorf("the old primary answers %v, want %s", err, want)
+	}
 	if got := readable(t, app); got != keyCount {
 		t.Errorf("%d of %d keys are readable", got, keyCount)
 	}
@@ -58,6 +62,21 @@ func TestYield(t *testing.T) {
 	}
 	if _, err := Yield(ctx, primary, adminCreds); err == nil || !strings.Contains(err.Error(), "read the status of "+primary+": ") {
 		t.Errorf("of who is gone: %v", err)
+	}
+}
+
+// A member that knows no owner of the slots answers CLUSTERDOWN, so the wait for its redirects continues.
+func TestAwaitRedirects(t *testing.T) {
+	t.Parallel()
+	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
+	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
+	member := newClient(c.add("data-1", "a", loopback()+".1", 1).Address, adminCreds)
+	defer member.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*redirectTime)
+	defer cancel()
+	awaitRedirects(ctx, member)
+	if ctx.Err() == nil {
+		t.Error("the wait has ended without a redirect")
 	}
 }
 

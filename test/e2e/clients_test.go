@@ -51,9 +51,10 @@ func persistent(o *redis.ClusterOptions) {
 	o.MaxRedirects, o.DialTimeout, o.ReadTimeout = 20, time.Minute, time.Minute
 }
 
-// unhurried spreads a client's retries over more than a second, as docs/guides/clients.md advises. After a handover, a
-// member of Redis may answer CLUSTERDOWN for that long.
-func unhurried(o *redis.ClusterOptions) {
+// advised follows docs/guides/clients.md. After a handover, a member of Redis may answer CLUSTERDOWN for a second. Up
+// to 0.3.0, an old primary may stop in that time, and so without a redirect.
+func advised(o *redis.ClusterOptions) {
+	o.ClusterStateReloadInterval = 200 * time.Millisecond
 	o.MinRetryBackoff, o.MaxRetryBackoff = 250*time.Millisecond, 500*time.Millisecond
 }
 

@@ -70,7 +70,7 @@ func (r release) upgrade(t *testing.T) {
 		t.Error("no node runs Redis")
 	}
 
-	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t, unhurried), "upgrade-"))
+	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t, advised), "upgrade-"))
 	stop := func() {}
 	if r.services {
 		stop = mixedLoad(t, endpoint)
