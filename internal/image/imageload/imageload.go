@@ -98,10 +98,10 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 		index.Names = []string{image}
 		err = l.loadLayers(ctx, *index, url, file)
 	case strings.HasPrefix(image, ownImages):
-		err = l.load(ctx, file)
+		err = l.loadWhole(ctx, lock)
 	default:
 		if err = rename(lock, image); err == nil {
-			err = l.load(ctx, file)
+			err = l.loadWhole(ctx, lock)
 		}
 	}
 	if err != nil {
@@ -139,6 +139,18 @@ func rename(file *os.File, image string) error {
 func (l Loader) load(ctx context.Context, file string) error {
 	_, err := l.podman(ctx, "load", "--quiet", "--input="+file)
 	return err
+}
+
+// loadWhole loads an archive with all layers. podman skips those that it has when it starts.
+func (l Loader) loadWhole(ctx context.Context, archive *os.File) error {
+	if images, err := layers.ImagesIn(archive); err == nil { // podman reports a broken archive
+		unlock, err := l.lockBase(ctx, images[0])
+		if err != nil {
+			return err
+		}
+		defer unlock()
+	}
+	return l.load(ctx, archive.Name())
 }
 
 // loadLayers loads the image of the index at url. It only downloads the layers that podman does not have.

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/image/layers"
 
 	"github.com/google/go-cmp/cmp"
@@ -226,6 +227,29 @@ esac`
 			t.Errorf("%s: podman has loaded %s, %v", name, loaded, err)
 		}
 	}
+}
+
+// TestArchiveLocksItsBase has a podman that only loads while other units would have to wait.
+func TestArchiveLocksItsBase(t *testing.T) {
+	b := newBench(t)
+	base := fmt.Sprintf("sha256:%064d", 1)
+	podman := fmt.Sprintf(`#!/bin/sh
+case "$1 $2" in
+"image exists") test -e "$0.loaded" ;;
+"load --quiet") flock --nonblock %s/%s.lock true; test $? = 1 && touch "$0.loaded" ;;
+esac`, b.loader.Dir, api.HashOf(base))
+	one := layers.Image{Config: fmt.Appendf(nil, `{"rootfs": {"diff_ids": [%q]}}`, base), Layers: []string{base}}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	err := layers.Join(w, []layers.Image{one}, map[string]bool{base: true}, nil)
+	if err := errors.Join(err, w.Close(), os.WriteFile(b.loader.Podman, []byte(podman), 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	b.answer = serve(packed.Bytes(), packed.Bytes())
+	if err := b.loader.Load(t.Context(), image, b.url); err != nil {
+		t.Error(err)
+	}
+	b.clean()
 }
 
 // TestFullDisk has images of services that no longer run on the node.

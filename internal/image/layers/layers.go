@@ -100,6 +100,13 @@ func Split(save func(io.Writer) error) (*Archive, error) {
 	return a, nil
 }
 
+// ImagesIn returns the images of the archive in a file. There is at least one, unless it fails.
+func ImagesIn(file *os.File) ([]Image, error) {
+	a := Archive{file: file, layers: map[string]*io.SectionReader{}}
+	err := a.read(0)
+	return a.Images, err
+}
+
 // Add adds the images of the archive that save writes.
 func (a *Archive) Add(save func(io.Writer) error) error {
 	start, err := a.file.Seek(0, io.SeekEnd)
