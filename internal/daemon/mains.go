@@ -15,8 +15,8 @@ import (
 	"devctl/units"
 )
 
-// mainsInterval is how often a machine checks whether the main nodes have moved.
-const mainsInterval = time.Minute
+// mainsInterval is how often a machine checks whether the main nodes have moved. A restore of etcd waits for that.
+const mainsInterval = 10 * time.Second
 
 // errMainsMoved ends a service that has old addresses of the main nodes. The next start uses the current ones.
 var errMainsMoved = errors.New("the main nodes have moved")
