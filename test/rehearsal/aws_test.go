@@ -18,10 +18,11 @@ func amazon(l *lab.Lab) provider {
 func TestAWS(t *testing.T) {
 	lab.Run(t, "aws", func(l *lab.Lab) {
 		p := amazon(l)
-		// ssh-keys also loses a worker. team comes late, because its servers slow down each later step.
+		p.shareSize = size{mains: 1, workers: 2, data: 1}
+		// ssh-keys also loses a worker and the data node. team comes late, because its servers slow down each later step.
 		p.share = []string{
-			"firewall", "verify", "previewer", "operator", "ssh-keys", "lose-two", "autoscale", "bad-release",
-			"roll-data", "team", "backup", "restore", "etcd", "destroy",
+			"firewall", "previewer", "ssh-keys", "lose-main", "autoscale", "bad-release", "roll",
+			"team", "backup", "restore", "destroy",
 		}
 		rehearse(l, p)
 	})

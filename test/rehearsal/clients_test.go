@@ -64,8 +64,11 @@ func wantText(got string, err error, want string) error {
 	return err
 }
 
-// eachKey calls a function for the keys in the Redis Cluster, with a new client.
+// eachKey calls a function for the keys in the Redis Cluster, with a new client. Without shards, there are none.
 func (s *scenario) eachKey(do func(ctx context.Context, c *redis.ClusterClient, key string) error) error {
+	if s.shards() == 0 {
+		return nil
+	}
 	o := readOutputs(s.Lab)
 	options, err := redis.ParseClusterURL(o.Redis.TLSURL)
 	s.Check(err)
@@ -131,7 +134,10 @@ func (s *scenario) writeData() {
 	})
 	s.Devctl("redis", "send", "--to", server, "SET", "key", value)
 	s.Devctl("exec", "store", "--", "/app", "note", value)
-	s.checks = map[string]func() error{"the Redis Cluster": s.checkCluster, "the Redis server": s.checkServer, "the volume": s.checkVolume}
+	s.checks = map[string]func() error{"the Redis server": s.checkServer, "the volume": s.checkVolume}
+	if s.shards() > 0 {
+		s.checks["the Redis Cluster"] = s.checkCluster
+	}
 }
 
 // spoilData deletes the keys and overwrites the note.
@@ -151,19 +157,23 @@ func (s *scenario) checkFirewall() {
 	controller, err := url.Parse(o.API[0])
 	s.Check(err)
 	endpoint, main := o.Endpoint.Address, controller.Hostname()
-	for _, c := range []struct {
+	type rule struct {
 		host             string
 		port             int
 		allowed, refused string
-	}{
-		{endpoint, 7010, network.Client, stranger},
+	}
+	rules := []rule{
 		{endpoint, 8080, network.Client, stranger},
 		{endpoint, 7020, network.Admin, network.Client},
 		{endpoint, api.AgentPort, "", network.Admin},
 		{main, 22, network.Admin, network.Client},
 		{main, api.ControllerPort, network.Admin, network.Client},
 		{main, api.EtcdClientPort, "", network.Admin},
-	} {
+	}
+	if s.shards() > 0 {
+		rules = append(rules, rule{endpoint, 7010, network.Client, stranger})
+	}
+	for _, c := range rules {
 		address := net.JoinHostPort(c.host, strconv.Itoa(c.port))
 		connect := func(source string) error {
 			d := dialer(source)
@@ -184,7 +194,11 @@ func (s *scenario) checkFirewall() {
 
 	// Between nodes: the agents only listen to main nodes.
 	target := s.node("data-1").Address
-	for from, exit := range map[string]string{"main-1": "0\n", "data-2": "124\n"} {
+	other := "data-2"
+	if s.data == 1 {
+		other = s.waitHealthy().Endpoint.Holder
+	}
+	for from, exit := range map[string]string{"main-1": "0\n", other: "124\n"} {
 		poll.Until(s.T, "a connection from "+from+" to an agent", func() error {
 			got, err := s.Try("exec", from, "--", "sh", "-c", fmt.Sprintf("timeout 3 bash -c ': </dev/tcp/%s/%d'; echo $?", target, api.AgentPort))
 			return wantText(got, err, exit)

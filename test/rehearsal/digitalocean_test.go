@@ -32,7 +32,7 @@ func TestDigitalOcean(t *testing.T) {
 		p.scaling = scalesByMemory
 		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
 		p.share = []string{
-			"firewall", "verify", "chaos", "operator", "lose-three", "autoscale", "roll", "backup", "etcd", "recover",
+			"firewall", "verify", "operator", "roll-data", "lose-three", "adopt", "backup", "etcd", "destroy",
 		}
 		rehearse(l, p)
 	})
@@ -44,7 +44,7 @@ func TestDigitalOceanWithPool(t *testing.T) {
 		p := digitalOcean(l, dosim.New(l), "")
 		p.needsUp = true
 		p.skip = []string{
-			"firewall", "verify", "team", "ssh-keys", "lose-two", "lose-three", "autoscale", "roll-data",
+			"firewall", "verify", "team", "ssh-keys", "lose-two", "lose-three", "adopt", "autoscale", "roll-data",
 			"backup", "restore", "etcd", "recover",
 		}
 		rehearse(l, p)

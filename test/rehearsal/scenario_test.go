@@ -36,6 +36,7 @@ type provider struct {
 	scaling       string                // more keys for the workers
 	skip          []string              // steps
 	share         []string              // if set, the steps outside `make soak`, in their order
+	shareSize     size                  // if set, the nodes outside `make soak`
 }
 
 // backups is the user's own bucket.
@@ -46,6 +47,14 @@ type size struct{ mains, workers, data int }
 
 func (s size) nodes() int { return s.mains + s.workers + s.data }
 
+// shards returns those of the Redis Cluster, which needs three data nodes.
+func (s size) shards() int {
+	if s.data < fullSize.data {
+		return 0
+	}
+	return 3
+}
+
 // fullSize is the smallest with which a stack keeps serving without any one node.
 var fullSize = size{mains: 3, workers: 2, data: 3}
 
@@ -54,10 +63,10 @@ const spec = `config:
   devctl:domain: rehearsal.` + account.Zone + `
   devctl:acme: {directory: none}
   devctl:nodes:
-    main: {count: 3, machineType: %[2]s}
-    worker: {min: 2, machineType: %[3]s, %[6]s}
-    data: {count: 3, machineType: %[4]s, disk: 1GiB}
-  devctl:redis: {shards: 3, replicas: 1, maxmemory: 64MiB}
+    main: {count: %[7]d, machineType: %[2]s}
+    worker: {min: %[8]d, machineType: %[3]s, %[6]s}
+    data: {count: %[9]d, machineType: %[4]s, disk: 1GiB}
+  devctl:redis: {shards: %[10]d, replicas: 1, maxmemory: 64MiB}
   devctl:endpoint: {port: 7010, statsPort: 7020, tls: required, clientCidrs: [` + network.Client + `/32, ` + network.Admin + `/32]}
   devctl:adminCidrs: [` + network.Admin + `/32]
   devctl:sshKeys: [%[5]s]
@@ -110,6 +119,7 @@ var steps = []step{
 	{"lose-main", func(s *scenario) { s.loseNodes(s.waitHealthy().Etcd.Leader) }},
 	{"lose-two", func(s *scenario) { s.loseNodes(s.volumeNode(), s.waitHealthy().Etcd.Leader) }},
 	{"lose-three", (*scenario).loseOneOfEachRole},
+	{"adopt", (*scenario).adopt},
 	{"autoscale", (*scenario).autoscale},
 	{"bad-release", (*scenario).badRelease},
 	{"roll-data", (*scenario).rollVolumeNode},
@@ -124,15 +134,15 @@ var steps = []step{
 // rehearse creates a stack with data, and checks the data after each step.
 func rehearse(l *lab.Lab, p provider) {
 	s := &scenario{Lab: l, provider: p, size: fullSize, compose: services}
+	if p.shareSize.nodes() > 0 && !testsize.Soaking() {
+		s.size = p.shareSize
+	}
+	s.writeProject()
 	s.runAll((*scenario).up, steps)
 }
 
 func (s *scenario) runAll(up func(*scenario), steps []step) {
-	steps = s.choose(steps)
-	s.run(step{"up", up})
-	for _, one := range steps {
-		s.run(one)
-	}
+	s.RunSteps(lists.Map(append([]step{{"up", up}}, s.choose(steps)...), s.withChecks))
 }
 
 // choose returns the steps of this run.
@@ -154,19 +164,19 @@ func (s *scenario) choose(all []step) (some []step) {
 	return some
 }
 
-func (s *scenario) run(one step) {
-	begun := time.Now()
-	s.T.Logf("step %s starts", one.name)
-	one.run(s)
-	for _, what := range slices.Sorted(maps.Keys(s.checks)) {
-		poll.Until(s.T, what+" after "+one.name, s.checks[what])
-	}
-	s.T.Logf("step %s took %v", one.name, time.Since(begun).Round(time.Second))
+// withChecks lets a step end with the checks of the data.
+func (s *scenario) withChecks(one step) lab.Step {
+	return lab.Step{Name: one.name, Run: func() {
+		one.run(s)
+		for _, what := range slices.Sorted(maps.Keys(s.checks)) {
+			s.Until(what+" after "+one.name, s.checks[what])
+		}
+	}}
 }
 
 // writeSpec writes the spec with these machine types.
 func (s *scenario) writeSpec(worker, data string) {
-	text := fmt.Sprintf(spec, s.spec, s.small, worker, data, s.SSHKey, s.scaling)
+	text := fmt.Sprintf(spec, s.spec, s.small, worker, data, s.SSHKey, s.scaling, s.mains, s.workers, s.data, s.shards())
 	if s.initFlags != nil {
 		text = s.tuned(text)
 	}
@@ -198,13 +208,16 @@ func (s *scenario) prepare() {
 	writeApp(s.Lab)
 }
 
-func (s *scenario) up() {
+func (s *scenario) writeProject() {
 	s.prepare()
 	if s.initFlags != nil {
 		s.initSpec("--size", "ha", "--domain", "rehearsal."+account.Zone)
 	}
 	s.writeSpec(s.small, s.small)
 	importSecrets(s.Lab, s.secrets)
+}
+
+func (s *scenario) up() {
 	s.Devctl("up", "--timeout", "20m")
 	s.waitHealthy()
 	s.Devctl("redis", "create", server, "--durable")
@@ -220,9 +233,18 @@ func ask[T any](l *lab.Lab, args ...string) (answer T, err error) {
 	return answer, err
 }
 
+// statusPoll keeps devctl from taking the processors of the machines that a step waits for.
+const statusPoll = 2 * time.Second
+
 // waitFor waits for a status.
 func (s *scenario) waitFor(what string, reached func(api.Status) bool) (st api.Status) {
-	poll.Until(s.T, what, func() (err error) {
+	var asked time.Time
+	var err error
+	s.Until(what, func() error {
+		if time.Since(asked) < statusPoll {
+			return err
+		}
+		asked = time.Now()
 		if st, err = ask[api.Status](s.Lab, "status"); err == nil && !reached(st) {
 			err = fmt.Errorf("%d nodes run, and the problems are %q", len(st.Nodes), st.Problems)
 		}
@@ -270,14 +292,29 @@ func (s *scenario) loseNodes(names ...string) {
 	for _, n := range lost {
 		s.waitFor("the loss of "+n.Name, func(st api.Status) bool { return !hasMachine(st, n.ID) })
 	}
-	if check := s.checks["the Redis Cluster"]; check != nil {
-		poll.Until(s.T, "the Redis Cluster without "+all, check)
-	}
+	s.awaitClusterWithout(all)
 	if s.needsUp && slices.ContainsFunc(lost, func(n api.NodeStatus) bool { return n.Role != api.RoleWorker }) {
 		s.Devctl("up")
 	}
 	s.waitFor("new machines for "+all, func(st api.Status) bool { return len(st.Nodes) == s.nodes() })
 	s.waitHealthy()
+}
+
+func (s *scenario) awaitClusterWithout(nodes string) {
+	if check := s.checks["the Redis Cluster"]; check != nil {
+		s.Until("the Redis Cluster without "+nodes, check)
+	}
+}
+
+// adopt checks that an update keeps the machines that have replaced lost ones.
+func (s *scenario) adopt() {
+	before := s.waitHealthy()
+	s.Devctl("up")
+	for _, n := range s.waitHealthy().Nodes {
+		if !hasMachine(before, n.ID) {
+			s.T.Errorf("up has replaced %s", n.Name)
+		}
+	}
 }
 
 func (s *scenario) loseOneOfEachRole() {
@@ -307,6 +344,7 @@ func (s *scenario) autoscale() {
 func (s *scenario) badRelease() {
 	before := s.waitHealthy()
 	s.Hang.Store(true)
+	defer s.Hang.Store(false)
 	s.writeSpec(s.larger, s.small)
 	timeout := "30s"
 	if testsize.Soaking() {
@@ -358,7 +396,7 @@ func (s *scenario) restore() {
 	s.Devctl("backup", "restore", "--latest")
 }
 
-// restoreEtcd loses all main nodes.
+// restoreEtcd loses all three main nodes.
 func (s *scenario) restoreEtcd() {
 	st := s.waitHealthy()
 	poll.Until(s.T, "a snapshot", func() error {
@@ -373,7 +411,7 @@ func (s *scenario) restoreEtcd() {
 			s.Check(s.lose(n.ID))
 		}
 	}
-	poll.Until(s.T, "the Redis Cluster without main nodes", s.checkCluster)
+	s.awaitClusterWithout("main nodes")
 	s.Devctl("etcd", "snapshot", "restore", "--latest")
 	s.waitHealthy()
 }

@@ -31,10 +31,11 @@ var smallSteps = []step{
 // rehearseSmall starts from the spec of `stack init --size small`.
 func rehearseSmall(l *lab.Lab, p provider) {
 	s := &scenario{Lab: l, provider: p, size: size{mains: 1, workers: 1, data: 1}}
+	s.writeSmallProject()
 	s.runAll((*scenario).upSmall, smallSteps)
 }
 
-func (s *scenario) upSmall() {
+func (s *scenario) writeSmallProject() {
 	s.prepare()
 	writeImage(s.Lab, "wiki", "./testdata/wiki")
 	s.addWiki(wikiHost)
@@ -44,6 +45,9 @@ func (s *scenario) upSmall() {
 	s.editSpec("20GiB", "1GiB")
 	s.setSystemAge(70)
 	importSecrets(s.Lab, s.secrets)
+}
+
+func (s *scenario) upSmall() {
 	s.Devctl("up", "--timeout", "20m")
 	s.waitHealthy()
 	s.Devctl("access", "grant", "watcher", "--role", "viewer", "--file", watcher)

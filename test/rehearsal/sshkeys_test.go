@@ -25,7 +25,7 @@ func (s *scenario) grant(name, validity string) person {
 	key, agent := s.StartAgent(name)
 	p := person{s, name + ".json", []string{agent, "DEVCTL_HOME=" + s.T.TempDir()}}
 	s.Write(name+".pub", key)
-	s.Devctl("access", "grant", name, "--role", "admin", "--for", validity, "--ssh-key", name+".pub", "--file", p.file)
+	s.writeAccess(name, "--role", "admin", "--for", validity, "--ssh-key", name+".pub")
 	return p
 }
 
@@ -72,7 +72,7 @@ func (s *scenario) sshKeys() {
 		alice.becomesRoot(n.Name)
 	}
 
-	s.loseNodes(before.Endpoint.Holder)
+	s.loseNodes(before.Endpoint.Holder, s.volumeNode())
 	for _, n := range s.waitHealthy().Nodes {
 		if !hasMachine(before, n.ID) {
 			alice.becomesRoot(n.Name)
@@ -92,7 +92,7 @@ func (s *scenario) sshKeys() {
 	}
 	s.waitHealthy()
 
-	session := alice.shell("main-2", "echo open; exec sleep infinity")
+	session := alice.shell(fmt.Sprint("main-", s.mains), "echo open; exec sleep infinity")
 	out, err := session.StdoutPipe()
 	s.Check(errors.Join(err, session.Start()))
 	line, err := bufio.NewReader(out).ReadString('\n')

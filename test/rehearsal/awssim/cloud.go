@@ -48,7 +48,7 @@ func New(l *lab.Lab) *Cloud {
 	c := &Cloud{
 		lab: l, dir: l.T.TempDir(), groups: map[string]*group{}, templates: map[templateVersion]inputs{},
 		disks: map[string]*machine.Disk{}, public: map[string]string{}, holders: map[string]string{},
-		refused: func(role string, err error) { l.T.Errorf("AWS refuses a call of %s: %v", role, err) },
+		refused: func(role string, err error) { l.Whole.Errorf("AWS refuses a call of %s: %v", role, err) },
 	}
 	l.Env = append(l.Env, "AWS_ACCESS_KEY_ID="+userKey, "AWS_SECRET_ACCESS_KEY=secret", "AWS_EC2_METADATA_DISABLED=true")
 	l.World.Watch(c.watch)
@@ -64,12 +64,12 @@ func New(l *lab.Lab) *Cloud {
 
 // run does what AWS does by itself.
 func (c *Cloud) run() {
-	for tick := time.Tick(time.Second); c.lab.T.Context().Err() == nil; <-tick {
+	for tick := time.Tick(time.Second); c.lab.Whole.Context().Err() == nil; <-tick {
 		c.mu.Lock()
 		err := errors.Join(c.resize(), c.wire())
 		c.mu.Unlock()
 		if err != nil {
-			c.lab.T.Error(err)
+			c.lab.Whole.Error(err)
 			return
 		}
 	}

@@ -156,7 +156,7 @@ func (c *Cloud) launch(g *group) error {
 	c.tasks.Go(func() {
 		defer close(i.stopped)
 		if err := c.live(i, config); err != nil {
-			c.lab.T.Error(err)
+			c.lab.Whole.Error(err)
 		}
 	})
 	return err
@@ -184,7 +184,7 @@ func (c *Cloud) live(i *instance, config machine.Config) error {
 	select {
 	case stop := <-i.stop:
 		err = stop(m)
-	case <-c.lab.T.Context().Done():
+	case <-c.lab.Whole.Context().Done():
 		err = m.Kill()
 	}
 	c.mu.Lock()

@@ -69,7 +69,7 @@ func (c *Cloud) api() http.Handler {
 	} {
 		mux.HandleFunc(route.pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := c.tokens.allow(r, route.scope); err != nil {
-				c.lab.T.Errorf("the API refused %s %s from %s: %v", r.Method, r.URL.Path, network.Caller(r), err)
+				c.lab.Whole.Errorf("the API refused %s %s from %s: %v", r.Method, r.URL.Path, network.Caller(r), err)
 				refuse(w, http.StatusForbidden, err)
 				return
 			}
@@ -133,7 +133,7 @@ func (c *Cloud) createDroplet(r *http.Request) (object, error) {
 	answer := object{"droplet": d.describe()}
 	go func() {
 		if err := c.boot(d, config); err != nil {
-			c.lab.T.Error(err)
+			c.lab.Whole.Error(err)
 		}
 	}()
 	return answer, nil

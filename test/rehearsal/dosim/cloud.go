@@ -71,16 +71,16 @@ func New(l *lab.Lab) *Cloud {
 func (c *Cloud) allowObject(r *http.Request, bucket, key string) error {
 	err := c.spaces.allow(r, bucket, key)
 	if err != nil && (!errors.Is(err, errPrivate) || c.lab.Store.Has(bucket, key)) { // machines wait for objects that do not exist yet
-		c.lab.T.Errorf("Spaces refused %s %s/%s from %s: %v", r.Method, bucket, key, network.Caller(r), err)
+		c.lab.Whole.Errorf("Spaces refused %s %s/%s from %s: %v", r.Method, bucket, key, network.Caller(r), err)
 	}
 	return err
 }
 
 // run does what DigitalOcean does by itself, or a little after a call.
 func (c *Cloud) run() {
-	for tick := time.Tick(time.Second); c.lab.T.Context().Err() == nil; <-tick {
+	for tick := time.Tick(time.Second); c.lab.Whole.Context().Err() == nil; <-tick {
 		if err := errors.Join(c.removeDoomed(), c.fillPools(), c.wire()); err != nil {
-			c.lab.T.Error(err)
+			c.lab.Whole.Error(err)
 			return
 		}
 	}

@@ -3,12 +3,10 @@ package lab
 
 import (
 	"bytes"
-	"context"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -29,11 +27,12 @@ import (
 // Stack is the name of the stack.
 const Stack = "rehearsal"
 
-var hold = flag.Bool("hold", false, "keep the machines of a failed rehearsal until Ctrl-C")
+var hold = flag.Bool("hold", false, "keep the machines after a failed step, and wait for an order")
 
 // Lab is an empty cloud, and a user with an empty project.
 type Lab struct {
-	T     *testing.T
+	T     *testing.T // of the step that runs
+	Whole *testing.T // for what outlives a step
 	Net   *network.Network
 	Store *store.Store
 	World *standin.World // the resources of the cloud's provider
@@ -45,6 +44,8 @@ type Lab struct {
 
 	Hang atomic.Bool // while it is set, new machines ignore their user data, and so never join
 
+	orders string // the file of -hold
+
 	mu       sync.Mutex
 	machines []*machine.Machine
 }
@@ -52,7 +53,10 @@ type Lab struct {
 func newLab(t *testing.T, provider string) *Lab {
 	world := standin.NewWorld()
 	zone := func(name string) string { return account.Address(world, name) }
-	l := &Lab{T: t, Net: network.New(t, zone), Store: store.New(), World: world, Dir: t.TempDir(), BaseImage: imageSet(t).Base.Ref}
+	l := &Lab{
+		T: t, Whole: t, Net: network.New(t, zone), Store: store.New(), World: world,
+		Dir: t.TempDir(), BaseImage: imageSet(t).Base.Ref,
+	}
 	home := t.TempDir()
 	l.Env = append(inherited("PATH", "TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE"), "HOME="+home, "DEVCTL_HOME="+home, "DEVCTL_STACK="+Stack, "DEVCTL_YES=true")
 	l.installProvider(home, provider)
@@ -170,15 +174,21 @@ func (l *Lab) explain() {
 		return
 	}
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	for _, m := range l.machines {
 		l.T.Logf("%s:\n%s", m.Container, m.Log())
 	}
-	l.mu.Unlock()
-	if *hold {
-		fmt.Printf("Waiting for Ctrl-C. To run devctl:\nnsenter --net --mount --target %d env -i -C %s %s %s\n",
-			os.Getpid(), l.Dir, strings.Join(l.Env, " "), program.Built(l.T, "devctl"))
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-		defer stop()
-		<-ctx.Done()
+}
+
+// saveJournals writes the journals of the running machines to bin/logs.
+func (l *Lab) saveJournals() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, m := range l.machines {
+		if journal, err := m.Sh("journalctl --no-hostname"); err == nil {
+			file := filepath.Join(program.Built(l.T, "."), "logs", m.Name+"-"+m.ID+".journal")
+			l.write(file, journal+"\n", 0o644)
+			l.T.Log("wrote", file)
+		}
 	}
 }

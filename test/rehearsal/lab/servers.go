@@ -23,7 +23,6 @@ type Servers struct {
 	Home string // of the user
 
 	servers map[int]*machine.Server
-	orders  string // the file of -hold
 }
 
 // RunServers is Run for a rehearsal on existing servers.
@@ -37,7 +36,9 @@ func RunServers(t *testing.T, rehearse func(*Servers)) {
 	}
 	noZone := func(string) string { return "" }
 	l := &Servers{
-		Lab:     &Lab{T: t, Net: network.New(t, noZone), Store: store.New(), Dir: filepath.Join(t.TempDir(), "shop")},
+		Lab: &Lab{
+			T: t, Whole: t, Net: network.New(t, noZone), Store: store.New(), Dir: filepath.Join(t.TempDir(), "shop"),
+		},
 		Home:    os.TempDir(), // of this process alone, and short enough for the paths of sockets
 		servers: map[int]*machine.Server{},
 	}

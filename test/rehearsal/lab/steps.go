@@ -13,7 +13,7 @@ import (
 	"devctl/test/program"
 )
 
-// Step is a part of a rehearsal on servers. It can be repeated after a failure.
+// Step is a part of a rehearsal. It can be repeated after a failure.
 type Step struct {
 	Name string
 	Run  func()
@@ -23,10 +23,15 @@ type Step struct {
 func Holds() bool { return *hold }
 
 // RunSteps runs each step as a subtest, until one fails. With -hold, it then waits for an order.
-func (l *Servers) RunSteps(steps []Step) {
+func (l *Lab) RunSteps(steps []Step) { l.runSteps(steps, l.saveJournals) }
+
+// RunSteps is that of a Lab, with the journals of the servers.
+func (l *Servers) RunSteps(steps []Step) { l.runSteps(steps, l.showJournals) }
+
+func (l *Lab) runSteps(steps []Step, explain func()) {
 	for i := 0; i < len(steps); {
 		switch {
-		case l.runStep(steps[i]):
+		case l.runStep(steps[i], explain):
 			i++
 		case *hold:
 			i = l.awaitOrder(steps, i)
@@ -36,44 +41,48 @@ func (l *Servers) RunSteps(steps []Step) {
 	}
 }
 
-func (l *Servers) runStep(step Step) (passed bool) {
+func (l *Lab) runStep(step Step, explain func()) (passed bool) {
 	if *hold {
 		l.writeTools()
 	}
-	whole, begun := l.T, time.Now()
-	passed = whole.Run(step.Name, func(t *testing.T) {
+	begun := time.Now()
+	passed = l.Whole.Run(step.Name, func(t *testing.T) {
 		l.T = t
 		step.Run()
 	})
-	l.T = whole
+	l.T = l.Whole
 	if !passed {
-		l.showJournals()
+		explain()
 	}
 	l.T.Logf("step %s took %v, passed: %t", step.Name, time.Since(begun).Round(time.Second), passed)
 	return passed
 }
 
 // writeTools writes the scripts that holdHelp describes, and removes the last order.
-func (l *Servers) writeTools() {
+func (l *Lab) writeTools() {
 	bin := program.Built(l.T, ".")
 	l.orders = bin + "/lab/order"
 	l.Check(os.RemoveAll(l.orders))
 	const user = "#!/bin/sh\nexec nsenter --net --mount --target %d env -i -C '%s' '%s' \"$@\"\n"
 	l.write(bin+"/lab/user", fmt.Sprintf(user, os.Getpid(), l.Dir, strings.Join(l.Env, "' '")), 0o755)
 	l.write(bin+"/lab/devctl", fmt.Sprintf("#!/bin/sh\nexec '%s/lab/user' '%[1]s/devctl' \"$@\"\n", bin), 0o755)
-	const on = "#!/bin/sh\nexec docker exec --interactive devctl-rehearsal-%d-server\"$@\"\n"
+	const on = `#!/bin/sh
+machine=$(docker ps --quiet --filter "name=devctl-rehearsal-%d-.*$1" | head -n 1)
+shift
+exec docker exec --interactive "$machine" "$@"
+`
 	l.write(bin+"/lab/on", fmt.Sprintf(on, os.Getpid()), 0o755)
 }
 
 const holdHelp = `HOLD: step %s has failed. The project is in %s. In %s:
-  ./devctl status -s prod   runs devctl as the user
+  ./devctl status           runs devctl as the user; servers need -s prod
   ./user COMMAND            runs any command as the user, such as ssh server1
-  ./on 1 COMMAND            runs a command as root on server1
+  ./on NAME COMMAND         runs a command as root on a machine, such as server1 or main-1
   echo retry >order         repeats the step, with the programs that are in bin now
 Other orders are skip, quit, and the name of a step. Any order, such as stop, also ends a step that still waits.`
 
 // awaitOrder returns the index of the step to run after one has failed.
-func (l *Servers) awaitOrder(steps []Step, failed int) int {
+func (l *Lab) awaitOrder(steps []Step, failed int) int {
 	l.T.Logf(holdHelp, steps[failed].Name, l.Dir, filepath.Dir(l.orders))
 	next := map[string]int{"retry": failed, "skip": failed + 1, "quit": len(steps)}
 	for i, step := range steps {
@@ -86,13 +95,13 @@ func (l *Servers) awaitOrder(steps []Step, failed int) int {
 	}
 }
 
-func (l *Servers) order() string {
+func (l *Lab) order() string {
 	text, _ := os.ReadFile(l.orders) // usually there is none
 	return strings.TrimSpace(string(text))
 }
 
 // Until is poll.Until that says why it still waits, and ends at an order.
-func (l *Servers) Until(what string, check func() error) {
+func (l *Lab) Until(what string, check func() error) {
 	l.T.Helper()
 	logged := time.Now()
 	poll.Until(l.T, what, func() error {
