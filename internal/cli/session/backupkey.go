@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"devctl/internal/ops"
@@ -22,10 +23,11 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 	if err == nil {
 		file, err = backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
 	}
+	silent := errors.Is(err, context.DeadlineExceeded) // a second question would wait as long
 	switch {
 	case err == nil && file == "":
 	case !backups.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || ops.Refused(err, http.StatusNotFound)) && // old controllers have no key
-		!backups.RunsPostgres(d.Services(), spec) && !backups.Encrypted(ctx, c):
+		!backups.RunsPostgres(d.Services(), spec) && (silent || !backups.Encrypted(ctx, c)):
 	case err != nil:
 		d.Warnf("this machine may lack the key for the backups: %s.", err)
 	default:
