@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/test/size"
 )
 
 // TestChanges previews changes of a running stack and applies a saved plan. It checks that up refuses an outdated plan. Then
@@ -151,6 +152,7 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 		}
 	})
 	t.Run("state", func(t *testing.T) {
+		size.Repeat(t, "an earlier step refuses an outdated plan, and TestPrimaryLost removes a data node")
 		s.write(t, s.specFile(), strings.Replace(spec, "count: 3                 # Redis", "count: 4                 # Redis", 1))
 		s.must(t, "up", "--yes")
 		s.write(t, s.specFile(), approved)
@@ -161,6 +163,7 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 		}
 		s.must(t, "up", "--yes", "--allow-replace", "data-4")
 	})
+	s.write(t, s.specFile(), spec)
 	sameMachines(t, now, s.healthy(t, 8))
 }
 

@@ -49,7 +49,7 @@ func TestCI(t *testing.T) {
 	t.Parallel()
 	app := newAppRepository(t)
 	app.staging.step(t, "GitHub", func(t *testing.T, _ *stack) { app.onGitHub(t) })
-	app.staging.step(t, "GitLab", func(t *testing.T, _ *stack) { app.onGitLab(t) })
+	app.staging.repeat(t, "GitLab", "GitHub runs the same commands", func(t *testing.T, _ *stack) { app.onGitLab(t) })
 }
 
 func newAppRepository(t *testing.T) *appRepository {

@@ -40,9 +40,6 @@ func TestConsole(t *testing.T) {
 			p.showsHistory(address)
 		}
 		p.Picture("history")
-		s.must(t, "alarms", "test")
-		p.act("alarms", "Silence Test", "1")
-		p.act("alarms", "End the silence of Test", "")
 	})
 	s.step(t, "drain", func(t *testing.T, s *stack) {
 		p := s.openConsole(t, b)
@@ -65,6 +62,13 @@ func TestConsole(t *testing.T) {
 			docker(t, "unpause", id)
 			p.Shows("Healthy")
 		}
+	})
+	// This comes last, because the console is not healthy while the alarm fires.
+	s.step(t, "alarms", func(t *testing.T, s *stack) {
+		p := s.openConsole(t, b)
+		s.must(t, "alarms", "test")
+		p.act("alarms", "Silence Test", "1")
+		p.act("alarms", "End the silence of Test", "")
 	})
 }
 

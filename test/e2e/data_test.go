@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // TestPrimaryLost kills or removes the node of a primary, or wipes its data, while a client writes to its shard. Writes
@@ -24,7 +25,8 @@ func TestPrimaryLost(t *testing.T) {
 	s.editSpec(t, three, four)
 	s.must(t, "up", "--yes")
 	t.Run("a node leaves the spec", func(t *testing.T) { loseWanted(t, s) })
-	t.Run("the primary hangs while its replica is far behind", func(t *testing.T) { hangBeforeReplica(t, s) })
+	s.repeat(t, "the primary hangs while its replica is far behind", "internal/redis has TestOldCopyWaits",
+		hangBeforeReplica)
 
 	for i, fault := range []struct {
 		name   string
@@ -37,6 +39,9 @@ func TestPrimaryLost(t *testing.T) {
 		}},
 	} {
 		t.Run(fault.name, func(t *testing.T) {
+			if fault.name == "the node is killed" {
+				size.Repeat(t, "TestMainJob kills it too")
+			}
 			st := s.healthy(t, s.nodeCount(t))
 			shard := st.Redis.Shards[i]
 			lost := node(t, st, shard.Primary.Node)

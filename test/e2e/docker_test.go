@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"devctl/test/size"
 )
 
 // front is a proxy for Docker's socket. Tests can shut it down to simulate a crash of Docker.
@@ -166,6 +168,9 @@ func TestDockerDiesHalfWay(t *testing.T) {
 
 	for _, m := range moments(t, s, s.nodeCount(t))[1:4] {
 		t.Run("when "+m.name, func(t *testing.T) {
+			if m.name == "the network exists" {
+				size.Repeat(t, "the next moment leaves a network too")
+			}
 			p := s.start(t, "up", "--yes")
 			p.until(m.name, func() bool { return m.reached(p) })
 			f.shut()

@@ -22,6 +22,7 @@ services:
     build: web
     ports: ["8081:8080"]
     environment: {COLOUR: %[1]s}
+    healthcheck: {test: [CMD, /app, check], interval: 1h}
     x-devctl: {host: shop.test, postgres: shop}
   store:
     build: web

@@ -62,7 +62,7 @@ func injectFaults(t *testing.T, s *stack) {
 			readBack(t, s.client(t), "before")
 		})
 	}
-	s.step(t, "several faults at once", soakCluster)
+	s.repeat(t, "several faults at once", "internal/redis has TestVoterRestartsBesideReplacement", soakCluster)
 	readBack(t, s.client(t), "before")
 	s.unchanged(t)
 }

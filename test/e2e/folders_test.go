@@ -107,11 +107,10 @@ func TestReplicatedFolders(t *testing.T) {
 	s.withoutRedis(t)
 	s.withOneMain(t)
 	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
-	s.must(t, "up", "--yes")
 	s.image = program.Shell(t)
 	s.replicate(t, false)
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
-	s.must(t, "deploy", "--yes")
+	s.must(t, "up", "--yes")
 	s.on(t, s.volume(t).Node, "chown 70:71 .; chmod 750 .")
 	s.add(t, "mail", "a")
 

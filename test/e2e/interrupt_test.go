@@ -122,9 +122,8 @@ func combinations(moments []moment) []combination {
 	return all
 }
 
-// TestInterrupted interrupts up, deploy and destroy at ten moments. It uses one of four ways for each moment, or all
-// four with soaking. The next up or destroy must work without any unlocking or cleanup, and must leave no unknown
-// resources.
+// TestInterrupted interrupts up, deploy and destroy in four ways. A soak combines each way with ten moments.
+// The next up or destroy must work without any unlocking or cleanup, and must leave no unknown resources.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eint", "198.18.94.0/24")
@@ -133,7 +132,11 @@ func TestInterrupted(t *testing.T) {
 	s.must(t, "up", "--yes")
 	nodes := s.nodeCount(t)
 	// Some commands need a new stack, the others a running one. Each test starts with what the previous test left.
-	waiting := map[bool][]combination{false: combinations(moments(t, s, nodes)), true: combinations(laterMoments(nodes))}
+	early, late := moments(t, s, nodes), laterMoments(nodes)
+	if !soaking() { // the others repeat these with more nodes, and oneAtATime interrupts the deployment of an up
+		early, late = early[:3], late[:4]
+	}
+	waiting := map[bool][]combination{false: combinations(early), true: combinations(late)}
 	isUp := true
 	for len(waiting[false])+len(waiting[true]) > 0 {
 		if len(waiting[isUp]) == 0 {

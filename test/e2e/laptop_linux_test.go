@@ -16,6 +16,7 @@ import (
 	"devctl/test/browser"
 	"devctl/test/poll"
 	"devctl/test/program"
+	"devctl/test/size"
 )
 
 const laptopCompose = `services:
@@ -196,9 +197,7 @@ func (l *laptop) loginAndConsole(t *testing.T) {
 func (l *laptop) mainJob(t *testing.T) {
 	s := newStack(t, "e2esecond", "198.18.101.0/24")
 	s.within = l.within
-	if !soaking() {
-		s.withOneMain(t)
-	}
+	s.lean(t)
 	occupy(t, "127.0.0.1:7101") // as another Redis Cluster would
 	services := strings.Replace(site, "x-devctl: {", "x-devctl: {host: second.localhost, ", 1)
 	s.serve(t, services)
@@ -240,6 +239,7 @@ func (l *laptop) mainJob(t *testing.T) {
 }
 
 func (l *laptop) chaosBehindGateway(t *testing.T) {
+	size.Repeat(t, "TestChaos and TestPostgres do this without a gateway")
 	l.must(t, "postgres", "switchover", "shop")
 	l.hasItsData(t)
 	poll.Until(t, "an instance survives its crash", func() error {

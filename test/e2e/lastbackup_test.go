@@ -33,9 +33,9 @@ func TestLastBackup(t *testing.T) {
 	sql := func(statement string) string {
 		return s.must(t, "postgres", "connect", "shop", "--", "-Atqc", statement).stdout
 	}
-	destroy := func(want string) {
+	destroy := func(want string, flags ...string) {
 		t.Helper()
-		r := s.must(t, "destroy", "--yes")
+		r := s.must(t, append([]string{"destroy", "--yes"}, flags...)...)
 		note(t, "destroy took %v:\n%s", r.took, r.stderr)
 		if !strings.Contains(r.stderr, want) || !strings.Contains(r.stderr, "devctl recover") {
 			t.Errorf("destroy does not say %q, or does not name recover", want)
@@ -56,5 +56,9 @@ func TestLastBackup(t *testing.T) {
 
 	docker(t, "stop", "devctl-"+s.name+"-supervisor")
 	docker(t, "kill", "devctl-"+s.name+"-worker-1")
-	destroy("the backups may lack the latest data")
+	var limit []string
+	if !soaking() { // the controllers give up after a minute
+		limit = []string{"--timeout=3s"}
+	}
+	destroy("the backups may lack the latest data", limit...)
 }

@@ -214,9 +214,13 @@ func TestLogin(t *testing.T) {
 		p.Go("https://console.test/")
 		p.Shows("bob@example.org", "worker-1")
 		askConsole(p, "POST /v1/control", "{}", "bob@example.org has the role viewer")
+		awaitPage(t, p, "https://ci.test/whoami", bob) // an open console may sign in again by itself
 		serving.Lock()
 		clear(provider.SessionStore.Store)
 		serving.Unlock()
+		if !soaking() { // a new leader asks the provider at once, the old one within two minutes
+			s.killLeadingController(t)
+		}
 		awaitPage(t, p, "https://ci.test/whoami", "Your address is not verified") // it has asked the provider again
 	})
 }

@@ -21,6 +21,7 @@ func TestFromNothingToDestroyed(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2efirst", "198.18.90.0/24")
 	s.withPages(t)
+	s.lean(t) // TestMainJob has all nodes of the shipped spec
 
 	up := s.must(t, "up", "--yes")
 	note(t, "up printed:\n%s%s", up.stdout, up.stderr)
@@ -28,7 +29,7 @@ func TestFromNothingToDestroyed(t *testing.T) {
 	c := s.client(t)
 	writeAndReadBack(t, c, "first")
 
-	st := s.healthy(t, 8)
+	st := s.healthy(t, s.nodeCount(t))
 	started := s.started(t)
 
 	t.Run("secrets are masked unless asked for", func(t *testing.T) {
@@ -70,7 +71,7 @@ func TestFromNothingToDestroyed(t *testing.T) {
 			t.Errorf("deploy without the new machine: exit %d\n%s", r.code, r.stderr)
 		}
 		s.must(t, "up", "--yes")
-		grown := s.healthy(t, 9)
+		grown := s.healthy(t, len(st.Nodes)+1)
 		sameMachines(t, st, grown)
 		sameProcesses(t, started, s.started(t))
 		if n := node(t, grown, "data-4"); n.Zone != "a" {

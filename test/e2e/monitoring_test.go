@@ -96,16 +96,23 @@ func (s *stack) prometheus(t *testing.T) prometheus {
 	return prometheus{viewer, fmt.Sprintf("https://%s:%d%s", s.address(11), api.ControllerPort, api.PathPrometheus)}
 }
 
-func monitoringIsShown(t *testing.T, s *stack) {
-	s.healthy(t, monitoredNodes)
-	const row = "Prometheus 2/2, Alertmanager 2/2, on worker-1, worker-2"
+const monitoringRow = "Prometheus 2/2, Alertmanager 2/2, on worker-1, worker-2"
+
+// awaitMonitoring waits until Prometheus and Alertmanager run on both workers.
+func (s *stack) awaitMonitoring(t *testing.T) {
+	t.Helper()
 	s.waitStatus(t, "the monitoring runs", func(st api.Status) error {
-		if !slices.Contains(st.Kinds, api.KindStatus{Name: "metrics", Text: row}) {
+		if !slices.Contains(st.Kinds, api.KindStatus{Name: "metrics", Text: monitoringRow}) {
 			return fmt.Errorf("got %v", st.Kinds)
 		}
 		return nil
 	})
-	for command, want := range map[string]string{"status": row, "logs prometheus": "Server is ready"} {
+}
+
+func monitoringIsShown(t *testing.T, s *stack) {
+	s.healthy(t, monitoredNodes)
+	s.awaitMonitoring(t)
+	for command, want := range map[string]string{"status": monitoringRow, "logs prometheus": "Server is ready"} {
 		if r := s.must(t, strings.Fields(command)...); !strings.Contains(r.stdout, want) {
 			t.Errorf("%s: got %+v, want %q", command, r, want)
 		}

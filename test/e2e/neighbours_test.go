@@ -38,7 +38,7 @@ func destroyNeighbour(t *testing.T, s *stack) {
 		t.Errorf("the objects in Docker are %v, were %v", now, objects)
 	}
 	sameProcesses(t, processes, s.started(t))
-	s.healthy(t, 8)
+	s.healthy(t, s.nodeCount(t))
 }
 
 // upWithoutSocket checks that up works without a local Docker socket, and reports that self-healing is off.

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -53,29 +54,19 @@ func TestPorts(t *testing.T) {
 		wantEcho(t, connectTo(t, "tcp", at(53)), "green")
 	})
 
-	t.Run("a UDP client follows its service", func(t *testing.T) {
-		client := connectTo(t, "udp", at(53))
-		answers := func(colour string) {
-			poll.Until(t, "the answer is "+colour, func() error {
-				text, buffer := strings.Repeat("x", 4000), make([]byte, 5000)
-				_ = client.SetDeadline(time.Now().Add(time.Second))
-				fmt.Fprint(client, text)
-				if n, err := client.Read(buffer); string(buffer[:n]) != colour+" "+text {
-					return fmt.Errorf("got %.20q, %v", buffer[:n], err)
-				}
-				return nil
-			})
-		}
-		answers("green")
+	steady := connectTo(t, "udp", at(53))
+	poll.Until(t, "the answer is green", func() error { return echoesUDP(steady, "green") })
+	t.Run("a deployment changes the ports", func(t *testing.T) {
 		// So far, port 20000 leads to db.
 		s.write(t, "stacks/team.yaml", strings.NewReplacer("green", "blue", `"29418:8080"`, `"20000:8080", "54:5140/udp"`).Replace(manyPorts))
 		s.must(t, "deploy", "--yes")
-		answers("blue")
-		client = connectTo(t, "udp", at(54))
-		answers("blue")
+		client := connectTo(t, "udp", at(54))
+		poll.Until(t, "the answer is blue", func() error { return echoesUDP(client, "blue") })
 		waitForPage(t, "http://"+at(20000), "web-1 blue\n")
 	})
 
+	// This client and the freed port take a while, so the last steps check them.
+	follower := startTraffic(t, "a UDP client", func(context.Context, int) error { return echoesUDP(steady, "blue") })
 	t.Run("a taken port stops no others", func(t *testing.T) {
 		worker := "devctl-" + s.name + "-worker-1"
 		docker(t, "exec", worker, "systemd-run", "--unit=squatter", "--socket-property=ListenStream=127.0.0.53:5355", "true")
@@ -84,7 +75,6 @@ func TestPorts(t *testing.T) {
 		waitForPage(t, "http://"+at(5356), "web-1 blue\n")
 		s.awaitOutput(t, "another program listens on port 5355 of worker-1", "status")
 		docker(t, "exec", worker, "systemctl", "stop", "squatter.socket")
-		waitForPage(t, "http://"+at(5355), "web-1 blue\n")
 	})
 
 	t.Run("only operators reach a private port", func(t *testing.T) {
@@ -115,7 +105,19 @@ func TestPorts(t *testing.T) {
 		forward.signal(syscall.SIGINT)
 		forward.end(0)
 	})
+	t.Run("a freed port opens", func(t *testing.T) { waitForPage(t, "http://"+at(5355), "web-1 blue\n") })
+	t.Run("a UDP client follows its service", func(t *testing.T) { follower.more(t, 1) })
+}
 
+// echoesUDP returns an error unless a large datagram comes back with this colour.
+func echoesUDP(client net.Conn, colour string) error {
+	text, buffer := strings.Repeat("x", 4000), make([]byte, 5000)
+	_ = client.SetDeadline(time.Now().Add(time.Second))
+	fmt.Fprint(client, text)
+	if n, err := client.Read(buffer); string(buffer[:n]) != colour+" "+text {
+		return fmt.Errorf("got %.20q, %v", buffer[:n], err)
+	}
+	return nil
 }
 
 func connectTo(t *testing.T, network, address string) net.Conn {

@@ -33,10 +33,10 @@ func badReleases(t *testing.T, s *stack) {
 	servesGreen()
 
 	mistakes := map[string]string{
-		`environment: {BIND: "127.0.0.1:8080"}`:       "shop listens on 127.0.0.1:8080, not on 0.0.0.0",
-		"environment: {FAIL: memory}, mem_limit: 64m": "shop ran out of memory",
+		`environment: {BIND: "127.0.0.1:8080"}`: "shop listens on 127.0.0.1:8080, not on 0.0.0.0",
 	}
-	if soaking() { // TestServices has another crash, and a wrong port takes two minutes
+	if soaking() { // TestMainJob has a crash, TestServices runs out of memory, and a wrong port takes two minutes
+		mistakes["environment: {FAIL: memory}, mem_limit: 64m"] = "shop ran out of memory"
 		mistakes["environment: {FAIL: trace, BOOT: 6s}"] = "KeyError: STRIPE_KEY"
 		mistakes[`environment: {BIND: ":3000"}`] = "shop listens on port 3000, not on port 8080"
 	}

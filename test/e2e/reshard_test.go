@@ -22,9 +22,7 @@ func TestReshard(t *testing.T) {
 	t.Parallel()
 	const filled, batch = 200_000, 5000
 	s := newStack(t, "e2eshards", "198.18.187.0/24")
-	if !soaking() {
-		s.withOneWorker(t)
-	}
+	s.lean(t)
 	s.editSpec(t, "statsPort: 7020", "statsPort: 7020\n    tls: optional")
 	s.must(t, "up", "--yes")
 	before, c := s.healthy(t, s.nodeCount(t)), s.client(t, persistent)

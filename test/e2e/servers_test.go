@@ -35,7 +35,8 @@ func TestRedisServers(t *testing.T) {
 	s.withPages(t)
 	s.editSpec(t, "{port: 8080}", "{port: 8080, time: 7h}")
 	s.must(t, "up", "--yes")
-	s.step(t, "several faults at once", soakServers)
+	s.healthy(t, 5, time.Now())
+	s.repeat(t, "several faults at once", "later steps lose a worker too", soakServers)
 	s.step(t, "the page", pageServers)
 	s.step(t, "clients of mr-redis", oldInstance)
 	s.step(t, "one server", singleServer)
@@ -442,6 +443,7 @@ func responds(method, url string, status int, part string) func() error {
 // pageServers requests more Redis servers at the same moment than one address may have. It uses one of them up to its limits.
 func pageServers(t *testing.T, s *stack) {
 	pages, begun := s.pages(t), time.Now()
+	poll.Until(t, "the page answers", responds("GET", s.atWorker(pages.Page)+"/v1/STATUS", 404, ""))
 	var lock sync.Mutex
 	var created []map[string]string
 	refused := map[string]int{}

@@ -20,6 +20,7 @@ import (
 	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/program"
+	"devctl/test/size"
 )
 
 const team = `services:
@@ -48,8 +49,9 @@ secrets:
 func TestServices(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eteam", "198.18.88.0/24")
-	if !soaking() { // only a soak lets a data node hang
+	if !soaking() { // only a soak lets a data node hang, and loses a majority
 		s.withoutRedis(t)
+		s.withOneMain(t)
 	}
 	s.env = []string{"TEAM_PASSWORD=geheim"}
 	s.serve(t, team)
@@ -163,6 +165,7 @@ func TestServices(t *testing.T) {
 	})
 
 	t.Run("after a broken version, all services run as before", func(t *testing.T) {
+		size.Repeat(t, "TestMainJob rolls back under load, and TestCompose several services")
 		broken := strings.NewReplacer("green", "none", "  store:\n", "  extra: {build: ./web}\n  store:\n").Replace(team)
 		s.write(t, "stacks/team.yaml", broken)
 		stop := load(t, worker)
@@ -264,6 +267,7 @@ func TestServices(t *testing.T) {
 		for _, id := range s.mains(t) {
 			docker(t, "exec", id, "systemctl", "restart", "devctl-controller")
 		}
+		s.complete(t)
 		s.must(t, "exec", "store", "--", "/app", "note", "kept")
 		mark("up") // its run comes after the first one
 		if err := told(t, s, "alert"); err != nil {

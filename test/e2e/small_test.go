@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/test/size"
 )
 
 // TestSmallStack checks that a single main node never loses etcd's data, and that the stack can grow.
@@ -34,6 +35,7 @@ func TestSmallStack(t *testing.T) {
 		remembers(t, 2, func() { s.must(t, "roll", "main-1", "--yes") })
 	})
 	s.step(t, "all machines are replaced", func(t *testing.T, s *stack) {
+		size.Repeat(t, "the roll has replaced the main node, and TestUpgrade replaces all")
 		s.editSpec(t, "[a, b, c]", "[b, c, a]")
 		remembers(t, 2, func() { s.must(t, "up", "--yes") })
 	})

@@ -17,7 +17,7 @@ import (
 	"devctl/test/poll"
 )
 
-// serversSeed is the seed of `make test-all` for soakServers: a worker is killed.
+// serversSeed is the seed of soakServers without -soak: a worker is killed.
 const serversSeed = 46
 
 // maxOutage is how soon after a fault each address must work again. Only `make soak` checks it, because other tests slow it down.

@@ -29,7 +29,7 @@ var (
 // soaking reports whether tests may take long, as in `make soak`.
 func soaking() bool { return *soakFor > 0 }
 
-// clusterSeed is the seed of `make test-all` for soakCluster: one data node is removed while another one reboots.
+// clusterSeed is the seed of soakCluster without -soak: one data node is removed while another one reboots.
 const clusterSeed = 43
 
 // soakCluster injects several random faults at once, and lets the stack heal by itself each time. No write that WAIT 1

@@ -68,14 +68,26 @@ func newQuickStack(t *testing.T, name, cidr string) *stack {
 		s.editSpec(t, key, "# "+key)
 	}
 	s.removeContainers(t)
+	emptyHome := t.TempDir()
 	t.Cleanup(func() {
 		if t.Failed() {
 			s.evidence(t)
 		}
-		s.run(t, "destroy", "--yes", "--no-backup")
+		s.discard(t, emptyHome)
 		s.removeContainers(t)
 	})
 	return s
+}
+
+// discard destroys the stack after its test. Without the state, devctl only sweeps Docker: it neither starts Pulumi
+// nor waits for controllers. That fails if the spec names a shared state, which needs the stack's own passphrase.
+func (s *stack) discard(t *testing.T, emptyHome string) {
+	t.Helper()
+	stateless := *s
+	stateless.home = emptyHome
+	if stateless.run(t, "destroy", "--yes", "--no-backup").code != 0 {
+		s.run(t, "destroy", "--yes", "--no-backup")
+	}
 }
 
 // step runs a subtest on the stack. If it fails, the test ends, because later steps need a healthy stack.
@@ -84,6 +96,15 @@ func (s *stack) step(t *testing.T, name string, run func(*testing.T, *stack)) {
 	if !t.Run(name, func(t *testing.T) { run(t, s) }) {
 		t.FailNow()
 	}
+}
+
+// repeat is a step that only `make soak` runs. The reason names the test that covers it. No later step may rely on it.
+func (s *stack) repeat(t *testing.T, name, reason string, run func(*testing.T, *stack)) {
+	t.Helper()
+	s.step(t, name, func(t *testing.T, s *stack) {
+		size.Repeat(t, reason)
+		run(t, s)
+	})
 }
 
 func (s *stack) specFile() string { return "stacks/Pulumi." + s.name + ".yaml" }

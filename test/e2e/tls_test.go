@@ -185,7 +185,9 @@ func (s *shop) renewCertificate(t *testing.T, _ *stack) {
 	})
 	s.onlyTLS(t)
 	sameProcesses(t, started, s.started(t))
-	s.switchOver(t)
+	if soaking() { // a later step switches over too
+		s.switchOver(t)
+	}
 	s.commits.stop()
 	s.sql(t, "DROP TABLE commits", "")
 }

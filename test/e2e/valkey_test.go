@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 const valkeyLine = "    engine: valkey\n"
@@ -106,6 +107,7 @@ func TestValkey(t *testing.T) {
 		hasAll(t, false)
 	})
 	t.Run("a backup takes the cluster back", func(t *testing.T) {
+		size.Repeat(t, "the server has taken this way, and TestRecoverFromBackup recovers a cluster")
 		s.must(t, "destroy", "--yes")
 		s.must(t, "recover", "--yes")
 		written.c = s.client(t)

@@ -20,6 +20,7 @@ const backedUpFile = `services:
     entrypoint: [sleep, infinity]
     user: root
     stop_signal: SIGKILL
+    healthcheck: {test: [CMD, 'true'], interval: 1h}
     volumes: ['dumps:/dumps']
     labels: {devctl.backup.command: '[ ! -e /dumps/broken ] || cat /missing && echo dumped >/dumps/dump'}
 volumes: {data: {}, dumps: {}, unused: {}}

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 const appOnMains = `services:
@@ -19,7 +20,7 @@ const appOnMains = `services:
     x-devctl: {postgres: shop, redis: cache}
 `
 
-// TestWorkingMains runs an app with its databases on one node, grows the stack to three, and loses one of them.
+// TestWorkingMains runs an app with its databases on one node. A soak grows the stack to three, and loses one.
 func TestWorkingMains(t *testing.T) {
 	t.Parallel()
 	s := &shop{stack: newStack(t, "e2eworking", "198.18.174.0/24")}
@@ -92,8 +93,10 @@ func TestWorkingMains(t *testing.T) {
 		s.healthy(t, 1, time.Now())
 		s.must(t, "service", "mark", "web", "up")
 		room(t, only, "etcd", 128)
+		s.commits.check(t)
 	})
 	s.step(t, "it grows to three nodes", func(t *testing.T, _ *stack) {
+		size.Repeat(t, "TestServers has the step grow")
 		s.editSpec(t, "count: 1", "count: 3")
 		s.must(t, "up", "--yes")
 		rows := s.status(t).Kinds
@@ -107,6 +110,7 @@ func TestWorkingMains(t *testing.T) {
 		s.commits.check(t)
 	})
 	s.step(t, "the first node is lost", func(t *testing.T, _ *stack) {
+		size.Repeat(t, "TestServers has the step lose-1")
 		lost := node(t, s.status(t), "main-1")
 		pause(t, lost.ID) // the supervisor would replace a removed one
 		defer remove(t, lost.ID)

@@ -22,6 +22,13 @@ func Until(t testing.TB, what string, check func() error) {
 		if time.Since(first) > Limit {
 			t.Fatalf("%s: not within %v: %s", what, Limit, err)
 		}
-		time.Sleep(max(20*time.Millisecond, time.Since(begun), min(time.Since(first)/20, 200*time.Millisecond)))
+		time.Sleep(rest(time.Since(begun), time.Since(first)))
 	}
+}
+
+// rest returns the pause after a check. It grows during a long wait, most for slow checks such as commands.
+func rest(took, waited time.Duration) time.Duration {
+	forAll := min(waited/20, 200*time.Millisecond)
+	forSlow := min(waited/5, 8*took, time.Second)
+	return max(20*time.Millisecond, took, forAll, forSlow)
 }
