@@ -84,6 +84,12 @@ var (
 	small = append(slices.Clip(idle), "GOMEMLIMIT=24MiB")
 )
 
+// relaxTimers lets the timers of a Go program be a millisecond late. After each message, Go's runtime would otherwise
+// wake a thread every 20 µs until the work is done. A container inherits the setting.
+func relaxTimers(s *Service) {
+	s.hardening = append(s.hardening, setting{"TimerSlackNSec", "1ms"})
+}
+
 // agent returns the unit of the agent, which runs on all nodes.
 func (a NodeArgs) agent() Unit {
 	s := daemon("agent")
@@ -98,6 +104,7 @@ func (a NodeArgs) agent() Unit {
 	), setting{"OOMScoreAdjust", "-500"}) // the agent must keep running when Redis has filled the node's memory
 	// A worker whose agent hangs would keep the endpoint, with routes that get older and older.
 	s.hardening = append(s.hardening, setting{"WatchdogSec", "90"})
+	relaxTimers(&s)
 	return s.Unit(AgentName)
 }
 
@@ -111,6 +118,7 @@ func (a NodeArgs) etcdGate() Unit {
 	s.Environment = small
 	s.hardening = append(hardening(nil, nil), setting{"OOMScoreAdjust", "-500"}) // as for the agent
 	s.Urgent = a.Works
+	relaxTimers(&s)
 	return s.Unit(EtcdGateName)
 }
 
@@ -132,6 +140,7 @@ func (a NodeArgs) controller() Unit {
 	if a.Works {
 		favorController(&s)
 	}
+	relaxTimers(&s)
 	return s.Unit(ControllerName)
 }
 
@@ -223,5 +232,6 @@ func (a NodeArgs) etcd() Unit {
 	if a.Works {
 		favorEtcd(&s)
 	}
+	relaxTimers(&s)
 	return s.Unit(EtcdName)
 }

@@ -127,6 +127,7 @@ systemd:
         SystemCallArchitectures=native
         OOMScoreAdjust=-500
         WatchdogSec=90
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target

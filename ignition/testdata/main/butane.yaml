@@ -154,6 +154,7 @@ systemd:
         TimeoutStartSec=infinity
         TimeoutStopSec=25
         SyslogIdentifier=%N
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target
@@ -198,6 +199,7 @@ systemd:
         MemoryDenyWriteExecute=yes
         SystemCallArchitectures=native
         OOMScoreAdjust=-500
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target
@@ -239,6 +241,7 @@ systemd:
         LockPersonality=yes
         MemoryDenyWriteExecute=yes
         SystemCallArchitectures=native
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target
@@ -284,6 +287,7 @@ systemd:
         SystemCallArchitectures=native
         OOMScoreAdjust=-500
         WatchdogSec=90
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target

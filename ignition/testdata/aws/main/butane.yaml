@@ -198,6 +198,7 @@ systemd:
         TimeoutStartSec=infinity
         TimeoutStopSec=25
         SyslogIdentifier=%N
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target
@@ -242,6 +243,7 @@ systemd:
         MemoryDenyWriteExecute=yes
         SystemCallArchitectures=native
         OOMScoreAdjust=-500
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target
@@ -282,6 +284,7 @@ systemd:
         LockPersonality=yes
         MemoryDenyWriteExecute=yes
         SystemCallArchitectures=native
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target
@@ -327,6 +330,7 @@ systemd:
         SystemCallArchitectures=native
         OOMScoreAdjust=-500
         WatchdogSec=90
+        TimerSlackNSec=1ms
 
         [Install]
         WantedBy=multi-user.target
