@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/version"
+	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 	"devctl/test/size"
 )
@@ -149,7 +150,7 @@ func (s *stack) deployToOld(t *testing.T) {
 }
 
 // oldNodesStay is longer than a new leader takes to correct the nodes' permissions in etcd, and a record to expire after that.
-const oldNodesStay = 90 * time.Second
+const oldNodesStay = time.Minute + discovery.TTL + 5*time.Second
 
 // keepOldNodes stops an upgrade after its first nodes, and lets the new controller lead old nodes, as on clouds. The last of the
 // names also joins again.
