@@ -58,6 +58,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 		Key.Set(s.Values, Sighting{})
 		return nil, nil
 	}
+	served := Key.In(s.Values).State == "ok"
 	seen := Sighting{
 		RedisStatus: api.RedisStatus{State: "fail", Problems: []string{"the controller cannot read the status of the Redis Cluster"}},
 		Machines:    map[string]string{},
@@ -83,6 +84,9 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 	}
 	if status.State == "" { // it could not even observe the cluster
 		return news, err
+	}
+	if served && status.State == "fail" {
+		l.Hurry() // if the primary comes back empty before an election, clients wait for the next pass
 	}
 	seen.RedisStatus = status
 	Key.Set(s.Values, seen)
