@@ -341,6 +341,7 @@ func TestTwoNodes(t *testing.T) {
 	a.start(t)
 	web1.resolves(t, "db-1", dns.TypeA, db.Instances[0].Address)
 
+	db2.sh(t, "ip link set eth0 down")
 	must(t, os.Remove(string(db2.namespace)))
 	poll.Until(t, "an instance that has ended gets no clients", func() error {
 		for range 30 {
@@ -351,6 +352,7 @@ func TestTwoNodes(t *testing.T) {
 		return nil
 	})
 	b.run(t, "db-2")
+	b.sh(t, "! ip neighbour show to %s | grep lladdr", db2.bridge) // so that senders learn that it is gone
 	web1.gets(t, db.Address, 7000, "db-2")
 
 	web.Joins, db.Joins, shop.Joins, shopDB.Joins = nil, nil, nil, nil

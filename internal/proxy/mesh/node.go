@@ -104,7 +104,7 @@ func (n *Node) publish() { n.published.Store(&state{n.known, slices.Clone(n.cont
 
 // look applies what has changed since the last call.
 func (n *Node) look(ctx context.Context, down map[netip.Addr]bool) {
-	changed, all := n.forget(container.gone), n.read()
+	changed, all := n.forget(ctx, container.gone), n.read()
 	if !n.retry.IsZero() && time.Now().After(n.retry) {
 		n.retry, all = time.Time{}, true
 	}
@@ -151,13 +151,15 @@ func (n *Node) read() bool {
 }
 
 // forget removes the containers that have ended, and reports whether there were any.
-func (n *Node) forget(ended func(container) bool) bool {
+func (n *Node) forget(ctx context.Context, ended func(container) bool) bool {
 	before := len(n.containers)
 	n.containers = slices.DeleteFunc(n.containers, func(c container) bool {
 		if !ended(c) {
 			return false
 		}
 		n.warn(os.RemoveAll(c.folder(n.Dir)))
+		// The kernel would send to its hardware address for up to a minute, and only then tell UDP clients.
+		n.warn(feed(ctx, "", "ip", "neighbour", "flush", "to", c.Bridge.String()))
 		return true
 	})
 	return len(n.containers) < before
@@ -171,7 +173,7 @@ func (n *Node) attach(ctx context.Context, r request) error {
 		return err
 	}
 	// A podman that was killed leaves the namespace behind.
-	n.forget(func(old container) bool { return old.Name == c.Name || old.Bridge == c.Bridge })
+	n.forget(ctx, func(old container) bool { return old.Name == c.Name || old.Bridge == c.Bridge })
 	err := n.update(ctx, &c)
 	n.containers = append(n.containers, c)
 	delete(n.applied, "ip") // podman may have created the bridge again
