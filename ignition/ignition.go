@@ -130,7 +130,7 @@ func Role(c RoleConfig) (Rendered, error) {
 			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
 		}
 	}
-	if c.Platform == api.PlatformServers {
+	if c.Platform.Facts().Installed {
 		if err := addServer(&out, c); err != nil {
 			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
 		}

@@ -12,6 +12,9 @@ type Provider struct {
 	Remote bool
 	// Rented is set if devctl creates and deletes the machines, in a region of an account. See Of for more facts.
 	Rented bool
+	// Installed is set if devctl installs its nodes on machines that already run. An ID of the installation stands for
+	// the machine and its disk, and users reach a node at the machine's own address.
+	Installed bool
 	// WholeMachines is set if nodes have an SSH server and a DHCP client, whose ports services cannot use.
 	WholeMachines bool
 	// CoreOS is set if machines boot Fedora CoreOS. devctl then manages the whole system, including its SSH keys.
@@ -46,7 +49,7 @@ var (
 	local = Provider{SnapshotsOnNodes: true}
 
 	servers = Provider{
-		Remote: true, WholeMachines: true,
+		Remote: true, Installed: true, WholeMachines: true,
 		Firewall: true,
 		Depot:    true, ImageArchives: true, SnapshotsOnNodes: true,
 	}

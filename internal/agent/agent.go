@@ -21,7 +21,6 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
-	"devctl/internal/etcd/reserve"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
@@ -156,9 +155,6 @@ func Run(outer context.Context, c Config) error {
 	}
 	if c.Identity.Role == api.RoleMain {
 		g.Go(func() error { return promote(ctx, c, ca) })
-	}
-	if c.Identity.Works {
-		g.Go(func() error { return reserve.Keep(ctx, api.EtcdDataDir, c.Log) })
 	}
 	err = g.Wait() // every part returns the cause when the context ends
 	if errors.Is(err, errDenied) {

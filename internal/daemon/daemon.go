@@ -24,7 +24,7 @@ import (
 	"devctl/internal/base/version"
 	"devctl/internal/controller"
 	"devctl/internal/etcd/etcdmember"
-	"devctl/internal/etcd/reserve"
+	"devctl/internal/etcd/owndisk"
 	"devctl/units"
 )
 
@@ -202,7 +202,7 @@ func runController(ctx context.Context, get getter, log *slog.Logger) error {
 		Identity: n.Identity, Mains: n.Mains, CADir: api.PKIDir, CertDir: api.NodePKIDir, Lifetime: n.Lifetime, Log: log,
 		Ready: func() { notify(log, "serving") },
 	}
-	if n.Platform == api.PlatformServers { // devctl connects to the public address
+	if n.Platform.Facts().Installed { // devctl connects to the public address
 		config.Listen = fmt.Sprint(":", api.ControllerPort)
 	}
 	if err := equip(&config, get); err != nil {
@@ -219,8 +219,10 @@ func prepareEtcd(ctx context.Context, get getter, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	if err := reserve.Release(api.EtcdDataDir, log); err != nil {
-		log.Warn("cannot give etcd its reserved disk space", "error", err)
+	if n.Identity.Works {
+		if err := owndisk.Mount(ctx, api.EtcdDataDir, owndisk.Size, log); err != nil {
+			return fmt.Errorf("give etcd its own file system: %w", err)
+		}
 	}
 	// Act as etcd's root user: where authentication is on, the member's own certificate may not change members.
 	tls, err := clientTLS(api.NodePKIDir, "controller")

@@ -41,7 +41,7 @@ func diskAt(dir string, get getter) (disk, error) {
 
 // mountDisk mounts the disk that its unit names. It can be repeated while services use the disk.
 func mountDisk(ctx context.Context, get getter, _ *slog.Logger) error {
-	if api.Platform(get(keyPlatform)) == api.PlatformServers {
+	if api.Platform(get(keyPlatform)).Facts().Installed {
 		return markVolumes(get)
 	}
 	d, err := diskAt(api.VolumesDir, get)

@@ -30,7 +30,7 @@ type cloud interface {
 func newCloud(get getter) (cloud, error) {
 	p := api.Platform(get(keyPlatform))
 	c, known := clouds(get(keyRegistry))[p]
-	if !known && p != "" && p != api.PlatformLocal && p != api.PlatformServers {
+	if !known && p != "" && p != api.PlatformLocal && !p.Facts().Installed {
 		return nil, fmt.Errorf("%s: unknown cloud %q", keyPlatform, p)
 	}
 	return c, nil

@@ -31,7 +31,7 @@ func setup(ctx context.Context, get getter, log *slog.Logger) error {
 		return err
 	}
 	var known []setting
-	if api.Platform(get(keyPlatform)) == api.PlatformServers {
+	if api.Platform(get(keyPlatform)).Facts().Installed {
 		if known, err = installation(); err != nil {
 			return err
 		}

@@ -20,6 +20,19 @@ const appOnMains = `services:
     x-devctl: {postgres: shop, redis: cache}
 `
 
+// moveEtcdToSmallDisk puts etcd's data into a plain folder on a disk that a test may fill, as a restore would.
+const moveEtcdToSmallDisk = `dir=` + api.EtcdDataDir + `
+systemctl stop devctl-agent etcd
+mount -t tmpfs -o size=1200m small /mnt
+mkdir -m 700 /mnt/etcd
+cp -a $dir/member /mnt/etcd
+mount --bind /mnt/etcd $dir
+timeout 120 systemctl start etcd devctl-agent`
+
+// keepSmallDiskFull starts a writer that takes each block that becomes free.
+const keepSmallDiskFull = `cat /dev/zero >/mnt/upload 2>/dev/null || true
+systemd-run --quiet --unit=filler sh -c 'while sleep 0.1; do cat /dev/zero >>/mnt/upload 2>/dev/null; done'`
+
 // TestWorkingMains runs an app with its databases on one node. A soak grows the stack to three, and loses one.
 func TestWorkingMains(t *testing.T) {
 	t.Parallel()
@@ -74,17 +87,12 @@ func TestWorkingMains(t *testing.T) {
 		}
 	})
 	s.step(t, "the disk is full", func(t *testing.T, _ *stack) {
-		const spare = api.EtcdDataDir + "/reserve"
-		onNode(t, "systemctl stop devctl-agent; rm "+spare) // the small disk gets a smaller one
-		ownDisk(t, only, "etcd")
-		poll.Until(t, "etcd has a reserve", func() error {
-			if onNode(t, "find "+api.EtcdDataDir+" -name reserve -size +1M") == "" {
-				return fmt.Errorf("%s is empty", spare)
-			}
-			return nil
-		})
+		onNode(t, moveEtcdToSmallDisk)
+		s.healthy(t, 1, time.Now())
 		before := onNode(t, etcdProcess)
-		room(t, only, "etcd", 0)
+		onNode(t, keepSmallDiskFull)
+		defer onNode(t, "systemctl stop filler")
+		onNode(t, "cd "+api.EtcdDataDir+"; head -c 64M /dev/zero >next-log; sync next-log; rm next-log")
 		s.must(t, "service", "mark", "web", "down")
 		if onNode(t, etcdProcess) != before {
 			t.Error("etcd has restarted")
@@ -92,8 +100,6 @@ func TestWorkingMains(t *testing.T) {
 		onNode(t, "timeout 120 systemctl restart etcd")
 		s.healthy(t, 1, time.Now())
 		s.must(t, "service", "mark", "web", "up")
-		room(t, only, "etcd", 128)
-		s.commits.check(t)
 	})
 	s.step(t, "it grows to three nodes", func(t *testing.T, _ *stack) {
 		size.Repeat(t, "TestServers has the step grow")

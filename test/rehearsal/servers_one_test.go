@@ -70,6 +70,7 @@ func (s *shop) install() {
 	s.waitHealthy()
 	s.checkOrders(s.living()...)
 	s.must("preview", "--detailed-exitcode")
+	s.Sh(s.nodes["main-1"], "findmnt "+api.EtcdDataDir+" | grep /dev/loop")
 }
 
 func (s *shop) writeKey() {

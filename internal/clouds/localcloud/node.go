@@ -113,6 +113,9 @@ func (c *Cloud) nodeHostConfig() *container.HostConfig {
 // and the data of services should not be there either.
 var dataDirs = []string{"/var/lib/containers", "/var/lib/devctl"}
 
+// loopDevices allows /dev/loop-control and its devices. On a main node that works, etcd's file system needs one.
+var loopDevices = []string{"c 10:237 rwm", "b 7:* rwm"}
+
 // createNode creates the container of a machine and adds its Ignition config. It does not start it. disks are the
 // volumes of dataDirs, or nil for new ones. After an error it leaves nothing behind.
 func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd string, disks []mount.Mount) (id string, err error) {
@@ -139,6 +142,9 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	}
 	if node.Has(api.RoleWorker) {
 		host.Mounts = append(host.Mounts, servicesMount(node.Stack, true), volumesMount(node))
+	}
+	if node.Works {
+		host.DeviceCgroupRules = loopDevices
 	}
 	machine := &container.Config{
 		Image:       g.Image,

@@ -17,7 +17,7 @@ import (
 // What a new server needs at least.
 const (
 	minMemory = 900 * stacks.MiB // what the kernel leaves of 1 GiB
-	minDisk   = 3 * stacks.GiB
+	minDisk   = 4 * stacks.GiB
 	maxSkew   = 30 * time.Second
 )
 

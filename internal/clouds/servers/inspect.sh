@@ -20,7 +20,8 @@ store=/var/lib/containers/storage
 for item in "$store"/*-images/*/ "$store"/volumes/*/; do
 	if [ -d "$item" ]; then echo "has=containers"; break; fi
 done
-for file in /etc/devctl/node.env /var/lib/devctl/etcd/member /var/lib/devctl-volumes/*/_data /etc/systemd/system/etcd.service; do
+for file in /etc/devctl/node.env /var/lib/devctl/etcd/member /var/lib/devctl/etcd/disk.ext4 \
+	/var/lib/devctl-volumes/*/_data /etc/systemd/system/etcd.service; do
 	[ ! -e "$file" ] || echo "leftover=$file"
 done
 

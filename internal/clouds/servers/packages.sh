@@ -22,6 +22,6 @@ need() {
 	return 1
 }
 
-need podman crun netavark catatonit nftables iptables iproute2 wireguard-tools ca-certificates dbus netbase procps
+need podman crun netavark catatonit nftables iptables iproute2 wireguard-tools ca-certificates dbus netbase procps e2fsprogs
 unshare --net ip link add probe type wireguard 2>/dev/null || need wireguard-go
 systemctl start dbus.socket

@@ -66,6 +66,7 @@ func NewServer(n *network.Network, c ServerConfig, key string) (*Server, error) 
 	s.Stopped.Store(true)
 	_, err = program.Output("docker", slices.Concat([]string{"create"}, s.flags(n), []string{
 		"--volume=" + disk + ":/disk", "--device=/dev/net/tun",
+		"--device=/dev/loop-control", fmt.Sprintf("--device-cgroup-rule=b %d:* rwm", loopMajor),
 		fmt.Sprintf("--memory=%dm", c.MemoryMiB), fmt.Sprint("--env=MEMORY_KIB=", c.MemoryMiB<<10),
 		"--env=SSH_USER=" + c.User, fmt.Sprint("--env=SSH_PORT=", c.Port), "--env=SSH_KEY=" + key,
 		serverImage + c.System,

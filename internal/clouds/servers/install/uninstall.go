@@ -5,11 +5,13 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path"
 	"slices"
 	"syscall"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/etcd/owndisk"
 	"devctl/units"
 )
 
@@ -60,6 +62,11 @@ func (m Machine) stopAll(ctx context.Context, r record, user io.Writer) error {
 	}
 	if err := errors.Join(m.retire(ctx, deployed), m.retire(ctx, r.Units)); err != nil {
 		return err
+	}
+	if m.exists(path.Join(api.EtcdDataDir, owndisk.Marker)) {
+		if err := m.Run(ctx, "umount", "--lazy", api.EtcdDataDir); err != nil {
+			return err
+		}
 	}
 	if err := m.Run(ctx, "sh", "-ec", disconnect); err != nil {
 		return err
