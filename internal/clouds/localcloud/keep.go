@@ -49,15 +49,9 @@ func (c *Cloud) Keep(ctx context.Context, stack, dir string, log *slog.Logger) e
 		keepers[string(role)] = k
 		keeping.Go(func() error { return k.run(keepCtx) })
 	}
-	keeping.Go(func() error {
-		for backoff.Sleep(keepCtx, resync) == nil { // a backup retries for longer
-			if err := c.restartStore(keepCtx, stack); err != nil {
-				log.Warn("cannot start the backup store, retrying", "error", err)
-			}
-		}
-		return nil
-	})
-	keeping.Go(func() error { return c.watch(keepCtx, stack, keepers) })
+	storeStopped := wake.New()
+	keeping.Go(func() error { return c.keepStore(keepCtx, stack, storeStopped, log) })
+	keeping.Go(func() error { return c.watch(keepCtx, stack, keepers, storeStopped) })
 	keeping.Go(func() error { return keepers[string(api.RoleWorker)].watchSpares(keepCtx) })
 	err := keeping.Wait()
 	if ctx.Err() != nil {
@@ -66,9 +60,29 @@ func (c *Cloud) Keep(ctx context.Context, stack, dir string, log *slog.Logger) e
 	return err
 }
 
-// watch wakes the keeper of a group when one of its machines stops or is removed.
-func (c *Cloud) watch(ctx context.Context, stack string, keepers map[string]*keeper) error {
-	selector := docker.Labelled(stackLabel(stack), labelNode)
+// keepStore starts the backup store again when it has stopped, until ctx ends. A backup retries for longer.
+func (c *Cloud) keepStore(ctx context.Context, stack string, stopped wake.Signal, log *slog.Logger) error {
+	pause := backoff.Backoff{Min: 2 * time.Second, Max: resync} // devctl may be replacing it, or it may keep crashing
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-stopped:
+			if pause.Wait(ctx) != nil {
+				return nil
+			}
+		case <-time.After(resync):
+			pause.Reset()
+		}
+		if err := c.restartStore(ctx, stack); err != nil {
+			log.Warn("cannot start the backup store, retrying", "error", err)
+		}
+	}
+}
+
+// watch wakes the keeper of a group or of the backup store when one of its containers stops or is removed.
+func (c *Cloud) watch(ctx context.Context, stack string, keepers map[string]*keeper, store wake.Signal) error {
+	selector := docker.Labelled(stackLabel(stack), labelRole)
 	selector.Add("type", string(events.ContainerEventType))
 	selector.Add("event", string(events.ActionDie))
 	selector.Add("event", string(events.ActionDestroy))
@@ -76,8 +90,11 @@ func (c *Cloud) watch(ctx context.Context, stack string, keepers map[string]*kee
 	for {
 		select {
 		case m := <-messages:
-			if k := keepers[m.Actor.Attributes[labelRole]]; k != nil {
+			role := m.Actor.Attributes[labelRole]
+			if k := keepers[role]; k != nil {
 				k.look.Send()
+			} else if role == roleBackups {
+				store.Send()
 			}
 		case err := <-failed:
 			return c.Explain(ctx, "watch the nodes of stack "+stack, err)
