@@ -182,12 +182,17 @@ func environmentAnswers(t *testing.T, s *stack) {
 
 // ownCertificate deploys a certificate that expires soon, renews it, and rolls that back.
 func ownCertificate(t *testing.T, s *stack) {
-	const wildcard, day = "*.example.test", 24 * time.Hour
-	file := strings.Replace(withHosts, "{host: [www.example.test]}", `{host: "*.example.test", host_certificate: own}`, 1)
+	const wildcard, day = "*.own.test", 24 * time.Hour
+	const file = withHosts + `  tenants:
+    build: ./web
+    expose: [8080]
+    environment: {COLOUR: green}
+    x-devctl: {host: "*.own.test", host_certificate: own}
+`
 	s.write(t, "stacks/team.yaml", file+"secrets: {own: {environment: OWN_PEM}}\n")
 	expect := func(ca string) {
 		t.Helper()
-		got, err := fetch(visitor(s.endpoint(), rootsOf(ca), false), "https://one.example.test")
+		got, err := fetch(visitor(s.endpoint(), rootsOf(ca), false), "https://one.own.test")
 		if !strings.HasSuffix(got, " green\n") {
 			t.Errorf("got %q, %v", got, err)
 		}
@@ -228,5 +233,5 @@ func ownCertificate(t *testing.T, s *stack) {
 	s.must(t, "rollback", "--yes")
 	expect(old)
 	s.write(t, "stacks/team.yaml", withHosts)
-	s.must(t, "deploy")
+	s.must(t, "deploy", "--yes")
 }

@@ -38,12 +38,12 @@ func TestTrouble(t *testing.T) {
 	go func() { _ = http.Serve(l, inbox) }()
 	s.awaitMonitoring(t)
 	s.must(t, "alarms", "test")
+	s.must(t, "postgres", "create", "early")
+	s.must(t, "redis", "create", "early", "--replicas", "1")
 	inbox.await(t, "webhook: Test firing")
 	if node(t, s.complete(t), "worker-1").ID == replaced {
 		t.Fatal("up has not replaced the workers")
 	}
-	s.must(t, "postgres", "create", "early")
-	s.must(t, "redis", "create", "early", "--replicas", "1")
 	s.step(t, "a zone stays away", func(t *testing.T, s *stack) {
 		s.withoutZone(t, func(worker string) {
 			inbox.await(t, "webhook: NodeDown firing "+worker)
