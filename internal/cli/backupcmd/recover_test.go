@@ -146,6 +146,20 @@ func TestRecoverIsRefused(t *testing.T) {
 	}
 }
 
+func TestRecoverWithoutAPlaceForTheCluster(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	w, command := lostWorld(t, backup.Dir(dir), nil)
+	command = append(command, "--from", dir)
+	w.Write("stacks/Pulumi.local.yaml", `config: {'devctl:provider': local, 'devctl:redis': {shards: 0},
+  'devctl:nodes': {worker: {min: 0, max: 0}}}`)
+	w.Run(command...).Want(t, 1, "nothing was changed", "cannot run one", "--partial")
+	w.Run(append(command, "--partial")...).Want(t, 0, "3 keys, left out", "Recovered stack local")
+	if len(w.Cluster.SentKeys) > 0 {
+		t.Errorf("shards were sent: %v", w.Cluster.SentKeys)
+	}
+}
+
 func TestRecoverNamesTheNextCommand(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

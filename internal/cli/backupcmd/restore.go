@@ -175,7 +175,11 @@ func checkClusterRestored(from backups.Stored) error {
 func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) string {
 	b, g := r.From, output.NewGrid()
 	if keys := b.Cluster().Keys(); keys > 0 {
-		g.Row("  Redis Cluster", view.KeyCount(keys))
+		text := view.KeyCount(keys)
+		if len(b.SelectedNames(backup.ClusterPart)) == 0 {
+			text = d.ErrStyle().Warn(text + ", left out")
+		}
+		g.Row("  Redis Cluster", text)
 	}
 	if len(b.Servers) > 0 {
 		g.Row("  Redis servers", fmt.Sprintf("%d, with %s", len(b.Servers), view.KeyCount(b.Keys-b.Cluster().Keys())))

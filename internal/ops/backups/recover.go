@@ -35,7 +35,7 @@ type Lost struct {
 	Keys      Keys
 	Show      ops.Progress
 
-	Partial    bool // data that the backup lacks may start empty
+	Partial    bool // data that the backup lacks, or that no spec of this shape can take, may be left out
 	NewSecrets bool // the stack does not get the secrets in the backup
 }
 
@@ -56,6 +56,9 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 	if name != "" {
 		r.From.LastCopies = nil
 	} else if r.From, err = l.newest(ctx, r.From); err != nil {
+		return r, nil, err
+	}
+	if err := l.leaveOutCluster(&r); err != nil {
 		return r, nil, err
 	}
 	var parts []backup.Part

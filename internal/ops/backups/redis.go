@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -137,6 +138,23 @@ func lockClientsOut(req *api.DeployRequest) {
 // letClientsIn undoes lockClientsOut.
 func letClientsIn(req *api.DeployRequest, wanted api.DeployRequest) {
 	req.Secrets, req.Deployment.Redis.Open = wanted.Secrets, wanted.Deployment.Redis.Open
+}
+
+// leaveOutCluster takes the Redis Cluster out of the plan for a stack that cannot have one. Keys need Partial.
+func (l Lost) leaveOutCluster(r *Rebuild) error {
+	if !l.Spec.MainsWork() {
+		return nil
+	}
+	for _, from := range r.sources() {
+		if slices.Contains(from.Selected, backup.Cluster) && from.HasData(backup.Cluster) && !l.Partial {
+			err := fmt.Errorf("backup %s has keys in a Redis Cluster, but stack %q cannot run one", from.Name, l.Spec.Stack)
+			return ops.WithNext(err, "copy them to a Redis server of the old stack, and take a new backup; "+
+				"or add --partial to start without them")
+		}
+		from.Selected = slices.DeleteFunc(from.Selected, func(p backup.Part) bool { return p == backup.Cluster })
+	}
+	r.From.LastCopies = slices.DeleteFunc(r.From.LastCopies, func(old Stored) bool { return len(old.Selected) == 0 })
+	return nil
 }
 
 // clusterSetting returns the key that a spec needs for the shards of a backup, or "" if it needs none.
