@@ -168,18 +168,24 @@ const launchTime = 15 * time.Second
 // spareLaunches leaves the tasks of instances that have just begun to start to a later pass. Such an instance may already have
 // clients, but systemd skips the stop commands of a unit that is not active yet. It would cut their requests off.
 // A singleton does not wait for its clients.
+//
+// It also spares the proxy of services, which can miss a signal while it starts, and then only ends at its timeout.
+// Other installations wait with it, because instances need its new routes.
 func (r *reconciler) spareLaunches(tasks []task, live map[string]unitState, now time.Time) []task {
 	launches := map[string]time.Time{}
 	for unit, state := range live {
-		if units.IsFromCompose(unit) && !r.owned[unit].Singleton && (state.Sub == "start" || state.Sub == "start-post") {
+		hasClients := units.IsFromCompose(unit) && !r.owned[unit].Singleton || unit == units.ServicesProxyName
+		if hasClients && (state.Sub == "start" || state.Sub == "start-post") {
 			launches[unit] = cmp.Or(r.launches[unit], now)
 		}
 	}
 	r.launches = launches
-	return slices.DeleteFunc(tasks, func(t task) bool {
+	waits := func(t task) bool {
 		since, starts := launches[t.Unit]
 		return starts && now.Sub(since) < launchTime
-	})
+	}
+	proxyWaits := slices.ContainsFunc(tasks, func(t task) bool { return t.Unit == units.ServicesProxyName && waits(t) })
+	return slices.DeleteFunc(tasks, func(t task) bool { return waits(t) || proxyWaits && t.Kind == install })
 }
 
 // render creates the files that the assignments need on disk.

@@ -551,6 +551,25 @@ func TestReconcileNoSecretInWhatIsReported(t *testing.T) {
 	}
 }
 
+func TestInstallationsWaitForAStartingProxy(t *testing.T) {
+	t.Parallel()
+	proxy := task{Kind: install, Unit: "services-proxy.service"}
+	next, old := task{Kind: install, Unit: "app-web-1.service"}, task{Kind: stop, Unit: "app-web-2.service"}
+	for name, test := range map[string]struct {
+		sub         string
+		tasks, want []task
+	}{
+		"new routes while it starts": {"start", []task{old, next, proxy}, []task{old}},
+		"the same routes":            {"start", []task{old, next}, []task{old, next}},
+		"it has started":             {"running", []task{next, proxy}, []task{next, proxy}},
+	} {
+		live := map[string]unitState{proxy.Unit: {Sub: test.sub}}
+		if got := new(reconciler).spareLaunches(test.tasks, live, time.Now()); !slices.Equal(got, test.want) {
+			t.Errorf("%s: the tasks are %v, want %v", name, got, test.want)
+		}
+	}
+}
+
 func TestLaunchesAreNotInterrupted(t *testing.T) {
 	t.Parallel()
 	const instance = "app-web-1.service"

@@ -143,7 +143,7 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 				return nil, err
 			}
 		}
-		own.Daemon = work.Images.Daemon.Data
+		own.Daemon = work.Images.Daemon
 		spec.Build = provision.BuildOf(work.Images)
 		if only != "" { // the other machines keep their programs
 			last, _ := session.ReadOutputs(ctx, d, stack) // the update reports an unreadable state

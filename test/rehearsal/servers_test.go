@@ -9,6 +9,7 @@ import (
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
+	testsize "devctl/test/size"
 )
 
 // The servers, in the order of their use.
@@ -58,9 +59,16 @@ func TestServers(t *testing.T) {
 	})
 }
 
+// repeatedSteps are left to `make soak`. scan-three scans too, grow adds servers, replace-3 takes one out of the stack,
+// and destroy uninstalls.
+var repeatedSteps = []string{"scan-one", "add", "remove"}
+
 func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
-	if *chosen == "" {
+	switch {
+	case *chosen == "" && testsize.Soaking():
 		return all
+	case *chosen == "":
+		return slices.DeleteFunc(all, func(step lab.Step) bool { return slices.Contains(repeatedSteps, step.Name) })
 	}
 	names := strings.Split("init,install,clients,"+*chosen, ",")
 	for _, name := range names {

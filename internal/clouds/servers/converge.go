@@ -18,6 +18,8 @@ type update struct {
 	log   func(string)
 	found map[string]report
 
+	packedDaemon func() []byte
+
 	mu    sync.Mutex
 	state State
 }
@@ -26,6 +28,7 @@ type update struct {
 func (c *Cloud) Converge(ctx context.Context, g Group, last State, log func(string)) (State, error) {
 	defer c.reports.Clear()
 	u := &update{Cloud: c, Group: g, log: log, found: c.inspectAll(ctx, g.Servers)}
+	u.packedDaemon = sync.OnceValue(func() []byte { return compress(c.Daemon.Data) })
 	u.state = State{Installed: slices.Clone(last.Installed), Applied: map[string]string{}, Formed: last.Formed}
 	maps.Copy(u.state.Applied, last.Applied)
 	for _, r := range u.found { // a killed update has not saved its state
@@ -96,7 +99,7 @@ func (u *update) prepare(ctx context.Context, s Server) error {
 	u.state.Installed = append(slices.DeleteFunc(u.state.Installed, s.is), s)
 	u.mu.Unlock()
 	if has.Node == "" {
-		if err := uploadDaemon(ctx, s, u.Daemon); err != nil {
+		if err := u.uploadDaemon(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -128,8 +131,10 @@ func (u *update) upgrade(ctx context.Context, s Server) error {
 // start installs the node's config, and waits until the node works.
 func (u *update) start(ctx context.Context, s Server) error {
 	u.log(s.Name + ": starting devctl")
-	if err := uploadDaemon(ctx, s, u.Daemon); err != nil {
-		return err
+	if isNew := u.found[s.Name].applied.Node == ""; !isNew { // prepare has given it to new servers
+		if err := u.uploadDaemon(ctx, s); err != nil {
+			return err
+		}
 	}
 	if err := installNode(ctx, u.Group, s, u.state.Formed); err != nil {
 		return err
@@ -164,6 +169,7 @@ func (u *update) awaitNode(ctx context.Context, s Server) error {
 	if isAdded := u.state.Formed && u.found[s.Name].applied.Node == ""; !isAdded {
 		return nil
 	}
+	loadAhead(ctx, s, u.Group.Images) // not earlier, because the next server waits for this one's etcd
 	return u.awaitImages(ctx, s)
 }
 

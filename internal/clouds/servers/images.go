@@ -28,7 +28,7 @@ const loadScript = `systemd-run --quiet --collect --unit=devctl-load-ahead --pro
 	--property=PartOf=` + units.AgentName + ` --setenv=` + units.KeyImages + `=` + api.BucketImages + ` \
 	/bin/sh -c 'for ref; do ` + units.KeyImage + `=$$ref ` + api.Daemon + ` image; done' devctl "$@"`
 
-// loadAhead starts to load the large images that the spec asks for, such as PostgreSQL's, while etcd starts.
+// loadAhead starts to load the large images that the spec asks for, such as PostgreSQL's, before the deployment.
 func loadAhead(ctx context.Context, s Server, refs []string) {
 	usual := slices.Concat(images.OfRole[api.RoleMain], images.OfRole[api.RoleWorker], images.OfRole[api.RoleData])
 	wanted := lists.Filter(refs, func(ref string) bool { return !slices.Contains(usual, layers.Title(ref)) })

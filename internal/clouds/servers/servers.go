@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/clouds/servers/shell"
 )
 
@@ -65,7 +66,7 @@ type Gate func(context.Context, api.Identity) error
 
 // Cloud reaches the servers of a stack during one command.
 type Cloud struct {
-	Daemon []byte // devctld
+	Daemon images.File
 	// Images gives a server the archives of devctl's own images.
 	Images func(ctx context.Context, s Server, refs []string, log func(string)) error
 	// PackImages, if set, does the part of Images that needs no server.

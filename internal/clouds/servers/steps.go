@@ -3,7 +3,6 @@ package servers
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -85,20 +84,24 @@ const uploadScript = `rm -f "$1.new"; gzip -d >"$1.new"; echo "$2  $1.new" | sha
 chmod 755 "$1.new"; sync "$1.new"; mv "$1.new" "$1"`
 
 // uploadDaemon replaces devctld if it differs. Running processes keep the old one.
-func uploadDaemon(ctx context.Context, s Server, daemon []byte) error {
-	sum := fmt.Sprintf("%x", sha256.Sum256(daemon))
+func (u *update) uploadDaemon(ctx context.Context, s Server) error {
+	sum := fmt.Sprintf("%x", u.Daemon.SHA256())
 	has, err := s.Host().Script(ctx, nil, `sha256sum "$1" 2>/dev/null | cut -c 1-64`, api.Daemon)
 	if err != nil || has == sum {
 		return err
 	}
-	var packed bytes.Buffer
-	packer, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // neither the level nor a buffer can fail
-	_, _ = packer.Write(daemon)
-	_ = packer.Close()
-	if _, err := s.Host().Script(ctx, &packed, uploadScript, api.Daemon, sum); err != nil {
+	if _, err := s.Host().Script(ctx, bytes.NewReader(u.packedDaemon()), uploadScript, api.Daemon, sum); err != nil {
 		return fmt.Errorf("upload devctld: %w", err)
 	}
 	return nil
+}
+
+func compress(data []byte) []byte {
+	var packed bytes.Buffer
+	packer, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // neither the level nor a buffer can fail
+	_, _ = packer.Write(data)
+	_ = packer.Close()
+	return packed.Bytes()
 }
 
 const installScript = "config=$(cat)\n" + lock + `printf %s "$config" | ` + api.Daemon + ` install "$1"`

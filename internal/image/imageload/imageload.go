@@ -273,7 +273,10 @@ func (l Loader) fetch(ctx context.Context, url, file string) (err error) {
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
 	hash := sha256.New()
-	arriving := io.MultiWriter(hash, l.progress(resp.ContentLength, func() { stalled.Reset(l.Stall) }))
+	arriving := l.progress(resp.ContentLength, func() { stalled.Reset(l.Stall) })
+	if !l.NoSums {
+		arriving = io.MultiWriter(hash, arriving)
+	}
 	// Unpack the archive here, because podman 4.3 did not accept a packed one from a file.
 	unpacked, err := gzip.NewReader(io.TeeReader(resp.Body, arriving))
 	if err != nil {

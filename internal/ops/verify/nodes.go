@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"devctl/api"
 	"devctl/internal/base/dial"
 	"devctl/internal/ops"
@@ -98,11 +100,18 @@ func (t Trial) firewall(ctx context.Context) (string, error) {
 	if t.Cloud.OpenPorts {
 		return "", skipped("no cloud's firewall is in front of this stack")
 	}
+	var knocks errgroup.Group // each waits for its timeout
 	for _, controller := range t.Outputs.Controllers {
 		host, _, _ := net.SplitHostPort(controller)
-		if knock(ctx, host, api.EtcdClientPort) == nil {
-			return "", ops.WithNext(fmt.Errorf("this machine reaches etcd at %s:%d", host, api.EtcdClientPort), "close this port in the firewall of the main nodes")
-		}
+		knocks.Go(func() error {
+			if knock(ctx, host, api.EtcdClientPort) == nil {
+				return fmt.Errorf("this machine reaches etcd at %s:%d", host, api.EtcdClientPort)
+			}
+			return nil
+		})
+	}
+	if err := knocks.Wait(); err != nil {
+		return "", ops.WithNext(err, "close this port in the firewall of the main nodes")
 	}
 	return "this machine cannot reach etcd", ctx.Err()
 }

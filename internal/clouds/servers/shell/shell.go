@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -60,12 +61,12 @@ func Quote(words []string) string {
 
 // Run runs a command without asking the user anything. Secrets belong in stdin, because others can read arguments.
 func (h Host) Run(ctx context.Context, stdin io.Reader, stdout io.Writer, argv ...string) error {
-	checking, err := h.setting(ctx, "stricthostkeychecking")
+	strict, err := h.isStrict(ctx)
 	if err != nil {
 		return err
 	}
 	args := []string{"-T", "-o", "BatchMode=yes"}
-	if checking != "true" {
+	if !strict {
 		args = append(args, "-o", "StrictHostKeyChecking=accept-new")
 	}
 	var stderr bytes.Buffer
@@ -112,6 +113,23 @@ func (h Host) explain(code int, said string) error {
 		return fmt.Errorf("%s refuses your SSH keys: install one with `ssh-copy-id`, or unlock it with `ssh-add`", h.Target)
 	}
 	return fmt.Errorf("%w to %s: %s", ErrUnreachable, h.Target, strings.Join(strings.Fields(said), " "))
+}
+
+// strictTargets has the answers of isStrict, which would otherwise start a second ssh for each command.
+var strictTargets sync.Map
+
+// isStrict reports whether the user's configuration refuses unknown host keys.
+func (h Host) isStrict(ctx context.Context) (bool, error) {
+	if strict, known := strictTargets.Load(h.Target); known {
+		return strict.(bool), nil
+	}
+	checking, err := h.setting(ctx, "stricthostkeychecking")
+	if err != nil {
+		return false, err
+	}
+	strict := checking == "true"
+	strictTargets.Store(h.Target, strict)
+	return strict, nil
 }
 
 // setting returns a value of the user's configuration for this host. It opens no connection.
