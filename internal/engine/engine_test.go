@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/engine"
 	"devctl/test/size"
 )
@@ -41,6 +42,14 @@ func newBench(t *testing.T) *bench {
 		Home:   filepath.Join(t.TempDir(), "a home [1]"), // with special characters
 		BinDir: binDir(t), Providers: map[string]int{"test": w.serve(t)},
 	}}
+}
+
+// newKMSBench is newBench with a key in KMS. Pulumi starts much faster with it than with a passphrase.
+func newKMSBench(t *testing.T) *bench {
+	t.Helper()
+	b := newBench(t)
+	b.options.SecretsProvider, b.options.Env = awstest.KMS(t)
+	return b
 }
 
 func binDir(t *testing.T) string {
@@ -279,7 +288,7 @@ func TestTwoStacksAtOnce(t *testing.T) {
 
 func TestRunLogs(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
+	b := newKMSBench(t)
 	runs := filepath.Join(b.options.Home, "runs", "alpha")
 	for i := range 25 {
 		if err := os.MkdirAll(filepath.Join(runs, fmt.Sprintf("20010101T0000%02d.000000Z-up", i)), 0o700); err != nil {

@@ -23,7 +23,7 @@ import (
 
 func TestFailureHalfWay(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
+	b := newKMSBench(t)
 	b.breakThing("b", "no room for b")
 	s := b.open(t, declare(thingNamed("a"), thingNamed("b"), thingNamed("c")))
 
@@ -48,7 +48,7 @@ func TestFailureHalfWay(t *testing.T) {
 
 func TestProgramFails(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
+	b := newKMSBench(t)
 	summary, err := b.open(t, func(*pulumi.Context) error { return errors.New("render Ignition of main: no image") }).Up(t.Context(), nil)
 	if err == nil || err.Error() != "up: render Ignition of main: no image" {
 		t.Errorf("error: %v\n%s", err, engineLog(summary))
@@ -58,7 +58,7 @@ func TestProgramFails(t *testing.T) {
 func TestCancelled(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	b := newBench(t)
+	b := newKMSBench(t)
 	release := b.block("b")
 	defer release()
 	s := b.open(t, declare(thingNamed("a"), thingNamed("b"), thingNamed("c")))
@@ -121,7 +121,7 @@ func (b *bench) waitForLog(t *testing.T, text string) {
 func TestStoppedAtOnce(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	b := newBench(t)
+	b := newKMSBench(t)
 	release := b.block("b")
 	defer release()
 	kill := make(chan struct{})
@@ -196,7 +196,7 @@ func TestKilled(t *testing.T) {
 func TestHalfWritten(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	b := newBench(t)
+	b := newKMSBench(t)
 	s := b.open(t, declare(thingNamed("a")))
 	run(t, s.Up)
 	dir := filepath.Join(b.options.Home, "state", ".pulumi", "stacks", "test")
@@ -244,7 +244,7 @@ func noWarnings(t *testing.T, events []engine.Event) {
 func TestLocks(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	b := newBench(t)
+	b := newKMSBench(t)
 	s := b.open(t, declare(thingNamed("a")))
 	run(t, s.Up)
 	host, err := os.Hostname()

@@ -25,7 +25,7 @@ func TestNobodyIsAskedForPlugins(t *testing.T) {
 	t.Cleanup(proxy.Close)
 	t.Setenv("HTTPS_PROXY", proxy.URL)
 	t.Setenv(downloads.Variable, "") // the proxy passes nothing on
-	b := newBench(t)
+	b := newKMSBench(t)
 	download := func(o *engine.Options) { o.Download = true }
 	s := b.open(t, declare(thingNamed("a")), download)
 	run(t, s.Up)

@@ -150,7 +150,7 @@ func TestLifeInABucket(t *testing.T) {
 func TestBucketWithoutChecksums(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
-	b := newBench(t)
+	b := newKMSBench(t)
 	b.options.Backend = s3.url
 	run(t, b.open(t, declare(thingNamed("a"))).Up)
 	if saved, err := b.open(t, nil).Resources(t.Context()); err != nil || len(saved) != 1 {
@@ -165,7 +165,7 @@ func TestBucketWithoutChecksums(t *testing.T) {
 // TestMigrationInABucket checks that a preview sees the migrated state without writing it.
 func TestMigrationInABucket(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
-	b := newBench(t)
+	b := newKMSBench(t)
 	b.options.Backend = newBucket(t).url
 	run(t, b.open(t, declare(thingNamed("a"))).Up)
 	b.options.Migration = func(old engine.Existing, _ map[string]any) []engine.Successor {
@@ -192,7 +192,7 @@ func TestMigrationInABucket(t *testing.T) {
 func TestLockInABucket(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
-	b := newBench(t)
+	b := newKMSBench(t)
 	b.options.Backend = s3.url
 	s := b.open(t, declare(thingNamed("a")))
 	run(t, s.Up)
@@ -227,7 +227,7 @@ func TestLockInABucket(t *testing.T) {
 func TestKilledInABucket(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
-	b := newBench(t)
+	b := newKMSBench(t)
 	b.options.Backend = s3.url
 	release := b.block("b")
 	defer release()

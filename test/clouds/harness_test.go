@@ -21,6 +21,7 @@ import (
 	"devctl/components"
 	"devctl/components/aws"
 	"devctl/components/digitalocean"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
@@ -104,6 +105,7 @@ func newStack(t *testing.T, pkg string, known map[string]string, cloud func(*tes
 	})
 	s.options = engine.Options{Project: "test", Stack: pkg, Home: t.TempDir(), BinDir: bin, SaveOnce: !*exhaustive, Migration: stackstate.Migration(pkg),
 		Providers: map[string]int{provider.Name: port, pkg: s.served.Ports[pkg]}}
+	s.options.SecretsProvider, s.options.Env = awstest.KMS(t)
 	return s
 }
 

@@ -2,9 +2,6 @@ package clouds
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,18 +21,12 @@ import (
 // TestGuideWithKMS runs the commands of the guide for Pulumi's CLI, on a state that devctl has encrypted with KMS.
 func TestGuideWithKMS(t *testing.T) {
 	size.Long(t, "it runs the engine several times")
-	kms := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var message struct{ Plaintext, CiphertextBlob []byte }
-		_ = json.NewDecoder(r.Body).Decode(&message)
-		message.Plaintext, message.CiphertextBlob = message.CiphertextBlob, message.Plaintext
-		_ = json.NewEncoder(w).Encode(message)
-	}))
-	defer kms.Close()
-	awstest.Use(t, kms.URL, "[default]\naws_access_key_id = key\naws_secret_access_key = secret\n")
+	t.Parallel()
+	key, env := awstest.KMS(t)
 	bin, dir := filepath.Dir(program.Built(t, "pulumi")), t.TempDir()
 	o := engine.Options{
 		Project: "test", Stack: "aws", Home: t.TempDir(), BinDir: bin, Backend: "file://" + t.TempDir(),
-		SecretsProvider: "awskms://alias/devctl?region=eu-central-1&endpoint=" + kms.URL,
+		SecretsProvider: key, Env: env,
 		Program: func(ctx *pulumi.Context) error {
 			ctx.Export("password", pulumi.ToSecret("secret"))
 			return nil
@@ -58,6 +49,7 @@ func TestGuideWithKMS(t *testing.T) {
 	cmd.Dir = dir
 	cmd.Env = append(cmd.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "TMPDIR="+t.TempDir(), "PULUMI_HOME="+t.TempDir(),
 		"PULUMI_BACKEND_URL="+o.Backend, "PULUMI_SKIP_UPDATE_CHECK=true", "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION=true")
+	cmd.Env = append(cmd.Env, env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

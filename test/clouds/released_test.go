@@ -49,9 +49,6 @@ func newReleasedStack(t *testing.T, pkg string) (*stack, setting) {
 	s := newStack(t, pkg, map[string]string{awsImage: ami}, func(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
 		return fixedConfig{cloud(t, spec, images)}
 	})
-	if err := os.WriteFile(filepath.Join(s.options.Home, "passphrase"), []byte("only for tests\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	spec, err := os.ReadFile(filepath.Join(released, pkg+".yaml"))
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +66,8 @@ func TestReleasedState(t *testing.T) {
 		t.Run(pkg, func(t *testing.T) {
 			t.Parallel()
 			s, v := newReleasedStack(t, pkg)
+			s.options.SecretsProvider = ""
+			check(t, os.WriteFile(filepath.Join(s.options.Home, "passphrase"), []byte("only for tests\n"), 0o600))
 			before := unzip(t, filepath.Join(released, pkg+".json.gz"))
 			if err := s.open(v).Import(t.Context(), before, false); err != nil {
 				t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
@@ -54,10 +55,12 @@ func TestBundles(t *testing.T) {
 		t.Fatal(err)
 	}
 	home := t.TempDir()
+	key, env := awstest.KMS(t)
 	open := func(name string) *engine.Stack {
 		t.Helper()
 		s, err := engine.Open(t.Context(), engine.Options{
 			Project: "test", Stack: "bundles", Home: home, BinDir: bin, Refresh: true, Providers: map[string]int{provider.Name: port},
+			SecretsProvider: key, Env: env,
 			Program: func(ctx *pulumi.Context) error {
 				for cloud, region := range map[string]string{"aws": "eu-central-1", "digitalocean": "fra1"} {
 					var made struct{ pulumi.CustomResourceState }

@@ -7,6 +7,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/test/size"
@@ -25,10 +26,12 @@ func TestPasswords(t *testing.T) {
 		t.Fatal(err)
 	}
 	home, only := t.TempDir(), ""
+	key, env := awstest.KMS(t)
 	run := func(given pulumi.StringInput) (map[engine.Op]int, string, []engine.PropertyChange) {
 		t.Helper()
 		s, err := engine.Open(t.Context(), engine.Options{
 			Project: "test", Stack: "passwords", Home: home, BinDir: bin, Providers: map[string]int{provider.Name: port}, Only: only,
+			SecretsProvider: key, Env: env,
 			Program: func(ctx *pulumi.Context) error {
 				if only != "" { // a change of the spec, which has to wait
 					if _, err := components.NewAuthority(ctx, "passwords", ""); err != nil {

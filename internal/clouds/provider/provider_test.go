@@ -17,6 +17,7 @@ import (
 	"devctl/components"
 	"devctl/components/local"
 	"devctl/images"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/clouds/provider"
@@ -108,6 +109,7 @@ func begin(t *testing.T) (*life, *images.Set) {
 	l := &life{t: t, cloud: cloud, options: engine.Options{
 		Project: "test", Stack: stack, Home: t.TempDir(), BinDir: bin, Refresh: true,
 	}}
+	l.options.SecretsProvider, l.options.Env = awstest.KMS(t)
 	l.serve(t.Context(), set)
 	return l, set
 }

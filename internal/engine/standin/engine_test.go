@@ -12,6 +12,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
 	"devctl/test/size"
@@ -98,7 +99,9 @@ func newBench(t *testing.T, world *standin.World, known map[string]string) (*ben
 		cancel()
 		served.Wait()
 	})
-	return &bench{t: t, world: world, options: engine.Options{Project: "test", Stack: "alpha", Home: t.TempDir(), BinDir: bin, Providers: served.Ports}}, served
+	o := engine.Options{Project: "test", Stack: "alpha", Home: t.TempDir(), BinDir: bin, Providers: served.Ports}
+	o.SecretsProvider, o.Env = awstest.KMS(t)
+	return &bench{t: t, world: world, options: o}, served
 }
 
 // run runs preview, up, refresh or destroy with the given settings. It returns the planned or completed operations and
@@ -234,6 +237,7 @@ func TestWithoutWorld(t *testing.T) {
 
 	offline, served := newBench(t, nil, map[string]string{"fedora-coreos-42.1-x86_64": "ami-1"})
 	offline.options.Home = b.options.Home
+	offline.options.SecretsProvider, offline.options.Env = b.options.SecretsProvider, b.options.Env
 	offline.must("nothing new", s, preview)
 	if got := served.Unknown(); got != nil {
 		t.Errorf("unknown are %q", got)
