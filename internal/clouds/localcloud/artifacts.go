@@ -15,7 +15,6 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
 	"golang.org/x/sys/unix"
@@ -204,18 +203,18 @@ func (c *Cloud) load(ctx context.Context, helper string, send func(io.Writer) er
 // serviceImages returns all versions of the set's services on this machine. Any stack may change to this set, and its new nodes
 // must run its old deployment until the next one.
 func (c *Cloud) serviceImages(ctx context.Context, set *images.Set) ([]string, error) {
-	var refs []string
-	for _, s := range set.Services {
-		repository := s.Ref[:strings.LastIndex(s.Ref, ":")]
-		found, err := c.API.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("reference", repository+":*"))})
-		if err != nil {
-			return nil, c.Explain(ctx, "list images of "+repository, err)
-		}
-		for _, i := range found {
-			refs = append(refs, i.RepoTags...)
-		}
+	if len(set.Services) == 0 { // without a pattern, Docker lists all images
+		return nil, nil
 	}
-	return refs, nil
+	var patterns, refs []string
+	for _, s := range set.Services {
+		patterns = append(patterns, s.Ref[:strings.LastIndex(s.Ref, ":")]+":*")
+	}
+	found, err := c.ListImages(ctx, patterns...)
+	for _, img := range found {
+		refs = append(refs, img.RepoTags...)
+	}
+	return refs, err
 }
 
 func artifactsMount(set *images.Set) mount.Mount {
@@ -224,10 +223,11 @@ func artifactsMount(set *images.Set) mount.Mount {
 
 // withHelper calls use with a container that has the artifacts volume. If it is started, it runs fillScript with args. withHelper
 // removes one that an interrupted run left. That is safe, because this process holds the cache lock.
-func (c *Cloud) withHelper(ctx context.Context, set *images.Set, args []string, use func(helper string) error) error {
+func (c *Cloud) withHelper(ctx context.Context, set *images.Set, args []string,
+	use func(helper string) error) (err error) {
 	var id string
 	name := "devctl-fill-" + strings.TrimPrefix(set.Store, "devctl-artifacts-")
-	err := c.Call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
+	err = c.Call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
 		err := c.API.ContainerRemove(ctx, name, container.RemoveOptions{Force: true, RemoveVolumes: true})
 		if err != nil && !errdefs.IsNotFound(err) {
 			return err
@@ -243,7 +243,8 @@ func (c *Cloud) withHelper(ctx context.Context, set *images.Set, args []string, 
 		return err
 	}
 	// Remove it even if ctx has ended, because nothing else removes this container.
-	return errors.Join(use(id), c.removeContainer(context.WithoutCancel(ctx), id))
+	defer func() { err = errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), id)) }()
+	return use(id)
 }
 
 // createLoader creates a container without a network, whose script reads images from stdin into a volume.

@@ -85,13 +85,22 @@ func TestStacksWithOtherImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	const repository, stores = "localhost/lctest3/service", "lctest3-artifacts-"
-	t.Cleanup(func() {
+	clean := func() {
+		ctx := context.Background()
 		endLeasesOf(t, c, "lctest3")
-		_, _, err := c.removeStores(context.Background(), stores)
-		if err := errors.Join(err, c.RemoveImages(context.Background(), repository)); err != nil {
+		for _, version := range []string{"1", "2", "3", "4", "5", "6", "first-release"} {
+			store := stores + version
+			err := errors.Join(c.RemoveContainer(ctx, "devctl-fill-"+store), c.removeVolume(ctx, "remove "+store, store))
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		if err := c.RemoveImages(ctx, repository); err != nil {
 			t.Error(err)
 		}
-	})
+	}
+	clean() // a store that an earlier run has left would keep its image from being built
+	t.Cleanup(clean)
 	ensure := func(version string, want ...string) *images.Set {
 		t.Helper()
 		set := *shared

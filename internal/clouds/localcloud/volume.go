@@ -2,11 +2,13 @@ package localcloud
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -97,7 +99,8 @@ func (c *Cloud) readMounted(ctx context.Context, id string, m mount.Mount, what 
 	})
 }
 
-// createReader creates a container with the volume. Docker requires an image, but any image will do.
+// createReader creates a container with the volume. Docker requires an image, but any image will do. It takes
+// the oldest: a new one may belong to another command, which is about to remove it.
 func (c *Cloud) createReader(ctx context.Context, stack string, m mount.Mount) (id string, err error) {
 	err = c.Call(ctx, "check volume "+m.Source, func(ctx context.Context) error {
 		images, err := c.API.ImageList(ctx, image.ListOptions{})
@@ -107,8 +110,10 @@ func (c *Cloud) createReader(ctx context.Context, stack string, m mount.Mount) (
 		if len(images) == 0 {
 			return fmt.Errorf("there is no image to create a container from; `devctl up -s %s` builds one", stack)
 		}
+		oldest := slices.MinFunc(images, func(a, b image.Summary) int { return cmp.Compare(a.Created, b.Created) })
 		created, err := c.API.ContainerCreate(ctx, &container.Config{
-			Image: images[0].ID, Entrypoint: []string{"/bin/false"}, Labels: map[string]string{labelStack: stack, labelNode: "reader"},
+			Image: oldest.ID, Entrypoint: []string{"/bin/false"},
+			Labels: map[string]string{labelStack: stack, labelNode: "reader"},
 		}, &container.HostConfig{NetworkMode: "none", Mounts: []mount.Mount{m}}, nil, nil, "")
 		id = created.ID
 		return err

@@ -13,18 +13,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/build"
-	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/image"
 
 	"devctl/images"
 	"devctl/internal/base/downloads"
+	"devctl/internal/base/excerpt"
 )
 
 const (
@@ -287,11 +286,11 @@ func drain(stream io.Reader) (string, error) {
 
 // RemoveImages removes the unused images of a repository (a pattern), except those in keep.
 func (e *Engine) RemoveImages(ctx context.Context, repository string, keep ...string) error {
-	return e.Call(ctx, fmt.Sprintf("remove unused images %s", repository), func(ctx context.Context) error {
-		found, err := e.API.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("reference", repository))})
-		if err != nil {
-			return err
-		}
+	found, err := e.ListImages(ctx, repository)
+	if err != nil {
+		return err
+	}
+	return e.Call(ctx, "remove unused images "+repository, func(ctx context.Context) error {
 		for _, img := range found {
 			for _, tag := range img.RepoTags {
 				if slices.Contains(keep, tag) {
@@ -315,12 +314,10 @@ func (e *Engine) removeTag(ctx context.Context, tag string) error {
 	return err
 }
 
-// terminalCodes matches colour codes and carriage returns, which do not belong in error messages.
-var terminalCodes = regexp.MustCompile("\x1b\\[[0-9;]*[A-Za-z]|\r")
-
 // LastLines returns the last n lines of text that are not blank.
 func LastLines(text string, n int) string {
-	lines := slices.DeleteFunc(strings.Split(terminalCodes.ReplaceAllString(text, ""), "\n"), func(l string) bool { return strings.TrimSpace(l) == "" })
+	text = strings.ReplaceAll(excerpt.Plain(text), "\r", "")
+	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(l string) bool { return strings.TrimSpace(l) == "" })
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
 
