@@ -3,6 +3,7 @@ package program
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -34,17 +35,19 @@ func Must(t testing.TB, name string, args ...string) string {
 	return out
 }
 
+// importDebian creates the image $0 of the release $1, unless it exists. $2 is a temporary file.
+const importDebian = `[ -z "$(docker images --quiet "$0")" ] || exit 0
+mmdebstrap --quiet --variant=apt "$1" "$2"
+docker import "$2" "$0"`
+
 // Debian returns the Docker image of a release. If Docker has none, it builds one from packages. Later runs use it again.
 func Debian(t testing.TB, suite string) string {
 	t.Helper()
 	pulled, built := "debian:"+suite+"-slim", "localhost/devctl-test/debian:"+suite
-	for _, image := range []string{pulled, built} {
-		if Must(t, "docker", "images", "--quiet", image) != "" {
-			return image
-		}
+	if Must(t, "docker", "images", "--quiet", pulled) != "" {
+		return pulled
 	}
-	archive := filepath.Join(t.TempDir(), "debian.tar")
-	Must(t, "mmdebstrap", "--quiet", "--variant=apt", suite, archive)
-	Must(t, "docker", "import", archive, built)
+	lock := filepath.Join(os.TempDir(), "devctl-test-"+suite+".lock")
+	Must(t, "flock", lock, "sh", "-ec", importDebian, built, suite, filepath.Join(t.TempDir(), "debian.tar"))
 	return built
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/test/poll"
 )
@@ -75,14 +77,39 @@ func connect(t *testing.T, stacks ...testStack) *Cloud {
 	return c
 }
 
+// sharedImages prepares the images of all groups. It does so once, because it waits for the builds of other packages.
+var sharedImages = sync.OnceValues(func() (*images.Set, error) {
+	set, err := localcloudtest.Set()
+	if err != nil {
+		return nil, err
+	}
+	c, err := Connect()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return set, c.EnsureArtifacts(context.Background(), set, func(string) {})
+})
+
+// stage runs a part of a test whose later parts need its nodes.
+func stage(t *testing.T, name string, part func(*testing.T)) {
+	t.Helper()
+	if !t.Run(name, part) {
+		t.FailNow()
+	}
+}
+
+// reconfigured returns the group with another config, which replaces its nodes.
+func reconfigured(g Group) Group {
+	g.Config = strings.Replace(g.Config, "RemainAfterExit=yes", `Environment=CHANGED=1\nRemainAfterExit=yes`, 1)
+	return g
+}
+
 // group returns a group of n nodes, and creates its network.
 func group(t *testing.T, c *Cloud, s testStack, role api.Role, n int) Group {
 	t.Helper()
-	set, err := localcloudtest.Set()
+	set, err := sharedImages()
 	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.EnsureArtifacts(t.Context(), set, func(line string) { t.Log(line) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.EnsureNetwork(t.Context(), s.name, s.cidr()); err != nil {

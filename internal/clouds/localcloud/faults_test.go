@@ -72,10 +72,19 @@ func TestNetworkConflicts(t *testing.T) {
 	}
 }
 
-// TestNetworkInUse connects a foreign container to the stack's network.
-func TestNetworkInUse(t *testing.T) {
+// TestRemovals removes alpha in several ways. All parts share the node of its neighbour beta, which goes last.
+func TestRemovals(t *testing.T) {
 	size.Long(t, "it boots nodes")
-	c := connect(t, alpha, beta)
+	connect(t, beta)
+	stage(t, "destroy leaves others", destroyLeavesOthers)
+	stage(t, "network with everything on it", removeNetworkWithEverythingOnIt)
+	stage(t, "network in use", networkInUse)
+	stage(t, "by two at once", removedByTwo)
+}
+
+// networkInUse connects a foreign container to the stack's network.
+func networkInUse(t *testing.T) {
+	c := connect(t, alpha)
 	if err := c.EnsureNetwork(t.Context(), alpha.name, alpha.cidr()); err != nil {
 		t.Fatal(err)
 	}
@@ -97,9 +106,8 @@ func TestNetworkInUse(t *testing.T) {
 	}
 }
 
-func TestDestroyLeavesOthers(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha, beta)
+func destroyLeavesOthers(t *testing.T) {
+	c := connect(t, alpha)
 	converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
 	before, _ := converge(t, c, group(t, c, beta, api.RoleData, 1), false)
 
@@ -121,9 +129,19 @@ func TestDestroyLeavesOthers(t *testing.T) {
 	}
 }
 
-func TestHalfCreatedGroup(t *testing.T) {
+// TestGroupChanges changes one group. Each part keeps the nodes of the one before, and creates those that it misses.
+func TestGroupChanges(t *testing.T) {
 	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
+	connect(t, alpha)
+	stage(t, "missing node", missingNode)
+	stage(t, "size", sizeChangeTouchesNothingElse)
+	stage(t, "half created", halfCreatedGroup)
+	stage(t, "config", changedConfigRollsOneByOne)
+	stage(t, "stopped roll", stopFinishesTheNodeInWork)
+}
+
+func halfCreatedGroup(t *testing.T) {
+	c := connect(t)
 	g := group(t, c, alpha, api.RoleData, 3)
 	half := func() {
 		t.Helper()
@@ -157,9 +175,8 @@ func TestHalfCreatedGroup(t *testing.T) {
 	}
 }
 
-func TestSizeChangeTouchesNothingElse(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
+func sizeChangeTouchesNothingElse(t *testing.T) {
+	c := connect(t)
 	two, _ := converge(t, c, group(t, c, alpha, api.RoleData, 2), false)
 	three, lines := converge(t, c, group(t, c, alpha, api.RoleData, 3), true)
 	if len(lines) != 1 || !strings.HasPrefix(lines[0], "data-3: ready in ") {
@@ -193,7 +210,7 @@ func TestStoppedGroup(t *testing.T) {
 	if err := c.API.ContainerStop(t.Context(), nodes["data-1"].ID, container.StopOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	g.Config = strings.Replace(testConfig, "RemainAfterExit=yes", `Environment=CHANGED=1\nRemainAfterExit=yes`, 1)
+	g = reconfigured(g)
 	c.Spare = func(ctx context.Context, _ api.Identity) error {
 		all, err := c.Nodes(ctx, alpha.name, api.RoleData)
 		if err == nil && !all[0].Running {
@@ -212,9 +229,8 @@ func TestStoppedGroup(t *testing.T) {
 	}
 }
 
-func TestMissingNode(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
+func missingNode(t *testing.T) {
+	c := connect(t)
 	g := group(t, c, alpha, api.RoleData, 2)
 	before, _ := converge(t, c, g, false)
 	// Remove the container without devctl, and keep its volumes.
@@ -239,13 +255,12 @@ func TestMissingNode(t *testing.T) {
 	}
 }
 
-func TestChangedConfigRollsOneByOne(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
+func changedConfigRollsOneByOne(t *testing.T) {
+	c := connect(t)
 	g := group(t, c, alpha, api.RoleData, 3)
 	before, _ := converge(t, c, g, false)
 
-	g.Config = strings.Replace(testConfig, "RemainAfterExit=yes", `Environment=CHANGED=1\nRemainAfterExit=yes`, 1)
+	g = reconfigured(g)
 	var seen []string
 	stop := errors.New("shard 2 has no replica")
 	c.Healthy = func(ctx context.Context, node api.Identity) error {

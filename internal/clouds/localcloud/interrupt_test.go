@@ -13,14 +13,13 @@ import (
 	"devctl/test/size"
 )
 
-// TestStopFinishesTheNodeInWork stops a roll while its first node is being replaced.
-func TestStopFinishesTheNodeInWork(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
-	g := group(t, c, alpha, api.RoleData, 3)
+// stopFinishesTheNodeInWork stops a roll while its first node is being replaced.
+func stopFinishesTheNodeInWork(t *testing.T) {
+	c := connect(t)
+	g := reconfigured(group(t, c, alpha, api.RoleData, 3))
 	before, _ := converge(t, c, g, false)
 
-	g.Config = strings.Replace(testConfig, "RemainAfterExit=yes", `Environment=CHANGED=1\nRemainAfterExit=yes`, 1)
+	g = reconfigured(g)
 	stop := make(chan struct{})
 	var looked []string
 	c.Stop = stop
@@ -113,11 +112,10 @@ func TestStoppedBeginsNothing(t *testing.T) {
 	}
 }
 
-// TestRemoveNetworkWithEverythingOnIt checks that machines are removed in every state that a killed run can leave.
+// removeNetworkWithEverythingOnIt checks that machines are removed in every state that a killed run can leave.
 // Machines of other stacks are kept.
-func TestRemoveNetworkWithEverythingOnIt(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha, beta)
+func removeNetworkWithEverythingOnIt(t *testing.T) {
+	c := connect(t, alpha)
 	neighbour, _ := converge(t, c, group(t, c, beta, api.RoleData, 1), false)
 
 	data := group(t, c, alpha, api.RoleData, 3)
@@ -161,22 +159,21 @@ func TestRemoveNetworkWithEverythingOnIt(t *testing.T) {
 	}
 }
 
-// TestRemovedByTwo removes the same container from two sides at once. This happens when a destroy follows a stopped
+// removedByTwo removes the same container from two sides at once. This happens when a destroy follows a stopped
 // one.
-func TestRemovedByTwo(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
-	nodes, _ := converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
+func removedByTwo(t *testing.T) {
+	c := connect(t)
+	nodes, _ := converge(t, c, group(t, c, beta, api.RoleData, 1), false)
 	errs := make(chan error)
 	for range 4 {
-		go func() { errs <- c.RemoveNetwork(t.Context(), alpha.name) }()
+		go func() { errs <- c.RemoveNetwork(t.Context(), beta.name) }()
 	}
 	for range 4 {
 		if err := <-errs; err != nil {
 			t.Error(err)
 		}
 	}
-	if found, err := c.Nodes(t.Context(), alpha.name, ""); err != nil || len(found) > 0 {
+	if found, err := c.Nodes(t.Context(), beta.name, ""); err != nil || len(found) > 0 {
 		t.Errorf("after %v was removed there are %v, %v", nodes["data-1"].ID, found, err)
 	}
 }

@@ -261,11 +261,19 @@ func TestMain(m *testing.M) {
 	_, _ = os.Stdin.Read(make([]byte, 1)) // a pipe that never gets data
 }
 
-// TestSupervisorWaitsForDevctl kills a node while another process works on the stack. Then it kills that process with
-// SIGKILL.
-func TestSupervisorWaitsForDevctl(t *testing.T) {
+// TestSupervisor has parts that share a node.
+func TestSupervisor(t *testing.T) {
 	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
+	connect(t, alpha)
+	stage(t, "shrunk group stays small", shrunkGroupStaysSmall)
+	stage(t, "does not run", supervisorThatDoesNotRun)
+	stage(t, "waits for devctl", supervisorWaitsForDevctl)
+}
+
+// supervisorWaitsForDevctl kills a node while another process works on the stack. Then it kills that process with
+// SIGKILL.
+func supervisorWaitsForDevctl(t *testing.T) {
+	c := connect(t)
 	g := group(t, c, alpha, api.RoleData, 1)
 	before, _ := converge(t, c, g, false)
 	supervise(t, c, g)
@@ -313,10 +321,9 @@ func TestSupervisorWaitsForDevctl(t *testing.T) {
 	waitNodes(t, c, alpha.name, "data-1 is back", func(nodes map[string]Node) bool { return working(nodes["data-1"]) })
 }
 
-// TestShrunkGroupStaysSmall checks that nodes that you removed from the group are not created again.
-func TestShrunkGroupStaysSmall(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
+// shrunkGroupStaysSmall checks that nodes that you removed from the group are not created again.
+func shrunkGroupStaysSmall(t *testing.T) {
+	c := connect(t)
 	g := group(t, c, alpha, api.RoleData, 2)
 	converge(t, c, g, false)
 	s := supervise(t, c, g)
@@ -335,11 +342,10 @@ func TestShrunkGroupStaysSmall(t *testing.T) {
 	}
 }
 
-// TestSupervisorThatDoesNotRun checks that a stopped supervisor is created again. A killed devctl may have left it
+// supervisorThatDoesNotRun checks that a stopped supervisor is created again. A killed devctl may have left it
 // incomplete.
-func TestSupervisorThatDoesNotRun(t *testing.T) {
-	size.Long(t, "it boots nodes")
-	c := connect(t, alpha)
+func supervisorThatDoesNotRun(t *testing.T) {
+	c := connect(t)
 	g := group(t, c, alpha, api.RoleData, 1)
 	converge(t, c, g, false)
 	whole := supervise(t, c, g)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os/exec"
+	"sync"
 	"testing"
 
 	"devctl/api"
@@ -21,14 +22,25 @@ type machine string
 // machineImage is the image that its podman has: a shell and Redis, for the user 7100.
 const machineImage = "localhost/app:1"
 
+// building lets a second test find the image in Docker's cache.
+var building sync.Mutex
+
+func buildMachine(t *testing.T, suite string) (image string) {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+	image = "localhost/devctl-test/machine:" + suite
+	program.Must(t, "docker", "build", "--network=host", "--build-arg=http_proxy", "--tag="+image,
+		"--build-arg=BASE="+program.Debian(t, suite), "--file=testdata/machine.Containerfile", "../../../images/node")
+	return image
+}
+
 func bootMachine(t *testing.T, suite string) machine {
 	t.Helper()
 	if suite == images.Suite {
 		size.Repeat(t, "the same test runs with the podman of clouds")
 	}
-	image := "localhost/devctl-test/machine:" + suite
-	program.Must(t, "docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+program.Debian(t, suite), "--tag="+image,
-		"--file=testdata/machine.Containerfile", "../../../images/node")
+	image := buildMachine(t, suite)
 	m := machine(program.Must(t, "docker", "run", "--detach", "--network=none", "--cgroupns=private", "--tmpfs=/run", "--cap-add=SYS_ADMIN", "--cap-add=NET_ADMIN",
 		"--security-opt=seccomp=unconfined", "--security-opt=apparmor=unconfined", "--security-opt=systempaths=unconfined", image))
 	t.Cleanup(func() {
