@@ -1,5 +1,7 @@
 package units
 
+import "fmt"
+
 // On a main node that works, etcd and the controller compete with services and databases. Those are in app.slice, which
 // gets at most half of the processors when system.slice needs them.
 
@@ -19,9 +21,13 @@ func (a NodeArgs) electionTimeout() int {
 	return 500
 }
 
+// etcdSpaceLimits keep the database and the log within etcd's own file system, which has 1 GiB.
+var etcdSpaceLimits = []string{fmt.Sprint("--quota-backend-bytes=", 512<<20), "--max-wals=2"}
+
 // favorEtcd gives etcd the processors, the memory and the disk before other units.
 func favorEtcd(s *Service) {
 	s.Urgent = true
+	s.Start = append(s.Start, etcdSpaceLimits...)
 	s.hardening = append(s.hardening,
 		setting{"MemoryLow", "128M"},
 		setting{"MemorySwapMax", "0"},
