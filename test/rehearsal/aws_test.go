@@ -22,7 +22,7 @@ func TestAWS(t *testing.T) {
 		// ssh-keys also loses a worker and the data node. team comes late, because its servers slow down each later step.
 		p.share = []string{
 			"firewall", "previewer", "ssh-keys", "lose-main", "autoscale", "bad-release", "roll",
-			"team", "backup", "restore", "destroy",
+			"team", "backup", "restore", "destroy", "leave",
 		}
 		rehearse(l, p)
 	})

@@ -31,6 +31,7 @@ func TestDigitalOcean(t *testing.T) {
 		p := digitalOcean(l, cloud, "manageDroplets: true, hostedZone: "+account.Zone)
 		p.scaling = scalesByMemory
 		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
+		p.skip = []string{"leave"}
 		p.share = []string{
 			"firewall", "verify", "operator", "roll-data", "lose-three", "adopt", "backup", "etcd", "destroy",
 		}
@@ -45,7 +46,7 @@ func TestDigitalOceanWithPool(t *testing.T) {
 		p.needsUp = true
 		p.skip = []string{
 			"firewall", "verify", "team", "ssh-keys", "lose-two", "lose-three", "adopt", "autoscale", "roll-data",
-			"backup", "restore", "etcd", "recover",
+			"backup", "restore", "etcd", "recover", "leave",
 		}
 		rehearse(l, p)
 	})

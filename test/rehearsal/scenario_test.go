@@ -105,7 +105,7 @@ type step struct {
 	run  func(*scenario)
 }
 
-// Each step leaves the stack healthy. Only restore and recover need another one, the backup.
+// Each step leaves the stack healthy. restore and recover need the backup, and leave needs team and destroy.
 var steps = []step{
 	{"firewall", (*scenario).checkFirewall},
 	{"verify", (*scenario).verify},
@@ -129,6 +129,7 @@ var steps = []step{
 	{"etcd", (*scenario).restoreEtcd},
 	{"recover", (*scenario).recoverStack},
 	{"destroy", (*scenario).destroy},
+	{"leave", (*scenario).leave},
 }
 
 // rehearse creates a stack with data, and checks the data after each step.

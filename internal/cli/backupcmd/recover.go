@@ -161,9 +161,22 @@ func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, fr
 		if spec, err = other.Spec(); err != nil {
 			return backups.Catalog{}, err
 		}
-		driver.SessionOf(ctx).Keys = other.AccessKey
+		driver.SessionOf(ctx).Keys = keysOfEither(&other, d)
 	}
 	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, nil
+}
+
+// keysOfEither prefers the access keys of the lost stack. It has none for a bucket that the new one has elsewhere.
+func keysOfEither(lost, next *session.Session) func(context.Context, driver.Key) (id, secret string, err error) {
+	return func(ctx context.Context, key driver.Key) (id, secret string, err error) {
+		if id, secret, err = lost.AccessKey(ctx, key); err == nil {
+			return id, secret, nil
+		}
+		if id, secret, missing := next.AccessKey(ctx, key); missing == nil {
+			return id, secret, nil
+		}
+		return "", "", err
+	}
 }
 
 // sourceInStore returns the backups at a URL of an S3-compatible store.

@@ -50,6 +50,9 @@ func (d *Session) Buckets(ctx context.Context, cloud api.Platform, region string
 func (d *Session) AccessKey(ctx context.Context, key driver.Key) (id, secret string, err error) {
 	id, secret, err = d.findAccessKey(ctx, key)
 	if errors.Is(err, engine.ErrNoStack) { // destroy deletes the secrets with the state
+		if id, secret := d.Getenv(key.ID.Env), d.Getenv(key.Secret.Env); id != "" && secret != "" {
+			return id, secret, nil
+		}
 		const prefix = stacks.SecretNamespace + ":"
 		err = fmt.Errorf("there is no access key to %s: run %s for %s and %s", key.Service, d.Command("secrets set"),
 			strings.TrimPrefix(key.ID.Config, prefix), strings.TrimPrefix(key.Secret.Config, prefix))

@@ -20,10 +20,10 @@ import (
 // Region is the only region.
 const Region = "eu-central-1"
 
-const (
-	accountID = "000000000000"
-	userKey   = "AKIAREHEARSAL" // may do everything
-)
+// UserKey is the access key that may do everything.
+const UserKey = "AKIAREHEARSAL"
+
+const accountID = "000000000000"
 
 // Cloud is an account.
 type Cloud struct {
@@ -50,7 +50,7 @@ func New(l *lab.Lab) *Cloud {
 		disks: map[string]*machine.Disk{}, public: map[string]string{}, holders: map[string]string{},
 		refused: func(role string, err error) { l.Whole.Errorf("AWS refuses a call of %s: %v", role, err) },
 	}
-	l.Env = append(l.Env, "AWS_ACCESS_KEY_ID="+userKey, "AWS_SECRET_ACCESS_KEY=secret", "AWS_EC2_METADATA_DISABLED=true")
+	l.Env = append(l.Env, "AWS_ACCESS_KEY_ID="+UserKey, "AWS_SECRET_ACCESS_KEY=secret", "AWS_EC2_METADATA_DISABLED=true")
 	l.World.Watch(c.watch)
 	l.Check(errors.Join(
 		l.Net.ServeMetadata(http.HandlerFunc(c.serveMetadata)),

@@ -105,7 +105,7 @@ func (all resources) policies() (texts []string) {
 
 // authorize returns an error unless the sender of a request has all accesses.
 func (c *Cloud) authorize(r *http.Request, accesses ...access) error {
-	if accessKey(r) == userKey {
+	if accessKey(r) == UserKey {
 		return nil
 	}
 	i := c.instance(accessKey(r))

@@ -14,7 +14,7 @@ func (c *Cloud) storage() http.Handler {
 	objects := c.lab.Store.Handler(c.allowS3)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Amz-Bucket-Region", Region)
-		if r.URL.Query().Has("tagging") && accessKey(r) == userKey {
+		if r.URL.Query().Has("tagging") && accessKey(r) == UserKey {
 			account.New(c.lab.World).ServeHTTP(w, r)
 			return
 		}
@@ -29,7 +29,7 @@ var objectActions = map[string]string{
 
 // allowS3 applies the policies of the role, the bucket and the VPC's endpoint.
 func (c *Cloud) allowS3(r *http.Request, bucket, key string) error {
-	if accessKey(r) == userKey {
+	if accessKey(r) == UserKey {
 		return nil
 	}
 	c.mu.Lock()

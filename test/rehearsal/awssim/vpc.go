@@ -70,9 +70,10 @@ func (c *Cloud) wire() error {
 		}
 		rules += fmt.Sprintf("add rule ip routes out iifname %q ip daddr != { %s } counter drop\n", link, strings.Join(routed, ", "))
 	}
-	// The user's computer is not in the network, so it only reaches public addresses.
+	// The user's computer is not in the network, so it only reaches public addresses and its own LAN.
 	rules += "add chain ip routes in { type filter hook output priority 0; }\n" +
-		"add rule ip routes in ct status dnat accept\nadd rule ip routes in oifname != lo ct state new counter drop\n"
+		"add rule ip routes in ct status dnat accept\n" +
+		"add rule ip routes in oifname != lo oifname != lan ct state new counter drop\n"
 	for public, holder := range c.holders {
 		var private string
 		if i := c.find(func(i *instance) bool { return i.nic.id == holder }); i != nil {

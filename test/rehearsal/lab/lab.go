@@ -44,7 +44,8 @@ type Lab struct {
 
 	Hang atomic.Bool // while it is set, new machines ignore their user data, and so never join
 
-	orders string // the file of -hold
+	orders string   // the file of -hold
+	lan    *Servers // see AddServers
 
 	mu       sync.Mutex
 	machines []*machine.Machine

@@ -65,6 +65,7 @@ func buildImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	machine.Build(t)
+	machine.BuildServers(t)
 }
 
 // repeatIsolated runs the test in a new process, and removes its machines and files however it ends.

@@ -17,7 +17,7 @@ import (
 	"devctl/test/size"
 )
 
-// Servers is a LAN for servers, and a user with an SSH key and an empty folder. It has no cloud.
+// Servers is a LAN for servers, and a user with an SSH key.
 type Servers struct {
 	*Lab
 	Home string // of the user
@@ -30,29 +30,35 @@ func RunServers(t *testing.T, rehearse func(*Servers)) {
 	size.Long(t, "it boots servers")
 	if os.Getenv(keyInside) == "" {
 		buildImages(t)
-		machine.BuildServers(t)
 		repeatIsolated(t)
 		return
 	}
 	noZone := func(string) string { return "" }
-	l := &Servers{
-		Lab: &Lab{
-			T: t, Whole: t, Net: network.New(t, noZone), Store: store.New(), Dir: filepath.Join(t.TempDir(), "shop"),
-		},
-		Home:    os.TempDir(), // of this process alone, and short enough for the paths of sockets
-		servers: map[int]*machine.Server{},
-	}
-	l.Check(l.Net.AddLAN())
-	l.Env = append(inherited("TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE", "DEVCTL_NO_DOWNLOADS"),
-		"HOME="+l.Home, "DEVCTL_HOME="+l.Home+"/devctl", "DEVCTL_YES=true", "PATH="+l.Home+"/bin:"+os.Getenv("PATH"))
-	l.setUpSSH()
-	rehearse(l)
+	l := &Lab{T: t, Whole: t, Net: network.New(t, noZone), Store: store.New(), Dir: filepath.Join(t.TempDir(), "shop")}
+	l.Env = inherited("TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE", "DEVCTL_NO_DOWNLOADS")
+	lan := l.AddServers()
+	l.Env = append(l.Env, "HOME="+lan.Home, "DEVCTL_HOME="+lan.Home+"/devctl", "DEVCTL_YES=true")
+	rehearse(lan)
 }
 
-// sshConfig takes the user's folder for SSH.
+// AddServers gives the lab a LAN, and its user an ssh for it, unless it has them.
+func (l *Lab) AddServers() *Servers {
+	if l.lan == nil {
+		home := os.TempDir() // of this process alone, and short enough for the paths of sockets
+		l.lan = &Servers{Lab: l, Home: home, servers: map[int]*machine.Server{}}
+		l.Check(l.Net.AddLAN())
+		l.lan.setUpSSH()
+		l.Env = append(l.Env, "PATH="+home+"/bin:"+os.Getenv("PATH"))
+	}
+	return l.lan
+}
+
+// sshConfig takes the user's folder for SSH. Its algorithms need less processor time than the defaults.
 const sshConfig = `Include %[1]s/*.host
 IdentityFile %[1]s/id_ed25519
 UserKnownHostsFile %[1]s/known_hosts
+KexAlgorithms curve25519-sha256
+Ciphers aes128-gcm@openssh.com
 `
 
 // setUpSSH gives the user a key and a config. ssh ignores HOME, so a script keeps it from the real user's files.
@@ -75,6 +81,9 @@ func (l *Servers) Server(c machine.ServerConfig) *machine.Server {
 		s, err = machine.NewServer(l.Net, c, l.SSHKey)
 		l.Check(err)
 		l.servers[c.Number] = s
+		l.mu.Lock()
+		l.machines = append(l.machines, &s.Machine)
+		l.mu.Unlock()
 		alias := fmt.Sprintf("Host %s\nHostName %s\nUser %s\nPort %d\n", s.Name, s.IPv4, c.User, c.Port)
 		l.write(filepath.Join(l.Home, ".ssh", s.Name+".host"), alias, 0o600)
 	}
