@@ -13,10 +13,13 @@ func (l Listener) primary() string {
     tcp-request inspect-delay 1s
     tcp-request content accept if { nbsrv(%s-%d) eq 1 } || WAIT_END
     option httpchk OPTIONS /primary
+    # The TLS handshake of a check gets this time or "inter", whichever is shorter.
+    timeout connect 1500ms
     timeout check 3s
 `, l.Service, l.Port)
 	const closes = "on-marked-down shutdown-sessions"
-	check := fmt.Sprintf("check port %d inter 500ms downinter 500ms fall 3", l.PrimaryPort)
+	// Replicas count as down, so downinter sets both the idle load and how soon a new primary is found.
+	check := fmt.Sprintf("check port %d inter 1500ms downinter 1s fall 3", l.PrimaryPort)
 	for _, i := range l.Instances {
 		if !l.Transport.ClientsTLS() {
 			text += serverLine(i.Name, i.Addr, i.Port, check, closes)
