@@ -33,6 +33,7 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/controller/upkeep"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/leased"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
@@ -139,15 +140,21 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	if err != nil {
 		return err
 	}
-	endpoints := c.EtcdEndpoints
+	endpoints, ownEndpoints := c.EtcdEndpoints, c.EtcdEndpoints
 	if len(endpoints) == 0 {
 		endpoints = discovery.Endpoints(c.Mains)
+		ownEndpoints = discovery.Endpoints([]api.Peer{{Address: c.Identity.Address}})
 	}
 	etcd, err := discovery.Dial(endpoints, clientTLS)
 	if err != nil {
 		return err
 	}
 	defer etcd.Close()
+	ownMember, err := discovery.Dial(ownEndpoints, clientTLS) // none of its requests go to a lost machine
+	if err != nil {
+		return err
+	}
+	defer ownMember.Close()
 	db := &store.Store{Etcd: etcd, TLS: clientTLS, Self: c.Identity, Mains: c.Mains, Log: c.Log}
 	defer db.Close()
 	con := connect(c, db, authority)
@@ -176,6 +183,14 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	g.Go(func() error { return con.nodes.Enroll(gctx) })
 	g.Go(func() error { return discovery.Reap(gctx, etcd, c.Log) })
 	g.Go(func() error { return upkeep.KeepSpace(db).Run(gctx, c.Log) })
+	for _, k := range db.Keepers {
+		if k.Guard != nil {
+			g.Go(func() error {
+				k.Guard(gctx, leased.Keys{Client: ownMember})
+				return nil
+			})
+		}
+	}
 	if con.files != nil {
 		g.Go(func() error { return con.files.KeepImages(gctx, deploy.API{Backend: con.Backend}.Assigned) })
 	}

@@ -20,6 +20,8 @@ const (
 	SettingsKey   = "config"
 	SwitchoverKey = "failover"
 	leaderKey     = "leader"
+	syncKey       = "sync"
+	membersKey    = "members/"
 )
 
 // Roles matches the keys of all servers that say which copy leads, or may do so. With old values, Patroni would promote a copy that lacks
@@ -42,6 +44,8 @@ type report struct {
 	State       string             `json:"state"`
 	Replication string             `json:"replication_state"`
 	Position    int64              `json:"xlog_location"`
+	Timeline    int                `json:"timeline"`
+	Fenced      bool               `json:"fenced"` // see fencedReport
 	URL         string             `json:"api_url"`
 	Pending     map[string]pending `json:"pending_restart_reason"`
 }
@@ -54,12 +58,12 @@ func ReadCluster(values map[string][]byte) Cluster {
 		Voters string `json:"sync_standby"`
 	}
 	_ = json.Unmarshal(values[SettingsKey], &c.Settings)
-	if json.Unmarshal(values["sync"], &sync) == nil && sync.Leader == c.leader && sync.Voters != "" {
+	if json.Unmarshal(values[syncKey], &sync) == nil && sync.Leader == c.leader && sync.Voters != "" {
 		c.voters = strings.Split(sync.Voters, ",")
 	}
 	for key, value := range values {
 		var r report
-		if name, found := strings.CutPrefix(key, "members/"); found && json.Unmarshal(value, &r) == nil {
+		if name, found := strings.CutPrefix(key, membersKey); found && json.Unmarshal(value, &r) == nil {
 			c.members[name] = r
 		}
 	}

@@ -86,6 +86,18 @@ func (s *shop) failsOver(t *testing.T, old api.NodeStatus) {
 	note(t, "commits continue after %v", time.Since(begun).Round(100*time.Millisecond))
 }
 
+// handedOver reports whether a controller has given the lock of a lost primary to a replica.
+func (s *shop) handedOver(t *testing.T, since time.Time) bool {
+	t.Helper()
+	return slices.ContainsFunc(s.complete(t).Nodes, func(n api.NodeStatus) bool {
+		if n.Role != api.RoleMain {
+			return false
+		}
+		log := docker(t, "exec", n.ID, "journalctl", "--unit=devctl-controller", fmt.Sprint("--since=@", since.Unix()))
+		return strings.Contains(log, "a replica takes over from a lost PostgreSQL primary")
+	})
+}
+
 // recovered waits until all copies are in sync again, and checks that no confirmed commit is lost.
 func (s *shop) recovered(t *testing.T) {
 	t.Helper()
@@ -187,6 +199,7 @@ func TestPostgres(t *testing.T) {
 		s.failsOver(t, primary)
 		s.recovered(t)
 	})
+	beforeSilence := time.Now()
 	s.step(t, "the primary freezes", func(t *testing.T, _ *stack) {
 		primary, _ := s.primary(t)
 		pause(t, primary.ID)
@@ -200,6 +213,9 @@ func TestPostgres(t *testing.T) {
 		s.failsOver(t, primary)
 		join()
 		s.recovered(t)
+		if !s.handedOver(t, beforeSilence) { // on a busy machine, the lease may end first in one of them
+			t.Error("both the frozen and the isolated primary have kept their lock until the end of the lease")
+		}
 	})
 	if soaking() {
 		s.step(t, "a replica misses more WAL than the primary keeps", s.missWAL)

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/base/wake"
+	"devctl/internal/etcd/leased"
 	"devctl/internal/pki"
 )
 
@@ -35,6 +36,8 @@ type Keeper struct {
 	Pass func(ctx context.Context, l Leader, s State) ([]api.Event, error)
 	// Work does what takes too long for a pass. It runs on the leader until ctx ends, and returns the cause.
 	Work func(ctx context.Context, l Leader) error
+	// Guard does what cannot wait for the election of a leader. It runs on each controller until ctx ends.
+	Guard func(ctx context.Context, etcd leased.Keys)
 	// Warnings returns problems that do not make the stack unhealthy, one sentence each.
 	Warnings func(s State) []string
 	// Latest is set if users change the state through Routes, so that no file describes it.

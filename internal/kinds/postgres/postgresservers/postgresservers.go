@@ -1,5 +1,5 @@
 // Package postgresservers is what controllers do for PostgreSQL servers. They store the servers, create their databases, and report their
-// state. A failover needs no controller: Patroni does it.
+// state. A failover needs no controller: they only shorten it.
 package postgresservers
 
 import (
@@ -113,7 +113,7 @@ type keeper struct {
 func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{Controller: c, lacking: wake.New(), present: wake.New()}
 	return kind.Keeper{
-		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work,
+		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work, Guard: k.guard,
 		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Handle: httpbody.WithJSON(k.post)},
