@@ -58,7 +58,7 @@ func (b *bench) consoleFault() (section, error) {
 	s := section{
 		title: "A killed node in the console",
 		text: "The time from the start of the first `devctl status` that misses a killed worker until the overview marks it, in Chromium.\n" +
-			fmt.Sprintf("The supervisor is paused meanwhile, so the worker stays away. The bound is for the median of %d runs.", healRuns),
+			fmt.Sprintf("The supervisor is paused meanwhile, so the worker stays away. The bound is for the median of %d runs.", runs),
 		head: consoleHead,
 	}
 	if err := b.stand(); err != nil {
@@ -83,7 +83,7 @@ func (b *bench) consoleFault() (section, error) {
 		return s, err
 	}
 	var times []time.Duration
-	for range healRuns {
+	for range runs {
 		lag, err := b.consoleLag(page, "worker-2")
 		if err := errors.Join(err, page.Await(b.ctx, healthy)); err != nil {
 			return s, err

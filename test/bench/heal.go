@@ -16,7 +16,6 @@ import (
 )
 
 const (
-	healRuns = 5
 	healTime = 2 * time.Minute // time limit for healing
 
 	lookPause = 200 * time.Millisecond // between two checks of the status, or of the primaries
@@ -85,7 +84,7 @@ func (b *bench) heal() (section, error) {
 			"The writers ask for the primaries after %s, because go-redis would otherwise wait for the lost node.\n"+
 			"\n"+
 			"*Healthy* is the time from the fault until `devctl status` reports a healthy stack with all nodes. The table shows the median and\n"+
-			"the worst of %d runs. Bounds are for the worst.", askPause, lookPause, healRuns),
+			"the worst of %d runs. Bounds are for the worst.", askPause, lookPause, runs),
 		head: []string{"fault", "served again: median", "worst", "bound", "", "healthy: median", "worst"},
 	}
 	if err := b.stand(); err != nil {
@@ -101,7 +100,7 @@ func (b *bench) heal() (section, error) {
 	defer stop()
 	for _, f := range faults {
 		var served, healthy []time.Duration
-		for run := range healRuns {
+		for run := range runs {
 			felt, healed, err := b.suffer(f, run, clients)
 			if err != nil {
 				return s, fmt.Errorf("%s: %w", f.name, err)

@@ -36,6 +36,7 @@ func (b *bench) idle() (section, error) {
 	if err != nil {
 		return s, err
 	}
+	progress("the idle stack uses %.1f %% of a core", plain)
 	if err := b.standWithWebhook(); err != nil {
 		return s, err
 	}

@@ -41,6 +41,7 @@ var parts = []part{
 	{"moves", (*bench).moves},
 	{"follow", (*bench).follow},
 	{"redis-servers", (*bench).servers},
+	{"many-servers", (*bench).manyServers},
 	{"idle-servers", (*bench).serversIdle},
 	{"busy", (*bench).busy},
 	{"ports", (*bench).ports},
@@ -63,7 +64,10 @@ var parts = []part{
 }
 
 // usualParts run if none is named. They have the figures that users notice most, and are short enough to run often.
-var usualParts = []string{"heal", "moves", "postgres-failover", "idle", "peers", "up"}
+var usualParts = []string{"heal", "moves", "redis-servers", "postgres-failover", "idle", "peers", "up"}
+
+// runs is how often a part repeats a fault or a new stack. It also limits the turns for a throughput.
+var runs = 5
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -83,7 +87,11 @@ func main() {
 
 func run(ctx context.Context) (err error) {
 	file := flag.String("o", "", "also write the report to `FILE`")
+	flag.IntVar(&runs, "runs", runs, "repeat each fault and each new stack `N` times")
 	flag.Parse()
+	if runs < 1 {
+		return errors.New("-runs must be at least 1")
+	}
 	chosen, err := choose(flag.Args())
 	if err != nil {
 		return err

@@ -64,7 +64,7 @@ func (b *bench) postgresFailover() (section, error) {
 	s := section{
 		title: "Failover of PostgreSQL",
 		text: fmt.Sprintf("The longest time without a commit, for a client that commits every %s through the server's address. The server has three members\n"+
-			"and synchronous commits. A lost machine comes back after the failover. The table shows the median and the worst of %d runs.", askPause, healRuns),
+			"and synchronous commits. A lost machine comes back after the failover. The table shows the median and the worst of %d runs.", askPause, runs),
 		head: []string{"fault", "commits resume: median", "worst", "bound", ""},
 	}
 	supervisor := container("supervisor")
@@ -83,7 +83,7 @@ func (b *bench) postgresFailover() (section, error) {
 			{"the primary's machine is lost", maxLoss, func(node string) (string, error) { return b.command("docker", "kill", container(node)) }},
 		} {
 			var pauses []time.Duration
-			for range healRuns {
+			for range runs {
 				err := b.until("all members are in sync", func() bool {
 					db, _ = b.postgres("show") // the controller that was asked may be busy
 					return db.State == "running" && client.servedSince(time.Now().Add(-time.Second))
@@ -193,7 +193,7 @@ var tps = regexp.MustCompile(`(?m)^tps = ([0-9.]+)`)
 func (b *bench) compareWithPgbench(script string, clients int, urls [2]string) ([]string, error) {
 	progress("pgbench: %s, %d at a time", script, clients)
 	var measured [2][]rate
-	for turn := 0; turn < minTurns || turn < maxTurns && !known(measured[0], measured[1]); turn++ {
+	for turn := 0; turn < minTurns || turn < maxTurns() && !known(measured[0], measured[1]); turn++ {
 		for _, i := range rand.Perm(len(urls)) {
 			out, err := b.command("pgbench", "--no-vacuum", "--builtin="+script, fmt.Sprint("--client=", clients), fmt.Sprint("--time=", pgbenchTime), urls[i])
 			found := tps.FindStringSubmatch(out)

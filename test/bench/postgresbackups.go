@@ -21,10 +21,14 @@ const (
 // archiveTime limits the wait for the archive after a server was filled or restored.
 const archiveTime = 15 * time.Minute
 
-// fillRows adds a number of MB, which compress to about half.
-const fillRows = `CREATE TABLE IF NOT EXISTS noise (a text);
-INSERT INTO noise SELECT (SELECT string_agg(md5(n || '.' || i), '') FROM generate_series(1, 30) i)
-FROM generate_series(1, %d * 977) n; CHECKPOINT`
+// databaseSize is the size of one database with fillRows, in MB.
+const databaseSize = 200
+
+// fillRows adds 193 MB to the 7 MB of an empty database. They compress to about half. The rows repeat, but too far apart
+// for the compression to notice.
+const fillRows = `CREATE TABLE noise AS WITH part AS MATERIALIZED (
+SELECT (SELECT string_agg(md5(n || '.' || i), '') FROM generate_series(1, 30) i) AS a FROM generate_series(1, 18856) n)
+SELECT a FROM generate_series(1, 10) round, LATERAL (SELECT a FROM part WHERE round > 0 OFFSET 0) again`
 
 // The scripts of plain pgBackRest run in the primary's container, with their own repository. $0 is the server's data.
 const (
@@ -42,6 +46,7 @@ func (b *bench) postgresBackups() (section, error) {
 		title: "Backup and restore of PostgreSQL",
 		text: "`devctl backup save` and `devctl backup restore` for a server without replicas, against pgBackRest with a repository on\n" +
 			"the same disk. devctl also encrypts the data, moves it through a controller, and after a restore starts the server.\n" +
+			"Each database has 200 MB. pgBackRest has its default of one process, and devctl restores with up to four.\n" +
 			"Memory is the highest resident size: of devctl in this command, and of any controller so far. Each row is one run.",
 		head: []string{"", "data", "devctl", "pgBackRest", "ratio", "bound", "", "memory of devctl", "of a controller"},
 	}
@@ -49,8 +54,7 @@ func (b *bench) postgresBackups() (section, error) {
 		filled := 0
 		for _, size := range []int{200, 2000} {
 			progress("filling PostgreSQL with %d MB", size)
-			fill := fmt.Sprintf(fillRows, size-filled)
-			if _, err := b.devctl("postgres", "connect", "--superuser", "bench", "-c", fill); err != nil {
+			if err := b.fillPostgres(filled, size); err != nil {
 				return err
 			}
 			filled = size
@@ -74,20 +78,50 @@ func (b *bench) postgresBackups() (section, error) {
 	return s, err
 }
 
-func (b *bench) compareWithPlain(script string, args []string, most float64) ([]string, error) {
-	// Otherwise the archive's own work would compete.
-	begun := time.Now()
-	if _, err := b.devctl("postgres", "connect", "--superuser", "bench", "-c", "SELECT pg_current_xact_id()",
-		"-c", "SELECT pg_switch_wal()"); err != nil {
-		return nil, err
+// sql runs commands of psql as the superuser.
+func (b *bench) sql(commands ...string) error {
+	args := []string{"postgres", "connect", "--superuser", "bench", "--", "-v", "ON_ERROR_STOP=1"}
+	for _, command := range commands {
+		args = append(args, "-c", command)
 	}
-	var st api.Status
-	err := b.within(archiveTime, "the archive has the last commit", func() bool {
+	_, err := b.devctl(args...)
+	return err
+}
+
+// fillPostgres grows the server from one size in MB to another. Copies of a database's files need no log, which would
+// take minutes to archive.
+func (b *bench) fillPostgres(from, to int) error {
+	if _, err := b.awaitArchive(); err != nil { // otherwise its first base backup would have the new data too
+		return err
+	}
+	var commands []string
+	for size := from; size < to; size += databaseSize {
+		if size == 0 {
+			commands = append(commands, "CREATE DATABASE noise", `\connect noise`, fillRows, "CHECKPOINT")
+		} else {
+			commands = append(commands, fmt.Sprintf("CREATE DATABASE noise%d TEMPLATE noise STRATEGY file_copy", size))
+		}
+	}
+	return b.sql(commands...)
+}
+
+// awaitArchive returns the status once the archive has all commits.
+func (b *bench) awaitArchive() (st api.Status, err error) {
+	begun := time.Now()
+	if err := b.sql("SELECT pg_current_xact_id()", "SELECT pg_switch_wal()"); err != nil {
+		return st, err
+	}
+	err = b.within(archiveTime, "the archive has the last commit", func() bool {
 		time.Sleep(2 * time.Second) // it needs the processors
 		st, _ = b.status()          // without an answer, it has no archive
 		latest, _ := st.BackupsOfPostgres("bench").Latest()
 		return latest.Until.After(begun)
 	})
+	return st, err
+}
+
+func (b *bench) compareWithPlain(script string, args []string, most float64) ([]string, error) {
+	st, err := b.awaitArchive() // otherwise the archive's own work would compete
 	if err != nil {
 		return nil, err
 	}

@@ -33,10 +33,28 @@ const (
 	barePort = 21000
 )
 
-// servers measures Redis servers on request.
+// serverOrder is a number of Redis servers to create at once. most bounds the ratio to podman.
+type serverOrder struct {
+	what                       string
+	count, replicas, sentinels int
+	most                       float64
+}
+
+// servers measures one Redis server on request.
 func (b *bench) servers() (section, error) {
+	return b.createServers("Redis servers on request", serverOrder{"one server", 1, 0, 0, maxOne})
+}
+
+// manyServers measures many at once.
+func (b *bench) manyServers() (section, error) {
+	return b.createServers("Redis servers on request: many at once",
+		serverOrder{fmt.Sprintf("%d servers at once", manyServers), manyServers, 0, 0, maxMany},
+		serverOrder{fmt.Sprintf("one server with %d replicas", manyCopies-1), 1, manyCopies - 1, 3, maxMany})
+}
+
+func (b *bench) createServers(title string, orders ...serverOrder) (section, error) {
 	s := section{
-		title: "Redis servers on request",
+		title: title,
 		text: fmt.Sprintf("The time from the request until each server has confirmed a `SET`, and has all replicas in sync. The competitor is `podman run` with\n"+
 			"the same image, a volume and an append-only file, on the same workers. With replicas, both also start three Sentinels.\n"+
 			"All containers start at once. %d turns.", serverTurns),
@@ -45,15 +63,7 @@ func (b *bench) servers() (section, error) {
 	if err := b.serveOld(); err != nil {
 		return s, err
 	}
-	for _, c := range []struct {
-		what                       string
-		count, replicas, sentinels int
-		most                       float64
-	}{
-		{"one server", 1, 0, 0, maxOne},
-		{fmt.Sprintf("%d servers at once", manyServers), manyServers, 0, 0, maxMany},
-		{fmt.Sprintf("one server with %d replicas", manyCopies-1), 1, manyCopies - 1, 3, maxMany},
-	} {
+	for _, c := range orders {
 		all, err := turns(serverTurns, b.measured("devctl, "+c.what, func() error { return b.request(c.count, c.replicas) }, b.dismiss),
 			b.measured("podman, "+c.what, func() error { return b.podmanRedis(c.count, c.replicas, c.sentinels) }, b.podmanStop))
 		if err != nil {

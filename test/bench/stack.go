@@ -31,6 +31,7 @@ type bench struct {
 	dir    string
 	images *images.Set
 	stood  bool // the stack is up
+	gone   bool // nothing was created since the last destroy
 	built  bool // the images for its nodes exist
 
 	requested []string // names of the Redis servers so far
@@ -77,8 +78,8 @@ func (b *bench) specFile(stack string) string {
 // clean removes everything that the bench has created in Docker.
 func (b *bench) clean() error {
 	free := b.uninterrupted()
-	b.stood = false
-	_, err := free.devctl("destroy", "--yes")
+	err := free.destroy()
+	b.stood, b.gone = false, err == nil
 	_, kept := free.command("docker", "volume", "rm", "--force", "devctl-"+stackName+"-backups") // they outlive the stack
 	return errors.Join(err, kept, free.bareDown())
 }
@@ -116,9 +117,13 @@ func (b *bench) fromNothing() error {
 	return b.destroy()
 }
 
+// destroy removes the stack. It waits neither for a last backup nor for the archive of PostgreSQL.
 func (b *bench) destroy() error {
-	_, err := b.devctl("destroy", "--yes")
-	b.stood = false
+	if b.gone {
+		return nil
+	}
+	_, err := b.devctl("destroy", "--yes", "--no-backup", "--timeout=1s")
+	b.stood, b.gone = false, err == nil
 	return err
 }
 
@@ -130,6 +135,9 @@ func (b *bench) devctl(args ...string) (stdout string, err error) {
 	binary, err := filepath.Abs("bin/devctl")
 	if err != nil {
 		return "", err
+	}
+	if args[0] == "up" {
+		b.gone = false
 	}
 	return b.command(binary, append([]string{"--stack", stackName}, args...)...)
 }

@@ -13,13 +13,14 @@ const (
 	// Contenders take turns until the ratio is accurate enough. That depends on how much the turns differ, and never on
 	// their result.
 	minTurns = 6
-	maxTurns = 30
 	maxError = 0.02 // standard error of the ratio
 	minRate  = 0.95
 
 	minimalPort = 7011
 	minimalName = "bench-haproxy"
 )
+
+func maxTurns() int { return minTurns * runs }
 
 // loads are all loads on Redis to measure. One command is enough, because the proxy only passes bytes on.
 var loads = []load{{"SET", 1, 1}, {"SET", 1, 16}, {"SET", 50, 1}, {"SET", 50, 16}}
@@ -36,7 +37,7 @@ func (b *bench) throughput() (section, error) {
 			"Cluster-aware clients send their commands straight to the primaries, so they are not measured.\n"+
 			"\n"+
 			"A turn takes %s, after a warm-up of %s. The ratio is that of all commands, with its standard error. There are at least %d turns,\n"+
-			"and more until the standard error is at most %.3g, up to %d.", valueSize, loadTime, warmTime, minTurns, maxError, maxTurns),
+			"and more until the standard error is at most %.3g, up to %d.", valueSize, loadTime, warmTime, minTurns, maxError, maxTurns()),
 		head: throughputHead,
 	}
 	if err := b.stand(); err != nil {
@@ -76,7 +77,7 @@ func contest(clients string, l load, least float64, ours, minimal func(load) (ra
 	progress("%s clients: %s, %d at a time, pipeline %d", clients, l.op, l.clients, l.pipeline)
 	contenders := []func(load) (rate, error){ours, minimal}
 	var measured [2][]rate
-	for turn := range maxTurns {
+	for turn := range maxTurns() {
 		if turn >= minTurns && known(measured[0], measured[1]) {
 			break
 		}

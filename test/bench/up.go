@@ -7,10 +7,7 @@ import (
 	"time"
 )
 
-const (
-	upTurns = 5
-	maxUp   = 1.5
-)
+const maxUp = 1.5
 
 // size is how many nodes of each role there are, and how many shards with one primary and one replica each.
 type size struct{ mains, workers, data, shards int }
@@ -25,7 +22,7 @@ func (b *bench) up() (section, error) {
 		title: "`devctl up` against the bare script",
 		text: fmt.Sprintf("The time to create a healthy stack from existing images. The bare script (`test/bench/bare-up.sh`) starts the same number of\n"+
 			"containers from the same images, with systemd and Redis in them. `redis-cli` then creates a cluster. The script has no Ignition,\n"+
-			"certificates, etcd, load balancer or state. %d turns.", upTurns),
+			"certificates, etcd, load balancer or state. %d turns.", runs),
 		head: []string{"nodes", "devctl up", "bare script", "ratio", "bound", ""},
 	}
 	if err := b.fromNothing(); err != nil {
@@ -57,7 +54,7 @@ func (b *bench) upAgainstBare() (ratio float64, row []string, err error) {
 		progress("bare script, %d nodes: %s", shipped.nodes(), seconds(took))
 		return took, b.bareDown()
 	}
-	all, err := turns(upTurns, ours, bare)
+	all, err := turns(runs, ours, bare)
 	if err != nil {
 		return 0, nil, err
 	}
