@@ -71,18 +71,16 @@ func (s Site) checkRules() string {
 	for _, g := range s.Guards {
 		fmt.Fprintf(&b, "%s    acl guarded var(txn.service) -m str %s\n", g.comment(), g.Service)
 	}
-	fmt.Fprintf(&b, `    acl pass_signed var(txn.pass),jwt_verify(HS256,txn.pass_key) -m int 1
-    acl pass_here var(txn.pass),jwt_payload_query('$.aud'),strcmp(txn.host) -m int 0
-    acl pass_fresh var(txn.pass),jwt_payload_query('$.exp','int'),sub(txn.now) -m int gt 0
-    acl pass_live var(txn.pass),jwt_payload_query('$.sid','int') -m int -f %s
+	b.WriteString(passRules())
+	fmt.Fprintf(&b, `    acl pass_here %s,strcmp(txn.host) -m int 0
+    acl pass_fresh %s,sub(txn.now) -m int gt 0
+    acl pass_live %s -m int -f %s
     acl admitted var(txn.admitted) -m bool
-    http-request set-var(txn.pass) req.cook(%s) if guarded
-    http-request set-var(txn.pass_key) str(key),map(%s) if guarded
-    http-request set-var(txn.now) date if guarded
-`, SessionsFile, passCookie, keyFile)
+    http-request set-var(txn.now) date if pass_read
+`, claimOfPass("aud"), claimOfPass("exp"), claimOfPass("sid"), SessionsFile)
 	for _, g := range s.Guards {
-		fmt.Fprintf(&b, "    http-request set-var(txn.admitted) bool(1) if { var(txn.service) -m str %s } pass_signed pass_here pass_fresh pass_live "+
-			"{ var(txn.pass),jwt_payload_query('$.rules') -m sub %s }\n", g.Service, g.ruleID())
+		fmt.Fprintf(&b, "    http-request set-var(txn.admitted) bool(1) if pass_read { var(txn.service) -m str %s } "+
+			"pass_here pass_fresh pass_live { %s -m sub %s }\n", g.Service, claimOfPass("rules"), g.ruleID())
 	}
 	return b.String()
 }
@@ -108,11 +106,11 @@ func (g Guard) comment() string {
 func (s Site) forwardRules() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `    acl for_login var(txn.for_login) -m bool
-    http-request set-var(txn.for_login) bool(1) if guarded !admitted || login_host { path_beg %s }
+    http-request set-var(txn.for_login) bool(1) if !admitted guarded || { path_beg %s } login_host
 `, pathPrefix)
 	for _, h := range identityHeaders {
-		fmt.Fprintf(&b, "    http-request set-var(txn.%s) \"var(txn.pass),jwt_payload_query('\\$.%[1]s')\" if admitted\n", h.claim)
-		fmt.Fprintf(&b, "    http-request set-header %s %%[var(txn.%s)] if { var(txn.%[2]s) -m found }\n", h.name, h.claim)
+		const rule = "    http-request set-header %s %%[%s] if admitted { %[2]s -m len gt 0 }\n"
+		fmt.Fprintf(&b, rule, h.name, claimOfPass(h.claim))
 	}
 	var except, own string
 	for _, g := range s.Guards {
@@ -121,7 +119,7 @@ func (s Site) forwardRules() string {
 		}
 	}
 	fmt.Fprintf(&b, `    http-request set-header Cookie "%%[req.fhdr(cookie),regsub('(^|; *)%[1]s[^;]*','',g),ltrim('; ')]" if login_host !for_login%[2]s { req.fhdr(cookie) -m sub %[1]s }
-    http-request del-header Cookie if login_host { req.fhdr(cookie) -m len 0 }
+    http-request del-header Cookie if { req.fhdr(cookie) -m len 0 } login_host
     use_backend _login if for_login
 `, passCookie, except)
 	return b.String() + own

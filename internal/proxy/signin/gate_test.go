@@ -118,6 +118,42 @@ func TestProxyChecksThePass(t *testing.T) {
 	}
 }
 
+// TestUsersShareAConnection sends all requests as a CDN does.
+func TestUsersShareAConnection(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, testSite())
+	l.signedIn("alice@example.com", api.Viewer)
+	v := l.view()
+	cookie := func(key Key, name string) string {
+		p := v.passFor(v.Sessions.All[0], "ci.test")
+		p.Name, p.Email, p.Groups = forHeader(name), "", ""
+		text, err := key.sign(p)
+		l.must(err)
+		return "Cookie: " + passCookie + "=" + text
+	}
+	const page, as = "https://ci.test/", "GET ci.test/ with 0 bytes\nX-Forwarded-User: "
+	alice, connections := cookie(testKey, "alice"), []user{l.newUser(), l.newUser().withHTTP1()}
+	for _, cdn := range connections {
+		cdn.Jar = nil
+		for _, bad := range []string{
+			"Cookie: a=1", "Cookie: " + passCookie + "=", cookie("other", "alice"), alice[:len(alice)-4], alice + "&x",
+		} {
+			cdn.get(page, cookie(testKey, "b&b")).is(as + "b%26b\n")
+			cdn.get(page, alice).is(as + "alice\n")
+			cdn.get(page, bad).want(401, "Sign in")
+			cdn.get(page, alice).is(as + "alice\n")
+		}
+	}
+	l.must(l.Change(t.Context(), func(all *Sessions) error {
+		all.End(func(Session) bool { return true })
+		return nil
+	}))
+	l.publish()
+	for _, cdn := range connections {
+		cdn.get(page, alice).want(401, "Sign in")
+	}
+}
+
 func TestGroupsStayText(t *testing.T) {
 	t.Parallel()
 	site := Site{Guards: []Guard{{Service: "ci", Auth: api.Auth{Groups: []string{"${secret:a}\n    b"}}}}}
