@@ -22,7 +22,7 @@ import (
 type LogReader interface {
 	// Entries lists those of a server, or of all servers for "".
 	Entries(ctx context.Context, server string) ([]wal.Entry, error)
-	// ReadEntries calls use for one entry after the other.
+	// ReadEntries calls use for one entry after the other. content is only valid until use returns.
 	ReadEntries(ctx context.Context, entries []wal.Entry, use func(e wal.Entry, content []byte) error) error
 }
 
@@ -44,28 +44,30 @@ const minLogAge = 24 * time.Hour
 
 // ReadEach implements ReadEntries for a place that opens one entry.
 func ReadEach(entries []wal.Entry, open func(wal.Entry) (io.ReadCloser, error), use func(wal.Entry, []byte) error) error {
+	var content bytes.Buffer
 	for _, e := range entries {
-		var content []byte
 		file, err := open(e)
 		if err == nil {
-			content, err = readContent(file)
+			err = readContent(&content, file)
 		}
 		if err != nil {
 			return fmt.Errorf("read %s: %w", e.Name(), err)
 		}
-		if err := use(e, content); err != nil {
+		if err := use(e, content.Bytes()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func readContent(content io.ReadCloser) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(content, wal.MaxSize+1))
-	if len(data) > wal.MaxSize {
+// readContent replaces the content of a buffer with that of an entry.
+func readContent(into *bytes.Buffer, content io.ReadCloser) error {
+	into.Reset()
+	size, err := into.ReadFrom(io.LimitReader(content, wal.MaxSize+1))
+	if size > wal.MaxSize {
 		err = fmt.Errorf("the entry has more than %d bytes", wal.MaxSize)
 	}
-	return data, errors.Join(err, content.Close())
+	return errors.Join(err, content.Close())
 }
 
 func (d Dir) entry(folder string, e wal.Entry) string {
@@ -148,7 +150,9 @@ func entryOf(r *http.Request) (wal.Entry, error) {
 }
 
 func (s server) addEntry(_ http.ResponseWriter, r *http.Request) error {
-	content, unread := readContent(r.Body)
+	var content bytes.Buffer
+	content.Grow(int(min(r.ContentLength, wal.MaxSize)) + bytes.MinRead)
+	unread := readContent(&content, r.Body)
 	e, err := entryOf(r)
 	if err := errors.Join(unread, err); err != nil {
 		return err
@@ -156,7 +160,7 @@ func (s server) addEntry(_ http.ResponseWriter, r *http.Request) error {
 	if e.Kind == wal.Piece && e.Number == 0 { // this makes room for the new base backup; finish reports an error
 		_ = s.dir.pruneLog(s.rule)
 	}
-	return s.dir.AddEntry(r.Context(), e, content)
+	return s.dir.AddEntry(r.Context(), e, content.Bytes())
 }
 
 func (s server) entries(w http.ResponseWriter, _ *http.Request) error {

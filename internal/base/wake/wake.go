@@ -1,7 +1,10 @@
 // Package wake lets a loop sleep until there is work for it.
 package wake
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Signal holds at most one request. Requests that arrive while the loop is busy cause one more round.
 type Signal chan struct{}
@@ -14,6 +17,15 @@ func (s Signal) Send() {
 	select {
 	case s <- struct{}{}:
 	default:
+	}
+}
+
+// Wait returns after a request, after the time limit, or when ctx ends.
+func (s Signal) Wait(ctx context.Context, limit time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-s:
+	case <-time.After(limit):
 	}
 }
 

@@ -3,6 +3,7 @@ package backups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -106,12 +107,37 @@ func RestorePostgres(ctx context.Context, s ops.Stack, r PostgresRestore, keys K
 	s.Show.Start(fmt.Sprintf("Restoring PostgreSQL server %s to %s", r.Name, api.ExactTime(r.From.Time)))
 	data, err := r.open(ctx, keys)
 	if err == nil {
-		err = s.API.RestorePostgres(ctx, func() (io.ReadCloser, error) { return r.Body(data), nil })
+		err = r.send(ctx, s, data)
 	}
 	if err != nil {
 		return fmt.Errorf("restore PostgreSQL server %s: %w", r.Name, err)
 	}
 	return awaitRestored(ctx, s, r.Name)
+}
+
+// checksWhileSending reports whether the files are only read once. A transfer that breaks off leaves an existing server
+// as it is, but a new one would stay without data.
+func (r PostgresRestore) checksWhileSending() bool { return r.files != nil && r.Replace != "" }
+
+// send sends the request with the data from open.
+func (r PostgresRestore) send(ctx context.Context, s ops.Stack, data func(io.Writer) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	write := data
+	if r.checksWhileSending() {
+		write = func(w io.Writer) error {
+			err := data(w)
+			if err != nil && !errors.Is(err, io.ErrClosedPipe) {
+				cancel(err) // the client would take it for an error of the network, and try again
+			}
+			return err
+		}
+	}
+	err := s.API.RestorePostgres(ctx, func() (io.ReadCloser, error) { return r.Body(write), nil })
+	if errors.Is(err, context.Canceled) {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return err
 }
 
 // open completes the request. It returns what writes the data, unless the controllers read it.
@@ -131,8 +157,9 @@ func (r *PostgresRestore) open(ctx context.Context, keys Keys) (data func(io.Wri
 		return nil, err
 	}
 	contents, data, err := codec.Open(ctx, r.files, r.From)
-	if r.Contents = &contents; err == nil && !r.verified {
-		err = data(io.Discard) // the client would take it for an error of the network, and try again
+	r.Contents = &contents
+	if err == nil && !r.verified && !r.checksWhileSending() {
+		err = data(io.Discard)
 	}
 	return data, err
 }

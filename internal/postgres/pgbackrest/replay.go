@@ -3,6 +3,7 @@ package pgbackrest
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,22 +30,28 @@ type Replay struct {
 	Last wal.Segment `json:"last"`
 }
 
-// Run turns the repository in RepoDir into the data of a primary that has stopped, in DataDir.
+// maxProcesses limits how many files a restore unpacks at once, because the node also runs services.
+const maxProcesses = 4
+
+// Run turns the repository in RepoDir into the data of a primary that has stopped, in DataDir. A caller that keeps the
+// data must sync its file system.
 func (r Replay) Run(ctx context.Context, run Runner) error {
-	if _, err := run(ctx, restoreCommand("restore", "--type=none")...); err != nil {
+	processes := fmt.Sprint("--process-max=", min(runtime.NumCPU(), maxProcesses))
+	if _, err := run(ctx, restoreCommand("restore", "--type=none", processes)...); err != nil {
 		return err
 	}
 	if r.To.IsZero() {
-		if err := r.replay(ctx, run); err != nil {
+		histories, err := r.replay(ctx, run)
+		if err != nil {
 			return err
 		}
-		return r.checkEnd(ctx, run)
+		return r.checkEnd(histories)
 	}
 	end, err := r.findTarget(ctx, run)
 	if err != nil {
 		return err
 	}
-	if err := r.replay(ctx, run, end.settings()...); err != nil {
+	if _, err := r.replay(ctx, run, end.settings()...); err != nil {
 		return err
 	}
 	return end.cancelDrops(ctx, run)
@@ -73,22 +80,23 @@ func (run Runner) script(ctx context.Context, script string, args ...string) err
 // standalone replaces the server's own settings, which name files and replicas that are not here.
 var standalone = []string{
 	"--config_file=/dev/null", "--listen_addresses=", "--unix_socket_directories=/tmp", "--shared_buffers=32MB",
-	"--lc_messages=C", "--log_min_messages=fatal", "--log_line_prefix=", "--log_min_error_statement=panic",
+	"--lc_messages=C", "--log_min_messages=fatal", "--log_line_prefix=", "--log_min_error_statement=panic", "--fsync=off",
 }
 
 // singleUser runs the SQL from its input. It gets the settings.
 const singleUser = `postgres --single -D data "$@" -c exit_on_error=on postgres >/dev/null`
 
-// replayScript runs PostgreSQL until it has left its recovery. It gets the settings. Patroni would prefer those in
-// patroni.dynamic.json to the present ones.
+// replayScript runs PostgreSQL until it has left its recovery, and prints the histories of the timelines. It gets the
+// settings. Patroni would prefer those in patroni.dynamic.json to the present ones.
 const replayScript = `rm -rf data/patroni.dynamic.json ` + repository + "/" + backups + `
 touch data/recovery.signal
 postgres -D data "$@" &
-until grep -qs '^ready' data/postmaster.pid; do kill -0 $! 2>/dev/null; sleep 0.2; done
+until grep -qs '^ready' data/postmaster.pid; do kill -0 $! 2>/dev/null; sleep 0.1; done
 kill -INT $!
-wait $!`
+wait $!
+cat data/pg_wal/*.history`
 
-func (r Replay) replay(ctx context.Context, run Runner, target ...string) error {
+func (r Replay) replay(ctx context.Context, run Runner, target ...string) (histories string, _ error) {
 	timeline := "current"
 	if r.Last.Timeline != r.Base.Timeline {
 		timeline = strconv.Itoa(int(r.Last.Timeline))
@@ -98,16 +106,12 @@ func (r Replay) replay(ctx context.Context, run Runner, target ...string) error 
 		"--restore_command=" + archiveGet + " %f %p",
 		"--recovery_prefetch=off", "--max_wal_size=64MB", "--checkpoint_completion_target=0", // so few segments are on the disk
 	}
-	return run.script(ctx, replayScript, slices.Concat(standalone, recovery, target)...)
+	return run(ctx, shell(replayScript, slices.Concat(standalone, recovery, target)...)...)
 }
 
 // checkEnd fails unless the replay has reached the last segment. Without a target, PostgreSQL takes any segment that it
 // cannot read for the end.
-func (r Replay) checkEnd(ctx context.Context, run Runner) error {
-	histories, err := run(ctx, shell("cat data/pg_wal/*.history")...)
-	if err != nil {
-		return fmt.Errorf("PostgreSQL has not started a new timeline: %w", err)
-	}
+func (r Replay) checkEnd(histories string) error {
 	lines := strings.Split(strings.TrimSpace(histories), "\n")
 	var parent, high, low uint64
 	if _, err := fmt.Sscanf(lines[len(lines)-1], "%d %X/%X", &parent, &high, &low); err != nil {

@@ -46,7 +46,7 @@ func (v Volume) Restore(ctx context.Context, run Runner, r Replay, sql, archive 
 	if err := errors.Join(v.WriteFile(file, []byte(sql+"\n"), 0o600), v.hand(file)); err != nil {
 		return err
 	}
-	if err := run.script(ctx, singleUser+" <restore.sql", standalone...); err != nil {
+	if err := run.script(ctx, singleUser+" <restore.sql\nsync --file-system data", standalone...); err != nil {
 		return err
 	}
 	data := inVolume(postgres.DataDir(api.PostgresServer{Archive: archive}))
@@ -56,6 +56,14 @@ func (v Volume) Restore(ctx context.Context, run Runner, r Replay, sql, archive 
 	if err := v.Rename(restoredData, data); err != nil {
 		return err
 	}
-	_, err := run(ctx, "sync", "--file-system", postgres.Mount)
-	return err
+	return errors.Join(v.syncFolder(archive), v.syncFolder(restoring), v.syncFolder("."))
+}
+
+// syncFolder writes the names in a folder to the disk.
+func (v Volume) syncFolder(name string) error {
+	folder, err := v.Open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(folder.Sync(), folder.Close())
 }

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/postgres"
@@ -41,7 +42,8 @@ func archiveAll(ctx context.Context, l kind.Leader) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	archivers := map[string]*archiver{}
-	for range backoff.Ticks(ctx, roundEvery/2) {
+	changed := wake.New()
+	for ; ctx.Err() == nil; changed.Wait(ctx, roundEvery/2) {
 		s, err := l.Look(ctx)
 		if err != nil {
 			continue
@@ -53,7 +55,7 @@ func archiveAll(ctx context.Context, l kind.Leader) {
 			if a == nil {
 				a = &archiver{Leader: l, name: one.Name, basePause: backoff.Backoff{Min: 5 * time.Second, Max: baseRetry}}
 				archivers[one.Name] = a
-				all.Go(func() { a.run(ctx) })
+				all.Go(func() { a.run(ctx, changed) })
 			}
 			if state := a.state.Load(); state != nil {
 				now = append(now, *state)
@@ -97,8 +99,8 @@ type archiver struct {
 	failing   time.Time // since when
 }
 
-// run archives until the server is gone or ctx ends.
-func (a *archiver) run(ctx context.Context) {
+// run archives until the server is gone or ctx ends. Commands wait for its state, so it signals each change.
+func (a *archiver) run(ctx context.Context, changed wake.Signal) {
 	defer a.ended.Store(true)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -116,7 +118,9 @@ func (a *archiver) run(ctx context.Context) {
 		state := api.PostgresBackups{Server: a.name, Archive: one.Archive, Off: place == nil}
 		state.Problem = a.problem(a.round(ctx, s, one, place))
 		state.Ranges = a.ranges
-		a.state.Store(&state)
+		if old := a.state.Swap(&state); !reflect.DeepEqual(old, &state) {
+			changed.Send()
+		}
 	}
 }
 
@@ -156,6 +160,10 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 	case a.baseErr = <-a.base:
 		a.base, a.listed, a.nextBase = nil, time.Time{}, time.Now().Add(a.basePause.Next())
 	default:
+	}
+	if last := a.state.Load(); last != nil && last.Archive != one.Archive { // restored data has no base backup yet
+		a.nextBase = time.Time{}
+		a.basePause.Reset()
 	}
 	if now := placeOf(s); now != a.listedIn { // a new place needs a base backup at once
 		a.listed, a.listedIn = time.Time{}, now

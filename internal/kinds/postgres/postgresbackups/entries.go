@@ -73,6 +73,11 @@ func (c Codec) add(ctx context.Context, to backup.LogWriter, e wal.Entry, server
 	if _, err := plain.ReadFrom(io.LimitReader(data, wal.MaxSize)); err != nil {
 		return err
 	}
+	return c.seal(ctx, to, e, &plain)
+}
+
+// seal encrypts the content of an entry in its buffer, and stores it.
+func (c Codec) seal(ctx context.Context, to backup.LogWriter, e wal.Entry, plain *bytes.Buffer) error {
 	if plain.Len()+c.box.Overhead() > wal.MaxSize {
 		return fmt.Errorf("%s has more than %d bytes", e.Name(), wal.MaxSize)
 	}
@@ -97,17 +102,17 @@ func (c Codec) addBase(ctx context.Context, to backup.LogWriter, h handover, dat
 	if err != nil {
 		return wal.Point{}, err
 	}
-	var piece bytes.Buffer
 	for e.Kind = wal.Piece; err == nil; e.Number++ {
-		if _, err = io.CopyN(&piece, data, pieceSize); err != nil && !errors.Is(err, io.EOF) {
+		piece := bytes.NewBuffer(make([]byte, 0, pieceSize+bytes.MinRead)) // so it never grows
+		if _, err = io.CopyN(piece, data, pieceSize); err != nil && !errors.Is(err, io.EOF) {
 			return wal.Point{}, fmt.Errorf("the transfer broke off: %w", err)
 		}
-		if err := c.add(ctx, to, e, nil, &piece); err != nil {
+		if err := c.seal(ctx, to, e, piece); err != nil {
 			return wal.Point{}, err
 		}
 	}
 	e.Kind = wal.Base
-	return e.Point, c.add(ctx, to, e, &h.Server, &piece)
+	return e.Point, c.add(ctx, to, e, &h.Server, bytes.NewReader(nil))
 }
 
 // SaveBase stores what api.Client.PostgresBase returns.

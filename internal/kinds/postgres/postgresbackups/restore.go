@@ -160,7 +160,7 @@ func (k keeper) awaitCopy(ctx context.Context, name string) (s kind.State, j job
 				}
 			}
 		}
-		if time.Now().After(end) || backoff.Sleep(ctx, time.Second) != nil {
+		if time.Now().After(end) || backoff.Sleep(ctx, 250*time.Millisecond) != nil {
 			return s, j, one, fmt.Errorf("no member of the server can take the data: %w", err)
 		}
 	}
