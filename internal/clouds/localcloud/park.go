@@ -40,10 +40,16 @@ func (c *Cloud) stopRoles(ctx context.Context, stack string, roles []api.Role) e
 	var stopping errgroup.Group
 	for _, one := range all {
 		if role := api.Role(one.Labels[labelRole]); slices.Contains(roles, role) {
-			stopping.Go(func() error { return c.stopNode(ctx, api.Identity{Name: displayName(one), Role: role}, one.ID) })
+			node := api.Identity{Name: displayName(one), Role: role, Works: role == api.RoleMain && hasVolumes(one)}
+			stopping.Go(func() error { return c.stopNode(ctx, node, one.ID) })
 		}
 	}
 	return errors.Join(err, stopping.Wait())
+}
+
+// hasVolumes reports whether a node has the disk for the volumes of services.
+func hasVolumes(node container.Summary) bool {
+	return slices.ContainsFunc(node.Mounts, func(m container.MountPoint) bool { return m.Destination == api.VolumesDir })
 }
 
 // Resume starts the containers of a stack, and does not wait for their boot. The next connection starts its gateway.
