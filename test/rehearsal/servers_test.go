@@ -59,9 +59,8 @@ func TestServers(t *testing.T) {
 	})
 }
 
-// repeatedSteps are left to `make soak`. scan-three scans too, grow adds servers, replace-3 takes one out of the stack,
-// and destroy uninstalls.
-var repeatedSteps = []string{"scan-one", "add", "remove"}
+// repeatedSteps are left to `make soak`: scan-three scans too.
+var repeatedSteps = []string{"scan-one"}
 
 func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
 	switch {
