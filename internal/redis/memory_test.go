@@ -58,14 +58,17 @@ func TestServerSettings(t *testing.T) {
 		if !Resizes(first.Content, next.Content) {
 			t.Errorf("%+v needs a restart", c)
 		}
-		must(Resize(ctx, next, api.File{Content: string(join)}))
+		poll.Until(t, "the new settings", func() error { return Resize(ctx, next, api.File{Content: string(join)}) })
 		must(client.FlushAll(ctx).Err())
 		var refused error
 		for key := 0; key < 600 && refused == nil; key++ {
 			refused = client.Set(ctx, fmt.Sprint(key), strings.Repeat("x", 16<<10), c.expiry).Err()
 		}
-		info, err := Info(ctx, address, Manager("geheim"))
-		must(err)
+		var info Fields
+		poll.Until(t, "its figures", func() (err error) { // Info gives up after a second
+			info, err = Info(ctx, address, Manager("geheim"))
+			return err
+		})
 		if info.Full() != c.full || (refused != nil) != c.full {
 			t.Errorf("%+v: full is %v with %d bytes, and the last write got %v", c, info.Full(), info.Used(), refused)
 		}
