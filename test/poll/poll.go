@@ -10,7 +10,7 @@ import (
 const Limit = 4 * time.Minute
 
 // Until calls check until it returns nil. If that takes too long, it fails the test with the last error. Between two
-// calls it rests at least as long as a call takes, because what it waits for needs the processor too.
+// calls it rests, because what it waits for needs the processor too.
 func Until(t testing.TB, what string, check func() error) {
 	t.Helper()
 	for first := time.Now(); ; {
@@ -30,5 +30,6 @@ func Until(t testing.TB, what string, check func() error) {
 func rest(took, waited time.Duration) time.Duration {
 	forAll := min(waited/20, 200*time.Millisecond)
 	forSlow := min(waited/5, 8*took, time.Second)
-	return max(20*time.Millisecond, took, forAll, forSlow)
+	asLong := min(took, 2*time.Second) // a longer check has waited for a timeout
+	return max(20*time.Millisecond, asLong, forAll, forSlow)
 }
