@@ -72,9 +72,10 @@ func TestLogin(t *testing.T) {
 		p.Shows("ci.test: " + alice)
 		return p
 	}
-	// send sends a file with forged headers from the page in a tab.
+	// send sends a file with forged headers from the page in a tab. It is no Blob: Chromium waits forever if an idle
+	// connection closes while it opens one, and a reload closes those just as `deploy` ends.
 	send := func(p *browser.Tab) {
-		p.Eval(`fetch("/whoami", {method: "PUT", body: new Blob([new Uint8Array(5e6)]), headers: {"X-Forwarded-User": "root", "X_Forwarded_User": "root"}})
+		p.Eval(`fetch("/whoami", {method: "PUT", body: new Uint8Array(5e6), headers: {"X-Forwarded-User": "root", "X_Forwarded_User": "root"}})
 			.then(answer => answer.text(), String).then(text => document.body.innerText = text)`)
 	}
 	refuses := func(t *testing.T, want string, args ...string) {
