@@ -106,7 +106,8 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 		case <-r.newSecrets:
 			full, changed = true, true
 		case now := <-tick.C:
-			full = now.After(next)
+			changed = r.obstacleGone()
+			full = changed || now.After(next)
 		}
 		err := r.pass(ctx, full)
 		switch {
@@ -125,6 +126,20 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 			}
 		}
 	}
+}
+
+// obstacleGone reports whether a unit was adapted for a reason that no longer holds. For example, a port is free as soon as
+// the old version of a service has ended.
+func (r *reconciler) obstacleGone() bool {
+	for unit, w := range r.want {
+		if w.Adapted == "" {
+			continue
+		}
+		if _, reason := kinds.Adapt(r.desired[unit]); reason != w.Adapted {
+			return true
+		}
+	}
+	return false
 }
 
 // pass does what is possible now and reports the state of the units. It returns all errors, joined.

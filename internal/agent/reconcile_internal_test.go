@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,8 @@ import (
 	"devctl/internal/agent/readiness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
+	"devctl/internal/proxy/haproxy"
+	"devctl/test/poll"
 )
 
 // fakeSystemd does at once what systemd would do to units whose files are in dir.
@@ -426,6 +429,33 @@ func TestReconcileTriesAgainWhenEtcdAnswers(t *testing.T) {
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("run ended with %v", err)
+	}
+}
+
+func TestFreedPortIsNoticed(t *testing.T) {
+	t.Parallel()
+	squatter, err := net.Listen("tcp", "127.0.7.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer squatter.Close()
+	config := api.File{Path: haproxy.ServicesConfig, Content: fmt.Sprintf("    bind %s\n", squatter.Addr())}
+	b := newBench(t)
+	b.assign(api.Assignment{Unit: "services-proxy.service", Hash: "h1", Files: []api.File{config}})
+	b.r.render(t.Context())
+	if b.r.obstacleGone() {
+		t.Error("a port that is still taken causes a full pass")
+	}
+	squatter.Close()
+	poll.Until(t, "the free port causes a full pass", func() error {
+		if !b.r.obstacleGone() {
+			return errors.New("it counts as taken")
+		}
+		return nil
+	})
+	b.r.render(t.Context())
+	if b.r.obstacleGone() {
+		t.Error("the free port causes a second full pass")
 	}
 }
 

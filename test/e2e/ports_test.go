@@ -65,7 +65,7 @@ func TestPorts(t *testing.T) {
 		waitForPage(t, "http://"+at(20000), "web-1 blue\n")
 	})
 
-	// This client and the freed port take a while, so the last steps check them.
+	// This client takes a while, so the last step checks it.
 	follower := startTraffic(t, "a UDP client", func(context.Context, int) error { return echoesUDP(steady, "blue") })
 	t.Run("a taken port stops no others", func(t *testing.T) {
 		worker := "devctl-" + s.name + "-worker-1"
