@@ -1,27 +1,25 @@
 package e2e
 
 import (
-	"flag"
 	"path/filepath"
 	"runtime"
 	"testing"
 
 	"devctl/internal/base/version"
 	"devctl/test/program"
+	"devctl/test/size"
 )
-
-var dist = flag.String("dist", "", "the `folder` that make dist has written")
 
 // TestDist starts a stack from the archive and from the Debian package, outside the checkout and without Go.
 func TestDist(t *testing.T) {
-	if *dist == "" {
-		t.Skip("it needs the archives: run `make test-all RUN=release`")
-	}
+	size.Long(t, "it builds a release")
 	t.Parallel()
+	program.Must(t, "make", "-C", "../..", "dist", "PLATFORMS=linux/"+runtime.GOARCH)
+	const dist = "../../dist"
 	root, folder := t.TempDir(), "devctl-linux-"+runtime.GOARCH
 	deb := "devctl_" + version.Version + "_" + runtime.GOARCH + ".deb"
-	program.Must(t, "tar", "-xzf", filepath.Join(*dist, folder+".tar.gz"), "-C", root)
-	program.Must(t, "dpkg-deb", "--extract", filepath.Join(*dist, deb), root)
+	program.Must(t, "tar", "-xzf", filepath.Join(dist, folder+".tar.gz"), "-C", root)
+	program.Must(t, "dpkg-deb", "--extract", filepath.Join(dist, deb), root)
 	for name, binary := range map[string]string{"archive": folder + "/devctl", "package": "usr/bin/devctl"} {
 		t.Run(name, func(t *testing.T) {
 			s := newStack(t, "e2edist", "198.18.102.0/24")
