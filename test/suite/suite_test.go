@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -48,6 +49,9 @@ func ran(t *testing.T) {
 }
 `
 
+// longest matches the script's list of the longest tests, which changes with their times.
+var longest = regexp.MustCompile(`longest=\([^)]*\)`)
+
 // project is a module with scripts/test and tests that do nothing.
 type project struct {
 	t        *testing.T
@@ -71,9 +75,7 @@ func newProject(t *testing.T) project {
 	}
 	text, err := os.ReadFile(script)
 	check(t, err)
-	p.write("scripts/test", string(text))
-	p.write("test/e2e/dist_test.go", `package p; import "flag"; var _ = flag.String("dist", "", "")`)
-	p.write("Makefile", "dist:\n")
+	p.write("scripts/test", longest.ReplaceAllString(string(text), "longest=(Test{Trouble,Services,Chaos})"))
 	p.write("go.mod", "module devctl\n")
 	p.write(".gitignore", "/bin/\n")
 	p.write("bin/devctl", "first")
@@ -116,8 +118,8 @@ func TestRunsContinue(t *testing.T) {
 	}
 	p.wantRun("faults", "", "Chaos")
 	p.wantRun("faults", "", "")
-	p.wantRun("all", "INTERRUPT=TestNew", "Other Services New")
-	p.wantRun("all", "", "New Login Upgrade AWS Dist")
+	p.wantRun("all", "INTERRUPT=TestNew", "Services New")
+	p.wantRun("all", "", "New Login Dist Upgrade Other AWS")
 	p.wantRun("TestLogin", "", "Login")
 	p.write("changed", "")
 	p.wantRun("security", "FAIL=TestController", "Controller Login")
@@ -127,8 +129,8 @@ func TestRunsContinue(t *testing.T) {
 func TestSoakAddsLongFormsAndRepeats(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.wantRun("e2e", "", "Trouble Services Chaos New Login Upgrade")
-	p.wantRun("soak e2e", "", "Trouble2h Services2h Chaos2h New2h Login2h PlainStackGetsTLS2h Upgrade2h")
+	p.wantRun("e2e", "", "Trouble Services Chaos New Login Dist Upgrade")
+	p.wantRun("soak e2e", "", "Trouble2h Services2h Chaos2h New2h Login2h PlainStackGetsTLS2h Dist2h Upgrade2h")
 	p.wantRun("soak TestChaos", "", "Chaos2h")
 }
 
