@@ -37,7 +37,7 @@ set -e; `
 	plainBackup = `set -- --pg1-path="$0" --pg1-port="$PGPORT" --pg1-socket-path=/tmp
 rm -rf /data/plain; mkdir /data/plain; plain stanza-create "$@"
 plain backup "$@" --type=full --start-fast --no-archive-check --compress-type=zst --repo1-bundle`
-	plainRestore = `plain restore --pg1-path=/data/plain/data`
+	plainRestore = `plain restore --pg1-path=/data/plain/data --process-max=$(($(nproc) < 4 ? $(nproc) : 4))`
 )
 
 // postgresBackups compares backups and restores of two sizes with plain pgBackRest.
@@ -46,7 +46,7 @@ func (b *bench) postgresBackups() (section, error) {
 		title: "Backup and restore of PostgreSQL",
 		text: "`devctl backup save` and `devctl backup restore` for a server without replicas, against pgBackRest with a repository on\n" +
 			"the same disk. devctl also encrypts the data, moves it through a controller, and after a restore starts the server.\n" +
-			"Each database has 200 MB. pgBackRest has its default of one process, and devctl restores with up to four.\n" +
+			"Each database has 200 MB. Both restore with one process per processor, up to four.\n" +
 			"Memory is the highest resident size: of devctl in this command, and of any controller so far. Each row is one run.",
 		head: []string{"", "data", "devctl", "pgBackRest", "ratio", "bound", "", "memory of devctl", "of a controller"},
 	}
