@@ -3,10 +3,11 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"devctl/internal/base/version"
 )
@@ -57,7 +58,7 @@ func (b *bench) method() (string, error) {
 	if err := json.Unmarshal([]byte(out), &info); err != nil {
 		return "", fmt.Errorf("parse the output of docker info: %w", err)
 	}
-	load, err := os.ReadFile("/proc/loadavg")
+	idle, err := idlePercent()
 	if err != nil {
 		return "", err
 	}
@@ -68,13 +69,33 @@ func (b *bench) method() (string, error) {
 `+"`PARTS='servers fleet'`"+` chooses others, and `+"`PARTS=all`"+` takes hours. Sections may come from
 processors of different speeds, so only compare times within a section.
 
-The machine has %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.
+The machine has %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). Its processors were %.0f %% idle at the start.
 
 The nodes, the clients and everything that devctl is compared with run on this one machine. Ratios are therefore meaningful elsewhere,
 but times and rates are not. devctl and its competitor take turns in alternating order. Unless noted otherwise, a ratio is the median
 of the ratios of all turns, with the smallest and the largest in brackets.
 `, info.NCPU, float64(info.MemTotal)/(1<<30), info.OperatingSystem, kernel, info.ServerVersion, info.Driver, info.CgroupVersion,
-		strings.Fields(string(load))[0]), nil
+		idle), nil
+}
+
+// idlePercent watches the processors for a moment. The load average would still count the build before the benchmarks.
+func idlePercent() (float64, error) {
+	const moment = 2 * time.Second
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return 0, err
+	}
+	before, err := proc.Stat()
+	if err != nil {
+		return 0, err
+	}
+	time.Sleep(moment)
+	after, err := proc.Stat()
+	if err != nil {
+		return 0, err
+	}
+	idle := after.CPUTotal.Idle - before.CPUTotal.Idle
+	return 100 * idle / moment.Seconds() / float64(len(after.CPU)), nil
 }
 
 // turns lets contenders take turns, forwards and backwards. So if the machine becomes slower or faster, this is fair to
