@@ -67,7 +67,7 @@ func (b *bench) peers() (s section, err error) {
 		all = append(all, peer{"Nomad", "127.0.0.1", agent.deploy})
 	}
 	if program, missing := b.findCompose(); missing == nil {
-		defer func() { err = errors.Join(err, b.uninterrupted().compose(program, peerFile, "down")) }()
+		defer b.removeCompose(program)
 		deploy := func(count int, version string) error { return b.composeApps(program, count, version) }
 		all = append(all, peer{"Docker Compose", "127.0.0.1", deploy})
 	}
@@ -220,6 +220,14 @@ func (b *bench) findCompose() ([]string, error) {
 func (b *bench) compose(program []string, file string, args ...string) error {
 	_, err := b.command(program[0], slices.Concat(program[1:], []string{"-p", stackName, "-f", file}, args)...)
 	return err
+}
+
+// removeCompose only reports a failure, because the figures are still valid. After parallel updates, Docker 20.10 can
+// refuse to remove an empty network until it restarts.
+func (b *bench) removeCompose(program []string) {
+	if err := b.uninterrupted().compose(program, peerFile, "down"); err != nil {
+		progress("Docker Compose has left something behind: %v", err)
+	}
 }
 
 func (b *bench) composeApps(program []string, count int, version string) error {
