@@ -37,6 +37,7 @@ func TestUpgrade(t *testing.T) {
 		{commit: "f13d7ef7", services: true},
 		{commit: "120c4956", services: true, wiki: true},
 		{commit: "c657627f", services: true, wiki: true},
+		{commit: "bbf2b97b", services: true, wiki: true},
 	}
 	if !soaking() {
 		releases = releases[len(releases)-1:]
