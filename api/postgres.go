@@ -29,6 +29,8 @@ const (
 	PathPostgres         = "/v1/postgres"          // POST or PUT PostgresRequest → PostgresAccess, GET ?name=NAME → the same, DELETE ?name=NAME
 	PathPostgresPrimary  = "/v1/postgres/primary"  // PUT SwitchoverRequest → nothing
 	PathPostgresPassword = "/v1/postgres/password" // POST ?name=NAME → PostgresAccess
+
+	PathPostgresPromotion = "/v1/postgres/promotion" // GET ?name=NAME → PostgresPromotion, POST SwitchoverRequest → nothing
 )
 
 // PostgresServer is a PostgreSQL with one address, and with copies on several nodes. It contains no secrets.
@@ -223,7 +225,16 @@ type PostgresAccess struct {
 	Awaits []string `json:"awaits,omitempty"`
 }
 
-// SwitchoverRequest is the body of PUT /v1/postgres/primary.
+// PostgresPromotion describes the best copy of a server that has no primary.
+type PostgresPromotion struct {
+	Node string `json:"node"`
+	// LastCommit is the time of the last commit that the copy has replayed since its start, if any.
+	LastCommit time.Time `json:"lastCommit,omitzero"`
+	// Missing are the nodes whose copies do not run. These may have later commits.
+	Missing []string `json:"missing,omitempty"`
+}
+
+// SwitchoverRequest is the body of PUT /v1/postgres/primary and POST /v1/postgres/promotion.
 type SwitchoverRequest struct {
 	Name string `json:"name"`
 	Node string `json:"node"` // of the new primary
@@ -255,6 +266,17 @@ func (c *Client) RotatePostgres(ctx context.Context, name string) (PostgresAcces
 // Switchover asks a replica to become the primary. It returns before that has happened.
 func (c *Client) Switchover(ctx context.Context, req SwitchoverRequest) error {
 	return wrap("switch the primary", c.call(ctx, http.MethodPut, PathPostgresPrimary, req, &struct{}{}))
+}
+
+// PlanPromotion returns the copy that Promote would make the primary. It changes nothing.
+func (c *Client) PlanPromotion(ctx context.Context, name string) (PostgresPromotion, error) {
+	path := PathPostgresPromotion + "?name=" + url.QueryEscape(name)
+	return ask[PostgresPromotion](ctx, c, "find a member to promote", http.MethodGet, path, nil)
+}
+
+// Promote gives a server without a primary a new one, which may lack commits. It returns before that has happened.
+func (c *Client) Promote(ctx context.Context, req SwitchoverRequest) error {
+	return wrap("promote a member", c.call(ctx, http.MethodPost, PathPostgresPromotion, req, &struct{}{}))
 }
 
 // DeletePostgres deletes a PostgreSQL server and its data. It returns before they are gone.
