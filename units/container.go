@@ -43,14 +43,8 @@ func (c Container) Service() Service {
 		"--cgroups=" + cgroups,
 		"--sdnotify=" + sdnotify,
 		"--log-driver=passthrough",
-		// Use the limits of the unit. podman's own default needs CAP_SYS_RESOURCE if the host's limit is lower.
-		"--ulimit=host",
-		"--read-only",
-		"--security-opt=no-new-privileges",
-		// With SELinux, a mount would need new labels after each change of a file in it.
-		"--security-opt=label=disable",
-		"--cap-drop=all",
 	}
+	options = append(options, Confinement()...)
 	for _, name := range c.Capabilities {
 		options = append(options, "--cap-add="+name)
 	}

@@ -87,6 +87,38 @@ func TestUpdateRestartsWhatChanged(t *testing.T) {
 	}
 }
 
+// 0.4.0 had no units.Runtime, so its containers cannot send signals where crun has a profile.
+func TestNewRuntimeRestartsConfinedContainers(t *testing.T) {
+	t.Parallel()
+	const confined, plain = "app-web-1.service", "app-wiki-1.service"
+	for profile, want := range map[string][]string{crunProfile: {confined, units.EtcdName}, "/etc/other": nil} {
+		var restarted []string
+		m := Machine{Root: t.TempDir(), Run: func(_ context.Context, argv ...string) error {
+			if argv[1] == "stop" || argv[1] == "try-restart" {
+				restarted = append(restarted, without(argv[2:], []string{"--no-block"})...)
+			}
+			return nil
+		}}
+		must(t, m.Install(t.Context(), Node, first.config(t)))
+		must(t, m.remove(units.RuntimeFile))
+		m.add(t, profile, "")
+		m.add(t, units.DeployedFile, `{"`+confined+`": {}, "`+plain+`": {}}`)
+		m.add(t, unitFile(confined), "ExecStart=podman run "+units.NoNewPrivileges)
+		m.add(t, unitFile(plain), "ExecStart=podman run")
+		restarted = nil
+		must(t, m.Install(t.Context(), Node, first.config(t)))
+		if diff := cmp.Diff(want, union(restarted)); diff != "" {
+			t.Errorf("restarted units with %s (-want +got):\n%s", profile, diff)
+		}
+	}
+}
+
+// add writes a file of the machine.
+func (m Machine) add(t *testing.T, name, text string) {
+	must(t, os.MkdirAll(filepath.Dir(m.path(name)), 0o755))
+	must(t, os.WriteFile(m.path(name), []byte(text), 0o644))
+}
+
 func TestBadConfigsChangeNothing(t *testing.T) {
 	t.Parallel()
 	for _, config := range []string{
@@ -104,19 +136,15 @@ func TestBadConfigsChangeNothing(t *testing.T) {
 func TestUninstallLeavesOtherFiles(t *testing.T) {
 	t.Parallel()
 	m, stopped := newMachine(t)
-	write := func(name, text string) {
-		must(t, os.MkdirAll(filepath.Dir(m.path(name)), 0o755))
-		must(t, os.WriteFile(m.path(name), []byte(text), 0o644))
-	}
 	for _, name := range []string{unitFile("own.service"), "/var/lib/own", "/root/.ssh/authorized_keys"} {
-		write(name, "")
+		m.add(t, name, "")
 	}
 	list := func() []string { return union(strings.Fields(program.Must(t, "find", m.Root))) }
 	before := list()
 	must(t, m.Install(t.Context(), Node, first.config(t)))
-	write(units.DeployedFile, `{"app-web-1.service": {"hash": "1"}}`)
-	write(unitFile("app-web-1.service"), "")
-	write(units.VolumeFolder("files")+"/one", "")
+	m.add(t, units.DeployedFile, `{"app-web-1.service": {"hash": "1"}}`)
+	m.add(t, unitFile("app-web-1.service"), "")
+	m.add(t, units.VolumeFolder("files")+"/one", "")
 	m.Output = podmanWith(first.etcd+" "+unnamedImage, "")
 	for range 2 {
 		must(t, m.Uninstall(t.Context(), t.Output()))

@@ -23,11 +23,17 @@ var readers = map[string]string{
 	"/etc/systemd/journald.conf.d": "systemd-journald.service",
 }
 
+// crunProfile is the profile of AppArmor that units.Runtime avoids.
+const crunProfile = "/etc/apparmor.d/crun"
+
 // activate starts the units of a config, and restarts all that use a changed file.
 func (m Machine) activate(ctx context.Context, c config, changed []string) error {
 	deployed, err := m.deployedUnits()
 	if err != nil {
 		return err
+	}
+	if !m.exists(crunProfile) { // the runtime then changes nothing
+		changed = without(changed, []string{units.RuntimeFile})
 	}
 	stale := func(unit string) bool {
 		text, _ := os.ReadFile(m.path(unitFile(unit))) // the agent may just have removed it
@@ -71,6 +77,8 @@ func uses(unit, text, file string) bool {
 		return path.Ext(unit) != ".slice" // a reload applies its limits
 	case units.IsImage(unit):
 		return false
+	case file == units.RuntimeFile:
+		return strings.Contains(text, units.NoNewPrivileges)
 	case path.Dir(file) == api.PKIDir:
 		return isDaemon || strings.Contains(text, file)
 	case file == units.DaemonSumFile, file == api.NodeEnvFile, file == api.ClusterEnvFile:
