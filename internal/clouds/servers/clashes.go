@@ -21,7 +21,11 @@ const (
 	maxSkew   = 30 * time.Second
 )
 
-var systems = []string{"debian 12", "debian 13"}
+// The systems that devctl installs nodes on.
+var (
+	testedSystems   = []string{"debian 12", "debian 13"}
+	untestedSystems = []string{"ubuntu 24.04", "ubuntu 26.04"}
+)
 
 // clashes returns why a machine without devctl cannot become a node, each with its way out.
 func (r report) clashes(spec *stacks.Spec) (all []string) {
@@ -32,7 +36,8 @@ func (r report) clashes(spec *stacks.Spec) (all []string) {
 	}
 	skew := max(r.asked.Sub(r.clock), r.clock.Sub(r.answered)).Round(time.Second)
 	rivals := strings.Join(r.rivals, " ")
-	add(!slices.Contains(systems, r.system), "runs %q: install Debian 12 or 13", r.system)
+	add(!slices.Contains(slices.Concat(testedSystems, untestedSystems), r.system),
+		"runs %q: install Debian 12 or 13, or Ubuntu 24.04 or 26.04", r.system)
 	add(r.processor != "x86_64", "has the processor %q: use a server with x86-64", r.processor)
 	add(!r.hasSystemd, "does not run systemd: install systemd-sysv, and reboot")
 	add(r.memory < minMemory, "has %d MiB of memory: use a server with 1 GiB or more", r.memory/stacks.MiB)
@@ -49,7 +54,7 @@ func (r report) clashes(spec *stacks.Spec) (all []string) {
 		uses := func(cidr string) bool { return route.Bits() > 1 && route.Overlaps(netip.MustParsePrefix(cidr)) }
 		add(uses(spec.Network.CIDR), "already uses the network %s: choose another devctl:network.cidr", route)
 		add(uses(units.ContainerNetwork) || uses(units.ServiceNetwork),
-			"already uses the network %s, which containers need: remove that route", route)
+			"already uses the network %s, which containers need: move that network to another range", route)
 	}
 	return append(all, r.takenPorts(spec, false)...)
 }

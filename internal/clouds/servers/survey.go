@@ -49,6 +49,10 @@ func (c *Cloud) Survey(ctx context.Context, spec *stacks.Spec, stackID string, l
 			spec.Away = append(spec.Away, s.Name)
 			c.Warn("%s is away, and gets its changes from a later up: %s.", s.Name, r.err)
 		}
+		if r.owner.machine == "" && slices.Contains(untestedSystems, r.system) {
+			c.Warn("%s runs %s, on which devctl is untested. `up` tries a container there before the server gets data.",
+				s.Name, strings.Replace(r.system, "ubuntu", "Ubuntu", 1))
+		}
 		spec.Servers.SetMachine(s.Name, machine)
 	}
 	if len(problems) > 0 {

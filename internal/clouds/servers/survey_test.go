@@ -45,10 +45,11 @@ func TestSurvey(t *testing.T) {
 		renamed       bool   // the spec has another ssh for the third
 		replaced      bool
 		problems      []string
+		warning       string
 	}{
 		"unchanged":     {third: installedAs(3, onEtcdPort)},
 		"other name":    {third: installedAs(3), renamed: true},
-		"away":          {third: dead},
+		"away":          {third: dead, warning: "main-3 is away"},
 		"reinstalled":   {third: plain("hardware=h3"), replaced: true},
 		"other machine": {third: plain(), renamed: true, replaced: true},
 		"mistyped":      {third: dead, renamed: true, problems: []string{"main-3: no connection"}},
@@ -60,8 +61,12 @@ func TestSurvey(t *testing.T) {
 		"port taken":    {third: installedAs(3, onEtcdPort, "packaged=9"), problems: []string{"port 2379/tcp"}},
 		"listed twice":  {second: plain(), third: plain(), problems: []string{"same machine as main-2"}},
 		"two lost":      {second: plain("hardware=h2"), third: plain(), problems: []string{"quorum without main-2, main-3"}},
+		"Ubuntu": {
+			third: plain("system=ubuntu 26.04"), replaced: true,
+			warning: "main-3 runs Ubuntu 26.04, on which devctl is untested",
+		},
 		"clashes": {
-			third: plain("system=ubuntu 24.04", "processor=aarch64", "time=1100", "memory=500000", "disk=1024",
+			third: plain("system=ubuntu 22.04", "processor=aarch64", "time=1100", "memory=500000", "disk=1024",
 				"rival=docker.service", "has=ufw", "has=containers", "route=198.18.0.0/16", onEtcdPort),
 			problems: []string{"Debian 12 or 13", "x86-64", "by 1m39s", "488 MiB of memory", "1 MiB free", "--now docker.service",
 				"ufw disable", "podman system reset", "devctl:network.cidr", "nginx listens on port 2379/tcp"},
@@ -76,7 +81,9 @@ func TestSurvey(t *testing.T) {
 			if test.second.system == "" {
 				test.second = installedAs(2)
 			}
-			c, last := &Cloud{Warn: t.Logf}, State{Installed: Of(spec), Formed: true}
+			var warned string
+			c := &Cloud{Warn: func(format string, args ...any) { warned += fmt.Sprintf(format, args...) }}
+			last := State{Installed: Of(spec), Formed: true}
 			for i, r := range []report{installedAs(1), test.second, test.third} {
 				c.reports.Store(last.Installed[i].SSH, r)
 				last.Installed[i].Machine = fmt.Sprint("m", i+1)
@@ -92,6 +99,9 @@ func TestSurvey(t *testing.T) {
 			}
 			if len(test.problems) > 0 {
 				return
+			}
+			if !strings.Contains(warned, test.warning) || (warned == "") != (test.warning == "") {
+				t.Errorf("got the warning %q, want %q", warned, test.warning)
 			}
 			replaced, away := spec.Servers["main-3"].Machine != "m3", slices.Contains(spec.Away, "main-3")
 			if err != nil || replaced != test.replaced || away != test.third.away() {
