@@ -53,10 +53,19 @@ func (u *update) run(ctx context.Context) error {
 	if err := together(ctx, added, u.installPackages); err != nil {
 		return err
 	}
+	if err := together(ctx, added, u.tryMachine); err != nil {
+		return err
+	}
 	if err := u.oneByOne(ctx, leaving(u.Servers, u.state.Installed), u.remove); err != nil {
 		return err
 	}
 	if err := together(ctx, present, u.prepare); err != nil {
+		return err
+	}
+	if err := u.tryLinks(ctx, added, present); err != nil {
+		return err
+	}
+	if err := together(ctx, present, u.sendImages); err != nil {
 		return err
 	}
 	if !u.state.Formed || u.Restoring { // the first members of etcd wait for each other
@@ -89,7 +98,7 @@ func (u *update) run(ctx context.Context) error {
 
 func (u *update) isQuorum(count int) bool { return count > len(u.Servers)/2 }
 
-// prepare gives a server everything that interrupts nothing.
+// prepare claims a server, and gives it its network. This interrupts nothing.
 func (u *update) prepare(ctx context.Context, s Server) error {
 	has, wanted := u.found[s.Name].applied, u.Wanted()
 	if err := claim(ctx, u.StackID, s); err != nil {
@@ -103,16 +112,11 @@ func (u *update) prepare(ctx context.Context, s Server) error {
 			return err
 		}
 	}
-	if has.Network != wanted.Network {
-		u.log(s.Name + ": setting up the network and the firewall")
-		if err := track(ctx, s, partNetwork, wanted.Network, func() error { return connect(ctx, u.Group, s) }); err != nil {
-			return err
-		}
-	}
-	if has.Images == wanted.Images {
+	if has.Network == wanted.Network {
 		return nil
 	}
-	return track(ctx, s, partImages, wanted.Images, func() error { return u.Cloud.Images(ctx, s, u.Group.Images, u.log) })
+	u.log(s.Name + ": setting up the network and the firewall")
+	return track(ctx, s, partNetwork, wanted.Network, func() error { return connect(ctx, u.Group, s) })
 }
 
 // upgrade restarts the changed parts of a node, as soon as the others can do without it.

@@ -23,6 +23,8 @@ shift $(($# - 2))
 cat >/dev/null
 case $2 in
 *apt-get*) step=packages ;;
+*devctl-trial*) step=trial; [ "$FAILING" = trial ] || printf '%s=ok\n' started signal reload network ;;
+*/dev/tcp/*) step=links; [ "$FAILING" != silent ] || echo 198.18.0.11 ;;
 *" uninstall "*) step=uninstall-$1 ;;
 *"devctld install"*"'network'") step=network ;;
 *"devctld install"*"'node'") step=start-$1 ;;
@@ -81,22 +83,30 @@ func TestOrderOfSteps(t *testing.T) {
 		steps   string
 		problem string
 	}{
-		"first": {wanted: []int{1}, steps: "packages network start-1"},
+		"first": {wanted: []int{1}, steps: "packages trial network start-1"},
 		"growth": {
 			nodes: []string{old}, wanted: []int{1, 2, 3},
-			steps: "packages network start-2 joined-2 images-2 start-3 joined-3 images-3 spare-1 start-1 joined-1",
+			steps: "packages trial network links start-2 joined-2 images-2 start-3 joined-3 images-3 spare-1 start-1 joined-1",
 		},
 		"exchange": {
 			nodes: []string{current, current, current}, wanted: []int{1, 2, 4},
-			steps: "packages vacate-3 uninstall-3 network start-4 joined-4 images-4",
+			steps: "packages trial vacate-3 uninstall-3 network links start-4 joined-4 images-4",
 		},
 		"the new server fails": {
 			nodes: []string{old, old, old}, wanted: []int{1, 2, 4}, failing: "packages",
 			steps: "packages", problem: "main-4: install packages",
 		},
+		"its containers fail": {
+			nodes: []string{old, old, old}, wanted: []int{1, 2, 4}, failing: "trial",
+			steps: "packages trial", problem: "main-4: it cannot run the stack",
+		},
+		"a link is closed": {
+			nodes: []string{old}, wanted: []int{1, 2, 3}, failing: "silent", steps: "packages trial network links",
+			problem: "between main-1 (192.0.2.1) and main-2 (192.0.2.2), or between main-1 (192.0.2.1) and main-3 (192.0.2.3): open UDP",
+		},
 		"the old server is needed": {
 			nodes: []string{old, old, old}, wanted: []int{1, 2, 4}, failing: "vacate-3",
-			steps: "packages", problem: "main-3: refused",
+			steps: "packages trial", problem: "main-3: refused",
 		},
 		"an upgrade fails": {
 			nodes: []string{old, old, old}, wanted: []int{1, 2, 3}, failing: "joined-1",

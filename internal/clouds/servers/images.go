@@ -23,8 +23,17 @@ func (u *update) packAhead(ctx context.Context) (stop func()) {
 	}
 }
 
+// sendImages gives a server devctl's own images, unless it has them.
+func (u *update) sendImages(ctx context.Context, s Server) error {
+	wanted := u.Wanted().Images
+	if u.found[s.Name].applied.Images == wanted {
+		return nil
+	}
+	return track(ctx, s, partImages, wanted, func() error { return u.Cloud.Images(ctx, s, u.Group.Images, u.log) })
+}
+
 // loadScript loads images in the background, one after the other, because they share layers. systemd turns $$ into $.
-const loadScript = `systemd-run --quiet --collect --unit=devctl-load-ahead --property=RuntimeMaxSec=300 \
+const loadScript = `systemd-run --quiet --collect --unit=devctl-load-ahead --property=RuntimeMaxSec=1h \
 	--property=PartOf=` + units.AgentName + ` --setenv=` + units.KeyImages + `=` + api.BucketImages + ` \
 	/bin/sh -c 'for ref; do ` + units.KeyImage + `=$$ref ` + api.Daemon + ` image; done' devctl "$@"`
 

@@ -124,20 +124,15 @@ func installNode(ctx context.Context, g Group, s Server, formed bool) error {
 	return apply(ctx, s, install.Node, config)
 }
 
-const awaitScript = `end=$(($(date +%s) + 300))
-for unit; do
-	until systemctl --quiet is-active "$unit"; do
-		if [ "$(date +%s)" -gt $end ]; then
-			echo "$unit has not started in 5 minutes:" >&2
-			journalctl --quiet --boot --lines=15 --output=cat --unit="$unit" --unit=devctl-setup --unit='devctl-image-*' >&2
-			exit 1
-		fi
-		sleep 0.5
-	done
-done`
+//go:embed await.sh
+var awaitScript string
+
+// patience is how many seconds a node may start without any progress.
+const patience = "300"
 
 func awaitUnits(ctx context.Context, s Server) error {
-	_, err := s.Host().Script(ctx, nil, awaitScript, units.EtcdName, units.EtcdGateName, units.ControllerName, units.AgentName)
+	_, err := s.Host().Script(ctx, nil, awaitScript, patience, "/var/lib/containers/storage",
+		units.EtcdName, units.EtcdGateName, units.ControllerName, units.AgentName)
 	return err
 }
 
