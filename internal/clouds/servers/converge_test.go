@@ -21,6 +21,7 @@ const recordingSSH = `#!/bin/sh
 [ "$1" != -G ] || exit 0
 shift $(($# - 2))
 cat >/dev/null
+echo ` + shell.Marker + `
 case $2 in
 *apt-get*) step=packages ;;
 *devctl-trial*) step=trial; [ "$FAILING" = trial ] || printf '%s=ok\n' started signal reload network ;;

@@ -42,13 +42,24 @@ const failed = 255
 
 // Exec runs a command as root and returns its exit code.
 func Exec(ctx context.Context, s Session, argv []string) (exit int, err error) {
+	if s.Own != "" && !s.Terminal {
+		exit, err = shell.Host{Target: s.Own}.Pipe(ctx, s.Stdin, s.Stdout, s.Stderr, argv...)
+	} else {
+		exit, err = s.run(ctx, argv)
+	}
+	if exit == failed {
+		return 0, ErrSSH
+	}
+	return exit, err
+}
+
+// run gives the session's streams to ssh, and returns its exit code.
+func (s Session) run(ctx context.Context, argv []string) (exit int, err error) {
 	cmd := exec.CommandContext(ctx, "ssh", s.args(argv)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.Stdin, s.Stdout, s.Stderr
 	err = cmd.Run()
 	var ended *exec.ExitError
 	switch {
-	case errors.As(err, &ended) && ended.ExitCode() == failed:
-		return 0, ErrSSH
 	case errors.As(err, &ended) && ended.ExitCode() > 0:
 		return ended.ExitCode(), nil
 	case err != nil:
@@ -60,11 +71,7 @@ func Exec(ctx context.Context, s Session, argv []string) (exit int, err error) {
 // args returns the arguments of ssh. The remote shell gets each word of argv as it is.
 func (s Session) args(argv []string) []string {
 	if s.Own != "" {
-		terminal := "-T"
-		if s.Terminal {
-			terminal = "-t"
-		}
-		return append([]string{terminal}, shell.Host{Target: s.Own}.Args(argv...)...)
+		return append([]string{"-t"}, shell.Host{Target: s.Own}.Args(argv...)...)
 	}
 	args := s.options(s.Machine)
 	if s.Via.Address != "" {

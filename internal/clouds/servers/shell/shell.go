@@ -10,7 +10,6 @@ import (
 	"io"
 	"net"
 	"os/exec"
-	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -25,15 +24,8 @@ type Host struct {
 	Fresh  bool   // log in again, even if the user's configuration shares a connection
 }
 
-// ErrUnreachable means that no connection came about, or that it broke. A refused login is another error.
-var ErrUnreachable = errors.New("no connection")
-
-// failed is ssh's own exit code.
-const failed = 255
-
-const asRoot = `[ "$(id -u)" = 0 ] || set -- sudo -n -- env "SSH_CONNECTION=$SSH_CONNECTION" "$@"; exec "$@"`
-
 // Args returns the last arguments of ssh for a command that runs as root. It gets each word of argv as it is.
+// Its output follows that of the login, so they are for a terminal.
 func (h Host) Args(argv ...string) []string {
 	args := []string{
 		"-o", "LogLevel=ERROR", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10",
@@ -43,7 +35,7 @@ func (h Host) Args(argv ...string) []string {
 		args = append(args, "-o", "ControlPath=none")
 	}
 	args = append(args, h.destination()...)
-	return append(args, Quote(append([]string{"/bin/sh", "-c", asRoot, "devctl"}, argv...)))
+	return append(args, loginCommand(argv))
 }
 
 func (h Host) destination() []string {
@@ -53,7 +45,7 @@ func (h Host) destination() []string {
 	return []string{"--", h.Target}
 }
 
-// Quote returns the words as text that a shell splits into the same words.
+// Quote returns the words as text that a POSIX shell splits into the same words.
 func Quote(words []string) string {
 	quoted := lists.Map(words, func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" })
 	return strings.Join(quoted, " ")
@@ -70,18 +62,66 @@ func (h Host) Run(ctx context.Context, stdin io.Reader, stdout io.Writer, argv .
 		args = append(args, "-o", "StrictHostKeyChecking=accept-new")
 	}
 	var stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, "ssh", append(args, h.Args(argv...)...)...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, &stderr
+	args = append(args, h.Args(through(markOutput, through(markErrors, argv))...)...)
+	cmd := exec.CommandContext(ctx, "ssh", args...)
+	cmd.Stdin, cmd.Stderr = stdin, &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // the first Ctrl-C lets a step finish
-	cmd.WaitDelay = 5 * time.Second                      // a ProxyCommand may keep the streams open
-	err = cmd.Run()
-	switch {
-	case err == nil, errors.Is(err, exec.ErrWaitDelay):
-		return nil
-	case ctx.Err() != nil:
-		return context.Cause(ctx)
+	r, err := run(ctx, cmd, stdout)
+	if err != nil {
+		return err
 	}
-	return h.explain(cmd.ProcessState.ExitCode(), cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
+	return h.explain(r, stderr.String())
+}
+
+// Pipe runs a user's command without a terminal, and returns its exit code or that of ssh, which may ask the user.
+func (h Host) Pipe(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer, argv ...string) (int, error) {
+	cmd := exec.CommandContext(ctx, "ssh", append([]string{"-T"}, h.Args(through(markOutput, argv)...)...)...)
+	cmd.Stdin, cmd.Stderr = stdin, stderr
+	r, err := run(ctx, cmd, stdout)
+	switch {
+	case err != nil:
+		return 0, err
+	case r.exit < 0:
+		return 0, fmt.Errorf("run ssh: %s", r.status)
+	case !r.passed && r.exit != failed:
+		return 0, h.explainLogin(r, "")
+	}
+	return r.exit, nil
+}
+
+// result is how ssh has ended.
+type result struct {
+	login
+	exit   int    // -1 after a signal
+	status string // the same in words
+}
+
+// run waits for ssh, and for stdout to take all output of the command.
+func run(ctx context.Context, cmd *exec.Cmd, stdout io.Writer) (result, error) {
+	cmd.WaitDelay = 5 * time.Second // a ProxyCommand may keep stderr open
+	output, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return result{}, fmt.Errorf("start ssh: %w", cmp.Or(context.Cause(ctx), err))
+	}
+	stop := context.AfterFunc(ctx, func() { output.Close() }) // a shared connection outlives its client
+	defer stop()
+	l, lost := copyAfterLogin(stdout, output)
+	if lost != nil {
+		_ = cmd.Process.Kill() // it may have ended
+	}
+	err = cmd.Wait()
+	switch {
+	case ctx.Err() != nil && cmp.Or(lost, err) != nil:
+		return result{}, context.Cause(ctx)
+	case lost != nil:
+		return result{}, fmt.Errorf("pass on the output of ssh: %w", lost)
+	case err != nil && !errors.Is(err, exec.ErrWaitDelay) && !errors.As(err, new(*exec.ExitError)):
+		return result{}, fmt.Errorf("run ssh: %w", err)
+	}
+	return result{l, cmd.ProcessState.ExitCode(), cmd.ProcessState.String()}, nil
 }
 
 // Script runs a shell script that stops at its first error, and returns its output.
@@ -90,29 +130,6 @@ func (h Host) Script(ctx context.Context, stdin io.Reader, script string, args .
 	var out strings.Builder
 	err := h.Run(ctx, stdin, &out, append([]string{"/bin/sh", "-euc", preamble + script, "devctl"}, args...)...)
 	return strings.TrimSpace(out.String()), err
-}
-
-var (
-	loginRefused = regexp.MustCompile(`Permission denied \(|Too many authentication failures`)
-	sudoRefused  = regexp.MustCompile(`sudo: (a password is required|not found)|sudoers`)
-)
-
-// explain returns the error of a failed ssh.
-func (h Host) explain(code int, said string) error {
-	switch {
-	case sudoRefused.MatchString(said):
-		return fmt.Errorf("%s cannot become root: log in as root, or allow sudo without a password", h.Target)
-	case code != failed:
-		return errors.New(said)
-	case strings.Contains(said, "HOST IDENTIFICATION HAS CHANGED"):
-		return fmt.Errorf("the host key of %s has changed: if you have reinstalled the server, "+
-			"remove the old key with `ssh-keygen -R HOST`", h.Target)
-	case strings.Contains(said, "Host key verification failed"):
-		return fmt.Errorf("the host key of %s is unknown: add it to your known_hosts", h.Target)
-	case loginRefused.MatchString(said):
-		return fmt.Errorf("%s refuses your SSH keys: install one with `ssh-copy-id`, or unlock it with `ssh-add`", h.Target)
-	}
-	return fmt.Errorf("%w to %s: %s", ErrUnreachable, h.Target, strings.Join(strings.Fields(said), " "))
 }
 
 // strictTargets has the answers of isStrict, which would otherwise start a second ssh for each command.
