@@ -53,10 +53,28 @@ func (c *Client) BackupSecrets(ctx context.Context) (out *SealedSecrets, err err
 // Every returns the time between two backups, or 0 for never.
 func (b BackupSpec) Every() time.Duration { return time.Duration(b.Minutes) * time.Minute }
 
+// Place names where backups are stored.
+func (b BackupSpec) Place() string {
+	switch {
+	case b.Folder == "":
+		return "the stack's own store"
+	case b.Store.Endpoint == "":
+		return b.Folder
+	}
+	return b.Folder + " at " + b.Store.Endpoint
+}
+
+// Left reports whether a backup is in a place that the stack no longer uses. It may be nil.
+func (b BackupSpec) Left(last *Backup) bool {
+	return last != nil && last.Place != "" && last.Place != b.Place()
+}
+
 // BackupStatus lists the latest backups and snapshots, and what the leading controller does with them.
 type BackupStatus struct {
 	// Last is the latest backup of this stack, or nil.
 	Last *Backup `json:"last,omitempty"`
+	// Moved is set if the stack now stores its backups in another place than Last.
+	Moved bool `json:"moved,omitempty"`
 	// Checked is when the leader last checked the backups. It does not create one while the stack has no data.
 	Checked time.Time `json:"checked,omitzero"`
 	// Backup and Restore are the current tasks of the leader, or the last ones.
@@ -111,6 +129,8 @@ type Backup struct {
 	Postgres int `json:"postgres,omitempty"`
 	// Missing is how many parts of the stack it lacks.
 	Missing int `json:"missing,omitempty"`
+	// Place is the BackupSpec.Place in which it was stored. Controllers before 0.5.0 do not record it.
+	Place string `json:"place,omitempty"`
 }
 
 // BackupTask is a backup or restore in progress, or a finished one.

@@ -68,6 +68,8 @@ func (b PostgresBackups) Summary(now time.Time) string {
 	switch {
 	case b.Off:
 		return "none, because the spec has no devctl:backups.bucket"
+	case b.Server == "":
+		return "unknown, until the leading controller has read them"
 	case !started:
 		return "the first one is not complete yet"
 	}

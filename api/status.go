@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"time"
 
 	"devctl/internal/base/lists"
@@ -8,13 +9,19 @@ import (
 
 // Status is the response of GET /v1/status.
 type Status struct {
-	Stack    string          `json:"stack"`
+	Stack string `json:"stack"`
+	// Verdict says whether visitors are served. Controllers before 0.5.0 send none, see WithVerdict.
+	Verdict Verdict `json:"verdict,omitempty"`
+	// Healthy is set if the nodes and devctl's own parts work, so that machines may change. It ignores the stack's own
+	// services and databases, because a change may be their repair. `devctl status` also clears it if something is down.
 	Healthy  bool            `json:"healthy"`
-	Problems []string        `json:"problems"` // one sentence each; a healthy stack may have problems with its backups
-	Deployed string          `json:"deployed"` // revision of the desired deployment, "" if none
-	Settled  bool            `json:"settled"`  // everything in the deployment is ready
-	Nodes    []NodeStatus    `json:"nodes"`    // nodes with fresh heartbeats, sorted by role, then name
-	Missing  []NodeStatus    `json:"missing"`  // expected nodes without fresh heartbeats, sorted the same way
+	Problems []string        `json:"problems"`          // one sentence each
+	Outages  []string        `json:"outages,omitempty"` // the problems that make the verdict "down"
+	Notes    []string        `json:"notes,omitempty"`   // the problems that do not change the verdict
+	Deployed string          `json:"deployed"`          // revision of the desired deployment, "" if none
+	Settled  bool            `json:"settled"`           // everything in the deployment is ready
+	Nodes    []NodeStatus    `json:"nodes"`             // nodes with fresh heartbeats, sorted by role, then name
+	Missing  []NodeStatus    `json:"missing"`           // expected nodes without fresh heartbeats, sorted the same way
 	Etcd     EtcdStatus      `json:"etcd"`
 	Redis    RedisStatus     `json:"redis"`
 	Endpoint EndpointStatus  `json:"endpoint"`
@@ -37,6 +44,41 @@ type Status struct {
 	Postponed []string `json:"postponed,omitempty"`
 	// Fault is the last one that was caused on purpose.
 	Fault *Fault `json:"fault,omitempty"`
+}
+
+// Verdict is the state of a stack in one word.
+type Verdict string
+
+// The verdicts.
+const (
+	VerdictHealthy  Verdict = "healthy"
+	VerdictDegraded Verdict = "degraded" // it serves, but something needs attention
+	VerdictDown     Verdict = "down"     // a service, a database or the endpoint does not serve
+)
+
+// WithVerdict returns the status with a verdict. If it has none yet, the other fields decide.
+func (st Status) WithVerdict() Status {
+	switch {
+	case st.Verdict != "":
+	case len(st.Outages) > 0, st.Deployed == "", st.Redis.State == "fail":
+		st.Verdict = VerdictDown
+	case slices.ContainsFunc(st.Services, ServiceStatus.Down), slices.ContainsFunc(st.Postgres, PostgresServer.Down):
+		st.Verdict = VerdictDown
+	case !st.Healthy, len(st.Problems) > len(st.Notes):
+		st.Verdict = VerdictDegraded
+	default:
+		st.Verdict = VerdictHealthy
+	}
+	return st
+}
+
+// Down reports whether the service should run, and has no ready instance. Those of environments do not count.
+func (s ServiceStatus) Down() bool { return s.Instances > 0 && s.Ready == 0 && s.Environment == "" }
+
+// Down reports whether the server has had a primary, and has none now.
+func (s PostgresServer) Down() bool {
+	_, leads := s.Primary()
+	return !leads && !s.Deleted && s.Founder == 0
 }
 
 // Lost returns the names of the missing nodes that have joined before.
@@ -80,6 +122,8 @@ type NodeStatus struct {
 	State         string       `json:"state"` // ready | degraded | missing
 	LastHeartbeat time.Time    `json:"lastHeartbeat,omitzero"`
 	Units         []UnitStatus `json:"units"`
+	// UnitsSeen is as in a NodeRecord.
+	UnitsSeen time.Time `json:"unitsSeen,omitzero"`
 	// Starting is the number of its instances that are not ready yet, and have not failed.
 	Starting int `json:"starting,omitempty"`
 	// Unsaved is set if one of its copies of the data may not be on its disk. Older controllers do not report it.

@@ -100,9 +100,10 @@ type UnitStatus struct {
 
 // Values of UnitStatus.Sub that agents add to those of systemd, for instances that run.
 const (
-	SubPort     = "port"     // not ready: the port of its clients does not accept connections
-	SubLoopback = "loopback" // failed: only the container itself can reach that port
-	SubClosed   = "closed"   // ready, although its ports are closed
+	SubPort        = "port"        // not ready: the port of its clients does not accept connections
+	SubLoopback    = "loopback"    // failed: only the container itself can reach that port
+	SubUnreachable = "unreachable" // failed: the node does not forward connections to it
+	SubClosed      = "closed"      // ready, although its ports are closed
 )
 
 // Ready reports whether the unit is active.
@@ -155,6 +156,12 @@ type NodeRecord struct {
 	OS string `json:"os,omitempty"`
 	// EndpointLosses is how often the virtual IP has left this node in the last minutes, while its agent ran.
 	EndpointLosses int `json:"endpointLosses,omitempty"`
+	// UnitsSeen is when the agent last saw its units. It is only set if that is long ago, so their states may be wrong.
+	UnitsSeen time.Time `json:"unitsSeen,omitzero"`
+	// FullDisks are the file systems that are nearly full.
+	FullDisks []FullDisk `json:"fullDisks,omitempty"`
+	// Unreached are the addresses (host:port) of the instances from which the node's proxy gets no answer.
+	Unreached []string `json:"unreached,omitempty"`
 }
 
 // ClearCounters removes what changes with every heartbeat.

@@ -38,7 +38,7 @@ type Keeper struct {
 	Work func(ctx context.Context, l Leader) error
 	// Guard does what cannot wait for the election of a leader. It runs on each controller until ctx ends.
 	Guard func(ctx context.Context, etcd leased.Keys)
-	// Warnings returns problems that do not make the stack unhealthy, one sentence each.
+	// Warnings returns problems that no change of machines waits for, one sentence each.
 	Warnings func(s State) []string
 	// Latest is set if users change the state through Routes, so that no file describes it.
 	Latest *Latest

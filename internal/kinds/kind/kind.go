@@ -103,8 +103,9 @@ func (all Units) Done(a api.Assignment) bool {
 
 // Status is the state of a service. Problems and warnings are one sentence each.
 type Status struct {
-	Problems []string // they make the stack unhealthy
-	Warnings []string // they do not
+	Problems []string // changes of machines wait until they are gone
+	Warnings []string // nothing waits for them
+	Outages  []string // the problems and warnings that mean that clients are not served; others only degrade the stack
 	Lagging  []string // services whose copies are not all in sync, so none of them may change
 	Emptied  []string // services whose surplus parts hold no data any longer, so all their copies may end
 	Unsaved  []string // nodes whose copies of the data may not be on their disks
@@ -113,10 +114,16 @@ type Status struct {
 	Details  []Part[api.Status] // fill the kind's own fields in the status of the stack
 }
 
+// AddOutage adds a warning which means that clients are not served.
+func (s *Status) AddOutage(text string) {
+	s.Warnings, s.Outages = append(s.Warnings, text), append(s.Outages, text)
+}
+
 // Merge appends the status of another kind.
 func (s *Status) Merge(other Status) {
 	s.Problems = append(s.Problems, other.Problems...)
 	s.Warnings = append(s.Warnings, other.Warnings...)
+	s.Outages = append(s.Outages, other.Outages...)
 	s.Lagging = append(s.Lagging, other.Lagging...)
 	s.Emptied = append(s.Emptied, other.Emptied...)
 	s.Unsaved = append(s.Unsaved, other.Unsaved...)
