@@ -175,7 +175,7 @@ test: ## Install missing packages, and run the quick tests and one short end-to-
 	@scripts/test quick
 
 test-all: ## Test each behaviour and fault once; RUN=redis picks an area, and RUN=TestDrain a test
-	@scripts/prerequisites test
+	@scripts/prerequisites $(if $(filter kernel TestKernel%,$(RUN)),soak,test)
 	@$(MAKE) --silent build test-tools
 	@scripts/test '$(or $(RUN),all)'
 

@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        area: [rest, services, redis, postgres, faults, monitoring, security, laptop, upgrade, clouds, release]
+        area: [rest, services, redis, postgres, faults, monitoring, security, laptop, upgrade, clouds, release, kernel]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     env:

@@ -13,14 +13,20 @@ const Limit = 4 * time.Minute
 // calls it rests, because what it waits for needs the processor too.
 func Until(t testing.TB, what string, check func() error) {
 	t.Helper()
+	Within(t, Limit, what, check)
+}
+
+// Within is Until with another limit, for emulated machines.
+func Within(t testing.TB, limit time.Duration, what string, check func() error) {
+	t.Helper()
 	for first := time.Now(); ; {
 		begun := time.Now()
 		err := check()
 		if err == nil {
 			return
 		}
-		if time.Since(first) > Limit {
-			t.Fatalf("%s: not within %v: %s", what, Limit, err)
+		if time.Since(first) > limit {
+			t.Fatalf("%s: not within %v: %s", what, limit, err)
 		}
 		time.Sleep(rest(time.Since(begun), time.Since(first)))
 	}

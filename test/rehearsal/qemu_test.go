@@ -15,7 +15,13 @@ import (
 	"devctl/test/rehearsal/qemu"
 )
 
-var emulate = flag.Bool("qemu", false, "run a worker in QEMU")
+var emulate = flag.Bool("qemu", false, "run the tests that emulate a processor")
+
+func requireEmulation(t *testing.T) {
+	if !*emulate {
+		t.Skip("it emulates a processor: run `make test-all RUN=kernel`")
+	}
+}
 
 const oneWorker = `config:
 %s
@@ -36,11 +42,9 @@ const limitedService = `services:
     mem_limit: 64m
 `
 
-// TestWorkerInQEMU runs a worker with cgroup v2, like Fedora CoreOS. Other machines have the kernel and the cgroups of the host.
-func TestWorkerInQEMU(t *testing.T) {
-	if !*emulate {
-		t.Skip("it emulates a processor: run `make soak`")
-	}
+// TestKernelWorker runs a worker with cgroup v2, like Fedora CoreOS. Other machines have the kernel and the cgroups of the host.
+func TestKernelWorker(t *testing.T) {
+	requireEmulation(t)
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		vm, cloud := qemu.New(t), dosim.New(l)
 		cloud.Boot = bootWorkerIn(l, vm)

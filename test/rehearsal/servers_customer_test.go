@@ -17,6 +17,7 @@ import (
 
 // customer places orders in the shop over HTTPS, and remembers the confirmed ones. It is safe for concurrent use.
 type customer struct {
+	host   string
 	client http.Client
 
 	mu        sync.Mutex
@@ -24,10 +25,12 @@ type customer struct {
 	confirmed []string
 }
 
-func newCustomer(roots *x509.CertPool) *customer {
-	return &customer{client: http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
+func newCustomer(roots *x509.CertPool) *customer { return newCustomerOf(shopHost, roots) }
+
+func newCustomerOf(host string, roots *x509.CertPool) *customer {
+	return &customer{host: host, client: http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DialContext:       dialer(network.Client).DialContext,
-		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: shopHost},
+		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: host},
 		DisableKeepAlives: true,
 	}}}
 }
@@ -37,7 +40,7 @@ func (c *customer) request(ctx context.Context, method, url string) (string, err
 	if err != nil {
 		return "", err
 	}
-	req.Host = shopHost
+	req.Host = c.host
 	resp, err := c.client.Do(req)
 	if err != nil {
 		return "", err

@@ -89,17 +89,23 @@ func (s *shop) backUp() {
 // deploy releases a new image with another greeting.
 func (s *shop) deploy() {
 	s.releaseNumber++
-	greeting := fmt.Sprintf("Release %d.", s.releaseNumber)
 	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
 	s.Check(err)
-	s.Write("compose.yaml", regexp.MustCompile("GREETING: .*").ReplaceAllString(string(compose), "GREETING: "+greeting))
+	s.Write("compose.yaml", regexp.MustCompile("GREETING: .*").ReplaceAllString(string(compose), "GREETING: "+s.greeting()))
 	s.Write("Dockerfile", "FROM scratch\nCOPY app /\nCOPY compose.yaml /\nENTRYPOINT [\"/app\"]\n")
 	s.must("deploy")
+	s.awaitRelease()
+}
+
+func (s *shop) greeting() string { return fmt.Sprintf("Release %d.", s.releaseNumber) }
+
+// awaitRelease waits until each living server shows the last release.
+func (s *shop) awaitRelease() {
 	for _, address := range s.living() {
 		s.Until("the release at "+address, func() error {
 			page, err := s.customer.request(s.T.Context(), http.MethodGet, "https://"+address)
 			got, _, _ := strings.Cut(page, " Orders:")
-			return wantText(got, err, greeting)
+			return wantText(got, err, s.greeting())
 		})
 	}
 }

@@ -57,10 +57,15 @@ func newShop(l *lab.Servers) *shop {
 	s.Check(s.Store.Create(backups))
 	s.Check(s.Net.Serve(network.Storage, s.Store.Handler(s.admitToBucket), s3Host))
 
-	s.Check(os.CopyFS(s.Dir, os.DirFS("../../examples/shop")))
-	program.Must(l.T, "env", "CGO_ENABLED=0", "go", "build", "-buildvcs=false", "-ldflags=-s -w",
-		"-o", filepath.Join(s.Dir, "app"), "../../examples/shop/main.go")
+	copyShop(l.Lab, s.Dir)
 	return s
+}
+
+// copyShop copies the tutorial's app into a folder, and compiles it.
+func copyShop(l *lab.Lab, dir string) {
+	l.Check(os.CopyFS(dir, os.DirFS("../../examples/shop")))
+	program.Must(l.T, "env", "CGO_ENABLED=0", "go", "build", "-buildvcs=false", "-ldflags=-s -w",
+		"-o", filepath.Join(dir, "app"), "../../examples/shop/main.go")
 }
 
 func (s *shop) admitToBucket(r *http.Request, _, _ string) error {

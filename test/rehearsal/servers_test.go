@@ -41,6 +41,7 @@ func TestServers(t *testing.T) {
 			s.busyStep("deploy", s.deploy),
 			s.busyStep("lock-out", s.lockOut),
 			s.busyStep("reboot", func() { s.Reboot(s.nodes["main-1"]) }),
+			s.step("closed-link", s.refuseClosedLink),
 			s.busyStep("grow", s.grow),
 			s.step("dns", s.manageRecords),
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),
@@ -63,13 +64,18 @@ func TestServers(t *testing.T) {
 var repeatedSteps = []string{"scan-one"}
 
 func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
-	switch {
-	case *chosen == "" && testsize.Soaking():
-		return all
-	case *chosen == "":
+	if *chosen == "" && !testsize.Soaking() {
 		return slices.DeleteFunc(all, func(step lab.Step) bool { return slices.Contains(repeatedSteps, step.Name) })
 	}
-	names := strings.Split("init,install,clients,"+*chosen, ",")
+	return pickSteps(t, "init,install,clients", all)
+}
+
+// pickSteps returns the steps of -steps and those that always run, or all without that flag.
+func pickSteps(t *testing.T, always string, all []lab.Step) []lab.Step {
+	if *chosen == "" {
+		return all
+	}
+	names := strings.Split(always+","+*chosen, ",")
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(step lab.Step) bool { return step.Name == name }) {
 			t.Fatalf("-steps: unknown step %q", name)

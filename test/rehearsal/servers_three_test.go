@@ -1,10 +1,12 @@
 package rehearsal
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/proxy/hostnet"
 	"devctl/test/knot"
 	"devctl/test/rehearsal/network"
 )
@@ -15,6 +17,22 @@ func (s *shop) grow() {
 	s.listServers()
 	if said := s.must("up"); !s.managesDNS && !strings.Contains(said, "devctl:dns") {
 		s.T.Error("up does not say how clients can avoid a lost server")
+	}
+}
+
+// refuseClosedLink drops WireGuard's packets in front of the first server, as a hoster's firewall would.
+func (s *shop) refuseClosedLink() {
+	const table = "table inet hoster { chain in { type filter hook prerouting priority -300; udp dport %d drop; }; }"
+	first := s.nodes["main-1"]
+	s.Sh(first, fmt.Sprintf("echo '"+table+"' | nft --file -", hostnet.Port))
+	defer s.Sh(first, "nft delete table inet hoster")
+	s.nodes["main-2"] = s.rent(secondServer)
+	s.nodes["main-3"] = s.rent(thirdServer)
+	s.listServers()
+	said, err := s.run("up")
+	s.wantRefusal(said, err, fmt.Sprint("UDP port ", hostnet.Port), "main-1 ("+first.IPv4+") and main-3")
+	if strings.Contains(said, "between main-2 (") {
+		s.T.Error("up blames a link that works")
 	}
 }
 

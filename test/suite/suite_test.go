@@ -35,6 +35,7 @@ const source = `package p
 import ("flag"; "os"; "syscall"; "testing")
 
 var soak, _ = flag.String("soak", "", ""), flag.Int("seed", 0, "")
+var _ = flag.Bool("qemu", false, "")
 
 func ran(t *testing.T) {
 	file, _ := os.OpenFile(os.Getenv("RAN"), os.O_WRONLY|os.O_APPEND, 0)
@@ -65,7 +66,7 @@ func newProject(t *testing.T) project {
 		"other":          {"Other"},
 		"controller":     {"Controller"},
 		"test/e2e":       {"Upgrade", "New", "Services", "Chaos", "Trouble", "Login", "PlainStackGetsTLS", "Dist"},
-		"test/rehearsal": {"AWS", "SmallAWS"},
+		"test/rehearsal": {"AWS", "SmallAWS", "KernelServer"},
 	} {
 		text := source
 		for _, name := range tests {
@@ -120,6 +121,7 @@ func TestRunsContinue(t *testing.T) {
 	p.wantRun("faults", "", "")
 	p.wantRun("all", "INTERRUPT=TestNew", "Services New")
 	p.wantRun("all", "", "New Login Dist Upgrade Other AWS")
+	p.wantRun("kernel", "", "KernelServer")
 	p.wantRun("TestLogin", "", "Login")
 	p.write("changed", "")
 	p.wantRun("security", "FAIL=TestController", "Controller Login")

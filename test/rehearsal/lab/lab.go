@@ -3,6 +3,7 @@ package lab
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -41,6 +42,9 @@ type Lab struct {
 	Env       []string // all variables of devctl
 	SSHKey    string   // the user's public key
 	BaseImage string   // Debian, for the images of services
+
+	Program  string        // if set, it runs in place of bin/devctl
+	Patience time.Duration // if set, Until waits this long
 
 	Hang atomic.Bool // while it is set, new machines ignore their user data, and so never join
 
@@ -108,7 +112,7 @@ func (l *Lab) write(path, text string, mode os.FileMode) {
 
 // Command returns a command of devctl in the project.
 func (l *Lab) Command(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(l.T.Context(), program.Built(l.T, "devctl"), args...)
+	cmd := exec.CommandContext(l.T.Context(), cmp.Or(l.Program, program.Built(l.T, "devctl")), args...)
 	cmd.Dir, cmd.Env = l.Dir, l.Env
 	return cmd
 }

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/metadata"
 	"devctl/stacks"
@@ -24,11 +25,14 @@ import (
 // keyInside is set in the process that has its own network.
 const keyInside = "DEVCTL_TEST_ISOLATED"
 
+// Inside reports whether this process is the one that cannot reach any other host.
+func Inside() bool { return os.Getenv(keyInside) != "" }
+
 // Run runs a rehearsal with the stand-in for a Pulumi provider. It builds the images, and then starts the test again in a process
 // that cannot reach any other host. Only that process calls rehearse.
 func Run(t *testing.T, provider string, rehearse func(*Lab)) {
 	size.Long(t, "it boots the machines of a cloud")
-	if os.Getenv(keyInside) == "" {
+	if !Inside() {
 		buildImages(t)
 		repeatIsolated(t)
 		return
@@ -50,22 +54,34 @@ func imageSet(t *testing.T) *images.Set {
 }
 
 func buildImages(t *testing.T) {
+	spec := stacks.Spec{Composed: []api.Service{{Postgres: "any", Folders: []api.Volume{{Name: "any"}}}}} // these need more images
+	spec.Settings = map[string]any{api.SettingMonitoring: new(true)}
+	buildImagesOf(t, spec)
+	machine.Build(t)
+	machine.BuildServers(t)
+}
+
+// buildImagesOf builds the images of a spec's services and the given ones. It returns the names of all.
+func buildImagesOf(t *testing.T, spec stacks.Spec, more ...images.Image) []string {
 	docker, err := localcloud.Connect()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = docker.Close() }()
-	spec := stacks.Spec{Composed: []api.Service{{Postgres: "any", Folders: []api.Volume{{Name: "any"}}}}} // these need more images
-	spec.Settings = map[string]any{api.SettingMonitoring: new(true)}
 	set, err := spec.Images(imageSet(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := docker.BuildImages(t.Context(), set.Base, set.Services, func(line string) { t.Log(line) }); err != nil {
+	all := append(more, set.Services...)
+	if err := docker.BuildImages(t.Context(), set.Base, all, func(line string) { t.Log(line) }); err != nil {
 		t.Fatal(err)
 	}
-	machine.Build(t)
-	machine.BuildServers(t)
+	return lists.Map(append(all, set.Base), func(image images.Image) string { return image.Ref })
+}
+
+// LocalImages builds the images of a local stack with PostgreSQL, and returns their names.
+func LocalImages(t *testing.T) []string {
+	return buildImagesOf(t, stacks.Spec{Composed: []api.Service{{Postgres: "any"}}}, imageSet(t).Node)
 }
 
 // repeatIsolated runs the test in a new process, and removes its machines and files however it ends.

@@ -13,6 +13,7 @@ import (
 	"devctl/test/program"
 	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
+	"devctl/test/rehearsal/qemu"
 	"devctl/test/rehearsal/store"
 	"devctl/test/size"
 )
@@ -28,7 +29,7 @@ type Servers struct {
 // RunServers is Run for a rehearsal on existing servers.
 func RunServers(t *testing.T, rehearse func(*Servers)) {
 	size.Long(t, "it boots servers")
-	if os.Getenv(keyInside) == "" {
+	if !Inside() {
 		buildImages(t)
 		repeatIsolated(t)
 		return
@@ -80,12 +81,10 @@ func (l *Servers) Server(c machine.ServerConfig) *machine.Server {
 		var err error
 		s, err = machine.NewServer(l.Net, c, l.SSHKey)
 		l.Check(err)
-		l.servers[c.Number] = s
+		l.add(s)
 		l.mu.Lock()
 		l.machines = append(l.machines, &s.Machine)
 		l.mu.Unlock()
-		alias := fmt.Sprintf("Host %s\nHostName %s\nUser %s\nPort %d\n", s.Name, s.IPv4, c.User, c.Port)
-		l.write(filepath.Join(l.Home, ".ssh", s.Name+".host"), alias, 0o600)
 	}
 	l.Check(s.PowerOn())
 	l.Until("a login to "+s.Name, func() error {
@@ -93,6 +92,22 @@ func (l *Servers) Server(c machine.ServerConfig) *machine.Server {
 		return err
 	})
 	return s
+}
+
+// Guest creates a server with its own kernel. It stays off until a call of Server with the same config.
+func (l *Servers) Guest(c machine.ServerConfig) *qemu.Server {
+	guest := qemu.NewServer(l.Whole, l.Net, c, l.SSHKey, func(script string) (string, error) {
+		return program.Output(l.Home+"/bin/ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=60",
+			"-o", "StrictHostKeyChecking=accept-new", c.HostName(), "set -e\n"+script)
+	})
+	l.add(machine.NewEmulated(c, guest))
+	return guest
+}
+
+func (l *Servers) add(s *machine.Server) {
+	l.servers[s.Number] = s
+	alias := fmt.Sprintf("Host %s\nHostName %s\nUser %s\nPort %d\n", s.Name, s.IPv4, s.User, s.Port)
+	l.write(filepath.Join(l.Home, ".ssh", s.Name+".host"), alias, 0o600)
 }
 
 // SSH runs a command on a server as the user would, with a new connection.

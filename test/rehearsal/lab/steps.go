@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -104,7 +105,7 @@ func (l *Lab) order() string {
 func (l *Lab) Until(what string, check func() error) {
 	l.T.Helper()
 	logged := time.Now()
-	poll.Until(l.T, what, func() error {
+	poll.Within(l.T, cmp.Or(l.Patience, poll.Limit), what, func() error {
 		err := check()
 		if err != nil && l.order() != "" {
 			l.T.Fatalf("%s: %v", what, err)

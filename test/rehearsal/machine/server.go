@@ -43,14 +43,41 @@ type ServerConfig struct {
 	MemoryMiB int    // 0 for all of the host's
 }
 
+// HostName returns the server's name.
+func (c ServerConfig) HostName() string { return fmt.Sprint("server", c.Number) }
+
+// Guest is a virtual machine in place of a server's container.
+type Guest interface {
+	Start() error
+	Kill() error
+	Sh(script string) (string, error)
+	Log() string
+}
+
 // Server is a machine with plain Debian and sshd. It starts again when it reboots, and keeps its disk after Kill.
 type Server struct {
 	Machine
 	ServerConfig
 	IPv4, IPv6 string
 
-	lan *network.Network
-	on  sync.WaitGroup
+	lan   *network.Network
+	guest Guest // nil for a container
+	on    sync.WaitGroup
+}
+
+func newServer(c ServerConfig) *Server {
+	s := &Server{ServerConfig: c}
+	s.Name = c.HostName()
+	s.IPv4, s.IPv6 = network.OnLAN(c.Number)
+	s.Stopped.Store(true)
+	return s
+}
+
+// NewEmulated returns the server that runs in a guest. It is off.
+func NewEmulated(c ServerConfig, guest Guest) *Server {
+	s := newServer(c)
+	s.guest = guest
+	return s
 }
 
 // NewServer creates a server that accepts a public SSH key. It is off. Its disk stays in the temporary folder.
@@ -59,11 +86,8 @@ func NewServer(n *network.Network, c ServerConfig, key string) (*Server, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{ServerConfig: c, lan: n}
-	s.Name = fmt.Sprint("server", c.Number)
-	s.Link, s.Container = s.Name, fmt.Sprintf("devctl-rehearsal-%d-%s", os.Getpid(), s.Name)
-	s.IPv4, s.IPv6 = network.OnLAN(c.Number)
-	s.Stopped.Store(true)
+	s := newServer(c)
+	s.lan, s.Link, s.Container = n, s.Name, fmt.Sprintf("devctl-rehearsal-%d-%s", os.Getpid(), s.Name)
 	_, err = program.Output("docker", slices.Concat([]string{"create"}, s.flags(n), []string{
 		"--volume=" + disk + ":/disk", "--device=/dev/net/tun",
 		"--device=/dev/loop-control", fmt.Sprintf("--device-cgroup-rule=b %d:* rwm", loopMajor),
@@ -79,6 +103,10 @@ func (s *Server) PowerOn() error {
 	if !s.Stopped.Load() {
 		return nil
 	}
+	if s.guest != nil {
+		s.Stopped.Store(false)
+		return s.guest.Start()
+	}
 	s.on.Wait()
 	if err := s.start(); err != nil {
 		return err
@@ -91,7 +119,26 @@ func (s *Server) PowerOn() error {
 // Kill is a loss of power.
 func (s *Server) Kill() error {
 	s.Stopped.Store(true) // first, or it would look like a reboot
+	if s.guest != nil {
+		return s.guest.Kill()
+	}
 	return s.Machine.Kill()
+}
+
+// Sh runs a script as root, and returns what it prints.
+func (s *Server) Sh(script string) (string, error) {
+	if s.guest != nil {
+		return s.guest.Sh(script)
+	}
+	return s.Machine.Sh(script)
+}
+
+// Log returns the end of the server's journal, or its console.
+func (s *Server) Log() string {
+	if s.guest != nil {
+		return s.guest.Log()
+	}
+	return s.Machine.Log()
 }
 
 func (s *Server) start() error {

@@ -1,7 +1,8 @@
-// Package qemu boots a cloud machine with its own kernel and cgroup v2. It emulates the processor, so it needs no KVM and is slow.
+// Package qemu boots a cloud machine or a server with its own kernel and cgroup v2. It emulates the processor, so it needs no KVM
+// and is slow.
 //
-// The machine has QEMU's restricted user network: only the TCP ports that a test lists lead in or out. They bypass the machine's part
-// of the cloud's firewall.
+// A cloud machine has QEMU's restricted user network: only the TCP ports that a test lists lead in or out. They bypass the machine's
+// part of the cloud's firewall.
 package qemu
 
 import (
@@ -34,8 +35,16 @@ type Machine struct {
 // New unpacks the files of a machine. Its journal is shown if the test fails.
 func New(t *testing.T) *Machine {
 	t.Helper()
+	return unpack(t, containerfile, machine.Image, image)
+}
+
+// unpack builds an image on a base, and copies its files into a new machine.
+func unpack(t *testing.T, containerfile, base, image string) *Machine {
+	t.Helper()
 	m := &Machine{t: t, dir: t.TempDir()}
-	if _, err := program.Feed(containerfile, "docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+machine.Image, "--tag="+image, "-"); err != nil {
+	_, err := program.Feed(containerfile,
+		"docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+base, "--tag="+image, "-")
+	if err != nil {
 		t.Fatal(err)
 	}
 	container := program.Must(t, "docker", "create", "--network=none", image)
