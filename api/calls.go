@@ -18,8 +18,9 @@ import (
 // wait for that, follow Events after the Seq of the response, or poll Status until it is settled.
 func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse, error) {
 	var out DeployResponse
+	query := url.Values{"base": {req.Base}, "project": {req.Project}}
 	err := offer(req, func(req DeployRequest) error {
-		return c.call(ctx, http.MethodPut, PathDeployment+"?base="+url.QueryEscape(req.Base), req, &out)
+		return c.call(ctx, http.MethodPut, PathDeployment+"?"+query.Encode(), req, &out)
 	})
 	return out, wrap("deploy", err)
 }

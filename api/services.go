@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strconv"
 	"time"
 )
@@ -272,6 +273,7 @@ type ServicesRequest struct {
 	Services []Service         `json:"services"` // sorted by name
 	Secrets  map[string]string `json:"secrets"`  // new values that the services need
 	Base     string            `json:"base"`     // as in a DeployRequest, but always needed
+	Project  string            `json:"-"`        // as in a DeployRequest
 }
 
 // HashRequest is the body of POST /v1/hash.
@@ -308,10 +310,11 @@ func (c *Client) Services(ctx context.Context) (Assigned, error) {
 // DeployServices is Deploy for the services from Compose files only.
 func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (DeployResponse, error) {
 	var out DeployResponse
-	err := c.call(ctx, http.MethodPut, PathServices, req, &out)
+	path := PathServices + "?project=" + url.QueryEscape(req.Project)
+	err := c.call(ctx, http.MethodPut, path, req, &out)
 	if RefusedField(err) == originField {
 		req.Services = WithoutOrigins(req.Services)
-		err = c.call(ctx, http.MethodPut, PathServices, req, &out)
+		err = c.call(ctx, http.MethodPut, path, req, &out)
 	}
 	return out, wrap("deploy", err)
 }

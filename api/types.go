@@ -440,6 +440,8 @@ type Assigned struct {
 	Worked []Service `json:"worked,omitempty"`
 	// Kept are the images that a rollback may need.
 	Kept []string `json:"kept,omitempty"`
+	// Project is the name of the project that has deployed last. It is empty if no client has told it.
+	Project string `json:"project,omitempty"`
 	// Contents is only set between Pack and Unpack.
 	Contents Contents `json:"contents,omitempty"`
 }
@@ -461,6 +463,8 @@ type DeployRequest struct {
 	// Base is the revision of the deployment that the sender has seen. If there is another one by now, the controllers refuse the
 	// request. Empty means that they do not check this. It is in the URL, where older controllers ignore it.
 	Base string `json:"-"`
+	// Project is the name of the sender's project. Empty keeps the stack's. It is in the URL too.
+	Project string `json:"-"`
 }
 
 // EtcdMaxChanges is how many keys a stack's etcd changes in one transaction. etcd's own default is 128.

@@ -53,6 +53,7 @@ func (h API) Assigned(ctx context.Context) (api.Assigned, error) {
 		Deployed: s.Deployed, Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
 		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes,
 		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(), Succeeded: s.Runs.Succeeded,
+		Project: s.Project,
 	}
 	target := kind.Complete(api.Deployment{}, s.Values)
 	if s.Deployment != nil {

@@ -90,6 +90,15 @@ func checkBase(s state.State, base string) error {
 	return nil
 }
 
+// checkProjectName refuses a name that is longer than Pulumi allows.
+func checkProjectName(name string) error {
+	const longest = 100
+	if len(name) > longest {
+		return server.Refusals(http.StatusBadRequest)("the project's name has more than %d characters", longest)
+	}
+	return nil
+}
+
 // checkRecovery lets only a new stack wait for the data of a backup, and gives it no services until that data is back.
 func checkRecovery(req api.DeployRequest, now *api.Deployment) error {
 	switch wanted := req.Deployment.Backups.Recovering; {

@@ -65,7 +65,7 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 	if h.HasFleet {
 		fleet.ForgetToken(req.Secrets)
 	}
-	req.Base = r.URL.Query().Get("base")
+	req.Base, req.Project = r.URL.Query().Get("base"), r.URL.Query().Get("project")
 	return h.deploy(w, r, s, req)
 }
 
@@ -79,6 +79,9 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	skipped state.Tasks) error {
 	if err := checkSize(s.Deployment, req.Deployment); err != nil {
 		return &api.Error{Status: http.StatusBadRequest, Message: err.Error()}
+	}
+	if err := checkProjectName(req.Project); err != nil {
+		return err
 	}
 	if err := checkRecovery(req, s.Deployment); err != nil {
 		return err
@@ -129,6 +132,9 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	}
 	if revision != s.Deployed && !maps.Equal(skipped, s.Skipped) {
 		want[discovery.SkippedKey] = state.Encode(skipped)
+	}
+	if req.Project != "" { // an older devctl names none
+		want[discovery.ProjectKey] = state.Encode(req.Project)
 	}
 	changed, err := h.save(r.Context(), want, keep, req.Base)
 	if errors.Is(err, errOvertaken) {

@@ -39,7 +39,8 @@ func (h API) putServices(w http.ResponseWriter, r *http.Request, req api.Service
 	}
 	d := *s.Deployment // save checks that it is still the latest one
 	d.Services = req.Services
-	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Secrets: secrets, Base: req.Base})
+	project := r.URL.Query().Get("project")
+	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Secrets: secrets, Base: req.Base, Project: project})
 }
 
 // admit refuses what only an admin may deploy. It gives the services the URLs of their images, and returns all secrets.

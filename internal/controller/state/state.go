@@ -27,6 +27,7 @@ type State struct {
 	Deployment  *api.Deployment // nil before the first deployment
 	Deployed    string          // revision of the deployment
 	Stored      int64           // etcd's revision of the deployment
+	Project     string          // that has deployed last, or ""
 	Worked      *Worked         // nil if unknown
 	Runs        Runs
 	Skipped     Tasks // by a rollback; they count as finished
