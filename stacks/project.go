@@ -56,6 +56,9 @@ func FindProject(dir string) (*Project, error) {
 	}
 }
 
+// IsProject reports whether dir itself has a Pulumi.yaml.
+func IsProject(dir string) bool { return isFile(filepath.Join(dir, projectFile)) }
+
 func openProject(root string, data []byte) (*Project, error) {
 	p, stackDir, err := parseProject(filepath.Join(root, projectFile), data)
 	if err != nil {

@@ -36,6 +36,14 @@ func TestFlagsAroundACommand(t *testing.T) {
 		{"exec web ln -s prod current", "local", "app-web-1 ln -s prod current"},
 		{"exec web -- du -s prod", "local", "app-web-1 du -s prod"},
 		{"exec -- web du -s prod", "local", "app-web-1 du -s prod"},
+		{"run web -s reload", "local", "web:1 -s reload"},
+		{"-s prod run web -s reload", "prod", "web:1 -s reload"},
+		{"run web -s prod -s reload", "prod", "web:1 -s reload"},
+		{"run web -C config/puma.rb", "local", "web:1 -C config/puma.rb"},
+		{"run web -C / ls", "local", "web:1 -C / ls"},
+		{"run web --access public", "local", "web:1 --access public"},
+		{"-s prod run web -s prod migrate", "prod", "web:1 migrate"},
+		{"-s local run web -- -s prod migrate", "local", "web:1 -s prod migrate"},
 		{"-s prod exec web du -s local", "prod", "app-web-1 du -s local"},
 	} {
 		w, nodes := withProd(t)
@@ -71,6 +79,10 @@ func TestUnclearStackRunsNothing(t *testing.T) {
 		"redis connect cache DEL key -s prod":         unclear,
 		"redis send DEL key -s prod":                  unclear,
 		"redis DEL -s prod key":                       unclear,
+		"-s local run web -s prod migrate":            `"-s prod" contradicts "local"`,
+		"run -s local web --stack=prod -- migrate":    `"--stack=prod" contradicts "local"`,
+		"-s local run web --access prod.json -- ls":   `"--access prod.json" contradicts "local"`,
+		"-C . run web -C / -- ls":                     `"-C /" contradicts "."`,
 		"exec web -s prdo -- ls":                      "prdo",
 		"exec web -s prod":                            "command is missing",
 		"exec web --stack= ls":                        "--stack is empty",
@@ -81,4 +93,21 @@ func TestUnclearStackRunsNothing(t *testing.T) {
 			t.Errorf("%s ran %q", line, nodes.Calls)
 		}
 	}
+}
+
+func TestProjectAfterAName(t *testing.T) {
+	t.Parallel()
+	other, _ := withProd(t)
+	w, nodes := withProd(t)
+	w.Dir = t.TempDir() // it has no stack prod
+	w.Run("run", "web", "-s", "prod", "-C", other.Dir, "true").Want(t, 0)
+	if ran := strings.Join(nodes.Calls, "\n"); !strings.HasPrefix(ran, "prod/") || !strings.HasSuffix(ran, "web:1 true") {
+		t.Errorf("it ran %q", ran)
+	}
+}
+
+func TestMistypedStackIsNamed(t *testing.T) {
+	t.Parallel()
+	w, _ := withProd(t)
+	w.Run("run", "web", "-s", "prdo").Want(t, 0, `no stack "prdo", so the command gets "-s prdo" and runs on stack local`)
 }
