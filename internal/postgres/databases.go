@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"devctl/api"
 )
@@ -25,19 +24,8 @@ func PrivateSQL(database, except string) string {
 		identifier(database), identifier(except))
 }
 
-// ofEnvironment reports whether a user belongs to an environment.
-func (a Admin) ofEnvironment(user string) bool {
-	return slices.ContainsFunc(a.Environments, func(e api.Environment) bool { return e.Owns(user) })
-}
-
-// creatorSQL returns the statement that decides whether a user may create more databases, as frameworks do. That of an
-// environment may not, because it could take a name that the stack needs later.
-func (a Admin) creatorSQL(user string) string {
-	if a.ofEnvironment(user) {
-		return "ALTER ROLE " + identifier(user) + " NOCREATEDB;"
-	}
-	return "ALTER ROLE " + identifier(user) + " CREATEDB;"
-}
+// creatorSQL returns the statement that lets a user create more databases, as frameworks do.
+func creatorSQL(user string) string { return "ALTER ROLE " + identifier(user) + " CREATEDB;" }
 
 // newestCollation finds a locale that the images of earlier releases lack.
 const newestCollation = "SELECT 1 FROM pg_collation WHERE collname = 'de_DE'"
@@ -53,6 +41,9 @@ func (a Admin) CreateDatabase(ctx context.Context, primary, name string) error {
 		return err
 	}
 	defer s.Close(ctx)
+	if err := s.reclaimNames(ctx); err != nil {
+		return err
+	}
 	found, err := s.query(ctx, fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = %s),
 		(SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %[1]s)`, literal(name)))
 	if err != nil {
@@ -77,7 +68,7 @@ func (a Admin) CreateDatabase(ctx context.Context, primary, name string) error {
 			return err
 		}
 	}
-	return s.exec(ctx, PrivateSQL(name, name)+a.creatorSQL(name)+a.LoginSQL(name))
+	return s.exec(ctx, PrivateSQL(name, name)+creatorSQL(name)+a.LoginSQL(name))
 }
 
 // DropDatabase deletes the user of a database with all its databases. It disconnects their clients.
@@ -113,10 +104,11 @@ func (a Admin) DropDatabase(ctx context.Context, primary, name string) error {
 // CompleteDatabases does what CreateDatabase would have done to the databases that users or devctl 0.2 have created.
 // collated remembers which have all locales. It returns the wanted databases whose names are taken.
 func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool) (taken []string, err error) {
+	errs := []error{s.reclaimNames(ctx), s.letEnvironmentsCreate(ctx)}
 	all, err := s.query(ctx, `SELECT datname, pg_get_userbyid(datdba), oid, has_database_privilege('public', oid, 'connect'),
 		datname IN (SELECT rolname FROM pg_roles)
 		FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1`)
-	errs := []error{err, s.restrictEnvironments(ctx)}
+	errs = append(errs, err)
 	for _, row := range all {
 		name, owner, id, public, hasUser := row[0], row[1], row[2], row[3] == "t", row[4] == "t"
 		wanted := s.Server.Database(name) != (api.PostgresDatabase{})
@@ -126,7 +118,7 @@ func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool
 		switch {
 		case !public || name == "postgres":
 		case hasUser && wanted:
-			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, name)+s.creatorSQL(name)))
+			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, name)+creatorSQL(name)))
 		case hasUser: // devctl 0.2 let this user in
 			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, name)))
 		default:
@@ -138,17 +130,6 @@ func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool
 		}
 	}
 	return taken, errors.Join(errs...)
-}
-
-// restrictEnvironments takes the right to create databases from the environments that devctl 0.3 has created.
-func (s Session) restrictEnvironments(ctx context.Context) error {
-	creators, err := s.query(ctx, "SELECT rolname FROM pg_roles WHERE rolcreatedb")
-	for _, row := range creators {
-		if user := row[0]; s.ofEnvironment(user) {
-			err = errors.Join(err, s.exec(ctx, commitAlone+s.creatorSQL(user)))
-		}
-	}
-	return err
 }
 
 // addCollations reports false while the copy still runs an image without the locales.
