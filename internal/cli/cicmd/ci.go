@@ -38,8 +38,9 @@ type initOptions struct {
 
 // initResult is what `ci init` has written, and what is left to the user.
 type initResult struct {
-	Files []string `json:"files"`
-	Steps []string `json:"steps"`
+	Files []string          `json:"files"`
+	Saved []workflows.Saved `json:"saved,omitempty"`
+	Steps []string          `json:"steps"`
 }
 
 func newInitCommand(d *session.Session) *cobra.Command {
@@ -57,7 +58,10 @@ func newInitCommand(d *session.Session) *cobra.Command {
 If GitHub's program gh is signed in, it also offers to create the environments and to let jobs open pull requests.
 
 Jobs install the version of devctl that Pulumi.yaml pins. devctl has no public download, so name its source with
---git, or an archive from "make dist" with --archive and --sha256.`,
+--git, or an archive from "make dist" with --archive and --sha256.
+
+If the files exist, flags that you leave out keep their earlier values. --force saves each file that may have your edits
+as FILE.orig, so that you can repeat them.`,
 		Example: `  devctl ci init github --git https://git.example.com/tools/devctl.git
   devctl ci init gitlab --staging test --production live`,
 		Args:              session.Exactly("SYSTEM"),
@@ -78,7 +82,7 @@ Jobs install the version of devctl that Pulumi.yaml pins. devctl has no public d
 	flags.StringVar(&source.Ref, "ref", "", "the `TAG` or commit to build, if not the tag of the pinned version")
 	flags.StringVar(&source.Archive, "archive", "", "install devctl from the archive at this `URL`")
 	flags.StringVar(&source.SHA256, "sha256", "", "the `CHECKSUM` of the archive")
-	flags.BoolVar(&opts.force, "force", false, "replace files that you have changed")
+	flags.BoolVar(&opts.force, "force", false, "replace existing files, and save your edits in FILE.orig")
 	session.AddFormat(cmd, &opts.format)
 	return cmd
 }
@@ -95,6 +99,7 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	if err != nil {
 		return err
 	}
+	keepEarlier(cmd, d, &opts, repository.Earlier(opts.config.System))
 	c := opts.config
 	c.Project, c.Branch = repository.Project, cmp.Or(c.Branch, repository.Branch)
 	c.Source.Go, _, _ = strings.Cut(runtime.Version(), " ") // another version would build another devctl
@@ -107,7 +112,8 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	if err := c.Check(); err != nil {
 		return session.Usagef(cmd, "%w", err)
 	}
-	files, err := repository.Write(c, opts.force)
+	files, saved, err := repository.Write(c, opts.force)
+	warnOfEdits(d, saved)
 	if err != nil {
 		return err
 	}
@@ -124,7 +130,7 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	if cmd.Context().Err() != nil {
 		return &session.CancelledError{What: "the files are written; run the command again for the other steps"}
 	}
-	result := initResult{Files: files, Steps: repository.Steps(cmd.Context(), c, done)}
+	result := initResult{Files: files, Saved: saved, Steps: repository.Steps(cmd.Context(), c, done)}
 	lines := []string{"Wrote:", "  " + strings.Join(result.Files, "\n  "), "", "Before you commit them:"}
 	for i, step := range result.Steps {
 		number := fmt.Sprintf("%d. ", i+1)

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/lists"
 	"devctl/stacks"
 )
 
@@ -54,24 +55,40 @@ func FindRepository(ctx context.Context, dir string) (Repository, error) {
 var gitLabPipeline = File{".gitlab-ci.yml", "include:\n  - local: " + gitLabJobs + "\n"}
 
 // Write writes the files of a configuration, and returns their paths. Without force, it writes none if one exists with
-// another content.
-func (r Repository) Write(c Config, force bool) (paths []string, _ error) {
+// another content. With force, it first saves those that may have the user's edits.
+func (r Repository) Write(c Config, force bool) (paths []string, saved []Saved, _ error) {
 	files := c.Files()
-	if changed := r.changed(files); len(changed) > 0 && !force {
-		return nil, fmt.Errorf("these files exist with another content, nothing was written; --force replaces them:\n  %s",
-			strings.Join(changed, "\n  "))
+	changed, err := r.findOutdated(files)
+	if err != nil {
+		return nil, nil, err
 	}
+	if len(changed) > 0 && !force {
+		return nil, nil, fmt.Errorf("these files exist with another content, nothing was written; "+
+			"--force replaces them, and saves those with edits as FILE.orig:\n  %s",
+			strings.Join(lists.Map(changed, outdated.String), "\n  "))
+	}
+	for _, old := range changed {
+		if old.pristine {
+			continue
+		}
+		one, err := r.save(old)
+		if err != nil {
+			return nil, nil, fmt.Errorf("save a copy of %s, nothing was replaced: %w", old.path, err)
+		}
+		saved = append(saved, one)
+	}
+	files = lists.Map(files, func(f File) File { return File{f.Path, stamped(f.Text)} })
 	for _, f := range append(files, r.missingUserFiles(c)...) {
 		target := filepath.Join(r.Top, f.Path)
 		if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
-			return nil, err
+			return nil, saved, err
 		}
 		if err := atomicfile.Write(target, []byte(f.Text), 0o644); err != nil {
-			return nil, err
+			return nil, saved, err
 		}
 		paths = append(paths, f.Path)
 	}
-	return paths, nil
+	return paths, saved, nil
 }
 
 // missingUserFiles returns the first versions of the files that belong to the user, unless they exist.
@@ -108,14 +125,4 @@ func (r Repository) envFiles(c Config) (paths []string) {
 		}
 	}
 	return slices.Compact(paths)
-}
-
-func (r Repository) changed(files []File) (paths []string) {
-	for _, f := range files {
-		old, err := os.ReadFile(filepath.Join(r.Top, f.Path))
-		if !errors.Is(err, fs.ErrNotExist) && string(old) != f.Text {
-			paths = append(paths, f.Path)
-		}
-	}
-	return paths
 }

@@ -29,7 +29,7 @@ func TestFilesAreValid(t *testing.T) {
 		provider, backend := c[0], c[1]
 		r := Repository{Top: t.TempDir()}
 		program.Must(t, "git", "init", r.Top)
-		if _, err := r.Write(config(GitHub, provider, backend), false); err != nil {
+		if _, _, err := r.Write(config(GitHub, provider, backend), false); err != nil {
 			t.Fatal(err)
 		}
 		lint(t, r.Top)
