@@ -64,6 +64,7 @@ func TestOperatorDeploys(t *testing.T) {
 		Name: "web", Image: "localhost/devctl-services/web:0123456789ab", Instances: 1, Environment: map[string]string{"TOKEN": "${secret:app-web-TOKEN-1}"},
 	}
 	req := api.ServicesRequest{Services: []api.Service{web}, Secrets: map[string]string{"app-web-TOKEN-1": "geheim"}, Base: first}
+	req.Project = "shop & co"
 	second, err := operator.DeployServices(t.Context(), req)
 	if err != nil {
 		t.Fatal(err)
@@ -80,6 +81,9 @@ func TestOperatorDeploys(t *testing.T) {
 	third, err := deploy(second.Revision)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if seen, err := operator.Services(t.Context()); err != nil || seen.Project != req.Project {
+		t.Errorf("after a request without a project, the stack has %q: %v", seen.Project, err)
 	}
 	req.Base, req.Services = second.Revision, nil
 	if _, err := operator.DeployServices(t.Context(), req); !controllertest.Refused(err, http.StatusConflict, "there is another deployment") {

@@ -4,6 +4,8 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -140,20 +142,6 @@ func TestEnvironments(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	s.step(t, "its user cannot create databases", func(t *testing.T, s *stack) {
-		superuser := func(sql string) string {
-			return strings.TrimSpace(s.must(t, "postgres", "connect", "--superuser", "shop", "-Atc", sql).stdout)
-		}
-		user := superuser("SELECT rolname FROM pg_roles WHERE rolname LIKE 'pr1-%'")
-		s.refusesWith(t, "permission denied", "postgres", "connect", "shop/"+user, "-c", "CREATE DATABASE reports")
-		superuser(`ALTER ROLE "` + user + `" CREATEDB`) // as devctl 0.3 has left it
-		poll.Until(t, "only the stack's user can", func() error {
-			if got := superuser("SELECT rolname FROM pg_roles WHERE rolcreatedb AND NOT rolsuper"); got != "shop" {
-				return fmt.Errorf("these can: %q", got)
-			}
-			return nil
-		})
-	})
 	s.step(t, "a failed migration is reported", func(t *testing.T, s *stack) {
 		checkOut(t, "none", "DROP TABLE coupons")
 		if r := s.run(t, "deploy", "--as", "pr12"); r.code != 1 || !strings.Contains(r.stderr, `"coupons" does not exist`) {
@@ -229,5 +217,67 @@ func TestEnvironments(t *testing.T) {
 			t.Errorf("the seed has run on the stack itself:\n%s", got)
 		}
 	})
+	s.step(t, "it creates databases, and takes none from the stack", createsDatabases)
+	s.step(t, "another project is refused", refusesOtherProject)
 	s.step(t, "a line gives a service its Redis", redisLine)
+}
+
+func createsDatabases(t *testing.T, s *stack) {
+	psql := func(args ...string) string {
+		return strings.TrimSpace(s.must(t, append([]string{"postgres", "connect"}, args...)...).stdout)
+	}
+	superuser := func(sql string) string { return psql("--superuser", "shop", "-Atc", sql) }
+	shop := fmt.Sprintf(reviewedShop, "green")
+	s.write(t, "stacks/team.yaml", shop)
+	s.must(t, "deploy", "--as", "pr4")
+	user := superuser("SELECT rolname FROM pg_roles WHERE rolname LIKE 'pr4-%'")
+	own := "shop/" + user
+
+	// `rails db:create` sends this, and accepts no other error.
+	s.refusesWith(t, "already exists", "postgres", "connect", own, "-c", `CREATE DATABASE "`+user+`" ENCODING = 'unicode'`)
+	superuser(`ALTER ROLE "` + user + `" NOCREATEDB`) // as devctl 0.4 has left it
+	poll.Until(t, "the user has its right again", func() error {
+		if got := superuser("SELECT rolcreatedb FROM pg_roles WHERE rolname = '" + user + "'"); got != "t" {
+			return fmt.Errorf("rolcreatedb is %q", got)
+		}
+		return nil
+	})
+	psql(own, "-c", `CREATE DATABASE "`+user+`_cache"`, "-c", "CREATE DATABASE reports")
+	s.refusesWith(t, "permission denied", "postgres", "connect", own, "-c", `\connect shop`)
+	s.refusesWith(t, "permission denied", "postgres", "connect", own, "-c", "CREATE DATABASE stolen TEMPLATE shop")
+
+	s.write(t, "stacks/team.yaml", shop+"  reports: {build: web, expose: [8080], x-devctl: {postgres: shop/reports}}\n")
+	s.must(t, "deploy")
+	const owners = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname ~ 'reports|pr4' ORDER BY 1"
+	if got, want := superuser(owners), strings.Repeat(user+"\n", 3)+"reports"; got != want {
+		t.Errorf("the databases belong to\n%s\nwant\n%s", got, want)
+	}
+	s.refusesWith(t, "permission denied", "postgres", "connect", own, "-c", `\connect reports`)
+	s.must(t, "env", "delete", "pr4", "--yes")
+	s.hasEnvironments(t)
+	if got := superuser(owners); got != "reports" {
+		t.Errorf("without the environment, the databases belong to\n%s", got)
+	}
+}
+
+func refusesOtherProject(t *testing.T, s *stack) {
+	file := filepath.Join(t.TempDir(), "ci.json")
+	s.must(t, "access", "grant", "ci", "--role", "operator", "--file", file)
+	wiki := *s
+	wiki.dir, wiki.home = t.TempDir(), t.TempDir()
+	if err := os.CopyFS(filepath.Join(wiki.dir, "stacks"), os.DirFS(filepath.Join(s.dir, "stacks"))); err != nil {
+		t.Fatal(err)
+	}
+	wiki.write(t, "Pulumi.yaml", "name: wiki\nstackConfigDir: stacks\n")
+	wiki.write(t, "stacks/team.yaml", "services: {wiki: {build: web, expose: [8080]}}")
+	wiki.refusesWith(t, `names the project "wiki"`, "--access", file, "deploy")
+	s.shows(t, "https://shop.test", "green")
+
+	if said := wiki.must(t, "--access", file, "deploy", "--take-over").stderr; !strings.Contains(said, "Removing service web") {
+		t.Errorf("it does not name the removed service:\n%s", said)
+	}
+	s.write(t, "stacks/team.yaml", fmt.Sprintf(reviewedShop, "green"))
+	s.refusesWith(t, `runs wiki of the project "wiki"`, "up", "--yes")
+	s.must(t, "deploy", "--take-over")
+	s.shows(t, "https://shop.test/store/note", "of staging")
 }

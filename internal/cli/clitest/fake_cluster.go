@@ -41,6 +41,7 @@ type fakeCluster struct {
 	Asked        int
 	OnStatus     func(asked int)
 	Assigned     []api.Assignment
+	Project      string // that has deployed last
 	Desired      *api.Deployment
 	Volumes      map[string]string
 	Deaf         error // error of Assignments
@@ -198,7 +199,10 @@ func (c *fakeCluster) Volume(_ context.Context, req api.VolumeRequest) error {
 func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
-	return api.Assigned{Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Volumes: c.Volumes, Servers: c.Requested, Live: c.Live}, c.Deaf
+	return api.Assigned{
+		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Volumes: c.Volumes, Servers: c.Requested,
+		Live: c.Live, Project: c.Project,
+	}, c.Deaf
 }
 
 func (c *fakeCluster) UnknownField(context.Context, api.Deployment) string {
@@ -210,7 +214,7 @@ func (c *fakeCluster) UnknownField(context.Context, api.Deployment) string {
 func (c *fakeCluster) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
-	c.Deploys = append(c.Deploys, req)
+	c.Deploys, c.Project = append(c.Deploys, req), req.Project
 	if c.OnDeploy != nil {
 		c.OnDeploy()
 	}
@@ -298,7 +302,7 @@ func (c *fakeCluster) Services(ctx context.Context) (api.Assigned, error) {
 }
 
 func (c *fakeCluster) DeployServices(_ context.Context, req api.ServicesRequest) (api.DeployResponse, error) {
-	c.Own = append(c.Own, req)
+	c.Own, c.Project = append(c.Own, req), req.Project
 	return api.DeployResponse{Revision: "rev1", Changed: c.Changed, Seq: 7}, c.Refuse
 }
 

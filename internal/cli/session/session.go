@@ -55,6 +55,8 @@ type Session struct {
 	Network reach.Network
 	// ForgetLost lets destroy skip servers that do not answer.
 	ForgetLost bool
+	// TakeOver lets a deployment replace the services of another project.
+	TakeOver bool
 	// PublishLater is set by commands that call PublishAll at their end, so that the gateway restarts only once.
 	PublishLater bool
 }
@@ -148,7 +150,7 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 func (d *Session) Services() deploy.Services {
 	return deploy.Services{
 		Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record,
-		Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only,
+		Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only, ProjectName: d.projectName(), TakeOver: d.TakeOver,
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)
 		},
@@ -161,6 +163,14 @@ func (d *Session) projectFolder() (folder string) {
 		folder, _ = projectKey(project)
 	}
 	return folder
+}
+
+// projectName returns the name in Pulumi.yaml. It is empty after an error, which the code that needs a spec reports.
+func (d *Session) projectName() string {
+	if project, err := stacks.FindProject(d.Global.Dir); err == nil {
+		return project.Name
+	}
+	return ""
 }
 
 // WarnOfOtherProject warns if two folders use one state. That is right for two checkouts, and wrong for two projects.

@@ -36,6 +36,9 @@ func NewDeployCommand(d *session.Session) *cobra.Command {
 		Long: `Tells the controllers what to run on the nodes, and waits until everything is ready. It does not change machines.
 "devctl up" does the same after it has updated the machines.
 
+It removes the services that the Compose files no longer have, and keeps their data. It refuses a stack that runs the
+services of another project, which has another name in its Pulumi.yaml.
+
 With names, it only deploys these services, and those that they depend on and the stack lacks.
 
 A tag such as postgres:17 stays at the image that the stack has, also in a Dockerfile. With --pull, all tags get the
@@ -82,12 +85,17 @@ With --access and the role operator, it only deploys your own services. It needs
 	addVerbose(d, cmd)
 	opts.as.addTo(cmd)
 	addPull(d, cmd)
+	addTakeOver(d, cmd)
 	addPreviewFormat(cmd, &opts.format)
 	return cmd
 }
 
 func addVerbose(d *session.Session, cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&d.Verbose, "verbose", "v", false, "also show the units and files of services, and each event")
+}
+
+func addTakeOver(d *session.Session, cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&d.TakeOver, "take-over", false, "replace the services that another project has deployed")
 }
 
 // addPull adds the flags that choose the images of services.

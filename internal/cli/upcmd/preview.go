@@ -85,6 +85,7 @@ no other permission.`,
 	cmd.Flags().StringVar(&opts.savePlan, "save-plan", "", "write the plan to `FILE`, for up --plan")
 	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the units and files of changed services")
 	addPull(d, cmd)
+	addTakeOver(d, cmd)
 	addAllowReplace(d, cmd, &opts.allowReplace)
 	return cmd
 }
@@ -241,6 +242,9 @@ func savePlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 		up := "up --plan " + session.Quoted(opts.savePlan)
 		if d.From != nil {
 			up += " --images-from " + d.From.Stack
+		}
+		if d.TakeOver {
+			up += " --take-over"
 		}
 		d.Say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, d.Command(up))
 	}

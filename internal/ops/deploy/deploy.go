@@ -49,7 +49,13 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 			return last, false, err
 		}
 		req.Base = now.Deployed
+	} else {
+		now, _ = ops.Ask(ctx, d.Stack.API.Assignments) // new controllers may still start, and Send waits for them
 	}
+	if err := d.Services.checkProject(d.Spec.Stack, now); err != nil {
+		return last, false, err
+	}
+	req.Project = d.Services.ProjectName
 	if len(d.Spec.Services) > 0 {
 		store, err := d.Services.Images(d.Spec.Provider)
 		if err != nil {
@@ -89,6 +95,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 			return last, false, err
 		}
 	}
+	d.sayRemoved(now, req.Deployment.Services)
 	last, changed, err = d.Send(ctx, req)
 	if err != nil {
 		return last, changed, err

@@ -27,6 +27,9 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	if err != nil {
 		return last, false, err
 	}
+	if err := d.Services.checkProject(d.Spec.Stack, now); err != nil {
+		return last, false, err
+	}
 	d.Services.Buckets = bundle.Through(d.Stack.API, d.Services.Buckets)
 	vault := remoteVault(ctx, d.Stack)
 	store, err := d.Services.Images(d.Spec.Provider)
@@ -48,7 +51,9 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return last, false, err
 	}
 	d.warnOfNewHosts(services, api.Hosts(now.Deployment.Services)) // without a deployment, there was a refusal
+	d.sayRemoved(now, services)
 	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: now.Deployed}
+	req.Project = d.Services.ProjectName
 	return d.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.DeployServices(ctx, req) })
 }
 
@@ -84,6 +89,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
 	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return op.Assignment.Shard > 0 })
 	r.Obstacles = append(r.Obstacles, refusals(now, services)...)
+	r.Incompatible = own.checkProject(spec.Stack, now)
 	return r
 }
 

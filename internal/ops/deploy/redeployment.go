@@ -29,7 +29,8 @@ type Redeployment struct {
 	Running *api.Assigned
 	// Unknown is a clause that says why Before is unknown: "no controller answers". Nothing is compared then.
 	Unknown string
-	// Incompatible is set if the version of the controllers is the reason, or if they do not know a setting.
+	// Incompatible is set if the version of the controllers is the reason, if they do not know a setting, or if they run
+	// another project.
 	Incompatible error
 	// Unknowns are details that the comparison cannot know, one sentence each.
 	Unknowns []string
@@ -130,6 +131,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 	}
 	r = compare(want, now)
 	r.Running = &now
+	r.Incompatible = cmp.Or(own.checkProject(spec.Stack, now), r.Incompatible)
 	if !clouds.Driver(spec.Provider).Rolls { // there, up replaces outdated nodes
 		if st, err := ops.Ask(ctx, stack.API.Status); err == nil {
 			ops.MarkOutdated(&st, out.Configs)

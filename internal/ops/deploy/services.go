@@ -33,6 +33,10 @@ type Services struct {
 	Bundles func() (folder string, err error)                  // for images on their way to a bucket
 	// Project returns the absolute folder of the project, or "" for the built-in one.
 	Project func() string
+	// ProjectName is the name in Pulumi.yaml, which is the same in every checkout.
+	ProjectName string
+	// TakeOver allows replacing the services of another project.
+	TakeOver bool
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
