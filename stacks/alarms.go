@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/promql/parser"
+	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/watch/alarms"
 )
@@ -37,6 +40,45 @@ func alarmSecrets() []Secret {
 // AlarmSecrets returns the names of the secrets that the stack's receivers need.
 func (s *Spec) AlarmSecrets() []string {
 	return alarms.SecretsOf(api.Deployment{Settings: s.kindSettings()})
+}
+
+// The receivers that need nothing but a URL, by their keys in devctl:alarms.
+const (
+	ReceiverChat    = "chat"
+	ReceiverWebhook = "webhook"
+	ReceiverPing    = "ping"
+)
+
+// URLReceivers returns the receivers that Answers can name.
+func URLReceivers() []string { return []string{ReceiverChat, ReceiverWebhook, ReceiverPing} }
+
+// PingSecret returns the secret with the URL of ReceiverPing.
+func PingSecret() Secret {
+	ping, _ := lists.Find(alarmSecrets(), func(s Secret) bool { return s.Key == alarms.SecretPing })
+	return ping
+}
+
+// HasReceiver reports whether the spec has this key in devctl:alarms.
+func (s *Spec) HasReceiver(name string) bool { return s.source.has(alarms.Setting + "." + name) }
+
+// SendsAlarms reports whether a receiver gets the messages of alarms. A ping has none.
+func (s *Spec) SendsAlarms() bool {
+	return slices.ContainsFunc([]string{"mail", ReceiverChat, ReceiverWebhook}, s.HasReceiver)
+}
+
+// setReceivers writes Answers.Alarms to a spec, and turns on the monitoring that they need.
+func setReceivers(config *yaml.Node, names []string) error {
+	for _, name := range names {
+		if !slices.Contains(URLReceivers(), name) {
+			return fmt.Errorf("unknown receiver of alarms %.80q: use %s", name, strings.Join(URLReceivers(), ", "))
+		}
+		for _, n := range []*yaml.Node{entry(config, api.SettingMonitoring), entry(config, alarms.Setting, name)} {
+			if n.Kind != yaml.MappingNode { // a copied spec keeps its settings
+				*n = yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
+			}
+		}
+	}
+	return nil
 }
 
 func (l *loader) validateAlarms() {

@@ -31,8 +31,9 @@ type Answers struct {
 	HostedZone     string
 	SSHKeys        []string
 	AdminCIDRs     []string
-	Backups        string // a bucket; for servers, its URL
-	State          string // a bucket, or the URL of a backend
+	Backups        string   // a bucket; for servers, its URL
+	State          string   // a bucket, or the URL of a backend
+	Alarms         []string // some of URLReceivers
 }
 
 // Request describes a new stack.
@@ -187,9 +188,6 @@ func (a Answers) apply(config *yaml.Node, model *Spec) error {
 	if !model.Facts().Rented && a.Region+a.HostedZone != "" {
 		return errors.New("a " + model.Provider + " stack has no region and no hosted zone")
 	}
-	if a.State != "" && a.State == a.Backups {
-		return errors.New("the state needs another bucket than the backups, because a rule deletes old files there")
-	}
 	region, _ := model.Bucket()
 	if a.Region != "" && a.Region != region {
 		region = a.Region
@@ -208,8 +206,11 @@ func (a Answers) apply(config *yaml.Node, model *Spec) error {
 	if err := setBackups(config, model, a.Backups); err != nil {
 		return err
 	}
-	setKey(config, "devctl:state.backend", backendURL(model.Provider, region, a.State))
-	return nil
+	setKey(config, stateBackendKey, backendURL(model.Provider, region, a.State))
+	if model.Facts().Remote && !model.source.has(onFailedBackupKey) {
+		setKey(config, onFailedBackupKey, stopDestroy)
+	}
+	return setReceivers(config, a.Alarms)
 }
 
 // backendURL returns the URL for the name of a bucket. It returns other values as they are.
@@ -271,6 +272,9 @@ func (d *Draft) finish(config *yaml.Node) (err error) {
 	if err != nil {
 		return err
 	}
+	if shared := d.Spec.StateAmongBackups(); len(shared) > 0 {
+		return errors.New(shared[0].Path + " " + shared[0].Message)
+	}
 	d.Edit = []EditedNext{}
 	for _, p := range append(d.Spec.exampleDomain(), d.Spec.ExampleValues()...) {
 		d.Edit = append(d.Edit, EditedNext{Key: p.Path, Line: p.Line, Doc: p.Message})
@@ -284,7 +288,11 @@ func (d *Draft) finish(config *yaml.Node) (err error) {
 		if d.Spec.Facts().Rented {
 			backend = backendURL(d.Spec.Provider, region, "BUCKET")
 		}
-		d.suggest("devctl:state.backend", backend, "without it, only this machine has the state")
+		why := "without it, only this machine has the state"
+		if len(d.Spec.Servers) > 0 { // they keep a copy
+			why = "CI needs it; use another bucket than for the backups"
+		}
+		d.suggest(stateBackendKey, backend, why)
 	}
 	return nil
 }

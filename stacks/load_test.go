@@ -60,7 +60,7 @@ func badSpecs() []badSpec {
 		// Names of keys.
 		{"misspelt key", local + "  devctl:rediss: {}\n", "3:3: devctl:rediss: unknown devctl key: did you mean devctl:redis?", true},
 		{"unlike any key", local + "  devctl:flavour: x\n", "3:3: devctl:flavour: unknown devctl key; valid: devctl:provider, devctl:domain, " +
-			"devctl:network, devctl:nodes, devctl:redis, devctl:endpoint, devctl:backups, devctl:allow, devctl:acme, devctl:dns, devctl:login, devctl:console, devctl:page, devctl:mrRedis, devctl:valkey, devctl:postgres, devctl:volumeBackups, devctl:monitoring, devctl:alarms, devctl:chaos, devctl:adminCidrs, devctl:apiCidrs, devctl:sshKeys, devctl:services, devctl:envFile, devctl:egress, devctl:state, devctl:aws, devctl:digitalocean, devctl:servers, devctl:format", true},
+			"devctl:network, devctl:nodes, devctl:redis, devctl:endpoint, devctl:backups, devctl:allow, devctl:acme, devctl:dns, devctl:login, devctl:console, devctl:page, devctl:mrRedis, devctl:valkey, devctl:postgres, devctl:volumeBackups, devctl:monitoring, devctl:alarms, devctl:chaos, devctl:adminCidrs, devctl:apiCidrs, devctl:sshKeys, devctl:services, devctl:envFile, devctl:egress, devctl:state, devctl:destroy, devctl:aws, devctl:digitalocean, devctl:servers, devctl:format", true},
 		{"misspelt namespace", local + "  devclt:domain: a.test\n", "3:3: devclt:domain: unknown devctl key: did you mean devctl:domain?", false},
 		{"no namespace", local + "  domain: a.test\n", "3:3: domain: has no namespace: did you mean devctl:domain?", true},
 		{"misspelt key inside", local + "  devctl:redis:\n    maxMemry: 64MiB\n", "4:5: devctl:redis.maxMemry: unknown key in devctl:redis: did you mean maxmemory?", true},

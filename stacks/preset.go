@@ -13,7 +13,7 @@ type Preset string
 // The presets.
 const (
 	PresetSmall Preset = "small" // one machine of each role
-	PresetHA    Preset = "ha"    // it keeps serving without any one machine
+	PresetHA    Preset = "ha"    // only plain volumes stop with a machine
 )
 
 // haNodes is how many main or data nodes keep a majority without one.

@@ -54,10 +54,11 @@ func (s *Spec) exampleDomain() []Problem {
 	return []Problem{s.source.problem("devctl:domain", "", "is the example's domain: write one that you own")}
 }
 
-// Risks returns warnings about a valid spec: placeholders, the variables of a laptop, data without backups, and
-// machines with too little memory. Call Publish first.
+// Risks returns warnings about a valid spec: placeholders, the variables of a laptop, data without backups, a state
+// that expires, and machines with too little memory. Call Publish first.
 func (s *Spec) Risks() []Problem {
-	return slices.Concat(s.exampleDomain(), s.ExampleValues(), s.envFileWarnings(), s.missingBackups(), s.smallMachines())
+	return slices.Concat(s.exampleDomain(), s.ExampleValues(), s.envFileWarnings(), s.missingBackups(),
+		s.expiringState(), s.smallMachines())
 }
 
 func (s *Spec) missingBackups() (out []Problem) {

@@ -43,6 +43,7 @@ type Spec struct {
 	Services   []string `json:"services,omitempty"`   // Compose files, see ComposeFiles
 	EnvFile    string   `json:"envFile,omitempty"`    // takes the place of .env
 	State      State    `json:"state,omitzero"`
+	Destroy    Destroy  `json:"destroy,omitzero"`
 	// Egress is where containers can connect outside the stack. Empty is not the same as nil, see destinations.
 	Egress PortCIDRs `json:"egress,omitzero"`
 	// Settings point to the values of the kinds of services that have no field here, by their keys.

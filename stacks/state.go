@@ -1,6 +1,7 @@
 package stacks
 
 import (
+	"net/netip"
 	"net/url"
 	"strings"
 )
@@ -12,4 +13,48 @@ func (s State) InSpaces() bool {
 		return false
 	}
 	return strings.HasSuffix(strings.TrimRight(u.Query().Get("endpoint"), "/"), ".digitaloceanspaces.com")
+}
+
+const stateBackendKey = "devctl:state.backend"
+
+// StateAmongBackups returns a problem if the state is in the bucket for backups.
+func (s *Spec) StateAmongBackups() []Problem {
+	u, err := url.Parse(s.State.Backend)
+	if err != nil || u.Scheme != "s3" || !strings.EqualFold(u.Host, s.Backups.Bucket) {
+		return nil
+	}
+	stateStore, backupStore := storeDomain(u.Query().Get("endpoint")), storeDomain(s.Backups.Endpoint)
+	if stateStore != "" && backupStore != "" && stateStore != backupStore {
+		return nil
+	}
+	return []Problem{s.source.problem(stateBackendKey, "",
+		"needs another bucket than the backups, because a rule deletes old files in "+s.Backups.Bucket)}
+}
+
+// storeDomain returns the last two labels of an endpoint's host, because one store has several hosts. It returns "" if
+// the endpoint could lead to any store: it is an IP address, or it comes from the environment.
+func storeDomain(endpoint string) string {
+	if !strings.Contains(endpoint, "://") {
+		endpoint = "https://" + endpoint
+	}
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return ""
+	}
+	host := strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
+	if _, err := netip.ParseAddr(host); err == nil {
+		return ""
+	}
+	labels := strings.Split(host, ".")
+	return strings.Join(labels[max(0, len(labels)-2):], ".")
+}
+
+// expiringState is StateAmongBackups with the way out for a stack that has a state.
+func (s *Spec) expiringState() []Problem {
+	problems := s.StateAmongBackups()
+	for i := range problems {
+		problems[i].Message += ": to move a state, run `devctl stack export state.json -s " + s.Stack +
+			"`, change this key, and run `devctl stack import state.json -s " + s.Stack + "`"
+	}
+	return problems
 }

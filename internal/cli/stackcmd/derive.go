@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/compose"
@@ -24,8 +25,8 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 	if err != nil {
 		return notCreated(cmd, r.Stack, err)
 	}
-	if d.Driver(draft.Spec.Provider).Account != nil && d.Streams.InTerminal && d.Streams.ErrTerminal && !d.Global.Yes {
-		asking := interview{d: d, project: project, request: r, draft: draft}
+	asking := interview{d: d, project: project, request: r, draft: draft}
+	if draft.Spec.Facts().Remote && d.Streams.InTerminal && d.Streams.ErrTerminal && !d.Global.Yes {
 		if err := asking.run(cmd); err != nil {
 			return err
 		}
@@ -34,6 +35,7 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 	if err := draft.Write(); err != nil {
 		return notCreated(cmd, r.Stack, err)
 	}
+	stored := storeSecrets(cmd.Context(), d, r.Stack, asking.secrets)
 	for _, old := range compose.OldHosts(draft.Spec, r.App) {
 		d.Warnf("%s of service %s names %s, which is not a host of stack %s. ${%s} has the host on each stack.",
 			old.Variable, old.Service, old.Host, r.Stack, old.Instead)
@@ -43,8 +45,9 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 	}
 	draft.Variables = compose.Unset(draft.Spec)
 	return output.Write(d.Streams.Out, format, draft.Created, func(w io.Writer) error {
-		next := nextSteps(d, &draft.Created, draft.Spec.Provider)
-		return output.WriteLines(w, slices.Concat(describe(d, draft), describeLosses(draft.Spec), next))
+		spec := draft.Spec
+		next := nextSteps(d, &draft.Created, spec.Provider, unsetSecrets(spec, stored))
+		return output.WriteLines(w, slices.Concat(describe(d, draft), describeLosses(spec), describeProtection(d, spec), next))
 	})
 }
 
@@ -70,6 +73,7 @@ func describe(d *session.Session, draft *stacks.Draft) []string {
 		g.Optional("  Only in .env", compose.LeftBehind(spec)...)
 	}
 	g.Optional("  Backups", spec.BackupFolder())
+	g.Optional("  Alarms", lists.Filter(stacks.URLReceivers(), spec.HasReceiver)...)
 	g.Optional("  State", spec.State.Backend)
 	if strings.Contains(spec.State.Backend, "endpoint=") {
 		g.Optional("  ", "docs/guides/stacks.md says how to give devctl this bucket's key")

@@ -23,6 +23,7 @@ type question struct {
 	flag, usage string
 	prompt      string // empty if only the flag sets it
 	key         string // of the spec; the prompt is skipped if a copied stack has a value
+	onServers   string // the prompt for the user's own servers; empty if they need no answer
 	set         func(a *stacks.Answers, value string) error
 }
 
@@ -38,7 +39,8 @@ var questions = []question{
 	{flag: "region", usage: "`REGION` of the cloud", prompt: "Region",
 		set: text(func(a *stacks.Answers) *string { return &a.Region })},
 	{flag: "domain", usage: "`DOMAIN` for the hosts of services", prompt: "Domain of the app", key: "devctl:domain",
-		set: text(func(a *stacks.Answers) *string { return &a.Domain })},
+		onServers: "Domain of the app",
+		set:       text(func(a *stacks.Answers) *string { return &a.Domain })},
 	{flag: "hosted-zone", usage: "create DNS records in this `ZONE` of the cloud",
 		set: text(func(a *stacks.Answers) *string { return &a.HostedZone })},
 	{flag: "ssh-key", usage: "`FILE` with public SSH keys; repeatable", prompt: "File with your public SSH key",
@@ -46,14 +48,21 @@ var questions = []question{
 	{flag: "admin-cidr", usage: "address or `RANGE` that can use SSH; repeatable", key: "devctl:adminCidrs",
 		prompt: "Your public address or range, for SSH", set: addRanges},
 	{flag: "backups", usage: "your `BUCKET` for backups; for servers, https://HOST/BUCKET", prompt: "Name of a bucket for backups",
-		key: "devctl:backups.bucket",
+		key: "devctl:backups.bucket", onServers: "Bucket for backups, as https://HOST/BUCKET",
 		set: text(func(a *stacks.Answers) *string { return &a.Backups })},
+	{flag: "alarms", usage: "turn on monitoring, with this `RECEIVER`: chat, webhook or ping; repeatable",
+		onServers: "Where alarms go, chat or webhook (monitoring takes up to 700 MiB of memory)", set: addReceivers},
 	{flag: "state", usage: "your `BUCKET` for the shared state, or the URL of a backend", key: "devctl:state.backend",
 		prompt: "Name of a bucket for the shared state", set: text(func(a *stacks.Answers) *string { return &a.State })},
 }
 
 func addServer(a *stacks.Answers, target string) error {
 	a.Servers = append(a.Servers, stacks.Server{SSH: target})
+	return nil
+}
+
+func addReceivers(a *stacks.Answers, list string) error {
+	a.Alarms = slices.Concat(a.Alarms, strings.Fields(strings.ReplaceAll(list, ",", " ")))
 	return nil
 }
 
@@ -107,16 +116,20 @@ func answersOf(cmd *cobra.Command) (a stacks.Answers, given bool, err error) {
 	return a, given, resolve(cmd.Context(), a.Servers)
 }
 
-// interview completes the draft of a cloud stack on the terminal.
+// interview completes the draft of a stack on the terminal.
 type interview struct {
 	d       *session.Session
 	project *stacks.Project
 	request stacks.Request
 	draft   *stacks.Draft
+	secrets []stacks.SecretValue // that it has asked for; a value is empty if the user had none
 }
 
 func (i *interview) run(cmd *cobra.Command) error {
 	i.d.Say("Press Enter to take the value in brackets, or to fill in the value later.")
+	if len(i.draft.Spec.Servers) > 0 {
+		return i.runForServers(cmd)
+	}
 	copied := !slices.Contains(stacks.Providers(), i.request.From)
 	for _, q := range questions {
 		missing := slices.ContainsFunc(i.draft.Edit, func(e stacks.EditedNext) bool { return e.Key == q.key })

@@ -32,18 +32,21 @@ func newStackInitCommand(d *session.Session) *cobra.Command {
 file. Outside a project, it also creates one: a Pulumi.yaml next to the stacks folder.
 
 If the project has a Compose file, the spec gets what its services need: disks, HTTPS and backups. Their hosts move
-into the stack's domain, in compose.NAME.yaml. For a cloud, it asks for the values that no flag gives. Without a
-terminal, it lists the values that you must fill in.
+into the stack's domain, in compose.NAME.yaml. For servers and clouds, it asks for the values that no flag gives.
+Without a terminal, it lists the values that you must fill in.
 
 --size small is one main node, one worker and, for data, one data node. A lost machine means some downtime, but
-keeps its data. This is the default for an app without a Redis Cluster. --size ha keeps serving without any one machine.
+keeps its data. This is the default for an app without a Redis Cluster. --size ha keeps serving without any one machine,
+if its volumes are replicated.
 
---from servers uses your own Debian servers. Give --server once, or three times for failover.
+--from servers uses your own Debian servers. Give --server once, or three times for failover. It asks for a bucket
+for backups, and where alarms go. After --backups and --alarms, it lists the keys and URLs to set as secrets.
 
 Without a Compose file and --size, it writes the provider's example. --from STACK copies
 the spec of another stack, but not its secrets or its override file.`,
 		Example: `  devctl stack init alpha --from local && devctl up -s alpha
   devctl stack init prod --from servers --server root@203.0.113.1 --domain shop.example.com
+  devctl stack init prod --from servers --server my-alias --backups https://s3.example.com/shop --alarms chat,ping
   devctl stack init staging --from aws
   devctl stack init prod --from staging --size ha --domain shop.example.com
   devctl stack init prod --from aws -o json | jq -r '.edit[].key'`,
@@ -124,11 +127,11 @@ func createdLines(d *session.Session, c *stacks.Created) []string {
 	if c.Project != "" {
 		lines = append(lines, "Wrote "+c.Project+", which makes this folder a project. The project also has the stack local.")
 	}
-	return append(lines, nextSteps(d, c, c.From)...)
+	return append(lines, nextSteps(d, c, c.From, nil)...)
 }
 
 // nextSteps returns what a new stack lacks, and the commands that create it.
-func nextSteps(d *session.Session, c *stacks.Created, provider string) (lines []string) {
+func nextSteps(d *session.Session, c *stacks.Created, provider string, unset []stacks.Secret) (lines []string) {
 	s := d.OutStyle()
 	list := func(title string, optional bool) {
 		edits := lists.Filter(c.Edit, func(e stacks.EditedNext) bool { return e.Optional == optional })
@@ -154,6 +157,11 @@ func nextSteps(d *session.Session, c *stacks.Created, provider string) (lines []
 	}
 	for _, name := range c.Variables {
 		then.Row("  "+on.Command("secrets set "+name), s.Faint("# your services need it"))
+	}
+	if d.Driver(provider).Account == nil { // a cloud has `secrets list` below
+		for _, secret := range unset {
+			then.Row("  "+on.Command("secrets set "+secret.Key), s.Faint("# the spec needs it"))
+		}
 	}
 	then.Row("  "+on.Command("config check"), s.Faint("# check the spec"))
 	if d.Driver(provider).Account != nil {

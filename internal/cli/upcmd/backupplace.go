@@ -2,10 +2,13 @@ package upcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/provision"
 	"devctl/stacks"
@@ -15,15 +18,29 @@ const foreignBackups = "the latest backup in %s, %s, is from another stack of th
 	"give this one its own bucket, or recover may choose the wrong data"
 
 // checkBackupPlace takes a backup if a stack on the user's own servers has left all of its own behind, on a removed
-// server or in another bucket. It only warns, because the update itself is done.
-func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) {
+// server or in another bucket. It fails if the bucket takes no backups. It only warns of other trouble, because the
+// servers may reach a store that this machine does not.
+func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running, isNew bool) error {
 	if !spec.Facts().Depot {
-		return
+		return nil
 	}
-	if err := fillBackupPlace(ctx, d, spec, now); err != nil && ctx.Err() == nil {
+	err := fillBackupPlace(ctx, d, spec, now)
+	refused := errors.Is(err, backups.ErrBucketRefuses) || errors.Is(err, errFirstBackup)
+	switch {
+	case ctx.Err() != nil:
+	case err == nil:
+		warnOfBucketRule(ctx, d, spec, isNew)
+	case refused && spec.BackupFolder() != "":
+		err = fmt.Errorf("stack %q runs, but cannot keep backups in bucket %s: %w", spec.Stack, spec.Backups.Bucket, err)
+		return &ops.NextError{Err: err, Next: "check devctl:backups, correct the key with %s and %s, and run %s",
+			Commands: []string{"secrets set " + api.SecretStoreAccessKey, "secrets set " + api.SecretStoreSecretKey, "up"}}
+	default:
 		warnAboutBackups(d, fmt.Sprintf("the stack may have no backup: %s; %s takes one", err, d.Command("backup create")))
 	}
+	return nil
 }
+
+var errFirstBackup = errors.New("the first backup there has failed")
 
 func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
 	show := d.Display()
@@ -39,7 +56,9 @@ func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec,
 	case place.Foreign != "":
 		warnAboutBackups(d, fmt.Sprintf(foreignBackups, catalog.KeptIn(), place.Foreign))
 	case place.LacksOwn && now.Status.Backups.Last != nil:
-		_, err = backups.Create(ctx, s, time.Hour)
+		if _, err := backups.Create(ctx, s, time.Hour); err != nil {
+			return fmt.Errorf("%w: %w", errFirstBackup, err)
+		}
 	}
 	return err
 }

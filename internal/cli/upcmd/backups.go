@@ -55,7 +55,9 @@ func warnAboutBackups(d *session.Session, text string) {
 }
 
 // takeLastBackup returns an error if destroy must stop. After a failure, it asks again.
-func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan backups.LastBackup, opts destroyOptions) error {
+func takeLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, plan backups.LastBackup,
+	opts destroyOptions) error {
+	stack := spec.Stack
 	show := d.Display()
 	err := d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
 	show.Close()
@@ -64,20 +66,24 @@ func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan 
 		return ops.WithNext(ctx.Err(), "nothing was removed; %s skips the backup", "destroy --no-backup")
 	case err == nil:
 		return nil
+	case d.Global.Yes && spec.Destroy.NeedsBackup() && !opts.noBackup:
+		return ops.WithNext(fmt.Errorf("nothing was removed, because the backups may lack the latest data: %w", err),
+			"%s shows more; %s deletes the data anyway", "status", "destroy --no-backup")
 	}
 	warnAboutBackups(d, "the backups may lack the latest data: "+err.Error())
 	return session.Confirm(ctx, d, fmt.Sprintf("Destroy stack %s anyway?", stack))
 }
 
 // warnOfBucketRule warns if the bucket would delete backups too early. It stops no update, which may be a repair.
-func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec) {
+// isNew is set for the stack's first update.
+func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec, isNew bool) {
 	days, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
 		warnAboutBackups(d, err.Error())
 	case days == 0 && spec.Backups.Endpoint != "": // on clouds, `cloud setup` creates the rule
-		if last, _ := session.ReadOutputs(ctx, d, spec.Stack); last != nil { // once is enough: no data is at risk
+		if !isNew { // once is enough: no data is at risk
 			return
 		}
 		d.Warnf("bucket %s will keep growing: give it a rule that deletes files after %d days.",
@@ -85,9 +91,9 @@ func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec
 	}
 }
 
-// warnOfBackupsOnServer warns if the backups are on a machine that also has the data.
+// warnOfBackupsOnServer warns if the only backups are on the machine that also has the data.
 func warnOfBackupsOnServer(d *session.Session, spec *stacks.Spec) {
-	if spec.Facts().Depot && spec.BackupFolder() == "" {
+	if len(spec.Servers) == 1 && spec.BackupFolder() == "" {
 		warnAboutBackups(d, "the backups are only on the disk of "+spec.Mains()[0].Name+", and are lost with it. "+
 			"To keep them in any S3-compatible store, add the line `devctl:backups: {bucket: NAME, endpoint: URL}`")
 	}

@@ -76,3 +76,15 @@ func TestDestroyAsksAgainAfterAFailedBackup(t *testing.T) {
 		t.Error("the stack was destroyed")
 	}
 }
+
+func TestDestroyStopsAfterAFailedBackup(t *testing.T) {
+	t.Parallel()
+	w := backingUp(t)
+	w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+"  devctl:destroy: {onFailedBackup: stop}\n")
+	w.Cluster.Refuse = errors.New("the disk is full")
+	w.Run("destroy", "--yes").Want(t, 1, "nothing was removed", "the disk is full", "devctl destroy --no-backup")
+	if slices.Contains(w.Env.Calls, "destroy") {
+		t.Fatal("the stack was destroyed")
+	}
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0, "Removed stack local")
+}

@@ -33,8 +33,9 @@ func NewDestroyCommand(d *session.Session) *cobra.Command {
 		Long: `Takes a last backup, and removes the stack's nodes, network and data. Backups are kept, and "recover" creates the stack
 again from them. You must type the stack's name to confirm. Without a terminal, use --yes.
 
-If the last backup fails, destroy warns and asks again. With --yes, it continues. A new stack takes no last backup if
-that would hide the backups of an earlier stack.
+If the last backup fails, destroy warns and asks again. With --yes, it stops if the spec sets
+devctl:destroy.onFailedBackup to stop, and continues otherwise. A new stack takes no last backup if that would hide the
+backups of an earlier stack.
 
 On your own servers, it removes only what devctl has put there. Debian's packages and your SSH access stay.
 
@@ -93,7 +94,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 	defer release()
 	if lastBackup != nil {
-		if err := takeLastBackup(ctx, d, stack, *lastBackup, opts); err != nil {
+		if err := takeLastBackup(ctx, d, spec, *lastBackup, opts); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,9 @@ func prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 	if opts.rebuild != nil { // a lost stack has no machines to keep, and gets the key in its backup
 		return nil
 	}
+	if err := refuseExpiringState(ctx, d, spec); err != nil {
+		return err
+	}
 	if !opts.newBuild {
 		if err := d.CheckBuild(ctx, spec.Stack); err != nil {
 			return err
@@ -29,13 +32,29 @@ func prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 // refuseExample refuses to create a stack with the placeholders of an example. An existing stack only gets warnings.
 func refuseExample(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
 	problems := spec.ExampleValues()
-	if len(problems) == 0 {
-		return nil
-	}
-	if last, err := session.ReadOutputs(ctx, d, spec.Stack); err == nil && last != nil {
+	if len(problems) == 0 || isUp(ctx, d, spec.Stack) {
 		return nil
 	}
 	return &stacks.SpecError{Problems: problems, Next: "replace these values, and run the command again"}
+}
+
+// refuseExpiringState refuses to create a stack whose state the backups' rule would delete. An existing stack only gets
+// a warning, also if an interrupted update has left its outputs incomplete.
+func refuseExpiringState(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	problems := spec.StateAmongBackups()
+	if len(problems) == 0 {
+		return nil
+	}
+	if last, err := session.ReadOutputs(ctx, d, spec.Stack); err != nil || last != nil {
+		return nil
+	}
+	return &stacks.SpecError{Problems: problems, Next: "name another bucket, and run the command again"}
+}
+
+// isUp reports whether an update of the stack has ever finished.
+func isUp(ctx context.Context, d *session.Session, stack string) bool {
+	last, err := session.ReadOutputs(ctx, d, stack)
+	return err == nil && last != nil
 }
 
 // warnOfBuild says why a preview replaces all machines.

@@ -73,7 +73,10 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
 			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
 	}
-	lines = append(lines, onOneMachine(d, st)...)
+	lines = append(lines, onOneMachine(d, spec, st)...)
+	if changed {
+		lines = append(lines, withFixedRecords(spec)...)
+	}
 	lines = append(lines, "", "Try:")
 	return output.WriteLines(w, append(lines, try.Lines()...))
 }

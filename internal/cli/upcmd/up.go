@@ -105,6 +105,7 @@ stops at once.`,
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the units and files of changed services, and each event")
 	cmd.Flags().BoolVar(&opts.newBuild, "new-build", false, "replace machines that run another build of this version of devctl")
 	addPull(d, cmd)
+	addTakeOver(d, cmd)
 	addAllowReplace(d, cmd, &opts.AllowReplace)
 	return cmd
 }
@@ -137,8 +138,13 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 		return err
 	}
 	d.SayNotes(spec)
-	warnOfBucketRule(ctx, d, spec)
-	warnOfBackupsOnServer(d, spec)
+	isNew := !isUp(ctx, d, spec.Stack)
+	if !spec.Facts().Depot { // see checkBackupPlace
+		warnOfBucketRule(ctx, d, spec, isNew)
+	}
+	if !isNew {
+		warnOfBackupsOnServer(d, spec)
+	}
 	d.WarnOfOtherProject(spec.Stack)
 	release, err := d.Hold(spec.Stack, "up")
 	if err != nil {
@@ -150,8 +156,14 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 	if err != nil {
 		return err
 	}
-	checkBackupPlace(ctx, d, spec, now)
-	return publishAndWrite(ctx, d, spec, now)
+	noBackups := checkBackupPlace(ctx, d, spec, now, isNew)
+	err = publishAndWrite(ctx, d, spec, now)
+	if isNew {
+		for _, line := range view.Unprotected(d.ErrStyle(), spec) {
+			d.Say("%s", line)
+		}
+	}
+	return errors.Join(err, noBackups)
 }
 
 // BringUp updates a stack that the caller has locked. saved is an approved plan, or nil.

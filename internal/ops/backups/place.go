@@ -3,6 +3,8 @@ package backups
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"slices"
 
 	"devctl/internal/backup"
@@ -21,10 +23,28 @@ type PlaceReport struct {
 func (c Catalog) InspectPlace(ctx context.Context, s ops.Stack) (PlaceReport, error) {
 	key, noKey := ops.Ask(ctx, s.API.BackupKey)
 	kept, noList := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) { return c.Cloud.Backups(ctx, c.Spec) })
+	if isRefusal(noList) {
+		return PlaceReport{}, fmt.Errorf("%w: %w", ErrBucketRefuses, noList)
+	}
 	if err := errors.Join(noKey, noList); err != nil {
 		return PlaceReport{}, err
 	}
 	return reportOn(kept, backup.KeyID(key)), nil
+}
+
+// ErrBucketRefuses means that the store has answered, and does not accept the key or does not have the bucket.
+var ErrBucketRefuses = errors.New("the store refuses the request")
+
+// httpError is a store's answer to a request that has failed.
+type httpError interface {
+	error
+	HTTPStatusCode() int
+}
+
+func isRefusal(err error) bool {
+	lasting := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}
+	answer, ok := errors.AsType[httpError](err)
+	return ok && slices.Contains(lasting, answer.HTTPStatusCode())
 }
 
 func reportOn(kept []backup.Info, keyID string) (r PlaceReport) {

@@ -20,12 +20,13 @@ func singleCopies(v kind.View) []api.KindStatus {
 }
 
 func singleVolumes(d api.Deployment, current []api.Assignment) (out []string) {
+	const replicate = "unless it has a database, give it `x-devctl: {replicated: true}`"
 	for _, a := range current {
 		if s := d.Service(a.Service); s == nil || s.OfEnvironment != "" || a.Instance == nil {
 			continue
 		}
 		for _, volume := range a.Instance.Volumes {
-			out = append(out, fmt.Sprintf("volume %s of %s is on %s", volume, a.Service, a.Node))
+			out = append(out, fmt.Sprintf("volume %s of %s is on %s; %s", volume, a.Service, a.Node, replicate))
 		}
 	}
 	slices.Sort(out)
