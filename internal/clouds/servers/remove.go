@@ -51,8 +51,8 @@ func (c *Cloud) CheckGone(ctx context.Context, servers []Server) error {
 	if len(running) == 0 {
 		return ctx.Err()
 	}
-	return fmt.Errorf("a stack named %q still runs on %s, with another state: use its devctl:state; if that is lost, "+
-		"`devctld uninstall` on each server deletes it with its data", running[0].Stack, names(running))
+	return fmt.Errorf("a stack named %q still runs on %s, with another state: %s",
+		running[0].Stack, names(running), importState)
 }
 
 // retarget returns a server of the state with its SSH target in the spec.

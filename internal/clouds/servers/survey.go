@@ -77,6 +77,12 @@ func (c *Cloud) checkLost(ctx context.Context, stackID string, gone []Server) er
 	return nil
 }
 
+// Advice for a server that already runs a stack.
+const (
+	importState = "`devctl stack import --from-servers` fetches that state"
+	secondApp   = "to add a second app, list its Compose file in devctl:services of that stack's spec, as NAME=FILE"
+)
+
 // identify returns the ID of the machine's installation, or the one that it will get. before is the node in the state.
 func (r report) identify(spec *stacks.Spec, stackID string, s, before Server) (machine string, problems []string) {
 	const wipe = "`devctld uninstall` on the server deletes that with its data"
@@ -94,10 +100,9 @@ func (r report) identify(spec *stacks.Spec, stackID string, s, before Server) (m
 	case machine == "":
 		return next, r.clashes(spec)
 	case r.owner.stack != s.Stack:
-		problem = fmt.Sprintf("belongs to stack %q: destroy that stack; without its state, %s", r.owner.stack, wipe)
+		problem = fmt.Sprintf("belongs to stack %q, and a server runs one stack: %s", r.owner.stack, secondApp)
 	case r.owner.stackID != stackID:
-		problem = "runs a stack of this name with another state: use its devctl:state; if that is lost, " +
-			"run `devctl recover` on a new server first; " + wipe
+		problem = "runs a stack of this name with another state: " + importState + "; " + secondApp
 	case r.owner.node != s.Name:
 		problem = "is " + r.owner.node + " of this stack: a server keeps its name until you remove it"
 	case machine != before.Machine && machine != next:
