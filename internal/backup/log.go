@@ -125,12 +125,8 @@ func (d Dir) pruneLog(rule Rule) error {
 	if err != nil {
 		return err
 	}
-	var points []wal.Point
-	for _, b := range backups {
-		points = append(points, b.Postgres...)
-	}
-	horizon := time.Now().Add(-max(rule.Age, minLogAge))
-	for _, e := range wal.Expired(wal.Select(names, ""), points, horizon) {
+	horizon := rule.logHorizon()
+	for _, e := range wal.Expired(wal.Select(names, ""), pointsOf(backups), horizon) {
 		if stored, err := os.Stat(d.entry(LogIndexDir, e)); err != nil || stored.ModTime().After(horizon) { // its writer chose the name
 			continue
 		}
@@ -139,6 +135,16 @@ func (d Dir) pruneLog(rule Rule) error {
 		}
 	}
 	return nil
+}
+
+// logHorizon returns since when all times can be restored.
+func (r Rule) logHorizon() time.Time { return time.Now().Add(-max(r.Age, minLogAge)) }
+
+func pointsOf(backups []Info) (points []wal.Point) {
+	for _, b := range backups {
+		points = append(points, b.Postgres...)
+	}
+	return points
 }
 
 func entryOf(r *http.Request) (wal.Entry, error) {

@@ -29,17 +29,17 @@ func (d Dir) Prune(rule Rule, added string) error {
 	if err != nil {
 		return err
 	}
-	stays := lastCopies(all, max(rule.Keep, 1))
-	for n, old := range all {
+	recent := map[string]bool{added: true}
+	for _, old := range all {
 		stored, err := os.Stat(d.info(old.Name))
 		if err != nil {
 			return fmt.Errorf("remove an old backup: %w", err)
 		}
-		if n < max(rule.Keep, 1) || old.Name == added || time.Since(stored.ModTime()) < rule.Age {
-			stays[old.Name] = true
+		if time.Since(stored.ModTime()) < rule.Age {
+			recent[old.Name] = true
 		}
 	}
-	keepVolumes(all, stays)
+	stays := rule.kept(all, func(i Info) bool { return recent[i.Name] })
 	for _, old := range all {
 		if stays[old.Name] {
 			continue
@@ -53,6 +53,19 @@ func (d Dir) Prune(rule Rule, added string) error {
 		}
 	}
 	return errors.Join(d.clean(added), d.pruneLog(rule))
+}
+
+// kept returns the names of the backups that stay. all are sorted.
+func (r Rule) kept(all []Info, isRecent func(Info) bool) map[string]bool {
+	newest := max(r.Keep, 1)
+	stays := lastCopies(all, newest)
+	for n, i := range all {
+		if n < newest || isRecent(i) {
+			stays[i.Name] = true
+		}
+	}
+	keepVolumes(all, stays)
+	return stays
 }
 
 // lastCopies returns the names of the backups that last had data of the cluster, and of each part that one of the

@@ -40,6 +40,7 @@ func Handler(dir Dir, rule Rule) http.Handler {
 	s, routes := server{dir, rule}, http.NewServeMux()
 	routes.Handle("PUT /{name}/{shard}", handler(s.write))
 	routes.Handle("PUT /{name}", handler(s.finish))
+	routes.Handle("GET /{$}", handler(s.list))
 	routes.Handle("GET /{name}", handler(s.find))
 	routes.Handle("GET /{name}/{shard}", handler(s.open))
 	routes.Handle("GET /"+LogDir, handler(s.entries))
@@ -89,6 +90,14 @@ func (s server) finish(_ http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return s.dir.Prune(s.rule, info.Name)
+}
+
+func (s server) list(w http.ResponseWriter, _ *http.Request) error {
+	all, err := s.dir.List()
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(all)
 }
 
 func (s server) find(w http.ResponseWriter, r *http.Request) error {

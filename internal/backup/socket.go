@@ -54,6 +54,26 @@ func (s Remote) Finish(ctx context.Context, info Info) error {
 	return answer.Close()
 }
 
+// List describes all backups, newest first.
+func (s Remote) List(ctx context.Context) ([]Info, error) {
+	answer, err := s.ask(ctx, http.MethodGet, "", nil)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Close()
+	var texts []json.RawMessage
+	if err := json.NewDecoder(answer).Decode(&texts); err != nil {
+		return nil, fmt.Errorf("list backups: %w", err)
+	}
+	all := make([]Info, len(texts))
+	for n, text := range texts {
+		if all[n], err = ParseInfo(text); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
 // Find describes one backup.
 func (s Remote) Find(ctx context.Context, name string) (Info, error) {
 	answer, err := s.ask(ctx, http.MethodGet, url.PathEscape(name), nil)

@@ -193,6 +193,8 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	}
 	if con.files != nil {
 		g.Go(func() error { return con.files.KeepImages(gctx, deploy.API{Backend: con.Backend}.Assigned) })
+		g.Go(func() error { return con.files.KeepBackups(gctx) })
+		g.Go(func() error { return con.files.KeepSnapshots(gctx) })
 	}
 	if c.Ready != nil {
 		c.Ready() // the listener accepts connections; without a quorum, the API reports that

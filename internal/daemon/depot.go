@@ -11,7 +11,6 @@ import (
 	"devctl/internal/controller"
 	"devctl/internal/controller/mainfiles"
 	"devctl/internal/controller/snapshots"
-	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/depot"
 )
 
@@ -43,9 +42,10 @@ func equipWithDepot(config *controller.Config) error {
 	config.Disk = &mainfiles.Disk{
 		Images:    api.DepotDir,
 		Backups:   backup.Dir(api.NodeBackupsDir(config.Identity.Stack)),
+		Snapshots: &mainfiles.Snapshots{Dir: api.SnapshotsDir},
 		Transport: mainlink.Transport(bootstrap),
 	}
-	config.Snapshots = snapshot.Dir(api.SnapshotsDir)
+	config.Snapshots = config.Disk.Snapshots
 	config.Bucket = anyBucket
 	return nil
 }

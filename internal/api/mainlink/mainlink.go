@@ -13,8 +13,9 @@ import (
 
 // Paths that only main nodes may use. The names of files follow after a slash.
 const (
-	Images  = "/v1/mains/images"
-	Backups = "/v1/mains/backups"
+	Images    = "/v1/mains/images"
+	Backups   = "/v1/mains/backups"
+	Snapshots = "/v1/mains/snapshots"
 )
 
 const (

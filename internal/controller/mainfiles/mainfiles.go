@@ -1,4 +1,4 @@
-// Package mainfiles keeps images and backups on the disks of the main nodes, for a stack without buckets.
+// Package mainfiles keeps images, backups and etcd snapshots on the disks of the main nodes, for a stack without buckets.
 package mainfiles
 
 import (
@@ -22,8 +22,9 @@ import (
 
 // Disk has the folders of one main node.
 type Disk struct {
-	Images  depot.Dir
-	Backups backup.Dir
+	Images    depot.Dir
+	Backups   backup.Dir
+	Snapshots *Snapshots
 	// Transport reaches the other main nodes, see package mainlink.
 	Transport http.RoundTripper
 }
@@ -42,7 +43,9 @@ func (f Files) Routes() (all []kind.Route) {
 			all = append(all, route)
 		}
 	}
-	return all
+	snapshots := kind.Route{Method: http.MethodGet, Path: mainlink.Snapshots + "/", Foreign: true}
+	snapshots.Handle = forMains(f.snapshots)
+	return append(all, snapshots)
 }
 
 // forMains refuses other nodes, and lets a transfer take as long as it needs.
@@ -63,24 +66,6 @@ func (f Files) images(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (f Files) backups(w http.ResponseWriter, r *http.Request) error {
-	s, err := f.Look(r.Context())
-	if err != nil {
-		return f.Unavailable(r.Context(), err)
-	}
-	if s.Deployment == nil || s.Deployment.Backups.Folder != "" { // there is no rule for the folder
-		return kind.Refuse(http.StatusConflict, "", "the stack does not keep its backups on %s", f.Self.Name)
-	}
-	store := backup.Handler(f.Backups, backup.RuleOf(s.Deployment.Backups))
-	http.StripPrefix(mainlink.Backups, store).ServeHTTP(w, r)
-	return nil
-}
-
-// BackupPlace returns the folder of the first main node. All leaders use it, because backups build on each other.
-func (f Files) BackupPlace(api.BackupSpec) backup.Place {
-	return backup.Remote{URL: mainlink.URL(f.Mains[0].Address, mainlink.Backups), Transport: f.Transport}
-}
-
 // OpenImages is an imagerelay.Open.
 func (f Files) OpenImages(ctx context.Context, _ snapshots.Secrets) (imagerelay.Bucket, error) {
 	s, err := f.Look(ctx)
@@ -92,13 +77,17 @@ func (f Files) OpenImages(ctx context.Context, _ snapshots.Secrets) (imagerelay.
 }
 
 func (f Files) depot(live []api.Identity) depot.Depot {
-	d := depot.Depot{Own: f.Images, Transport: f.Transport}
+	return depot.Depot{Own: f.Images, Transport: f.Transport, Peers: f.peers(live, mainlink.Images)}
+}
+
+// peers returns the URLs of a path on the other main nodes.
+func (f Files) peers(live []api.Identity, path string) (urls []string) {
 	for _, node := range live {
 		if node.Role == api.RoleMain && node.Name != f.Self.Name {
-			d.Peers = append(d.Peers, mainlink.URL(node.Address, mainlink.Images))
+			urls = append(urls, mainlink.URL(node.Address, path))
 		}
 	}
-	return d
+	return urls
 }
 
 // Pauses of KeepImages. Uploads do not wait for it, because they go to all running nodes at once.

@@ -1,24 +1,30 @@
 package mainfiles_test
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"io/fs"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/api/mainlink"
 	"devctl/internal/backup"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/mainfiles"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/store"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/depot"
 	"devctl/internal/pki"
 	"devctl/test/poll"
@@ -32,10 +38,10 @@ func must(t *testing.T, err error) {
 }
 
 // serve starts a controller's routes for its files. as returns the transport of a node with a role.
-func serve(t *testing.T, disk mainfiles.Disk) (url string, as func(api.Role) http.RoundTripper) {
+func serve(t *testing.T, disk mainfiles.Disk, leading *atomic.Bool) (url string, as func(api.Role) http.RoundTripper) {
 	term := controllertest.Lead(t)
 	controllertest.PutJSON(t, term.Etcd, api.DeploymentKey, controllertest.Deployment(1, 0))
-	files := mainfiles.Files{Backend: server.Backend{Store: term.Store}, Disk: disk}
+	files := mainfiles.Files{Backend: server.Backend{Store: term.Store, Leading: leading}, Disk: disk}
 	ca, err := pki.NewAuthority("test", time.Now())
 	must(t, err)
 	issue := func(p pki.Profile) pki.Pair {
@@ -61,7 +67,7 @@ func serve(t *testing.T, disk mainfiles.Disk) (url string, as func(api.Role) htt
 func TestFilesOfMainNodes(t *testing.T) {
 	t.Parallel()
 	ctx, disk := t.Context(), mainfiles.Disk{Images: depot.Dir(t.TempDir()), Backups: backup.Dir(t.TempDir() + "/devctl/test")}
-	url, as := serve(t, disk)
+	url, as := serve(t, disk, new(atomic.Bool))
 	node := func(role api.Role) depot.Depot {
 		return depot.Depot{Own: depot.Dir(t.TempDir()), Peers: []string{url + mainlink.Images}, Transport: as(role)}
 	}
@@ -85,6 +91,40 @@ func TestFilesOfMainNodes(t *testing.T) {
 	must(t, place.Finish(ctx, info))
 	if all, err := disk.Backups.List(); len(all) != 1 {
 		t.Errorf("the disk has %v, %v", all, err)
+	}
+}
+
+func TestCopyingSnapshots(t *testing.T) {
+	t.Parallel()
+	ctx, leading := t.Context(), new(atomic.Bool)
+	theirs, own := &mainfiles.Snapshots{Dir: snapshot.Dir(t.TempDir())}, &mainfiles.Snapshots{Dir: snapshot.Dir(t.TempDir())}
+	url, as := serve(t, mainfiles.Disk{Snapshots: theirs}, leading)
+	database := make([]byte, 512)
+	sum := sha256.Sum256(database)
+	taken, err := theirs.Add(ctx, time.Now(), 7, bytes.NewReader(append(database, sum[:]...)))
+	must(t, err)
+	copyAs := func(role api.Role) (all []snapshot.Info, keys snapshot.Latest, err error) {
+		files := mainfiles.Files{Disk: mainfiles.Disk{Snapshots: own, Transport: as(role)}}
+		files.Leading = new(atomic.Bool)
+		err = files.CopySnapshot(ctx, url+mainlink.Snapshots)
+		all, _ = own.Dir.List()
+		_ = jsonfile.Read(filepath.Join(string(own.Dir), snapshot.LatestFile), &keys)
+		return all, keys, err
+	}
+
+	if all, _, err := copyAs(api.RoleMain); err != nil || len(all) > 0 {
+		t.Errorf("from a node that does not lead: got %v, %v", all, err)
+	}
+	leading.Store(true)
+	if all, _, err := copyAs(api.RoleWorker); err == nil || len(all) > 0 {
+		t.Errorf("as a worker: got %v, %v", all, err)
+	}
+	for _, pattern := range []string{"first", "second"} {
+		must(t, theirs.SetLatest(snapshot.Latest{Pattern: pattern}))
+		all, keys, err := copyAs(api.RoleMain)
+		if err != nil || len(all) != 1 || all[0].Name != taken.Name || all[0].SHA256 != taken.SHA256 || keys.Pattern != pattern {
+			t.Errorf("got %v, %v, %v; want %v and the keys %q", all, keys, err, taken, pattern)
+		}
 	}
 }
 

@@ -62,6 +62,8 @@ func (d Dir) Add(ctx context.Context, t time.Time, revision int64, r io.Reader) 
 type Latest struct {
 	Pattern string            `json:"pattern"` // a regular expression for all such keys
 	Values  map[string]string `json:"values"`  // of those that exist
+	// Saved is when a leader stored them. It is only set where several machines have a copy.
+	Saved time.Time `json:"saved,omitzero"`
 }
 
 // LatestFile contains them, in a Dir.

@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"path"
@@ -15,30 +14,13 @@ import (
 	"devctl/internal/base/lists"
 )
 
-// backups reads a backup.Dir on a server. It is a driver.BucketBackups.
+// backups reads a backup.Dir on a server.
 type backups struct{ folder }
 
 func (b backups) List(ctx context.Context) ([]backup.Info, error) {
 	all, err := parseAll(ctx, b.folder, backup.InfoObject(".", "*"), backup.ParseInfo)
 	backup.Sort(all)
 	return all, err
-}
-
-// RetentionDays returns 0, because the folder keeps a number of backups.
-func (backups) RetentionDays(context.Context) (int, error) { return 0, nil }
-
-func (b backups) Find(ctx context.Context, name string) (backup.Info, error) {
-	if _, err := backup.Begun(name); err != nil {
-		return backup.Info{}, err
-	}
-	found, err := parseAll(ctx, b.folder, backup.InfoObject(".", name), backup.ParseInfo)
-	if err != nil {
-		return backup.Info{}, err
-	}
-	if len(found) == 0 {
-		return backup.Info{}, fmt.Errorf("backup %s on %s: %w", name, b.server, fs.ErrNotExist)
-	}
-	return found[0], nil
 }
 
 func (b backups) Open(ctx context.Context, info backup.Info, number int) (io.ReadCloser, error) {

@@ -23,14 +23,16 @@ func Open(ctx context.Context, spec *stacks.Spec) (driver.BucketBackups, driver.
 		return folder{server: main.Name, path: path, run: shell.Host{Target: spec.Servers[main.Name].SSH}.Run}
 	}
 	var kept snapshots
+	all := new(mirrored)
 	for _, main := range spec.Mains() {
 		kept = append(kept, on(main, api.SnapshotsDir))
+		all.copies = append(all.copies, backups{on(main, api.NodeBackupsDir(spec.Stack))})
 	}
-	return backups{on(spec.Mains()[0], api.NodeBackupsDir(spec.Stack))}, kept, nil
+	return all, kept, nil
 }
 
 // BackupPlace implements driver.Driver.BackupPlace.
-func BackupPlace(stack string) string { return api.NodeBackupsDir(stack) + " on the first server" }
+func BackupPlace(stack string) string { return api.NodeBackupsDir(stack) + " on the servers" }
 
 // SnapshotPlace implements driver.Driver.SnapshotPlace.
 func SnapshotPlace(string) string { return api.SnapshotsDir + " on a server" }

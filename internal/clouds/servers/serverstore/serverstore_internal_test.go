@@ -18,6 +18,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/servers/shell"
 	"devctl/internal/etcd/snapshot"
@@ -44,19 +45,24 @@ func here(t *testing.T) folder {
 
 var away = folder{run: func(context.Context, io.Reader, io.Writer, ...string) error { return shell.ErrUnreachable }}
 
+func mirrorOf(folders ...folder) *mirrored {
+	return &mirrored{copies: lists.Map(folders, func(f folder) backups { return backups{f} })}
+}
+
 func TestBackupsOnServer(t *testing.T) {
 	t.Parallel()
-	ctx, b, name := t.Context(), backups{here(t)}, backup.Name(noon)
-	if _, err := b.Find(ctx, name); !errors.Is(err, fs.ErrNotExist) {
+	ctx, third, name := t.Context(), here(t), backup.Name(noon)
+	if _, err := mirrorOf(third).Find(ctx, name); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a new server: got %v", err)
 	}
-	if _, err := (backups{away}).List(ctx); !errors.Is(err, shell.ErrUnreachable) {
-		t.Errorf("a server that is away: got %v", err)
+	b := mirrorOf(away, here(t), third, third)
+	if _, err := b.List(ctx); !errors.Is(err, shell.ErrUnreachable) {
+		t.Errorf("only a server that is away may have backups: got %v", err)
 	}
 	const content = "age-encryption.org/v1\nsome data"
-	file, err := backup.Dir(b.path).Write(ctx, name, 0, strings.NewReader(content))
+	file, err := backup.Dir(third.path).Write(ctx, name, 0, strings.NewReader(content))
 	must(t, err)
-	must(t, backup.Dir(b.path).Finish(ctx, backup.Info{Name: name, Time: noon, Shards: []backup.File{file}}))
+	must(t, backup.Dir(third.path).Finish(ctx, backup.Info{Name: name, Time: noon, Shards: []backup.File{file}}))
 	all, err := b.List(ctx)
 	if err != nil || len(all) != 1 {
 		t.Fatalf("got %v, %v", all, err)
@@ -70,14 +76,15 @@ func TestBackupsOnServer(t *testing.T) {
 
 func TestArchiveOnServer(t *testing.T) {
 	t.Parallel()
-	ctx, b := t.Context(), backups{here(t)}
+	servers := []folder{here(t), here(t), away} // each has missed a piece
+	ctx, b := t.Context(), mirrorOf(servers...)
 	piece := func(number int) wal.Entry {
 		archive := wal.Archive{Server: "shop", KeyID: backup.KeyID("key"), ID: backup.Name(noon)}
 		point := wal.Point{Archive: archive, Time: noon}
 		return wal.Entry{Point: point, Kind: wal.Piece, Segment: wal.Segment{Timeline: 1, Number: 1}, Number: number}
 	}
 	for number, content := range []string{"a", "b"} {
-		must(t, backup.Dir(b.path).AddEntry(ctx, piece(number), []byte(content)))
+		must(t, backup.Dir(servers[number].path).AddEntry(ctx, piece(number), []byte(content)))
 	}
 	if all, err := b.Entries(ctx, "shop"); err != nil || len(all) != 2 {
 		t.Errorf("got %v, %v", all, err)
@@ -118,6 +125,17 @@ func TestSnapshotsOfLastLeader(t *testing.T) {
 	}
 	if keys, err := s.Latest(ctx, nil); err != nil || keys.Pattern != s[1].path {
 		t.Errorf("got %v, %v", keys, err)
+	}
+
+	// The first server has copied the snapshot, but not yet the keys.
+	must(t, snapshot.Dir(s[1].path).SetLatest(snapshot.Latest{Pattern: "newer", Saved: noon}))
+	_, err = snapshot.Dir(s[0].path).Add(ctx, all[0].Time, 1, bytes.NewReader(content))
+	must(t, err)
+	if again, err := s.List(ctx); err != nil || len(again) != len(all) {
+		t.Errorf("with a copy: got %v, %v", again, err)
+	}
+	if keys, err := s.Latest(ctx, nil); err != nil || keys.Pattern != "newer" {
+		t.Errorf("with a copy: got %v, %v", keys, err)
 	}
 }
 

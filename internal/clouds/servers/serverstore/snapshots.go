@@ -7,29 +7,33 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 
 	"devctl/internal/etcd/snapshot"
 )
 
-// snapshots reads the snapshot.Dir of each server, which has those from its time as the leader. It is a
+// snapshots reads the snapshot.Dir of each server, which has those that it took or copied from the leader. It is a
 // driver.BucketSnapshots.
 type snapshots []folder
 
 type findKeyByID = func(id string) (string, error)
 
-// locate returns the snapshots on the servers that respond, the latest first, and their folders by name.
-func (s snapshots) locate(ctx context.Context) (all []snapshot.Info, homes map[string]folder, err error) {
-	homes = map[string]folder{}
-	var failures error
-	for _, f := range s {
-		found, err := parseAll(ctx, f, snapshot.InfoDir+"/*.json", snapshot.ParseInfo)
-		failures = errors.Join(failures, err)
-		for _, info := range found {
-			all, homes[info.Name] = append(all, info), f
+// locate returns the snapshots on the servers that respond, the latest first, and the folders with each by its name.
+func (s snapshots) locate(ctx context.Context) (all []snapshot.Info, homes map[string][]folder, err error) {
+	found, failures := askAll(s, func(f folder) ([]snapshot.Info, error) {
+		return parseAll(ctx, f, snapshot.InfoDir+"/*.json", snapshot.ParseInfo)
+	})
+	homes = map[string][]folder{}
+	for n, infos := range found {
+		for _, info := range infos {
+			if homes[info.Name] == nil {
+				all = append(all, info)
+			}
+			homes[info.Name] = append(homes[info.Name], s[n])
 		}
 	}
 	if len(all) == 0 {
-		return nil, nil, failures
+		return nil, nil, errors.Join(failures...)
 	}
 	snapshot.Sort(all)
 	return all, homes, ctx.Err()
@@ -49,21 +53,25 @@ func (s snapshots) Open(ctx context.Context, info snapshot.Info, _ findKeyByID) 
 	if !found {
 		return nil, fmt.Errorf("snapshot %s: %w", info.Name, fs.ErrNotExist)
 	}
-	return home.start(ctx, printFile, snapshot.Data(info.Name), nil), nil
+	return home[0].start(ctx, printFile, snapshot.Data(info.Name), nil), nil
 }
 
-// Latest returns the keys next to the latest snapshot.
-func (s snapshots) Latest(ctx context.Context, _ findKeyByID) (*snapshot.Latest, error) {
+// Latest returns the newest keys next to the latest snapshot. A copy of them may be some seconds behind the leader's.
+func (s snapshots) Latest(ctx context.Context, _ findKeyByID) (newest *snapshot.Latest, err error) {
 	all, homes, err := s.locate(ctx)
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	found, err := parseAll(ctx, homes[all[0].Name], snapshot.LatestFile, func(text []byte) (*snapshot.Latest, error) {
-		keys := new(snapshot.Latest)
-		return keys, json.Unmarshal(text, keys)
+	found, failures := askAll(homes[all[0].Name], func(f folder) ([]*snapshot.Latest, error) {
+		return parseAll(ctx, f, snapshot.LatestFile, func(text []byte) (*snapshot.Latest, error) {
+			keys := new(snapshot.Latest)
+			return keys, json.Unmarshal(text, keys)
+		})
 	})
-	if err != nil || len(found) == 0 {
-		return nil, err
+	for _, keys := range slices.Concat(found...) {
+		if newest == nil || keys.Saved.After(newest.Saved) {
+			newest = keys
+		}
 	}
-	return found[0], nil
+	return newest, errors.Join(failures...)
 }

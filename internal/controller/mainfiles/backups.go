@@ -1,0 +1,108 @@
+package mainfiles
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/mainlink"
+	"devctl/internal/backup"
+	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
+	"devctl/internal/controller/state"
+	"devctl/internal/kinds/kind"
+)
+
+// keptOnDisks reports whether the main nodes keep the stack's backups and snapshots, and not a bucket.
+func keptOnDisks(s state.State) bool { return s.Deployment != nil && s.Deployment.Backups.Folder == "" }
+
+func (f Files) backups(w http.ResponseWriter, r *http.Request) error {
+	s, err := f.Look(r.Context())
+	if err != nil {
+		return f.Unavailable(r.Context(), err)
+	}
+	if !keptOnDisks(s) { // there is no rule for the folder
+		return kind.Refuse(http.StatusConflict, "", "the stack does not keep its backups on %s", f.Self.Name)
+	}
+	store := backup.Handler(f.Backups, backup.RuleOf(s.Deployment.Backups))
+	http.StripPrefix(mainlink.Backups, store).ServeHTTP(w, r)
+	return nil
+}
+
+// BackupPlace returns the folders of all main nodes as one place.
+func (f Files) BackupPlace(api.BackupSpec) backup.Place {
+	peers := func(ctx context.Context) ([]backup.Remote, error) {
+		s, err := f.Look(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("find the other servers with backups: %w", err)
+		}
+		live, _ := s.Around()
+		return lists.Map(f.peers(live, mainlink.Backups), f.backupsAt), nil
+	}
+	return backup.Mirror{Own: f.backupsAt(mainlink.URL(f.Self.Address, mainlink.Backups)), Peers: peers}
+}
+
+func (f Files) backupsAt(url string) backup.Remote {
+	return backup.Remote{URL: url, Transport: f.Transport}
+}
+
+const (
+	// peersLook is how often a node looks for other main nodes, and for the leader's snapshots.
+	peersLook = 10 * time.Second
+	// catchUpEvery is long, because the leader sends new backups to all running nodes.
+	catchUpEvery = 5 * time.Minute
+	// catchUpTimeout ends a transfer that hangs. The next round continues with the same backup.
+	catchUpTimeout = 2 * time.Hour
+)
+
+// KeepBackups gives this node the backups that it has missed, until ctx ends. It starts when it or another node joins.
+func (f Files) KeepBackups(ctx context.Context) error {
+	retry := backoff.Backoff{Min: peersLook, Max: catchUpEvery}
+	var asked []string
+	var due time.Time
+	for {
+		s, err := f.Look(ctx)
+		live, _ := s.Around()
+		peers := f.peers(live, mainlink.Backups)
+		isDue := time.Now().After(due) || !slices.Equal(peers, asked)
+		if err == nil && keptOnDisks(s) && len(peers) > 0 && isDue {
+			pause := catchUpEvery
+			if err := f.catchUp(ctx, s.Deployment.Backups, peers); err == nil {
+				retry.Reset()
+			} else if ctx.Err() == nil {
+				pause = retry.Next()
+				f.Log.Warn("cannot copy all backups to this node, retrying", "error", err)
+			}
+			asked, due = peers, time.Now().Add(pause)
+		}
+		if err := backoff.Sleep(ctx, peersLook); err != nil {
+			return err
+		}
+	}
+}
+
+func (f Files) catchUp(ctx context.Context, spec api.BackupSpec, peers []string) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	work := backup.CatchUp{Dir: f.Backups, Rule: backup.RuleOf(spec), Peers: lists.Map(peers, f.backupsAt), Room: f.room}
+	return work.Run(ctx)
+}
+
+// room keeps old backups from filling a disk that the databases share: a twentieth of it must stay free.
+func (f Files) room(size int64) error {
+	var disk syscall.Statfs_t
+	dir := string(f.Backups)
+	for syscall.Statfs(dir, &disk) != nil && dir != filepath.Dir(dir) { // the first backup creates the folder
+		dir = filepath.Dir(dir)
+	}
+	spare := (int64(disk.Bavail) - int64(disk.Blocks/20)) * int64(disk.Bsize)
+	if size > spare {
+		return fmt.Errorf("the disk of %s is nearly full", f.Backups)
+	}
+	return nil
+}
