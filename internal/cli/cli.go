@@ -24,7 +24,10 @@ func Main(args []string) int {
 func Run(ctx context.Context, s session.Streams, args []string) int {
 	ctx, hard, stop := interruptible(ctx)
 	defer stop()
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
 	d := realDeps(s)
+	d.Interrupt = interrupt
 	signIns := d.NewSignIns(ctx)
 	d.Hard = driver.WithSession(hard, signIns)
 	return commands.Run(driver.WithSession(ctx, signIns), d, args)

@@ -182,6 +182,9 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 	if err = survey(ctx, own, spec, opened); err != nil {
 		return nil, err
 	}
+	if err = d.CheckHeld(spec); err != nil {
+		return nil, err
+	}
 	if spec != nil && spec.HasHostsAndZone() {
 		if err = opened.ReopenSecrets(ctx); err != nil { // for the cloud's token
 			return nil, err

@@ -9,6 +9,7 @@ import (
 
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud/localdriver"
+	"devctl/internal/clouds/servers/statestore"
 	"devctl/internal/image/registry"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/reach"
@@ -29,7 +30,7 @@ func realDeps(s session.Streams) *session.Session {
 		Network: reach.System{},
 	}
 	d.System = system{d}
-	d.States = states{d}
+	d.States, d.StateServers = states{d}, statestore.Of
 	d.Opener = opener{d}
 	d.Clouds = providers{d: d, local: local}
 	d.ImageSource = &imageSource{d: d, registries: &registry.Client{}}

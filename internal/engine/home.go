@@ -25,6 +25,7 @@ import (
 //	stacks/<project>/<stack>/   Pulumi.yaml with the location of the state; Pulumi.<stack>.yaml with imported secrets and
 //	                            how they are encrypted; secrets.json with the times when they were set; format with its version
 //	passphrase                  encrypts the secrets of all stacks without their own key
+//	passphrases/<project>/<stack>  takes its place for a stack from another machine
 //	pulumi/                     Pulumi's own folder
 //	runs/<stack>/               the log of every run
 //	locks/<project>/<stack>     is locked while a command works on the stack, and names the command: see Hold
@@ -59,6 +60,19 @@ func (h home) lock(project, stack string) string {
 	return filepath.Join(string(h), "locks", project, stack)
 }
 
+func (h home) ownPassphrase(project, stack string) string {
+	return filepath.Join(string(h), "passphrases", project, stack)
+}
+
+// passphraseOf returns the file with the passphrase of a stack.
+func (h home) passphraseOf(o Options) string {
+	own := h.ownPassphrase(o.Project, o.Stack)
+	if _, err := os.Stat(own); err == nil && o.Stack != "" {
+		return own
+	}
+	return h.passphrase()
+}
+
 const fileScheme = "file://"
 
 // stateDir returns the folder of a file backend. "" is the default backend.
@@ -83,7 +97,7 @@ func (h home) environment(o Options) []string {
 		files := url.URL{Scheme: "file", Path: dir, RawQuery: "metadata=skip"}
 		backend = files.String()
 	}
-	passphrase := "PULUMI_CONFIG_PASSPHRASE_FILE=" + h.passphrase()
+	passphrase := "PULUMI_CONFIG_PASSPHRASE_FILE=" + h.passphraseOf(o)
 	if o.Passphrase != "" {
 		passphrase = "PULUMI_CONFIG_PASSPHRASE=" + o.Passphrase
 	}
@@ -170,7 +184,7 @@ func (h home) prepare(dir string, o Options) error {
 		}
 	}
 	if o.secretsProvider() == passphraseProvider && o.Passphrase == "" {
-		if err := h.createPassphrase(o.Backend, o.PassphraseCreated); err != nil {
+		if err := h.createPassphrase(o, rand.Text()); err != nil {
 			return fmt.Errorf("create passphrase: %w", err)
 		}
 	}
@@ -185,15 +199,15 @@ func (h home) prepare(dir string, o Options) error {
 	return atomicfile.Write(path, project, 0o600)
 }
 
-// createPassphrase generates the passphrase if there is none. If a state already exists, a missing passphrase is an
+// createPassphrase stores the passphrase if there is none. If a state already exists, a missing passphrase is an
 // error, because a new one could not decrypt that state.
-func (h home) createPassphrase(backend string, created func(path string)) error {
-	path := h.passphrase()
+func (h home) createPassphrase(o Options, phrase string) error {
+	path := h.passphraseOf(o)
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	folders := []string{h.state()}
-	if dir, isFiles := h.stateDir(backend); isFiles && dir != h.state() {
+	if dir, isFiles := h.stateDir(o.Backend); isFiles && dir != h.state() {
 		folders = append(folders, dir)
 	}
 	for _, dir := range folders {
@@ -207,15 +221,15 @@ func (h home) createPassphrase(backend string, created func(path string)) error 
 		}
 	}
 	// If two processes start at once, both use the same passphrase.
-	err := atomicfile.Create(path, string(h), []byte(rand.Text()+"\n"), 0o600)
+	err := atomicfile.Create(path, string(h), []byte(phrase+"\n"), 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if created != nil {
-		created(path)
+	if o.PassphraseCreated != nil {
+		o.PassphraseCreated(path)
 	}
 	return nil
 }

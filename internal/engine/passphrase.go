@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
+
+	"devctl/internal/base/atomicfile"
 )
 
 // PassphraseVariable is the environment variable for Options.Passphrase.
@@ -21,7 +23,7 @@ func (o Options) passphrase() (string, error) {
 	if o.Passphrase != "" {
 		return o.Passphrase, nil
 	}
-	text, err := os.ReadFile(home(o.Home).passphrase())
+	text, err := os.ReadFile(home(o.Home).passphraseOf(o))
 	return strings.TrimSpace(string(text)), err
 }
 
@@ -33,7 +35,7 @@ func (s *Stack) wrongPassphrase() error {
 	}
 	return fmt.Errorf(foreignPassphrase+", but %s is another one, which your other stacks need: set %s to the creator's, "+
 		"or set DEVCTL_HOME to a new folder, and copy the creator's file there (mode 0600)",
-		s.options.Stack, s.home.passphrase(), PassphraseVariable)
+		s.options.Stack, s.home.passphraseOf(s.options), PassphraseVariable)
 }
 
 const saltSize = 16
@@ -41,15 +43,41 @@ const saltSize = 16
 // Passphrase encrypts small values with the passphrase of a stack. It needs neither the state nor pulumi.
 type Passphrase struct{ Options Options }
 
-// Encrypt generates the passphrase if there is none yet.
-func (p Passphrase) Encrypt(ctx context.Context, plain []byte) ([]byte, error) {
+// Text returns the passphrase. It generates one if there is none yet.
+func (p Passphrase) Text() (string, error) {
 	if o := p.Options; o.Passphrase == "" {
 		if err := os.MkdirAll(o.Home, 0o700); err != nil {
-			return nil, err
+			return "", err
 		}
-		if err := home(o.Home).createPassphrase(o.Backend, o.PassphraseCreated); err != nil {
-			return nil, fmt.Errorf("create passphrase: %w", err)
+		if err := home(o.Home).createPassphrase(o, rand.Text()); err != nil {
+			return "", fmt.Errorf("create passphrase: %w", err)
 		}
+	}
+	return p.Options.passphrase()
+}
+
+// Keep stores Options.Passphrase for the stack. It only becomes that of all stacks if the machine has none yet.
+func (p Passphrase) Keep() error {
+	o, h := p.Options, home(p.Options.Home)
+	phrase, own := o.Passphrase, h.ownPassphrase(o.Project, o.Stack)
+	if err := os.MkdirAll(filepath.Dir(own), 0o700); err != nil {
+		return fmt.Errorf("store the passphrase: %w", err)
+	}
+	o.Passphrase = ""
+	_ = h.createPassphrase(o, phrase) // it refuses if other states need another one
+	if kept, _ := o.passphrase(); kept == phrase {
+		return nil
+	}
+	if err := atomicfile.Write(own, []byte(phrase+"\n"), 0o600); err != nil {
+		return fmt.Errorf("store the passphrase: %w", err)
+	}
+	return nil
+}
+
+// Encrypt generates the passphrase if there is none yet.
+func (p Passphrase) Encrypt(ctx context.Context, plain []byte) ([]byte, error) {
+	if _, err := p.Text(); err != nil {
+		return nil, err
 	}
 	salt := make([]byte, saltSize)
 	rand.Read(salt)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"time"
 
@@ -153,6 +154,49 @@ func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error)
 	}
 	if _, err := s.pulumi(ctx, s.dir(), bytes.NewReader(data), args...); err != nil {
 		return fmt.Errorf("import stack %q: %w", s.options.Stack, err)
+	}
+	return nil
+}
+
+// SecretFiles are the values of SetSecret as a machine stores them, encrypted. A missing file is empty.
+type SecretFiles struct {
+	Config []byte `json:"config"`
+	Times  []byte `json:"times"`
+	Format []byte `json:"format"`
+}
+
+// paths returns the fields by the paths of their files.
+func (f *SecretFiles) paths(s *Stack) map[string]*[]byte {
+	return map[string]*[]byte{
+		s.home.config(s.options.Project, s.options.Stack): &f.Config,
+		s.secretTimesFile():   &f.Times,
+		s.secretsFormatFile(): &f.Format,
+	}
+}
+
+// ExportSecrets returns what Export lacks.
+func (s *Stack) ExportSecrets() (files SecretFiles, err error) {
+	for path, content := range files.paths(s) {
+		*content, err = os.ReadFile(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return SecretFiles{}, fmt.Errorf("export the secrets of stack %q: %w", s.options.Stack, err)
+		}
+	}
+	return files, nil
+}
+
+// ImportSecrets replaces all values of SetSecret with exported ones.
+func (s *Stack) ImportSecrets(files SecretFiles) error {
+	err := os.MkdirAll(s.dir(), 0o700)
+	for path, content := range files.paths(s) {
+		if len(*content) == 0 {
+			err = errors.Join(err, os.RemoveAll(path))
+		} else {
+			err = errors.Join(err, atomicfile.Write(path, *content, 0o600))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("import the secrets of stack %q: %w", s.options.Stack, err)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ var only = []struct {
 	{"devctl/internal/engine", []string{
 		"internal/cli/...", "internal/ops/offline", "internal/ops/resources", "internal/ops/host", "internal/ops/provision",
 		"internal/ops/guard", "internal/ops/leftovers", "internal/ops/stackstate", "internal/ops/secrets",
-		"internal/ops/backups", "internal/ops/etcdrestore",
+		"internal/ops/backups", "internal/ops/etcdrestore", "internal/ops/statecopy",
 	}, "only commands start runs, or read their events"},
 	{"devctl/internal/daemon", []string{"cmd/devctld"}, "the daemon's main is the top"},
 }

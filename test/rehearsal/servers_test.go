@@ -38,6 +38,7 @@ func TestServers(t *testing.T) {
 			s.step("scan-one", func() { s.scan("main-1") }),
 			s.step("clients", s.writeKey),
 			s.step("backup", s.backUp),
+			s.step("laptop", s.loseLaptop),
 			s.busyStep("deploy", s.deploy),
 			s.busyStep("lock-out", s.lockOut),
 			s.busyStep("reboot", func() { s.Reboot(s.nodes["main-1"]) }),

@@ -150,6 +150,11 @@ func setSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, in i
 	if len(values) == 0 {
 		return writeSecrets(ctx, d, spec, format, keys...)
 	}
+	release, err := d.HoldSecrets(spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer release()
 	state, err := d.State(ctx, spec.Stack, false)
 	if err != nil {
 		return err
@@ -254,6 +259,11 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 	if err != nil {
 		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets list")+" lists the keys")
 	}
+	release, err := d.HoldSecrets(spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer release()
 	state, err := d.State(ctx, spec.Stack, false)
 	if err != nil {
 		return err

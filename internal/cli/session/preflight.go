@@ -26,6 +26,7 @@ func (d *Session) Doctor() host.Doctor {
 		Stack: d.Global.Stack, Project: d.Global.Dir, Spec: spec, Mistakes: mistakes, Getenv: d.Getenv, Environ: d.Environ, Command: d.Command,
 		Credentials: d.Credentials, Host: nodes, Leftovers: d.Host.Leftovers, List: d.List, Exists: d.Exists,
 		Secrets: func(ctx context.Context, spec *stacks.Spec) error { return MissingSecrets(ctx, d, spec) },
+		Newest:  func(ctx context.Context) error { return d.CheckNewest(ctx, d.Global.Stack) },
 		Programs: func() error {
 			_, err := d.Images()
 			return err
@@ -54,6 +55,9 @@ func (d *Session) CheckSize(spec *stacks.Spec, services []compose.Service) error
 // Preflight returns the spec of a stack that this machine is ready to change.
 func Preflight(ctx context.Context, d *Session) (*stacks.Spec, error) {
 	doctor := d.Doctor()
+	if err := d.CheckHasState(ctx, d.Global.Stack); err != nil { // first, because such a machine also lacks the secrets
+		return doctor.Spec, err
+	}
 	return doctor.Spec, doctor.Preflight(ctx)
 }
 

@@ -36,6 +36,9 @@ func RunOperation(ctx context.Context, d *Session, show *progress.Display, op st
 	view := RunView{Show: show, Busy: map[string]engine.Event{}, Interrupted: func() bool { return ctx.Err() != nil }}
 	show.Wait("the engine")
 	summary, err := op(ctx, view.Event)
+	if summary.Op != "preview" {
+		d.saveCopy()
+	}
 	switch {
 	case err != nil:
 		show.Close()

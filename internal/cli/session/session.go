@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/servers/statestore"
 	"devctl/internal/engine"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/ops"
@@ -21,6 +22,7 @@ import (
 	"devctl/internal/ops/outdated"
 	"devctl/internal/ops/reach"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/ops/statecopy"
 	"devctl/stacks"
 )
 
@@ -53,6 +55,11 @@ type Session struct {
 	Trust  host.Trust
 	// Network leads to the hosts of a stack. If it is nil, commands do not visit them.
 	Network reach.Network
+	// StateServers returns the servers that keep a copy of a stack's state. If it is nil, commands do not ask them.
+	StateServers func(*stacks.Spec) []statestore.Server
+	held         *statecopy.Held // during Hold, or nil
+	// Interrupt stops the command like the first Ctrl-C.
+	Interrupt func()
 	// ForgetLost lets destroy skip servers that do not answer.
 	ForgetLost bool
 	// TakeOver lets a deployment replace the services of another project.
@@ -107,7 +114,7 @@ func (d *Session) Files() (*stacks.Project, *stacks.Spec, error) {
 func (d *Session) Outputs(ctx context.Context, stack string) (*stacks.Outputs, error) {
 	values, err := d.Read(ctx, stack)
 	if errors.Is(err, engine.ErrNoStack) || err == nil && len(values) == 0 {
-		return nil, ops.WithNext(fmt.Errorf("stack %q is not up", stack), d.Command("up"))
+		return nil, d.NotUp(ctx, stack)
 	}
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ folder, or where the spec's devctl:state.backend says.`,
   devctl stack select alpha
   devctl stack list`,
 	}, newStackInitCommand(d), newStackListCommand(d), newStackSelectCommand(d), newStackRemoveCommand(d),
-		newStackExportCommand(d), newStackImportCommand(d), newStackUnlockCommand(d),
+		newStackExportCommand(d), newStackImportCommand(d), newStackPassphraseCommand(d), newStackUnlockCommand(d),
 		upcmd.NewStackStopCommand(d), upcmd.NewStackStartCommand(d))
 }
 
@@ -73,11 +73,15 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 		} else {
 			v.Provider, v.Nodes = spec.Provider, spec.Size()
 		}
+		if err := d.CheckHasState(ctx, name); err != nil {
+			v.State = engine.StateUnknown
+			d.Warnf("%s.", err)
+		}
 		views[name] = v
 	}
 	for _, info := range existing {
 		v, hasSpec := views[info.Name]
-		if !hasSpec && info.State() == engine.NotCreated {
+		if (!hasSpec || v.State == engine.StateUnknown) && info.State() == engine.NotCreated {
 			continue // only previewed
 		}
 		if !hasSpec {

@@ -44,7 +44,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if !hasSpec && !state.Exists() {
 		return &stacks.NotFoundError{Stack: stack, Project: project, Existing: names}
 	}
-	release, err := d.Hold(stack, "stack delete")
+	release, err := d.States.Hold(stack, "stack delete")
 	if err != nil {
 		return err
 	}

@@ -50,8 +50,9 @@ func runStackExport(ctx context.Context, d *session.Session, file string) error 
 }
 
 type stackImportOptions struct {
-	format output.Format
-	force  bool
+	format      output.Format
+	force       bool
+	fromServers bool
 }
 
 // importedView is the output of `devctl stack import`.
@@ -63,23 +64,45 @@ type importedView struct {
 func newStackImportCommand(d *session.Session) *cobra.Command {
 	var opts stackImportOptions
 	cmd := &cobra.Command{
-		Use:   "import FILE|-",
-		Short: "Replace the state of a stack with an exported one",
+		Use:   "import [FILE|-]",
+		Short: "Replace the state of a stack with an exported one, or with its servers' copy",
 		Long: `Replaces the state of the stack with one that "devctl stack export" wrote, in the backend that the spec names now.
 It does not change machines. "devctl refresh" compares the state with them.
 
 devctl refuses the state of another stack, because the next "up" would remove everything in it. It also refuses to
-replace a state with an older or an empty one. Use --force to import such a state anyway.`,
-		Example: `  devctl stack import backup.json
+replace a state with an older or an empty one. Use --force to import such a state anyway.
+
+Your own servers keep an encrypted copy of the state. With --from-servers, devctl fetches it over SSH, with the imported
+secrets and the key for the backups. If it needs the stack's passphrase, it asks for it or reads it from stdin.
+"devctl stack passphrase" prints it on a machine that has the state.`,
+		Example: `  devctl stack import --from-servers -s prod
+  devctl stack import backup.json
   gunzip -c prod.json.gz | devctl stack import -s prod --yes -`,
-		Args: session.Exactly("FILE"),
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
+		Args: func(cmd *cobra.Command, args []string) error {
+			if opts.fromServers && len(args) > 0 {
+				return session.Usagef(cmd, "--from-servers takes no FILE")
+			}
+			if opts.fromServers {
+				return nil
+			}
+			return session.Exactly("FILE")(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if opts.force || !opts.fromServers { // otherwise, nothing can be lost
+				if err := session.MayAsk(cmd, d); err != nil {
+					return err
+				}
+			}
+			if opts.fromServers {
+				return runImportFromServers(cmd, d, opts)
+			}
 			if args[0] == "-" && !d.Global.Yes {
 				return session.Usagef(cmd, "stdin cannot contain both the state and an answer: use --yes")
 			}
 			return runStackImport(cmd, d, args[0], opts)
-		}),
+		},
 	}
+	cmd.Flags().BoolVar(&opts.fromServers, "from-servers", false, "fetch the copy that the stack's own servers keep")
 	cmd.Flags().BoolVar(&opts.force, "force", false, "import the state of another stack, or an older or empty one")
 	session.AddFormat(cmd, &opts.format)
 	return cmd
@@ -91,7 +114,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 	if err != nil {
 		return session.Usagef(cmd, "read state: %w", err)
 	}
-	release, err := d.Hold(stack, "stack import")
+	release, err := d.States.Hold(stack, "stack import")
 	if err != nil {
 		return err
 	}
@@ -116,6 +139,13 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 	}
 	if err := state.Import(ctx, data, opts.force); err != nil {
 		return err
+	}
+	copies, err := d.StateCopies(ctx, stack)
+	if copies != nil {
+		err = copies.Replaced(ctx, opts.force)
+	}
+	if err != nil {
+		return fmt.Errorf("compare the imported state with the servers' copy: %w", err)
 	}
 	view := importedView{Stack: stack, Resources: resources}
 	const text = "Imported the state of stack %s. %s compares it with the real resources."

@@ -175,6 +175,9 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 	if err != nil {
 		return err
 	}
+	if err := d.CheckNewest(ctx, spec.Stack); err != nil {
+		return err
+	}
 	in := planview.InputOf(spec)
 	found := previewDeployment(ctx, d, spec)
 	if found.Unknown != "" {

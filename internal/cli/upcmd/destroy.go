@@ -61,6 +61,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err != nil {
 		return err
 	}
+	if err := d.CheckHasState(ctx, stack); err != nil {
+		return err
+	}
 	work := provision.Destroy{Stack: stack, Forget: d.Services().Forget, Host: d.Host, Say: d.Say}
 	if spec != nil {
 		work.Host = d.Driver(spec.Provider).Host

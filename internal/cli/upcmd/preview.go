@@ -128,6 +128,9 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	if err != nil {
 		return err
 	}
+	if err := d.CheckNewest(ctx, spec.Stack); err != nil {
+		return err
+	}
 	d.SayNotes(spec)
 	warnOfBuild(ctx, d, spec.Stack)
 	env, err := d.Open(ctx, spec.Stack, spec, opts.allowReplace)

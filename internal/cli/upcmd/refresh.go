@@ -8,7 +8,6 @@ import (
 
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
 	"devctl/internal/ops/resources"
 )
 
@@ -39,7 +38,7 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	}
 	defer env.Close()
 	if !env.Exists() {
-		return ops.WithNext(fmt.Errorf("stack %q is not up", spec.Stack), d.Command("up"))
+		return d.NotUp(ctx, spec.Stack)
 	}
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
 		return err

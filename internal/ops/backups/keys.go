@@ -2,7 +2,9 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -41,6 +43,30 @@ func KeepKey(ctx context.Context, c ops.BackupAPI, keys Keys) (file string, err 
 		return "", err
 	}
 	return keys.add(key)
+}
+
+// All returns the intact keys, sorted by their IDs.
+func (k Keys) All() (keys []string, err error) {
+	files, err := os.ReadDir(string(k))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list the keys for backups: %w", err)
+	}
+	for _, file := range files {
+		if key, err := k.Read(strings.TrimSuffix(file.Name(), ".key")); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
+}
+
+// AddAll stores keys next to the existing ones.
+func (k Keys) AddAll(keys []string) error {
+	for _, key := range keys {
+		if _, err := k.add(key); err != nil {
+			return fmt.Errorf("store the key for backups: %w", err)
+		}
+	}
+	return nil
 }
 
 // add stores a key. It returns the file if it is new.

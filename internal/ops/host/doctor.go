@@ -41,6 +41,7 @@ type Doctor struct {
 	Leftovers   func(ctx context.Context, stack string) ([]string, error)
 	List        func(context.Context) ([]engine.StackInfo, error)
 	Exists      func(stack string) bool
+	Newest      func(context.Context) error // refuses a state that is missing, or older than the copy on the servers
 }
 
 // NotReadyError lists why this machine cannot change a stack.
@@ -169,6 +170,15 @@ func (d Doctor) checkState(ctx context.Context) Finding {
 	infos, err := d.List(ctx)
 	if err != nil {
 		return Fail(err.Error(), "if the data folder is from another devctl, set DEVCTL_HOME to another folder")
+	}
+	if d.Spec != nil && len(d.Spec.Servers) > 0 {
+		if err := d.Newest(ctx); err != nil {
+			fix := "solve this, then run " + d.Command("doctor") + " again"
+			if next, known := errors.AsType[*ops.NextError](err); known {
+				fix = next.Text(d.Command)
+			}
+			return Fail(err.Error(), fix)
+		}
 	}
 	created := 0
 	for _, info := range infos {

@@ -1,0 +1,163 @@
+package stackcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/statecopy"
+	"devctl/stacks"
+)
+
+// runImportFromServers continues with the copy of the state that the stack's servers keep.
+func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImportOptions) error {
+	ctx := cmd.Context()
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	release, err := d.States.Hold(spec.Stack, "stack import")
+	if err != nil {
+		return err
+	}
+	defer release()
+	copies, err := d.StateCopies(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	if copies == nil {
+		return session.Usagef(cmd, "--from-servers needs a stack on your own servers whose state is not in a bucket")
+	}
+	fetched, err := copies.Fetch(ctx, d.Locker(copies))
+	if err != nil {
+		return err
+	}
+	if err := decrypt(ctx, d, spec, copies, fetched); err != nil {
+		return err
+	}
+	if opts.force {
+		question := fmt.Sprintf("Replace the state of stack %s with the servers' copy?", spec.Stack)
+		if err := session.Confirm(ctx, d, question); err != nil {
+			return err
+		}
+	}
+	state, err := d.Engine(ctx, engine.Options{Stack: spec.Stack}) // again, because it may have a passphrase now
+	if err != nil {
+		return err
+	}
+	copies.State = state
+	resources, err := state.CheckState(fetched.State())
+	if err != nil {
+		return fmt.Errorf("import into stack %q: %w; nothing was changed", spec.Stack, err)
+	}
+	imported, err := copies.Import(ctx, fetched, opts.force)
+	if err != nil {
+		return err
+	}
+	if fetched.Doubt != nil {
+		d.Warnf("another server may have a newer copy: %s.", strings.ReplaceAll(fetched.Doubt.Error(), "\n", "; "))
+	}
+	text := fmt.Sprintf("No changes: this machine has the newest state of stack %s.", spec.Stack)
+	if imported {
+		text = fmt.Sprintf("Imported the state of stack %s, with its secrets and the key for its backups.\n"+
+			"It was saved at %s by %s. %s shows the stack.",
+			spec.Stack, fetched.Version.Time.Format(time.RFC3339), fetched.Version.By, d.Command("status"))
+	}
+	return d.Write(opts.format, importedView{Stack: spec.Stack, Resources: resources}, text)
+}
+
+// decrypt asks for the passphrase if this machine has none or another one, and keeps it.
+func decrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, copies *statecopy.Copies, fetched *statecopy.Fetched) error {
+	err := fetched.Decrypt(ctx, copies.Cipher)
+	if !session.UsesPassphrase(spec) {
+		return err
+	}
+	if d.Getenv(engine.PassphraseVariable) != "" {
+		if err == nil {
+			d.Say("devctl does not store %s, so keep it set for this stack.", engine.PassphraseVariable)
+		}
+		return err
+	}
+	if !errors.As(err, new(*statecopy.LockedError)) {
+		return err
+	}
+	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack})
+	if err != nil {
+		return err
+	}
+	const whereIs = "%s prints it on a machine with the state"
+	if o.Passphrase, err = readPassphrase(ctx, d, spec.Stack); err != nil {
+		return err
+	}
+	if o.Passphrase == "" {
+		err := fmt.Errorf("the state of stack %q needs its passphrase: type it on a terminal, pass it on stdin, or set %s",
+			spec.Stack, engine.PassphraseVariable)
+		return ops.WithNext(err, whereIs, "stack passphrase")
+	}
+	err = fetched.Decrypt(ctx, engine.Passphrase{Options: o})
+	if errors.As(err, new(*statecopy.LockedError)) {
+		err = fmt.Errorf("that is not the passphrase of stack %q, nothing was changed", spec.Stack)
+		return ops.WithNext(err, whereIs, "stack passphrase")
+	}
+	if err != nil {
+		return err
+	}
+	return engine.Passphrase{Options: o}.Keep()
+}
+
+func readPassphrase(ctx context.Context, d *session.Session, stack string) (string, error) {
+	if d.Streams.InTerminal {
+		return session.AskHidden(ctx, d, "Passphrase of stack "+stack+" (not shown): ")
+	}
+	text, err := session.ReadText(d, "-")
+	if err != nil {
+		return "", fmt.Errorf("read the passphrase from stdin: %w", err)
+	}
+	return strings.TrimSpace(string(text)), nil
+}
+
+func newStackPassphraseCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "passphrase",
+		Short: "Print the passphrase of a stack's secrets",
+		Long: `Prints the passphrase that encrypts the stack's state and secrets. Store it in a password manager: another machine
+needs it for "devctl stack import". Unless you set DEVCTL_PASSPHRASE, devctl generates one for all stacks on this machine.`,
+		Example: "  devctl stack passphrase -s prod",
+		Args:    session.Exactly(),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackPassphrase(cmd.Context(), d) },
+	}
+}
+
+func runStackPassphrase(ctx context.Context, d *session.Session) error {
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	if !session.UsesPassphrase(spec) {
+		return fmt.Errorf("stack %q has no passphrase: its secrets are encrypted with %s", spec.Stack, spec.State.Secrets)
+	}
+	// A machine without the state must not pass off its own passphrase as that of a running stack.
+	if err := d.CheckHasState(ctx, spec.Stack); err != nil {
+		return err
+	}
+	if _, err := d.Read(ctx, spec.Stack); err != nil && !errors.Is(err, engine.ErrNoStack) {
+		return err
+	}
+	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack})
+	if err != nil {
+		return err
+	}
+	phrase, err := engine.Passphrase{Options: o}.Text()
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(d.Streams.Out, phrase)
+	return err
+}

@@ -1,0 +1,57 @@
+package statecopy
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"devctl/internal/base/jsonfile"
+)
+
+// history lists the copies from which a machine's state comes, oldest first.
+type history []Version
+
+// maxHistory limits its length.
+const maxHistory = 100
+
+// last returns the copy that the machine has last written or imported, or a zero one.
+func (h history) last() Version {
+	if len(h) == 0 {
+		return Version{}
+	}
+	return h[len(h)-1]
+}
+
+// includes reports whether the machine's state has all changes of a copy.
+func (h history) includes(v Version) bool {
+	forgotten := len(h) == maxHistory && v.StackID == h[0].StackID && v.Serial < h[0].Serial
+	return forgotten || slices.ContainsFunc(h, v.is)
+}
+
+func (h history) with(v Version) history {
+	if h.last().StackID != v.StackID {
+		return history{v}
+	}
+	return append(slices.Clone(h[max(0, len(h)+1-maxHistory):]), v)
+}
+
+func (c Copies) history() (h history, err error) {
+	if err := jsonfile.Read(c.HistoryFile, &h); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read which copies of the state this machine knows: %w; you can delete %s", err, c.HistoryFile)
+	}
+	return h, nil
+}
+
+func (c Copies) setHistory(h history) error {
+	err := os.MkdirAll(filepath.Dir(c.HistoryFile), 0o700)
+	if err == nil {
+		err = jsonfile.Write(c.HistoryFile, h)
+	}
+	if err != nil {
+		return fmt.Errorf("note the copy of the state: %w", err)
+	}
+	return nil
+}
