@@ -3,6 +3,8 @@ package daemon
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,62 +13,48 @@ import (
 	"devctl/units"
 )
 
-func TestRestartDelayGrows(t *testing.T) {
+// TestRestartDelays lists the failures after which systemd has to reload, with the settings that it then reads.
+func TestRestartDelays(t *testing.T) {
 	t.Parallel()
-	var got []time.Duration
-	last := units.FirstRestart
-	for restarts := range uint32(9) {
-		last = restartDelay(restarts, 300*time.Millisecond, last)
-		got = append(got, last)
-	}
-	want := []time.Duration{100 * time.Millisecond, time.Second}
-	for _, seconds := range []int{2, 4, 8, 16, 30, 30, 30} {
-		want = append(want, time.Duration(seconds)*time.Second)
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("delays of a unit that never starts (-want +got):\n%s", diff)
-	}
-	for name, delay := range map[string]time.Duration{
-		"that ran for a while":                restartDelay(9, steady, 30*time.Second),
-		"that was started by somebody":        restartDelay(0, 0, 30*time.Second),
-		"that crashes for the first time":     restartDelay(0, time.Hour, units.FirstRestart),
-		"that crashes now and then for weeks": restartDelay(9, time.Hour, units.FirstRestart),
+	const web, redis, steps = "app-web-1.service", "redis-1.service", " RestartSteps=5 RestartMaxDelaySec=30s"
+	loop := slices.Repeat([]time.Duration{time.Second}, 20)
+	for name, tc := range map[string]struct {
+		failure
+		runs []time.Duration
+		want map[int]string
+	}{
+		"a server never starts":  {failure{unit: redis}, loop, map[int]string{1: "RestartSec=1s", 4: "RestartSec=8s", 7: "RestartSec=30s"}},
+		"a service never starts": {failure{unit: web}, loop, map[int]string{0: "RestartSec=2s", 4: "RestartSec=8s", 7: "RestartSec=30s"}},
+		"systemd has steps":      {failure{unit: web, hasSteps: true}, loop, map[int]string{0: "RestartSec=2s" + steps}},
+		"a slow machine": {
+			failure{unit: web, hasSteps: true}, slices.Repeat([]time.Duration{8 * time.Second, 12 * time.Second}, 20),
+			map[int]string{0: "RestartSec=2s" + steps},
+		},
+		"rare crashes": {failure{unit: web, hasSteps: true}, []time.Duration{time.Hour, steady, time.Hour}, map[int]string{}},
+		"a loop after rare crashes begins with short delays": {
+			failure{unit: web, hasSteps: true, restarts: 40}, loop,
+			map[int]string{0: "RestartSec=2s", 3: "RestartSec=8s", 6: "RestartSec=30s"},
+		},
+		"it recovers": {failure{unit: redis}, []time.Duration{0, 0, recovered}, map[int]string{1: "RestartSec=1s", 2: ""}},
+		"a task":      {failure{unit: units.RunName("tidy", "7"), limited: true}, []time.Duration{time.Hour}, map[int]string{0: "RestartSec=2s"}},
 	} {
-		if delay != units.FirstRestart {
-			t.Errorf("delay of a unit %s = %v, want %v", name, delay, units.FirstRestart)
+		dir, f, got := t.TempDir(), tc.failure, map[int]string{}
+		for at, ran := range tc.runs {
+			f.ran = ran
+			changed, err := planRestart(dir, f)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if changed {
+				text, _ := os.ReadFile(filepath.Join(dir, "restart.conf"))
+				_, settings, _ := strings.Cut(string(text), "[Service]")
+				got[at] = strings.Join(strings.Fields(settings), " ")
+			}
+			f.restarts++
 		}
-	}
-}
-
-func TestEarlyCrashesAreNoticed(t *testing.T) {
-	t.Parallel()
-	for unit, waits := range map[string]bool{"app-web-1.service": true, "redis-1.service": false, "app-cache_redis-1.service": false, units.RunName("tidy", "7"): false} {
-		if early, late := noticeDelay(unit, 3*time.Second), noticeDelay(unit, steady); early > time.Second != waits || late > 0 {
-			t.Errorf("%s waits %s after an early crash, and %s after a late one", unit, early, late)
+		if diff := cmp.Diff(tc.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
-	}
-}
-
-func TestWriteRestartDelay(t *testing.T) {
-	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "redis-1.service.d")
-	write := func(delay time.Duration) {
-		t.Helper()
-		if err := writeRestartDelay(dir, delay); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write(units.FirstRestart) // nothing to remove
-	write(time.Second)
-	write(2 * time.Second)
-	const want = "# Written when the unit failed again and again. What runs for 10s starts at once again the next time.\n[Service]\nRestartSec=2000ms\n"
-	got, err := os.ReadFile(filepath.Join(dir, "restart.conf"))
-	if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {
-		t.Errorf("%v (-want +got):\n%s", err, diff)
-	}
-	write(units.FirstRestart)
-	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
-		t.Errorf("%v, %v are left", err, left)
 	}
 }
 
@@ -75,7 +63,7 @@ func TestForgetDelays(t *testing.T) {
 	dropIns, unitDir := t.TempDir(), t.TempDir()
 	stays := map[string]bool{"app-web-1.service.d": true, "app-tick-7.service.d": false, "sshd.service.d": true}
 	for dir := range stays {
-		if err := writeRestartDelay(filepath.Join(dropIns, dir), time.Second); err != nil {
+		if _, err := setRestart(filepath.Join(dropIns, dir), "RestartSec=1s\n"); err != nil {
 			t.Fatal(err)
 		}
 	}
