@@ -128,6 +128,8 @@ type NodeStatus struct {
 	Starting int `json:"starting,omitempty"`
 	// Unsaved is set if one of its copies of the data may not be on its disk. Older controllers do not report it.
 	Unsaved bool `json:"unsaved,omitempty"`
+	// Repairs are what it has repaired by itself in the last hour.
+	Repairs []Repair `json:"repairs,omitempty"`
 	// Config is the hash of the machine's Ignition config.
 	Config string `json:"config,omitempty"`
 	Trust  string `json:"trust,omitempty"`  // as in a NodeRecord

@@ -162,6 +162,14 @@ type NodeRecord struct {
 	FullDisks []FullDisk `json:"fullDisks,omitempty"`
 	// Unreached are the addresses (host:port) of the instances from which the node's proxy gets no answer.
 	Unreached []string `json:"unreached,omitempty"`
+	// Repairs are what the node has recently repaired by itself, the oldest first.
+	Repairs []Repair `json:"repairs,omitempty"`
+}
+
+// Repair is something that a node has repaired, such as its firewall rules or an image.
+type Repair struct {
+	Time    time.Time `json:"time"`
+	Message string    `json:"message"` // follows the node's name
 }
 
 // ClearCounters removes what changes with every heartbeat.

@@ -123,7 +123,7 @@ func Role(c RoleConfig) (Rendered, error) {
 		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: u.Name, Enabled: true, Contents: u.Text})
 	}
 	if args.RunsServices(c.Role) {
-		addNetwork(&out)
+		addNetwork(&out, args)
 	}
 	if c.Platform.Facts().CoreOS {
 		if err := addCloud(&out, c); err != nil {

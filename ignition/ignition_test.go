@@ -231,7 +231,7 @@ func TestMachineMerges(t *testing.T) {
 		slices.SortFunc(got, func(a, b string) int { return strings.Compare(a[5:], b[5:]) })
 		var names []string
 		for _, u := range merged.Systemd.Units {
-			if (u.Enabled == nil || !*u.Enabled) && u.Name != "devctl-network.service" { // its socket starts it
+			if u.Enabled == nil || !*u.Enabled {
 				t.Errorf("%s: unit %s is not enabled", role, u.Name)
 			}
 			names = append(names, "unit "+u.Name)

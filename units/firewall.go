@@ -92,6 +92,29 @@ add rule inet devctl own_node iifname podman0 ip daddr != %[3]s tcp dport { %[4]
 		ServiceNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.PagePort)
 }
 
+// JoinFirewalls returns one input for nft that has the effect of loading these files in their order.
+// It closes no ports, because their containers may have passed their checks since.
+func JoinFirewalls(files []string) string {
+	var rules string
+	var elements []string
+	for _, file := range files {
+		if file != "" {
+			rules = "" // each file replaces them
+		}
+		for line := range strings.Lines(file) {
+			switch {
+			case strings.Contains(line, "element inet devctl unready"):
+			case strings.HasPrefix(line, "add element"):
+				elements = append(elements, line)
+			default:
+				rules += line
+			}
+		}
+	}
+	slices.Sort(elements)
+	return rules + strings.Join(slices.Compact(elements), "")
+}
+
 // Unready returns the rules that close the ready ports of an instance. They also open its other ports, which an earlier instance may
 // have left closed.
 func Unready(reach api.Instance) string {

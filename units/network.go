@@ -28,13 +28,20 @@ const (
 	NetworkDir    = "/run/devctl-network"             // has a folder for each container
 )
 
-// Network returns the units of `devctld network`. The socket starts the service with the first container. It also keeps queries
-// while the service restarts.
-func Network() (socket, service Unit) {
+// Network returns the units of `devctld network` on a local node.
+func Network() (socket, service Unit) { return NodeArgs{}.Network() }
+
+// Network returns the units of `devctld network`. The socket keeps queries while the service restarts. The service also
+// restores rules and routes, so it starts with the first unit that has some.
+func (a NodeArgs) Network() (socket, service Unit) {
 	s := daemon("network")
 	s.Description = "Connect the containers of services"
 	s.Documentation = "https://docs.kernel.org/networking/vxlan.html"
-	s.kind, s.StartTimeout, s.notAtBoot = "exec", "", true
+	s.kind, s.StartTimeout = "exec", ""
+	if !a.Platform.Facts().Installed { // a server always has its firewall
+		s.wantedBy = ServicesProxyName
+	}
+	s.wants = append(s.wants, "devctl-network.socket")
 	s.Environment, s.Directory = idle, strings.TrimPrefix(NetworkDir, "/run/")
 	// It has no mounts of its own, because it would not see the network namespaces that podman mounts later.
 	s.hardening = []setting{

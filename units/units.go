@@ -6,6 +6,7 @@
 package units
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -49,7 +50,8 @@ type Service struct {
 	stop             Command
 	stopPost         Command
 	remainAfterExit  bool
-	notAtBoot        bool // only the agent starts it
+	notAtBoot        bool   // only the agent starts it
+	wantedBy         string // the unit that starts it, instead of the boot
 	restart          string
 	attempts         int // starts until systemd gives up; 0: it never does
 	StartTimeout     string
@@ -164,7 +166,7 @@ func (s Service) Unit(name string) Unit {
 		options = append(options, unit.NewUnitOption("Service", o.name, o.value))
 	}
 	if !s.notAtBoot {
-		section("Install", []setting{{"WantedBy", "multi-user.target"}})
+		section("Install", []setting{{"WantedBy", cmp.Or(s.wantedBy, "multi-user.target")}})
 	}
 	var text strings.Builder
 	// Neither side can fail: the reader is a buffer, the writer a string.

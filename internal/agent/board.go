@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/base/repairs"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
 )
@@ -64,6 +65,13 @@ func (b *board) setUnits(owned map[string]applied, base, deployed []api.UnitStat
 		b.owned, b.base, b.deployed, b.summary = owned, base, deployed, summary
 		return changed
 	})
+}
+
+// statuses returns the last reported state of the units.
+func (b *board) statuses() []api.UnitStatus {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Concat(b.base, b.deployed)
 }
 
 func (b *board) setDesired(desired map[string]api.Assignment) {
@@ -170,6 +178,9 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 				Started: started, LastHeartbeat: now.UTC(), Memory: memory, OS: release, Leaving: ctx.Err() != nil,
 			}
 			b.record(&r)
+			for _, note := range repairs.OfNode.Recent(now) {
+				r.Repairs = append(r.Repairs, api.Repair(note))
+			}
 			text, err := json.Marshal(r)
 			if err != nil {
 				return nil, fmt.Errorf("encode the node's record: %w", err)

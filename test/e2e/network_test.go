@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/etcd/discovery"
@@ -101,6 +103,35 @@ func TestNetwork(t *testing.T) {
 			docker(t, "exec", node(t, s.status(t), worker).ID, "systemctl", "kill", "--kill-who=main", "--signal=KILL", "devctl-network.service")
 		}
 		s.must(t, "exec", "front-1", "--", "/app", "get", "http://my-store-2:8080/")
+	})
+	s.step(t, "rules and routes that another program removes come back", func(t *testing.T, s *stack) {
+		st := s.status(t)
+		if said := fmt.Sprint(st.Nodes); strings.Contains(said, "restore") {
+			t.Errorf("nodes report repairs, but nothing was removed: %s", said)
+		}
+		worker := home(t, st, "app-gate-1.service")
+		sh := func(script string) string { return docker(t, "exec", worker.ID, "sh", "-ec", script) }
+		const listing = "systemctl show --property=MainPID 'app-*.service' | sort; ip -4 route show table all | sort;" +
+			"{ nft list tables | grep devctl; iptables-save | grep -e '^-A.*NETAVARK'; } | sort"
+		for _, fault := range []string{
+			"nft flush ruleset",
+			"iptables -t nat -F; iptables -F; ip route flush table all root 198.19.0.0/17; ip route flush root 198.19.128.0/17",
+			"podman network reload app-gate-1",
+		} {
+			before := sh(listing)
+			sh(fault)
+			poll.Until(t, "the repair after "+fault, func() error {
+				if diff := cmp.Diff(before, sh(listing)); diff != "" {
+					return errors.New(diff)
+				}
+				return nil
+			})
+			names(t, s)
+			waitForPage(t, "http://"+s.endpoint()+"/", " green")
+		}
+		apart(t, s)
+		s.waitChaosEvent(t, worker.Name+" has restored firewall rules")
+		s.prints(t, worker.Name+" has restored routes", "status")
 	})
 	s.step(t, "a worker restarts", func(t *testing.T, s *stack) {
 		docker(t, "restart", home(t, s.complete(t), "app-gate-1.service").ID)

@@ -27,6 +27,21 @@ func TestUpgradeRepeatsNothing(t *testing.T) {
 	}
 }
 
+func TestEachRepairIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	s, now := controllertest.WholeState(), controllertest.Noon
+	_, s.Told = events.Narrate(s, status.Of(s, controllertest.Stack, now), nil, now)
+	for _, message := range []string{"has restored routes", "has restored firewall rules"} {
+		now = now.Add(time.Second)
+		s.Nodes[0].Repairs = append(s.Nodes[0].Repairs, api.Repair{Time: now, Message: message})
+		var told []api.Event
+		told, s.Told = events.Narrate(s, status.Of(s, controllertest.Stack, now), nil, now)
+		if want := s.Nodes[0].Name + " " + message; len(told) != 1 || told[0].Message != want {
+			t.Errorf("reported %v, want %q", told, want)
+		}
+	}
+}
+
 // TestTheLastHeartbeat checks that every controller knows for how long a node has been silent, once that was reported.
 func TestTheLastHeartbeat(t *testing.T) {
 	t.Parallel()

@@ -81,7 +81,7 @@ func (n *narrator) nodes() {
 		case !t.Silent.IsZero():
 			n.say(kind.Info, r.Name, "", "%s sends heartbeats again, after %s", r.Name, n.now.Sub(t.Silent).Round(time.Second))
 		}
-		t = state.ToldNode{ID: r.ID}
+		t = state.ToldNode{ID: r.ID, Repaired: n.repairs(r, t.Repaired)}
 		if n.state.Deployment != nil && plan.IsElastic(*n.state.Deployment, r.Identity) {
 			t.Elastic = &r.Identity
 		}
@@ -109,6 +109,17 @@ func (n *narrator) nodes() {
 			n.after.Nodes[name] = t
 		}
 	}
+}
+
+// repairs reports those of a node that came after the last reported one. It returns the time of the last.
+func (n *narrator) repairs(r api.NodeRecord, last time.Time) time.Time {
+	for _, repair := range r.Repairs {
+		if repair.Time.After(last) {
+			n.say(kind.Warning, r.Name, "", "%s %s", r.Name, repair.Message)
+			last = repair.Time
+		}
+	}
+	return last
 }
 
 func (n *narrator) floods() {

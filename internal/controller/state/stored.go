@@ -31,6 +31,8 @@ type ToldNode struct {
 	ID string `json:"id"` // of the machine
 	// Silent is the node's last heartbeat if its heartbeats have stopped.
 	Silent time.Time `json:"silent,omitzero"`
+	// Repaired is the time of its last reported repair.
+	Repaired time.Time `json:"repaired,omitzero"`
 	// Elastic is the node's identity if no deployment contains it.
 	Elastic *api.Identity `json:"elastic,omitempty"`
 }

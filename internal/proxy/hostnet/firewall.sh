@@ -8,6 +8,7 @@
 set -eu
 state=$1 action=$2
 undo=devctl-firewall-undo
+active=/run/devctl-firewall.nft # `devctld network` loads it again if the kernel lacks a part of it
 
 # sshd_ports also opens the ports in sshd's configuration, which may have changed since the rules were confirmed.
 sshd_ports() {
@@ -21,10 +22,13 @@ vpn_ports() {
 }
 
 load() {
-	{ cat "$1"; sshd_ports; } | nft -f -
+	{ cat "$1"; sshd_ports; } >"$active.new"
+	nft -f "$active.new"
+	mv "$active.new" "$active"
 }
 
 remove() {
+	rm -f "$active" "$active.new"
 	nft 'add table inet devctl_host; delete table inet devctl_host'
 }
 
@@ -65,7 +69,8 @@ load)
 	fi
 	;;
 remove)
-	remove
+	# The unit also stops together with nftables.service, which is not a request to open the ports.
+	systemctl list-jobs --no-legend nftables.service | grep -q nftables || remove
 	;;
 *)
 	echo "unknown action $action: use try, confirm, load or remove" >&2

@@ -72,7 +72,10 @@ func TestUnconfirmedRulesAreUndone(t *testing.T) {
 	lockOutUntil := func(event string) {
 		one.try(network("192.0.2.0/24"), server(1))
 		admin.misses(ssh)
+		one.sh("nft flush ruleset; nft -f", activeRules) // a repair keeps the trial going
+		admin.misses(ssh)
 		one.sh(event)
+		one.sh("[ ! -e", activeRules, "] || nft -f", activeRules) // and does not bring it back
 		admin.reaches(ssh)
 		if _, err := one.run("", strings.Join(ConfirmCommand(), " ")); err == nil {
 			t.Error("a late login has confirmed the rules")

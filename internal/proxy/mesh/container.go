@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/proxy/netstate"
 	"devctl/units"
 )
 
@@ -42,6 +43,10 @@ type container struct {
 	// Service is nil until the map knows the container. It stays when the container leaves the map.
 	Service *Service
 	Written string // its resolv.conf, before its own programs changed that
+
+	Remembered bool            // the next two are known
+	Firewall   string          // the rules that its unit has loaded
+	Podman     []netstate.Rule // the rules that podman has created for it
 }
 
 func (r request) folder(dir string) string { return filepath.Join(dir, filepath.Base(r.Namespace)) }
@@ -74,6 +79,9 @@ func AddressOf(node, unit string) netip.Addr {
 	return address
 }
 
+// routeLocalnet is the setting of a container's link that resolverRules need.
+const routeLocalnet = "ipv4/conf/eth0/route_localnet"
+
 // prepare finds the address that podman has chosen, and leads the container's queries to its node.
 func (c *container) prepare(ctx context.Context) error {
 	return inNamespace(c.Namespace, func() error {
@@ -87,7 +95,7 @@ func (c *container) prepare(ctx context.Context) error {
 			return errors.Join(errors.New("it has no address in "+units.BridgeNetwork), err)
 		}
 		// After a redirect, the container would send past the node's rules, which does not work on a closed bridge.
-		return errors.Join(feed(ctx, fill(resolverRules), "nft", "-f", "-"), sysctl("ipv4/conf/eth0/route_localnet", "1"),
+		return errors.Join(feed(ctx, fill(resolverRules), "nft", "-f", "-"), sysctl(routeLocalnet, "1"),
 			sysctl("ipv4/conf/all/accept_redirects", "0"), sysctl("ipv4/conf/eth0/accept_redirects", "0"))
 	})
 }

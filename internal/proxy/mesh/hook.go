@@ -35,16 +35,13 @@ func Attach(ctx context.Context, socket string, config []byte, podman []string) 
 	if err := errors.Join(json.Unmarshal(config, &all), json.Unmarshal(config, &spec)); err != nil {
 		return nil, fmt.Errorf("read the container's config: %w", err)
 	}
-	r := request{Hostname: spec.Hostname, DefaultDNS: !slices.ContainsFunc(podman, limitsDNS)}
-	if at := slices.IndexFunc(podman, func(arg string) bool { return strings.HasPrefix(arg, "--name=") }); at >= 0 {
-		r.Name = strings.TrimPrefix(podman[at], "--name=") // the config does not have it
-	}
+	r := request{Name: nameOf(podman), Hostname: spec.Hostname, DefaultDNS: !slices.ContainsFunc(podman, limitsDNS)}
 	for _, namespace := range spec.Linux.Namespaces {
 		if namespace.Type == "network" {
 			r.Namespace = namespace.Path
 		}
 	}
-	if unit, _, _ := units.OfContainer(r.Name); r.Namespace == "" || !units.IsFromCompose(unit) && !units.IsRun(unit) {
+	if _, ofService := UnitOf(podman); r.Namespace == "" || !ofService {
 		return config, nil
 	}
 	replaced := map[string]map[string]any{} // mounts by file; those of the service itself stay
@@ -65,6 +62,23 @@ func Attach(ctx context.Context, socket string, config []byte, podman []string) 
 	}
 	all["mounts"], _ = json.Marshal(spec.Mounts) // it was JSON before
 	return json.Marshal(all)
+}
+
+// nameOf returns the name of a container from podman's arguments. Its config does not have it.
+func nameOf(podman []string) string {
+	for _, arg := range podman {
+		if name, found := strings.CutPrefix(arg, "--name="); found {
+			return name
+		}
+	}
+	return ""
+}
+
+// UnitOf returns the unit of the container that podman creates with these arguments, and whether that belongs to a
+// service from a Compose file.
+func UnitOf(podman []string) (unit string, ofService bool) {
+	unit, _, _ = units.OfContainer(nameOf(podman))
+	return unit, units.IsFromCompose(unit) || units.IsRun(unit)
 }
 
 // limitsDNS reports whether an argument of podman decides which name servers a container asks. Only containers with

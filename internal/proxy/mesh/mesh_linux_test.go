@@ -19,6 +19,7 @@ import (
 	"github.com/miekg/dns"
 
 	"devctl/api"
+	"devctl/internal/base/repairs"
 	"devctl/test/poll"
 	"devctl/units"
 )
@@ -31,6 +32,7 @@ func TestMain(m *testing.M) {
 	}
 	n := Node{Address: netip.MustParseAddr(os.Args[1]), MapFile: os.Args[2], Dir: dir, Log: slog.Default()}
 	n.ResolvConf = filepath.Join(filepath.Dir(n.MapFile), resolvFile)
+	n.Root, n.Repairs = dir, repairs.Book(filepath.Join(dir, "repairs"))
 	names := fmt.Sprint(units.Gateway, ":", api.NamesPort)
 	var errs [3]error
 	n.TCP, errs[0] = net.Listen("tcp", names)

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/repairs"
+	"devctl/internal/proxy/netstate"
 	"devctl/units"
 )
 
@@ -33,6 +35,8 @@ type Node struct {
 	Log     *slog.Logger
 	// ResolvConf names the node's own name servers. By default, it is /etc/resolv.conf.
 	ResolvConf string
+	Root       string // of the files of units and of the server's firewall; empty on a node
+	Repairs    repairs.Book
 
 	Hooks net.Listener // for Attach
 	TCP   net.Listener // for DNS
@@ -45,6 +49,8 @@ type Node struct {
 	applied   map[string]string     // the last input of each program
 	closed    bool                  // the bridge may be closed
 	retry     time.Time             // zero if nothing has failed
+	rendered  map[string]rendering  // by the owner of the rules
+	missed    []netstate.Route      // in the last comparison with the kernel
 }
 
 type state struct {
@@ -73,6 +79,10 @@ func (n *Node) Run(ctx context.Context) error {
 	hooks := accept(ctx, n.Hooks, fail)
 	tick := time.NewTicker(lookPause)
 	defer tick.Stop()
+	rules := repairer{subject: "firewall rules", version: netstate.RulesVersion, restore: n.restoreRules}
+	routes := repairer{subject: "routes", version: netstate.RoutesVersion, restore: n.restoreRoutes}
+	compare := time.NewTimer(0)
+	defer compare.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -81,13 +91,18 @@ func (n *Node) Run(ctx context.Context) error {
 			n.answer(ctx, conn)
 		case <-tick.C:
 			n.look(ctx, pings.probe(n.known))
+		case <-compare.C:
+			n.look(ctx, n.down)
+			n.repair(ctx, &rules)
+			n.repair(ctx, &routes)
+			compare.Reset(repairPause)
 		}
 	}
 }
 
 // restore reads what an earlier process knew about the containers.
 func (n *Node) restore() {
-	n.applied, n.closed = map[string]string{}, true
+	n.applied, n.rendered, n.closed = map[string]string{}, map[string]rendering{}, true
 	files, _ := filepath.Glob(filepath.Join(n.Dir, "*", stateFile)) // the pattern is valid
 	for _, file := range files {
 		var c container
@@ -174,6 +189,7 @@ func (n *Node) attach(ctx context.Context, r request) error {
 	}
 	// A podman that was killed leaves the namespace behind.
 	n.forget(ctx, func(old container) bool { return old.Name == c.Name || old.Bridge == c.Bridge })
+	n.warn(n.remember(ctx, &c))
 	err := n.update(ctx, &c)
 	n.containers = append(n.containers, c)
 	delete(n.applied, "ip") // podman may have created the bridge again
@@ -216,7 +232,7 @@ func (n *Node) apply(ctx context.Context) error {
 		n.warn(feed(ctx, fmt.Sprintf("link add %s address %s mtu %d type vxlan id 1 local %s dstport %d nolearning\n",
 			tunnel, hardwareAddress(n.Address), tunnelMTU(n.Address), n.Address, api.TunnelPort), "ip", "-batch", "-"))
 	}
-	routes, peers := n.known.routes(n.Address, n.containers)
+	routes, peers := n.known.commands(n.Address, n.containers)
 	n.warn(errors.Join(n.change(ctx, peers, "bridge", "-batch", "-"), n.change(ctx, routes, "ip", "-force", "-batch", "-")))
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/proxy/netstate"
 	"devctl/units"
 )
 
@@ -159,37 +160,56 @@ func hardwareAddress(node netip.Addr) net.HardwareAddr {
 	return append(net.HardwareAddr{2, 0}, node.AsSlice()...)
 }
 
-// routes returns the commands for ip, and those for bridge, on a node with these containers. No route is ever deleted: an instance
-// that has left the map still needs its connections while it stops.
-func (m Map) routes(node netip.Addr, containers []container) (routes, peers string) {
+// commands returns those for ip, and those for bridge, on a node with these containers.
+func (m Map) commands(node netip.Addr, containers []container) (routes, peers string) {
 	var ip, fdb strings.Builder
 	fmt.Fprintf(&ip, "link set %s up\n", tunnel)
 	for _, other := range slices.SortedFunc(maps.Keys(m.Nodes), netip.Addr.Compare) {
 		if other == node {
 			fmt.Fprintf(&ip, "address replace %s/32 dev %s\n", m.Nodes[node], tunnel)
+			// The address alone does not bring its route back.
+			fmt.Fprintf(&ip, "route replace local %s dev %s proto kernel src %[1]s\n", m.Nodes[node], tunnel)
 			continue
 		}
 		fmt.Fprintf(&fdb, "fdb replace %s dev %s dst %s\n", hardwareAddress(other), tunnel, other)
 		fmt.Fprintf(&ip, "neighbour replace %s lladdr %s dev %s nud permanent\n", other, hardwareAddress(other), tunnel)
-		fmt.Fprintf(&ip, "route replace %s via %s dev %s onlink\n", m.Nodes[other], other, tunnel)
 	}
-	for _, s := range m.Services {
-		for _, i := range s.Instances {
-			if i.Node != node {
-				fmt.Fprintf(&ip, "route replace %s via %s dev %s onlink\n", i.Address, i.Node, tunnel)
-			} else if at := slices.IndexFunc(containers, func(c container) bool { return c.Address == i.Address }); at >= 0 {
-				fmt.Fprintf(&ip, "route replace %s via %s dev %s\n", i.Address, containers[at].Bridge, bridge)
-			} else {
-				fmt.Fprintf(&ip, "route replace unreachable %s\n", i.Address)
-			}
-		}
+	for _, route := range m.routes(node, containers) {
+		ip.WriteString(route.Command())
 	}
 	return ip.String(), fdb.String()
 }
 
+// routes returns those of a node with these containers. No route is ever deleted: an instance that has left the map
+// still needs its connections while it stops.
+func (m Map) routes(node netip.Addr, containers []container) (out []netstate.Route) {
+	tunnelled := func(to, via netip.Addr) netstate.Route {
+		return netstate.Route{To: to.String(), Via: via.String(), Link: tunnel, Options: "onlink"}
+	}
+	for _, other := range slices.SortedFunc(maps.Keys(m.Nodes), netip.Addr.Compare) {
+		if other != node {
+			out = append(out, tunnelled(m.Nodes[other], other))
+		}
+	}
+	for _, s := range m.Services {
+		for _, i := range s.Instances {
+			if i.Node != node {
+				out = append(out, tunnelled(i.Address, i.Node))
+			} else if at := slices.IndexFunc(containers, func(c container) bool { return c.Address == i.Address }); at >= 0 {
+				out = append(out, netstate.Route{To: i.Address.String(), Via: containers[at].Bridge.String(), Link: bridge})
+			} else {
+				out = append(out, netstate.Route{Type: "unreachable", To: i.Address.String()})
+			}
+		}
+	}
+	return out
+}
+
 // resolverRules lead a container's queries to its node. Port 53 stays free for the container's own programs. The rules need
 // route_localnet, with which neighbours could otherwise reach the container's loopback addresses.
-const resolverRules = `table ip devctl_names {
+const resolverRules = `table ip devctl_names
+delete table ip devctl_names
+table ip devctl_names {
 	chain output { type nat hook output priority -100; ip daddr $resolver meta l4proto { tcp, udp } th dport 53 dnat to $gateway:$dns; }
 	chain postrouting { type nat hook postrouting priority 100; ip saddr 127.0.0.0/8 ip daddr $gateway masquerade; }
 	chain prerouting { type filter hook prerouting priority -300; iif != lo ip daddr 127.0.0.0/8 drop; iif != lo ip saddr 127.0.0.0/8 drop; }

@@ -61,7 +61,7 @@ func newMachine(t *testing.T) (m Machine, stopped *[]string) {
 func TestUpdateRestartsWhatChanged(t *testing.T) {
 	t.Parallel()
 	const setup, image = "devctl-setup.service", "devctl-image-etcd.service"
-	daemons := []string{setup, units.EtcdGateName, units.ControllerName, units.AgentName}
+	daemons := []string{setup, "devctl-network.service", units.EtcdGateName, units.ControllerName, units.AgentName}
 	for name, test := range map[string]struct {
 		next release
 		want []string

@@ -18,6 +18,7 @@ import (
 // ownFolders contain only devctl's files and the stack's data.
 var ownFolders = []string{
 	"/etc/devctl", "/var/lib/devctl", "/var/lib/devctl-firewall", "/run/devctl", units.NetworkDir,
+	"/run/devctl-firewall.nft",
 }
 
 // Uninstall removes devctl's units, containers and files, with all data. Debian's packages stay.
@@ -76,7 +77,7 @@ func (m Machine) stopAll(ctx context.Context, r record, user io.Writer) error {
 
 // disconnect removes what the network between services leaves in the kernel until the next boot.
 const disconnect = `
-nft list tables | grep -E ' devctl(_network|_leave)?$' | while read -r table; do nft delete $table; done
+nft list tables | grep -E ' devctl(_network|_leave|_host)?$' | while read -r table; do nft delete $table; done
 [ ! -e /sys/class/net/devctl0 ] || ip link delete devctl0
 ip route flush table all root ` + units.ServiceNetwork
 

@@ -12,6 +12,7 @@ import (
 )
 
 var commands = []kind.Command{
+	{Use: "attach", Help: "prepare and connect a new container, as podman's hook (workers)", Run: attach},
 	{Use: "loaded", Help: "wait until the proxy of the services has loaded its configuration (workers)", Run: loaded},
 	{Use: "await-url URL TEXT", Help: "wait until a new container passes its check (workers)", Run: awaitURL},
 	{Use: "await-port ADDRESSES", Help: "wait until a new container without a check listens (workers)", Run: awaitPort},

@@ -3,15 +3,12 @@ package routes
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net"
-	"os"
-	"strings"
 
 	"github.com/coreos/go-systemd/v22/activation"
 
 	"devctl/api"
+	"devctl/internal/base/repairs"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/mesh"
 	"devctl/units"
@@ -22,7 +19,6 @@ var Network = kind.Kind{
 	Spec: kind.Spec{Ports: networkPorts},
 	Commands: []kind.Command{
 		{Use: "network", Help: "connect the containers of services, and answer their DNS queries (workers)", Run: runNetwork},
-		{Use: "attach", Help: "announce a new container to that command, as podman's hook (workers)", Run: attach},
 	},
 }
 
@@ -51,21 +47,9 @@ func runNetwork(ctx context.Context, c kind.Call) error {
 	if err := errors.Join(errHooks, errTCP, errUDP); err != nil {
 		return err
 	}
-	node := mesh.Node{Address: address(id.Address), MapFile: mesh.MapFile, Dir: units.NetworkDir, Log: c.Log, Hooks: hooks, TCP: tcp, UDP: udp}
+	node := mesh.Node{
+		Address: address(id.Address), MapFile: mesh.MapFile, Dir: units.NetworkDir, Repairs: repairs.OfNode, Log: c.Log,
+		Hooks: hooks, TCP: tcp, UDP: udp,
+	}
 	return node.Run(ctx)
-}
-
-func attach(ctx context.Context, _ kind.Call) error {
-	podman, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid()))
-	if err != nil {
-		return err
-	}
-	config, err := io.ReadAll(os.Stdin)
-	if err != nil {
-		return err
-	}
-	if config, err = mesh.Attach(ctx, units.NetworkSocket, config, strings.Split(string(podman), "\x00")); err == nil {
-		_, err = os.Stdout.Write(config)
-	}
-	return err
 }

@@ -1,0 +1,71 @@
+package mesh
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// repairPause is the time between two comparisons with the kernel.
+const repairPause = 2 * time.Second
+
+// repairer restores one sort of thing that other programs can remove from the kernel.
+type repairer struct {
+	subject string // for users
+	// version changes whenever something may have been removed.
+	version func() (uint64, error)
+	restore func(context.Context) (outcome, error)
+
+	checked uint64 // the version at which nothing was missing
+	valid   bool   // there is such a version
+	failure string // the last one, which is not reported again
+}
+
+// outcome is the result of a comparison with the kernel.
+type outcome struct {
+	restored []string // names for users
+	unsure   bool     // something is missing, but perhaps only for a moment
+}
+
+// repair restores what is missing, and tells the agent. While nothing changes, it starts no program.
+func (n *Node) repair(ctx context.Context, r *repairer) {
+	version, unknown := r.version()
+	if unknown == nil && r.valid && version == r.checked {
+		return
+	}
+	result, err := r.restore(ctx)
+	r.checked, r.valid = version, err == nil && !result.unsure
+	if ctx.Err() != nil {
+		return
+	}
+	var news []string
+	if len(result.restored) > 0 {
+		news = append(news, fmt.Sprintf("has restored %s that another program removed: %s", r.subject, some(result.restored)))
+	}
+	if err == nil {
+		r.failure = ""
+	} else if err.Error() != r.failure {
+		r.failure = err.Error()
+		news = append(news, fmt.Sprintf("cannot restore its %s: %s", r.subject, strings.Join(strings.Fields(r.failure), " ")))
+	}
+	if len(news) == 0 {
+		return
+	}
+	message := strings.Join(news, "; ")
+	n.Log.Warn("the kernel lacked a part of the network", "result", message)
+	if err := n.Repairs.Add(strings.ReplaceAll(r.subject, " ", "-"), message); err != nil {
+		n.Log.Warn("cannot report the repair", "error", err)
+	}
+}
+
+// some names the first few of a list.
+func some(names []string) string {
+	const most = 6
+	names = slices.Compact(names)
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
