@@ -35,7 +35,7 @@ func Image(service, ref, folder string, before ...string) Unit {
 	s.kind = "oneshot"
 	s.remainAfterExit = true
 	s.restart = "on-failure"
-	s.StartTimeout = "1h" // it retries by itself; this limit is only for unexpected errors
+	s.StartTimeout = "infinity" // it retries by itself, and ends each step that makes no progress
 	s.Environment, s.environmentFiles = []string{KeyImage + "=" + ref, KeyImages + "=" + folder}, nil
 	name := imagePrefix + service + ".service"
 	if folder == "" {

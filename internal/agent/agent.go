@@ -21,6 +21,7 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
+	"devctl/internal/image/imagestore"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
@@ -140,6 +141,12 @@ func Run(outer context.Context, c Config) error {
 		}
 		return r.run(ctx, desired)
 	})
+	if c.Platform.Facts().ImageArchives {
+		images := &imageKeeper{
+			unitDir: units.Dir, store: imagestore.OfNode, restart: sd.restart, log: c.Log, checked: map[string]time.Time{},
+		}
+		g.Go(func() error { return images.run(ctx, board.statuses) })
+	}
 	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, c.Log) })
 	g.Go(func() error { return beat(ctx, cli, c, board) })
 	g.Go(func() error { return serve(ctx, c, ca, routesOf(c, node, sd, board.desiredOrApplied)) })

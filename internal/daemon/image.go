@@ -10,9 +10,14 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/repairs"
 	"devctl/internal/image/imageload"
+	"devctl/internal/image/imagestore"
 	"devctl/units"
 )
+
+// hopefulLoads is how many attempts to load an image report their progress.
+const hopefulLoads = 5
 
 // loadImage loads the image that its unit names. It retries until it succeeds: the archive may still be on its way to
 // the bucket, and the network may be slow to come up.
@@ -29,11 +34,15 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 		return err
 	}
 	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
-	for {
+	for failures := 0; ; {
 		err := loader.Load(ctx, image, archive)
 		if err == nil {
 			return nil
 		}
+		if !errors.Is(err, imageload.ErrBusy) {
+			failures++
+		}
+		loader.Quiet = failures >= hopefulLoads
 		log.Warn("retrying soon", "error", err)
 		if cause := retry.Wait(ctx); cause != nil {
 			return cause
@@ -45,6 +54,7 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 func newLoader(get getter, log *slog.Logger) (imageload.Loader, error) {
 	loader := imageload.Loader{
 		Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Units: units.ImageFiles, Log: log,
+		Store: imagestore.OfNode, Repairs: repairs.OfNode,
 	}
 	if api.Platform(get(keyPlatform)).Facts().Depot {
 		folders, err := openDepot(get)

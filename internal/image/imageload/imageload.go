@@ -18,14 +18,15 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
 
 	"devctl/api"
-	"devctl/internal/base/bytesize"
 	"devctl/internal/base/filelock"
+	"devctl/internal/base/repairs"
 	"devctl/internal/image/layers"
 )
 
@@ -51,11 +52,18 @@ type Loader struct {
 	NoSums bool
 	// Units are the files of the units that load images, as a pattern. The images that they name stay.
 	Units string
-	Log   *slog.Logger
+	Store string // podman's folder
+	// Quiet leaves out the reports of progress, so that no user waits for a load that keeps failing.
+	Quiet   bool
+	Repairs repairs.Book
+	Log     *slog.Logger
 }
 
-// Load ensures that podman has the image. If podman already has it, Load sends no requests. url is the URL of its archive
-// or index, which may be a secret. If Load fails, you can try again. If the disk is full, it makes room for that.
+// ErrBusy means that another unit is loading the same image.
+var ErrBusy = errors.New("another unit is loading it")
+
+// Load ensures that podman has the image. If podman has an intact copy, Load sends no requests. url is the URL of its
+// archive or index, which may be a secret. If Load fails, you can try again. If the disk is full, it makes room for that.
 func (l Loader) Load(ctx context.Context, image, url string) error {
 	err := l.ensure(ctx, image, url)
 	if err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()) { // podman reports it as text
@@ -66,7 +74,7 @@ func (l Loader) Load(ctx context.Context, image, url string) error {
 
 func (l Loader) ensure(ctx context.Context, image, url string) error {
 	found, err := l.has(ctx, image)
-	if err != nil || found {
+	if err != nil || (found && l.intact(image)) {
 		return err
 	}
 	started := time.Now()
@@ -81,7 +89,7 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 	}
 	defer func() { _ = lock.Close() }()
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return fmt.Errorf("fetch %s: another unit is loading it: %w", archive, err)
+		return fmt.Errorf("fetch %s: %w: %s", archive, ErrBusy, l.ofOthers())
 	}
 	defer func() { _ = os.Remove(file) }() // if this fails, only space is lost
 	var index *layers.Index
@@ -98,10 +106,10 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 		index.Names = []string{image}
 		err = l.loadLayers(ctx, *index, url, file)
 	case strings.HasPrefix(image, ownImages):
-		err = l.loadWhole(ctx, lock)
+		err = l.loadWhole(ctx, image, lock)
 	default:
 		if err = rename(lock, image); err == nil {
-			err = l.loadWhole(ctx, lock)
+			err = l.loadWhole(ctx, image, lock)
 		}
 	}
 	if err != nil {
@@ -136,19 +144,41 @@ func rename(file *os.File, image string) error {
 	})
 }
 
+// load returns when the image of an archive is on the disk.
 func (l Loader) load(ctx context.Context, file string) error {
-	_, err := l.podman(ctx, "load", "--quiet", "--input="+file)
-	return err
+	l.Log.Info("unpacking")
+	running, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watch := func(pid int) {
+		watching.Go(func() {
+			if err := l.watch(running, pid); err != nil {
+				cancel(err)
+			}
+		})
+	}
+	_, err := l.run(running, watch, "load", "--quiet", "--input="+file)
+	cancel(nil)
+	watching.Wait()
+	if err != nil && errors.Is(context.Cause(running), errHangs) {
+		return fmt.Errorf("podman load: %w", errHangs)
+	}
+	if err != nil {
+		return err
+	}
+	return l.sync(ctx)
 }
 
 // loadWhole loads an archive with all layers. podman skips those that it has when it starts.
-func (l Loader) loadWhole(ctx context.Context, archive *os.File) error {
+func (l Loader) loadWhole(ctx context.Context, image string, archive *os.File) error {
 	if images, err := layers.ImagesIn(archive); err == nil { // podman reports a broken archive
 		unlock, err := l.lockBase(ctx, images[0])
 		if err != nil {
 			return err
 		}
 		defer unlock()
+		if err := l.removeBroken(ctx, image, images[0].Layers); err != nil {
+			return err
+		}
 	}
 	return l.load(ctx, archive.Name())
 }
@@ -160,6 +190,9 @@ func (l Loader) loadLayers(ctx context.Context, index layers.Index, url, file st
 		return err
 	}
 	defer unlock()
+	if err := l.removeBroken(ctx, index.Names[0], index.Layers); err != nil {
+		return err
+	}
 	stored, err := l.storedLayers(ctx)
 	if err == nil {
 		if err := l.join(ctx, index, stored, url, file); err != nil {
@@ -186,7 +219,14 @@ func (l Loader) lockBase(ctx context.Context, image layers.Image) (unlock func()
 	if err != nil {
 		return nil, err
 	}
-	release, err := filelock.Take(ctx, file, "the image's base", func() error { return nil })
+	last := l.ofOthers()
+	release, err := filelock.Take(ctx, file, "the image's base", func() error {
+		if step := l.ofOthers(); step != last && step != "" {
+			last = step
+			l.Log.Info("waiting for another image", "step", step)
+		}
+		return nil
+	})
 	return func() {
 		_ = os.Remove(file.Name()) // later units find the layer in podman
 		release()
@@ -291,26 +331,6 @@ func (l Loader) fetch(ctx context.Context, url, file string) (err error) {
 	return nil
 }
 
-// progress logs after each quarter how much has arrived. size is -1 if it is unknown. moved is called whenever data
-// arrives.
-func (l Loader) progress(size int64, moved func()) io.Writer {
-	l.Log.Info("fetching", "of", bytesize.Rounded(size))
-	var done, told int64
-	return writer(func(p []byte) (int, error) {
-		moved()
-		done += int64(len(p))
-		if quarter := done * 4 / max(size, 1); size > 0 && quarter > told && done < size {
-			told = quarter
-			l.Log.Info("fetching", "done", bytesize.Rounded(done), "of", bytesize.Rounded(size))
-		}
-		return len(p), nil
-	})
-}
-
-type writer func(p []byte) (int, error)
-
-func (w writer) Write(p []byte) (int, error) { return w(p) }
-
 // prune removes the oldest images of the repositories that match a pattern, until keep are left with the wanted one. It also keeps
 // those that are in use or that another unit has loaded.
 func (l Loader) prune(ctx context.Context, image, repositories string, keep int) error {
@@ -342,10 +362,20 @@ func (l Loader) prune(ctx context.Context, image, repositories string, keep int)
 
 // podman runs podman and returns its output.
 func (l Loader) podman(ctx context.Context, args ...string) (string, error) {
+	return l.run(ctx, func(int) {}, args...)
+}
+
+// run is podman for a caller that needs the ID of the process.
+func (l Loader) run(ctx context.Context, started func(pid int), args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, l.Podman, args...)
 	var out, wrong bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &wrong
-	if err := cmd.Run(); err != nil {
+	err := cmd.Start()
+	if err == nil {
+		started(cmd.Process.Pid)
+		err = cmd.Wait()
+	}
+	if err != nil {
 		return "", fmt.Errorf("podman %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(wrong.String()))
 	}
 	return out.String(), nil

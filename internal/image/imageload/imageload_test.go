@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/repairs"
 	"devctl/internal/image/layers"
 
 	"github.com/google/go-cmp/cmp"
@@ -99,6 +100,7 @@ func newBench(t *testing.T) *bench {
 			return resp, err
 		},
 		Podman: filepath.Join(b.dir, "podman"), Dir: filepath.Join(b.dir, "archives"), Stall: time.Minute,
+		Store: b.dir, Repairs: repairs.Book(filepath.Join(b.dir, "repairs")),
 		Log: slog.New(slog.NewTextHandler(&b.told, nil)),
 	}
 	return b
@@ -136,7 +138,7 @@ func TestLoadOnce(t *testing.T) {
 	if diff := cmp.Diff(want, b.calls()); diff != "" {
 		t.Errorf("podman is called (-want +got):\n%s", diff)
 	}
-	for _, told := range []string{"fetching of=", "msg=loading", "msg=loaded"} {
+	for _, told := range []string{"fetching of=", "msg=loading", "msg=unpacking", `msg="writing to the disk"`, "msg=loaded"} {
 		if !strings.Contains(b.told.String(), told) {
 			t.Errorf("told nothing with %q:\n%s", told, b.told.String())
 		}

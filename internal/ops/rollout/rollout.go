@@ -130,7 +130,7 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 		if err != nil {
 			return err
 		}
-		s.last, s.advanced = st, s.advanced || slotsMoved(s.last, st)
+		s.last, s.advanced = st, s.advanced || slotsMoved(s.last, st) || imagesMoved(s.last, st)
 		if st.Deployed == revision && s.finished(st, sent) {
 			if s.waited {
 				s.Status(within("", st))

@@ -209,12 +209,13 @@ systemd:
         [Install]
         WantedBy=sockets.target
     - name: devctl-network.service
+      enabled: true
       contents: |
         [Unit]
         Description=Connect the containers of services
         Documentation=https://docs.kernel.org/networking/vxlan.html
-        Wants=network-online.target devctl-setup.service
-        After=network-online.target devctl-setup.service
+        Wants=network-online.target devctl-setup.service devctl-network.socket
+        After=network-online.target devctl-setup.service devctl-network.socket
         Before=nss-lookup.target
         StartLimitIntervalSec=0
 
@@ -238,6 +239,9 @@ systemd:
         NoNewPrivileges=yes
         MemoryDenyWriteExecute=yes
         OOMScoreAdjust=-500
+
+        [Install]
+        WantedBy=services-proxy.service
     - name: docker.service
       mask: true
     - name: docker.socket

@@ -119,7 +119,7 @@ systemd:
         RemainAfterExit=yes
         Restart=on-failure
         RestartSec=100ms
-        TimeoutStartSec=1h
+        TimeoutStartSec=infinity
         TimeoutStopSec=15
         SyslogIdentifier=%N
 
