@@ -179,7 +179,7 @@ func TestReplicatedFolders(t *testing.T) {
 		docker(t, "volume", "rm", prefix+"volumes-worker-1", prefix+"volumes-worker-2")
 		docker(t, "start", prefix+"supervisor")
 		s.waitStatus(t, "the services wait", func(st api.Status) error {
-			if !strings.Contains(fmt.Sprint(st.Problems), "has lost all complete copies") || !st.Healthy || st.Services[0].Ready+st.Services[1].Ready > 0 {
+			if !strings.Contains(fmt.Sprint(st.Problems), "has lost all complete copies") || st.Verdict != api.VerdictDown || st.Services[0].Ready+st.Services[1].Ready > 0 {
 				return fmt.Errorf("%+v, problems %q", st.Services, st.Problems)
 			}
 			return nil

@@ -15,12 +15,12 @@ func statusChanges(a, b api.Status) []string {
 	var lines []string
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 
-	if a.Healthy != b.Healthy {
-		if b.Healthy {
-			say("the stack is healthy")
-		} else {
-			say("the stack is not healthy: %s", strings.Join(b.Problems, "\n  "))
-		}
+	switch {
+	case a.Verdict == b.Verdict && a.Healthy == b.Healthy:
+	case b.Verdict == api.VerdictHealthy:
+		say("the stack is healthy")
+	default:
+		say("the stack is %s: %s", b.Verdict, strings.Join(b.Problems, "\n  "))
 	}
 	switch {
 	case a.Deployed != b.Deployed:

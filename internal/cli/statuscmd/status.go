@@ -31,6 +31,13 @@ func NewStatusCommand(d *session.Session) *cobra.Command {
 		Long: `Shows the nodes with their units, etcd, the shards of the Redis cluster, and the worker that holds the endpoint's
 address. The information comes from the stack's controllers. They warn 30 days before a certificate expires.
 
+The first line has the verdict:
+
+- healthy: visitors are served, and nothing is missing.
+- degraded: they are served, but something needs attention, such as a lost node or copy, a failed backup or a
+  nearly full disk.
+- down: a service, a database or the endpoint does not serve.
+
 A node has one of these states:
 
 - ready: it sends heartbeats, and all its units work.
@@ -39,13 +46,14 @@ A node has one of these states:
 
 A node is outdated if it runs an older machine configuration than the stack's newest.
 
-The exit code is 0 if the controllers answered, even if the stack is not healthy. In JSON, check the field
-"healthy". Missing nodes are in "missing", not in "nodes".
+The exit code is 0 if the controllers answered, even if the stack is down. In JSON, check the field
+"verdict". Missing nodes are in "missing", not in "nodes".
 
 With --watch, a terminal is updated every 2 seconds. Other outputs get a line for each change, or a document with
 -o json.`,
 		Example: `  devctl status
   devctl status --watch
+  devctl status -o json | jq -e '.verdict == "healthy"'
   devctl status -o json | jq -r '.nodes + .missing | .[] | select(.state != "ready") | .name'
   devctl status -o json | jq -r '.nodes[] | select(.outdated) | .name'`,
 		Args: session.Exactly(),
@@ -65,7 +73,7 @@ func runStatus(ctx context.Context, d *session.Session, opts statusOptions) erro
 	if opts.watch {
 		return watchStatus(ctx, d, c, opts)
 	}
-	st, err := session.AskStatus(ctx, d, c)
+	st, err := askVerdict(ctx, d, c)
 	if err != nil {
 		return err
 	}
@@ -74,16 +82,7 @@ func runStatus(ctx context.Context, d *session.Session, opts statusOptions) erro
 
 // statusLines returns the status as text.
 func statusLines(st api.Status, now time.Time, s output.Style) []string {
-	health := s.Good("healthy")
-	if len(st.Problems) > 0 {
-		health = s.Warn("healthy, but there are problems")
-	}
-	if down := ops.Down(st); down != "" {
-		health = s.Bad(down)
-	}
-	if !st.Healthy {
-		health = s.Bad("not healthy")
-	}
+	st = st.WithVerdict()
 	deployed := "nothing deployed yet"
 	if st.Deployed != "" {
 		deployed = "deployment " + st.Deployed + " runs"
@@ -93,22 +92,16 @@ func statusLines(st api.Status, now time.Time, s output.Style) []string {
 			deployed = "deployment " + st.Deployed + " in progress"
 		}
 	}
-	lines := []string{fmt.Sprintf("Stack %s: %s, %s", s.Bold(st.Stack), health, deployed), ""}
+	lines := []string{fmt.Sprintf("Stack %s: %s, %s", s.Bold(st.Stack), verdictText(st, now, s), deployed), ""}
 	expected := slices.SortedFunc(slices.Values(slices.Concat(st.Nodes, st.Missing)), plan.CompareNodes)
 	lines = append(lines, nodeGrid(expected, now, s).Lines()...)
 	if names := ops.Outdated(st.Nodes); len(names) > 0 {
 		lines = append(lines, s.Warn(ops.OutdatedText(names)))
 	}
-	lines = append(lines, unitLines(st.Nodes, s)...)
+	lines = append(lines, unitLines(st.Nodes, now, s)...)
 	lines = append(lines, "")
 	lines = append(lines, serviceLines(st, now, s)...)
-	if len(st.Problems) > 0 {
-		lines = append(lines, "", s.Bold("Problems"))
-		for _, problem := range st.Problems {
-			lines = append(lines, "  "+strings.ReplaceAll(problem, "\n", "\n    "))
-		}
-	}
-	return lines
+	return append(lines, problemLines(st, s)...)
 }
 
 func nodeGrid(nodes []api.NodeStatus, now time.Time, s output.Style) *output.Grid {
@@ -118,20 +111,21 @@ func nodeGrid(nodes []api.NodeStatus, now time.Time, s output.Style) *output.Gri
 		if !n.LastHeartbeat.IsZero() {
 			heartbeat = ago(now.Sub(n.LastHeartbeat))
 		}
-		g.Row(n.Name, string(n.Role), n.Zone, n.Address, view.NodeState(n, s), view.UnitCount(n), heartbeat, shortID(n.ID))
+		units := view.UnitCount(n) + asOf(n.UnitsSeen, now)
+		g.Row(n.Name, string(n.Role), n.Zone, n.Address, view.NodeState(n, s), units, heartbeat, shortID(n.ID))
 	}
 	return g
 }
 
 // unitLines lists the units that are not ready, with their last messages.
-func unitLines(nodes []api.NodeStatus, s output.Style) []string {
+func unitLines(nodes []api.NodeStatus, now time.Time, s output.Style) []string {
 	var lines []string
 	for _, n := range nodes {
 		for _, u := range n.Units {
 			if u.Ready() {
 				continue
 			}
-			lines = append(lines, "  "+s.Bad(u.On(n.Name)))
+			lines = append(lines, "  "+s.Bad(u.On(n.Name))+asOf(n.UnitsSeen, now))
 			for line := range strings.Lines(strings.TrimSpace(u.Message)) {
 				lines = append(lines, s.Faint("    "+strings.TrimRight(line, "\n")))
 			}
@@ -178,6 +172,9 @@ func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 }
 
 func ago(d time.Duration) string {
+	if d >= 2*time.Minute {
+		return view.Age(d) + " ago"
+	}
 	return fmt.Sprintf("%ds ago", max(0, int(d.Round(time.Second).Seconds())))
 }
 

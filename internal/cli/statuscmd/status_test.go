@@ -39,7 +39,7 @@ func TestStatusJSONIsTheAPIsShape(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.Out), &got); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(clitest.BrokenStatus(), got); d != "" {
+	if d := cmp.Diff(clitest.BrokenStatus().WithVerdict(), got); d != "" {
 		t.Error(d)
 	}
 	if r.Err != "" {
@@ -130,5 +130,56 @@ func TestStatusWatchRedrawsATerminal(t *testing.T) {
 				t.Errorf("line %q", line)
 			}
 		}
+	}
+}
+
+// TestVerdicts has answers of these controllers, and of older ones that send no verdict.
+func TestVerdicts(t *testing.T) {
+	t.Parallel()
+	const outage, note = "service web is down: it has no ready instance", "worker-1 is drained"
+	web := []api.ServiceStatus{{Name: "web", Instances: 1}}
+	for name, c := range map[string]struct {
+		change  func(*api.Status)
+		verdict api.Verdict
+		healthy bool
+		says    string
+	}{
+		"nothing": {func(*api.Status) {}, api.VerdictHealthy, true, "Stack local: healthy, "},
+		"a note": {func(st *api.Status) {
+			st.Verdict, st.Problems, st.Notes = api.VerdictHealthy, []string{note}, []string{note}
+		}, api.VerdictHealthy, true, "\n\nNotes\n  " + note + "\n"},
+		"an outage": {func(st *api.Status) {
+			st.Verdict, st.Problems, st.Outages = api.VerdictDown, []string{outage, "late"}, []string{outage}
+		}, api.VerdictDown, false, "\n\nDown\n  " + outage + "\n\nProblems\n  late\n"},
+		"old states": {func(st *api.Status) {
+			st.Verdict, st.Nodes[0].UnitsSeen = api.VerdictDown, clitest.Time.Add(-90*time.Second)
+		}, api.VerdictDown, false, "Stack local: down (as of 90s ago), "},
+		"older, a failed backup": {func(st *api.Status) {
+			st.Problems = []string{"backup failed"}
+		}, api.VerdictDegraded, true, "Stack local: degraded, "},
+		"older, a lost node": {func(st *api.Status) { st.Healthy = false }, api.VerdictDegraded, false, "degraded"},
+		"older, a service": {func(st *api.Status) {
+			st.Services, st.Problems = web, []string{outage}
+		}, api.VerdictDown, false, "\n\nProblems\n  " + outage + "\n"},
+		"older, no primary": {func(st *api.Status) {
+			st.Postgres = []api.PostgresServer{{Name: "shop"}}
+		}, api.VerdictDown, false, "Stack local: down, "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, st := clitest.NewWorld(t), clitest.Status()
+			c.change(&st)
+			w.Cluster.Statuses = []api.Status{st}
+			if text := w.Run("status").Want(t, 0).Out; !strings.Contains(text, c.says) {
+				t.Errorf("it does not say %q:\n%s", c.says, text)
+			}
+			var got api.Status
+			if err := json.Unmarshal([]byte(w.Run("status", "-o", "json").Want(t, 0).Out), &got); err != nil {
+				t.Fatal(err)
+			}
+			if got.Verdict != c.verdict || got.Healthy != c.healthy {
+				t.Errorf("got verdict %q and healthy %v, want %q and %v", got.Verdict, got.Healthy, c.verdict, c.healthy)
+			}
+		})
 	}
 }

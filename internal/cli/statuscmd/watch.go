@@ -18,7 +18,7 @@ const watchEvery = 2 * time.Second
 func watchStatus(ctx context.Context, d *session.Session, c session.Cluster, opts statusOptions) error {
 	w := statusWatch{d: d, format: opts.format}
 	for {
-		st, err := session.AskStatus(ctx, d, c)
+		st, err := askVerdict(ctx, d, c)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -35,11 +35,12 @@ func watchStatus(ctx context.Context, d *session.Session, c session.Cluster, opt
 
 // statusWatch shows a series of statuses.
 type statusWatch struct {
-	d      *session.Session
-	format output.Format
-	seen   bool
-	last   api.Status
-	silent bool // the last request failed
+	d        *session.Session
+	format   output.Format
+	seen     bool
+	last     api.Status
+	answered time.Time // when last came
+	silent   bool      // the last request failed
 }
 
 func (w *statusWatch) show(st api.Status, failed error) error {
@@ -78,12 +79,16 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 
 func (w *statusWatch) redraw(st api.Status, failed error) error {
 	if failed == nil {
-		w.last, w.seen = st, true
+		w.last, w.seen, w.answered = st, true, w.d.Now()
 	}
 	if !w.seen {
 		return redraw(w.d, nil, failed)
 	}
-	return redraw(w.d, statusLines(w.last, w.d.Now(), w.d.OutStyle()), failed)
+	lines := statusLines(w.last, w.d.Now(), w.d.OutStyle())
+	if failed != nil {
+		lines[0] += asOf(w.answered, w.d.Now())
+	}
+	return redraw(w.d, lines, failed)
 }
 
 // redraw draws the last answer over the last frame, and the error if a later request has failed. It only clears the rest of each line

@@ -86,7 +86,7 @@ func showsProblems(t *testing.T, b *browser.Browser) {
 			v.Has("main > section:first-of-type .problems")
 			v.Has(".node.bad:first-child[data-node=worker-2]")
 			for _, p := range pages {
-				v.page(p.address, "3 problems", p.problems)
+				v.page(p.address, "Down", p.problems)
 				v.picture(look.name, p.address)
 			}
 			if look.width == phone {
@@ -299,7 +299,7 @@ func followsLogs(t *testing.T, b *browser.Browser) {
 		}
 		v.stack.fail()
 	})
-	v.Shows("3 problems", "81 lines")
+	v.Shows("Down", "81 lines")
 	v.Until("box.scrollTop == 50")
 	v.Activate(".card .tools button")
 	v.Shows("2,000 lines", "flood/2999")

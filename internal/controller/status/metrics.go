@@ -31,7 +31,7 @@ func (h API) getMetrics(w http.ResponseWriter, r *http.Request) error {
 		now := s.Now(h.Self.Name, time.Now())
 		st := Of(*s, h.Self.Stack, now)
 		st.Healthy = st.Healthy && !slices.ContainsFunc(members, func(m store.Member) bool { return !m.Healthy })
-		addStatus(to, st)
+		addStatus(to, WithVerdict(st, *s, now, nil))
 		h.addDeadlines(*s, to)
 		kinds.AddMetrics(s.ForKeepers(now), st, to)
 	}
@@ -76,7 +76,7 @@ func addMembers(to metric.Subject, members []store.Member, answered bool) {
 }
 
 func addStatus(to metric.Subject, st api.Status) {
-	to.AddBool("devctl_stack_healthy", "Whether the stack is healthy.", st.Healthy)
+	to.AddBool("devctl_stack_healthy", "Whether the stack is healthy.", st.Healthy && st.Verdict != api.VerdictDown)
 	to.AddBool("devctl_stack_settled", "Whether everything in the deployment is ready.", st.Settled)
 	for _, n := range slices.Concat(st.Nodes, st.Missing) {
 		of := to.With("node", n.Name).With("role", string(n.Role)).With("zone", n.Zone)

@@ -19,22 +19,13 @@ import (
 	"devctl/units"
 )
 
-// ServiceProblems returns what is wrong with the services from Compose files. They do not make the stack unhealthy: no machine
+// ServiceProblems returns what is wrong with the services from Compose files. They do not clear Status.Healthy: no machine
 // must wait for somebody's broken service.
 func ServiceProblems(s state.State) []string {
 	if s.Deployment == nil {
 		return nil
 	}
-	var out []string
-	if s.Worked != nil && s.Worked.Undone != nil {
-		out = append(out, Undone(*s.Worked.Undone))
-	}
-	for _, name := range s.Drained() {
-		if _, live := s.Node(name); live && name != s.Scaling.Progress.Leaving {
-			out = append(out, fmt.Sprintf("%s is drained and gets no instances; `devctl drain %[1]s --undo` ends this", name))
-		}
-	}
-	return slices.Concat(out, sizeProblems(s), volumeProblems(s), unitProblems(s, true), assignmentProblems(s, true))
+	return slices.Concat(changeNotes(s), sizeProblems(s), volumeProblems(s), unitProblems(s, true), assignmentProblems(s, true))
 }
 
 // volumeProblems returns the services that cannot move away from a silent node, because it has their data.

@@ -60,11 +60,8 @@ func (h API) getStatus(w http.ResponseWriter, r *http.Request) error {
 	now := s.Now(h.Self.Name, time.Now())
 	certificates := certificates(s, h.CAExpires, server.CertificateOf(r))
 	st.Certificate, st.Scaling = certificates[0], s.ScalingStatus()
-	// Add these last, because they do not make the stack unhealthy. No roll waits for somebody's service, for a backup, for
-	// more memory, or for a certificate.
-	st.Problems = slices.Concat(Outages(st.Services), st.Problems, ServiceProblems(s), s.Judge().Warnings, warnings(h.Keepers, s, now), sshKeyProblems(s), certificateProblems(certificates, now))
-	st.Problems = append(st.Problems, systemAgeProblems(s.Nodes, now)...)
-	return server.Reply(w, st)
+	others := slices.Concat(warnings(h.Keepers, s, now), sshKeyProblems(s), certificateProblems(certificates, now))
+	return server.Reply(w, WithVerdict(st, s, now, others))
 }
 
 // warnings returns those of the keepers, and why there is no new snapshot.

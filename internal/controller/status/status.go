@@ -49,6 +49,7 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 	d := *s.Deployment
 	st.Endpoint, st.Serving = endpoint(d, s.Holders())
 	st.Services = services(s)
+	st.Backups.Moved = d.Backups.Left(st.Backups.Last)
 	judged.AddTo(&st)
 	if s.Worked != nil {
 		st.Rollback = s.Worked.Undone
@@ -162,6 +163,7 @@ func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeSt
 	out := api.NodeStatus{
 		Name: n.Name, ID: n.ID, Role: n.Role, Works: n.Works, Zone: n.Zone, Address: n.Address,
 		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust, Layers: n.Layers,
+		UnitsSeen: n.UnitsSeen,
 	}
 	for _, u := range observed {
 		out.Units = append(out.Units, u)

@@ -24,7 +24,7 @@ const dialTimeout = 5 * time.Second
 
 func (t Trial) health(context.Context) (string, error) {
 	st := t.status
-	if !st.Healthy || ops.Down(st) != "" {
+	if !st.Healthy || st.WithVerdict().Verdict == api.VerdictDown {
 		return "", ops.WithNext(errors.New(cmp.Or(strings.Join(st.Problems, "\n"), "the stack is not healthy")), "%s shows more", "status")
 	}
 	nodes := ops.Count(len(st.Nodes), "node is", "nodes are")

@@ -15,7 +15,7 @@ type detail api.PostgresServer
 
 func (s detail) AddTo(st *api.Status) { st.Postgres = append(st.Postgres, api.PostgresServer(s)) }
 
-// status has a row for each server. A server's problems do not make the stack unhealthy, as with the stack's own services.
+// status has a row for each server. No change of machines waits for its problems, as with the stack's own services.
 func status(v kind.View) (st kind.Status) {
 	for _, s := range Key.In(v.Values).All {
 		st.Details = append(st.Details, detail(s.PostgresServer))
@@ -27,6 +27,9 @@ func status(v kind.View) (st kind.Status) {
 		st.Rows = append(st.Rows, api.KindStatus{Name: "postgres", Text: fmt.Sprintf("%s at port %d: %s", s.Name, s.Port, strings.Join(copies, ", "))})
 		if problem := s.Problem(); problem != "" {
 			st.Warnings = append(st.Warnings, fmt.Sprintf("%s: %s; see why: devctl logs %s", subject, problem, s.Service()))
+		}
+		if s.Down() { // the last warning is then about the primary
+			st.Outages = append(st.Outages, st.Warnings[len(st.Warnings)-1])
 		}
 		for _, warning := range s.Warnings {
 			st.Warnings = append(st.Warnings, subject+": "+warning)

@@ -20,7 +20,12 @@ func status(v kind.View) kind.Status {
 		return kind.Status{}
 	}
 	lags, change := lagging(v), Key.In(v.Values).Resharding
+	var outages []string
+	if Key.In(v.Values).Status().State == "fail" {
+		outages = lags[:1]
+	}
 	return kind.Status{
+		Outages:  outages,
 		Emptied:  slices.Repeat([]string{api.ServiceRedis}, kind.Bit(change != nil && change.Emptied && change.Shards == v.Deployment.Redis.Shards)),
 		Problems: slices.Concat(fullDisks(v), lags, bypassing(v)), Warnings: smallNodes(v),
 		Lagging: slices.Repeat([]string{api.ServiceRedis}, kind.Bit(len(lags) > 0)), Unsaved: unsavedNodes(v), Lines: []kind.Line{line(v, len(lags) > 0)},

@@ -16,6 +16,7 @@ import (
 var Kind = kind.Kind{
 	Keeper:    newKeeper,
 	Spec:      kind.Spec{Settings: settings, Ports: ports, Listeners: listeners},
+	Health:    kind.Health{Status: outages},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	// A durable primary refuses writes if its last replica goes before it knows.
 	Rollout: kind.Rollout{Independent: api.IsRedisServer, DeletesLast: api.IsRedisServer},

@@ -53,6 +53,7 @@ func status(v kind.View) kind.Status {
 	switch len(v.Holders) {
 	case 0:
 		held.Message = problem("no node holds the endpoint's address %s", address)
+		out.Outages = append(out.Outages, held.Message)
 	case 1:
 		held = api.Event{Level: kind.Info, Node: v.Holders[0], Message: fmt.Sprintf("the endpoint %s is held by %s", address, v.Holders[0])}
 	default:

@@ -48,15 +48,28 @@ export function alarmState(alarm) {
 
 function problemsOf(status, alarms) {
   const firing = (alarms?.firing ?? []).filter((alarm) => !alarm.silenced);
+  const tone = (text) => (status.outages?.includes(text) ? bad : status.notes?.includes(text) ? idle : warn);
   return worstFirst([
-    ...(status.problems ?? []).map((text) => ({ text, state: (status.healthy ? warn : bad)("problem") })),
+    ...(status.problems ?? []).map((text) => ({ text, state: tone(text)("problem") })),
     ...firing.map((alarm) => ({ text: alarm.summary, alarm: alarm.name, state: alarmState(alarm) })),
   ]);
 }
 
 function stackState(status, problems) {
-  if (problems.length > 0) return { tone: problems[0].state.tone, text: count(problems.length, "problem") };
+  const verdict = status.verdict ?? olderVerdict(status);
+  if (verdict === "down") return bad("Down");
+  if (verdict === "degraded") return warn("Degraded");
+  const alarms = problems.filter((problem) => problem.alarm);
+  if (alarms.length > 0) return { tone: alarms[0].state.tone, text: `Healthy, ${count(alarms.length, "alarm")}` };
   return status.settled ? ok("Healthy") : warn("Deploying");
+}
+
+// olderVerdict is the verdict for controllers that send none. It follows WithVerdict in package api.
+function olderVerdict(status) {
+  const services = (status.services ?? []).filter((service) => !service.environment && !service.trigger);
+  const states = [...services.map(serviceState), ...(status.postgres ?? []).map(postgresState)];
+  if (!status.deployed || status.redis?.state === "fail" || states.some(({ tone }) => tone === "bad")) return "down";
+  return status.healthy && !status.problems?.length ? "healthy" : "degraded";
 }
 
 // unitsOf returns the units that a node reports, and the instances that it should report.

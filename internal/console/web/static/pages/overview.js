@@ -19,8 +19,9 @@ function Problems({ stack }) {
     return html`<li class="dot ${state.tone}"><span>${prose(text)}</span>${more}</li>`;
   };
   const rest = problems.slice(firstProblems);
+  const title = problems.every(({ state }) => state.tone === "idle") ? "Notes" : stack.state.text;
   return problems.length > 0 && html`
-    <${Card} title=${stack.state.text} tone=${stack.state.tone}>
+    <${Card} title=${title} tone=${stack.state.tone}>
       <ul class="problems">${problems.slice(0, firstProblems).map(item)}</ul>
       ${rest.length > 0 && html`<details><summary>${rest.length} more</summary><ul class="problems">${rest.map(item)}</ul></details>`}
     <//>`;
