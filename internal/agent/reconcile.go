@@ -42,23 +42,24 @@ type manager interface {
 
 // reconciler lets systemd run the units that are assigned to the node.
 type reconciler struct {
-	systemd   manager
-	secrets   func(ctx context.Context, name string) (string, error)
-	device    func() (string, error)                                 // name of the node's network interface
-	journal   func(ctx context.Context, unit string) (string, error) // last log lines that explain a failure
-	log       *slog.Logger
-	unitDir   string
-	stateFile string
-	base      []string // units that came with the machine: reported, never changed
-	report    func(owned map[string]applied, base, assigned []api.UnitStatus, rest *api.Summary)
-	pace      func() time.Duration // time until the next check of the units
-	random    func() float64       // jitter of retries; nil means math/rand
-	idle      func()               // called after a full pass without changes and problems; may be nil
-	busy      func()               // called before a change; may be nil
-	kinds     []kind.Agent         // all of them
-	node      kind.Node            // for them
-	checks    *checks
-	readiness *readiness.Watcher
+	systemd    manager
+	secrets    func(ctx context.Context, name string) (string, error)
+	device     func() (string, error)                                 // name of the node's network interface
+	journal    func(ctx context.Context, unit string) (string, error) // last log lines that explain a failure
+	log        *slog.Logger
+	unitDir    string
+	stateFile  string
+	base       []string // units that came with the machine: reported, never changed
+	report     func(owned map[string]applied, base, assigned []api.UnitStatus, rest *api.Summary)
+	pace       func() time.Duration // time until the next check of the units
+	random     func() float64       // jitter of retries; nil means math/rand
+	idle       func()               // called after a full pass without changes and problems; may be nil
+	busy       func()               // called before a change; may be nil
+	kinds      []kind.Agent         // all of them
+	node       kind.Node            // for them
+	checks     *checks
+	readiness  *readiness.Watcher
+	forwarding readiness.Forwarding
 
 	newSecrets <-chan struct{} // asks for a full pass; may be nil
 

@@ -64,6 +64,7 @@ func (r *reconciler) status(ctx context.Context, unit string, live unitState) ap
 			u.Cause = a.Service + " fails its check: " + problem
 		}
 		u = r.readiness.Judge(ctx, a, u, live.Started, time.Now())
+		u = r.forwarding.Judge(a, u, time.Now())
 		if u.Message != "" || !u.Failed() { // otherwise only systemd knows why
 			return u
 		}

@@ -1,0 +1,114 @@
+package routes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
+	"devctl/units"
+)
+
+const (
+	reachPause   = 10 * time.Second // between two questions to the proxy
+	reachHurry   = 2 * time.Second  // the same while it does not reach an instance
+	maxUnreached = 32               // addresses in a heartbeat
+)
+
+// Reach tells whether visitors get through the proxies to the instances. A node cannot see that by itself.
+var Reach = kind.Kind{
+	Health: kind.Health{Status: reachStatus},
+	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: reportUnreached},
+}
+
+// reportUnreached reports the instances that this node's proxy has not reached twice in a row, until ctx ends.
+func reportUnreached(ctx context.Context, n kind.Node) error {
+	var before []string
+	for pause := reachPause; backoff.Sleep(ctx, pause) == nil; {
+		var now []string
+		if haproxy.HasSites(runningConfig()) {
+			now, _ = haproxy.Unreached(ctx, api.ServicesProxySocket) // its unit shows if it does not run
+		}
+		lasting := lists.Filter(now, func(address string) bool { return slices.Contains(before, address) })
+		lasting = lasting[:min(len(lasting), maxUnreached)]
+		n.Report(kind.Report{Fill: func(r *api.NodeRecord) { r.Unreached = lasting }})
+		before, pause = now, reachPause
+		if len(now) > 0 {
+			pause = reachHurry
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// cutOff is an instance of this service that runs, but that no visitor reaches.
+type cutOff string
+
+func (service cutOff) AddTo(st *api.Status) {
+	for i, s := range st.Services {
+		if s.Name == string(service) {
+			st.Services[i].Ready = max(0, s.Ready-1)
+		}
+	}
+}
+
+// reachStatus names the ready instances that proxies do not reach. If no proxy with visitors does, one is not ready.
+func reachStatus(v kind.View) (st kind.Status) {
+	entries := entries(v)
+	if lacksProxy(v, entries) {
+		st.AddOutage("no proxy serves the stack's hosts and ports; see why: devctl logs services-proxy")
+	}
+	reporting := lists.Filter(v.Nodes, func(n api.NodeRecord) bool { return len(n.Unreached) > 0 })
+	if len(reporting) == 0 {
+		return st
+	}
+	for _, a := range v.Assignments {
+		node, live := v.Node(a.Node)
+		if a.Instance == nil || a.Once() || !live || !v.Units.Done(a) {
+			continue
+		}
+		fails := func(proxy api.NodeRecord) bool { return misses(proxy, node.Address, a.Instance) }
+		failing := lists.Map(lists.Filter(reporting, fails), func(n api.NodeRecord) string { return n.Name })
+		if len(failing) == 0 {
+			continue
+		}
+		const text = "the proxy on %s does not reach %s on %s; check the firewalls and the network of these nodes"
+		st.Warnings = append(st.Warnings, fmt.Sprintf(text, strings.Join(failing, ", "), a.Service, a.Node))
+		if lists.Count(entries, fails) == len(entries) {
+			st.Details = append(st.Details, cutOff(a.Service))
+		}
+	}
+	return st
+}
+
+// misses reports whether the proxy of a node gets no answer from an instance at this address.
+func misses(proxy api.NodeRecord, address string, i *api.Instance) bool {
+	return slices.ContainsFunc(i.SitePorts, func(port int) bool {
+		checked := kind.HostPort(address, cmp.Or(i.ReadyPorts[port], i.Ports[port]))
+		return slices.Contains(proxy.Unreached, checked)
+	})
+}
+
+// entries returns the live nodes at which visitors arrive.
+func entries(v kind.View) []api.NodeRecord {
+	return lists.Filter(v.Nodes, func(n api.NodeRecord) bool {
+		return n.Has(api.RoleWorker) && (len(v.Holders) == 0 || slices.Contains(v.Holders, n.Name))
+	})
+}
+
+// lacksProxy reports whether services have clients outside the stack, and no proxy runs where these arrive.
+func lacksProxy(v kind.View, entries []api.NodeRecord) bool {
+	isPublished := func(p api.ServicePort) bool { return p.Published > 0 }
+	isPublic := func(s api.Service) bool { return len(s.Sites) > 0 || slices.ContainsFunc(s.Ports, isPublished) }
+	serves := func(n api.NodeRecord) bool {
+		proxy := v.Units[n.Name][units.ServicesProxyName]
+		return proxy.Ready() || proxy.Active == "reloading"
+	}
+	return slices.ContainsFunc(v.Deployment.Services, isPublic) && !slices.ContainsFunc(entries, serves)
+}
