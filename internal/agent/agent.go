@@ -136,8 +136,9 @@ func Run(outer context.Context, c Config) error {
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
 			kinds: hooks, node: node, newSecrets: newSecrets,
-			readiness: readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: c.Identity.Address}),
-			checks:    &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
+			readiness:  readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: c.Identity.Address}),
+			forwarding: readiness.Forwarding{Machine: readiness.Machine{Address: c.Identity.Address}},
+			checks:     &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
 		}
 		return r.run(ctx, desired)
 	})
@@ -148,6 +149,8 @@ func Run(outer context.Context, c Config) error {
 		g.Go(func() error { return images.run(ctx, board.statuses) })
 	}
 	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, c.Log) })
+	disks := diskWatch{places: diskPlaces(), tidy: sd.tidy, report: board.reporter(), log: c.Log}
+	g.Go(func() error { return disks.run(ctx) })
 	g.Go(func() error { return beat(ctx, cli, c, board) })
 	g.Go(func() error { return serve(ctx, c, ca, routesOf(c, node, sd, board.desiredOrApplied)) })
 	for _, k := range hooks {

@@ -24,6 +24,8 @@ const (
 	lookInterval = time.Second
 	// hurryInterval is how often it checks while something changes, because others wait for the result.
 	hurryInterval = 200 * time.Millisecond
+	// staleAge is the age from which a heartbeat says how old the states of the units are.
+	staleAge = 30 * time.Second
 )
 
 // board holds what the parts of the agent know about the node, for the next heartbeat and for each other.
@@ -36,6 +38,7 @@ type board struct {
 	base     []api.UnitStatus          // units that came with the machine
 	deployed []api.UnitStatus          // assigned units
 	summary  *api.Summary              // of the instances that are not among them
+	seen     time.Time                 // when these states were read
 	reports  []*kind.Report            // of the services
 	expires  time.Time                 // when the first of the node's certificates does
 	trust    string                    // as in a node's record
@@ -63,6 +66,7 @@ func (b *board) setUnits(owned map[string]applied, base, deployed []api.UnitStat
 	b.change(func() bool {
 		changed := !slices.Equal(b.base, base) || !slices.Equal(b.deployed, deployed) || !reflect.DeepEqual(b.summary, summary)
 		b.owned, b.base, b.deployed, b.summary = owned, base, deployed, summary
+		b.seen = time.Now()
 		return changed
 	})
 }
@@ -147,6 +151,9 @@ func (b *board) record(r *api.NodeRecord) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r.Units, r.Instances, r.CertificateExpires, r.Trust = slices.Concat(b.base, b.deployed), b.summary, b.expires, b.trust
+	if time.Since(b.seen) > staleAge {
+		r.UnitsSeen = b.seen.UTC()
+	}
 	for _, report := range b.reports {
 		report.Fill(r)
 	}

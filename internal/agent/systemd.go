@@ -140,6 +140,19 @@ func (s *systemd) stop(ctx context.Context, unit string) error {
 	return s.job(ctx, "stop", unit, (*dbus.Conn).StopUnitContext)
 }
 
+// tidy starts the deletion of devctl's leftovers. It needs its own unit, because the agent may not change podman's store.
+func (s *systemd) tidy(ctx context.Context) error {
+	const unit = "devctl-tidy.service"
+	return s.call(ctx, "start "+unit, func(ctx context.Context, c *dbus.Conn) error {
+		_, err := c.StartTransientUnitContext(ctx, unit, "fail", []dbus.Property{
+			dbus.PropDescription("Delete unused images"),
+			dbus.PropExecStart([]string{api.Daemon, "tidy"}, true),
+			{Name: "CollectMode", Value: godbus.MakeVariant("inactive-or-failed")},
+		}, nil)
+		return err
+	})
+}
+
 func (s *systemd) forget(ctx context.Context, unit string) error {
 	return s.call(ctx, "reset "+unit, func(ctx context.Context, c *dbus.Conn) error {
 		err := c.ResetFailedUnitContext(ctx, unit)

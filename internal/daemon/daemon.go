@@ -35,6 +35,7 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   setup         prepare the node, once per boot
   agent         join, beat, and run the assigned units
   image         load a container image from the stack's bucket (clouds)
+  tidy          delete the images that no unit needs, when a disk is nearly full
   disk          mount the disk for volumes (data nodes on clouds)
   etcd-disk     mount the disk for etcd (a single main node on clouds)
   etcd-prepare  decide how etcd starts (main nodes)
@@ -91,6 +92,8 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		run = runAgent
 	case "image":
 		run = loadImage
+	case "tidy":
+		run = tidyImages
 	case "disk":
 		run = mountDisk
 	case "etcd-disk":

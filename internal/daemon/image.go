@@ -50,6 +50,12 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 	}
 }
 
+// tidyImages deletes devctl's images that no unit names, also the earlier version of each service.
+func tidyImages(ctx context.Context, _ getter, log *slog.Logger) error {
+	loader := imageload.Loader{Podman: "podman", Dir: api.ImageArchives, Units: units.Dir + "/*.service", Log: log}
+	return loader.Tidy(ctx)
+}
+
 // newLoader returns a loader for the stack's bucket, or for the folders of its main nodes.
 func newLoader(get getter, log *slog.Logger) (imageload.Loader, error) {
 	loader := imageload.Loader{

@@ -35,6 +35,7 @@ var All = []kind.Kind{
 	containers.Kind,
 	routes.Kind,
 	routes.Network,
+	routes.Reach,
 	front.Kind,
 	dnsrecords.Kind,
 	login.Kind,
@@ -67,6 +68,11 @@ func IsDatabasePort(port int) bool {
 	ofRedis := port >= api.FirstServerPort && port <= api.LastServerPort
 	ofPostgres := port >= api.FirstPostgresPort && port <= api.LastPostgresPort
 	return ofRedis || ofPostgres
+}
+
+// IsDatabaseVolume reports whether a volume has a copy of a Redis server or a PostgreSQL server.
+func IsDatabaseVolume(name string) bool {
+	return redisservers.IsVolume(name) || postgresservers.IsVolume(name)
 }
 
 // Reserves returns the bytes of memory that an assignment takes before services get any.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"regexp"
 
 	"devctl/api"
 	"devctl/internal/base/wake"
@@ -24,6 +25,9 @@ var Kind = kind.Kind{
 
 // Key contains the servers, with their passwords.
 const Key kind.Key[List] = api.KeyRoot + "servers"
+
+// IsVolume reports whether a volume belongs to a copy of a server.
+var IsVolume = regexp.MustCompile("^" + api.CopyVolumes + "$").MatchString
 
 // keeper answers the requests to one controller.
 type keeper struct {
