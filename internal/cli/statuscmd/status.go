@@ -149,7 +149,7 @@ func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 	lines := []string{
 		fmt.Sprintf("etcd      %s of %d members healthy, leader %s", view.Strengthen(st.Etcd.Healthy, st.Etcd.Members, s), st.Etcd.Members, view.OrNone(st.Etcd.Leader)),
 		"endpoint  " + endpoint,
-		"backups   " + view.BackupText(st.Backups, now),
+		"backups   " + view.BackupText(st, now),
 	}
 	if c := st.Certificate; c.Owner != "" { // older controllers do not say
 		lines = append(lines, fmt.Sprintf("tls       next certificate expires on %s (%s)", c.Expires.Format(time.DateOnly), c.Owner))

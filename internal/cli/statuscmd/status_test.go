@@ -154,6 +154,12 @@ func TestVerdicts(t *testing.T) {
 		"old states": {func(st *api.Status) {
 			st.Verdict, st.Nodes[0].UnitsSeen = api.VerdictDown, clitest.Time.Add(-90*time.Second)
 		}, api.VerdictDown, false, "Stack local: down (as of 90s ago), "},
+		"another bucket": {func(st *api.Status) {
+			st.Backups.Moved, st.Backups.Last.Place = true, "s3://old"
+		}, api.VerdictHealthy, true, "backups   none in the new place (the last one is in s3://old), "},
+		"only an archive": {func(st *api.Status) {
+			st.Backups.Last, st.Postgres = nil, []api.PostgresServer{{Name: "shop", Founder: 1}}
+		}, api.VerdictHealthy, true, "backups   only PostgreSQL's archive so far, "},
 		"older, a failed backup": {func(st *api.Status) {
 			st.Problems = []string{"backup failed"}
 		}, api.VerdictDegraded, true, "Stack local: degraded, "},

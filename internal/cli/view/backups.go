@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,14 +12,21 @@ import (
 )
 
 // BackupText says how old the latest backup and the latest snapshot of etcd are.
-func BackupText(b api.BackupStatus, now time.Time) string {
-	text := "none yet"
+func BackupText(st api.Status, now time.Time) string {
+	b, text := st.Backups, "none yet"
+	archived := func(s api.PostgresServer) bool { return !s.Deleted && !st.BackupsOfPostgres(s.Name).Off }
+	if slices.ContainsFunc(st.Postgres, archived) { // its archive starts with the server, and the schedule hours later
+		text = "only PostgreSQL's archive so far"
+	}
 	if last := b.Last; last != nil {
 		contents := Contents(last.Keys, last.Volumes, last.Postgres) + ", " + bytesize.Rounded(last.Size)
 		if last.Missing > 0 {
 			contents += ", lacks " + ops.Count(last.Missing, "part", "parts")
 		}
 		text = fmt.Sprintf("%s ago (%s)", Age(now.Sub(last.Time)), contents)
+		if b.Moved {
+			text = fmt.Sprintf("none in the new place (the last one is in %s)", last.Place)
+		}
 	}
 	switch {
 	case b.Restore.Running():

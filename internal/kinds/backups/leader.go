@@ -46,6 +46,7 @@ func (l *leader) step(ctx context.Context) error {
 // outcome is how an attempt has ended.
 type outcome struct {
 	name    string
+	place   string
 	begun   time.Time
 	info    backup.Info
 	missing []api.MissingPart
@@ -57,7 +58,7 @@ func (l *leader) attempt(ctx context.Context, s state, now time.Time) error {
 	if err := l.rememberLast(ctx, s); err != nil {
 		return err
 	}
-	o := outcome{name: s.backups.Backup.Backup, begun: now}
+	o := outcome{name: s.backups.Backup.Backup, place: s.Deployment.Backups.Place(), begun: now}
 	o.info, o.err = l.backUp(ctx, s, o.name)
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // the next leader starts again
@@ -147,6 +148,7 @@ func (l *leader) conclude(b *api.BackupStatus, o outcome) {
 	}
 	if o.err == nil && !info.Empty() {
 		b.Last = info.Summary()
+		b.Last.Place = o.place
 	}
 	task := b.Backup
 	if task == nil || task.Backup != o.name {

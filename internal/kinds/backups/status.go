@@ -23,6 +23,8 @@ func (s state) problems(now time.Time) []string {
 			"; `devctl recover` continues if it was interrupted"}
 	case b.BackupProblem != "":
 		return []string{b.BackupProblem + "; `devctl backup create` tries again"}
+	case spec.Left(b.Last):
+		return []string{"no backup is in " + spec.Place() + " yet; `devctl backup create` takes one"}
 	case every > 0 && !b.Checked.IsZero() && age > every+every/2:
 		return []string{fmt.Sprintf("the last backup is %s old, and one is due every %s", age.Round(time.Minute), every)}
 	}

@@ -118,6 +118,9 @@ func (a *archiver) run(ctx context.Context, changed wake.Signal) {
 		state := api.PostgresBackups{Server: a.name, Archive: one.Archive, Off: place == nil}
 		state.Problem = a.problem(a.round(ctx, s, one, place))
 		state.Ranges = a.ranges
+		if unread := !state.Off && a.summed == (wal.Archive{}); unread && state.Problem == "" {
+			continue // without ranges, the state would say that there is no backup
+		}
 		if old := a.state.Swap(&state); !reflect.DeepEqual(old, &state) {
 			changed.Send()
 		}
