@@ -58,8 +58,8 @@ func TestMainJob(t *testing.T) {
 
 	s.step(t, "verify passes, and leaves nothing behind", func(t *testing.T, s *stack) {
 		s.healthy(t, 8)
-		r := s.run(t, "verify")
-		if t.Log(r.stdout); r.code != 0 || strings.Count(r.stdout, "skip") != 1 || !strings.Contains(r.stdout, "3 shards") {
+		r := s.run(t, "verify") // it skips the firewall, hosts and database servers
+		if t.Log(r.stdout); r.code != 0 || strings.Count(r.stdout, "skip") != 3 || !strings.Contains(r.stdout, "3 shards") {
 			t.Errorf("verify: exit %d\n%s", r.code, r.stderr)
 		}
 		for _, list := range [][]string{{"redis", "list"}, {"volume", "list"}, {"redis", "send", "SCAN", "0", "COUNT", "100000"}} {

@@ -25,12 +25,13 @@ func NewVerifyCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Try a running stack as its users would, and print a report",
-		Long: `Tries what a stack must do: logs, a shell, published ports, the firewall, a key in each Redis shard, a new
-Redis server with its volume, backup and restore, and snapshots of etcd. Run it from a machine that the spec
-admits as admin and as client.
+		Long: `Tries what a stack must do: logs, a shell, published ports, the firewall, a request to each host, a write to each
+database server and Redis shard, a new Redis server with its volume, backup and restore, and snapshots of etcd.
+Run it from a machine that the spec admits as admin and as client.
 
 It stops nothing, and does not touch your data. Its own keys and its server start with "devctl-verify-". It
-deletes them at the end, and the server also after Ctrl-C. The exit code is 1 if a step failed.`,
+deletes them at the end, and the server also after Ctrl-C. In PostgreSQL it writes to a temporary table.
+The exit code is 1 if a step failed.`,
 		Example: `  devctl verify -s prod
   devctl verify -o json | jq '.[] | select(.verdict == "fail")'`,
 		Args: session.Exactly(),

@@ -31,7 +31,7 @@ func brokenStack(t *testing.T, connected func()) *clitest.World {
 	w.Env.Outputs["redis"] = engine.Output{Value: map[string]any{"address": "127.0.0.1"}}
 	w.Cluster.ServerPort = l.Addr().(*net.TCPAddr).Port
 	w.Cluster.Statuses = []api.Status{{Problems: []string{"data-1 is missing"}, Backups: api.BackupStatus{SnapshotProblem: "AccessDenied"}}}
-	w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache"}}}
+	w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache", Port: w.Cluster.ServerPort}}}
 	t.Cleanup(func() {
 		if left := w.Cluster.Servers; len(left) != 1 || left[0].Name != "cache" {
 			t.Errorf("the stack has the servers %+v", left)
@@ -47,7 +47,10 @@ func TestVerifyReportsAllFailures(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &findings); err != nil {
 		t.Fatal(err, out)
 	}
-	want := map[string]string{"health": "data-1 is missing", "server": "does not answer", "snapshot": "no quorum", "backups": "AccessDenied"}
+	want := map[string]string{
+		"health": "data-1 is missing", "server": "does not answer",
+		"databases": "write to Redis server cache", "snapshot": "no quorum", "backups": "AccessDenied",
+	}
 	for _, f := range findings {
 		cause, fails := want[f.Check]
 		if (f.Verdict == host.VerdictFail) != fails || (f.Fix != "") != fails || !strings.Contains(f.Detail, cause) {

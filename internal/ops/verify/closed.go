@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -13,6 +14,16 @@ const errClosed = skipped("closed to this machine by devctl:endpoint.portCidrs")
 func (t Trial) closed(key string, err error) bool {
 	failure, is := errors.AsType[net.Error](err)
 	return is && failure.Timeout() && t.mayExclude(key)
+}
+
+// isClosed reports whether a port is closed to this machine on purpose.
+func (t Trial) isClosed(ctx context.Context, key string, port int) bool {
+	return t.mayExclude(key) && errors.Is(t.reach(ctx, key, port), errClosed)
+}
+
+// databasesClosed is isClosed for the ports of databases. On the user's own servers, the controllers relay them.
+func (t Trial) databasesClosed(ctx context.Context, key string, port int) bool {
+	return len(t.Spec.Servers) == 0 && t.isClosed(ctx, key, port)
 }
 
 // mayExclude reports whether a key of portCidrs leaves out some admins. This machine is one, but does not know its public address.

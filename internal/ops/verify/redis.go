@@ -2,6 +2,7 @@ package verify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -101,7 +102,7 @@ func (t Trial) server(ctx context.Context) (_ string, err error) {
 	if !t.Cloud.WorkerVolumes && len(t.Outputs.Disks) == 0 {
 		return "", skipped("Redis servers and volumes need devctl:nodes.data.disk")
 	}
-	if t.serversClosed(ctx) {
+	if t.databasesClosed(ctx, serversKey, api.FirstServerPort) {
 		return "", errClosed
 	}
 	req := api.RedisServerRequest{Name: newName(), Memory: serverMemory}
@@ -118,12 +119,31 @@ func (t Trial) server(ctx context.Context) (_ string, err error) {
 	return "created a Redis server with a volume, restored a key from its backup, and deleted it", ops.WithNext(err, "%s shows more", "logs devctl-controller")
 }
 
-// serversClosed reports whether the ports of Redis servers are closed to this machine on purpose.
-func (t Trial) serversClosed(ctx context.Context) bool {
-	if len(t.Spec.Servers) > 0 { // the controllers relay
-		return false
+// keyStores returns the team's Redis servers. Those of the page belong to visitors.
+func (t Trial) keyStores(ctx context.Context) (out []database, err error) {
+	all, err := t.Stack.API.RedisServers(ctx, "")
+	for _, s := range all {
+		if !s.Deleted && !s.FromPage() && s.Environment == "" {
+			out = append(out, database{
+				title: "Redis server " + s.Name, key: serversKey, port: s.Port, show: "redis show " + s.Name,
+				write: func(ctx context.Context) error { return t.writeKey(ctx, s.Name) },
+			})
+		}
 	}
-	return t.mayExclude(serversKey) && errors.Is(t.reach(ctx, serversKey, api.FirstServerPort), errClosed)
+	return out, err
+}
+
+// writeKey writes, reads and deletes a new key.
+func (t Trial) writeKey(ctx context.Context, server string) error {
+	found, err := t.Stack.API.RedisServers(ctx, server)
+	if err != nil || len(found) == 0 {
+		return cmp.Or(err, errors.New("it was just deleted"))
+	}
+	c, key := t.client(found[0].Port, redisops.ServerUser, found[0].Password, found[0].TLS), newName()
+	if err := c.put(ctx, key); err != nil {
+		return err
+	}
+	return c.take(ctx, key)
 }
 
 // restoreKey writes a key, takes a backup of the server, deletes the key, and gets it back.
