@@ -39,7 +39,7 @@ func (s Stack) Wait(ctx context.Context, w Condition) (last api.Status, err erro
 	limited, cancel := context.WithTimeout(ctx, w.Timeout)
 	defer cancel()
 	for polls := 1; ; polls++ {
-		st, err := s.API.Status(limited)
+		st, err := s.NextStatus(limited, last)
 		fits := err == nil && w.Fits(st)
 		if fits && w.Lacks != nil {
 			var more []string
@@ -61,6 +61,8 @@ func (s Stack) Wait(ctx context.Context, w Condition) (last api.Status, err erro
 			}
 		case ctx.Err() != nil:
 			return last, ctx.Err()
+		case limited.Err() != nil && errors.As(err, new(*SilenceError)):
+			return last, fmt.Errorf("%w %s until %s: %w", ErrLate, w.Timeout, w.Until, err)
 		case limited.Err() != nil:
 			return last, fmt.Errorf("%w %s until %s:%s", ErrLate, w.Timeout, w.Until, Problems(last))
 		default:

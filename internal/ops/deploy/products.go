@@ -12,6 +12,7 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/postgresops"
+	"devctl/internal/ops/redisops"
 	"devctl/stacks"
 )
 
@@ -68,7 +69,24 @@ func (own Services) ForImages(spec *stacks.Spec) *stacks.Spec {
 	return spec
 }
 
-// AwaitServers waits for the servers that restart in the background after a deployment.
-func AwaitServers(ctx context.Context, s ops.Stack, st api.Status) error {
-	return postgresops.AwaitRestarts(ctx, s, st)
+// AwaitPrimaries waits until each database takes writes. A deployment itself does not.
+func (d Deploy) AwaitPrimaries(ctx context.Context, st api.Status) (api.Status, error) {
+	return postgresops.AwaitPrimaries(ctx, d.Stack, st, d.Timeout)
+}
+
+// AwaitServers waits for the servers that restart in the background after a deployment, and returns the latest status.
+func (d Deploy) AwaitServers(ctx context.Context, st api.Status) (_ api.Status, err error) {
+	if err := postgresops.AwaitRestarts(ctx, d.Stack, st); err != nil {
+		return st, err
+	}
+	if len(st.Postgres) > 0 {
+		postgresops.AwaitRoutes(ctx, d.Stack, st, d.Outputs.Endpoint.Address)
+		if st, err = d.Stack.Status(ctx); err != nil {
+			return st, err
+		}
+	}
+	if st, err = d.AwaitPrimaries(ctx, st); err != nil {
+		return st, err
+	}
+	return redisops.AwaitPrimaries(ctx, d.Stack, st, d.Timeout)
 }

@@ -144,8 +144,8 @@ func (u Update) deploy(ctx context.Context, d deploy.Deploy, now *Running, start
 	}
 	if workers == nil {
 		now.Status, changed, err = d.Run(ctx)
-		if err == nil && d.Whole {
-			now.Status, err = u.awaitDatabases(ctx, d.Stack, now.Status)
+		if err == nil {
+			now.Status, err = u.awaitDatabases(ctx, d, now.Status)
 		}
 		return changed, err
 	}
@@ -158,19 +158,23 @@ func (u Update) deploy(ctx context.Context, d deploy.Deploy, now *Running, start
 	if err == nil {
 		now.Status, changed, err = roll.Run(ctx)
 	}
-	if err == nil && d.Whole {
-		now.Status, err = u.awaitDatabases(ctx, d.Stack, now.Status)
+	if err == nil {
+		now.Status, err = u.awaitDatabases(ctx, d, now.Status)
 	}
 	return deployed || changed, err
 }
 
-// awaitDatabases waits for the replicas and restarts that follow a change of machines. A deployment does not.
-func (u Update) awaitDatabases(ctx context.Context, s ops.Stack, st api.Status) (api.Status, error) {
-	st, err := machines.AwaitReplicas(ctx, s, st, u.up.WorkerTimeout)
+// awaitDatabases waits for their primaries, and for the replicas and restarts that follow a change of machines.
+func (u Update) awaitDatabases(ctx context.Context, d deploy.Deploy, st api.Status) (api.Status, error) {
+	st, err := d.AwaitPrimaries(ctx, st)
+	if err != nil || !d.Whole {
+		return st, err
+	}
+	st, err = machines.AwaitReplicas(ctx, d.Stack, st, u.up.WorkerTimeout)
 	if err != nil || u.isNew {
 		return st, err
 	}
-	return st, deploy.AwaitServers(ctx, s, st)
+	return d.AwaitServers(ctx, st)
 }
 
 // upToDate returns the outputs if they are the same as after the last update. Otherwise it returns nil.

@@ -17,6 +17,9 @@ import (
 
 // failure returns the error of a deployment that did not settle, with the cluster's own explanation.
 func (s *settling) failure(err error) error {
+	if s.silence != nil {
+		return s.unanswered()
+	}
 	if s.undone != nil && !errors.Is(err, errReplaced) {
 		return s.rolledBack(errors.Is(err, errUndone))
 	}
@@ -46,6 +49,17 @@ func (s *settling) failure(err error) error {
 		b.WriteString("\n  " + indent(item))
 	}
 	return ops.WithNext(errors.New(b.String()), "%s shows more, and %s tries again", more, "deploy")
+}
+
+// unanswered returns the error of a deployment whose controllers have stopped answering. Their last status is too old
+// to explain anything.
+func (s *settling) unanswered() error {
+	err := fmt.Errorf("deploy on stack %q: %w, so the result is unknown", s.Stack.Name, s.silence)
+	if refusal, ok := errors.AsType[*api.Error](s.silence); ok {
+		err = fmt.Errorf("%w: %w", err, refusal)
+	}
+	const next = "check that the machines run and can be reached; the deployment then continues, and %s shows it"
+	return ops.WithNext(err, next, "status")
 }
 
 // rolledBack returns the error of a deployment that the controllers have given up. complete is set if the earlier

@@ -1,10 +1,13 @@
 package rollout
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"devctl/api"
+	"devctl/internal/ops"
 )
 
 func TestUnfinishedLeavesOutEnvironments(t *testing.T) {
@@ -19,5 +22,18 @@ func TestUnfinishedLeavesOutEnvironments(t *testing.T) {
 	want := []string{"web-jobs on worker-1 is still stopping, which may take its stop_grace_period"}
 	if !slices.Equal(items, want) || more != "logs web-jobs" {
 		t.Errorf("got %q and %q", items, more)
+	}
+}
+
+func TestFailureNamesASilentServer(t *testing.T) {
+	t.Parallel()
+	s := settling{
+		Rollout: Rollout{Stack: ops.Stack{Name: "shop"}},
+		last:    api.Status{Stack: "shop", Problems: []string{"an image is still loading"}},
+		silence: &ops.SilenceError{Who: "main-1", For: 3 * time.Minute, Err: context.DeadlineExceeded},
+	}
+	const want = `deploy on stack "shop": main-1 has not answered for 3m, so the result is unknown`
+	if err := s.failure(context.DeadlineExceeded); err.Error() != want {
+		t.Errorf("got %q, want %q", err, want)
 	}
 }

@@ -47,7 +47,7 @@ func (r Rollout) Running(ctx context.Context, question func(context.Context) (ap
 // Settle is Send for any request that starts a deployment.
 func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (last api.Status, changed bool, err error) {
 	s := settling{Rollout: r, wake: wake.New(), begun: time.Now()}
-	for again := true; again; again = s.advanced && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+	for again := true; again; again = s.advanced && s.silence == nil && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		s.advanced = false
 		changed, err = s.run(limited, send)
@@ -68,9 +68,10 @@ func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.Dep
 // settling waits until the deployment runs.
 type settling struct {
 	Rollout
-	last   api.Status // the last one seen
-	begun  time.Time
-	undone *api.Rollback // set when the controllers have given up the deployment
+	last    api.Status // the last one seen
+	begun   time.Time
+	undone  *api.Rollback     // set when the controllers have given up the deployment
+	silence *ops.SilenceError // set if the controllers have stopped answering
 	// waited is set if the stack was not settled at first. Events alone do not show this, because they may be about the
 	// past.
 	waited bool
@@ -126,10 +127,12 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 	revision := sent.Revision
 	seen := false // the stack has had this deployment
 	for polls := 0; ; polls++ {
-		st, err := s.Stack.API.Status(ctx)
+		st, err := s.Stack.NextStatus(ctx, s.last)
 		if err != nil {
+			s.silence, _ = errors.AsType[*ops.SilenceError](err)
 			return err
 		}
+		s.warnOfLost(st)
 		s.last, s.advanced = st, s.advanced || slotsMoved(s.last, st) || imagesMoved(s.last, st)
 		if st.Deployed == revision && s.finished(st, sent) {
 			if s.waited {
@@ -161,6 +164,15 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			return ctx.Err()
 		case <-s.Stack.After(ops.PollEvery * time.Duration(min(1+polls/20, 5))): // a long deployment needs the processors
 		case <-s.wake:
+		}
+	}
+}
+
+// warnOfLost names the nodes that have stopped answering since the last status.
+func (s *settling) warnOfLost(st api.Status) {
+	for _, name := range st.Lost() {
+		if _, answered := ops.NodeOf(s.last, name); answered {
+			s.Stack.Say("warning: %s has stopped answering.", name)
 		}
 	}
 }
