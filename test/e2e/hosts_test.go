@@ -83,6 +83,7 @@ func TestHosts(t *testing.T) {
 			t.Errorf("%s: got %q, %v; want %q", url, got, err, want)
 		}
 	}
+	s.step(t, "an instance that visitors cannot reach is not ready", unreachableInstance)
 	s.step(t, "a restart lets slow requests finish", slowRequestsFinish)
 	s.step(t, "the URLs of an environment answer at once", environmentAnswers)
 	s.step(t, "a wildcard has the user's certificate", ownCertificate)

@@ -189,6 +189,7 @@ func TestPostgres(t *testing.T) {
 		killPatroni(t, primary) // it may be back first, and lead again
 		s.recovered(t)
 	})
+	s.step(t, "the primaries leave a disk that fills", s.fillingDisk)
 	s.step(t, "the primary's machine is lost with its disk", func(t *testing.T, _ *stack) {
 		primary, _ := s.primary(t)
 		supervisor := "devctl-" + s.name + "-supervisor"
