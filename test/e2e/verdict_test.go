@@ -68,7 +68,7 @@ mount --bind /mnt $dir
 umount /mnt
 systemctl start devctl-agent`
 
-// leaveFree fills that disk until so many MiB are left.
+// leaveFree fills that disk until that many MiB are left.
 const leaveFree = `cd ` + api.VolumesDir + `; mkdir -p uploads; touch uploads/filler
 fallocate --length $(($(df --output=avail . | tail -n 1) + $(du uploads/filler | cut -f 1) - %d * 1024))KiB uploads/filler`
 

@@ -22,7 +22,7 @@ const (
 	maxUnreached = 32               // addresses in a heartbeat
 )
 
-// Reach tells whether visitors get through the proxies to the instances. A node cannot see that by itself.
+// Reach reports whether visitors get through the proxies to the instances. A node cannot see that by itself.
 var Reach = kind.Kind{
 	Health: kind.Health{Status: reachStatus},
 	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: reportUnreached},
