@@ -77,8 +77,8 @@ func TestVerdict(t *testing.T) {
 			s.Worked = &state.Worked{Services: s.Deployment.Services, Undone: &api.Rollback{Deployed: "old", Service: "web"}}
 		}, verdict: api.VerdictHealthy, first: "your services run as before"},
 		"a lost node": {
-			change:  func(s *state.State) { controllertest.Lose(s, "main-2") },
-			verdict: api.VerdictDegraded, first: "main-2 stopped sending heartbeats", blocks: true,
+			change:  func(s *state.State) { controllertest.Lose(s, "main-1") },
+			verdict: api.VerdictDegraded, first: "main-1 stopped sending heartbeats", blocks: true,
 		},
 		"a crashed service": {
 			change:  func(s *state.State) { crash(s, "worker-1", webUnit) },
