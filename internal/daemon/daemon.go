@@ -47,6 +47,7 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
 ` + usageOfKinds() + `  ended UNIT    decide when systemd starts a unit again that has just ended
   old-logs JSON print the requested lines that the journal has deleted
   install LAYER apply the Ignition config on the standard input (servers)
+  stand-down    stop a node that the stack has replaced, and keep its data (servers)
   uninstall [--yes]
                 remove devctl and all data of its stack (servers)
   version       print the version
@@ -83,6 +84,8 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		run = setup
 	case "install":
 		run = func(ctx context.Context, _ getter, _ *slog.Logger) error { return installLayer(ctx, args[1]) }
+	case "stand-down":
+		run = standDown
 	case "uninstall":
 		confirmed := len(args) > 1
 		run = func(ctx context.Context, _ getter, _ *slog.Logger) error {
@@ -139,7 +142,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		err = run(ctx, get, log)
 	}
-	ignoresSignals := args[0] == "install" || args[0] == "uninstall"
+	ignoresSignals := args[0] == "install" || args[0] == "uninstall" || args[0] == "stand-down"
 	switch {
 	case err == nil, ctx.Err() != nil && !ignoresSignals:
 		return exitOK

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -36,6 +37,14 @@ func installLayer(ctx context.Context, layer string) error {
 		return err
 	}
 	return install.This.Install(context.WithoutCancel(ctx), layer, config)
+}
+
+// standDown ignores signals, because it stops the units around it.
+func standDown(ctx context.Context, _ getter, _ *slog.Logger) error {
+	if _, err := readOwner(); err != nil {
+		return err
+	}
+	return install.This.StandDown(context.WithoutCancel(ctx))
 }
 
 // uninstallNode asks first, unless confirmed is set.

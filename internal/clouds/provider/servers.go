@@ -49,6 +49,7 @@ type serverGroupState struct {
 	Installed []serverArgs      `pulumi:"installed,optional"`
 	Machines  map[string]string `pulumi:"machines,optional"`
 	Formed    bool              `pulumi:"formed"`
+	Lost      []serverArgs      `pulumi:"lost,optional"`
 }
 
 func (*serverGroup) Annotate(a infer.Annotator) { a.SetToken("servers", "NodeGroup") }
@@ -66,7 +67,13 @@ func (args serverGroupArgs) group() servers.Group {
 }
 
 func (s serverGroupState) state() servers.State {
-	return servers.State{Installed: lists.Map(s.Installed, s.server), Applied: s.Machines, Formed: s.Formed}
+	return servers.State{
+		Installed: lists.Map(s.Installed, s.server), Applied: s.Machines, Formed: s.Formed, Lost: lists.Map(s.Lost, s.server),
+	}
+}
+
+func argsOf(s servers.Server) serverArgs {
+	return serverArgs{Name: s.Name, Zone: s.Zone, Address: s.Address, SSH: s.SSH, Public: s.Public, Machine: s.Machine}
 }
 
 func (g serverGroup) Create(ctx context.Context, req infer.CreateRequest[serverGroupArgs]) (resp infer.CreateResponse[serverGroupState], err error) {
@@ -90,9 +97,7 @@ func (g serverGroup) Update(ctx context.Context, req infer.UpdateRequest[serverG
 func (g serverGroup) converge(ctx context.Context, out *serverGroupState) error {
 	now, err := g.cloud.Converge(ctx, out.group(), out.state(), reporter(ctx))
 	out.Machines, out.Formed = now.Applied, now.Formed
-	out.Installed = lists.Map(now.Installed, func(s servers.Server) serverArgs {
-		return serverArgs{Name: s.Name, Zone: s.Zone, Address: s.Address, SSH: s.SSH, Public: s.Public, Machine: s.Machine}
-	})
+	out.Installed, out.Lost = lists.Map(now.Installed, argsOf), lists.Map(now.Lost, argsOf)
 	slices.SortFunc(out.Installed, func(a, b serverArgs) int { return cmp.Compare(a.Name, b.Name) })
 	if err != nil {
 		return infer.ResourceInitFailedError{Reasons: []string{err.Error()}}

@@ -31,6 +31,9 @@ func (c *Cloud) Converge(ctx context.Context, g Group, last State, log func(stri
 	u.packedDaemon = sync.OnceValue(func() []byte { return compress(c.Daemon.Data) })
 	u.state = State{Installed: slices.Clone(last.Installed), Applied: map[string]string{}, Formed: last.Formed}
 	maps.Copy(u.state.Applied, last.Applied)
+	// A server that is added again may get its old ID.
+	u.state.Lost = leaving(g.Servers, last.Lost)
+
 	for _, r := range u.found { // a killed update has not saved its state
 		u.state.Formed = u.state.Formed || r.applied.Node != ""
 	}
@@ -59,6 +62,7 @@ func (u *update) run(ctx context.Context) error {
 	if err := u.oneByOne(ctx, leaving(u.Servers, u.state.Installed), u.remove); err != nil {
 		return err
 	}
+	u.Group.lost = u.state.Lost
 	if err := together(ctx, present, u.prepare); err != nil {
 		return err
 	}
@@ -190,6 +194,9 @@ func (u *update) remove(ctx context.Context, s Server) error {
 	}
 	if err := u.release(ctx, u.StackID, s, u.log); err != nil {
 		return err
+	}
+	if !u.inspect(ctx, s.SSH).runs(u.StackID, s) { // so release has not reached it
+		u.state.Lost = withLost(u.state.Lost, s)
 	}
 	u.state.Installed = slices.DeleteFunc(u.state.Installed, s.is)
 	delete(u.state.Applied, s.Name)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -74,13 +75,14 @@ func networkConfig(g Group, s Server) ([]byte, error) {
 	}
 	var self hostnet.Server
 	var peers []hostnet.Server
-	for _, one := range g.Servers {
+	for _, one := range slices.Concat(g.Servers, g.lost) {
 		inner, badInner := netip.ParseAddr(one.Address)
 		public, badPublic := netip.ParseAddr(one.Public)
 		if err := errors.Join(badInner, badPublic); err != nil {
 			return nil, fmt.Errorf("read the addresses of %s: %w", one.Name, err)
 		}
 		member := hostnet.Server{Inner: inner, Public: public, Key: hostnet.DeriveKey(g.Key, one.Name+"/"+one.Machine)}
+		member.Replaced = !slices.ContainsFunc(g.Servers, one.is)
 		if one.is(s) {
 			self = member
 		} else {

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/clouds/servers/install"
+	"devctl/internal/clouds/servers/shell"
 	"devctl/internal/proxy/hostnet"
 )
 
@@ -37,6 +38,36 @@ func TestNewPeerOnlyReloadsWireGuard(t *testing.T) {
 	}
 	text, err := os.ReadFile(filepath.Join(machine.Root, "etc/devctl/network/wireguard.conf"))
 	if strings.Count(string(text), "[Peer]") != 1 || !strings.Contains(string(text), "192.0.2.2:51821") {
+		t.Errorf("the config is %q (%v)", text, err)
+	}
+}
+
+func TestLostServerStaysAsAPeerWithoutAddresses(t *testing.T) {
+	c, _ := recordSteps(t, "")
+	c.Warn, c.Restoring = t.Logf, true
+	const config = `{"ignition": {"version": "3.3.0"}}`
+	g := Group{StackID: "id", Config: config, Secrets: config + "\n", Servers: []Server{numbered(1), numbered(4), numbered(5)}}
+	g.Network = `{"range": "198.18.0.0/24", "endpoint": "198.18.0.10"}`
+	for target, r := range map[string]report{
+		"1": installedAs(1, "node=old"), "2": installedAs(2, "node=old"), "3": {err: shell.ErrUnreachable},
+		"4": plain(), "5": plain(),
+	} {
+		c.reports.Store(target, r)
+	}
+	last := State{Installed: []Server{numbered(1), numbered(2), numbered(3)}, Lost: []Server{numbered(4)}}
+	now, err := c.Converge(t.Context(), g, last, func(string) {})
+	if err != nil || names(now.Lost) != "main-3" {
+		t.Fatalf("the lost servers are %q: %v", names(now.Lost), err)
+	}
+
+	g.lost = now.Lost
+	machine := install.Machine{Root: t.TempDir(), Run: func(context.Context, ...string) error { return nil }}
+	layer, err := networkConfig(g, g.Servers[0])
+	if err == nil {
+		err = machine.Install(t.Context(), install.Network, layer)
+	}
+	text, _ := os.ReadFile(filepath.Join(machine.Root, "etc/devctl/network/wireguard.conf"))
+	if strings.Count(string(text), "[Peer]") != 3 || strings.Count(string(text), "AllowedIPs") != 2 {
 		t.Errorf("the config is %q (%v)", text, err)
 	}
 }

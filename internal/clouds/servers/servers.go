@@ -33,6 +33,8 @@ type Group struct {
 	Network         string   // describes the private network and the firewall
 	Key             string   // secret of the private network
 	Images          []string // devctl's own
+
+	lost []Server // see State.Lost; an update sets it
 }
 
 // Applied has a hash of each part that a server has got. They change separately, because only Node restarts anything.
@@ -59,6 +61,8 @@ type State struct {
 	Installed []Server          // they have at least a part of devctl
 	Applied   map[string]string // by name
 	Formed    bool              // etcd has had a quorum
+	// Lost have left the stack without an uninstall. The others tell them so if they return.
+	Lost []Server
 }
 
 // Gate waits until the running stack is ready for the next step with a node.

@@ -98,6 +98,10 @@ func (n Network) rules(peers []Server) string {
 	)
 	text := fill.Replace(table)
 	for _, peer := range peers {
+		if peer.Replaced {
+			text += accept(fmt.Sprint("udp dport ", Port), []string{peer.Public.String()})
+			continue
+		}
 		text += fmt.Sprintf("add element inet devctl_host peers { %s }\n", peer.Public)
 	}
 	text += accept("tcp dport @ssh", n.Admins)

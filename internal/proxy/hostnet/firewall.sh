@@ -18,7 +18,7 @@ sshd_ports() {
 
 # vpn_ports keeps the user's own WireGuard open. A login through it would pass the trial, and fail after its next pause.
 vpn_ports() {
-	wg show all listen-port | awk '$1 != "devctl-wg" && $2 {print "add rule inet devctl_host declared udp dport", $2, "accept"}'
+	wg show all listen-port | awk '$1 !~ /^devctl-wg/ && $2 {print "add rule inet devctl_host declared udp dport", $2, "accept"}'
 }
 
 load() {

@@ -34,6 +34,8 @@ type Server struct {
 	Inner  netip.Addr
 	Public netip.Addr // behind NAT, none of its interfaces has this address
 	Key    Key
+	// Replaced is set for a peer that has left the stack, and may not know it. See ReplacedUnit.
+	Replaced bool
 }
 
 // Names of the units.
@@ -66,6 +68,8 @@ func (n Network) Files(self Server, peers []Server) []api.File {
 		{Path: wireGuardConfig, Mode: 0o600, Content: wireGuard(self, peers)},
 		{Path: firewallScript, Mode: 0o755, Content: firewallText},
 		{Path: firewallRules, Mode: 0o644, Content: n.rules(peers)},
+		{Path: replacedScript, Mode: 0o755, Content: replacedText},
+		{Path: probeConfig, Mode: 0o600, Content: probe(self, peers)},
 	}
 }
 
@@ -74,13 +78,14 @@ func (n Network) Units(self Server) []units.Unit {
 	return []units.Unit{
 		{Name: FirewallUnit, Text: fmt.Sprintf(firewallUnit, firewallScript, firewallState)},
 		{Name: WireGuardUnit, Text: fmt.Sprintf(wireGuardUnit, n.linkCommand(self), Link)},
+		{Name: ReplacedUnit, Text: fmt.Sprintf(replacedUnit, watchCommand(api.Daemon+" stand-down"), probeLink)},
 	}
 }
 
 // JSON returns the network with a hash of its files, so that servers also get the changes of a new devctl.
 func (n Network) JSON() string {
 	var example Server
-	files := fmt.Sprint(n.Files(example, []Server{example}), n.Units(example))
+	files := fmt.Sprint(n.Files(example, []Server{example, {Replaced: true}}), n.Units(example))
 	text, _ := json.Marshal(struct { // it is plain data
 		Network
 		Files string `json:"files"`

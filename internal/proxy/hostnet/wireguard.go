@@ -39,6 +39,8 @@ func (k Key) public() []byte {
 	return public
 }
 
+func encode(key []byte) string { return base64.StdEncoding.EncodeToString(key) }
+
 // peerSection sends keepalives, which hold the way through NAT open.
 const peerSection = `
 [Peer]
@@ -50,10 +52,13 @@ PersistentKeepalive = 25
 
 // wireGuard returns the input for `wg syncconf`.
 func wireGuard(self Server, peers []Server) string {
-	encode := base64.StdEncoding.EncodeToString
 	var b strings.Builder
 	fmt.Fprintf(&b, "[Interface]\nPrivateKey = %s\nListenPort = %d\n", encode(self.Key[:]), Port)
 	for _, peer := range peers {
+		if peer.Replaced {
+			fmt.Fprintf(&b, replacedSection, encode(peer.probeKey().public()))
+			continue
+		}
 		fmt.Fprintf(&b, peerSection, encode(peer.Key.public()), peer.Inner, peer.Public, Port)
 	}
 	return b.String()
