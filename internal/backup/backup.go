@@ -40,8 +40,17 @@ type Info struct {
 	Secrets *api.SealedSecrets `json:"secrets,omitempty"`
 	// Stopped are the services that a user had stopped.
 	Stopped []string `json:"stopped,omitempty"`
+	// Images are those that the services ran. They are nil before version 0.5.
+	Images []Image `json:"images,omitempty"`
 	// Missing says why the cluster, or other servers, archives or volumes could not be copied, by their names.
 	Missing map[string]string `json:"missing,omitempty"`
+}
+
+// Image names the image of a service. The backup does not contain it.
+type Image struct {
+	Service string     `json:"service"`
+	Ref     string     `json:"ref"` // its name on the nodes
+	Origin  api.Origin `json:"origin"`
 }
 
 // Server describes a Redis server and its data.

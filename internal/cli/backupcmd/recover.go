@@ -40,6 +40,9 @@ It needs no state. It first checks the whole backup, shows a plan and asks for c
 when Redis, the Redis servers, PostgreSQL and the volumes have their data. Until then, the stack takes no backups.
 PostgreSQL comes back with its last archived commit. If you name a backup, it comes back as it was then.
 
+Services get the images that ran at the backup, if this machine or their registries have them. The plan names each
+service that gets another one. The next deployment builds from your files again.
+
 It refuses a stack that still exists, and never replaces data. If it fails or is interrupted, run it again.
 
 With --from, it uses the backups of another stack, which may have been on another cloud. Give one of these:
@@ -89,6 +92,7 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 	d.Say("%s\n", describeRebuild(d, rebuild, empty))
 	warnOfPassphrase(d, lost)
 	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
+	d.Saved = rebuild.Images.Saved
 	err = upcmd.Recover(ctx, d, spec, &rebuild)
 	if next, ok := errors.AsType[*ops.NextError](err); ok { // both commands would refuse
 		again := strings.NewReplacer(d.Command("up"), "the same command", d.Command("deploy"), "the same command")

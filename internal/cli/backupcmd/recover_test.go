@@ -69,6 +69,21 @@ func TestRecoverKeepsServicesStopped(t *testing.T) {
 	}
 }
 
+func TestRecoverRunsTheImagesOfTheBackup(t *testing.T) {
+	t.Parallel()
+	const built = "localhost/devctl-services/web:0123456789ab"
+	dir := t.TempDir()
+	w, command := lostWorld(t, backup.Dir(dir), func(_ *clitest.World, b *backup.Info) {
+		b.Images = []backup.Image{{Service: "web", Ref: built, Origin: api.Origin{Sources: "older"}}}
+	})
+	store, _ := w.Fake.ImageStore("local")
+	store.(*clitest.FakeImages).Ids[built] = "sha256:0123456789ab"
+	w.Run(append(command, "--from", dir)...).Want(t, 0, "as at the backup: web", "the backup names no image")
+	if web := w.Cluster.Deploys[len(w.Cluster.Deploys)-1].Deployment.Service("web"); web.Image != built {
+		t.Errorf("web runs %s", web.Image)
+	}
+}
+
 func TestRecoverWarnsOfANewSharedPassphrase(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

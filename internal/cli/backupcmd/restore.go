@@ -196,6 +196,12 @@ func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) stri
 	}
 	g.Optional("  Empty volumes", empty...)
 	g.Optional("  Stopped services", b.Stopped...)
+	if len(r.Images.Same) > 0 {
+		g.Row("  Images", "as at the backup: "+strings.Join(r.Images.Same, ", "))
+	}
+	for _, change := range r.Images.Changes {
+		g.Row("  Image of "+change.Service, d.ErrStyle().Warn(change.Gets))
+	}
 	g.Optional("  Missing", b.Lacks())
 	if r.Secrets != nil {
 		g.Row("  Generated secrets", "as in the lost stack")

@@ -15,6 +15,7 @@ import (
 	"devctl/internal/clouds/servers/statestore"
 	"devctl/internal/engine"
 	"devctl/internal/etcd/snapshot"
+	"devctl/internal/image/pins"
 	"devctl/internal/ops"
 	"devctl/internal/ops/access"
 	"devctl/internal/ops/deploy"
@@ -43,6 +44,7 @@ type Session struct {
 	Verbose bool                     // of --verbose, in commands that deploy
 	From    *serviceimages.Promotion // of --images-from
 	Only    []string                 // the services that deploy names
+	Saved   []pins.Saved             // the images that recover has found
 	shown   *progress.Display        // the last one, or nil
 	Program string                   // how devctl was called, for commands to paste
 	Running string                   // the command, for example "devctl redis create"
@@ -157,7 +159,7 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 func (d *Session) Services() deploy.Services {
 	return deploy.Services{
 		Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record,
-		Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only, ProjectName: d.projectName(), TakeOver: d.TakeOver,
+		Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only, Saved: d.Saved, ProjectName: d.projectName(), TakeOver: d.TakeOver,
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)
 		},

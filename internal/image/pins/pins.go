@@ -27,6 +27,7 @@ type Chooser struct {
 	Pull     bool    // names get the newest images of their registries
 	Preview  bool    // nothing is downloaded
 	From     *Tested // nil unless the images come from another stack
+	Saved    []Saved // from Recall, for a stack that is recovered
 	OwnEnv   bool    // the stack has its own file instead of .env
 
 	// Warnings say where the choice may not be what the user expects, one sentence each.
@@ -53,6 +54,9 @@ func (c *Chooser) Choose(ctx context.Context, s api.Service, source *images.Serv
 		if promoted, err := c.promote(w, source); promoted {
 			return err
 		}
+	}
+	if restored, err := c.restore(ctx, w, source); restored {
+		return err
 	}
 	choose := c.image
 	if source.Build != nil {

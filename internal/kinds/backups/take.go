@@ -21,7 +21,7 @@ func (all Sources) save(ctx context.Context, c kind.Controller, d *backup.Draft,
 	if err != nil {
 		return backup.Info{}, err
 	}
-	d.Stopped = stoppedServices(now.Deployment)
+	d.Stopped, d.Images = stoppedServices(now.Deployment), imagesOf(now.Deployment)
 	d.Secrets, err = all.sealSecrets(ctx, c)
 	if err == nil && encrypted {
 		d.Key, err = c.BackupKey(ctx)
@@ -38,7 +38,7 @@ func (all Sources) Download(ctx context.Context, c kind.BackupClient, d *backup.
 	if err != nil {
 		return backup.Info{}, err
 	}
-	d.Stopped = stoppedServices(c.Assigned.Deployment)
+	d.Stopped, d.Images = stoppedServices(c.Assigned.Deployment), imagesOf(c.Assigned.Deployment)
 	d.Secrets, err = c.BackupSecrets(ctx)
 	if err == nil && st.Backups.Encrypted {
 		d.Key, err = c.BackupKey(ctx)
@@ -59,6 +59,19 @@ func stoppedServices(d *api.Deployment) (names []string) {
 		}
 	}
 	return names
+}
+
+func imagesOf(d *api.Deployment) (all []backup.Image) {
+	if d == nil {
+		return nil
+	}
+	for _, s := range d.Services {
+		if o := s.Origin; o != nil { // devctl 0.1 stored none
+			origin := api.Origin{Image: o.Image, Sources: o.Sources, Bases: o.Bases}
+			all = append(all, backup.Image{Service: s.Name, Ref: s.Image, Origin: origin})
+		}
+	}
+	return all
 }
 
 // take lets each source add its parts, and finishes the backup if one of them has data. If all data is missing, it

@@ -79,7 +79,8 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 			return r, nil, err
 		}
 	}
-	return r, empty, nil
+	r.Images, err = l.Services.Recall(ctx, l.Spec, r.From.Images)
+	return r, empty, err
 }
 
 // newest gives a backup the newest data of each part: later commits, and the last copies of what it then still lacks.
@@ -259,6 +260,7 @@ type Rebuild struct {
 	Keys    Keys
 	Secrets map[string]string // of the lost stack; nil if the new one generates its own
 	Timeout time.Duration     // for the data
+	Images  deploy.Recalled
 }
 
 // Waiting implements deploy.Recovery.

@@ -47,6 +47,8 @@ type Services struct {
 	Pull bool
 	// From is the stack whose images the services get, or nil.
 	From *serviceimages.Promotion
+	// Saved are the images that the services of a recovered stack start with, see Recall.
+	Saved []pins.Saved
 	// Only names the services to deploy. Everything else then stays as it runs. If it is empty, all are deployed.
 	Only []string
 }
@@ -118,6 +120,8 @@ func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.De
 		c.Running = running.Services
 		last, _ := own.readRecord(spec.Stack) // there may be none
 		c.Recorded = last.Images
+	} else if store != nil {
+		c.Saved = own.Saved
 	}
 	return c
 }
