@@ -21,6 +21,7 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/controller/upkeep"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/leased"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
@@ -115,7 +116,7 @@ func (c *controller) forKeepers() kind.Controller {
 	return kind.Controller{
 		Log: c.Log, Store: c.Keys(), Secret: c.Secret, CreateSecret: c.CreateSecret, Backups: c.places.ForBackups,
 		Record: c.Record, Unavailable: c.Unavailable, Archives: kinds.Archives, Nodes: c.agents.Transport,
-		Users: c.users.Users, Needs: kinds.Needs,
+		Users: c.users.Users, Needs: kinds.Needs, Leased: leased.Keys{Client: c.Etcd},
 		Status: func(ctx context.Context) (api.Status, error) {
 			_, st, err := status.Latest(ctx, c.Store)
 			return st, err

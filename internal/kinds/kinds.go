@@ -60,6 +60,9 @@ var All = []kind.Kind{
 // RollBack returns the services of an earlier deployment, with what must stay as it is now.
 func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(earlier, now) }
 
+// PrepareRestore changes the keys in a snapshot of etcd that must not come back as they were.
+func PrepareRestore(s kind.Snapshot) error { return postgresservers.ResetRoles(s) }
+
 // Lacks returns what a service waits for before it serves all its data, or "".
 func Lacks(st api.Status) string { return rediscluster.Lacks(st) }
 

@@ -81,5 +81,7 @@ type Databases interface {
 	UpdatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error)
 	RotatePostgres(ctx context.Context, name string) (api.PostgresAccess, error)
 	Switchover(ctx context.Context, req api.SwitchoverRequest) error
+	PlanPromotion(ctx context.Context, name string) (api.PostgresPromotion, error)
+	Promote(ctx context.Context, req api.SwitchoverRequest) error
 	DeletePostgres(ctx context.Context, name string) error
 }

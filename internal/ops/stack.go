@@ -40,6 +40,12 @@ func (s Stack) Status(ctx context.Context) (api.Status, error) {
 	if err == nil || ctx.Err() != nil {
 		return st, err
 	}
+	if refusal, ok := errors.AsType[*api.Error](err); ok && strings.HasPrefix(refusal.Message, "etcd has no quorum") {
+		// The controllers' hint lacks the stack's name, and older ones say that all services continue.
+		refusal.Hint = "Nothing can be changed or fail over, and databases may refuse writes."
+		return st, WithNext(fmt.Errorf("reach stack %q: %w", s.Name, refusal),
+			"start the missing main nodes; if their data is lost, run %s", "etcd snapshot restore --latest")
+	}
 	return st, WithNext(fmt.Errorf("reach stack %q: %w", s.Name, err), "%s shows what the controller says, %s repairs the stack", "logs main-1 devctl-controller", "up")
 }
 

@@ -25,8 +25,8 @@ const (
 )
 
 // Roles matches the keys of all servers that say which copy leads, or may do so. With old values, Patroni would promote a copy that lacks
-// commits. Without them, the primary takes its lock again.
-const Roles = api.KeyRoot + `patroni/[^/]+/[^/]+/(leader|sync|failover|members/.*)`
+// commits, or leave out one that has them. See RestoredRoles.
+const Roles = api.KeyRoot + `patroni/[^/]+/[^/]+/(leader|sync|failover|failsafe|members/.*)`
 
 // Cluster is what the Patronis of a server have stored in etcd.
 type Cluster struct {

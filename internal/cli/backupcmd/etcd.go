@@ -34,6 +34,7 @@ the loss of all main nodes:
 - On local, the last 24 are in a Docker volume of the stack.
 - On AWS, those of the last week are in the stack's bucket.
 - On DigitalOcean, they are in the bucket of devctl:backups, if there is one. Only these outlive the stack.
+- On your own servers, they are in that bucket too. Without one, each server has them.
 
 Snapshots contain passwords, so only their owner can read the files.`,
 		Example: `  devctl etcd snapshot list -o json | jq -r '.[0].name'

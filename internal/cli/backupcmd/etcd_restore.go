@@ -18,7 +18,9 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/postgresops"
 	"devctl/internal/ops/stackstate"
+	"devctl/internal/postgres"
 	"devctl/stacks"
 )
 
@@ -34,9 +36,11 @@ func newSnapshotRestoreCommand(d *session.Session) *cobra.Command {
 		Short: "Restore all main nodes from a snapshot of etcd",
 		Long: `Starts a new etcd cluster from the snapshot. Use it when all main nodes are lost, or too many of them for a quorum.
 On local, it replaces all main nodes. On clouds, it replaces the lost ones, and sends the data to all over SSH.
+On your own servers, first give the names of the lost ones in devctl:servers to new ones.
 
 The other nodes keep running and are found again. The controllers forget all changes after the snapshot. "devctl
 up" applies them again. Redis servers stay as they are now, also those that are newer than the snapshot.
+If a PostgreSQL server is left without a primary, the restore says how it gets one.
 
 While a quorum of main nodes runs or answers, devctl refuses to restore. "devctl up" then replaces missing main
 nodes without losing data. --force STACK replaces the data of the running main nodes anyway.
@@ -135,8 +139,25 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	show.Close()
 	d.Say("Restored the main nodes of stack %s from snapshot %s: %s, %s, deployment %s.",
 		spec.Stack, chosen.Name, ops.Count(len(st.Nodes), "node", "nodes"), view.ShardCount(st), st.Deployed)
-	if snapshots.Cloud.InPlace {
-		d.Say("If you have replaced servers, run %s now: it copies the databases to them.", d.Command("up"))
+	return sayWhatIsLeft(ctx, d, connect, st, snapshots.Cloud.InPlace)
+}
+
+// sayWhatIsLeft names the steps after a restore. ownServers is set if the user may have replaced servers.
+func sayWhatIsLeft(ctx context.Context, d *session.Session, connect func() (ops.Stack, error), st api.Status, ownServers bool) error {
+	s, err := connect()
+	if err != nil {
+		return err
+	}
+	defer s.API.Close()
+	stuck, err := postgresops.WithoutPrimary(ctx, s, st)
+	if err != nil {
+		return ops.WithNext(fmt.Errorf("etcd is restored, but the state of the databases is unknown: %w", err), "%s shows it", "status")
+	}
+	for _, server := range stuck {
+		d.Warnf("PostgreSQL server %s has no primary: %s", server.Name, postgres.WayToPrimary(server, d.Command))
+	}
+	if ownServers || len(stuck) > 0 {
+		d.Say("To finish, run %s. It repeats the changes that are newer than the snapshot, and waits for replicas.", d.Command("up"))
 	}
 	return nil
 }
@@ -152,6 +173,10 @@ func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, op
 		return nil, err
 	}
 	defer env.Close()
+	if len(spec.Away) > 0 {
+		return nil, ops.WithNext(fmt.Errorf("nothing was restored: SSH does not reach %s", strings.Join(spec.Away, ", ")),
+			"start the servers; if they are lost, give their names in devctl:servers to new ones, and run %s", restoreOp+" --latest")
+	}
 	left := d.LeftoversOf(spec.Stack, spec, env)
 	if _, err := left.AdoptSuccessors(ctx); err != nil {
 		return nil, err

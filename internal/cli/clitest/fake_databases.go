@@ -12,6 +12,8 @@ type fakeDatabases struct {
 	Database         api.PostgresAccess // it has no name if there is none
 	DatabaseRefusal  error              // of all changes
 	DatabaseRequests []api.PostgresRequest
+	Promotion        api.PostgresPromotion
+	Promoted         []api.SwitchoverRequest
 }
 
 func (c *fakeDatabases) Postgres(_ context.Context, name string) (api.PostgresAccess, error) {
@@ -35,6 +37,15 @@ func (c *fakeDatabases) RotatePostgres(ctx context.Context, name string) (api.Po
 }
 
 func (c *fakeDatabases) Switchover(context.Context, api.SwitchoverRequest) error {
+	return c.DatabaseRefusal
+}
+
+func (c *fakeDatabases) PlanPromotion(context.Context, string) (api.PostgresPromotion, error) {
+	return c.Promotion, c.DatabaseRefusal
+}
+
+func (c *fakeDatabases) Promote(_ context.Context, req api.SwitchoverRequest) error {
+	c.Promoted = append(c.Promoted, req)
 	return c.DatabaseRefusal
 }
 

@@ -25,7 +25,8 @@ import (
 func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Command {
 	own := []*cobra.Command{
 		newCreateCommand(d), newListCommand(d), newShowCommand(d), newUpdateCommand(d), newConnectCommand(d),
-		newImportCommand(d), newExportCommand(d), newRotateCommand(d), newSwitchoverCommand(d), newDeleteCommand(d),
+		newImportCommand(d), newExportCommand(d), newRotateCommand(d), newSwitchoverCommand(d), newPromoteCommand(d),
+		newDeleteCommand(d),
 	}
 	return session.NewGroup(&cobra.Command{
 		Use:   "postgres",
@@ -151,6 +152,9 @@ func findPrimary(ctx context.Context, d *session.Session, name string) (server a
 	primary, leads := server.Primary()
 	if !leads || !server.HasDatabase(server.Database) {
 		err = fmt.Errorf("connect to PostgreSQL server %s: %s", server.Name, server.Problem())
+	}
+	if !leads {
+		err = postgresops.WithWayToPrimary(err, server.PostgresServer)
 	}
 	return server, primary, ops.WithNext(err, "%s shows its state", "postgres show "+server.Name)
 }

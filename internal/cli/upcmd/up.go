@@ -195,6 +195,9 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 		return now, err
 	}
 	defer env.Close()
+	if err := checkServersLeft(ctx, d, spec); err != nil {
+		return now, err
+	}
 	previewer, err := Previewer(d, spec, env)
 	if err != nil {
 		return now, err

@@ -92,12 +92,15 @@ func Votes(members []Member) (voters, healthy int) {
 	return voters, healthy
 }
 
+const noQuorumHint = "Nothing can be changed or fail over, and databases may refuse writes. Start the missing main nodes, " +
+	"or check `devctl logs etcd`. If their data is lost, run `devctl etcd snapshot restore --latest`."
+
 // Unavailable returns the error for requests while etcd does not respond. It says which members do.
 func (db *Store) Unavailable(ctx context.Context, cause error) error {
 	if newer, ok := errors.AsType[*version.NewerError](cause); ok { // another controller may be new enough
 		return &api.Error{Status: http.StatusServiceUnavailable, Message: db.Self.Name + " is too old: " + newer.Error()}
 	}
-	out := &api.Error{Status: http.StatusServiceUnavailable, Hint: "Running services continue, but nothing can be changed. Start the missing main nodes, or check `devctl logs etcd`."}
+	out := &api.Error{Status: http.StatusServiceUnavailable, Hint: noQuorumHint}
 	members, err := db.Members(ctx)
 	if err != nil {
 		out.Message = fmt.Sprintf("no etcd member answers %s: %v", db.Self.Name, cause)

@@ -107,6 +107,8 @@ type Controller struct {
 	Needs func(st api.Status, node api.Identity) (bool, error)
 	// List returns the values of the keys with a prefix, by the rest of their keys.
 	List func(ctx context.Context, prefix string) (map[string][]byte, error)
+	// Leased is for keys whose leases another program renews.
+	Leased leased.Keys
 	// CreateSecret creates a random secret, unless it exists.
 	CreateSecret func(ctx context.Context, name string) error
 	// Backups returns where a deployment stores backups, or nil for nowhere.

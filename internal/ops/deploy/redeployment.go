@@ -15,6 +15,7 @@ import (
 	"devctl/images"
 	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/rollout"
@@ -81,6 +82,9 @@ func (r Redeployment) Check() error {
 	next := "undo the change in the spec, or destroy the stack and create it again"
 	if len(r.Before) == 0 {
 		next = "change the spec"
+	}
+	if slices.ContainsFunc(r.Obstacles, containers.IsLostDisk) {
+		next = "undo the change in the spec; if the disk is lost, do what the brackets say, and run the command again"
 	}
 	return ops.WithNext(fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "\n  ")), next)
 }

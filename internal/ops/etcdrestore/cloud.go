@@ -72,13 +72,14 @@ func (r CloudRecovery) Run(ctx context.Context, chosen Snapshot) (st api.Status,
 	if err != nil {
 		return st, err
 	}
-	nodes := slices.DeleteFunc(spec.Deployment(api.ServiceImages{}, mains.Outputs).Nodes, func(n api.Identity) bool { return n.Role != api.RoleMain })
+	now := spec.Deployment(api.ServiceImages{}, mains.Outputs)
+	nodes := slices.DeleteFunc(now.Nodes, func(n api.Identity) bool { return n.Role != api.RoleMain })
 	if have := len(mains.Outputs.Controllers); have != len(nodes) {
 		return st, ops.WithNext(fmt.Errorf("nothing was restored: stack %q has %d main nodes, and its spec has %d", spec.Stack, have, len(nodes)),
 			"change devctl:nodes.main.count back until etcd is restored")
 	}
 	peers := lists.Map(nodes, func(n api.Identity) api.Peer { return api.Peer{Name: n.Name, Address: n.Address} })
-	if err := moveMains(file, peers); err != nil {
+	if err := moveMains(file, peers, now.Disks); err != nil {
 		return st, err
 	}
 	packed, err := r.pack(ctx, file, peers)
@@ -181,8 +182,8 @@ func (r CloudRecovery) run(ctx context.Context, m remote.Machine, script string,
 	return strings.TrimSpace(out.String()), nil
 }
 
-// moveMains gives the deployment in a snapshot the present addresses of the main nodes.
-func moveMains(file string, mains []api.Peer) error {
+// moveMains gives the deployment in a snapshot the present addresses and disks of the main nodes.
+func moveMains(file string, mains []api.Peer, disks map[string]api.Disk) error {
 	d, err := deploymentIn(file)
 	if err != nil || d == nil {
 		return err
@@ -191,6 +192,11 @@ func moveMains(file string, mains []api.Peer) error {
 	for i, n := range d.Nodes {
 		if at := slices.IndexFunc(mains, func(m api.Peer) bool { return m.Name == n.Name && m.Address != n.Address }); at >= 0 {
 			d.Nodes[i].Address, moved = mains[at].Address, true
+		}
+	}
+	for _, m := range mains { // a new server would otherwise wait for the volumes of the lost one
+		if old, has := d.Disks[m.Name]; has && disks[m.Name].ID != "" && disks[m.Name] != old {
+			d.Disks[m.Name], moved = disks[m.Name], true
 		}
 	}
 	if !moved {

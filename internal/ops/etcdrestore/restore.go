@@ -17,6 +17,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/etcd/snapshot/amend"
+	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/stackstate"
 )
@@ -131,7 +132,7 @@ func (r Recovery) finish(ctx context.Context) (st api.Status, err error) {
 	defer stack.API.Close()
 	stack.Show.Start("Waiting for the other nodes of stack " + spec.Stack)
 	recovered := func(st api.Status) bool {
-		// A new server has another disk than the snapshot names, so it only works after the next deployment.
+		// The data of lost servers may be gone, and only the user can replace it.
 		works := r.Snapshots.Cloud.InPlace || (st.Healthy && st.Settled)
 		return works && st.Etcd.Healthy == len(spec.Mains())
 	}
@@ -202,7 +203,19 @@ func (r Recovery) fetch(ctx context.Context, chosen Snapshot) (string, error) {
 	if err == nil && latest != nil {
 		err = amend.Replace(file, latest.Pattern, latest.Values)
 	}
+	if err == nil {
+		err = kinds.PrepareRestore(snapshotFile(file))
+	}
 	return file, err
+}
+
+// snapshotFile implements kind.Snapshot.
+type snapshotFile string
+
+func (f snapshotFile) Value(key string) ([]byte, error) { return amend.Value(string(f), key) }
+
+func (f snapshotFile) Replace(pattern string, with map[string]string) error {
+	return amend.Replace(string(f), pattern, with)
 }
 
 // pack creates the etcd data of each main node from a snapshot. It packs each into an archive, and returns the files by node.

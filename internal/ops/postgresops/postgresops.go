@@ -80,6 +80,9 @@ func Switchover(ctx context.Context, s ops.Stack, name, node, endpoint string, t
 	if err != nil {
 		return now, err
 	}
+	if _, leads := now.Primary(); !leads {
+		return now, WithWayToPrimary(fmt.Errorf("switch the primary of %s: it has none", name), now.PostgresServer)
+	}
 	if node == "" {
 		at := slices.IndexFunc(now.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
 		if at < 0 {

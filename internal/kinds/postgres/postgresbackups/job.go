@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/postgres"
 	"devctl/internal/postgres/pgbackrest"
 )
 
@@ -89,7 +90,7 @@ func (j job) run(ctx context.Context, c kind.Controller, s kind.State, data func
 func onPrimary(ctx context.Context, c kind.Controller, s kind.State, server api.PostgresServer, do step, use func(result, io.Reader) error) error {
 	primary, found := server.Primary()
 	if !found {
-		return errors.New("it has no primary")
+		return errors.New("it has no primary; " + postgres.WayToPrimary(server, postgres.Devctl))
 	}
 	return job{Step: do, Server: server, Copy: primary}.run(ctx, c, s, nil, use)
 }

@@ -121,6 +121,8 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodGet, Path: api.PathPostgres, Role: api.Operator, Handle: k.get},
 			{Method: http.MethodDelete, Path: api.PathPostgres, Role: api.Operator, Handle: k.delete},
 			{Method: http.MethodPut, Path: api.PathPostgresPrimary, Role: api.Operator, Handle: httpbody.WithJSON(k.switchover)},
+			{Method: http.MethodGet, Path: api.PathPostgresPromotion, Role: api.Operator, Handle: k.planPromotion},
+			{Method: http.MethodPost, Path: api.PathPostgresPromotion, Role: api.Operator, Handle: httpbody.WithJSON(k.promote)},
 			{Method: http.MethodPost, Path: api.PathPostgresPassword, Role: api.Operator, Handle: k.rotate},
 		},
 	}

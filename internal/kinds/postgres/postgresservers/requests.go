@@ -168,8 +168,7 @@ func (k keeper) put(w http.ResponseWriter, r *http.Request, req api.PostgresRequ
 			return kind.Refuse(http.StatusConflict, upgradeSteps(s.Name, req.Version), "the major version of %s cannot change from %d to %d, because its files would not open", s.Name, s.Version, req.Version)
 		}
 		if _, leads := s.Primary(); !leads && s.Founder == 0 && req.Replicas != nil && *req.Replicas < s.Replicas {
-			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl postgres show %s` lists a primary.", s.Name),
-				"PostgreSQL server %s has no primary now, so any member may have its last commits", s.Name)
+			return refuseWithoutPrimary(*s, " now, so any member may have its last commits")
 		}
 		s.apply(req)
 		if err := checkLimits(*now.Deployment, *s); err != nil {
@@ -268,7 +267,7 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request, req api.Switc
 	case !exists:
 		return kind.Refuse(http.StatusBadRequest, hint, "PostgreSQL server %s has no member on %.80q", s.Name, req.Node)
 	case !leads:
-		return kind.Refuse(http.StatusConflict, hint, "PostgreSQL server %s has no primary that could hand over", s.Name)
+		return refuseWithoutPrimary(s, " that could hand over")
 	case !next.InSync():
 		return kind.Refuse(http.StatusConflict, hint, "the member of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
 	case next != primary:

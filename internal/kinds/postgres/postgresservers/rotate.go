@@ -32,7 +32,7 @@ func (k keeper) rotate(w http.ResponseWriter, r *http.Request) error {
 			return kind.Refuse(http.StatusNotFound, hint, "PostgreSQL server %s has no database %.80q", server, database)
 		}
 		if _, leads := s.Primary(); !leads {
-			return kind.Refuse(http.StatusConflict, hint, "PostgreSQL server %s has no primary", server)
+			return refuseWithoutPrimary(*s, "")
 		}
 		s.Databases[at].PasswordID = strings.ToLower(rand.Text()[:8])
 		s.Databases[at].Archive = rotating

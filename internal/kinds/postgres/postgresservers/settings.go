@@ -47,6 +47,9 @@ func (k keeper) checkSettings(ctx context.Context, name string, change api.Postg
 	if err := checkControllers(now); err != nil {
 		return err
 	}
+	if _, leads := s.Primary(); !leads && len(change.Set) > 0 {
+		return refuseWithoutPrimary(s, " that could check the settings")
+	}
 	var refused map[string]error
 	err = withPrimary(ctx, now, s, func(ctx context.Context, session postgres.Session) (err error) {
 		if _, err := adopt(ctx, k.Controller, session); err != nil { // otherwise an earlier ALTER SYSTEM would win

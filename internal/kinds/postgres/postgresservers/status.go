@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/postgres"
 )
 
 // detail is one server in the status of the stack.
@@ -25,11 +26,11 @@ func status(v kind.View) (st kind.Status) {
 		subject := "PostgreSQL server " + s.Name
 		copies := lists.Map(s.Copies, func(c api.PostgresCopy) string { return c.State + " on " + c.Node })
 		st.Rows = append(st.Rows, api.KindStatus{Name: "postgres", Text: fmt.Sprintf("%s at port %d: %s", s.Name, s.Port, strings.Join(copies, ", "))})
-		if problem := s.Problem(); problem != "" {
+		if problem := s.Problem(); s.Down() {
+			outage := fmt.Sprintf("%s: %s; %s", subject, problem, postgres.WayToPrimary(s.PostgresServer, postgres.Devctl))
+			st.Warnings, st.Outages = append(st.Warnings, outage), append(st.Outages, outage)
+		} else if problem != "" {
 			st.Warnings = append(st.Warnings, fmt.Sprintf("%s: %s; see why: devctl logs %s", subject, problem, s.Service()))
-		}
-		if s.Down() { // the last warning is then about the primary
-			st.Outages = append(st.Outages, st.Warnings[len(st.Warnings)-1])
 		}
 		for _, warning := range s.Warnings {
 			st.Warnings = append(st.Warnings, subject+": "+warning)

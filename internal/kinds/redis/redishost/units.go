@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/kinds/schedule"
@@ -181,6 +182,18 @@ func Refillable(d api.Deployment, volume string) bool {
 		}
 	}
 	return false
+}
+
+// LostAllData reports whether all copies of the Redis server with this name were on disks that are replaced.
+func LostAllData(d api.Deployment, name string) bool {
+	server, found := lists.Find(d.Servers, func(s api.RedisServer) bool { return s.Name == name })
+	for number := 1; found && number <= server.Copies(); number++ {
+		node, disk := api.SplitLocation(d.Volumes[api.CopyVolume(server.Service(), number)])
+		if now := d.Disks[node].ID; now == "" || now == disk {
+			return false
+		}
+	}
+	return found
 }
 
 // intact reports whether the stack still has the disk of a volume.

@@ -326,7 +326,8 @@ func (s state) checkRoom(all *List, req api.RedisServer) error {
 func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	name := r.URL.Query().Get("name")
 	if s.Deployment != nil {
-		if user := userOf(s.Target(), name); user != "" {
+		// Without its data it blocks each deployment, also one that would remove the line. Its services get a new one.
+		if user := userOf(s.Target(), name); user != "" && !redishost.LostAllData(s.Target(), name) {
 			return kind.Refuse(http.StatusConflict, "Remove its line x-devctl.redis, and run `devctl deploy`.",
 				"service %s uses it", user)
 		}

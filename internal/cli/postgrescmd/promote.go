@@ -1,0 +1,82 @@
+package postgrescmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/postgresops"
+	"devctl/stacks"
+)
+
+func newPromoteCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "promote NAME",
+		Short: "Make the best surviving member the primary",
+		Long: `Gives a server without a primary a new one, after you have confirmed it. Use it when too few members are left to
+elect one. It chooses the running member with the latest commits, and needs no backup.
+
+That member may lack commits that clients have seen confirmed. They are lost for good, even if the old primary
+returns. So first try to start the missing nodes. Until a replica is in sync again, commits are on one disk.
+
+It refuses while the server has a primary. "postgres switchover" moves that one.`,
+		Example: `  devctl postgres promote shop
+  devctl postgres promote shop --yes`,
+		Args:              named(false),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
+			return runPromote(cmd.Context(), d, args[0], timeout, format)
+		}),
+	}
+	session.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait for the new primary")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runPromote(ctx context.Context, d *session.Session, name string, timeout time.Duration, format output.Format) error {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	plan, err := postgresops.PlanPromotion(ctx, d.Stack(c), name)
+	if err != nil {
+		return err
+	}
+	d.Warnf("%s", describeRisk(plan, d.Now()))
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Make the member on %s the primary of %s?", plan.Node, name)); err != nil {
+		return err
+	}
+	return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
+		server, err := postgresops.Promote(ctx, s, name, plan.Node, out.Endpoint.Address, timeout)
+		if err != nil {
+			return err
+		}
+		if len(plan.Missing) > 0 {
+			s.Say("Commits are on one disk until a replica is in sync. If you have replaced machines, run %s.", d.Command("up"))
+		}
+		return writeServer(d, format, newServerView(out.Endpoint.Address, server, false))
+	})
+}
+
+// describeRisk says which commits a promotion can lose.
+func describeRisk(plan api.PostgresPromotion, now time.Time) string {
+	text := "the member on " + plan.Node + " may lack confirmed commits, which are then lost for good."
+	if !plan.LastCommit.IsZero() {
+		age := now.Sub(plan.LastCommit).Round(time.Second)
+		text += fmt.Sprintf(" Its last commit is from %s (%s ago).", plan.LastCommit.Format(time.RFC3339), age)
+	}
+	if len(plan.Missing) > 0 {
+		text += " Later ones can only be on " + strings.Join(plan.Missing, ", ") + ", where no member runs with data."
+	}
+	return text
+}
