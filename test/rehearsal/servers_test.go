@@ -42,11 +42,15 @@ func TestServers(t *testing.T) {
 			s.busyStep("deploy", s.deploy),
 			s.busyStep("lock-out", s.lockOut),
 			s.busyStep("reboot", func() { s.Reboot(s.nodes["main-1"]) }),
+			s.busyStep("ca-one", s.rotateCA),
 			s.step("closed-link", s.refuseClosedLink),
 			s.busyStep("grow", s.grow),
 			s.step("dns", s.manageRecords),
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),
 			s.busyStep("lose-2", func() { s.loseForAWhile("main-2") }),
+			s.step("lose-two", s.loseTwo),
+			s.busyStep("restore-etcd", s.restoreWhileRunning),
+			s.busyStep("ca-three", s.rotateCA),
 			s.busyStep("replace-3", s.replaceDead),
 			s.step("scan-three", func() { s.scan("main-2") }),
 			s.busyStep("add", s.addFourth),
@@ -57,12 +61,13 @@ func TestServers(t *testing.T) {
 			s.busyStep("chaos", s.chaos),
 			s.step("destroy", s.destroy),
 			s.step("recover", s.recoverElsewhere),
+			s.step("lose-all", s.loseAll),
 		}))
 	})
 }
 
-// repeatedSteps are left to `make soak`: scan-three scans too.
-var repeatedSteps = []string{"scan-one"}
+// repeatedSteps are left to `make soak`: each has a sibling that always runs.
+var repeatedSteps = []string{"scan-one", "restore-etcd", "ca-three"}
 
 func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
 	if *chosen == "" && !testsize.Soaking() {

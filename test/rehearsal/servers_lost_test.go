@@ -1,0 +1,268 @@
+package rehearsal
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/clouds/servers/install"
+	"devctl/test/rehearsal/machine"
+)
+
+// The steps in this file follow docs/guides/lost.md. They only run commands that devctl has printed before.
+
+// The servers that take the place of lost ones.
+var (
+	successors = []machine.ServerConfig{
+		{Number: 7, System: machine.Debian12, User: "root", Port: 22},
+		{Number: 8, System: machine.Debian13, User: "root", Port: 22},
+	}
+	lastServer = machine.ServerConfig{Number: 9, System: machine.Debian13, User: "root", Port: 22}
+)
+
+// wantAdvice checks that devctl has printed a command, without further flags.
+func (s *shop) wantAdvice(said, command string) {
+	s.T.Helper()
+	printed := regexp.MustCompile(`(?m)devctl (-s prod )?` + regexp.QuoteMeta(command) + "($|[`.,;]| [^-])")
+	if !printed.MatchString(said) {
+		s.T.Fatalf("devctl has not advised %q", command)
+	}
+}
+
+// follow runs a command that devctl has printed.
+func (s *shop) follow(said, command string) (string, error) {
+	s.T.Helper()
+	s.wantAdvice(said, command)
+	return s.run(strings.Fields(command)...)
+}
+
+func (s *shop) mustFollow(said, command string) string {
+	s.T.Helper()
+	said, err := s.follow(said, command)
+	s.Check(err)
+	return said
+}
+
+// refused returns what a command says that must fail.
+func (s *shop) refused(args ...string) string {
+	s.T.Helper()
+	said, err := s.run(args...)
+	s.wantRefusal(said, err)
+	return said
+}
+
+// loseTwo loses main-1 and another server of a stack without a bucket. They take PostgreSQL's primary and both copies
+// of the shop's Redis server with them.
+func (s *shop) loseTwo() {
+	undo := s.keepDataOnServers()
+	lost := s.chooseLostServers()
+	s.checkOrders(s.living()...)
+	var old []*machine.Server
+	for _, name := range lost {
+		old = append(old, s.nodes[name])
+		s.Check(s.nodes[name].Kill())
+	}
+
+	said := s.restoreEtcd(lost)
+	s.promote(said)
+	said, err := s.follow(said, "up")
+	s.wantRefusal(said, err)
+	s.mustFollow(said, "redis delete cache")
+	s.must("up")
+	s.mustFollow(said, "backup restore --latest --redis cache")
+	s.waitHealthy()
+	s.checkData()
+	s.checkCopies()
+
+	s.bringBack(old)
+	s.checkData()
+	undo()
+}
+
+const uploadsVolume = `    volumes: ["uploads:/uploads"]
+volumes:
+  uploads: {x-devctl: {replicated: true}}
+`
+
+// keepDataOnServers takes the bucket away, and gives each server a copy of a folder and of another Redis server.
+func (s *shop) keepDataOnServers() (undo func()) {
+	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
+	s.Check(err)
+	s.Write("compose.yaml", string(compose)+uploadsVolume)
+	s.set("backups", nil)
+	s.must("up")
+	s.must("redis", "create", "queue", "--replicas", "2")
+	s.Devctl("-s", "prod", "redis", "send", "--to", "queue", "SET", "key", value)
+	photo := filepath.Join(s.T.TempDir(), "photo.txt")
+	s.Check(os.WriteFile(photo, []byte(value), 0o644))
+	s.must("cp", photo, "web:/uploads/photo.txt")
+	s.checkCopies()
+	s.must("backup", "create")
+	s.awaitOnEachServer("a backup", "ls "+api.NodeBackupsDir("prod")+"/*/shard-1.rdb")
+	s.awaitOnEachServer("a snapshot with the folder", "grep -q uploads "+api.SnapshotsDir+"/*.db")
+	return func() {
+		s.Write("compose.yaml", string(compose))
+		s.set("backups", map[string]string{"bucket": backups, "endpoint": "https://" + s3Host})
+		s.must("up")
+		s.must("redis", "delete", "queue")
+		s.Until("the end of the folder", func() error {
+			_, err := s.Try("-s", "prod", "volume", "delete", "uploads")
+			return err
+		})
+	}
+}
+
+func (s *shop) awaitOnEachServer(what, script string) {
+	for name, server := range s.nodes {
+		s.Until(what+" on "+name, func() error {
+			_, err := server.Sh(script)
+			return err
+		})
+	}
+}
+
+// checkCopies waits for the data of keepDataOnServers.
+func (s *shop) checkCopies() {
+	s.awaitOnEachServer("the photo", "find "+api.VolumesDir+" -name photo.txt | grep -q .")
+	s.Until("the key in the queue", func() error {
+		got, err := s.Try("-s", "prod", "redis", "send", "--to", "queue", "GET", "key")
+		return wantText(strings.Trim(got, "\"\n"), err, value)
+	})
+}
+
+// chooseLostServers returns the two with the shop's Redis server, and moves PostgreSQL's primary to one of them.
+func (s *shop) chooseLostServers() []string {
+	type redisServer struct {
+		Name, Node string
+		Replicas   []string
+	}
+	st := s.waitHealthy()
+	all, err := ask[[]redisServer](s.Lab, "redis", "list", "-s", "prod")
+	s.Check(err)
+	cache, _ := lists.Find(all, func(r redisServer) bool { return r.Name == "cache" })
+	lost := append(cache.Replicas, cache.Node)
+	if len(lost) != 2 || !slices.Contains(lost, "main-1") {
+		s.T.Fatalf("the copies of the cache are on %v", lost)
+	}
+	if primary, _ := st.Postgres[0].Primary(); !slices.Contains(lost, primary.Node) {
+		s.must("postgres", "switchover", "shop", "--to", "main-1")
+	}
+	return lost
+}
+
+// restoreEtcd puts new servers in the place of the lost ones, and returns what the restore says.
+func (s *shop) restoreEtcd(lost []string) string {
+	const restore = "etcd snapshot restore --latest"
+	var said string
+	s.Until("a status without a quorum", func() (err error) {
+		if said, _ = s.run("status"); !strings.Contains(said, "no quorum") {
+			err = errors.New("it says something else")
+		}
+		return err
+	})
+	s.wantAdvice(s.refused("up"), restore)
+	refusal, err := s.follow(said, restore)
+	s.wantRefusal(refusal, err, "devctl:servers")
+	for i, name := range lost {
+		s.nodes[name] = s.rent(successors[i])
+	}
+	s.listServers()
+	return s.mustFollow(refusal, restore)
+}
+
+// promote checks that each way leads to the promotion, which the restore has advised too.
+func (s *shop) promote(said string) {
+	const promote = "postgres promote shop"
+	status, _ := s.run("status") // its exit code is not the subject
+	s.wantAdvice(status, promote)
+	for _, command := range []string{"switchover shop", "update shop --replicas 0", "export shop"} {
+		s.wantAdvice(s.refused(strings.Fields("postgres "+command)...), promote)
+	}
+	if said = s.mustFollow(said, promote); !strings.Contains(said, "may lack confirmed commits") {
+		s.T.Error("promote does not warn")
+	}
+	said, err := s.run(strings.Fields(promote)...)
+	s.wantRefusal(said, err, "has a primary")
+}
+
+// bringBack starts the lost servers together. They have a quorum of the old etcd, the old primary and its replica.
+func (s *shop) bringBack(old []*machine.Server) {
+	stop := s.customer.keepOrdering(s.T.Context(), lists.Map(old, func(m *machine.Server) string { return m.IPv4 }))
+	defer stop() // the stack would lack an order that they confirm
+	for _, server := range old {
+		s.Check(server.PowerOn())
+	}
+	const isIdle = `grep -q MACHINE=replaced ` + install.OwnerFile + `
+systemctl is-system-running | grep -Eq 'running|degraded'; test -z "$(podman ps --quiet)"`
+	for _, server := range old {
+		s.Until(server.Name+" has stopped its node", func() error {
+			_, err := server.Sh(isIdle)
+			return err
+		})
+		s.Sh(server, "ls "+api.VolumesDir+"/shop_postgres-*/_data/*/data/PG_VERSION")
+		if _, err := s.customer.order(s.T.Context(), server.IPv4); err == nil {
+			s.T.Errorf("%s has confirmed an order", server.Name)
+		}
+	}
+	s.Sh(old[0], api.Daemon+" uninstall --yes")
+	s.checkReturned(old[0])
+	for _, server := range old {
+		s.Check(server.Kill())
+	}
+}
+
+// loseAll loses all servers, and this machine's copy of the backups' key.
+func (s *shop) loseAll() {
+	s.must("backup", "create")
+	for _, server := range s.nodes {
+		s.Check(server.Kill())
+	}
+	said := s.refused("up")
+	server := s.rent(lastServer)
+	clear(s.nodes)
+	s.nodes["main-1"], s.managesDNS = server, false
+	s.listServers()
+	s.set("dns", nil)
+	s.Net.Resolve(shopHost, server.IPv4)
+	s.issuer.Resolve(s.T, server.IPv4)
+	s.mustFollow(said, "destroy")
+	key := s.takeKeyAway()
+
+	refusal, err := s.follow(said, "recover")
+	s.wantRefusal(refusal, err, "secrets set", "backup-access-key")
+	s.setBucketKey()
+	refusal, err = s.run("recover")
+	s.wantRefusal(refusal, err, "--key")
+	if said := s.must("recover", "--key", key); !strings.Contains(said, "Image") {
+		s.T.Error("recover does not say which image the shop gets")
+	}
+	s.waitHealthy()
+	s.checkData()
+}
+
+// takeKeyAway moves the backups' key out of devctl's data folder, and returns its file.
+func (s *shop) takeKeyAway() string {
+	kept := filepath.Join(s.Home, "kept-keys")
+	s.Check(os.Rename(filepath.Join(s.Home, "devctl", "backup-keys", "prod"), kept))
+	files, err := filepath.Glob(kept + "/*")
+	if err == nil && len(files) != 1 {
+		err = fmt.Errorf("the keys are %v", files)
+	}
+	s.Check(err)
+	return files[0]
+}
+
+// restoreWhileRunning restores etcd under a primary that still runs. No member needs a promotion.
+func (s *shop) restoreWhileRunning() {
+	said := s.must("etcd", "snapshot", "restore", "--latest", "--force", "prod")
+	if strings.Contains(said, "promote") {
+		s.T.Error("the restore advises a promotion")
+	}
+	s.mustFollow(said, "up")
+}
