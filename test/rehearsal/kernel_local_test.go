@@ -50,7 +50,7 @@ func (l *laptop) step(name string, run func()) lab.Step {
 }
 
 // prepareLaptop installs the programs of $0 in the root $1, and runs `devctl init` and `devctl images` with its Docker's folder.
-// Under emulation, these images would take a quarter of an hour to unpack. They come from the archive $2.
+// The images come from the archive $2.
 const prepareLaptop = `mount -t tmpfs none /run
 ip link set lo up
 install -D -t "$1/usr/local/lib/devctl" "$0"/devctl "$0"/devctld "$0"/devctl-supervisor "$0"/pulumi "$0"/etcd*
@@ -78,7 +78,8 @@ func (l *laptop) boot() {
 	l.Check(os.WriteFile(filepath.Join(project, "compose.yaml"), compose, 0o644))
 
 	archive := filepath.Join(l.T.TempDir(), "images.tar")
-	program.Must(l.T, "docker", append([]string{"save", "--output", archive}, lab.LocalImages(l.T)...)...)
+	refs, _ := lab.ShopImages(l.T)
+	program.Must(l.T, "docker", append([]string{"save", "--output", archive}, refs...)...)
 	program.Must(l.T, "env", "--unset=DOCKER_HOST", "unshare", "--net", "--mount-proc", "--pid", "--fork",
 		"sh", "-ec", prepareLaptop, program.Built(l.T, "."), l.guest.Root(), archive)
 	l.server = l.Server(config)

@@ -16,6 +16,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/version"
+	"devctl/internal/clouds/servers/install"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/machine"
@@ -78,10 +79,18 @@ func (s *guestShop) step(name string, run func()) lab.Step {
 	})
 }
 
+// adoptImages gives podman devctl's own images, as soon as devctl has checked and claimed the server.
+const adoptImages = `systemd-run --quiet --path-property=PathExists=` + install.OwnerFile + ` --remain-after-exit sh -ec '
+cd /var/lib/containers/storage; rm -rf overlay overlay-images overlay-layers; mv /var/lib/unpacked/* .'`
+
 func (s *guestShop) initStack() {
 	s.guest = s.Guest(guestServer)
+	_, store := lab.ShopImages(s.T)
+	const copyImages = `mkdir -p "$1/unpacked" "$1/containers/storage"; cd "$0"; cp -a overlay overlay-images overlay-layers "$1/unpacked"`
+	program.Must(s.T, "sh", "-ec", copyImages, store, filepath.Join(s.guest.Root(), "var/lib"))
 	s.shop.initStack(guestServer, "")
 	s.server = s.nodes["main-1"]
+	s.Sh(s.server, adoptImages)
 	s.Sh(s.server, "test -e /sys/fs/cgroup/cgroup.controllers; grep -q '^crun ' /sys/kernel/security/apparmor/profiles")
 }
 

@@ -9,6 +9,7 @@ has_grown() {
 }
 
 has_grown || true
+polls=0
 for unit; do
 	end=$(($(date +%s) + patience))
 	until systemctl --quiet is-active "$unit"; do
@@ -21,6 +22,7 @@ for unit; do
 			}
 			end=$(($(date +%s) + patience))
 		fi
-		sleep 0.5
+		polls=$((polls + 1))
+		if [ $polls -lt 60 ]; then sleep 0.5; else sleep 3; fi # a slow machine needs its processor
 	done
 done

@@ -44,11 +44,15 @@ func (t Trial) logs(ctx context.Context) (string, error) {
 	return "the controllers read the journal of each node", errors.Join(errs...)
 }
 
+const errNoKeys = skipped("the spec has no devctl:sshKeys")
+
+// needsKeys reports whether commands only reach a node with a key in the spec.
+func (t Trial) needsKeys() bool { return t.Cloud.Exec == nil && !t.Cloud.InPlace }
+
 // shell runs a command on one node of each role.
 func (t Trial) shell(ctx context.Context) (string, error) {
-	needsKeys := t.Cloud.Exec == nil && !t.Cloud.InPlace
-	if needsKeys && len(t.Spec.SSHKeys) == 0 {
-		return "", skipped("the spec has no devctl:sshKeys")
+	if t.needsKeys() && len(t.Spec.SSHKeys) == 0 {
+		return "", errNoKeys
 	}
 	var names []string
 	for _, n := range slices.CompactFunc(slices.Clone(t.status.Nodes), func(a, b api.NodeStatus) bool { return a.Role == b.Role }) {
@@ -57,7 +61,7 @@ func (t Trial) shell(ctx context.Context) (string, error) {
 		if err == nil && code != 0 {
 			err = fmt.Errorf("exit code %d: %s", code, strings.TrimSpace(said.String()))
 		}
-		if needsKeys {
+		if t.needsKeys() {
 			err = ops.WithNext(err, "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs")
 		}
 		if err != nil {

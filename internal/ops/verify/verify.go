@@ -55,8 +55,8 @@ func (t Trial) Run(ctx context.Context) (results []Result, err error) {
 		return nil, err
 	}
 	steps := []step{
-		{"health", t.health}, {"logs", t.logs}, {"shell", t.shell}, {"ports", t.ports}, {"firewall", t.firewall},
-		{"hosts", t.hosts}, {"databases", t.databases},
+		{"health", t.health}, {"logs", t.logs}, {"shell", t.shell}, {"machines", t.machines},
+		{"ports", t.ports}, {"firewall", t.firewall}, {"hosts", t.hosts}, {"databases", t.databases},
 		{"cluster", t.cluster}, {"server", t.server}, {"snapshot", t.snapshot}, {"backups", t.backups},
 	}
 	if t.Spec.BackupFolder() != "" {

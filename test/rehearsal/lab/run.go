@@ -12,9 +12,9 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/base/lists"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/metadata"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/stacks"
 	"devctl/test/program"
 	"devctl/test/rehearsal/machine"
@@ -56,32 +56,38 @@ func imageSet(t *testing.T) *images.Set {
 func buildImages(t *testing.T) {
 	spec := stacks.Spec{Composed: []api.Service{{Postgres: "any", Folders: []api.Volume{{Name: "any"}}}}} // these need more images
 	spec.Settings = map[string]any{api.SettingMonitoring: new(true)}
-	buildImagesOf(t, spec)
+	docker, set := connect(t, spec)
+	if err := docker.BuildImages(t.Context(), set.Base, set.Services, func(line string) { t.Log(line) }); err != nil {
+		t.Fatal(err)
+	}
 	machine.Build(t)
 	machine.BuildServers(t)
 }
 
-// buildImagesOf builds the images of a spec's services and the given ones. It returns the names of all.
-func buildImagesOf(t *testing.T, spec stacks.Spec, more ...images.Image) []string {
+// connect returns this machine's Docker, and the images of a spec.
+func connect(t *testing.T, spec stacks.Spec) (*localcloud.Cloud, *images.Set) {
 	docker, err := localcloud.Connect()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = docker.Close() }()
+	t.Cleanup(func() { _ = docker.Close() })
 	set, err := spec.Images(imageSet(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := append(more, set.Services...)
-	if err := docker.BuildImages(t.Context(), set.Base, all, func(line string) { t.Log(line) }); err != nil {
-		t.Fatal(err)
-	}
-	return lists.Map(append(all, set.Base), func(image images.Image) string { return image.Ref })
+	return docker, set
 }
 
-// LocalImages builds the images of a local stack with PostgreSQL, and returns their names.
-func LocalImages(t *testing.T) []string {
-	return buildImagesOf(t, stacks.Spec{Composed: []api.Service{{Postgres: "any"}}}, imageSet(t).Node)
+// ShopImages returns the images of a local stack with PostgreSQL, and the folder of a store of podman that has those of
+// its services. Under emulation, they would take a quarter of an hour to unpack.
+func ShopImages(t *testing.T) (refs []string, store string) {
+	spec := stacks.Spec{Composed: []api.Service{{Postgres: "any"}}, Settings: map[string]any{volumebackups.Setting: new(true)}}
+	docker, set := connect(t, spec)
+	if err := docker.EnsureArtifacts(t.Context(), set, func(line string) { t.Log(line) }); err != nil {
+		t.Fatal(err)
+	}
+	volume := program.Must(t, "docker", "volume", "inspect", "--format={{.Mountpoint}}", set.Store)
+	return append(set.Refs(), set.Base.Ref, set.Node.Ref), filepath.Join(volume, "images")
 }
 
 // repeatIsolated runs the test in a new process, and removes its machines and files however it ends.

@@ -39,9 +39,19 @@ Destination=169.254.0.0/16
 Type=unreachable
 `
 
+// secondProcessor starts it when the scheduler has patched its code for CPU quotas. With two processors, QEMU 7.2 can
+// crash the kernel during that patch. The unit's own quota keeps the patch in place.
+const secondProcessor = `[Unit]
+DefaultDependencies=no
+[Service]
+CPUQuota=100%
+ExecStart=/bin/sh -c 'echo 1 >/sys/devices/system/cpu/cpu1/online; exec sleep infinity'
+`
+
 // finishRoot does what a hoster's installer does.
 const finishRoot = `cd "$0"
 ln -sf ../run/systemd/resolve/stub-resolv.conf etc/resolv.conf
+ln -s ../cpu.service etc/systemd/system/sysinit.target.wants/
 ssh-keygen -q -t ed25519 -N '' -f etc/ssh/ssh_host_ed25519_key
 tr -d - </proc/sys/kernel/random/uuid >etc/machine-id`
 
@@ -57,6 +67,7 @@ func NewServer(t *testing.T, n *network.Network, c machine.ServerConfig, key str
 		"etc/hosts":                         "127.0.0.1 localhost " + c.HostName() + "\n",
 		"etc/systemd/network/lan.network":   fmt.Sprintf(lanConfig, ipv4, ipv6, router),
 		"etc/ssl/certs/ca-certificates.crt": n.CA,
+		"etc/systemd/system/cpu.service":    secondProcessor,
 		"root/.ssh/authorized_keys":         key + "\n",
 	} {
 		file := filepath.Join(s.Root(), name)
@@ -73,9 +84,9 @@ func (s *Server) Root() string { return s.path("root") }
 
 // kernelOptions show AppArmor's denials on the console, which a loss of power does not erase.
 const kernelOptions = "root=/dev/nvme0n1 rootwait rw console=ttyS0 loglevel=6 systemd.show_status=error net.ifnames=0 " +
-	"mitigations=off norandmaps"
+	"mitigations=off norandmaps init_on_alloc=0 maxcpus=1"
 
-// Start turns the power on. The machine has one processor, because with more, QEMU 7.2 can crash a kernel that patches its code.
+// Start turns the power on.
 func (s *Server) Start() error {
 	if _, err := os.Stat(s.path("disk")); err != nil {
 		if _, err := program.Output("mkfs.ext4", "-q", "-d", s.Root(), s.path("disk"), "16G"); err != nil {
@@ -86,7 +97,7 @@ func (s *Server) Start() error {
 		}
 	}
 	s.cmd = program.Start(s.t, "qemu-system-x86_64", "-nodefaults", "-display", "none",
-		"-accel", "tcg,tb-size=2048", "-cpu", "Westmere", "-m", fmt.Sprint(s.config.MemoryMiB),
+		"-accel", "tcg,thread=multi,tb-size=2048", "-cpu", "Westmere", "-smp", "2", "-m", fmt.Sprint(s.config.MemoryMiB),
 		"-chardev", "file,id=console,append=on,path="+s.path("console"), "-serial", "chardev:console",
 		"-kernel", s.path("root/vmlinuz"), "-append", kernelOptions, "-device", "virtio-rng-pci",
 		"-drive", "if=none,id=root,format=raw,cache=unsafe,file="+s.path("disk"), "-device", "nvme,drive=root,serial=root",

@@ -27,8 +27,12 @@ type Host struct {
 // Args returns the last arguments of ssh for a command that runs as root. It gets each word of argv as it is.
 // Its output follows that of the login, so they are for a terminal.
 func (h Host) Args(argv ...string) []string {
+	timeout := "ConnectTimeout=10"
+	if _, isSlow := slowTargets.Load(h.Target); isSlow {
+		timeout = "ConnectTimeout=45"
+	}
 	args := []string{
-		"-o", "LogLevel=ERROR", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10",
+		"-o", "LogLevel=ERROR", "-o", timeout, "-o", "ServerAliveInterval=10",
 		"-o", "RemoteCommand=none", "-o", "ClearAllForwardings=yes",
 	}
 	if h.Fresh {
@@ -51,8 +55,23 @@ func Quote(words []string) string {
 	return strings.Join(quoted, " ")
 }
 
+// slowTargets have accepted a connection, and then not answered in time. Such a server is busy rather than dead.
+var slowTargets sync.Map
+
 // Run runs a command without asking the user anything. Secrets belong in stdin, because others can read arguments.
 func (h Host) Run(ctx context.Context, stdin io.Reader, stdout io.Writer, argv ...string) error {
+	err := h.runOnce(ctx, stdin, stdout, argv)
+	if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "timed out during banner exchange") {
+		return err
+	}
+	_, wasSlow := slowTargets.LoadOrStore(h.Target, true)
+	if wasSlow || stdin != nil { // ssh may have got a part of the input, so only the caller can repeat the command
+		return err
+	}
+	return h.runOnce(ctx, nil, stdout, argv)
+}
+
+func (h Host) runOnce(ctx context.Context, stdin io.Reader, stdout io.Writer, argv []string) error {
 	strict, err := h.isStrict(ctx)
 	if err != nil {
 		return err

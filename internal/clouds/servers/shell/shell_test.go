@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"devctl/test/program"
+	"devctl/test/size"
 )
 
 // setUp writes an ssh whose hosts are a real sshd behind a pipe. A host whose name starts with "login" runs the file of
@@ -26,6 +27,8 @@ cat >config <<END
 Host dead
   HostName 203.0.113.7
   ProxyCommand false
+Host busy
+  ProxyCommand sh -c 'sleep 11; exec /usr/sbin/sshd -i -f $0/server'
 Host strict
   StrictHostKeyChecking yes
 Host stranger
@@ -146,6 +149,14 @@ func TestLoginsThatRunNoCommand(t *testing.T) {
 	s.write(t, "login", cloudInit+"exit 0")
 	if _, err := h.Pipe(t.Context(), nil, nil, nil, "true"); !strings.Contains(fmt.Sprint(err), useDebian) {
 		t.Errorf("Pipe: got %v, want %q", err, useDebian)
+	}
+}
+
+func TestBusyServerGetsMoreTime(t *testing.T) {
+	size.Long(t, "a login takes more than ten seconds")
+	newServers(t)
+	if got, err := (Host{Target: "busy"}).Script(t.Context(), nil, "echo done"); got != "done" || err != nil {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 
