@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"devctl/internal/cli/clitest"
+	"devctl/internal/engine"
 )
 
 const (
@@ -38,6 +39,7 @@ func TestAnotherProjectIsRefused(t *testing.T) {
 			w, ways := withShop(t)
 			nameProject(w, "wiki")
 			w.Write("stacks/team.yaml", wikiFile)
+			w.Env.PreviewEvents = []engine.Event{clitest.Event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
 			says := []string{`runs web of the project "shop"`, `names the project "wiki"`, "devctl:services", "--take-over"}
 			w.Run(ways[way]...).Want(t, 1, says...)
 			if way != "up" {

@@ -32,7 +32,11 @@ func onServer(t *testing.T, more string, refusal error) *clitest.World {
 		w.State.KnownSecrets[stacks.SecretNamespace+":"+name] = clitest.Time
 	}
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	server := httptest.NewServer(store.New().Handler(func(*http.Request, string, string) error { return refusal }))
+	buckets := store.New()
+	if err := buckets.Create("kept"); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(buckets.Handler(func(*http.Request, string, string) error { return refusal }))
 	t.Cleanup(server.Close)
 	key := func(context.Context) (string, string, error) { return "id", "secret", nil }
 	usual := w.Fake.Driver
