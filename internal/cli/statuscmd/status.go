@@ -99,6 +99,7 @@ func statusLines(st api.Status, now time.Time, s output.Style) []string {
 		lines = append(lines, s.Warn(ops.OutdatedText(names)))
 	}
 	lines = append(lines, unitLines(st.Nodes, now, s)...)
+	lines = append(lines, repairLines(st.Nodes, now)...)
 	lines = append(lines, "")
 	lines = append(lines, serviceLines(st, now, s)...)
 	return append(lines, problemLines(st, s)...)
