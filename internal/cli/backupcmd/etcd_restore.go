@@ -157,7 +157,7 @@ func sayWhatIsLeft(ctx context.Context, d *session.Session, connect func() (ops.
 		d.Warnf("PostgreSQL server %s has no primary: %s", server.Name, postgres.WayToPrimary(server, d.Command))
 	}
 	if ownServers || len(stuck) > 0 {
-		d.Say("To finish, run %s. It repeats the changes that are newer than the snapshot, and waits for replicas.", d.Command("up"))
+		d.Say("To finish, run %s. It repeats the changes that are newer than the snapshot.", d.Command("up"))
 	}
 	return nil
 }
