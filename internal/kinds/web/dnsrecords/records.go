@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/libdns/cloudflare"
 	"github.com/libdns/rfc2136"
 
 	"devctl/api"
@@ -80,7 +79,7 @@ func ZoneOf(d api.Deployment, token string) Zone {
 
 func providerOf(d api.Deployment, token string) provider {
 	if kind.Value[string](d, SettingProvider) == Cloudflare {
-		return &cloudflare.Provider{APIToken: token}
+		return newCloudflare(token)
 	}
 	host, port, _ := strings.Cut(kind.Value[string](d, SettingServer), ":")
 	return &rfc2136.Provider{

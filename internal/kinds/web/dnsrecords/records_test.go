@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libdns/libdns"
+
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/test/knot"
@@ -90,6 +92,29 @@ func TestStackOnlyChangesItsOwnRecords(t *testing.T) {
 			wantAddresses(t, zone, "blog.test", elsewhere)
 			wantAddresses(t, zone, "shop.test", elsewhere)
 		})
+	}
+}
+
+func TestIPv6RecordsAreNamedAndStay(t *testing.T) {
+	for name, zone := range map[string]Zone{
+		Cloudflare: new(cloudflareMock).zone(),
+		RFC2136:    ZoneOf(deployment(RFC2136, knot.Start(t, "127.0.0.1").Address()), knotSecret),
+	} {
+		_, err := zone.provider.AppendRecords(t.Context(), "test.", []libdns.Record{
+			libdns.RR{Name: "shop", TTL: ttl, Type: "AAAA", Data: "2001:db8::2"},
+			libdns.RR{Name: "shop", TTL: ttl, Type: "AAAA", Data: "2001:db8::1"},
+			libdns.RR{Name: "blog", TTL: ttl, Type: "AAAA", Data: "2001:db8::3"},
+		})
+		must(t, err)
+		const want = "shop.test leads to 2001:db8::1, 2001:db8::2 with IPv6, where this stack does not answer: " +
+			"delete its AAAA records"
+		for _, address := range []string{first, second} {
+			if err := zone.point(t.Context(), []string{"shop.test"}, []string{address}); fmt.Sprint(err) != want {
+				t.Errorf("%s: got %v, want %s", name, err, want)
+			}
+			wantAddresses(t, zone, "shop.test", address)
+		}
+		must(t, zone.Clear(t.Context()))
 	}
 }
 

@@ -25,6 +25,12 @@ type provider interface {
 	libdns.RecordDeleter
 }
 
+// proxyKeeper is a provider whose records can put a host behind its own proxy.
+type proxyKeeper interface {
+	// keepProxy turns the proxy on for all A records of a host, if one of them has it.
+	keepProxy(ctx context.Context, zone, host string) error
+}
+
 // Zone is a DNS zone, in which a stack only changes its own records.
 type Zone struct {
 	provider provider
@@ -36,8 +42,18 @@ type Zone struct {
 // entry is what a zone says about a host.
 type entry struct {
 	addresses []string
+	ipv6      []string
 	aliases   []string
 	owners    []owner
+}
+
+// checkIPv6 names the AAAA records of a host. Browsers and ACME servers prefer them, and a stack only serves IPv4.
+func (e entry) checkIPv6(host string) error {
+	if len(e.ipv6) == 0 {
+		return nil
+	}
+	const text = "%s leads to %s with IPv6, where this stack does not answer: delete its AAAA records"
+	return fmt.Errorf(text, host, strings.Join(slices.Sorted(slices.Values(e.ipv6)), ", "))
 }
 
 // Clear deletes the stack's records.
@@ -53,7 +69,7 @@ func (z Zone) point(ctx context.Context, hosts, addresses []string) error {
 	}
 	var errs []error
 	for _, host := range hosts {
-		errs = append(errs, z.claim(ctx, host, entries[host], addresses))
+		errs = append(errs, z.claim(ctx, host, entries[host], addresses), entries[host].checkIPv6(host))
 		delete(entries, host)
 	}
 	for _, host := range slices.Sorted(maps.Keys(entries)) {
@@ -75,6 +91,8 @@ func (z Zone) read(ctx context.Context) (map[string]entry, error) {
 			e.owners = append(e.owners, o)
 		case !isMark && rr.Type == "A":
 			e.addresses = append(e.addresses, rr.Data)
+		case !isMark && rr.Type == "AAAA":
+			e.ipv6 = append(e.ipv6, rr.Data)
 		case !isMark && rr.Type == "CNAME":
 			e.aliases = append(e.aliases, rr.Data)
 		}
@@ -102,7 +120,13 @@ func (z Zone) claim(ctx context.Context, host string, now entry, addresses []str
 			return fmt.Errorf("add records of %s: %w", host, err)
 		}
 	}
-	return z.delete(ctx, host, without(now.owners, owners), without(now.addresses, addresses))
+	surplus := without(now.addresses, addresses)
+	if keeper, hasProxy := z.provider.(proxyKeeper); hasProxy && len(missing)+len(surplus) > 0 {
+		if err := keeper.keepProxy(ctx, z.name, host); err != nil {
+			return fmt.Errorf("keep the proxy in front of %s: %w", host, err)
+		}
+	}
+	return z.delete(ctx, host, without(now.owners, owners), surplus)
 }
 
 // release deletes the stack's records of a host. The stack of another project may have the same name, but not the same
