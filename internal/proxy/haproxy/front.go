@@ -103,15 +103,21 @@ func (f Front) routes() string {
 	return b.String()
 }
 
+// refuseLoop answers a proxy that passes HTTPS on as plain HTTP, because a redirect would lead back to the same URL.
+const refuseLoop = `    http-request return status 400 content-type text/plain string ` +
+	`"The proxy in front of this site must use HTTPS and port 443. At Cloudflare, choose the mode Full (strict).\n"` +
+	" if !{ ssl_fc } { req.hdr(X-Forwarded-Proto) -i https }\n"
+
 // sections returns the front's part of the configuration. balanceRequests explains the options.
 func (f Front) sections() string {
 	if len(f.Sites) == 0 {
 		return ""
 	}
 	challenge := ""
-	if f.Thumbprint != "" { // every worker knows the answer to every challenge, so the address may move at any time
+	// Every worker knows the answer to every challenge, so the address may move at any time. A CDN may redirect it to HTTPS.
+	if f.Thumbprint != "" {
 		challenge = "    http-request return status 200 content-type text/plain lf-file " + challengeFile +
-			" if !{ ssl_fc } { path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' }\n"
+			" if { path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' }\n"
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, `
@@ -140,7 +146,7 @@ frontend _front
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
-`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge, f.lookup(), f.forwarded(), f.Gate.Rules, isGRPC)
+`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge+refuseLoop, f.lookup(), f.forwarded(), f.Gate.Rules, isGRPC)
 	written := map[string]bool{}
 	for _, s := range f.Sites {
 		if !written[s.backend()] {

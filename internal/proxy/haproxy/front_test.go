@@ -83,6 +83,11 @@ func answer(c *http.Client, method, url, host string) string {
 		req.Body = io.NopCloser(strings.NewReader("Go cannot send this twice"))
 	}
 	req.Host, req.Header = host, http.Header{"X-Forwarded-For": {"192.0.2.1"}, "X-Forwarded-Host": {"other"}, "X-Forwarded-Proto": {"ftp"}}
+	return send(c, req)
+}
+
+// send is answer for any request.
+func send(c *http.Client, req *http.Request) string {
 	resp, err := c.Do(req)
 	if err != nil {
 		return err.Error()
@@ -133,7 +138,8 @@ func TestFrontRoutes(t *testing.T) {
 		{"POST", "http://a.test/x?y=z", "a.test:80", "308 https://a.test/x?y=z"},
 		{"GET", "http://a.test" + challenge + "to-ken_1", "", "200 to-ken_1.print"},
 		{"GET", "http://a.test" + challenge + "a.html", "", "308 "},
-		{"GET", "https://a.test" + challenge + "token", "", "200 web "},
+		{"GET", "https://a.test" + challenge + "token", "", "200 token.print"},
+		{"GET", "https://a.test" + challenge + "a.html", "", "200 web "},
 	} {
 		if got := answer(client, tc.method, tc.url, tc.host); !strings.Contains(got, tc.want) {
 			t.Errorf("%s %s %s: got %q, want %q", tc.method, tc.url, tc.host, got, tc.want)
@@ -148,6 +154,27 @@ func TestFrontBehindProxy(t *testing.T) {
 	})}})
 	if got, want := answer(client, "GET", "https://a.test/", ""), "200 [192.0.2.1, 127.0.0.1] [other]"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestFrontDoesNotLoop sends what a proxy does that passes requests on to port 80.
+func TestFrontDoesNotLoop(t *testing.T) {
+	t.Parallel()
+	sites := []Site{siteWith(t, "web", "a.test", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "web") })}
+	for port, trusted := range map[int][]string{17308: nil, 17312: {"127.0.0.0/8"}} {
+		client, _ := startFront(t, port, port+1, Front{Trusted: trusted, Sites: sites, Thumbprint: "print"})
+		for _, tc := range []struct{ url, proto, want string }{
+			{"http://a.test/", "https", "400 The proxy in front of this site must use HTTPS and port 443."},
+			{"http://a.test/", "http", "308 "},
+			{"https://a.test/", "https", "200 web"},
+			{"http://a.test/.well-known/acme-challenge/token", "https", "200 token.print"},
+		} {
+			req, _ := http.NewRequest(http.MethodGet, tc.url, nil)
+			req.Header.Set("X-Forwarded-Proto", tc.proto)
+			if got := send(client, req); !strings.HasPrefix(got, tc.want) {
+				t.Errorf("%s for %s, trusting %v: got %q, want %q", tc.url, tc.proto, trusted, got, tc.want)
+			}
+		}
 	}
 }
 
