@@ -195,10 +195,26 @@ func (u Up) checkReach(ctx context.Context, found Preview) error {
 		if _, err := ops.Ask(ctx, s.API.Status); !blocked(err) || ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return ops.WithNext(fmt.Errorf("this machine cannot reach the controllers of stack %q, so nothing was changed: "+
-			"their API is open to %s", spec.Stack, strings.Join(spec.APIRanges(), ", ")),
-			"add this machine's public address to devctl:apiCidrs, or wait if the main nodes are starting; then run %s", "up")
+		return unreachable(spec)
 	})
+}
+
+// unreachable returns the error for controllers from which no packet comes back.
+func unreachable(spec *stacks.Spec) error {
+	ranges := spec.APIRanges()
+	var fixes []string
+	if len(spec.Servers) > 0 {
+		fixes = append(fixes, fmt.Sprintf("open TCP port %d in the firewall of your hosting company", api.ControllerPort))
+	}
+	if !slices.Contains(ranges, "0.0.0.0/0") {
+		fixes = append(fixes, "add this machine's public address to devctl:apiCidrs")
+	}
+	if len(fixes) == 0 {
+		fixes = append(fixes, fmt.Sprintf("check that your network lets you connect to TCP port %d", api.ControllerPort))
+	}
+	err := fmt.Errorf("this machine cannot reach the controllers of stack %q, so nothing was changed: "+
+		"their API is open to %s", spec.Stack, strings.Join(ranges, ", "))
+	return ops.WithNext(err, strings.Join(fixes, ", ")+", or wait if the main nodes are starting; then run %s", "up")
 }
 
 // blocked reports whether no packet came back from any main node. One that refuses the connection may still be starting.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/dial"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/web/front"
 	"devctl/internal/ops"
 	"devctl/internal/proxy/gateway"
@@ -53,6 +55,7 @@ type Hosts struct {
 	Proxied  bool     // its names may lead to a CDN
 	Others   []string // more addresses of the endpoint
 	Kept     bool     // the controllers create its DNS records
+	Hosted   bool     // it runs on the user's own servers, whose hosting company may have a firewall
 }
 
 // finding is why a host does not work. The zero value means that it does.
@@ -128,6 +131,10 @@ func (h Hosts) visit(ctx context.Context, st api.Status, host string) finding {
 func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) finding {
 	certificate, err := h.handshake(ctx, host)
 	switch {
+	case timedOut(err) && h.Hosted:
+		const text = "this machine gets no answer from port %d of %s: open that port in the firewall of your hosting company, " +
+			"and check that devctl:endpoint does not limit its clients"
+		return finding{problem: fmt.Sprintf(text, api.HTTPSPort, h.Endpoint)}
 	case timedOut(err) && !h.Local:
 		const text = "this machine gets no answer from port %d of %s: if it should, add it to devctl:endpoint.portCidrs"
 		return finding{problem: fmt.Sprintf(text, api.HTTPSPort, h.Endpoint)}
@@ -162,17 +169,32 @@ func (h Hosts) checkDNS(ctx context.Context, host string) string {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	own := append([]string{h.Endpoint}, h.Others...)
-	isOwn := func(address string) bool { return slices.Contains(own, address) }
 	wanted := strings.Join(own, ", ")
 	addresses, err := h.Network.LookupHost(ctx, nameOf(host))
+	foreign := lists.Filter(addresses, func(address string) bool { return !leadsTo(address, own) })
+	slices.Sort(foreign)
 	switch {
 	case err != nil:
 		return fmt.Sprintf("this machine does not find %s in DNS yet: its record must lead to %s", host, wanted)
-	case !h.Proxied && !slices.ContainsFunc(addresses, isOwn):
+	case len(foreign) == 0:
+	case len(foreign) < len(addresses):
+		const text = "%s also leads to %s, so clients and certificates can fail: delete its A and AAAA records except for %s"
+		return fmt.Sprintf(text, host, strings.Join(foreign, ", "), wanted)
+	case !h.Proxied:
 		const text = "%s leads to %s: point its DNS record at %s, or add your CDN to devctl:endpoint.trustedProxies"
-		return fmt.Sprintf(text, host, strings.Join(addresses, ", "), wanted)
+		return fmt.Sprintf(text, host, strings.Join(foreign, ", "), wanted)
 	}
 	return ""
+}
+
+// leadsTo reports whether an address is one of these IPv4 addresses. A network with NAT64 puts them at the end of its own.
+func leadsTo(address string, own []string) bool {
+	parsed, err := netip.ParseAddr(address)
+	if err != nil {
+		return false
+	}
+	bytes := parsed.As16()
+	return slices.Contains(own, netip.AddrFrom4([4]byte(bytes[12:])).String())
 }
 
 // handshake returns the certificate that clients get. This machine need not trust it.

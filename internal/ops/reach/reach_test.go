@@ -22,7 +22,7 @@ const endpoint = "192.0.2.1"
 type world struct {
 	ops.Controllers
 	status      api.Status
-	record      string // of all names
+	record      string // the addresses of all names
 	address     string
 	certificate func() *tls.Certificate // nil fails the handshake
 }
@@ -33,7 +33,7 @@ func (w world) LookupHost(context.Context, string) ([]string, error) {
 	if w.record == "" {
 		return nil, errors.New("no such host")
 	}
-	return []string{w.record}, nil
+	return strings.Fields(w.record), nil
 }
 
 func (w world) DialTLS(ctx context.Context, address string, config *tls.Config) (net.Conn, error) {
@@ -70,7 +70,7 @@ func TestAwait(t *testing.T) {
 		host, record, address string
 		before, after         string // who has signed the certificate, before and after the change
 		problem               string // in the status
-		proxied               bool
+		proxied, hosted       bool
 		want                  string
 		takes                 time.Duration
 	}{
@@ -82,6 +82,17 @@ func TestAwait(t *testing.T) {
 		"old record":      {host: "a.test", record: "192.0.2.9", want: "a.test leads to 192.0.2.9"},
 		"CDN":             {host: "a.test", record: "192.0.2.9", address: endpoint, before: "public", proxied: true},
 		"closed firewall": {host: "a.test", record: endpoint, want: "portCidrs", takes: attemptTimeout},
+		"hoster's firewall": {
+			host: "a.test", record: endpoint, hosted: true, takes: attemptTimeout,
+			want: "port 443 of " + endpoint + ": open that port in the firewall of your hosting company",
+		},
+		"old records remain": {
+			host: "a.test", record: "2001:db8::1 " + endpoint + " 192.0.2.9", want: "also leads to 192.0.2.9, 2001:db8::1, so",
+		},
+		"old AAAA record without the CDN": {
+			host: "a.test", record: endpoint + " 2001:db8::1", proxied: true, want: "also leads to 2001:db8::1, so",
+		},
+		"NAT64": {host: "a.test", record: "64:ff9b::c000:201 " + endpoint, address: endpoint, before: "public"},
 		"order works": {
 			host: "a.test", record: endpoint, address: endpoint, before: "stack", after: "public", takes: change,
 		},
@@ -110,7 +121,7 @@ func TestAwait(t *testing.T) {
 			}
 			hosts := Hosts{
 				Stack: ops.Stack{API: w, After: time.After, Say: t.Logf}, Network: w, Now: time.Now,
-				Endpoint: endpoint, CA: ca, Local: local, Proxied: tc.proxied,
+				Endpoint: endpoint, CA: ca, Local: local, Proxied: tc.proxied, Hosted: tc.hosted,
 			}
 			problems, err := hosts.Await(t.Context(), &w.status, []string{"https://" + tc.host + "/path"})
 			got, took := strings.Join(problems, "\n"), time.Since(start)

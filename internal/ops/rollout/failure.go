@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/ops"
 )
@@ -42,7 +43,11 @@ func (s *settling) failure(err error) error {
 		if errors.Is(err, context.DeadlineExceeded) {
 			fmt.Fprintf(&b, ": %s", err)
 		}
-		return &ops.NextError{Err: errors.New(b.String()), Next: "%s and %s show why. Then run %s", Commands: []string{"logs devctl-controller", "logs etcd", "deploy"}}
+		next := "%s and %s show why. Then run %s"
+		if facts.For(s.Provider).Installed {
+			next = fmt.Sprintf("open TCP port %d in the firewall of your hosting company. If it is open, ", api.ControllerPort) + next
+		}
+		return &ops.NextError{Err: errors.New(b.String()), Next: next, Commands: []string{"logs devctl-controller", "logs etcd", "deploy"}}
 	}
 	items, more := unfinished(s.last)
 	for _, item := range items {

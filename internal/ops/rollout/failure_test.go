@@ -3,11 +3,14 @@ package rollout
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/ops"
+	"devctl/internal/ops/opstest"
 )
 
 func TestUnfinishedLeavesOutEnvironments(t *testing.T) {
@@ -35,5 +38,16 @@ func TestFailureNamesASilentServer(t *testing.T) {
 	const want = `deploy on stack "shop": main-1 has not answered for 3m, so the result is unknown`
 	if err := s.failure(context.DeadlineExceeded); err.Error() != want {
 		t.Errorf("got %q, want %q", err, want)
+	}
+}
+
+func TestSilentServersNameTheFirewall(t *testing.T) {
+	t.Parallel()
+	for provider, want := range map[string]bool{facts.Servers: true, facts.AWS: false, "": false} {
+		s := settling{Rollout: Rollout{Provider: provider}}
+		got := opstest.Explained(s.failure(context.DeadlineExceeded))
+		if strings.Contains(got, "next: open TCP port 9443 in the firewall of your hosting company") != want {
+			t.Errorf("on %q: got %s", provider, got)
+		}
 	}
 }
