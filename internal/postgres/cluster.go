@@ -47,6 +47,7 @@ type report struct {
 	Timeline    int                `json:"timeline"`
 	Fenced      bool               `json:"fenced"` // see fencedReport
 	URL         string             `json:"api_url"`
+	Version     string             `json:"version"` // of Patroni
 	Pending     map[string]pending `json:"pending_restart_reason"`
 }
 

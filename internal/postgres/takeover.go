@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -24,6 +25,9 @@ const takeoverPause = 250 * time.Millisecond
 
 // fencedReport replaces the report of a lost primary. It has no address, so the Patronis disconnect their replicas.
 const fencedReport = `{"state": "stopped", "timeline": %d, "fenced": true}`
+
+// provenPatroni starts the versions of Patroni whose behaviour the proof of Takeover has been checked against.
+const provenPatroni = "4.0."
 
 // Takeover gives the lock of a lost primary to a replica before its lease ends. All its state is in etcd, so several
 // controllers can run it at once. docs/dev/decisions/postgres.md shows why it loses no commit.
@@ -68,7 +72,7 @@ func (t Takeover) Step(ctx context.Context) (time.Duration, error) {
 // can be compared.
 func (c Cluster) allowsTakeover(s api.PostgresServer) bool {
 	primary := c.members[c.leader]
-	runs := primary.Role == "primary" && primary.State == "running"
+	runs := primary.Role == "primary" && primary.State == "running" && primary.proven()
 	leads := (runs || primary.Fenced) && primary.Timeline > 0
 	waits := !s.Async && c.Settings.Synchronous == "quorum" && len(c.voters) > 0
 	noOthers := len(c.members) == len(s.Copies) && len(c.voters) == len(s.Copies)-1
@@ -76,13 +80,15 @@ func (c Cluster) allowsTakeover(s api.PostgresServer) bool {
 		name := member(one.Number)
 		own := c.members[name]
 		follows := own.Role == "replica" && own.State == "running" && own.Timeline == primary.Timeline
-		votes := follows && slices.Contains(c.voters, name)
+		votes := follows && own.proven() && slices.Contains(c.voters, name)
 		if name != c.leader && !votes {
 			return false
 		}
 	}
 	return leads && waits && noOthers
 }
+
+func (r report) proven() bool { return strings.HasPrefix(r.Version, provenPatroni) }
 
 // fence disconnects the replicas from a primary that none of them reaches. A primary that returns undoes this.
 func (t Takeover) fence(ctx context.Context, c Cluster, entries map[string]leased.Entry) (time.Duration, error) {

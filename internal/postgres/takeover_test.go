@@ -3,6 +3,7 @@ package postgres
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"devctl/api"
@@ -11,7 +12,10 @@ import (
 func TestAllowsTakeover(t *testing.T) {
 	t.Parallel()
 	says := func(role, state string, timeline int) string {
-		return fmt.Sprintf(`{"role": %q, "state": %q, "timeline": %d}`, role, state, timeline)
+		return fmt.Sprintf(`{"role": %q, "state": %q, "timeline": %d, "version": "4.0.7"}`, role, state, timeline)
+	}
+	runs := func(role, version string) string {
+		return strings.Replace(says(role, "running", 4), "4.0.7", version, 1)
 	}
 	voters := func(names string) string { return fmt.Sprintf(`{"leader": "copy1", "sync_standby": %q}`, names) }
 	const first, third = "members/copy1", "members/copy3"
@@ -40,6 +44,10 @@ func TestAllowsTakeover(t *testing.T) {
 		"a removed member runs":       {2, []string{"sync", voters("copy2")}, false},
 		"the primary restarts":        {3, []string{first, says("primary", "restarting", 4)}, false},
 		"the lock has just moved":     {3, []string{"leader", "copy2"}, false},
+		"another patch of Patroni":    {3, []string{third, runs("replica", "4.0.12")}, true},
+		"a voter has a newer Patroni": {3, []string{third, runs("replica", "4.1.0")}, false},
+		"the primary has a newer one": {3, []string{first, runs("primary", "5.0.0")}, false},
+		"a voter names no version":    {3, []string{third, runs("replica", "")}, false},
 		"the lock is free":            {3, []string{"leader", ""}, false},
 	} {
 		now := cluster(slices.Concat(healthy, c.changes)...)

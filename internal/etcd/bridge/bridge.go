@@ -125,6 +125,7 @@ func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(
 		if err := b.admit(r, req); err != nil {
 			return err
 		}
+		requireFresh(req)
 		answer, err := call(r.Context(), req)
 		if err == nil {
 			fmt.Fprintln(w, encode(answer))

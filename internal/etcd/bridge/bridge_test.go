@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -30,7 +31,12 @@ type world struct {
 
 func start(t *testing.T) world {
 	t.Helper()
-	w := world{member: etcdtest.StartSecure(t, etcdtest.NewAuthority(t))} // as on a node: with TLS, etcd serves streams in another way
+	return serve(t, etcdtest.StartSecure(t, etcdtest.NewAuthority(t))) // as on a node: with TLS, etcd serves streams in another way
+}
+
+func serve(t *testing.T, member *etcdtest.Member) world {
+	t.Helper()
+	w := world{member: member}
 	w.etcd = etcdtest.Dial(t, w.member)
 	w.Server = httptest.NewServer(bridge.New(w.etcd, func(name string) (bridge.Account, bool) { return own, name == own.Name }))
 	t.Cleanup(w.Close)
@@ -104,6 +110,35 @@ func TestCalls(t *testing.T) {
 			t.Errorf("%s %s: got %s, want %s", c.path, c.body, got, c.want)
 		}
 	}
+}
+
+// TestReadsAreNeverStale reads from a member that has just lost its quorum, and so cannot know whether it lags.
+func TestReadsAreNeverStale(t *testing.T) {
+	t.Parallel()
+	stays, leaves := etcdtest.New(t, "main-1"), etcdtest.New(t, "main-2")
+	for _, m := range []*etcdtest.Member{stays, leaves} {
+		m.Env = []string{"ETCD_INITIAL_CLUSTER=" + etcdtest.InitialCluster(stays, leaves), "ETCD_INITIAL_CLUSTER_STATE=new"}
+		m.Start()
+	}
+	stays.WaitHealthy()
+	w := serve(t, stays)
+	w.call(t, token, "kv/put", `{"key": </own/a>, "value": <first>}`)
+	const read = `{"key": </own/a>, "serializable": true}`
+	if got := w.call(t, token, "kv/range", read); !strings.Contains(got, encoded("<first>")) {
+		t.Fatalf("with a quorum: got %s", got)
+	}
+	leaves.Stop()
+	var reads sync.WaitGroup
+	for path, body := range map[string]string{"kv/range": read, "kv/txn": `{"success": [{"request_range": ` + read + `}]}`} {
+		reads.Go(func() {
+			t.Run(path, func(t *testing.T) {
+				if got := w.call(t, token, path, body); !strings.Contains(got, `"code":14`) {
+					t.Errorf("got %s, want the code for an unavailable member", got)
+				}
+			})
+		})
+	}
+	reads.Wait()
 }
 
 func TestWatchSeesDeleteIf(t *testing.T) {
