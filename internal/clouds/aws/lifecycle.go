@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,12 +20,14 @@ type Expiry struct {
 	Days   int    // at least 1
 }
 
-// Expiries returns what the lifecycle rules do to objects without tags, in the bucket of s3://bucket/folder.
-func (c Client) Expiries(ctx context.Context, folder string) (all []Expiry, err error) {
-	bucket, _, err := split(folder)
-	if err != nil {
-		return nil, err
-	}
+// rule is a lifecycle rule for the objects whose URLs have a prefix.
+type rule struct {
+	types.LifecycleRule
+	prefix string
+}
+
+// rules returns the enabled rules of a bucket for objects without tags.
+func (c Client) rules(ctx context.Context, bucket string) (all []rule, err error) {
 	found, err := c.S3().GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &bucket})
 	if Code(err) == "NoSuchLifecycleConfiguration" || refusedWith(err, http.StatusNotImplemented) {
 		return nil, nil
@@ -32,24 +35,54 @@ func (c Client) Expiries(ctx context.Context, folder string) (all []Expiry, err 
 	if err != nil {
 		return nil, fmt.Errorf("read the rules of bucket %s (s3:GetLifecycleConfiguration): %w", bucket, Cause(err))
 	}
-	for _, rule := range found.Rules {
-		filter := cmp.Or(rule.Filter, &types.LifecycleRuleFilter{})
+	for _, r := range found.Rules {
+		filter := cmp.Or(r.Filter, &types.LifecycleRuleFilter{})
 		and := cmp.Or(filter.And, &types.LifecycleRuleAndOperator{})
-		if rule.Status != types.ExpirationStatusEnabled || filter.Tag != nil || len(and.Tags) > 0 {
+		if r.Status != types.ExpirationStatusEnabled || filter.Tag != nil || len(and.Tags) > 0 {
 			continue
 		}
 		//lint:ignore SA1019 older rules have their prefix there
-		prefix := "s3://" + bucket + "/" + aws.ToString(cmp.Or(and.Prefix, filter.Prefix, rule.Prefix))
+		prefix := aws.ToString(cmp.Or(and.Prefix, filter.Prefix, r.Prefix))
+		all = append(all, rule{r, "s3://" + bucket + "/" + prefix})
+	}
+	return all, nil
+}
+
+// Expiries returns what the lifecycle rules do to objects without tags, in the bucket of s3://bucket/folder.
+func (c Client) Expiries(ctx context.Context, folder string) (all []Expiry, err error) {
+	bucket, _, err := split(folder)
+	if err != nil {
+		return nil, err
+	}
+	rules, err := c.rules(ctx, bucket)
+	for _, rule := range rules {
 		if e := rule.Expiration; e != nil && (aws.ToInt32(e.Days) > 0 || e.Date != nil) {
-			all = append(all, Expiry{prefix, daysUntil(e.Days, e.Date)})
+			all = append(all, Expiry{rule.prefix, daysUntil(e.Days, e.Date)})
 		}
 		for _, t := range rule.Transitions {
 			if t.StorageClass == types.TransitionStorageClassGlacier || t.StorageClass == types.TransitionStorageClassDeepArchive {
-				all = append(all, Expiry{prefix, daysUntil(t.Days, t.Date)})
+				all = append(all, Expiry{rule.prefix, daysUntil(t.Days, t.Date)})
 			}
 		}
 	}
-	return all, nil
+	return all, err
+}
+
+// KeepsVersions reports whether the deleted objects of s3://bucket/folder stay forever, as old versions.
+func (c Client) KeepsVersions(ctx context.Context, folder string) (bool, error) {
+	bucket, _, err := split(folder)
+	if err != nil {
+		return false, err
+	}
+	versions, err := c.S3().GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &bucket})
+	if err != nil || versions.Status != types.BucketVersioningStatusEnabled {
+		return false, Cause(err)
+	}
+	rules, err := c.rules(ctx, bucket)
+	deletes := func(r rule) bool {
+		return r.NoncurrentVersionExpiration != nil && strings.HasPrefix(folder+"/", r.prefix)
+	}
+	return err == nil && !slices.ContainsFunc(rules, deletes), err
 }
 
 // daysUntil returns when an action hits a new object. Buckets apply their rules once a day.

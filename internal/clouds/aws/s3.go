@@ -22,6 +22,7 @@ import (
 func (c Client) newS3(config aws.Config) *s3.Client {
 	return s3.NewFromConfig(config, func(o *s3.Options) {
 		o.UsePathStyle = !c.VirtualHosted
+		o.HTTPSignerV4 = proxySafeSigner{o.HTTPSignerV4}
 		// The signature covers an object's SHA-256. Not every service with S3's protocol accepts further checksums.
 		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired

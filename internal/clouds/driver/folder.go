@@ -20,6 +20,12 @@ type BucketBackups interface {
 	RetentionDays(ctx context.Context) (int, error)
 }
 
+// Versioned is implemented by BucketBackups whose bucket can keep old versions of files.
+type Versioned interface {
+	// KeepsVersions reports whether deleted files stay forever.
+	KeepsVersions(ctx context.Context) (bool, error)
+}
+
 // BucketSnapshots are the snapshots in a Folder. findKey returns a key for backups, if they are encrypted.
 type BucketSnapshots interface {
 	List(ctx context.Context) ([]snapshot.Info, error)

@@ -174,6 +174,10 @@ func CheckDate(what string, taken time.Time, group string) error {
 // ErrRetentionUnknown means that this machine cannot read the lifecycle rules of the bucket for backups.
 var ErrRetentionUnknown = errors.New("cannot check how long the bucket keeps backups")
 
+// ErrKeepsVersions means that the bucket's rule frees no space. No backup is at risk.
+var ErrKeepsVersions = errors.New("will keep growing, because its rule only hides old files: " +
+	"add one that deletes hidden or noncurrent versions after a day")
+
 // minRetentionDays leaves time for PostgreSQL's daily base backups, and for renewing the last copy of a failing part.
 const minRetentionDays = 3
 
@@ -205,6 +209,10 @@ func (c Catalog) CheckRetention(ctx context.Context) (days int, err error) {
 		return 0, fmt.Errorf("%w: %w", ErrRetentionUnknown, err)
 	}
 	needed, margin := neededDays(c.Spec)
+	ownStore := c.Spec.Backups.Endpoint != "" // on clouds, `cloud setup` creates a bucket without versions
+	if ownStore && days >= needed && keepsVersions(ctx, kept) {
+		return days, fmt.Errorf("bucket %s %w", c.Spec.Backups.Bucket, ErrKeepsVersions)
+	}
 	if days == 0 || days >= needed {
 		return days, nil
 	}
@@ -214,4 +222,13 @@ func (c Catalog) CheckRetention(ctx context.Context) (days int, err error) {
 	}
 	return days, fmt.Errorf("a rule of bucket %s removes backups after %s, which is too early for the spec's full copies: %s",
 		c.Spec.Backups.Bucket, ops.Count(days, "day", "days"), fix)
+}
+
+func keepsVersions(ctx context.Context, kept driver.BucketBackups) bool {
+	bucket, canTell := kept.(driver.Versioned)
+	if !canTell {
+		return false
+	}
+	keeps, _ := ops.Ask(ctx, bucket.KeepsVersions) // not every store or key allows this call
+	return keeps
 }

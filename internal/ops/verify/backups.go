@@ -44,6 +44,8 @@ func (t Trial) retention(ctx context.Context) (string, error) {
 	switch {
 	case errors.Is(err, backups.ErrRetentionUnknown):
 		return "", skipped(err.Error())
+	case errors.Is(err, backups.ErrKeepsVersions):
+		return fmt.Sprintf("backups can be read for %d days, but %s", days, err), nil
 	case days == 0:
 		return "no rule of the bucket deletes backups", err
 	}

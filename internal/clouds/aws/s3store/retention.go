@@ -26,6 +26,15 @@ func (b Backups) RetentionDays(ctx context.Context) (days int, err error) {
 	return days, err
 }
 
+// KeepsVersions implements driver.Versioned.
+func (b Backups) KeepsVersions(ctx context.Context) (bool, error) {
+	client, err := b.Connect(ctx)
+	if err != nil {
+		return false, err
+	}
+	return client.KeepsVersions(ctx, b.Folder)
+}
+
 // Expires implements backup.Expiring.
 func (b Backups) Expires(ctx context.Context, name string) (time.Time, error) {
 	client, err := b.Connect(ctx)

@@ -54,6 +54,33 @@ func TestRetentionDays(t *testing.T) {
 	}
 }
 
+func TestKeepsVersions(t *testing.T) {
+	t.Parallel()
+	const hides = "<Expiration><Days>28</Days></Expiration>"
+	const deletes = "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"
+	for _, c := range []struct {
+		versioning, rule string
+		want             bool
+	}{
+		{"", hides, false},
+		{"<Status>Enabled</Status>", hides, true},
+		{"<Status>Enabled</Status>", hides + deletes, false},
+		{"<Status>Enabled</Status>", deletes + "<Filter><Prefix>prod/</Prefix></Filter>", false},
+		{"<Status>Enabled</Status>", deletes + "<Filter><Prefix>other/</Prefix></Filter>", true},
+	} {
+		kept := backupsAt(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("versioning") {
+				fmt.Fprintf(w, "<VersioningConfiguration>%s</VersioningConfiguration>", c.versioning)
+				return
+			}
+			fmt.Fprintf(w, "<LifecycleConfiguration><Rule><Status>Enabled</Status>%s</Rule></LifecycleConfiguration>", c.rule)
+		}))
+		if got, err := kept.KeepsVersions(t.Context()); got != c.want || err != nil {
+			t.Errorf("%+v: got %v and %v", c, got, err)
+		}
+	}
+}
+
 func TestBackupExpires(t *testing.T) {
 	t.Parallel()
 	buckets, now := store.New(), time.Now()
