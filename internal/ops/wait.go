@@ -57,19 +57,27 @@ func (s Stack) Wait(ctx context.Context, w Condition) (last api.Status, err erro
 				}
 			}
 			if polls == HealTell {
-				s.Say("%s: waiting until %s:%s", w.Who, w.Until, Problems(st))
+				s.Say("%s: waiting until %s", w.Who, w.describe(st))
 			}
 		case ctx.Err() != nil:
 			return last, ctx.Err()
 		case limited.Err() != nil && errors.As(err, new(*SilenceError)):
 			return last, fmt.Errorf("%w %s until %s: %w", ErrLate, w.Timeout, w.Until, err)
 		case limited.Err() != nil:
-			return last, fmt.Errorf("%w %s until %s:%s", ErrLate, w.Timeout, w.Until, Problems(last))
+			return last, fmt.Errorf("%w %s until %s", ErrLate, w.Timeout, w.describe(last))
 		default:
 			return last, err
 		}
 		s.Pause(limited, HealPoll)
 	}
+}
+
+// describe returns the condition, and the problems that may stand in its way.
+func (w Condition) describe(st api.Status) string {
+	if len(st.Problems) == 0 {
+		return w.Until
+	}
+	return w.Until + ":" + Problems(st)
 }
 
 // Problems lists the problems of a stack, one per line and without their logs.

@@ -84,14 +84,16 @@ func follow(ctx context.Context, s ops.Stack, title, done string, timeout time.D
 		}
 		task = *now
 		switch {
+		case !task.Running():
+			return true
 		case task.Problem != "":
-			s.Show.Wait(task.Problem)
+			s.Show.Wait("the next try (" + task.Problem + ")")
 		case task.Keys < task.Of:
 			s.Show.Wait(task.Progress())
 		default:
-			s.Show.Wait("the leading controller")
+			s.Show.Wait("the data to be copied")
 		}
-		return !task.Running()
+		return false
 	}})
 	switch {
 	case ctx.Err() != nil:
