@@ -92,6 +92,25 @@ func TestJobsOfProductionQueue(t *testing.T) {
 	}
 }
 
+func TestPullRequestsWarnOfTheAccess(t *testing.T) {
+	t.Parallel()
+	var script string
+	for _, step := range gitHubJobs(t, "pull-request.yml")["environment"].Steps {
+		if strings.Contains(step.Run, "::warning::") {
+			script = step.Run
+		}
+	}
+	for days, warns := range map[int]bool{13: true, 15: false} {
+		file, _ := json.Marshal(api.AccessFile{Access: api.Access{Expires: time.Now().AddDate(0, 0, days)}})
+		step := exec.Command("env", "DEVCTL_ACCESS=-", "bash", "-ec", script)
+		step.Stdin = strings.NewReader(string(file))
+		out, err := step.CombinedOutput()
+		if err != nil || strings.Contains(string(out), "::warning::") != warns {
+			t.Errorf("with %d days left: %v, %s", days, err, out)
+		}
+	}
+}
+
 func TestNightlyRemindsOfTheAccess(t *testing.T) {
 	t.Parallel()
 	for _, script := range []string{

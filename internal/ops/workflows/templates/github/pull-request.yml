@@ -21,6 +21,13 @@ jobs:
           path: ${{ runner.temp }}/preview.md
   environment:
     [[template "previewer" .]]
+      # GitHub stops the nightly reminder after 60 quiet days in a public repository.
+      - name: Warn if this access ends within two weeks
+        run: |
+          DEVCTL_STAGING_ACCESS=$(cat "$DEVCTL_ACCESS")
+          (
+          [[template "check-access" .]]
+          ) || echo "::warning::DEVCTL_STAGING_ACCESS ends soon. The log of this step says how to replace it."
       - run: devctl deploy --as "$NAME" --for 72h > "$RUNNER_TEMP/urls.txt"
       - uses: actions/upload-artifact@v7
         with:
