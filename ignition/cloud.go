@@ -53,6 +53,13 @@ const (
 	zincatiOff  = "[updates]\nenabled = false\n"
 )
 
+// From release 45 on, Fedora CoreOS may swap to compressed memory, which would stall etcd and Redis. A file without a
+// section turns that off.
+const (
+	zramFile = "/etc/systemd/zram-generator.conf"
+	zramOff  = "# No swap.\n"
+)
+
 // podmanFile gives the containers of the stack's own services the same settings as on local nodes, see
 // images/node/containers.conf.
 const (
@@ -77,7 +84,7 @@ const (
 
 // addCloud adds the additional config of Fedora CoreOS machines to a role's config.
 func addCloud(out *config, c RoleConfig) error {
-	out.Storage.Files = append(out.Storage.Files, newFile(zincatiFile, 0o644, zincatiOff))
+	out.Storage.Files = append(out.Storage.Files, newFile(zincatiFile, 0o644, zincatiOff), newFile(zramFile, 0o644, zramOff))
 	switch c.Role {
 	case api.RoleWorker:
 		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanDefaults))
@@ -106,8 +113,8 @@ func addCloud(out *config, c RoleConfig) error {
 		return errors.New("no folder for image archives")
 	}
 	// Docker would start at the first use of its socket, although nodes use podman, and would change the firewall's
-	// rules.
-	for _, name := range []string{"docker.service", "docker.socket"} {
+	// rules. systemd-oomd would kill units that are within their limits.
+	for _, name := range []string{"docker.service", "docker.socket", "systemd-oomd.service", "systemd-oomd.socket"} {
 		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: name, Mask: true})
 	}
 	return nil

@@ -110,8 +110,9 @@ func TestCloudRoleIsTheLocalOne(t *testing.T) {
 	for _, p := range clouds {
 		for _, role := range api.Roles() {
 			want := []string{"/etc/zincati/config.d/90-devctl.toml", "/usr/local/bin/devctld", "docker.service", "docker.socket"}
+			want = append(want, "/etc/systemd/zram-generator.conf", "systemd-oomd.service", "systemd-oomd.socket")
 			if role == api.RoleMain {
-				want = slices.Insert(want, 2, "devctl-image-etcd.service")
+				want = append(want, "devctl-image-etcd.service")
 			}
 			if role != api.RoleMain {
 				want = slices.Insert(want, 0, "/etc/containers/containers.conf.d/50-devctl.conf", "/etc/systemd/resolved.conf.d/devctl.conf",
@@ -120,8 +121,8 @@ func TestCloudRoleIsTheLocalOne(t *testing.T) {
 			if role == api.RoleData { // it can run services
 				want = append(want, "/etc/containers/containers.conf.d/60-devctl-network.conf", "/etc/containers/oci/hooks.d/devctl-network.json",
 					"devctl-network.service", "devctl-network.socket")
-				slices.Sort(want)
 			}
+			slices.Sort(want)
 			local := paths(roleConfig(role))
 			more := slices.DeleteFunc(paths(cloudConfig(p, role)), func(path string) bool { return slices.Contains(local, path) })
 			if diff := cmp.Diff(want, more); diff != "" {

@@ -47,6 +47,12 @@ storage:
         inline: |
           [updates]
           enabled = false
+    - path: /etc/systemd/zram-generator.conf
+      mode: 0644
+      overwrite: true
+      contents:
+        inline: |
+          # No swap.
     - path: /usr/local/bin/devctld
       mode: 0755
       overwrite: true
@@ -337,4 +343,8 @@ systemd:
     - name: docker.service
       mask: true
     - name: docker.socket
+      mask: true
+    - name: systemd-oomd.service
+      mask: true
+    - name: systemd-oomd.socket
       mask: true

@@ -61,6 +61,12 @@ storage:
         inline: |
           [updates]
           enabled = false
+    - path: /etc/systemd/zram-generator.conf
+      mode: 0644
+      overwrite: true
+      contents:
+        inline: |
+          # No swap.
     - path: /etc/containers/containers.conf.d/50-devctl.conf
       mode: 0644
       overwrite: true
@@ -245,4 +251,8 @@ systemd:
     - name: docker.service
       mask: true
     - name: docker.socket
+      mask: true
+    - name: systemd-oomd.service
+      mask: true
+    - name: systemd-oomd.socket
       mask: true
