@@ -36,6 +36,9 @@ const (
 	inotifyLimit = "/proc/sys/fs/inotify/max_user_instances"
 )
 
+var errSnap = errors.New("the Docker engine is from Snap, which starts no container with no-new-privileges; " +
+	"replace it with the package docker.io, or with Docker's own packages")
+
 // PreflightArgs describe the stack to create.
 type PreflightArgs struct {
 	Stack string
@@ -93,6 +96,9 @@ func engineProblems(info system.Info, processor string) (problems []error) {
 		problem("the Docker engine is rootless, but nodes need root's rights for systemd, podman and their firewall; " +
 			"use Docker Engine as root, Docker Desktop or Colima, and select it with `docker context use`")
 	}
+	if isSnap(info) {
+		problem("%w", errSnap)
+	}
 	if engine := map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[info.Architecture]; engine != "" && engine != processor {
 		problem("the Docker engine runs on %s, but this devctl and its programs for nodes are for %s; "+
 			"run `make install` again, or use the archive for %[1]s", engine, processor)
@@ -103,6 +109,8 @@ func engineProblems(info system.Info, processor string) (problems []error) {
 	}
 	return problems
 }
+
+func isSnap(info system.Info) bool { return strings.HasPrefix(info.DockerRootDir, "/var/snap/") }
 
 // checkInotify checks the limit of the engine's kernel.
 func (c *Cloud) checkInotify(ctx context.Context, args PreflightArgs, info system.Info) error {

@@ -176,6 +176,7 @@ func TestEngines(t *testing.T) {
 	for want, change := range map[string]func(*system.Info){
 		"[]":                             func(i *system.Info) { i.OperatingSystem = "Docker Desktop" },
 		"rootless, but nodes need root":  func(i *system.Info) { i.SecurityOptions = []string{"name=rootless"} },
+		"is from Snap":                   func(i *system.Info) { i.DockerRootDir = "/var/snap/docker/common/var-lib-docker" },
 		"or use the archive for amd64":   func(i *system.Info) { i.Architecture = "x86_64" },
 		"engine has 1024 MiB of memory,": func(i *system.Info) { i.MemTotal = 1 << 30 },
 	} {

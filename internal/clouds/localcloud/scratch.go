@@ -3,6 +3,9 @@ package localcloud
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"strings"
 
 	"github.com/docker/docker/api/types/container"
 
@@ -17,6 +20,9 @@ func Scratch(ctx context.Context, image images.Image, log func(string), use func
 		return err
 	}
 	defer c.Close()
+	if info, err := c.info(ctx); err == nil && isSnap(info) { // the next call reports an engine that fails
+		return errSnap
+	}
 	exists, err := c.ImageExists(ctx, image.Ref)
 	if err == nil && !exists {
 		log("the build of image " + image.Name)
@@ -38,7 +44,28 @@ func Scratch(ctx context.Context, image images.Image, log func(string), use func
 	if err != nil {
 		return c.Explain(ctx, "start a scratch container", err)
 	}
-	return use(func(ctx context.Context, o process.Options) (int, error) { return c.execIn(ctx, id, o) })
+	exec := func(ctx context.Context, o process.Options) (int, error) { return c.execIn(ctx, id, o) }
+	if err := checkSignals(ctx, exec); err != nil {
+		return err
+	}
+	return use(exec)
+}
+
+// signalChild ends with 0 if a process can signal its child.
+const signalChild = `sleep 60 >/dev/null 2>&1 & kill $!`
+
+// checkSignals keeps a good backup from looking broken: databases need signals, which some kernels deny under Docker's profile.
+func checkSignals(ctx context.Context, exec process.Exec) error {
+	var said strings.Builder
+	exit, err := exec(ctx, process.Options{Argv: []string{"sh", "-c", signalChild}, Stdout: io.Discard, Stderr: &said})
+	switch {
+	case err != nil:
+		return fmt.Errorf("try a scratch container: %w", err)
+	case exit != 0:
+		return fmt.Errorf("programs in Docker's containers cannot signal each other on this machine (%s), so the backup was "+
+			"not read: upgrade Docker and the kernel, whose AppArmor rules cause this", strings.TrimSpace(said.String()))
+	}
+	return nil
 }
 
 // createScratch creates a container that Docker deletes when its input ends. So a killed devctl leaves no data behind.

@@ -106,7 +106,7 @@ func (e *Engine) pullBase(ctx context.Context, registryBase string) error {
 
 // bootstrapBase builds the base image with mmdebstrap.
 func (e *Engine) bootstrapBase(ctx context.Context, base images.Image) (err error) {
-	const hint = "connect this machine to a registry, or run `apt-get install mmdebstrap` and then devctl as root"
+	const hint = "connect this machine to a registry, or run `apt-get install mmdebstrap debian-archive-keyring gpg` and then devctl as root"
 	tool, err := exec.LookPath("mmdebstrap")
 	if err != nil {
 		return fmt.Errorf("build the base image without a registry: mmdebstrap is not installed: %s", hint)
@@ -259,7 +259,21 @@ type progress struct {
 	Detail *struct {
 		Total int64 `json:"total"`
 	} `json:"progressDetail"`
-	Error string `json:"error"`
+	Error       string `json:"error"` // deprecated since API 1.48
+	ErrorDetail *struct {
+		Message string `json:"message"`
+	} `json:"errorDetail"`
+}
+
+// failure returns the error in a message, or nil.
+func (p progress) failure() error {
+	switch {
+	case p.ErrorDetail != nil:
+		return errors.New(cmp.Or(p.ErrorDetail.Message, p.Error, "an error without a message"))
+	case p.Error != "":
+		return errors.New(p.Error)
+	}
+	return nil
 }
 
 // drain reads all progress messages from a stream and returns their text. If a message contains an error, it returns
@@ -274,8 +288,8 @@ func drain(stream io.Reader) (string, error) {
 		} else if err != nil {
 			return text.String(), err
 		}
-		if message.Error != "" {
-			return text.String(), errors.New(message.Error)
+		if err := message.failure(); err != nil {
+			return text.String(), err
 		}
 		text.WriteString(message.Stream)
 		if message.Status != "" && message.Detail == nil {

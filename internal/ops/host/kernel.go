@@ -37,6 +37,7 @@ func nodeChecks(nodes int) []Check {
 		check("memory", func(k localcloud.Kernel) Finding { return checkMemory(k, nodes) }),
 		check("cgroups", checkCgroups),
 		check("capabilities", checkCapabilities),
+		check("apparmor", checkAppArmor),
 	}
 }
 
