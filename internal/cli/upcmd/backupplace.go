@@ -24,12 +24,12 @@ func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec
 	if !spec.Facts().Depot {
 		return nil
 	}
-	err := fillBackupPlace(ctx, d, spec, now)
+	moved, err := fillBackupPlace(ctx, d, spec, now)
 	refused := errors.Is(err, backups.ErrBucketRefuses) || errors.Is(err, errFirstBackup)
 	switch {
 	case ctx.Err() != nil:
 	case err == nil:
-		warnOfBucketRule(ctx, d, spec, isNew)
+		warnOfBucketRule(ctx, d, spec, isNew || moved)
 	case refused && spec.BackupFolder() != "":
 		err = fmt.Errorf("stack %q runs, but cannot keep backups in bucket %s: %w", spec.Stack, spec.Backups.Bucket, err)
 		return &ops.NextError{Err: err, Next: "check devctl:backups, correct the key with %s and %s, and run %s",
@@ -42,23 +42,25 @@ func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec
 
 var errFirstBackup = errors.New("the first backup there has failed")
 
-func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
+// fillBackupPlace reports whether the backups have moved to a new place.
+func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) (bool, error) {
 	show := d.Display()
 	defer show.Close()
 	s, err := d.Connected(now.Outputs)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer s.API.Close()
 	catalog := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}
 	place, err := catalog.InspectPlace(ctx, s)
+	moved := place.LacksOwn && now.Status.Backups.Last != nil
 	switch {
 	case place.Foreign != "":
 		warnAboutBackups(d, fmt.Sprintf(foreignBackups, catalog.KeptIn(), place.Foreign))
-	case place.LacksOwn && now.Status.Backups.Last != nil:
+	case moved:
 		if _, err := backups.Create(ctx, s, time.Hour); err != nil {
-			return fmt.Errorf("%w: %w", errFirstBackup, err)
+			return moved, fmt.Errorf("%w: %w", errFirstBackup, err)
 		}
 	}
-	return err
+	return moved, err
 }

@@ -75,17 +75,17 @@ func takeLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, 
 }
 
 // warnOfBucketRule warns if the bucket would delete backups too early. It stops no update, which may be a repair.
-// isNew is set for the stack's first update.
+// isNew is set for the first update with this bucket.
 func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec, isNew bool) {
 	days, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
+	ownStore := spec.Backups.Endpoint != "" // on clouds, `cloud setup` creates the rule
+	tooShort := err != nil && !errors.Is(err, backups.ErrRetentionUnknown) && !errors.Is(err, backups.ErrKeepsVersions)
 	switch {
 	case ctx.Err() != nil:
+	case ownStore && !isNew && !tooShort: // once is enough, because some stores only show their rules to admins
 	case err != nil:
 		warnAboutBackups(d, err.Error())
-	case days == 0 && spec.Backups.Endpoint != "": // on clouds, `cloud setup` creates the rule
-		if !isNew { // once is enough: no data is at risk
-			return
-		}
+	case days == 0 && ownStore:
 		d.Warnf("bucket %s will keep growing: give it a rule that deletes files after %d days.",
 			spec.Backups.Bucket, backups.RetentionDays(spec))
 	}

@@ -3,6 +3,7 @@ package upcmd_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -22,6 +23,19 @@ const withBucket = "  devctl:backups: {bucket: kept, endpoint: https://s3.exampl
 
 // onServer returns a world whose stack runs on one server. Its bucket answers each request with refusal, unless that is nil.
 func onServer(t *testing.T, more string, refusal error) *clitest.World {
+	return onServerWith(t, more, newBucket(t).Handler(func(*http.Request, string, string) error { return refusal }))
+}
+
+func newBucket(t *testing.T) *store.Store {
+	buckets := store.New()
+	if err := buckets.Create("kept"); err != nil {
+		t.Fatal(err)
+	}
+	return buckets
+}
+
+// onServerWith is onServer for any bucket.
+func onServerWith(t *testing.T, more string, bucket http.Handler) *clitest.World {
 	w := clitest.NewWorld(t)
 	w.Write("stacks/Pulumi.local.yaml", `config:
   devctl:provider: servers
@@ -32,11 +46,7 @@ func onServer(t *testing.T, more string, refusal error) *clitest.World {
 		w.State.KnownSecrets[stacks.SecretNamespace+":"+name] = clitest.Time
 	}
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	buckets := store.New()
-	if err := buckets.Create("kept"); err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewServer(buckets.Handler(func(*http.Request, string, string) error { return refusal }))
+	server := httptest.NewServer(bucket)
 	t.Cleanup(server.Close)
 	key := func(context.Context) (string, string, error) { return "id", "secret", nil }
 	usual := w.Fake.Driver
@@ -81,6 +91,44 @@ func TestUpFailsWithAWrongKeyForTheBucket(t *testing.T) {
 		Want(t, 1, `stack "local" runs, but cannot keep backups in bucket kept`, "devctl secrets set backup-access-key")
 	if strings.Count(r.Err, "wrong key") != 1 || !strings.Contains(r.Out, "is up") {
 		t.Errorf("want the addresses, and the refusal once:\n%s%s", r.Out, r.Err)
+	}
+}
+
+func TestUpWarnsOnceOfARuleThatRisksNoBackup(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		days           int
+		hidesRules     bool
+		want           string
+		wantsEveryTime bool
+	}{
+		{days: 0, want: "give it a rule that deletes files"},
+		{days: 28, hidesRules: true, want: "cannot check how long the bucket keeps backups"},
+		{days: 28, want: "its rule only hides old files"},
+		{days: 1, want: "which is too early", wantsEveryTime: true},
+	} {
+		buckets := newBucket(t)
+		if c.days > 0 {
+			buckets.Expire("kept", c.days)
+		}
+		usual := buckets.Handler(func(r *http.Request, _, _ string) error {
+			if c.hidesRules && r.URL.Query().Has("lifecycle") {
+				return errors.New("only for admins")
+			}
+			return nil
+		})
+		w := onServerWith(t, withBucket, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("versioning") {
+				fmt.Fprint(w, "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+				return
+			}
+			usual.ServeHTTP(w, r)
+		}))
+		beforeFirstUp(w)
+		w.Run("up", "--yes").Want(t, 0, c.want)
+		if again := w.Run("up", "--yes").Want(t, 0).Err; strings.Contains(again, c.want) != c.wantsEveryTime {
+			t.Errorf("%+v: the second up says:\n%s", c, again)
+		}
 	}
 }
 
