@@ -284,7 +284,7 @@ func (d *Draft) finish(config *yaml.Node) (err error) {
 		d.suggest("devctl:backups.bucket", "BUCKET", "without it, the stack has no backups")
 	}
 	if d.Spec.Facts().Remote && d.Spec.State.Backend == "" {
-		backend := "s3://BUCKET?region=REGION&endpoint=https://HOST"
+		backend := "s3://BUCKET?region=REGION&endpoint=https://HOST&s3ForcePathStyle=true"
 		if d.Spec.Facts().Rented {
 			backend = backendURL(d.Spec.Provider, region, "BUCKET")
 		}
@@ -305,12 +305,13 @@ func (d *Draft) suggest(path, value, why string) {
 	d.Edit = append(d.Edit, EditedNext{Key: path, Line: bytes.Count(d.text, []byte("\n")), Doc: why, Optional: true})
 }
 
-// Warnings says what the app uses, and the new stack cannot have.
+// Warnings says what the app uses and the new stack cannot have, and which servers clients may not reach.
 func (d *Draft) Warnings(app App) []string {
+	all := d.Spec.Servers.tailnetWarnings()
 	if app.Redis && len(d.Spec.Servers) > 0 {
-		return []string{"your own servers run no Redis Cluster. Services can use Redis servers: see docs/guides/redis.md."}
+		all = append(all, "your own servers run no Redis Cluster. Services can use Redis servers: see docs/guides/redis.md.")
 	}
-	return nil
+	return all
 }
 
 // Write writes the files, the spec last, so that a command that has failed can run again. It overwrites none.

@@ -2,6 +2,8 @@ package stacks
 
 import (
 	"errors"
+	"fmt"
+	"net/netip"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -34,6 +36,21 @@ func (r Request) setServers(config *yaml.Node, model *Spec) error {
 		one.Style = yaml.FlowStyle
 	}
 	return nil
+}
+
+// sharedRange is for carriers' NAT (RFC 6598). Tailscale takes its addresses from it.
+var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
+
+// tailnetWarnings names the servers whose address for clients is probably only the way for SSH.
+func (s Servers) tailnetWarnings() (all []string) {
+	const text = "%s has the address %s, which only works inside a VPN such as Tailscale, but clients and DNS records get it. " +
+		"For a public site, set its address in " + serversPath + " to the public one."
+	for _, name := range s.Names() {
+		if address, err := netip.ParseAddr(s[name].Address); err == nil && sharedRange.Contains(address) {
+			all = append(all, fmt.Sprintf(text, name, address))
+		}
+	}
+	return all
 }
 
 func (s Servers) hasExample() bool {

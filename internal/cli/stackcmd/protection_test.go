@@ -35,6 +35,17 @@ func TestServersWithoutAnswers(t *testing.T) {
 	}
 }
 
+func TestServerInATailnet(t *testing.T) {
+	t.Parallel()
+	for address, warns := range map[string]bool{"100.101.102.103": true, "100.128.0.1": false, "192.168.1.5": false} {
+		w, _ := newApp(t)
+		said := w.Run("stack", "init", "prod", "--from", "servers", "--server", "root@"+address).Want(t, 0).Err
+		if strings.Contains(said, "main-1 has the address "+address+", which only works inside a VPN") != warns {
+			t.Errorf("for %s, it says: %s", address, said)
+		}
+	}
+}
+
 func TestServersWithFlags(t *testing.T) {
 	t.Parallel()
 	w, _ := newApp(t)
