@@ -37,7 +37,7 @@ func TestUpdate(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, old := spec.CoreOS()
-		want := strings.ReplaceAll(old, "44.20260802.3.1", "44.20261018.3.0")
+		want := strings.ReplaceAll(old, "44.20261023.3.1", "44.20261123.3.1")
 		changed, err := project.Update(spec, packages, want)
 		if err != nil {
 			t.Fatal(err)
@@ -53,7 +53,7 @@ func TestUpdate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(strings.ReplaceAll(string(before), "44.20260802.3.1", "44.20261018.3.0"), string(after)); d != "" {
+		if d := cmp.Diff(strings.ReplaceAll(string(before), "44.20261023.3.1", "44.20261123.3.1"), string(after)); d != "" {
 			t.Errorf("%s: the spec has other changes:\n%s", provider, d)
 		}
 		if spec, err = project.Load("prod"); err != nil {

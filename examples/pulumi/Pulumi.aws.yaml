@@ -5,7 +5,7 @@ config:
   devctl:aws:
     region: eu-central-1
     coreos:
-      release: 44.20260802.3.1
+      release: 44.20261023.3.1
     volumes:
       root: 16GiB
       data: 32GiB

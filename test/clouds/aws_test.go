@@ -33,7 +33,7 @@ func amazon(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
 }
 
 const (
-	release, nextRelease   = "44.20260802.3.1", "44.20260902.3.1"
+	release, nextRelease   = "44.20261023.3.1", "44.20261123.3.1"
 	ami, nextAMI           = "ami-0123456789abcdef0", "ami-0fedcba9876543210"
 	awsGroup               = "aws:autoscaling/group:Group"
 	awsEIP                 = "aws:ec2/eip:Eip"

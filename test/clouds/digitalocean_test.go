@@ -63,7 +63,7 @@ func TestDigitalOcean(t *testing.T) {
 			each("replace SpacesBucketObject %: content key", "data-config"))},
 		change{"who may connect", editing(t, "203.0.113.0/24", "198.51.100.0/24"), []string{"update Firewall worker: inboundRules[].sourceAddresses[]"}},
 	)
-	s.plans("release", v.edit(t, "44.20260802.3.1", "44.20260902.3.1"), slices.Concat(mainMoved, dataMoved,
+	s.plans("release", v.edit(t, release, nextRelease), slices.Concat(mainMoved, dataMoved,
 		each("replace Droplet %: image userData", mains...), each("replace Droplet %: image userData", data...), configs,
 		[]string{"replace CustomImage coreos: url", "update DropletAutoscale worker: dropletTemplate.image dropletTemplate.userData"})...)
 
@@ -130,7 +130,7 @@ func TestDigitalOceanKeepsWhatIsNotNamed(t *testing.T) {
 			return digitalocean.New(o)
 		}
 	}
-	newer := v.edit(t, "44.20260802.3.1", "44.20260902.3.1", "s-1vcpu-2gb", "s-2vcpu-2gb").withImage("etcd", "two")
+	newer := v.edit(t, release, nextRelease, "s-1vcpu-2gb", "s-2vcpu-2gb").withImage("etcd", "two")
 	others := append(each("replace SpacesBucketObject %: content key", "main-config", "worker-config", "data-config"), "replace Bundle etcd: image key",
 		"replace CustomImage coreos: url", "update DropletAutoscale worker: dropletTemplate.image dropletTemplate.size dropletTemplate.userData")
 	moved := []string{"update ProjectResources main: resources[]", "update SpacesBucketObject mains: content", "update SpacesBucketObject main-addresses: content"}

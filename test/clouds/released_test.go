@@ -25,6 +25,8 @@ import (
 // newReleasedStack from this file. Never write these states again with newer code.
 const released = "testdata/f13d7ef7"
 
+const releasedImage = "fedora-coreos-44.20260802.3.1-x86_64"
+
 // fixedConfig is a cloud whose machines get the same Ignition config in all releases. A new config must change machines.
 type fixedConfig struct{ components.Cloud }
 
@@ -46,7 +48,7 @@ func newReleasedStack(t *testing.T, pkg string) (*stack, setting) {
 	if pkg == stacks.ProviderAWS {
 		cloud = amazon
 	}
-	s := newStack(t, pkg, map[string]string{awsImage: ami}, func(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
+	s := newStack(t, pkg, map[string]string{releasedImage: ami}, func(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
 		return fixedConfig{cloud(t, spec, images)}
 	})
 	spec, err := os.ReadFile(filepath.Join(released, pkg+".yaml"))
