@@ -31,9 +31,7 @@ func (c *Cloud) Converge(ctx context.Context, g Group, last State, log func(stri
 	u.packedDaemon = sync.OnceValue(func() []byte { return compress(c.Daemon.Data) })
 	u.state = State{Installed: slices.Clone(last.Installed), Applied: map[string]string{}, Formed: last.Formed}
 	maps.Copy(u.state.Applied, last.Applied)
-	// A server that is added again may get its old ID.
-	u.state.Lost = leaving(g.Servers, last.Lost)
-
+	u.state.Lost = slices.Clone(last.Lost)
 	for _, r := range u.found { // a killed update has not saved its state
 		u.state.Formed = u.state.Formed || r.applied.Node != ""
 	}

@@ -37,7 +37,7 @@ func (c *Cloud) Survey(ctx context.Context, spec *stacks.Spec, stackID string, l
 	for _, s := range servers {
 		r := reports[s.Name]
 		before, _ := lists.Find(last.Installed, func(old Server) bool { return old.Name == s.Name })
-		machine, found := r.identify(spec, stackID, s, before)
+		machine, found := r.identify(spec, stackID, s, before, last.Lost)
 		if other := owners[r.hardware]; other != "" && r.err == nil && r.owner.machine == "" {
 			found = []string{"is the same machine as " + other + ": list each server once"}
 		}
@@ -84,10 +84,13 @@ const (
 )
 
 // identify returns the ID of the machine's installation, or the one that it will get. before is the node in the state.
-func (r report) identify(spec *stacks.Spec, stackID string, s, before Server) (machine string, problems []string) {
+func (r report) identify(spec *stacks.Spec, stackID string, s, before Server, lost []Server) (machine string, problems []string) {
 	const wipe = "`devctld uninstall` on the server deletes that with its data"
 	// It is not random, so that a saved plan and a repeated update find the same one.
 	next := hash(r.hardware, s.Name, before.Machine)
+	for slices.ContainsFunc(lost, func(old Server) bool { return old.Machine == next }) { // the others would stop it
+		next = hash(next)
+	}
 	machine = r.owner.machine
 	var problem string
 	switch {

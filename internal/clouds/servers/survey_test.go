@@ -126,3 +126,16 @@ func TestCheckGone(t *testing.T) {
 		t.Errorf("with a server that runs the stack: %v", err)
 	}
 }
+
+func TestLostServerGetsAnotherID(t *testing.T) {
+	t.Parallel()
+	spec, err := stacks.Parse("spec", []byte(`config: {"devctl:provider": servers, "devctl:servers": {main-1: {ssh: 203.0.113.1}}}`), "prod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, _ := plain().identify(spec, "id", numbered(4), Server{}, nil)
+	again, problems := plain().identify(spec, "id", numbered(4), Server{}, []Server{{Machine: first}})
+	if again == first || again == "" {
+		t.Errorf("after its uninstall, the server gets the ID %q of its lost node %q: %q", again, first, problems)
+	}
+}
