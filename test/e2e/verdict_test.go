@@ -38,7 +38,7 @@ func filter(t *testing.T, n api.NodeStatus, rule string) (undo func()) {
 
 // unreachableInstance breaks the way to the only instance of the service api, which keeps running.
 func unreachableInstance(t *testing.T, s *stack) {
-	st := s.healthy(t, 3)
+	st := s.healthy(t, s.nodeCount(t))
 	isAPI := func(u api.UnitStatus) bool { return strings.HasPrefix(u.Name, "app-api-1") }
 	host := st.Nodes[slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, isAPI) })]
 
