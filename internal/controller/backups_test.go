@@ -166,6 +166,7 @@ func TestBackups(t *testing.T) {
 		t.Fatalf("the folder has %+v (%v), and the status %+v", all, err, b.Backup)
 	}
 	want := api.Backup{Name: task.Backup, Time: task.Begun.Truncate(time.Millisecond).UTC(), Keys: keys, Size: all[0].Size()}
+	want.Place = "the stack's own store"
 	if diff := cmp.Diff(want, *b.Last); diff != "" || all[0].Name != task.Backup {
 		t.Errorf("backup %+v (-want +got):\n%s", all[0], diff)
 	}
