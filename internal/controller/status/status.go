@@ -164,7 +164,7 @@ func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeSt
 		Name: n.Name, ID: n.ID, Role: n.Role, Works: n.Works, Zone: n.Zone, Address: n.Address,
 		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust, Layers: n.Layers,
 		UnitsSeen: n.UnitsSeen,
-		Repairs: n.Repairs,
+		Repairs:   n.Repairs,
 	}
 	for _, u := range observed {
 		out.Units = append(out.Units, u)
