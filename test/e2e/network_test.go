@@ -127,7 +127,9 @@ func TestNetwork(t *testing.T) {
 				return nil
 			})
 			names(t, s)
-			waitForPage(t, "http://"+s.endpoint()+"/", " green")
+			for _, instance := range []string{"front-1", "front-2"} { // through the proxy, and the ports that podman publishes
+				gets(t, "gate", "front", instance+" green")
+			}
 		}
 		apart(t, s)
 		s.waitChaosEvent(t, worker.Name+" has restored firewall rules")
