@@ -54,9 +54,9 @@ func TestLostServerStaysAsAPeerWithoutAddresses(t *testing.T) {
 	} {
 		c.reports.Store(target, r)
 	}
-	last := State{Installed: []Server{numbered(1), numbered(2), numbered(3)}, Lost: []Server{numbered(4)}}
+	last := State{Installed: []Server{numbered(1), numbered(2), numbered(3)}, Lost: []Server{numbered(6)}}
 	now, err := c.Converge(t.Context(), g, last, func(string) {})
-	if err != nil || names(now.Lost) != "main-3" {
+	if err != nil || names(now.Lost) != "main-6, main-3" {
 		t.Fatalf("the lost servers are %q: %v", names(now.Lost), err)
 	}
 
@@ -67,7 +67,7 @@ func TestLostServerStaysAsAPeerWithoutAddresses(t *testing.T) {
 		err = machine.Install(t.Context(), install.Network, layer)
 	}
 	text, _ := os.ReadFile(filepath.Join(machine.Root, "etc/devctl/network/wireguard.conf"))
-	if strings.Count(string(text), "[Peer]") != 3 || strings.Count(string(text), "AllowedIPs") != 2 {
+	if strings.Count(string(text), "[Peer]") != 4 || strings.Count(string(text), "AllowedIPs") != 2 {
 		t.Errorf("the config is %q (%v)", text, err)
 	}
 }
