@@ -10,18 +10,22 @@ import (
 	"devctl/internal/base/sockets"
 )
 
-// forwardingPause is the time between two looks at the node's listeners.
-const forwardingPause = 5 * time.Second
+const (
+	forwardingPause = 5 * time.Second  // between two looks at the node's listeners
+	visitPause      = 30 * time.Second // between two connections to a site that seems to work
+)
 
 // Forwarding finds the instances to which the node does not forward connections, as after a flush of its firewall.
 //
 // podman reserves each port of an instance with a listener that accepts nothing. Without the rule that forwards the
-// port, connections succeed and then wait there. So Forwarding watches these listeners, and only connects itself when
-// others have ended up at one. Some programs count connections that send nothing as attacks.
+// port, connections succeed and then wait there. So Forwarding watches these listeners, and connects itself when
+// others have ended up at one. It also connects to sites from time to time, because they may have no visitors. Other
+// programs may count connections that send nothing as attacks.
 type Forwarding struct {
 	Machine Machine
 
 	looked  time.Time
+	visited bool        // a site since then; one is enough while all work
 	waiting map[int]int // connections at the node's listeners, by port
 	ports   map[int]forwardedPort
 }
@@ -43,7 +47,7 @@ func (f *Forwarding) Judge(a api.Assignment, u api.UnitStatus, now time.Time) ap
 	}
 	for _, ports := range []map[int]int{a.Instance.Ports, a.Instance.ReadyPorts} {
 		for _, target := range slices.Sorted(maps.Keys(ports)) {
-			if f.broken(ports[target]) {
+			if f.broken(ports[target], slices.Contains(a.Instance.SitePorts, target)) {
 				const text = "%s cannot be reached: the node's firewall does not forward connections to its port %d"
 				u.Active, u.Sub = "failed", api.SubUnreachable
 				u.Cause = fmt.Sprintf(text, a.Service, target)
@@ -56,18 +60,23 @@ func (f *Forwarding) Judge(a api.Assignment, u api.UnitStatus, now time.Time) ap
 }
 
 func (f *Forwarding) look(now time.Time) {
-	f.looked, f.waiting = now, backlogs()
+	f.looked, f.visited, f.waiting = now, false, backlogs()
 	if f.ports == nil {
 		f.ports = map[int]forwardedPort{}
 	}
-	maps.DeleteFunc(f.ports, func(port int, _ forwardedPort) bool { return f.waiting[port] == 0 })
+	maps.DeleteFunc(f.ports, func(port int, last forwardedPort) bool {
+		waiting, listens := f.waiting[port]
+		return !listens || waiting < last.waiting // its container has ended
+	})
 }
 
 // broken reports whether connections to a port end at podman's listener. They stay there after a repair.
-func (f *Forwarding) broken(port int) bool {
+func (f *Forwarding) broken(port int, ofSite bool) bool {
 	last := f.ports[port]
-	suspected := last.broken || f.waiting[port] != last.waiting
-	if !suspected || last.tried.Equal(f.looked) {
+	waiting, listens := f.waiting[port]
+	suspected := last.broken || waiting != last.waiting
+	due := ofSite && !f.visited && f.looked.Sub(last.tried) >= visitPause
+	if !listens || last.tried.Equal(f.looked) || !(suspected || due) {
 		return last.broken
 	}
 	before := backlogs()[port]
@@ -75,6 +84,9 @@ func (f *Forwarding) broken(port int) bool {
 	after := backlogs()[port]
 	isFull := !connected && last.broken // a full listener takes no more connections
 	f.ports[port] = forwardedPort{tried: f.looked, waiting: after, broken: after > before || isFull}
+	if !suspected {
+		f.visited = !f.ports[port].broken
+	}
 	return f.ports[port].broken
 }
 

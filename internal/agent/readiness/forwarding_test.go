@@ -64,3 +64,24 @@ func TestForwarding(t *testing.T) {
 	f.Machine.Address = "127.0.0.2"
 	poll.Until(t, "it is ready again", becomes(running))
 }
+
+func TestForwardingToASiteWithoutVisitors(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("it reads /proc")
+	}
+	reserved, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reserved.Close()
+	a := web(api.Instance{Ports: map[int]int{3000: reserved.Addr().(*net.TCPAddr).Port}, SitePorts: []int{3000}})
+	f, now := &Forwarding{Machine: Machine{Address: "127.0.0.1"}}, noon
+	poll.Until(t, "it has failed", func() error {
+		now = now.Add(visitPause)
+		if u := f.Judge(a, running, now); u.Sub != api.SubUnreachable {
+			return fmt.Errorf("it is %+v", u)
+		}
+		return nil
+	})
+}
