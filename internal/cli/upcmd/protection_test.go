@@ -36,7 +36,7 @@ func newBucket(t *testing.T) *store.Store {
 
 // onServerWith is onServer for any bucket.
 func onServerWith(t *testing.T, more string, bucket http.Handler) *clitest.World {
-	w := clitest.NewWorld(t)
+	w := backingUp(t)
 	w.Write("stacks/Pulumi.local.yaml", `config:
   devctl:provider: servers
   devctl:domain: shop.example
@@ -45,7 +45,6 @@ func onServerWith(t *testing.T, more string, bucket http.Handler) *clitest.World
 	for _, name := range []string{api.SecretStoreAccessKey, api.SecretStoreSecretKey} {
 		w.State.KnownSecrets[stacks.SecretNamespace+":"+name] = clitest.Time
 	}
-	w.Cluster.Statuses = []api.Status{clitest.Status()}
 	server := httptest.NewServer(bucket)
 	t.Cleanup(server.Close)
 	key := func(context.Context) (string, string, error) { return "id", "secret", nil }
