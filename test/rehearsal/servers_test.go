@@ -48,6 +48,7 @@ func TestServers(t *testing.T) {
 			s.step("dns", s.manageRecords),
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),
 			s.busyStep("lose-2", func() { s.loseForAWhile("main-2") }),
+			s.step("no-bucket", s.backUpWithoutBucket),
 			s.step("lose-two", s.loseTwo),
 			s.busyStep("restore-etcd", s.restoreWhileRunning),
 			s.busyStep("ca-three", s.rotateCA),
@@ -67,7 +68,7 @@ func TestServers(t *testing.T) {
 }
 
 // repeatedSteps are left to `make soak`: each has a sibling that always runs.
-var repeatedSteps = []string{"scan-one", "restore-etcd", "ca-three"}
+var repeatedSteps = []string{"scan-one", "no-bucket", "restore-etcd", "ca-three"}
 
 func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
 	if *chosen == "" && !testsize.Soaking() {

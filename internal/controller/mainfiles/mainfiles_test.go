@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -42,26 +43,47 @@ func serve(t *testing.T, disk mainfiles.Disk, leading *atomic.Bool) (url string,
 	term := controllertest.Lead(t)
 	controllertest.PutJSON(t, term.Etcd, api.DeploymentKey, controllertest.Deployment(1, 0))
 	files := mainfiles.Files{Backend: server.Backend{Store: term.Store, Leading: leading}, Disk: disk}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	ca := newAuthority(t)
+	return ca.serve(files, listener).URL, ca.transport
+}
+
+// authority gives certificates to controllers and nodes.
+type authority struct {
+	t  *testing.T
+	ca pki.Pair
+}
+
+func newAuthority(t *testing.T) authority {
 	ca, err := pki.NewAuthority("test", time.Now())
 	must(t, err)
-	issue := func(p pki.Profile) pki.Pair {
-		p.Validity = time.Hour
-		pair, err := ca.Issue(p, time.Now())
-		must(t, err)
-		return pair
-	}
-	s := httptest.NewUnstartedServer(&server.Router{Routes: files.Routes(), Log: term.Log})
-	own := issue(pki.Profile{CommonName: "root", Server: true, Addresses: []string{api.ControllerName}})
-	s.TLS, err = pki.ServerTLS(ca.Cert, own)
-	must(t, err)
+	return authority{t, ca}
+}
+
+func (a authority) issue(p pki.Profile) pki.Pair {
+	p.Validity = time.Hour
+	pair, err := a.ca.Issue(p, time.Now())
+	must(a.t, err)
+	return pair
+}
+
+func (a authority) serve(files mainfiles.Files, listener net.Listener) *httptest.Server {
+	own := a.issue(pki.Profile{CommonName: "root", Server: true, Addresses: []string{api.ControllerName}})
+	config, err := pki.ServerTLS(a.ca.Cert, own)
+	must(a.t, err)
+	router := &server.Router{Routes: files.Routes(), Log: files.Log}
+	s := &httptest.Server{Listener: listener, Config: &http.Server{Handler: router}, TLS: config}
 	s.StartTLS()
-	t.Cleanup(s.Close)
-	return s.URL, func(role api.Role) http.RoundTripper {
-		pair := issue(pki.Profile{CommonName: "bootstrap-" + string(role), Organization: server.OrgBootstrap, Client: true})
-		config, err := pki.ClientTLS(ca.Cert, pair)
-		must(t, err)
-		return mainlink.Transport(config)
-	}
+	a.t.Cleanup(s.Close)
+	return s
+}
+
+func (a authority) transport(role api.Role) http.RoundTripper {
+	pair := a.issue(pki.Profile{CommonName: "bootstrap-" + string(role), Organization: server.OrgBootstrap, Client: true})
+	config, err := pki.ClientTLS(a.ca.Cert, pair)
+	must(a.t, err)
+	return mainlink.Transport(config)
 }
 
 func TestFilesOfMainNodes(t *testing.T) {
