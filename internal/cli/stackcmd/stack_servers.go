@@ -128,7 +128,7 @@ func newStackPassphraseCommand(d *session.Session) *cobra.Command {
 		Use:   "passphrase",
 		Short: "Print the passphrase of a stack's secrets",
 		Long: `Prints the passphrase that encrypts the stack's state and secrets. Store it in a password manager: another machine
-needs it for "devctl stack import". Unless you set DEVCTL_PASSPHRASE, devctl generates one for all stacks on this machine.`,
+needs it for "devctl stack import". Unless you set DEVCTL_PASSPHRASE, devctl generates one for all your stacks.`,
 		Example: "  devctl stack passphrase -s prod",
 		Args:    session.Exactly(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackPassphrase(cmd.Context(), d) },
