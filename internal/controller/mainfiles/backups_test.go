@@ -3,6 +3,7 @@ package mainfiles_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/http/httptest"
@@ -27,16 +28,18 @@ func TestBackupsOnThreeMainNodes(t *testing.T) {
 	term, ca := controllertest.Lead(t), newAuthority(t)
 	deployment := controllertest.Deployment(1, 0)
 	deployment.Backups.Keep = 28
-	controllertest.PutJSON(t, term.Etcd, api.DeploymentKey, deployment)
+	deployment.Nodes = nil
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)) // controllers have a fixed port
 	join := func(number int) (mainfiles.Files, *httptest.Server) {
 		self := api.Identity{Name: fmt.Sprint("main-", number), Role: api.RoleMain, Address: fmt.Sprint(network, number)}
 		files := mainfiles.Files{
-			Backend: server.Backend{Store: &store.Store{Etcd: term.Etcd, Self: self, Log: term.Log}},
+			Backend: server.Backend{Store: &store.Store{Etcd: term.Etcd, Self: self, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}},
 			Disk:    mainfiles.Disk{Backups: backup.Dir(t.TempDir() + "/devctl/test"), Transport: ca.transport(api.RoleMain)},
 		}
 		listener, err := net.Listen("tcp", kind.HostPort(self.Address, api.ControllerPort))
 		must(t, err)
+		deployment.Nodes = append(deployment.Nodes, self)
+		controllertest.PutJSON(t, term.Etcd, api.DeploymentKey, deployment)
 		controllertest.PutJSON(t, term.Etcd, discovery.NodeKey(self.Name), api.NodeRecord{Identity: self})
 		return files, ca.serve(files, listener)
 	}
