@@ -110,7 +110,7 @@ func RestoredRoles(s api.PostgresServer) map[string]string {
 }
 
 // WayToPrimary says what gives a server without a primary a new one. command returns the whole command for its
-// arguments.
+// arguments. It is called once for each command in the text, in their order.
 func WayToPrimary(s api.PostgresServer, command func(args string) string) string {
 	var down []string
 	for _, one := range s.Copies {
@@ -118,15 +118,16 @@ func WayToPrimary(s api.PostgresServer, command func(args string) string) string
 			down = append(down, one.Node)
 		}
 	}
-	logs := command("logs " + s.Service())
+	logs := "logs " + s.Service()
 	switch {
 	case s.Founder > 0:
-		return "see why: " + logs
+		return "see why: " + command(logs)
 	case len(down) == 0:
-		return fmt.Sprintf("see why: %s; if no member takes over, run: %s", logs, command("postgres promote "+s.Name))
+		return fmt.Sprintf("see why: %s; if no member takes over, run: %s",
+			command(logs), command("postgres promote "+s.Name))
 	case len(down) == len(s.Copies):
 		return fmt.Sprintf("no member runs, see why: %s; if all their disks are lost, run: %s",
-			logs, command("postgres restore "+s.Name+" --to latest"))
+			command(logs), command("postgres restore "+s.Name+" --to latest"))
 	}
 	return fmt.Sprintf("no member runs on %s; if that lasts, promote the best survivor: %s",
 		strings.Join(down, ", "), command("postgres promote "+s.Name))

@@ -28,7 +28,8 @@ func TestRefusalsLeadToPromote(t *testing.T) {
 	t.Parallel()
 	w := worldWithoutPrimary(t)
 	for _, command := range []string{"switchover", "export", "connect"} {
-		w.Run("postgres", command, "shop").Want(t, 1, "no member runs on worker-1", "devctl postgres promote shop")
+		w.Run("postgres", command, "shop").Want(t, 1,
+			"next: no member runs on worker-1; if that lasts, promote the best survivor: devctl postgres promote shop\n")
 	}
 }
 
