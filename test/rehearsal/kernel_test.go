@@ -119,7 +119,7 @@ func (s *guestShop) installOldRelease() {
 		s.Program = ""
 		s.pin(version.Version)
 	}()
-	s.setBucketKey()
+	s.shop.initStack(guestServer, "") // it refuses the newer keys of the spec
 	s.Until("the old release, which gives up on slow machines", func() error {
 		_, err := s.Follow("up", "-s", "prod", "--timeout", emulatedWait.String())
 		return err
