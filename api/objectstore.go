@@ -26,10 +26,17 @@ func (s ObjectStore) SigningRegion() string {
 	if s.Region != "" {
 		return s.Region
 	}
-	if inHost := regexp.MustCompile(`//s3\.([a-z]{2}-[a-z0-9-]+)\.[^.]+\.`).FindStringSubmatch(s.Endpoint); inHost != nil {
-		return inHost[1]
+	for _, pattern := range regionsInHosts {
+		if inHost := regexp.MustCompile(pattern).FindStringSubmatch(s.Endpoint); inHost != nil {
+			return inHost[1]
+		}
 	}
 	return "us-east-1"
+}
+
+var regionsInHosts = []string{
+	`//s3\.([a-z]{2}-[a-z0-9-]+)\.[^.]+\.`,
+	`//s3\.([a-z0-9-]+)\.(?:[a-z]+\.)?cloud\.ovh\.`, // OVH's have names such as gra
 }
 
 // ParseObjectURL reads https://HOST/PATH?region=REGION&virtualHosted=true. The query is optional. Its errors do not
