@@ -98,7 +98,7 @@ func (r result) check() error {
 	}
 	var problems []string
 	if !r.signal || !r.reload {
-		problems = append(problems, "signals do not reach the programs in a container, so PostgreSQL would hang: "+r.blameSignals())
+		problems = append(problems, "signals do not reach the programs in a container, so databases would hang: "+r.blameSignals())
 	}
 	if !r.network {
 		problems = append(problems, "a container does not answer at its published port"+r.quote("Failed", "connect")+

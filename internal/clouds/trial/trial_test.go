@@ -11,7 +11,7 @@ import (
 	"devctl/test/program"
 )
 
-// works is the output of containerScript on Debian 13. TestKernel and TestServers run the script itself.
+// works is the output of containerScript on Debian 13. TestKernelServer and TestServers run the script itself.
 const works = `cgroups=2
 network=ok
 started=ok
