@@ -44,8 +44,9 @@ func unreachableInstance(t *testing.T, s *stack) {
 
 	undo := filter(t, host, "notrack") // as without the rules that forward its ports
 	s.hasVerdict(t, api.VerdictDown, "service api is down", "api cannot be reached")
-	if st := s.status(t); st.Healthy {
-		t.Errorf("the JSON of status says healthy: %q", st.Problems)
+	var printed api.Status // unlike the API, the command clears Healthy
+	if err := json.Unmarshal([]byte(s.must(t, "status", "-o", "json").stdout), &printed); err != nil || printed.Healthy {
+		t.Errorf("the JSON of status says healthy, or is invalid: %v", err)
 	}
 	undo()
 	s.hasVerdict(t, api.VerdictHealthy)
@@ -78,13 +79,15 @@ const addLeftover = `tar -c -C /etc hostname | podman import --quiet - localhost
 // fillingDisk fills the disk of the primaries of PostgreSQL and of a Redis server. It leaves PostgreSQL's primary on
 // that small disk, for a step that loses its machine.
 func (s *shop) fillingDisk(t *testing.T, _ *stack) {
-	_, small := s.primary(t)
+	s.must(t, "redis", "create", "probe", "--replicas", "1", "--memory", "8MiB") // the next primary gets the same node
+	small := node(t, s.status(t), s.redisPrimary(t, "probe"))
+	s.must(t, "redis", "delete", "probe", "--yes")
 	onNode := func(script string) string { return docker(t, "exec", small.ID, "sh", "-ec", script) }
 	onNode(moveVolumesToSmallDisk)
 	onNode(addLeftover)
 	s.recovered(t)
-	s.must(t, "postgres", "switchover", "shop", "--to", small.Name)
 	queues := s.queuesUntilOneIsOn(t, small.Name)
+	s.must(t, "postgres", "switchover", "shop", "--to", small.Name)
 	queue := queues[len(queues)-1]
 	s.must(t, "redis", "send", "--to", queue, "SET", "greeting", "hello")
 
