@@ -53,7 +53,8 @@ func unreachableInstance(t *testing.T, s *stack) {
 
 	undo = filter(t, host, "drop")
 	s.hasVerdict(t, api.VerdictDown, "service api is down", "does not reach api on "+host.Name)
-	if r := s.run(t, "verify"); r.code != 1 || !strings.Contains(r.stdout, "request https://api.example.test") {
+	r := s.run(t, "verify", "--timeout=45s") // its own Redis server is cut off too
+	if r.code != 1 || !strings.Contains(r.stdout, "request https://api.example.test") {
 		t.Errorf("verify does not name the host: %+v", r)
 	}
 	undo()
