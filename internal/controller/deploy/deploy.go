@@ -97,7 +97,7 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	}
 	if obstacles := plan.Obstacles(req.Deployment.WithEnvironments(), s.Assignments); len(obstacles) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
-			Hint: "Undo the change in the stack's file, or destroy the stack and create it again."}
+			Hint: "Do what the brackets say, if there are any, or undo the change in the stack's file."}
 	}
 	if err := kinds.CheckSupported(s.Deployment, req.Deployment, s.Nodes); err != nil {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
