@@ -124,7 +124,7 @@ func TestRollStops(t *testing.T) {
 	t.Parallel()
 	w := newRollWorld(t)
 	w.lost = true
-	w.Run("roll", "--yes", "--timeout", "60ms").Want(t, session.ExitFailed, "error: replace main-2: waited 60ms until it is back and the stack is healthy:", "\n  not started: data-2\n",
+	w.Run("roll", "--yes", "--timeout", "60ms").Want(t, session.ExitFailed, "error: replace main-2: waited 60ms until it is back and the stack is healthy\n", "\n  not started: data-2\n",
 		"next: devctl -s prod status --watch shows when the stack is healthy again, then devctl -s prod roll continues\n")
 	w.wantAsked(findMain2, endMain2, "find main-2")
 }
