@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/proxy/mesh"
 	"devctl/test/poll"
 )
 
@@ -56,6 +57,15 @@ func (s *stack) prints(t *testing.T, want string, args ...string) {
 		return nil
 	})
 }
+
+// describeNetwork takes the file of a node's map, and prints its containers' processes, its routes and its rules.
+// A route stays when its instance leaves the map, and no repair must bring that one back.
+const describeNetwork = `systemctl show --property=MainPID 'app-*.service' | sort
+ip -4 route show table all | sort | while read -r route; do
+	instance=$(echo "$route" | sed -nE 's/^(unreachable )?(198\.19\.1[0-9.]+)( .*)?$/\2/p')
+	if [ -z "$instance" ] || grep -qF "\"$instance\"" %s; then echo "$route"; fi
+done
+{ nft list tables | grep devctl; iptables-save | grep -e '^-A.*NETAVARK'; } | sort`
 
 // TestNetwork checks names, undeclared ports and separate networks on two workers.
 func TestNetwork(t *testing.T) {
@@ -111,8 +121,7 @@ func TestNetwork(t *testing.T) {
 		}
 		worker := home(t, st, "app-gate-1.service")
 		sh := func(script string) string { return docker(t, "exec", worker.ID, "sh", "-ec", script) }
-		const listing = "systemctl show --property=MainPID 'app-*.service' | sort; ip -4 route show table all | sort;" +
-			"{ nft list tables | grep devctl; iptables-save | grep -e '^-A.*NETAVARK'; } | sort"
+		listing := fmt.Sprintf(describeNetwork, mesh.MapFile)
 		for _, fault := range []string{
 			"nft flush ruleset",
 			"iptables -t nat -F; iptables -F; ip route flush table all root 198.19.0.0/17; ip route flush root 198.19.128.0/17",

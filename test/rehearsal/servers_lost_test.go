@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -110,12 +111,20 @@ func (s *shop) keepDataOnServers() (undo func()) {
 		s.Write("compose.yaml", string(compose))
 		s.set("backups", map[string]string{"bucket": backups, "endpoint": "https://" + s3Host})
 		s.must("up")
+		for _, server := range s.nodes {
+			s.deleteBackups(server)
+		}
 		s.must("redis", "delete", "queue")
 		s.Until("the end of the folder", func() error {
 			_, err := s.Try("-s", "prod", "volume", "delete", "uploads")
 			return err
 		})
 	}
+}
+
+// deleteBackups fails if a server has none. They outlive a move to a bucket, and an uninstall.
+func (s *shop) deleteBackups(server *machine.Server) {
+	s.Sh(server, "rm -r "+path.Dir(api.NodeBackupsDir("prod")))
 }
 
 func (s *shop) awaitOnEachServer(what, script string) {
@@ -211,6 +220,7 @@ systemctl is-system-running | grep -Eq 'running|degraded'; test -z "$(podman ps 
 		}
 	}
 	s.Sh(old[0], api.Daemon+" uninstall --yes")
+	s.deleteBackups(old[0])
 	s.checkReturned(old[0])
 	for _, server := range old {
 		s.Check(server.Kill())
