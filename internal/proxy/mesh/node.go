@@ -81,6 +81,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer tick.Stop()
 	rules := repairer{subject: "firewall rules", version: netstate.RulesVersion, restore: n.restoreRules}
 	routes := repairer{subject: "routes", version: netstate.RoutesVersion, restore: n.restoreRoutes}
+	links := repairer{subject: "addresses of containers", version: always, restore: n.reconnect}
 	compare := time.NewTimer(0)
 	defer compare.Stop()
 	for {
@@ -95,6 +96,7 @@ func (n *Node) Run(ctx context.Context) error {
 			n.look(ctx, n.down)
 			n.repair(ctx, &rules)
 			n.repair(ctx, &routes)
+			n.repair(ctx, &links)
 			compare.Reset(repairPause)
 		}
 	}

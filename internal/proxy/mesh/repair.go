@@ -23,6 +23,9 @@ type repairer struct {
 	failure string // the last one, which is not reported again
 }
 
+// always is the version of something that is cheap to compare.
+func always() (uint64, error) { return uint64(time.Now().UnixNano()), nil }
+
 // outcome is the result of a comparison with the kernel.
 type outcome struct {
 	restored []string // names for users

@@ -42,10 +42,9 @@ func (n *Node) restoreRules(ctx context.Context) (result outcome, _ error) {
 	keep("units", units.JoinFirewalls(firewalls))
 	keep("network", n.applied["nft"])
 	podman, errPodman := n.restorePodman(ctx)
-	reconnected, errContainers := n.reconnect(ctx)
-	result.restored = slices.Concat(result.restored, podman.restored, reconnected)
+	result.restored = slices.Concat(result.restored, podman.restored)
 	result.unsure = busy || podman.unsure
-	return result, errors.Join(append(errs, err, errPodman, errContainers)...)
+	return result, errors.Join(append(errs, err, errPodman)...)
 }
 
 // restoreTables loads an input for nft again if the kernel lacks a part of it. It returns the tables that lacked one.
@@ -134,8 +133,8 @@ func (c container) watched(ctx context.Context) bool {
 }
 
 // reconnect prepares the containers again whose link `podman network reload` has replaced. The new one lacks the
-// instance's address, and the setting that DNS needs.
-func (n *Node) reconnect(ctx context.Context) (restored []string, err error) {
+// instance's address, and the setting that DNS needs. Without published ports, this changes none of the node's rules.
+func (n *Node) reconnect(ctx context.Context) (result outcome, err error) {
 	for at := range n.containers {
 		c := &n.containers[at]
 		var setting []byte
@@ -149,7 +148,7 @@ func (n *Node) reconnect(ctx context.Context) (restored []string, err error) {
 		c.Address = netip.Addr{}
 		delete(n.applied, "ip")
 		err = errors.Join(err, c.prepare(ctx), n.update(ctx, c), n.apply(ctx))
-		restored = []string{"those inside containers"}
+		result.restored = append(result.restored, c.Name)
 	}
-	return restored, err
+	return result, err
 }
