@@ -1,6 +1,6 @@
 # Runs a container as devctl does, and prints what works as KEY=VALUE, among podman's own messages.
 # The container has the machine's /usr, so it needs no image. Nothing stays behind.
-inside=$1 installed=$2 config=$3 runtime=$4 limits=$5
+inside=$1 installed=$2 config=$3 runtime=$4 hook=$5
 shift 5
 
 dir=$(mktemp -d /var/lib/devctl-trial.XXXXXX)
@@ -25,15 +25,18 @@ fi
 
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
 	echo cgroups=2
-	set -- --cgroups=split $limits "$@"
+	limits='--property=MemoryMax=256M --property=CPUQuota=100%'
+	set -- --cgroups=split "$@"
+	[ -e "$hook" ] || set -- --memory=256m --cpus=1 "$@" # the hook copies them from the unit, as for a service
 else
+	limits=
 	set -- --cgroups=disabled "$@"
 fi
 
 mkdir -m 755 root root/usr
 for folder in bin lib lib64; do ln -s usr/$folder root/$folder; done
 : >said
-systemd-run --scope --quiet --collect --property=Delegate=yes --property=RuntimeMaxSec=300 \
+systemd-run --scope --unit="$name.scope" --quiet --collect --property=Delegate=yes --property=RuntimeMaxSec=300 $limits \
 	podman run --rm --name="$name" --log-driver=none --publish=127.0.0.1::8080 --volume=/usr:/usr:ro "$@" \
 	--rootfs "$dir/root" /bin/sh -c "$inside" >said 2>&1 </dev/null &
 container=$!

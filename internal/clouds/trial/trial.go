@@ -27,11 +27,10 @@ var (
 	linksScript string
 )
 
-// The limits of the container, as podman's options and as the container must see them.
+// The limits that containerScript sets, as the container must see them.
 const (
-	limits     = "--memory=64m --cpus=0.5"
-	wantMemory = "67108864"
-	wantCPU    = "50000 100000"
+	wantMemory = "268435456"
+	wantCPU    = "100000 100000"
 )
 
 // podmanConfig stands in for the node's own on a server without devctl.
@@ -47,7 +46,7 @@ events_logger = "none"`
 // Container runs a container with the options of devctl's own ones, and the network and limits of a service.
 // It reports whether programs see their limits, which needs cgroup v2. Its error names each cause.
 func Container(ctx context.Context, run Shell) (seesLimits bool, err error) {
-	args := slices.Concat([]string{insideScript, api.NodeEnvFile, podmanConfig, units.Runtime, limits}, units.Confinement())
+	args := slices.Concat([]string{insideScript, api.NodeEnvFile, podmanConfig, units.Runtime, units.NetworkHook}, units.Confinement())
 	output, err := run(ctx, containerScript, args...)
 	if err != nil {
 		return false, fmt.Errorf("try a container: %w", err)

@@ -16,8 +16,8 @@ const works = `cgroups=2
 network=ok
 started=ok
 profile=containers-default-0.62.2 (enforce)
-memory=67108864
-cpu=50000 100000
+memory=268435456
+cpu=100000 100000
 signal=ok
 Listening on 0.0.0.0:8080 as 3.
 reload=ok`
@@ -29,14 +29,14 @@ func TestContainerNamesEachCause(t *testing.T) {
 		want    []string
 	}{
 		"all works": {},
-		"cgroup v1": {changes: []string{"cgroups=2", "", "67108864", "", "50000 100000", ""}},
+		"cgroup v1": {changes: []string{"cgroups=2", "", "268435456", "", "100000 100000", ""}},
 		"stacked profiles": {
 			changes: []string{"0.62.2", "0.62.2//&crun", "signal=ok", "/bin/sh: 8: kill: Permission denied"},
 			want:    []string{"signals do not reach", `AppArmor gives it the profile "containers-default-0.62.2//&crun`},
 		},
 		"no reload": {changes: []string{"reload=ok", ""}, want: []string{"signals do not reach"}},
 		"no sockets and no limits": {
-			changes: []string{"network=ok", "Failed to open '0.0.0.0:8080': Permission denied", "67108864", "max"},
+			changes: []string{"network=ok", "Failed to open '0.0.0.0:8080': Permission denied", "268435456", "max"},
 			want:    []string{"published port: Failed to open", `does not see its limits (memory "max"`},
 		},
 		"no container": {

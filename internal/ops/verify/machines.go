@@ -25,25 +25,32 @@ func (t Trial) machines(ctx context.Context) (string, error) {
 	}
 	nodes := t.status.Nodes
 	seeLimits, errs := make([]bool, len(nodes)), make([]error, len(nodes))
+	linkErrs := make([]error, len(nodes))
 	var trials errgroup.Group
 	trials.SetLimit(machinesAtOnce)
 	for i, n := range nodes {
 		trials.Go(func() error {
 			var err error
-			seeLimits[i], err = trial.Container(ctx, t.shellOn(n.Name))
-			if err = errors.Join(err, t.tryLinks(ctx, n)); err != nil {
+			if seeLimits[i], err = trial.Container(ctx, t.shellOn(n.Name)); err != nil {
 				errs[i] = fmt.Errorf("%s: %w", n.Name, err)
+			}
+			if err = t.tryLinks(ctx, n); err != nil {
+				linkErrs[i] = fmt.Errorf("%s: %w", n.Name, err)
 			}
 			return nil
 		})
 	}
-	_ = trials.Wait() // errs has the errors
+	_ = trials.Wait() // the lists have the errors
 	works := "sends signals, answers at its port and sees its limits"
 	if slices.Contains(seeLimits, false) {
 		works = "sends signals and answers at its port"
 	}
 	detail := "on each node, a container " + works + "; packets reach the main nodes"
-	return detail, ops.WithNext(errors.Join(errs...), "%s repairs a node that an older devctl has set up", "up")
+	err := errors.Join(slices.Concat(errs, linkErrs)...)
+	if errors.Join(errs...) != nil {
+		err = ops.WithNext(err, "%s repairs a node that an older devctl has set up", "up")
+	}
+	return detail, err
 }
 
 // tryLinks checks that a node exchanges packets with the other main nodes.

@@ -27,13 +27,14 @@ func attach(ctx context.Context, c kind.Call) error {
 		return fmt.Errorf("read the container's config: %w", err)
 	}
 	podman := strings.Split(string(line), "\x00")
-	if unit, ofService := mesh.UnitOf(podman); ofService {
+	unit, ofService := mesh.UnitOf(podman)
+	if ofService {
 		if err := createWorkingDir(config); err != nil {
 			c.Log.Warn("cannot create the working directory", "error", err) // podman reports it if it matters
 		}
-		if config, err = withLimits(config, limitsOf(os.DirFS("/"), unit)); err != nil {
-			return fmt.Errorf("give the container its limits: %w", err)
-		}
+	}
+	if config, err = withLimits(config, limitsOf(os.DirFS("/"), unit)); err != nil {
+		return fmt.Errorf("give the container its limits: %w", err)
 	}
 	if config, err = mesh.Attach(ctx, units.NetworkSocket, config, podman); err == nil {
 		_, err = os.Stdout.Write(config)
@@ -52,6 +53,9 @@ type limits struct {
 func limitsOf(root fs.FS, unit string) (l limits) {
 	own, _ := fs.ReadFile(root, "proc/self/cgroup")
 	group, onlyV2 := strings.CutPrefix(strings.TrimSpace(string(own)), "0::")
+	if scope := strings.TrimSuffix(unit, ".service") + ".scope"; strings.Contains(group+"/", "/"+scope+"/") {
+		unit = scope // that of a trial
+	}
 	slice, _, inUnit := strings.Cut(group+"/", "/"+unit+"/")
 	if !onlyV2 || !inUnit {
 		return l
