@@ -34,6 +34,8 @@ const (
 type Client struct {
 	// Caller is the value of CallerHeader. Set it before the first call.
 	Caller string
+	// App is the value of AppHeader. Set it before the first call.
+	App string
 
 	endpoints []string
 	http      *http.Client
@@ -231,6 +233,9 @@ func (c *Client) do(req *http.Request, want int) (*http.Response, error) {
 	SetVersion(req.Header)
 	if c.Caller != "" {
 		req.Header.Set(CallerHeader, c.Caller)
+	}
+	if c.App != "" {
+		req.Header.Set(AppHeader, c.App)
 	}
 	endpoint := req.URL.Host
 	resp, err := c.http.Do(req)

@@ -42,7 +42,7 @@ func (s Status) ConsoleURL() string {
 // URLs returns those of all sites of the stack.
 func (s Status) URLs() (out []string) {
 	for _, service := range s.Services {
-		out = append(out, service.URLs...)
+		out = slices.Concat(out, service.URLs, service.Redirects)
 	}
 	if console := s.ConsoleURL(); console != "" {
 		out = append(out, console)

@@ -51,6 +51,8 @@ type History struct {
 	Deployed string          `json:"deployed"` // revision of the desired deployment
 	Services ServiceVersions `json:"services"` // in this deployment
 	Releases []Release       `json:"releases"` // the oldest first
+	// Apps are the names of all apps. Each has a history of its own.
+	Apps []string `json:"apps,omitempty"`
 }
 
 // Release is a set of the stack's own services that has worked.

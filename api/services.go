@@ -73,12 +73,16 @@ type Service struct {
 	Singleton bool `json:"singleton,omitempty"`
 	// StartFirst means that an instance of a new version starts before the old one stops.
 	StartFirst bool `json:"startFirst,omitempty"`
+	// Order says what has decided StartFirst. Only the client that has read the Compose files knows it.
+	Order OrderSource `json:"-"`
 	// Patience is how many seconds a new version may fail until the services before it run again.
 	Patience int           `json:"patience,omitempty"`
 	Ports    []ServicePort `json:"ports,omitempty"`
 	UDP      []ServicePort `json:"udp,omitempty"` // like Ports, which are for TCP
 	Sites    []Site        `json:"sites,omitempty"`
 	Auth     *Auth         `json:"auth,omitempty"` // nil if the sites need no login
+	Front    Front         `json:"front,omitzero"`
+	Claims   Claims        `json:"claims,omitzero"`
 	// Certificate is the placeholder of a certificate and its key. The published ports then only accept TLS.
 	Certificate string       `json:"certificate,omitempty"`
 	Health      *HealthCheck `json:"health,omitempty"`
@@ -92,6 +96,19 @@ type Service struct {
 	Metrics  ServiceMetrics `json:"metrics,omitzero"`
 	ServerLink
 }
+
+// OrderSource is what decides whether the new version of a service starts before the old one stops.
+type OrderSource string
+
+// The sources of an order. Without one, the old version stops first, as in Compose.
+const (
+	OrderOfService OrderSource = "service" // its deploy.update_config.order
+	OrderOfStack   OrderSource = "stack"   // devctl:releases.order, unless a volume or a singleton rules that out
+	OrderOfMemory  OrderSource = "memory"  // its node has no room for both versions
+)
+
+// MayStartFirst reports whether two versions of a service can run at once without a risk to its data.
+func (s Service) MayStartFirst() bool { return len(s.Stored()) == 0 && !s.Singleton }
 
 // Trigger says when a service runs that ends by itself: at fixed times, or when instances of other services go up or down.
 // Without either, each version of it runs once.
@@ -252,10 +269,14 @@ type ServiceStatus struct {
 	URLs      []string      `json:"urls,omitempty"`    // of its sites
 	Marked    string        `json:"marked,omitempty"`  // MarkUp or MarkDown, if watchers get this instead of the real state
 	Stopped   bool          `json:"stopped,omitempty"` // by a user; Instances is then 0
+	// Redirects are the URLs of its hosts that only lead to another one.
+	Redirects []string `json:"redirects,omitempty"`
 	// Outdated is how many of the ready instances have yet to be replaced.
 	Outdated int `json:"outdated,omitempty"`
 	// Pending is an instance or a run of the latest version that is not ready, or whose published ports are closed.
 	Pending *UnitStatus `json:"pending,omitempty"`
+	// App names the one that it belongs to. It is empty for the services of the stack's owner.
+	App string `json:"app,omitempty"`
 	// Environment names the one that it belongs to, if any.
 	Environment string `json:"environment,omitempty"`
 	// Expires is when the stack removes that environment.

@@ -21,7 +21,20 @@ type Site struct {
 	Port int    `json:"port,omitempty"` // in the container; 0: see Service.PortOf
 	// Certificate is the placeholder of the user's certificate for the host, with its key. Without it, the stack gets one.
 	Certificate string `json:"certificate,omitempty"`
+	// Redirect is the host to which clients are sent, with the same path and query. The service then gets no requests.
+	Redirect string `json:"redirect,omitempty"`
 }
+
+// Front is what the proxy does for all sites of a service. No instance depends on it.
+type Front struct {
+	// ErrorPage is the HTML that visitors get while no instance answers. Empty means devctl's own page.
+	ErrorPage string `json:"errorPage,omitempty"`
+	// LogRequests means that the proxy logs all requests, and not only those that fail.
+	LogRequests bool `json:"logRequests,omitempty"`
+}
+
+// Redirects reports whether the site only leads to another host.
+func (s Site) Redirects() bool { return s.Redirect != "" }
 
 // WildcardPrefix starts a host that stands for all names with one more label, as in a certificate.
 const WildcardPrefix = "*."
@@ -77,9 +90,14 @@ func (s *Service) AddSitePorts() {
 	}
 }
 
-// URLs returns those of the service's sites.
+// URLs returns those of the sites that the service answers itself.
 func (s Service) URLs() (out []string) {
-	return lists.Map(s.Sites, Site.URL)
+	return lists.Map(slices.DeleteFunc(slices.Clone(s.Sites), Site.Redirects), Site.URL)
+}
+
+// RedirectURLs returns those of its other sites.
+func (s Service) RedirectURLs() []string {
+	return lists.Map(lists.Filter(s.Sites, Site.Redirects), Site.URL)
 }
 
 // Hosts returns the hosts of all sites, sorted, each once.

@@ -10,6 +10,10 @@ import (
 // Status is the response of GET /v1/status.
 type Status struct {
 	Stack string `json:"stack"`
+	// App is that of the request. Deployed, Settled, Applied and Rollback leave out the services of other apps.
+	App string `json:"app,omitempty"`
+	// Apps are the names of all apps.
+	Apps []string `json:"apps,omitempty"`
 	// Verdict says whether visitors are served. Controllers before 0.5.0 send none, see WithVerdict.
 	Verdict Verdict `json:"verdict,omitempty"`
 	// Healthy is set if the nodes and devctl's own parts work, so that machines may change. It ignores the stack's own
@@ -44,6 +48,8 @@ type Status struct {
 	Postponed []string `json:"postponed,omitempty"`
 	// Fault is the last one that was caused on purpose.
 	Fault *Fault `json:"fault,omitempty"`
+	// Maintenance is the last one of the servers.
+	Maintenance *Maintenance `json:"maintenance,omitempty"`
 }
 
 // Verdict is the state of a stack in one word.

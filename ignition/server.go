@@ -42,5 +42,7 @@ func addServer(out *config, c RoleConfig) error {
 		newFile(units.RedirectionsFile, 0o644, units.Redirections),
 		newFile(swapFile, 0o644, swapOff),
 	)
+	handover := units.Handover()
+	out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: handover.Name, Enabled: true, Contents: handover.Text})
 	return nil
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
+
+	"devctl/api"
 )
 
 // Text returns the Dockerfile.
@@ -204,7 +206,7 @@ func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error
 			return filepath.SkipDir
 		case skip: // it need not be readable, as the data of a database next to the sources
 			return nil
-		case slices.Contains(hidden, path):
+		case slices.Contains(hidden, path), IsAccessFile(path, entry) && !strings.Contains(name, "/"):
 			return nil
 		case unreadable != nil:
 			return unreadable
@@ -235,4 +237,19 @@ func (b Build) ignored() (*patternmatcher.PatternMatcher, error) {
 		return nil, fmt.Errorf("read %s: %w", file.Name(), err)
 	}
 	return patternmatcher.New(patterns)
+}
+
+// IsAccessFile reports whether a file is from `devctl access grant`. It lies next to an app's sources, and its key must
+// get into no image.
+func IsAccessFile(path string, entry fs.DirEntry) bool {
+	const largest = 64 << 10
+	if filepath.Ext(path) != ".json" || !entry.Type().IsRegular() {
+		return false
+	}
+	if info, err := entry.Info(); err != nil || info.Size() > largest {
+		return false
+	}
+	text, _ := os.ReadFile(path) // its reader reports the error
+	access, _ := api.ParseAccess(path, text)
+	return access.Stack != "" && access.Key != ""
 }

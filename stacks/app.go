@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // App is what the Compose files of a project need from a new stack.
@@ -30,10 +31,11 @@ type AppPart struct {
 	Sites map[string][]AppSite
 }
 
-// AppSite is an entry of x-devctl.host.
+// AppSite is an entry of x-devctl.host, or of x-devctl.redirect.
 type AppSite struct {
 	Host, Path string
 	Port       int
+	Redirect   string // the host to which it leads, or ""
 }
 
 // FindApp returns the Compose files that all stacks of an app share. It takes them from the stack from, or else from
@@ -134,7 +136,7 @@ func (a App) override(part AppPart, stack, domain string) (text []byte, urls []s
 	for _, service := range slices.Sorted(maps.Keys(part.Sites)) {
 		var list []string
 		ports := map[string]int{}
-		for _, site := range part.Sites[service] {
+		for _, site := range slices.DeleteFunc(slices.Clone(part.Sites[service]), AppSite.redirects) {
 			prefix := prefixOf(site.Host, a.hosts(), domain)
 			list = append(list, prefix+"${DEVCTL_DOMAIN}"+site.Path)
 			urls = append(urls, "https://"+prefix+domain+site.Path)
@@ -148,8 +150,31 @@ func (a App) override(part AppPart, stack, domain string) (text []byte, urls []s
 			setNode(host, ports)
 		}
 		host.Tag = "!override" // otherwise, Compose adds them to the laptop's
+		if redirects := lists.Filter(part.Sites[service], AppSite.redirects); len(redirects) > 0 {
+			a.setRedirects(entry(root, "services", service, "x-devctl", "redirect"), redirects, part.Sites[service][0].Host, domain)
+		}
 	}
 	return encodeYAML(root), urls
+}
+
+func (s AppSite) redirects() bool { return s.Redirect != "" }
+
+// setRedirects moves a service's redirects into the domain. first is its first host. A target outside the app stays.
+func (a App) setRedirects(node *yaml.Node, sites []AppSite, first, domain string) {
+	var list []string
+	targets := map[string]string{}
+	for _, site := range sites {
+		prefix, target := prefixOf(site.Host, a.hosts(), domain), site.Redirect
+		if slices.Contains(a.hosts(), target) {
+			target = prefixOf(target, a.hosts(), domain) + domain
+		}
+		list, targets[prefix+domain] = append(list, prefix+"${DEVCTL_DOMAIN}"), target
+	}
+	setNode(node, list)
+	if slices.ContainsFunc(sites, func(site AppSite) bool { return site.Redirect != first }) {
+		setNode(node, targets)
+	}
+	node.Tag = "!override"
 }
 
 // item returns the item of devctl:services for one of the part's files.

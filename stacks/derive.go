@@ -289,6 +289,7 @@ func (s *Spec) wanted() api.Deployment {
 		Page:     s.page(),
 		MrRedis:  s.MrRedis.Port,
 		Settings: s.kindSettings(),
+		Apps:     s.AppList(),
 	}
 }
 

@@ -210,6 +210,9 @@ func (a Answers) apply(config *yaml.Node, model *Spec) error {
 	if model.Facts().Remote && !model.source.has(onFailedBackupKey) {
 		setKey(config, onFailedBackupKey, stopDestroy)
 	}
+	if !model.source.has(ReleaseOrderKey) {
+		setKey(config, ReleaseOrderKey, StartFirst)
+	}
 	return setReceivers(config, a.Alarms)
 }
 

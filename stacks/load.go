@@ -47,6 +47,9 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 	if len(l.problems) > 0 {
 		return nil, newSpecError(append(l.problems, OddSpaces(file, data)...))
 	}
+	if len(spec.Apps) > 0 {
+		spec.forApps = textForApps(data, l.keys)
+	}
 	return &spec, nil
 }
 

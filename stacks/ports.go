@@ -10,8 +10,9 @@ import (
 // next free port.
 func (s *Spec) Publish(services []api.Service) {
 	s.Composed = services
-	s.Published, s.PublishedUDP = api.PublishedPorts(services)
-	s.UsesUDP = slices.ContainsFunc(services, func(one api.Service) bool { return len(one.UDP) > 0 })
+	tcp, udp := api.PublishedPorts(services)
+	s.Published, s.PublishedUDP = s.withAppPorts(tcp, false), s.withAppPorts(udp, true)
+	s.UsesUDP = len(s.Apps) > 0 || slices.ContainsFunc(services, func(one api.Service) bool { return len(one.UDP) > 0 })
 	for _, port := range []*int{&s.Page.Port, &s.MrRedis.Port} {
 		if slices.Contains(s.Published, *port) {
 			*port = s.freePort(*port)
@@ -19,9 +20,9 @@ func (s *Spec) Publish(services []api.Service) {
 	}
 }
 
-// Hosts returns the hosts of the stack's own services and of its console, sorted. Call Publish first.
+// Hosts returns the hosts of the stack's own services, of its console and of devctl:appHosts, sorted. Call Publish first.
 func (s *Spec) Hosts() []string {
-	return s.HostsDeployment(s.Composed).Hosts()
+	return distinct(append(s.HostsDeployment(s.Composed).Hosts(), s.AppHosts...))
 }
 
 // HostsDeployment returns the part of a deployment that decides about hosts and their certificates.

@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/components"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/proxy/hostnet"
 )
@@ -91,12 +92,20 @@ func (l *loader) validateFloating() {
 	}
 }
 
-func (l *loader) validateDNS() {
-	if !l.spec.source.has(dnsrecords.Setting) || !l.sound("devctl:provider") {
-		return
+// hasForServers reports whether the spec has a key that only works on servers. It refuses that key on other providers.
+func (l *loader) hasForServers(path string) bool {
+	if !l.spec.source.has(path) || !l.sound("devctl:provider") {
+		return false
 	}
 	if l.spec.Provider != ProviderServers {
-		l.invalid(dnsrecords.Setting, "given", "must be left out with provider %s: it is for servers only", l.spec.Provider)
+		l.invalid(path, "given", "must be left out with provider %s: it is for servers only", l.spec.Provider)
+	}
+	return l.spec.Provider == ProviderServers
+}
+
+func (l *loader) validateServerSettings() {
+	l.hasForServers(patching.Setting)
+	if !l.hasForServers(dnsrecords.Setting) {
 		return
 	}
 	provider := kind.Value[string](l.spec.HostsDeployment(nil), dnsrecords.SettingProvider)

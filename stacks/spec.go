@@ -41,9 +41,13 @@ type Spec struct {
 	APICIDRs   []string `json:"apiCidrs,omitempty"`   // see APIRanges
 	SSHKeys    []string `json:"sshKeys,omitempty"`    // authorized_keys lines
 	Services   []string `json:"services,omitempty"`   // Compose files, see ComposeFiles
-	EnvFile    string   `json:"envFile,omitempty"`    // takes the place of .env
+	Apps       []string `json:"apps,omitempty"`       // that deploy themselves, see AppList
+	AppPorts   []string `json:"appPorts,omitempty"`
+	AppHosts   []string `json:"appHosts,omitempty"`
+	EnvFile    string   `json:"envFile,omitempty"` // takes the place of .env
 	State      State    `json:"state,omitzero"`
 	Destroy    Destroy  `json:"destroy,omitzero"`
+	Releases   Releases `json:"releases,omitzero"`
 	// Egress is where containers can connect outside the stack. Empty is not the same as nil, see destinations.
 	Egress PortCIDRs `json:"egress,omitzero"`
 	// Settings point to the values of the kinds of services that have no field here, by their keys.
@@ -85,10 +89,13 @@ type Spec struct {
 	Away []string `json:"-"`
 	// Build is for Outputs.Build.
 	Build string `json:"-"`
+	// App is set if Services are the files of one of the Apps, see AppFolder.
+	App string `json:"-"`
 
-	format int
-	places places // see Keep
-	source source
+	forApps string // see textForApps
+	format  int
+	places  places // see Keep
+	source  source
 }
 
 // Authority is what the program must know about a rotation of the stack's CA. Both fields are fingerprints of a pki.Bundle.

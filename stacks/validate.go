@@ -40,8 +40,9 @@ func (l *loader) validate() {
 	l.validateRequired(kindKeys())
 	l.validateLogin()
 	l.validateFloating()
-	l.validateDNS()
+	l.validateServerSettings()
 	l.validateAlarms()
+	l.validateApps()
 }
 
 func (l *loader) validateGroups() {

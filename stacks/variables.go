@@ -29,10 +29,15 @@ func secretsName(stack string) string { return "Pulumi." + stack + ".secrets" }
 func (s *Spec) SecretsFile() string { return cmp.Or(s.OwnSecretsFile, s.SharedSecretsFile()) }
 
 // SharedSecretsFile returns the path of that file in the project.
-func (s *Spec) SharedSecretsFile() string { return s.resolve(secretsName(s.Stack)) }
+func (s *Spec) SharedSecretsFile() string {
+	if s.App != "" {
+		return s.resolve("devctl." + s.Stack + ".secrets")
+	}
+	return s.resolve(secretsName(s.Stack))
+}
 
 // IsPersonal reports whether each machine creates its own stack from the spec: a local one without a shared state.
-func (s *Spec) IsPersonal() bool { return !s.Facts().Remote && s.State.Backend == "" }
+func (s *Spec) IsPersonal() bool { return s.Private() && s.App == "" }
 
 // IsOwnSecret reports whether a key is one of Secrets.
 func IsOwnSecret(key string) bool {

@@ -34,7 +34,7 @@ func keyIndex(mapping *yaml.Node, key string) int {
 
 // plainValue is what setNode can always encode.
 type plainValue interface {
-	string | []string | map[string]int
+	string | []string | map[string]int | map[string]string
 }
 
 // setNode replaces a value, and keeps its comment.

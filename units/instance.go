@@ -1,6 +1,7 @@
 package units
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
@@ -38,13 +39,30 @@ func InstanceFile(i int) string { return fmt.Sprintf("file-%d", i+1) }
 func InstanceName(s api.Service, number int) string {
 	version := ""
 	if s.StartFirst {
-		s.Instances, s.DependsOn, s.Patience, s.Origin, s.Autoscale, s.Sites = 0, nil, 0, nil, nil, nil // they change no instance
-		text, _ := json.Marshal(s)                                                                      // it is plain data
 		// A new devctl may start the same service in another way.
-		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance, sharedRules)
+		text := fmt.Append(ofInstances(s), Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance, sharedRules)
 		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))
 	}
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
+}
+
+// ofInstances returns the JSON of a service without the settings that change no instance.
+func ofInstances(s api.Service) []byte {
+	s.Instances, s.DependsOn, s.Patience, s.Origin, s.Autoscale = 0, nil, 0, nil, nil
+	s.Sites, s.Front, s.Claims = nil, api.Front{}, api.Claims{}
+	text, _ := json.Marshal(s) // it is plain data
+	return text
+}
+
+// SameInstances reports whether two versions of a service run the same containers, in whichever order they start.
+func SameInstances(a, b api.Service) bool {
+	a.StartFirst, a.Archive, a.Copies.Archive = b.StartFirst, b.Archive, b.Copies.Archive
+	return bytes.Equal(ofInstances(a), ofInstances(b))
+}
+
+// StopsFirst reports whether the unit of an instance has the name of a service whose old version stops first.
+func StopsFirst(a api.Assignment) bool {
+	return a.Instance != nil && a.Unit == InstanceName(api.Service{Name: a.Service}, a.Instance.Number)
 }
 
 // Patterns returns patterns for journalctl that match all units of a service.

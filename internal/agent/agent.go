@@ -103,6 +103,7 @@ func Run(outer context.Context, c Config) error {
 	newSecrets := wake.New()
 	node := kind.Node{
 		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh,
+		Platform: c.Platform, Launch: sd.launch,
 		Records: func(ctx context.Context, changed func([]api.NodeRecord)) error {
 			return discovery.FollowNodes(ctx, cli, c.Log, changed)
 		},

@@ -36,6 +36,14 @@ func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assig
 	routes.Handle(api.PathLogs, newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
 		return exec.CommandContext(ctx, argv[0], argv[1:]...)
 	}))
+	for _, k := range kinds.Agents() {
+		if k.Routes == nil {
+			continue
+		}
+		for pattern, handler := range k.Routes(node) {
+			routes.Handle(pattern, handler)
+		}
+	}
 	return guard(routes)
 }
 

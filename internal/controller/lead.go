@@ -35,7 +35,7 @@ type leader struct {
 
 	// These parts remember something during a term.
 	monitor   *heartbeats.Monitor
-	judge     *rollout.Judge
+	judge     *rollout.Judges
 	teller    *events.Teller
 	spares    *scaling.SpareKeeper
 	scaler    *scaling.Scaler
@@ -69,7 +69,7 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	t := &store.Term{Store: c.Store, Elected: term.Holds, Lease: term.Lease}
 	l := &leader{
 		Term: t, con: c, wake: wake.New(), monitor: heartbeats.NewMonitor(time.Now()),
-		judge: &rollout.Judge{Term: t}, teller: &events.Teller{Term: t}, spares: scaling.NewSpareKeeper(t),
+		judge: &rollout.Judges{Term: t}, teller: &events.Teller{Term: t}, spares: scaling.NewSpareKeeper(t),
 		scaler:    &scaling.Scaler{Term: t, Workers: c.config.Workers, Usage: c.agents.Usage},
 		snapshots: &snapshots.Taker{Term: t, Places: c.places},
 	}
@@ -121,6 +121,7 @@ func (c *controller) forKeepers() kind.Controller {
 			_, st, err := status.Latest(ctx, c.Store)
 			return st, err
 		},
+		Verdict: func(ctx context.Context) (api.Status, error) { return status.Judged(ctx, c.Store) },
 		List: func(ctx context.Context, prefix string) (map[string][]byte, error) {
 			found, err := discovery.List(ctx, c.Etcd, prefix)
 			return found.Values, err

@@ -140,6 +140,16 @@ func AddMetrics(s kind.State, st api.Status, to metric.Subject) {
 	}
 }
 
+// Notes returns the kinds' problems that do not change the verdict.
+func Notes(s kind.State) (out []string) {
+	for _, k := range All {
+		if k.Health.Notes != nil && s.Deployment != nil {
+			out = append(out, k.Health.Notes(s)...)
+		}
+	}
+	return out
+}
+
 // Needs reports whether a service cannot do without the node now. The error says why waiting will not help.
 func Needs(st api.Status, node api.Identity) (bool, error) {
 	for _, k := range All {

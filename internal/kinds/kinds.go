@@ -20,6 +20,7 @@ import (
 	"devctl/internal/kinds/watch/alarms"
 	"devctl/internal/kinds/watch/chaos"
 	"devctl/internal/kinds/watch/monitoring"
+	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/kinds/web/front"
@@ -53,6 +54,8 @@ var All = []kind.Kind{
 	monitoring.Kind,
 	alarms.Kind,
 	chaos.Kind,
+	patching.Kind,
+	patching.Ages,
 }
 
 // Only one kind answers each of the questions below, so kind.Kind has no hook for them.

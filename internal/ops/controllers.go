@@ -26,6 +26,9 @@ type Controllers interface {
 	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
 	ChaosPlan(ctx context.Context) (api.ChaosPlan, error)
 	StartFault(ctx context.Context, req api.FaultRequest) (api.Fault, error)
+	PlanMaintenance(ctx context.Context) (api.MaintenancePlan, error)
+	StartMaintenance(ctx context.Context, req api.MaintenanceRequest) (api.Maintenance, error)
+	CancelMaintenance(ctx context.Context) error
 	Close()
 }
 
@@ -34,6 +37,7 @@ type Observer interface {
 	Status(ctx context.Context) (api.Status, error)
 	Assignments(ctx context.Context) (api.Assigned, error)
 	Services(ctx context.Context) (api.Assigned, error)
+	Usage(ctx context.Context) (map[string]api.NodeUsage, error)
 }
 
 // Deployer is the part of the API that changes what runs.

@@ -58,6 +58,7 @@ var parts = []part{
 	{"peers", (*bench).peers},
 	{"up", (*bench).up},
 	{"servers", (*bench).ownServer},
+	{"visitors", (*bench).visitors},
 	{"fleet", (*bench).fleet},
 	{"console-load", (*bench).consoleLoad},
 	{"compile", (*bench).compile},

@@ -30,30 +30,37 @@ minute of orders. Each figure is from one run.`
 // ownServer measures a stack on one small server, in the lab of the rehearsals.
 func (b *bench) ownServer() (section, error) {
 	s := section{title: "One server with 2 GB", text: ownServerText, head: []string{"what", "measured", "bound", ""}}
-	if err := b.destroy(); err != nil {
-		return s, err
-	}
-	progress("installing a server")
-	file := filepath.Join(b.dir, "server.json")
-	_, err := b.checkout().command("go", "test", "-vet=off", "-count=1", "-timeout=1h", "./test/rehearsal",
-		"-run=^TestServerFigures$", "-figures="+file)
-	if err != nil {
-		return s, err
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return s, err
-	}
 	var figures struct {
 		Up  time.Duration
 		KiB map[string]float64 // by the name of the processes
 	}
-	if err := json.Unmarshal(text, &figures); err != nil {
-		return s, fmt.Errorf("read the server's figures: %w", err)
+	if err := b.inLab("TestServerFigures", &figures); err != nil {
+		return s, err
 	}
 	up := append([]string{"the first `up`", seconds(figures.Up)}, atMost(figures.Up.Seconds(), maxFirstUp)...)
 	s.rows = append([][]string{up}, serverMemoryRows(figures.KiB)...)
 	return s, nil
+}
+
+// inLab runs a test that measures in the lab of the rehearsals, and reads its figures.
+func (b *bench) inLab(test string, figures any) error {
+	if err := b.destroy(); err != nil {
+		return err
+	}
+	progress("installing servers")
+	file := filepath.Join(b.dir, test+".json")
+	_, err := b.checkout().command("go", "test", "-vet=off", "-count=1", "-timeout=1h", "./test/rehearsal", "-run=^"+test+"$", "-figures="+file)
+	if err != nil {
+		return err
+	}
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(text, figures)
+	}
+	if err != nil {
+		return fmt.Errorf("read the figures of %s: %w", test, err)
+	}
+	return nil
 }
 
 func serverMemoryRows(kib map[string]float64) (rows [][]string) {

@@ -115,6 +115,7 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/watch/chaos/guard.go", "seeded tests repeat its decisions"},
 	{"internal/kinds/watch/chaos/holdings.go", "seeded tests repeat its decisions"},
 	{"internal/kinds/watch/chaos/schedule.go", "seeded tests repeat its decisions"},
+	{"internal/kinds/watch/patching/turn.go", "the next leader must take the same step"},
 	{"internal/controller/state", "every controller must draw the same conclusions"},
 	{"internal/controller/autoscale", "seeded tests repeat its decisions"},
 	{"internal/kinds/capacity", "the same state is the same plan"},

@@ -106,9 +106,11 @@ func (s *scenario) checkServer() error {
 }
 
 // checkPage requests a page from the published port.
-func checkPage(l *lab.Lab, path, want string) error {
+func checkPage(l *lab.Lab, path, want string) error { return checkPageAt(l, 8080, path, want) }
+
+func checkPageAt(l *lab.Lab, port int, path, want string) error {
 	client := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DialContext: dialer(network.Client).DialContext, DisableKeepAlives: true}}
-	resp, err := client.Get("http://" + readOutputs(l).Endpoint.Address + ":8080" + path)
+	resp, err := client.Get("http://" + net.JoinHostPort(readOutputs(l).Endpoint.Address, strconv.Itoa(port)) + path)
 	if err != nil {
 		return err
 	}

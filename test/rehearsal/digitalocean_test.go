@@ -33,7 +33,7 @@ func TestDigitalOcean(t *testing.T) {
 		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
 		p.skip = []string{"leave"}
 		p.share = []string{
-			"firewall", "verify", "operator", "roll-data", "lose-three", "adopt", "backup", "etcd", "destroy",
+			"firewall", "verify", "operator", "app", "roll-data", "lose-three", "adopt", "backup", "etcd", "destroy",
 		}
 		rehearse(l, p)
 	})

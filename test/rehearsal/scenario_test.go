@@ -71,6 +71,8 @@ const spec = `config:
   devctl:adminCidrs: [` + network.Admin + `/32]
   devctl:sshKeys: [%[5]s]
   devctl:services: [compose.yaml]
+  devctl:apps: [wiki]
+  devctl:appPorts: ["8081"]
   devctl:backups: {bucket: ` + backups + `}
   devctl:volumeBackups: {}
 `
@@ -113,6 +115,7 @@ var steps = []step{
 	{"team", (*scenario).team},
 	{"previewer", (*scenario).previewer},
 	{"operator", (*scenario).operator},
+	{"app", (*scenario).app},
 	{"ssh-keys", (*scenario).sshKeys},
 	{"lose-worker", func(s *scenario) { s.loseNodes(s.waitHealthy().Endpoint.Holder) }},
 	{"lose-data", func(s *scenario) { s.loseNodes(s.volumeNode()) }},

@@ -171,7 +171,8 @@ func (s *shop) recoverElsewhere() {
 	said, err := s.run("recover")
 	s.wantRefusal(said, err, "secrets set", "backup-access-key")
 	s.setBucketKey()
-	s.must("recover")
+	said = s.must("recover")
 	s.waitHealthy()
 	s.checkData()
+	s.redeployWiki(said)
 }

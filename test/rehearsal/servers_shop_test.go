@@ -34,6 +34,7 @@ type shop struct {
 	issuer   *acme.Server
 	zone     *knot.Server
 	customer *customer
+	wiki     *wiki        // nil before its step
 	uploads  atomic.Int64 // to the bucket
 
 	nodes         map[string]*machine.Server // as in the spec
@@ -78,7 +79,7 @@ func (s *shop) admitToBucket(r *http.Request, _, _ string) error {
 	return nil
 }
 
-// initStack writes the spec for one server. Only its ACME server and its bucket differ from the defaults.
+// initStack writes the spec for one server. Only its ACME server, its bucket and its window differ from the defaults.
 func (s *shop) initStack(c machine.ServerConfig, moreKeys string) {
 	compose, err := os.ReadFile("../../examples/shop/compose.yaml")
 	s.Check(err)
@@ -86,6 +87,7 @@ func (s *shop) initStack(c machine.ServerConfig, moreKeys string) {
 	s.Write("compose.yaml", fmt.Sprintf(keys, compose, moreKeys))
 	s.nodes["main-1"] = s.rent(c)
 	s.stackInit("prod")
+	s.set("updates", nil) // a test may run in the usual window
 	s.set("acme", map[string]string{"directory": s.issuer.Directory, "ca": s.issuer.CA})
 	s.set("backups", map[string]string{"bucket": backups, "endpoint": "https://" + s3Host})
 	s.setBucketKey()

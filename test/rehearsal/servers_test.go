@@ -23,7 +23,8 @@ var (
 )
 
 // TestServers is the life of the tutorial's app on existing servers. With -steps, init, install and clients always run.
-// The steps from dns to chaos need grow, and recover needs destroy.
+// The steps from dns to chaos need grow. reboot-dns needs dns, updates needs keepalived, no-return needs updates, and
+// recover needs destroy.
 func TestServers(t *testing.T) {
 	lab.RunServers(t, func(l *lab.Servers) {
 		s := newShop(l)
@@ -40,12 +41,14 @@ func TestServers(t *testing.T) {
 			s.step("backup", s.backUp),
 			s.step("laptop", s.loseLaptop),
 			s.busyStep("deploy", s.deploy),
+			s.busyStep("apps", s.addWiki),
 			s.busyStep("lock-out", s.lockOut),
-			s.busyStep("reboot", func() { s.Reboot(s.nodes["main-1"]) }),
+			s.busyStep("reboot", s.rebootTheOnlyServer),
 			s.busyStep("ca-one", s.rotateCA),
 			s.step("closed-link", s.refuseClosedLink),
 			s.busyStep("grow", s.grow),
 			s.step("dns", s.manageRecords),
+			s.busyStep("reboot-dns", s.rebootOnCommand),
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),
 			s.busyStep("lose-2", func() { s.loseForAWhile("main-2") }),
 			s.step("no-bucket", s.backUpWithoutBucket),
@@ -57,6 +60,8 @@ func TestServers(t *testing.T) {
 			s.busyStep("add", s.addFourth),
 			s.busyStep("remove", s.removeFourth),
 			s.busyStep("keepalived", s.moveAddress),
+			s.busyStep("updates", s.updateInWindow),
+			s.busyStep("no-return", s.loseDuringReboot),
 			s.busyStep("upgrade", s.upgrade),
 			s.step("verify", s.verify),
 			s.busyStep("chaos", s.chaos),
@@ -68,7 +73,7 @@ func TestServers(t *testing.T) {
 }
 
 // repeatedSteps are left to `make soak`: each has a sibling that always runs.
-var repeatedSteps = []string{"scan-one", "no-bucket", "restore-etcd", "ca-three"}
+var repeatedSteps = []string{"scan-one", "reboot-dns", "no-bucket", "restore-etcd", "ca-three"}
 
 func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
 	if *chosen == "" && !testsize.Soaking() {

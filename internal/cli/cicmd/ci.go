@@ -55,6 +55,8 @@ func newInitCommand(d *session.Session) *cobra.Command {
 - A merge updates staging. After an approval, production gets the same images.
 - A nightly job finds drift, and opens a pull request with security updates. Its merge replaces the machines.
 
+In the repository of an app, the jobs only deploy that app, with access files from the stacks' owner.
+
 If GitHub's program gh is signed in, it also offers to create the environments and to let jobs open pull requests.
 
 Jobs install the version of devctl that Pulumi.yaml pins. devctl has no public download, so name its source with
@@ -92,10 +94,14 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	if err != nil {
 		return err
 	}
-	if project.Root == "" {
+	root := project.Root
+	if opts.config.App = cmp.Or(d.Global.App, d.AppFolder.Name); opts.config.App != "" {
+		root = d.AppFolder.Dir
+	}
+	if root == "" {
 		return ops.WithNext(errors.New("this folder is not a project"), "%s creates one", "init")
 	}
-	repository, err := workflows.FindRepository(cmd.Context(), project.Root)
+	repository, err := workflows.FindRepository(cmd.Context(), root)
 	if err != nil {
 		return err
 	}
@@ -104,8 +110,8 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	c.Project, c.Branch = repository.Project, cmp.Or(c.Branch, repository.Branch)
 	c.Source.Go, _, _ = strings.Cut(runtime.Version(), " ") // another version would build another devctl
 	var stagingErr, productionErr error
-	c.Staging, stagingErr = load(cmd, project, opts.staging, "--staging")
-	c.Production, productionErr = load(cmd, project, opts.production, "--production")
+	c.Staging, stagingErr = load(cmd, project, c.App, opts.staging, "--staging")
+	c.Production, productionErr = load(cmd, project, c.App, opts.production, "--production")
 	if err := errors.Join(stagingErr, productionErr); err != nil {
 		return err
 	}
@@ -117,14 +123,11 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	if err != nil {
 		return err
 	}
-	if project.Version == "" {
-		if err := project.Pin(); err != nil {
-			return err
-		}
-		d.Say("Pulumi.yaml now pins this version of devctl.")
+	if err := pin(d, project, c.App); err != nil {
+		return err
 	}
 	var done workflows.Settings
-	if repository.CanConfigure(c) && session.MayAsk(cmd, d) == nil {
+	if c.App == "" && repository.CanConfigure(c) && session.MayAsk(cmd, d) == nil {
 		done = configure(cmd.Context(), d, repository, c.Branch)
 	}
 	if cmd.Context().Err() != nil {
@@ -137,6 +140,21 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 		lines = append(lines, number+strings.ReplaceAll(step, "\n", "\n"+strings.Repeat(" ", len(number))))
 	}
 	return d.Write(opts.format, result, lines...)
+}
+
+// pin writes the version that jobs install, unless the project or the app has one.
+func pin(d *session.Session, project *stacks.Project, app string) error {
+	switch {
+	case app != "" && d.AppFolder.Name == "":
+		return d.AppFolder.Remember(app)
+	case app != "", project.Version != "":
+		return nil
+	}
+	if err := project.Pin(); err != nil {
+		return err
+	}
+	d.Say("Pulumi.yaml now pins this version of devctl.")
+	return nil
 }
 
 // configure offers to change the repository's settings on GitHub. What it cannot do stays in the user's list.
@@ -163,7 +181,10 @@ func configure(ctx context.Context, d *session.Session, r workflows.Repository, 
 	return done
 }
 
-func load(cmd *cobra.Command, project *stacks.Project, stack, flag string) (*stacks.Spec, error) {
+func load(cmd *cobra.Command, project *stacks.Project, app, stack, flag string) (*stacks.Spec, error) {
+	if app != "" {
+		return stacks.Named(stack)
+	}
 	spec, err := project.Load(stack)
 	switch {
 	case errors.As(err, new(*stacks.NotFoundError)):

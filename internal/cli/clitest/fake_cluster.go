@@ -20,6 +20,7 @@ type fakeCluster struct {
 	fakeArchives
 	fakeAlarms
 	fakeUsage
+	fakeMaintenance
 	Live      []api.Identity
 	Requested []api.RedisServer
 

@@ -18,7 +18,7 @@ import (
 // repeatable are the commands that can be run again at any time after an interruption.
 var repeatable = []string{
 	"init", "up", "preview", "deploy", "history", "rollback", "roll", "scale", "drain", "outdated", "refresh",
-	"destroy", "recover",
+	"destroy", "recover", "reboot",
 }
 
 func Run(ctx context.Context, d *session.Session, args []string) int {
@@ -93,6 +93,7 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 	flags.StringVarP(&d.Global.Stack, "stack", "s", session.DefaultStack, "stack to use instead of the selected one (env DEVCTL_STACK)")
 	flags.StringVarP(&d.Global.Dir, "project-dir", "C", ".", "project folder, or a folder inside it (env DEVCTL_PROJECT_DIR)")
 	flags.StringVar(&d.Global.Access, "access", "", "file from \"devctl access grant\", to use a stack without its state (env DEVCTL_ACCESS)")
+	flags.StringVar(&d.Global.App, "app", "", "app to use, on a stack that another repository owns (env DEVCTL_APP)")
 	flags.BoolVar(&d.Global.Yes, "yes", false, "skip confirmation (env DEVCTL_YES)")
 	flags.BoolVarP(&d.Global.Quiet, "quiet", "q", false, "print only data, warnings and errors (env DEVCTL_QUIET)")
 	flags.BoolVar(&d.Global.NoColor, "no-color", false, "disable colors (env NO_COLOR)")

@@ -90,6 +90,7 @@ func addCommands(root *cobra.Command, d *session.Session) {
 	)
 	add("Maintain a stack",
 		upcmd.NewOutdatedCommand(d),
+		upcmd.NewRebootCommand(d),
 		upcmd.NewRollCommand(d),
 		upcmd.NewDrainCommand(d),
 		upcmd.NewRefreshCommand(d),

@@ -43,7 +43,7 @@ Connections go through the controllers, and need no SSH. With --access, you need
 			if errLocal != nil || err != nil || port == 0 {
 				return session.Usagef(cmd, "%q is not a TCP port: write 5432, or 15432:5432 for another port on this machine", args[1])
 			}
-			return runForward(cmd.Context(), d, local, api.ForwardRequest{Name: args[0], Port: int(port)})
+			return runForward(cmd.Context(), d, local, api.ForwardRequest{Name: d.ServiceName(args[0]), Port: int(port)})
 		},
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -31,7 +30,8 @@ type logsOptions struct {
 	follow bool
 	lines  int
 	since  time.Time
-	all    bool // all lines since then, not only the last ones
+	all    bool   // all lines since then, not only the last ones
+	host   string // set if only the requests for it are wanted
 }
 
 // journals are the logs of a stack's nodes.
@@ -47,17 +47,21 @@ func NewLogsCommand(d *session.Session) *cobra.Command {
 	var opts logsOptions
 	var since string
 	cmd := &cobra.Command{
-		Use:   "logs NODE [UNIT...] | UNIT...",
-		Short: "Show the logs of a service, a unit or a node",
+		Use:   "logs NODE [UNIT...] | UNIT... | HOST",
+		Short: "Show the logs of a service, a host, a unit or a node",
 		Long: `Shows the journal of a node or of some of its units. Without a node, it shows the units on all nodes, and each
 line starts with the node's name. The name of one of your own services stands for all of its instances. You can omit
 ".service". On a local stack, the logs come directly from the nodes, so you can read them when no controller answers.
-Otherwise, the controllers get them.`,
+Otherwise, the controllers get them.
+
+With a host, it shows the requests that got a status of 500 or more, or no answer. They have no query strings.
+With x-devctl.log_requests, it shows all requests.`,
 		Example: `  devctl logs main-1 -n 50
   devctl logs data-1 redis-1
   devctl logs web --since 10m
   devctl logs redis-1 -f             # on every node that runs it
   devctl logs web -f                 # all instances of the service web
+  devctl logs shop.example.com       # its failed requests
   devctl logs devctl-controller -f   # of all controllers`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -91,10 +95,11 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 	if err != nil {
 		return err
 	}
+	args = lists.Map(args, func(name string) string { return from.ofApp(name, d.ServiceName(name)) })
 	if slices.Contains(from.nodes, args[0]) {
 		return nodeLogs(ctx, d, opts, from, args[0], args[1:])
 	}
-	if from.unknown(args) >= 0 { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
+	if from.unknown(args) >= 0 && !from.hasHost(args) { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
 		if deployed, err := deployedJournals(ctx, d); err == nil {
 			from.services, from.units = append(from.services, deployed.services...), slices.Compact(slices.Sorted(slices.Values(append(from.units, deployed.units...))))
 		}
@@ -103,10 +108,12 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 	switch {
 	case at < 0:
 		return unitLogs(ctx, d, opts, from, args)
+	case from.hasHost(args):
+		return hostLogs(ctx, d, opts, from, args[0])
 	case mistakes != nil: // it may be the name of a service
 		return mistakes
 	}
-	unit, names := args[at], from.names()
+	unit, names := args[at], append(from.names(), from.hosts()...)
 	return &session.UsageError{Command: "devctl logs", Err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
 		from.stack, unit, suggest.Hint(unit, append(from.nodes, names...)), strings.Join(from.nodes, ", "), strings.Join(names, ", "))}
 }
@@ -114,6 +121,14 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 // names returns the names of the services, and then those of the units.
 func (j journals) names() []string {
 	return append(slices.Compact(slices.Sorted(slices.Values(session.ServiceNames(j.services)))), j.units...)
+}
+
+// ofApp returns the name that an argument has as a service of the command's app, if there is such a service.
+func (j journals) ofApp(argument, name string) string {
+	if slices.Contains(j.names(), name) {
+		return name
+	}
+	return argument
 }
 
 // isTask reports whether a name is that of a service that ends by itself.
@@ -129,7 +144,7 @@ func (j journals) unknown(names []string) int {
 // openJournals finds the logs of the selected stack. The logs of most units must be readable even if the Compose files contain
 // mistakes, which it returns separately.
 func openJournals(ctx context.Context, d *session.Session) (from journals, mistakes, err error) {
-	if d.Global.Access == "" {
+	if d.Global.Access == "" && d.Global.App == "" {
 		spec, err := d.Spec()
 		if err != nil {
 			return from, nil, err
@@ -178,7 +193,8 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 	slices.Sort(from.units)
 	from.units = slices.Compact(from.units)
 	for _, s := range st.Services {
-		from.services = append(from.services, compose.Service{Service: api.Service{Name: s.Name, Instances: s.Instances, Trigger: s.Trigger}})
+		service := api.Service{Name: s.Name, Instances: s.Instances, Trigger: s.Trigger, Sites: sitesAt(s.URLs)}
+		from.services = append(from.services, compose.Service{Service: service})
 	}
 	for _, s := range st.Postgres {
 		from.services = append(from.services, compose.Service{Service: api.Service{Name: s.Service()}})
@@ -231,7 +247,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		}
 		g.Go(func() {
 			out := &prefixWriter{mu: &mu, w: page, printed: &printed, prefix: fmt.Sprintf("%-*s | ", width, node)}
-			out.since = opts.since
+			out.since, out.host = opts.since, opts.host
 			var complaint bytes.Buffer
 			code, err := from.read(ctx, from.request(opts, node, units), out, &complaint)
 			out.flush()
@@ -247,7 +263,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 	}
 	g.Wait() // failures are kept by node, so that the logs of the others are shown
 	for i := range pages {
-		if _, err := pages[i].WriteTo(d.Streams.Out); err != nil {
+		if _, err := d.Streams.Out.Write(opts.newest(pages[i].Bytes())); err != nil {
 			return err
 		}
 	}
@@ -265,6 +281,9 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		return nil
 	case len(failed) > 0:
 		return failed[0]
+	case opts.host != "" && opts.lines > 0:
+		d.Say("The log has no failed request for %s. To log all requests, set x-devctl.log_requests to true.", opts.host)
+		return nil
 	case !opts.since.IsZero() || opts.lines == 0:
 		return nil
 	case len(units) == 1 && from.isTask(units[0]):
@@ -277,6 +296,9 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 // request asks for the log lines of the named units and services on a node.
 func (j journals) request(opts logsOptions, node string, names []string) api.LogsRequest {
 	req := api.LogsRequest{Node: node, Lines: opts.lines, Follow: opts.follow}
+	if opts.host != "" && !opts.follow {
+		req.Lines = max(req.Lines, searchedLines)
+	}
 	if opts.all { // nodes take either a time or a number: with both, prefixWriter drops the older lines
 		req.Since = opts.since
 	}
@@ -329,64 +351,6 @@ func unitNames(spec *stacks.Spec) []string {
 // shortUnits returns the unit names without ".service".
 func shortUnits(spec *stacks.Spec) []string {
 	return lists.Map(unitNames(spec), func(name string) string { return strings.TrimSuffix(name, ".service") })
-}
-
-// prefixWriter writes whole lines with a prefix, so that lines from several nodes do not mix.
-type prefixWriter struct {
-	mu      *sync.Mutex
-	w       io.Writer
-	printed *bool
-	prefix  string
-	since   time.Time // lines are dropped until one is at least this new
-	rest    []byte    // the incomplete line
-}
-
-func (p *prefixWriter) Write(data []byte) (int, error) {
-	p.rest = append(p.rest, data...)
-	end := bytes.LastIndexByte(p.rest, '\n')
-	if end < 0 {
-		return len(data), nil
-	}
-	lines := p.rest[:end+1]
-	defer func() { p.rest = append([]byte(nil), p.rest[end+1:]...) }()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for line := range bytes.Lines(lines) {
-		if !p.since.IsZero() && timeOfLine(line).Before(p.since) {
-			continue
-		}
-		*p.printed, p.since = true, time.Time{}
-		if _, err := p.w.Write(append([]byte(p.prefix), bytes.Map(harmless, line)...)); err != nil {
-			return 0, err
-		}
-	}
-	return len(data), nil
-}
-
-// timeOfLine returns the time with which a line of a journal starts, or the zero time if it continues a message.
-func timeOfLine(line []byte) time.Time {
-	word, _, _ := strings.Cut(string(line), " ")
-	for _, layout := range []string{"2006-01-02T15:04:05-0700", time.RFC3339} { // it depends on systemd's version
-		if at, err := time.Parse(layout, word); err == nil {
-			return at
-		}
-	}
-	return time.Time{}
-}
-
-// harmless removes the characters with which a node could control the terminal.
-func harmless(r rune) rune {
-	if unicode.IsControl(r) && r != '\n' && r != '\t' {
-		return -1
-	}
-	return r
-}
-
-// flush completes a last line without a line break.
-func (p *prefixWriter) flush() {
-	if len(p.rest) > 0 {
-		_, _ = p.Write([]byte("\n"))
-	}
 }
 
 // completeLogs offers nodes and units as the first argument. After that it offers units that were not given yet.

@@ -85,10 +85,12 @@ until it has ended.`,
 		ValidArgsFunction: session.CompleteServices(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				run := func(s ops.Stack, _ *stacks.Outputs) error { return instances.RunTask(cmd.Context(), s, args[0]) }
+				run := func(s ops.Stack, _ *stacks.Outputs) error {
+					return instances.RunTask(cmd.Context(), s, d.ServiceName(args[0]))
+				}
 				return d.WithStack(cmd.Context(), run)
 			}
-			return runOnce(cmd.Context(), d, args[0], args[1:])
+			return runOnce(cmd.Context(), d, d.ServiceName(args[0]), args[1:])
 		},
 	}
 	return d.PassAfterName(cmd)
@@ -165,7 +167,7 @@ func findInstance(ctx context.Context, d *session.Session, name string, others [
 		return api.Assignment{}, err
 	}
 	defer c.Close()
-	found, _, err := instances.Find(ctx, d.Stack(c), name, others)
+	found, _, err := instances.Find(ctx, d.Stack(c), d.ServiceName(name), others)
 	return found, err
 }
 
@@ -175,7 +177,7 @@ func targets(ctx context.Context, d *session.Session) (nodes []string, services 
 		return reportedTargets(ctx, d)
 	}
 	spec, err := d.Spec()
-	if err != nil || len(spec.Services) == 0 {
+	if err != nil || len(spec.Services)+len(spec.Apps) == 0 {
 		return nil, nil, err
 	}
 	nodes, err = nodeNames(ctx, d, spec)

@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/ops/deploy"
 )
 
 // interruption returns what clients notice of services that have no running instance for a while, and why.
@@ -19,31 +20,52 @@ func (d *Deployment) interruption() (Notice, string) {
 		if from == to {
 			why = from + " stops before it starts with other volumes"
 		}
-		if d.hasClients(h.From) && !slices.Contains(reasons, why) {
+		switch stateless := len(h.From.Instance.Volumes)+len(h.To.Instance.Volumes) == 0; {
+		case !d.hasClients(h.From), slices.Contains(reasons, why), stateless && !d.alone(h.To):
+		case stateless:
+			restarted = append(restarted, from)
+		default:
 			notice, reasons = NoticeOutage, append(reasons, why)
 			restarted = slices.DeleteFunc(restarted, func(name string) bool { return name == from })
 		}
 	}
-	if len(restarted) > 0 {
-		const why = "the only instance of %s restarts, so clients wait until it is ready, and fail after 30 s"
-		reasons = append(reasons, fmt.Sprintf(why, strings.Join(restarted, ", ")))
-		if NoticeStall.worse(notice) {
-			notice = NoticeStall
+	if len(restarted) > 0 && NoticeStall.worse(notice) {
+		notice = NoticeStall
+	}
+	return notice, strings.Join(append(reasons, d.waits(restarted)...), "; ")
+}
+
+// waits says who waits for the services whose only instance restarts.
+func (d *Deployment) waits(restarted []string) (reasons []string) {
+	var others []string
+	for _, name := range restarted {
+		if s := find(d.ServicesAfter, name); s != nil && len(s.Sites) > 0 {
+			reasons = append(reasons, fmt.Sprintf("visitors of %s wait while it restarts, because %s", name, deploy.WhyStopsFirst(*s)))
+		} else {
+			others = append(others, name)
 		}
 	}
-	return notice, strings.Join(reasons, "; ")
+	if len(others) > 0 {
+		const why = "the only instance of %s restarts, so clients wait until it is ready, and fail after 30 s"
+		reasons = append(reasons, fmt.Sprintf(why, strings.Join(others, ", ")))
+	}
+	return reasons
 }
 
 // restarted returns the services with clients whose only instance stops before its new version starts.
 func (d *Deployment) restarted() (names []string) {
 	for _, op := range d.Operations {
 		a := op.Assignment
-		other := func(o api.Assignment) bool { return o.Service == a.Service && o.Unit != a.Unit }
-		if op.Kind == plan.Put && op.Replaces != "" && d.hasClients(a) && !slices.ContainsFunc(d.After, other) {
+		if op.Kind == plan.Put && op.Replaces != "" && d.hasClients(a) && d.alone(a) {
 			names = append(names, a.Service)
 		}
 	}
 	return names
+}
+
+// alone reports whether a unit is the only one of its service after the deployment.
+func (d *Deployment) alone(a api.Assignment) bool {
+	return !slices.ContainsFunc(d.After, func(o api.Assignment) bool { return o.Service == a.Service && o.Unit != a.Unit })
 }
 
 // hasClients reports whether a unit is an instance with a port or a host. A preview may not know the ports of an image.

@@ -55,7 +55,7 @@ func (r *risks) ofLogin(old api.Service, after []api.Service) {
 	}
 	for _, s := range after {
 		var urls []string
-		for _, site := range s.Sites {
+		for _, site := range slices.DeleteFunc(slices.Clone(s.Sites), api.Site.Redirects) {
 			if s.Name == old.Name || slices.ContainsFunc(old.Sites, func(o api.Site) bool { return o.URL() == site.URL() }) {
 				urls = append(urls, site.URL())
 			}

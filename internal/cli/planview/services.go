@@ -148,7 +148,7 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 				set("healthcheck.test", fmt.Sprintf("%q", h.Command))
 				set("healthcheck", fmt.Sprintf("interval %v, timeout %v, retries %d, start_period %v", h.Interval, h.Timeout, h.Retries, h.StartPeriod))
 			}
-			s.Files, s.Health = nil, nil
+			s.Files, s.Health, s.Front.ErrorPage = nil, nil, ""
 		}
 		if isNew || s.Trigger != nil {
 			s.DependsOn, s.Check = nil, nil

@@ -49,7 +49,7 @@ set. Set the missing ones before you run "devctl up".`,
   devctl secrets list -s prod -o json | jq -r '.[] | select(.from == "missing") | .key'`,
 		Args: session.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := d.Spec()
+			spec, err := specOf(d)
 			if err != nil {
 				return err
 			}
@@ -63,7 +63,7 @@ set. Set the missing ones before you run "devctl up".`,
 // writeSecrets prints the secrets of a stack. If keys are given, a table only has their rows.
 func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, format output.Format,
 	keys ...string) error {
-	views, err := d.SecretsOf(spec).List(ctx)
+	views, err := listOwn(ctx, d, spec)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ In a stack with Compose files, a key that devctl does not use itself is a variab
 
 func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, format output.Format) error {
 	ctx := cmd.Context()
-	spec, err := d.Spec()
+	spec, err := specOf(d)
 	if err != nil {
 		return err
 	}
@@ -143,6 +143,9 @@ func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, forma
 
 // setSecrets saves the values for the stack and shows the result.
 func setSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, in input, format output.Format) error {
+	if len(in.own) > 0 && d.InApp() {
+		return refuseOwn(in.own[0].Secret.Key)
+	}
 	if err := setVariables(ctx, d, spec, in.variables); err != nil {
 		return err
 	}
@@ -193,7 +196,7 @@ prompt on a terminal. An argument would be visible in the shell's history and in
 }
 
 func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
-	spec, err := d.Spec()
+	spec, err := specOf(d)
 	if err != nil {
 		return err
 	}
@@ -245,7 +248,7 @@ until you set another one, because the stack's state keeps it.`,
 
 func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
 	ctx := cmd.Context()
-	spec, err := d.Spec()
+	spec, err := specOf(d)
 	if err != nil {
 		return err
 	}
@@ -258,6 +261,9 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 	secret, err := spec.FindSecret(key)
 	if err != nil {
 		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets list")+" lists the keys")
+	}
+	if d.InApp() {
+		return refuseOwn(key)
 	}
 	release, err := d.HoldSecrets(spec.Stack)
 	if err != nil {

@@ -1,6 +1,7 @@
 package secretcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,11 +114,13 @@ func checkVariable(spec *stacks.Spec, name, value string) string {
 // changeVariables calls change with the stack's file, while no other command on this machine can.
 func changeVariables(ctx context.Context, d *session.Session, spec *stacks.Spec,
 	change func(secretfile.File) error) error {
-	release, err := d.Hold(spec.Stack, "secrets")
-	if err != nil {
-		return err
+	if !d.InApp() { // the lock belongs to the state
+		release, err := d.Hold(spec.Stack, "secrets")
+		if err != nil {
+			return err
+		}
+		defer release()
 	}
-	defer release()
 	file, err := d.SecretsFile(ctx, spec)
 	if err != nil {
 		return err
@@ -129,21 +132,28 @@ func setVariables(ctx context.Context, d *session.Session, spec *stacks.Spec, va
 	if len(values) == 0 {
 		return nil
 	}
-	keys, err := d.VariableKeys(spec)
-	if err != nil {
-		return err
-	}
 	return changeVariables(ctx, d, spec, func(file secretfile.File) error {
 		if err := os.MkdirAll(filepath.Dir(file.Path), 0o700); err != nil {
 			return fmt.Errorf("nothing was set: %w", err)
 		}
-		if err := keys.Set(ctx, file, values, d.Now()); err != nil {
+		if err := encrypt(ctx, d, spec, file, values); err != nil {
 			return fmt.Errorf("nothing was set: %w", err)
 		}
 		d.Say("Encrypted %s in %s: %s. %s applies the change.",
 			ops.Count(len(values), "variable", "variables"), file.Path, whoGetsIt(spec), d.Command("deploy"))
 		return nil
 	})
+}
+
+func encrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, file secretfile.File, values map[string]string) error {
+	if d.InApp() {
+		return cmp.Or(d.SetAppVariables(ctx, file, values), d.RememberApp())
+	}
+	keys, err := d.VariableKeys(spec)
+	if err != nil {
+		return err
+	}
+	return keys.Set(ctx, file, values, d.Now())
 }
 
 // whoGetsIt says how the stack's file with variables reaches colleagues.

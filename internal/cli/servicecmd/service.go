@@ -147,6 +147,7 @@ func useStatus(ctx context.Context, d *session.Session, use func(session.Cluster
 
 // withService calls use with the status of one service.
 func withService(ctx context.Context, d *session.Session, name string, use func(session.Cluster, api.Status, api.ServiceStatus) error) error {
+	name = d.ServiceName(name)
 	return useStatus(ctx, d, func(c session.Cluster, st api.Status) error {
 		var names []string
 		for _, s := range st.Services {

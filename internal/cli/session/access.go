@@ -20,12 +20,17 @@ var accessible = []string{
 	"postgres import", "postgres export", "postgres connect", "postgres rotate", "backup create",
 	"exec", "cp", "volume list", "volume export", "volume import", "volume move", "volume delete",
 	"alarms", "alarms list", "alarms silence", "alarms unsilence", "alarms test", "alarms shrink", "env list", "env delete",
+	"reboot",
 }
 
 // bindAccess selects the stack that the file of --access is for.
 func (d *Session) bindAccess(cmd *cobra.Command) error {
 	_, command, _ := strings.Cut(cmd.CommandPath(), " ")
-	if !slices.Contains(accessible, command) {
+	switch {
+	case slices.Contains(accessible, command), d.InApp() && slices.Contains(ofApps, command):
+	case d.InApp():
+		return Usagef(cmd, "this command is about the whole stack, so run it in the repository that owns the stack%s", accessibleSiblings(command))
+	default:
 		return Usagef(cmd, "--access does not work with this command, which needs the stack's project and state%s",
 			accessibleSiblings(command))
 	}

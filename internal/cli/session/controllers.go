@@ -159,7 +159,7 @@ func (d *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the stack's admin certificate: %w", err)
 	}
-	c.Caller = d.caller()
+	c.Caller, c.App = d.caller(), d.Global.App
 	return d.throughGateway(c, o)
 }
 

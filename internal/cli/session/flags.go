@@ -25,6 +25,7 @@ type GlobalOptions struct {
 	Selected string // the stack without flag and environment; set by bind
 	Dir      string
 	Access   string // file from `access grant`, used instead of the stack's state
+	App      string // whose services the command is about; "" for those of the stack's owner
 	Yes      bool
 	Quiet    bool
 	NoColor  bool
@@ -124,6 +125,9 @@ func (d *Session) Bind(cmd *cobra.Command) error {
 		if around, _ := stacks.FindProject(d.Global.Dir); d.Running != "devctl stack init" || around != nil && around.Root != "" {
 			return Usagef(cmd, "--project-dir needs a folder that exists: %w", err)
 		}
+	}
+	if err := d.bindApp(cmd); err != nil {
+		return err
 	}
 	if err := d.checkVersion(); err != nil {
 		return err

@@ -17,7 +17,7 @@ var pinned = []string{"up", "preview", "deploy", "recover", "config check", "sec
 // checkVersion refuses these commands in a project that pins another version.
 func (d *Session) checkVersion() error {
 	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil || !slices.Contains(pinned, d.Arguments()) {
+	if err != nil || !slices.Contains(pinned, d.Arguments()) || d.InApp() {
 		return nil // the code that needs a project reports the error
 	}
 	return project.CheckVersion()

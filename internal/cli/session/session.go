@@ -50,7 +50,8 @@ type Session struct {
 	Running string                   // the command, for example "devctl redis create"
 	Hard    context.Context          // ends when devctl must stop at once, see interruptible
 
-	Variables Variables // set by Bind
+	Variables Variables        // set by Bind
+	AppFolder stacks.AppFolder // likewise
 
 	Host   *driver.Host      // this machine, for commands that work without a spec
 	Newest outdated.Releases // of what machines run
@@ -102,6 +103,10 @@ func (d *Session) Files() (*stacks.Project, *stacks.Spec, error) {
 	project, err := stacks.FindProject(d.Global.Dir)
 	if err != nil {
 		return nil, nil, err
+	}
+	if d.InApp() {
+		spec, err := d.appSpec(d.Hard)
+		return project, spec, err
 	}
 	spec, err := project.Load(d.Global.Stack)
 	d.Unlock(spec)
@@ -192,7 +197,12 @@ func (d *Session) WarnOfOtherProject(stack string) {
 // Command returns a devctl command to paste, for the same stack and project.
 func (d *Session) Command(rest string) string {
 	words := []string{d.Program}
-	if d.Global.Access != "" {
+	if d.Global.App != "" && d.AppFolder.Name == "" {
+		words = append(words, "--app", d.Global.App)
+	}
+	if d.hasAccessInFolder() {
+		words = append(words, "-s", Quoted(d.Global.Stack))
+	} else if d.Global.Access != "" {
 		words = append(words, "--access", Quoted(d.Global.Access))
 	} else if usual := cmp.Or(d.Global.Selected, DefaultStack); d.Global.Stack != "" && (d.Global.Stack != usual || cmp.Or(d.Getenv("DEVCTL_STACK"), usual) != usual) {
 		words = append(words, "-s", Quoted(d.Global.Stack))

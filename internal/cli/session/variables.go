@@ -108,9 +108,21 @@ func (d *Session) openVariables(spec *stacks.Spec, file secretfile.File) (map[st
 		return sum, unanswered
 	})
 	if err != nil && unanswered == nil {
-		err = fmt.Errorf("%w: an admin must set it again with `devctl secrets set`", err)
+		err = fmt.Errorf("%w: %s must set it again with `devctl secrets set`", err, d.whoSetsVariables())
 	}
 	return values, err
+}
+
+// SetAppVariables encrypts values in the file of an app, and writes it. Only the controllers have the key.
+func (d *Session) SetAppVariables(ctx context.Context, file secretfile.File, values map[string]string) error {
+	return d.WithControllers(ctx, func(c Cluster, _ *stacks.Outputs) error {
+		for name, value := range values {
+			if err := file.Set(func(text string) (string, error) { return c.Hash(ctx, text) }, name, value, d.Now()); err != nil {
+				return err
+			}
+		}
+		return file.Write()
+	})
 }
 
 // AdoptVariables gives a stack that does not exist yet the key of its secret variables.
@@ -129,3 +141,10 @@ func (d *Session) AdoptVariables(ctx context.Context, spec *stacks.Spec) error {
 
 // passphrase returns the passphrase in the environment, or "".
 func (d *Session) passphrase() string { return strings.TrimSpace(d.Getenv(engine.PassphraseVariable)) }
+
+func (d *Session) whoSetsVariables() string {
+	if d.InApp() {
+		return "you"
+	}
+	return "an admin"
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -109,5 +110,9 @@ func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild
 		return err
 	}
 	d.Say("Recovered stack %s from backup %s.", spec.Stack, rebuild.From.Name)
+	if len(spec.Apps) > 0 {
+		d.Say("These apps have their data back, but do not run yet: %s.", strings.Join(spec.Apps, ", "))
+		d.Say("Create a new access file with %s, and run `devctl deploy` with it in each app's repository.", d.Command("access grant NAME --role operator"))
+	}
 	return writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, true)
 }

@@ -37,7 +37,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var st api.Status
 			err := withoutFiles(cmd.Context(), d, timeout, func(work rollout.Rollout) (err error) {
-				st, err = work.Control(cmd.Context(), action, args)
+				st, err = work.Control(cmd.Context(), action, d.ServiceNamesOf(args))
 				return err
 			})
 			if err == nil {

@@ -51,7 +51,10 @@ With --preview, it only shows what would change. --verbose adds the units and fi
 With --as, it runs your services once more on the stack, with their own hosts, volumes and databases, and prints
 their URLs. The stack removes this environment after the time in --for. "devctl env" lists and removes environments.
 
-With --access and the role operator, it only deploys your own services. It needs the project, but not its state.`,
+With --access and the role operator, it only deploys your own services. It needs the project, but not its state.
+
+With --app, it deploys the Compose file in this folder as one of the apps in devctl:apps, and touches no other. It only
+needs an access file in the folder. The folder then remembers the name.`,
 		Example: `  devctl deploy
   devctl deploy web
   devctl deploy --preview
@@ -59,14 +62,15 @@ With --access and the role operator, it only deploys your own services. It needs
   devctl deploy -s prod --images-from staging
   devctl deploy --as pr12 --for 72h
   devctl deploy --timeout 10m
-  devctl --access local-bob.json deploy`,
+  devctl --access local-bob.json deploy
+  devctl deploy --app wiki`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: session.CompleteServices(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("as") || cmd.Flags().Changed("for") {
 				return runDeployAs(cmd, args, d, opts)
 			}
-			if d.Only = args; len(args) > 0 {
+			if d.Only = d.ServiceNamesOf(args); len(args) > 0 {
 				if _, spec, err := d.Files(); err == nil && len(spec.Services) == 0 {
 					return session.Usagef(cmd, "stack %q has no service %q: its spec names no Compose files", spec.Stack, args[0])
 				}
@@ -137,6 +141,9 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 // warnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.
 func warnOfBroken(d *session.Session, st api.Status) {
 	for _, s := range st.Services {
+		if s.App != st.App {
+			continue
+		}
 		if s.Stopped {
 			d.Say("Service %s is stopped; %s starts it.", s.Name, d.Command("service start "+s.Name))
 		}
@@ -153,7 +160,9 @@ func warnOfBroken(d *session.Session, st api.Status) {
 // controllers then refuse a deployment that would undo another one.
 func deployable(ctx context.Context, d *session.Session) (spec *stacks.Spec, out *stacks.Outputs, release func(), err error) {
 	if d.Global.Access != "" {
-		_, spec, err = d.Files()
+		if _, spec, err = d.Files(); err == nil {
+			err = d.RememberApp()
+		}
 		return spec, d.Access.Outputs(), func() {}, err
 	}
 	if spec, err = d.Spec(); err != nil {
@@ -175,7 +184,7 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 	if err != nil {
 		return err
 	}
-	if err := d.CheckNewest(ctx, spec.Stack); err != nil {
+	if err := checkNewest(ctx, d, spec); err != nil {
 		return err
 	}
 	in := planview.InputOf(spec)
@@ -188,6 +197,14 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 		return err
 	}
 	return found.Check()
+}
+
+// checkNewest refuses an outdated state. An app has none.
+func checkNewest(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	if d.InApp() {
+		return nil
+	}
+	return d.CheckNewest(ctx, spec.Stack)
 }
 
 // deployment returns the deployment of a spec.

@@ -46,8 +46,17 @@ func (o environmentOptions) check(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
+// environmentName puts the app in front of a name, because two repositories can both have a pull request 12.
+func environmentName(d *session.Session, name string) string {
+	if d.Global.App == "" || name == "" || strings.HasPrefix(name, d.Global.App+"-") {
+		return name
+	}
+	return d.Global.App + "-" + name
+}
+
 // runDeployAs takes no lock, because it changes neither the state nor the stack's own services.
 func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts deployOptions) error {
+	opts.as.name = environmentName(d, opts.as.name)
 	if err := opts.as.check(cmd, args); err != nil {
 		return err
 	}
@@ -204,10 +213,11 @@ succeeds if there is no such environment, because that may have expired.`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			if err := api.CheckEnvironment(args[0]); err != nil {
+			name := environmentName(d, args[0])
+			if err := api.CheckEnvironment(name); err != nil {
 				return session.Usagef(cmd, "%w", err)
 			}
-			return runEnvRemove(cmd.Context(), d, args[0], timeout)
+			return runEnvRemove(cmd.Context(), d, name, timeout)
 		}),
 	}
 	session.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")

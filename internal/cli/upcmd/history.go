@@ -133,7 +133,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, runTasks b
 		d.Say("It does not run %s again, unless you add --run-tasks.", tasks)
 	}
 	d.Say("Data stays as it is, so check that the older images can use it. Secrets return to their old values.")
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Return stack %s to release %d?", d.Global.Stack, to.Number)); err != nil {
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Return %s to release %d?", d.Subject(), to.Number)); err != nil {
 		return err
 	}
 	// Older controllers name no tasks, and would refuse the field.

@@ -2,7 +2,6 @@ package upcmd
 
 import (
 	"context"
-	"slices"
 
 	"devctl/api"
 	"devctl/internal/cli/session"
@@ -14,10 +13,7 @@ import (
 // others, because the deployment has worked. It updates the rows of st, which count the certificates.
 func awaitHosts(ctx context.Context, d *session.Session, spec *stacks.Spec, out *stacks.Outputs,
 	st *api.Status, environment string) error {
-	isOther := func(s api.ServiceStatus) bool { return s.Environment != environment }
-	own := *st
-	own.Services = slices.DeleteFunc(slices.Clone(st.Services), isOther)
-	urls := own.URLs()
+	urls := st.Within(environment).URLs()
 	if len(urls) == 0 || d.Network == nil {
 		return nil
 	}

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,10 +37,15 @@ func ScalingText(s api.Scaling, now time.Time) string {
 	return fmt.Sprintf("%s; %s ago: %s", text, Age(now.Sub(s.Time)), s.Last)
 }
 
-// ServiceGrid lists the stack's own services and where clients reach them.
+// ServiceGrid lists the stack's own services and where clients reach them. If the stack has apps, it groups them by app.
 func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
-	g := output.NewGrid("SERVICE", "READY", "ENDPOINT")
-	for _, service := range st.Services {
+	first := 1 // of the columns
+	if len(st.Apps) > 0 {
+		first = 0
+	}
+	g := output.NewGrid([]string{"APP", "SERVICE", "READY", "ENDPOINT"}[first:]...)
+	byApp := func(a, b api.ServiceStatus) int { return cmp.Compare(a.App, b.App) }
+	for _, service := range slices.SortedStableFunc(slices.Values(st.Services), byApp) {
 		ready := fmt.Sprintf("%s/%d", Strengthen(service.Ready, service.Instances, s), service.Instances)
 		if service.Trigger != nil {
 			ready = RunText(service, now, s)
@@ -47,7 +53,12 @@ func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 		if service.Stopped {
 			ready = s.Warn("stopped")
 		}
-		g.Row(service.Name, ready, strings.Join(Published(st.Endpoint.Address, service), ", "))
+		g.Row([]string{cmp.Or(service.App, "-"), service.Name, ready, strings.Join(Published(st.Endpoint.Address, service), ", ")}[first:]...)
+	}
+	for _, app := range st.Apps {
+		if !slices.ContainsFunc(st.Services, func(service api.ServiceStatus) bool { return service.App == app }) {
+			g.Row(app, "-", "not deployed", "")
+		}
 	}
 	return g
 }

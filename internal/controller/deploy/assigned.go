@@ -20,7 +20,7 @@ import (
 
 // getAssignments returns what the nodes have to run, as stored in etcd: with placeholders for secrets.
 func (h API) getAssignments(w http.ResponseWriter, r *http.Request) error {
-	out, err := h.Assigned(r.Context())
+	out, err := h.assignedFor(r)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (h API) getAssignments(w http.ResponseWriter, r *http.Request) error {
 // getServices returns what getAssignments does, but nothing about passwords: users may have chosen weak ones, and a hash
 // helps to guess them.
 func (h API) getServices(w http.ResponseWriter, r *http.Request) error {
-	out, err := h.Assigned(r.Context())
+	out, err := h.assignedFor(r)
 	if err != nil {
 		return err
 	}
@@ -45,12 +45,31 @@ func (h API) Assigned(ctx context.Context) (api.Assigned, error) {
 	if err != nil {
 		return api.Assigned{}, h.Unavailable(ctx, err)
 	}
+	return h.assigned(ctx, s)
+}
+
+// assignedFor is Assigned with the revision and the project of the request's app.
+func (h API) assignedFor(r *http.Request) (api.Assigned, error) {
+	s, err := h.Read(r.Context())
+	if err != nil {
+		return api.Assigned{}, h.Unavailable(r.Context(), err)
+	}
+	if s, err = server.ForApp(r, s); err != nil {
+		return api.Assigned{}, err
+	}
+	if s.App() != "" {
+		s.Project = ""
+	}
+	return h.assigned(r.Context(), s)
+}
+
+func (h API) assigned(ctx context.Context, s state.State) (api.Assigned, error) {
 	assigned := slices.SortedFunc(slices.Values(s.Assignments), func(a, b api.Assignment) int {
 		return cmp.Or(plan.CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
 	})
 	live, silent := s.Around()
 	out := api.Assigned{
-		Deployed: s.Deployed, Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
+		Deployed: s.Base(), Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
 		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes,
 		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(), Succeeded: s.Runs.Succeeded,
 		Project: s.Project,
@@ -64,7 +83,7 @@ func (h API) Assigned(ctx context.Context) (api.Assigned, error) {
 	if s.Worked != nil {
 		out.Worked = s.Worked.Services
 	}
-	releases, err := history.Releases(ctx, h.Store, s)
+	releases, err := history.OfAllApps(ctx, h.Store, s)
 	if err != nil {
 		return out, h.Unavailable(ctx, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -23,8 +24,12 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 	if err := checkControl(req, *s.WithEnvironments().Deployment); err != nil {
 		return err
 	}
+	foreign, ofOthers := lists.Find(req.Services, func(name string) bool { return !s.Includes(name) })
+	if ofOthers && s.App() != "" { // the owner's console may control all
+		return kind.Refuse(http.StatusConflict, "", "service %s does not belong to app %s", foreign, s.App())
+	}
 	if slices.ContainsFunc(req.Services, s.InEnvironment) {
-		if req.Base != s.Deployed {
+		if req.Base != s.Base() {
 			return errOvertaken
 		}
 		if err := h.controlEnvironments(r.Context(), req); err != nil {
@@ -33,10 +38,13 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 		h.Record(r, "%s of %s requested", req.Action, strings.Join(req.Services, ", "))
 	}
 	if !slices.ContainsFunc(req.Services, func(name string) bool { return !s.InEnvironment(name) }) {
-		return server.Reply(w, api.DeployResponse{Revision: s.Deployed, Seq: s.Told.Seq})
+		return server.Reply(w, api.DeployResponse{Revision: s.Base(), Seq: s.Told.Seq})
 	}
-	d := *s.Deployment
-	d.Services = controlled(d.Services, req, req.Base) // so a repeated request restarts nothing
+	d, restart := *s.Deployment, req.Base // so a repeated request restarts nothing
+	if ofOthers {
+		restart = s.Deployed // the base stays the same
+	}
+	d.Services = controlled(d.Services, req, restart)
 	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
 }
 

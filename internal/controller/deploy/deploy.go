@@ -62,6 +62,12 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
+	if err := checkKnowsApps(r, s); err != nil {
+		return err
+	}
+	if s = s.Of(""); s.Deployment != nil {
+		req.Deployment.Services = withApps(req.Deployment, s.Deployment.Services)
+	}
 	if h.HasFleet {
 		fleet.ForgetToken(req.Secrets)
 	}
@@ -107,12 +113,16 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	if err != nil {
 		return fmt.Errorf("encode deployment: %w", err)
 	}
-	revision := state.RevisionOf(text)
-	if s.Worked != nil && s.Worked.Undone != nil && s.Worked.Undone.Deployed == req.Base {
-		req.Base = s.Deployed // only the controllers have changed it since
+	revision := s.After(req.Deployment).Base()
+	if worked := s.OwnWorked(); worked != nil && worked.Undone != nil && worked.Undone.Deployed == req.Base {
+		req.Base = s.Base() // only the controllers have changed it since
 	}
-	if overtaken(req.Base, s.Deployed, revision) {
+	if overtaken(req.Base, s.Base(), revision) {
 		return errOvertaken
+	}
+	shared := len(s.Apps().Names) > 0
+	if shared { // the new deployment has the services of other apps as s knows them
+		req.Base = s.Deployed
 	}
 	if err := h.forgive(r.Context(), s); err != nil {
 		return h.Unavailable(r.Context(), err)
@@ -130,23 +140,25 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	for name, secret := range req.Secrets {
 		want[discovery.SecretKey(name)] = secret
 	}
-	if revision != s.Deployed && !maps.Equal(skipped, s.Skipped) {
+	if state.RevisionOf(text) != s.Deployed && !maps.Equal(skipped, s.Skipped) {
 		want[discovery.SkippedKey] = state.Encode(skipped)
 	}
-	if req.Project != "" { // an older devctl names none
+	if req.Project != "" && s.App() == "" { // an older devctl names none
 		want[discovery.ProjectKey] = state.Encode(req.Project)
 	}
 	changed, err := h.save(r.Context(), want, keep, req.Base)
-	if errors.Is(err, errOvertaken) {
+	switch {
+	case errors.Is(err, errOvertaken) && shared:
+		return errRaced
+	case errors.Is(err, errOvertaken):
 		return err
-	}
-	if err != nil {
+	case err != nil:
 		return h.Unavailable(r.Context(), err)
 	}
 	if changed {
-		h.Record(r, "deployment %s requested", revision)
-		if err := h.forgetSecrets(r.Context(), string(text), s); err != nil {
-			h.Log.Warn("cannot delete old secrets, trying again after the next deployment", "error", err)
+		h.Record(r, "deployment %s%s requested", revision, ofApp(s))
+		if err := errors.Join(h.forgetApps(r.Context(), s, req.Deployment.Apps), h.forgetSecrets(r.Context(), string(text), s)); err != nil {
+			h.Log.Warn("cannot delete old secrets or releases, trying again after the next deployment", "error", err)
 		}
 	}
 	answer := api.DeployResponse{Revision: revision, Changed: changed, Seq: s.Told.Seq}
@@ -175,13 +187,14 @@ func changesOnlyServices(s state.State, next api.Deployment) bool {
 
 // forgive forgets that a deployment was undone, before there is another one.
 func (h API) forgive(ctx context.Context, s state.State) error {
-	if s.Worked == nil || s.Worked.Undone == nil {
+	if s.Worked == nil || s.OwnWorked().Undone == nil {
 		return nil
 	}
-	forgiven := *s.Worked
+	forgiven := *s.OwnWorked()
 	forgiven.Undone = nil
-	put := clientv3.OpPut(discovery.ServicesKey, state.Encode(forgiven))
-	_, err := h.Commit(ctx, []clientv3.Cmp{store.SameDeployment(s)}, put)
+	put := clientv3.OpPut(discovery.ServicesKey, state.Encode(s.WithOwnWorked(forgiven)))
+	unchanged := clientv3.Compare(clientv3.ModRevision(discovery.ServicesKey), "<", s.Revision+1) // by the judge of another app
+	_, err := h.Commit(ctx, []clientv3.Cmp{store.SameDeployment(s), unchanged}, put)
 	return err
 }
 
@@ -246,7 +259,7 @@ func (h API) forgetSecrets(ctx context.Context, deployment string, s state.State
 	if err != nil {
 		return err
 	}
-	releases, err := history.Releases(ctx, h.Store, s)
+	releases, err := history.OfAllApps(ctx, h.Store, s)
 	if err != nil {
 		return err
 	}

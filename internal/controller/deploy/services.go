@@ -27,18 +27,19 @@ var errNotDeployed = &api.Error{Status: http.StatusConflict, Message: "an admin 
 // their service is gone.
 var archiveSecret = regexp.MustCompile(`-(image|files)-[0-9a-f]{12}$`)
 
-// putServices replaces the services from Compose files, and nothing else. Operators may do this, so it does not trust what they
-// send.
+// putServices replaces the services of one app or of the stack's owner, and nothing else. Operators may do this, so it does
+// not trust what they send.
 func (h API) putServices(w http.ResponseWriter, r *http.Request, req api.ServicesRequest, s state.State) error {
 	if err := checkBase(s, req.Base); err != nil {
 		return err
 	}
+	req.Services = s.Own(req.Services)
 	secrets, err := h.admit(r.Context(), s, req)
 	if err != nil {
 		return err
 	}
 	d := *s.Deployment // save checks that it is still the latest one
-	d.Services = req.Services
+	d.Services = s.WithOwn(req.Services, d.Services)
 	project := r.URL.Query().Get("project")
 	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Secrets: secrets, Base: req.Base, Project: project})
 }
@@ -93,16 +94,17 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no release %d", req.Number), Hint: "`devctl history` lists them."}
 	}
 	d := *s.Deployment
-	d.Services = plan.OnEachWorker(kinds.RollBack(all[at].Services, d.Services), d.Nodes)
-	for i, old := range d.Services {
-		d.Services[i].Control = plan.ControlOf(old, s.Deployment.Services)
+	own := plan.OnEachWorker(kinds.RollBack(all[at].Services, s.Own(d.Services)), d.Nodes)
+	for i, old := range own {
+		own[i].Control = plan.ControlOf(old, s.Deployment.Services)
 	}
-	if problems := rollbackRefusals(*s.Deployment, d.Services, server.RoleOf(r)); len(problems) > 0 {
+	d.Services = s.WithOwn(own, d.Services)
+	if problems := rollbackRefusals(*s.Deployment, own, server.RoleOf(r)); len(problems) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "\n  "))}
 	}
-	skipped := state.TasksOf(d.Services) // they have all finished, or it would not be a release
-	if req.RunTasks {
-		skipped = s.StillSkipped(d.Services)
+	skipped := s.StillSkipped(d.Services)
+	if !req.RunTasks {
+		maps.Copy(skipped, state.TasksOf(own)) // they have all finished, or it would not be a release
 	}
 	return h.deploySkipping(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base}, skipped)
 }

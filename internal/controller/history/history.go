@@ -31,7 +31,7 @@ func (h API) Routes() []kind.Route {
 	return []kind.Route{{Method: http.MethodGet, Path: api.PathHistory, Role: api.Viewer, Handle: h.getHistory}}
 }
 
-// MaxReleases is how many releases a stack keeps, with their images and secrets.
+// MaxReleases is how many releases each app keeps, with their images and secrets.
 const MaxReleases = 10
 
 // Release is a set of services that has worked.
@@ -41,7 +41,15 @@ type Release struct {
 	Services []api.Service `json:"services"`
 }
 
-func releaseKey(number int) string { return fmt.Sprintf("%s%010d", discovery.HistoryPrefix, number) }
+// prefixOf returns the start of the keys with the releases of an app, or of the stack's owner.
+func prefixOf(app string) string {
+	if app == "" {
+		return discovery.HistoryPrefix
+	}
+	return discovery.AppHistoryPrefix + app + "/"
+}
+
+func releaseKey(app string, number int) string { return fmt.Sprintf("%s%010d", prefixOf(app), number) }
 
 // versionsOf returns what tells releases apart. Restarts, stops and new workers do not.
 func versionsOf(services []api.Service) api.ServiceVersions {
@@ -53,9 +61,9 @@ func versionsOf(services []api.Service) api.ServiceVersions {
 	return out
 }
 
-// Releases returns the history, the oldest first. On a stack of an older devctl, it begins with the services that worked last.
+// Releases returns the history of the state's app, the oldest first. Without one, it begins with the services that worked last.
 func Releases(ctx context.Context, db *store.Store, s state.State) ([]Release, error) {
-	resp, err := db.Get(ctx, discovery.HistoryPrefix, clientv3.WithPrefix())
+	resp, err := db.Get(ctx, prefixOf(s.App()), clientv3.WithPrefix())
 	if err != nil {
 		return nil, fmt.Errorf("read the history: %w", err)
 	}
@@ -65,10 +73,31 @@ func Releases(ctx context.Context, db *store.Store, s state.State) ([]Release, e
 			return nil, err
 		}
 	}
-	if len(all) == 0 && s.Worked != nil && len(s.Worked.Services) > 0 {
-		all = append(all, Release{Number: 1, Services: s.Worked.Services})
+	for i := range all { // a project may have become an app
+		all[i].Services = s.Own(all[i].Services)
+	}
+	if worked := s.OwnWorked(); len(all) == 0 && worked != nil && len(worked.Services) > 0 {
+		all = append(all, Release{Number: 1, Services: worked.Services})
 	}
 	return all, nil
+}
+
+// OfAllApps returns the releases of the owner and of all apps.
+func OfAllApps(ctx context.Context, db *store.Store, s state.State) (all []Release, _ error) {
+	for _, part := range s.Parts() {
+		some, err := Releases(ctx, db, part)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+// Forget deletes the history of an app.
+func Forget(ctx context.Context, db *store.Store, app string) error {
+	_, err := db.Commit(ctx, nil, clientv3.OpDelete(prefixOf(app), clientv3.WithPrefix()))
+	return err
 }
 
 // Add adds services that work to the history, unless it ends with them.
@@ -81,16 +110,16 @@ func Add(ctx context.Context, term *store.Term, s state.State, services []api.Se
 	var changes []clientv3.Op
 	if len(all) > 0 {
 		last = all[len(all)-1]
-		changes = append(changes, clientv3.OpPut(releaseKey(last.Number), state.Encode(last))) // the first one may not be stored yet
+		changes = append(changes, clientv3.OpPut(releaseKey(s.App(), last.Number), state.Encode(last))) // the first one may not be stored yet
 	}
 	if maps.Equal(versionsOf(last.Services), versionsOf(services)) {
 		return nil
 	}
 	next := Release{Number: last.Number + 1, Time: time.Now().UTC().Truncate(time.Second), Services: services}
 	for _, old := range all[:max(0, len(all)+1-MaxReleases)] {
-		changes = append(changes, clientv3.OpDelete(releaseKey(old.Number)))
+		changes = append(changes, clientv3.OpDelete(releaseKey(s.App(), old.Number)))
 	}
-	return term.Write(ctx, append(changes, clientv3.OpPut(releaseKey(next.Number), state.Encode(next)))...)
+	return term.Write(ctx, append(changes, clientv3.OpPut(releaseKey(s.App(), next.Number), state.Encode(next)))...)
 }
 
 // ImagesOf returns the images that releases need.
@@ -112,13 +141,16 @@ func (h API) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
+	if s, err = server.ForApp(r, s); err != nil {
+		return err
+	}
 	all, err := Releases(r.Context(), h.Store, s)
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
-	out := api.History{Deployed: s.Deployed, Releases: []api.Release{}}
+	out := api.History{Deployed: s.Base(), Releases: []api.Release{}, Apps: s.Apps().Names}
 	if s.Deployment != nil {
-		out.Services = versionsOf(s.Deployment.Services)
+		out.Services = versionsOf(s.Own(s.Deployment.Services))
 	}
 	var before Release
 	for _, one := range all {
@@ -153,7 +185,7 @@ func changesBetween(before, after []api.Service) (out []api.ServiceChange) {
 func differences(a, b api.Service) (out []string) {
 	for _, field := range differingKeys(fieldsOf(a), fieldsOf(b)) {
 		switch field {
-		case "origin", "control", "archive": // no Compose file has them
+		case "origin", "control", "archive", "claims": // no Compose file has them
 		case "image":
 			if from, to := a.Outline().Image, b.Outline().Image; from != to {
 				out = append(out, fmt.Sprintf("image: %s → %s", from, to))

@@ -43,9 +43,10 @@ func without(w state.Worked, failed string) state.Worked {
 }
 
 // Pass remembers the services once all of them work. If a new version of one keeps failing, it deploys the
-// remembered ones again. These are all services, because some may only work together.
+// remembered ones again. These are all services of the state's app, because some may only work together.
 func (j *Judge) Pass(ctx context.Context, s *state.State) ([]api.Event, error) {
-	if s.Worked != nil && len(s.Worked.Fallbacks) == 0 && reflect.DeepEqual(s.Worked.Services, s.Deployment.Services) {
+	own, worked := s.Own(s.Deployment.Services), s.OwnWorked()
+	if worked != nil && len(worked.Fallbacks) == 0 && reflect.DeepEqual(worked.Services, own) {
 		j.failing, j.starting, j.crashes = nil, nil, nil
 		return nil, nil
 	}
@@ -57,15 +58,15 @@ func (j *Judge) Pass(ctx context.Context, s *state.State) ([]api.Event, error) {
 	case works(*s, ops, now):
 		return nil, j.remember(ctx, s, working(*s, ops, now))
 	}
-	for _, service := range s.Deployment.Services {
+	for _, service := range own {
 		last := s.Runs.Last[service.Name]
 		if service.Trigger.Once() && last.Error != "" && state.IsVersion(service, last.Version) && slices.Contains(now.Changed, service.Name) {
 			unit := units.RunName(service.Name, strconv.FormatInt(last.Number, 10))
-			return j.rollBack(ctx, s, service.Name, api.Rollback{Deployed: s.Deployed, Unit: unit, Node: last.Node, Log: last.Error})
+			return j.rollBack(ctx, s, service.Name, api.Rollback{Deployed: s.Base(), Unit: unit, Node: last.Node, Log: last.Error})
 		}
 	}
 	if u, a, failed := j.failed(*s, ops, now); failed {
-		return j.rollBack(ctx, s, a.Service, api.Rollback{Deployed: s.Deployed, Unit: u.Name, Node: a.Node, Log: u.Message})
+		return j.rollBack(ctx, s, a.Service, api.Rollback{Deployed: s.Base(), Unit: u.Name, Node: a.Node, Log: u.Message})
 	}
 	return nil, nil
 }
@@ -86,7 +87,7 @@ func works(s state.State, ops []plan.Operation, now plan.Observed) bool {
 		_, known := proven[service.Name]
 		return !known && untried(s, service.Name, ops, now)
 	}
-	return !slices.ContainsFunc(s.Assignments, unproven) && !slices.ContainsFunc(s.Deployment.Services, unfinished) &&
+	return !slices.ContainsFunc(s.Assignments, unproven) && !slices.ContainsFunc(s.Own(s.Deployment.Services), unfinished) &&
 		!slices.ContainsFunc(possible, func(op plan.Operation) bool { return counts(op.Assignment) })
 }
 
@@ -110,14 +111,14 @@ func untried(s state.State, service string, ops []plan.Operation, now plan.Obser
 
 // working returns what to remember about a deployment that works.
 func working(s state.State, ops []plan.Operation, now plan.Observed) state.Worked {
-	out := state.Worked{Services: s.Deployment.Services}
-	if s.Worked == nil {
+	out, worked := state.Worked{Services: s.Own(s.Deployment.Services)}, s.OwnWorked()
+	if worked == nil {
 		return out
 	}
-	if reflect.DeepEqual(s.Worked.Services, out.Services) {
-		out.Undone = s.Worked.Undone
+	if reflect.DeepEqual(worked.Services, out.Services) {
+		out.Undone = worked.Undone
 	}
-	proven := s.Worked.Proven()
+	proven := worked.Proven()
 	for _, name := range now.Changed {
 		if untried(s, name, ops, now) {
 			out.Fallbacks = append(out.Fallbacks, proven[name])
@@ -127,11 +128,12 @@ func working(s state.State, ops []plan.Operation, now plan.Observed) state.Worke
 }
 
 // remember stores which services worked.
-func (j *Judge) remember(ctx context.Context, s *state.State, w state.Worked) error {
+func (j *Judge) remember(ctx context.Context, s *state.State, own state.Worked) error {
+	w := s.WithOwnWorked(own)
 	if s.Worked != nil && state.Encode(w) == state.Encode(s.Worked) {
 		return nil
 	}
-	if err := history.Add(ctx, j.Term, *s, w.Services); err != nil {
+	if err := history.Add(ctx, j.Term, *s, own.Services); err != nil {
 		return err
 	}
 	if err := j.Write(ctx, clientv3.OpPut(discovery.ServicesKey, state.Encode(w))); err != nil {
@@ -144,15 +146,17 @@ func (j *Judge) remember(ctx context.Context, s *state.State, w state.Worked) er
 // rollBack deploys the services that worked last, with everything else as it is now. It does nothing if there is a newer
 // deployment.
 func (j *Judge) rollBack(ctx context.Context, s *state.State, failed string, why api.Rollback) ([]api.Event, error) {
-	back, w := *s.Deployment, without(*s.Worked, failed)
-	back.Services = plan.OnEachWorker(kinds.RollBack(w.Services, back.Services), back.Nodes) // the workers stay as they are
-	why.Service = failed
-	w.Services, w.Undone = back.Services, &why
+	back, own := *s.Deployment, without(*s.OwnWorked(), failed)
+	own.Services = plan.OnEachWorker(kinds.RollBack(own.Services, s.Own(back.Services)), back.Nodes) // the workers stay as they are
+	why.Service, own.Undone = failed, &why
+	back.Services = s.WithOwn(own.Services, back.Services)
+	w := s.WithOwnWorked(own)
 	done, err := j.Commit(ctx, []clientv3.Cmp{store.SameDeployment(*s)},
 		clientv3.OpPut(discovery.DeploymentKey, state.Encode(back)), clientv3.OpPut(discovery.ServicesKey, state.Encode(w)))
 	if !done {
 		return nil, err
 	}
-	s.Deployment, s.Deployed, s.Worked = &back, state.RevisionOf([]byte(state.Encode(back))), &w
-	return []api.Event{{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(why)}}, nil
+	*s = s.After(back)
+	s.Worked = &w
+	return []api.Event{{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(s.App(), why)}}, nil
 }

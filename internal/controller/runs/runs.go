@@ -68,7 +68,7 @@ func Next(r state.Runs, s state.State, now time.Time) (state.Runs, []api.Event) 
 func removeEnded(r *state.Runs, s state.State, now time.Time) []api.Event {
 	var news []api.Event
 	last, succeeded := map[string]api.RunResult{}, map[string]string{}
-	if s.Worked != nil && (s.Worked.Undone != nil || len(s.Changed()) > 0) { // a rollback has removed them, and they may come back
+	if s.Worked != nil && (s.Worked.Undone != nil || len(s.Worked.UndoneOfApps) > 0 || len(s.Changed()) > 0) { // a rollback has removed them, and they may come back
 		maps.Copy(succeeded, r.Succeeded)
 	}
 	for _, service := range s.Deployment.Services {
@@ -192,7 +192,7 @@ func place(r *state.Runs, s state.State, now time.Time) {
 			live = append(live, n.Name)
 		}
 	}
-	drained := s.Drained()
+	drained := s.Avoided()
 	if others := slices.DeleteFunc(slices.Clone(live), func(name string) bool { return slices.Contains(drained, name) }); len(others) > 0 {
 		live = others
 	}

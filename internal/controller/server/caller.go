@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/suggest"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
@@ -104,8 +106,21 @@ func WithState[T any](b Reader, handle func(http.ResponseWriter, *http.Request, 
 		if err != nil {
 			return b.Unavailable(r.Context(), err)
 		}
+		if s, err = ForApp(r, s); err != nil {
+			return err
+		}
 		return handle(w, r, body, s)
 	})
+}
+
+// ForApp returns the state as the app of a request sees it. It refuses an app that the stack does not list.
+func ForApp(r *http.Request, s state.State) (state.State, error) {
+	app, listed := r.Header.Get(api.AppHeader), s.Apps().Names
+	if app != "" && !slices.Contains(listed, app) {
+		return s, kind.Refuse(http.StatusConflict, "The stack's owner must add it to devctl:apps in the spec, and run `devctl up`.",
+			"the stack has no app %.80q%s", app, suggest.Hint(app, listed))
+	}
+	return s.Of(app), nil
 }
 
 // maxCaller limits what a client can say about itself.

@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 )
 
@@ -22,7 +23,7 @@ func (s *State) Correct() {
 	s.Elsewhere = map[string]string{}
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		Plain(&n.ID, &n.Version, &n.Config, &n.Trust, (*string)(&n.Role), &n.Address)
+		Plain(&n.ID, &n.Version, &n.Config, &n.Trust, (*string)(&n.Role), &n.Address, &n.System.Failure)
 		if !zoneName.MatchString(n.Zone) { // watchers get it in their environment
 			n.Zone = ""
 		}
@@ -121,6 +122,17 @@ func (s State) Drained() []string {
 	out := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Drains)), func(name string) bool { return s.Gone(name, s.Drains[name]) })
 	if idle := s.Scaling.Progress.Leaving; idle != "" && !slices.Contains(out, idle) {
 		out = append(out, idle)
+	}
+	return out
+}
+
+// Avoided returns the drained workers, and the nodes that are about to reboot.
+func (s State) Avoided() []string {
+	out := s.Drained()
+	for _, name := range kind.Resting(s.Values, s.Nodes) {
+		if !slices.Contains(out, name) {
+			out = append(out, name)
+		}
 	}
 	return out
 }

@@ -7,13 +7,14 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/plan"
+	"devctl/units"
 )
 
 // itself returns a service without what a change of other services changes. One without instances, for example, leaves the
 // dependencies of all others. That makes no new version of these.
 func itself(s api.Service) api.Service {
 	s.DependsOn, s.Aliases = nil, nil
-	s.Origin = nil // it only describes the image
+	s.Origin, s.Claims = nil, api.Claims{} // they only describe it
 	return s
 }
 
@@ -28,7 +29,7 @@ func IsVersion(s api.Service, stored string) bool {
 // HashOf is like VersionOf, and also covers the dependencies.
 func HashOf(s api.Service) string {
 	s.Archive, s.Copies.Archive, s.Origin = "", "", nil // where the image is does not matter
-
+	s.Claims = api.Claims{}
 	return RevisionOf([]byte(Encode(s)))
 }
 
@@ -40,7 +41,7 @@ func (s State) Changed() []string {
 	}
 	worked := s.Worked.Proven()
 	var out []string
-	for _, now := range s.Deployment.OwnServices() {
+	for _, now := range s.Own(s.Deployment.OwnServices()) {
 		if !reflect.DeepEqual(itself(worked[now.Name]), itself(now)) {
 			out = append(out, now.Name)
 		}
@@ -54,7 +55,8 @@ func (s State) Fails(a api.Assignment) bool {
 }
 
 // Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for servers on
-// request, for environments, or for a service that fails although the deployment does not change it. ops are what is left to do.
+// request, for environments, for other apps, or for a service that fails although the deployment does not change it. ops are
+// what is left to do.
 func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 	changed, broken := s.Changed(), map[string]bool{}
 	for _, a := range s.Assignments {
@@ -66,7 +68,8 @@ func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 		broken[op.Assignment.Service] = false
 	}
 	return func(a api.Assignment) bool {
-		return !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service] && !s.InEnvironment(a.Service)
+		ofOthers := s.divided() && (a.Auxiliary || units.IsFromCompose(a.Unit) && !s.Includes(a.Service)) // an instance waits for its image
+		return !ofOthers && !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service] && !s.InEnvironment(a.Service)
 	}
 }
 

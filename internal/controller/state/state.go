@@ -56,6 +56,8 @@ type State struct {
 	Joined      map[string]string  // by elastic worker: the address from which it has joined
 	Endpoint    pki.Pair           // certificate of the load balancers for clients; empty if there is none yet
 	Changes     []*mvccpb.KeyValue // by users, without an event yet
+
+	app *string // see Of; nil for the whole stack
 }
 
 // RevisionOf returns the revision of a deployment: the first 12 hex digits of the SHA-256 of its JSON as stored.

@@ -101,6 +101,8 @@ type Worked struct {
 	Undone   *api.Rollback `json:"undone,omitempty"` // why they run again
 	// Fallbacks are earlier versions of those that have not run yet, because they wait for a lost node.
 	Fallbacks []api.Service `json:"fallbacks,omitempty"`
+	// UndoneOfApps is Undone for each app, by its name. Undone itself is about the services of the stack's owner.
+	UndoneOfApps map[string]*api.Rollback `json:"undoneOfApps,omitempty"`
 }
 
 // Proven returns the last version of each service that has really run, by name.

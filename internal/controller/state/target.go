@@ -19,7 +19,7 @@ func (s State) Target() api.Deployment {
 	d.Scaled = s.Scaled()
 	d = plan.WithEnvironments(kind.Complete(plan.Expected(d, live, silent, s.Assignments), s.Values))
 	d.Volumes, d.Runs, d.Passwords = s.Volumes, s.Runs.Due, s.Passwords.Valid()
-	d.Sizes, d.Drained = map[string]int64{}, s.Drained()
+	d.Sizes, d.Drained, d.Resting = map[string]int64{}, s.Avoided(), kind.Resting(s.Values, s.Nodes)
 	records := s.Records()
 	for _, n := range d.Nodes {
 		record, responds := records[n.Name]

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -135,10 +134,14 @@ func ClockProblem(node string, ahead time.Duration) string {
 	return fmt.Sprintf("the clock of %s is %s %s the others; see why: devctl exec %s -- timedatectl", node, ahead.Abs(), direction, node)
 }
 
-// Undone says that and why services run as before.
-func Undone(r api.Rollback) string {
-	const text = "your services run as before deployment %s, because %s failed; see why: devctl logs %[2]s"
-	return fmt.Sprintf(text, r.Deployed, cmp.Or(r.Service, r.Unit))
+// Undone says that and why the services of an app, or of the stack's owner, run as before.
+func Undone(app string, r api.Rollback) string {
+	const text = "%s run as before deployment %s, because %s failed; see why: devctl logs %[3]s"
+	services := "your services"
+	if app != "" {
+		services = "the services of app " + app
+	}
+	return fmt.Sprintf(text, services, r.Deployed, cmp.Or(r.Service, r.Unit))
 }
 
 // sizeProblems returns the live nodes whose agents are too old for the size of the stack.
@@ -211,26 +214,4 @@ func certificateProblems(all []api.CertificateStatus, now time.Time) []string {
 		out = append(out, fmt.Sprintf("the certificate of %s expires on %s; %s", owner, c.Expires.Format(time.DateOnly), next))
 	}
 	return out
-}
-
-// maxSystemDays is about four stable releases of Fedora CoreOS.
-const maxSystemDays = 60
-
-// systemAgeProblems warns of machines that lack security updates. A release has its date, as in 44.20260802.3.1.
-func systemAgeProblems(nodes []api.NodeRecord, now time.Time) []string {
-	old, oldest := 0, 0
-	for _, n := range nodes {
-		_, rest, _ := strings.Cut(n.OS, ".")
-		day, _, _ := strings.Cut(rest, ".")
-		built, err := time.Parse("20060102", day)
-		if days := int(now.Sub(built).Hours() / 24); err == nil && days > maxSystemDays {
-			old++
-			oldest = max(oldest, days)
-		}
-	}
-	if old == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("Fedora CoreOS is up to %d days old on %d of %d nodes; for security updates, run "+
-		"`devctl outdated --update`, `devctl up` and `devctl roll`", oldest, old, len(nodes))}
 }

@@ -47,13 +47,35 @@ func Latest(ctx context.Context, db *store.Store) (state.State, api.Status, erro
 	if err != nil {
 		return s, api.Status{}, err
 	}
-	st := Of(s, db.Self.Stack, s.Now(db.Self.Name, time.Now()))
-	err = AddEtcd(ctx, db, s, &st)
+	st, err := withEtcd(ctx, db, s)
 	return s, st, err
 }
 
+func withEtcd(ctx context.Context, db *store.Store, s state.State) (api.Status, error) {
+	st := Of(s, db.Self.Stack, s.Now(db.Self.Name, time.Now()))
+	err := AddEtcd(ctx, db, s, &st)
+	return st, err
+}
+
+// Judged returns the latest status with its verdict. It does not cover certificates.
+func Judged(ctx context.Context, db *store.Store) (api.Status, error) {
+	s, st, err := Latest(ctx, db)
+	if err != nil {
+		return st, err
+	}
+	now := s.Now(db.Self.Name, time.Now())
+	return WithVerdict(st, s, now, warnings(db.Keepers, s, now)), nil
+}
+
 func (h API) getStatus(w http.ResponseWriter, r *http.Request) error {
-	s, st, err := Latest(r.Context(), h.Store)
+	s, err := h.Read(r.Context())
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	if s, err = server.ForApp(r, s); err != nil {
+		return err
+	}
+	st, err := withEtcd(r.Context(), h.Store, s)
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}

@@ -22,8 +22,9 @@ import (
 // Of evaluates the state: which nodes are live, what is wrong, and whether everything in the deployment runs. It
 // does not cover etcd's members.
 func Of(s state.State, stack string, now time.Time) api.Status {
-	st := api.Status{Stack: stack, Deployed: s.Deployed, Problems: []string{}, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}, Backups: kind.Backups.In(s.Values)}
+	st := api.Status{Stack: stack, Deployed: s.Base(), Problems: []string{}, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}, Backups: kind.Backups.In(s.Values)}
 	st = kind.Complete(st, s.Values)
+	st.App, st.Apps = s.App(), s.Apps().Names
 	judged := s.Judge()
 	for _, n := range s.Nodes {
 		one := nodeStatus(n, s.Units[n.Name])
@@ -52,7 +53,7 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 	st.Backups.Moved = d.Backups.Left(st.Backups.Last)
 	judged.AddTo(&st)
 	if s.Worked != nil {
-		st.Rollback = s.Worked.Undone
+		st.Rollback = s.OwnWorked().Undone
 	}
 	problem(NodeProblems(s, missing, now)...)
 	for _, name := range s.Told.Floods {
@@ -107,7 +108,7 @@ func applied(s state.State, now plan.Observed) (done bool, waiting []string) {
 	}
 	holdsPasswords := func(a api.Assignment) bool { return kinds.ChecksPasswords(a) && now.OnLost(a) }
 	switch {
-	case s.Worked == nil, !reflect.DeepEqual(s.Worked.Services, s.Deployment.Services):
+	case s.Worked == nil, !reflect.DeepEqual(s.Own(s.Worked.Services), s.Own(s.Deployment.Services)):
 	case slices.ContainsFunc(possible, func(op plan.Operation) bool { return awaited(op.Assignment) }):
 	case slices.ContainsFunc(s.Assignments, unready), lingers(s):
 	case s.Passwords.Waiting() && !slices.ContainsFunc(s.Assignments, holdsPasswords):
@@ -148,6 +149,7 @@ func services(s state.State) []api.ServiceStatus {
 	for _, service := range s.Target().Services {
 		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, URLs: service.URLs(), Trigger: service.Trigger, Marked: s.Runs.Marks[service.Name]}
 		st.Running, st.Stopped = s.Runs.First(service.Name), service.Control.Stopped
+		st.Redirects, st.App = service.RedirectURLs(), s.Apps().Of(service.Name)
 		if last, known := s.Runs.Last[service.Name]; known {
 			st.Last = &last
 		}

@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
+	"devctl/internal/kinds"
 )
 
 // WithVerdict adds the problems that no change of machines waits for, such as a broken service or a failed backup.
@@ -16,7 +17,7 @@ func WithVerdict(st api.Status, s state.State, now time.Time, others []string) a
 	judged := s.Judge()
 	down := lists.Filter(st.Services, api.ServiceStatus.Down)
 	st.Outages = slices.Concat(Outages(down), judged.Outages)
-	st.Notes = slices.Concat(changeNotes(s), environmentProblems(s, st.Services), systemAgeProblems(s.Nodes, now))
+	st.Notes = slices.Concat(changeNotes(s), environmentProblems(s, st.Services), kinds.Notes(s.ForKeepers(now)))
 	rest := slices.Concat(staleProblems(s, now), diskProblems(s), st.Problems, ServiceProblems(s), judged.Warnings, others)
 	rest = slices.DeleteFunc(rest, func(problem string) bool {
 		return slices.Contains(st.Outages, problem) || slices.Contains(st.Notes, problem)
@@ -27,8 +28,10 @@ func WithVerdict(st api.Status, s state.State, now time.Time, others []string) a
 
 // changeNotes returns what follows from the changes of users: a rollback, and drained nodes.
 func changeNotes(s state.State) (out []string) {
-	if s.Worked != nil && s.Worked.Undone != nil {
-		out = append(out, Undone(*s.Worked.Undone))
+	for _, part := range s.Parts() {
+		if worked := part.OwnWorked(); worked != nil && worked.Undone != nil {
+			out = append(out, Undone(part.App(), *worked.Undone))
+		}
 	}
 	for _, name := range s.Drained() {
 		if _, live := s.Node(name); live && name != s.Scaling.Progress.Leaving {

@@ -120,7 +120,7 @@ func allOn(s state.State, volumes []string, node string) bool {
 }
 
 func checkMove(s state.State, req api.MoveRequest) error {
-	if s.Deployment == nil || s.Deployed != req.Deployed || !allOn(s, req.Names, req.From) {
+	if s.Deployment == nil || s.Base() != req.Deployed || !allOn(s, req.Names, req.From) {
 		return errors.New("the deployment or the volumes have changed meanwhile")
 	}
 	after := s.Target()

@@ -16,6 +16,7 @@ const (
 	SecretsPrefix     = api.SecretsPrefix     // <key>: the secret itself, not JSON
 	EventsPrefix      = root + "events/"      // <seq, 16 digits>: api.Event
 	ChangesPrefix     = root + "changes/"     // <time>: what a user has just changed, not JSON; only for controllers
+	AppHistoryPrefix  = root + "app-history/" // <app>/<number>: like HistoryPrefix
 	HistoryPrefix     = root + "history/"     // <number, 10 digits>: services that have worked; only for controllers
 	DeploymentKey     = api.DeploymentKey     // api.Deployment
 	PlacementKey      = api.PlacementKey      // api.Placement

@@ -31,7 +31,8 @@ func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error 
 		}
 		name, _ := filepath.Rel(root, file) // it is in root
 		git := path.Base(name) == ".git"
-		if !git && entry.Type()&^(fs.ModeDir|fs.ModeSymlink) == 0 {
+		secret := path.Dir(name) == "." && name != "." && images.IsAccessFile(file, entry)
+		if !git && !secret && entry.Type()&^(fs.ModeDir|fs.ModeSymlink) == 0 {
 			info, err := entry.Info()
 			if err != nil {
 				return err

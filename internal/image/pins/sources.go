@@ -111,7 +111,7 @@ func followsLink(context fs.FS, pattern string) bool {
 	return false
 }
 
-var specName = regexp.MustCompile(`^(Pulumi\..+|(docker-)?compose([.-].+)?\.ya?ml)$`)
+var specName = regexp.MustCompile(`^(Pulumi\..+|devctl\.(yaml|.+\.secrets)|(docker-)?compose([.-].+)?\.ya?ml)$`)
 
 // isSpec reports whether a file describes the stacks of a project that is in the context.
 func isSpec(context fs.FS, name string) bool {
@@ -122,8 +122,10 @@ func isSpec(context fs.FS, name string) bool {
 	if path.Base(folder) == "stacks" {
 		folder = path.Dir(folder)
 	}
-	_, err := fs.Stat(context, path.Join(folder, "Pulumi.yaml"))
-	return err == nil
+	return slices.ContainsFunc([]string{"Pulumi.yaml", "devctl.yaml"}, func(marker string) bool {
+		_, err := fs.Stat(context, path.Join(folder, marker))
+		return err == nil
+	})
 }
 
 // reportStart matches a preview as Markdown or JSON, and a saved plan.

@@ -166,8 +166,9 @@ func HasNode(nodes []api.Identity, name string) bool {
 // Node is what Attend can use on its node.
 type Node struct {
 	api.Identity
-	Log    *slog.Logger
-	Secret func(ctx context.Context, name string) (string, error)
+	Platform api.Platform
+	Log      *slog.Logger
+	Secret   func(ctx context.Context, name string) (string, error)
 	// Assigned returns what runs on the node, except instances. This works without etcd, and sets only Unit, Shard and Endpoint.
 	Assigned func() []api.Assignment
 	// Records and Placement call changed at the start and after changes, until ctx ends. Only workers may read both. The
@@ -178,6 +179,8 @@ type Node struct {
 	FollowSecrets func(ctx context.Context, prefix string) error
 	// Reload lets a unit read its files again.
 	Reload func(ctx context.Context, unit string) error
+	// Launch runs a program in a unit of its own, with all rights. It does nothing while that unit runs.
+	Launch func(ctx context.Context, unit string, argv ...string) error
 	// Pace returns the time until the next check.
 	Pace func() time.Duration
 	// Report replaces the last report.

@@ -2,6 +2,7 @@ package kind
 
 import (
 	"context"
+	"net/http"
 
 	"devctl/api"
 	"devctl/internal/base/liveness"
@@ -60,6 +61,8 @@ type Access struct {
 type Health struct {
 	// Status returns what the state of the units does not say. It gets sorted nodes and assignments.
 	Status func(v View) Status
+	// Notes returns problems that do not change the verdict, one sentence each. It needs a deployment.
+	Notes func(s State) []string
 	// Metrics adds what the controllers know about the kind. It only runs when a client asks.
 	Metrics func(s State, st api.Status, to metric.Subject)
 	// Needs reports whether the service cannot do without a node now. The error says why waiting will not help.
@@ -71,6 +74,8 @@ type Agent struct {
 	// Attend looks after the service on each node of the Roles until ctx ends, and returns the cause.
 	Roles  []api.Role
 	Attend func(ctx context.Context, n Node) error
+	// Routes returns what the kind's keeper can ask of a node, by pattern.
+	Routes func(n Node) map[string]http.Handler
 	// Probe returns how to find out whether a unit hangs. Without etcd, a may only have what Node.Assigned sets.
 	Probe func(node api.Identity, a api.Assignment) liveness.Probe
 	// Measure adds what a unit says about itself. It only runs when a client asks.

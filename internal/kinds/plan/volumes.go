@@ -37,7 +37,7 @@ func (r *round) stopFirst(due []Operation) []Operation {
 	return append(slices.DeleteFunc(out, func(op Operation) bool { return halted[refOf(op.Assignment)] }), halts...)
 }
 
-// Handover is an instance that must stop before another one starts, because of their volumes.
+// Handover is an instance that must stop before another one starts, because of their volumes or their order.
 type Handover struct{ From, To api.Assignment }
 
 // Handovers returns those that the operations need.
@@ -57,7 +57,7 @@ func Handovers(ops []Operation, current []api.Assignment) (out []Handover) {
 func halt(a api.Assignment) Operation {
 	a.Text, a.Check = units.Halt(a.Text), nil
 	reason := "it stops first, so that only one copy of its data takes writes"
-	if a.Once() {
+	if a.Once() || len(a.Instance.Volumes) == 0 {
 		reason = "it stops, because its version is no longer deployed"
 	}
 	return Operation{Kind: Put, Assignment: sealed(a), Replaces: a.Hash, Reason: reason}
@@ -89,6 +89,7 @@ func (r *round) predecessors(op Operation) (out []api.Assignment) {
 	case op.Kind == Delete, exists && sameData(a, old) && !units.IsHalted(old.Text): // it only restarts
 		return nil
 	}
+	out = r.displaced(op)
 	candidates := r.all
 	if len(a.Instance.Volumes) == 0 { // one of the two must have data
 		candidates = r.stateful
@@ -96,6 +97,21 @@ func (r *round) predecessors(op Operation) (out []api.Assignment) {
 	for _, b := range candidates.current {
 		if fromCompose(*b) && r.precedes(*b, a) {
 			out = append(out, *b)
+		}
+	}
+	return out
+}
+
+// displaced returns the version on the same node that started first, if the operation replaces it with one that does
+// not. The node may lack the memory for both.
+func (r *round) displaced(op Operation) (out []api.Assignment) {
+	a := op.Assignment
+	if !op.Creates() || op.alone() || !units.StopsFirst(a) {
+		return nil
+	}
+	for _, old := range r.versionsOf(a).current {
+		if old.Node == a.Node && fromCompose(*old) && sameData(*old, a) {
+			out = append(out, *old)
 		}
 	}
 	return out

@@ -67,6 +67,25 @@ func TestSuccessorWithVolume(t *testing.T) {
 	}
 }
 
+// TestSuccessorThatStopsFirst replaces a version that has started first. Their units differ, but they never run together.
+func TestSuccessorThatStopsFirst(t *testing.T) {
+	t.Parallel()
+	before, after := web(1, 80), web(1, 80)
+	before.StartFirst, after.Image = true, "web:2"
+	current := apply(nil, Assignments(running(1, before), nil))
+	var passes []string
+	for range 10 {
+		ops := Next(Assignments(running(1, after), current), current, healthy(current))
+		if current = apply(current, ops); instanceSteps(ops) != "" {
+			passes = append(passes, instanceSteps(ops))
+		}
+	}
+	old := strings.TrimSuffix(units.InstanceName(before, 1), ".service") + " worker-1"
+	if diff := cmp.Diff([]string{"halt " + old, "put app-web-1 worker-1", "delete " + old}, passes); diff != "" {
+		t.Errorf("passes (-want +got):\n%s", diff)
+	}
+}
+
 // instanceSteps describes the operations on instances.
 func instanceSteps(ops []Operation) string {
 	ops = slices.DeleteFunc(slices.Clone(ops), func(op Operation) bool { return op.Assignment.Instance == nil })

@@ -77,7 +77,7 @@ const implicit = "networks: {default: {}}"
 // load reads the files of one project.
 func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	stack := spec.Stack
-	l.remote = spec.Facts().Remote
+	l.remote, l.releases = spec.Facts().Remote, spec.Releases
 	var details types.ConfigDetails
 	var first string
 	for i := range spec.Services {
@@ -135,6 +135,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	}
 	l.nameConflicts(out)
 	l.projectConflicts(out)
+	l.claim(out, spec)
 	l.portConflicts(out, spec)
 	l.refuseVolumes(out, spec)
 	l.refuseAuths(out, spec)
@@ -166,6 +167,7 @@ type reader struct {
 	notes     []stacks.Problem        // about adapted keys
 	reported  map[stacks.Problem]bool // the problems and notes
 	suspects  []stacks.Problem        // may have caused problems, and are only reported with them
+	releases  stacks.Releases
 	remote    bool
 	lacks     bool // a variable or a file is missing on this machine
 }

@@ -36,16 +36,22 @@ type extension struct {
 	Egress    []string     `json:"egress"`
 	Host      *hosts       `json:"host"`
 	Port      *loose[int]  `json:"port"`
+	Redirect  *redirects   `json:"redirect"`
 	Auth      authSetting  `json:"auth"`
 	Metrics   *portAndPath `json:"metrics"`
 	// Certificate is the name of a secret, or stackCertificate.
 	Certificate string `json:"certificate"`
 	// HostCertificate is the name of a secret, or a mapping from hosts to such names.
 	HostCertificate any `json:"host_certificate"`
+	// ErrorPage is the name of a file with HTML.
+	ErrorPage   string      `json:"error_page"`
+	LogRequests loose[bool] `json:"log_requests"`
 	// Login is the name of a secret for the registry of the image.
 	Login string `json:"login"`
 	// Postgres is SERVER or SERVER/DATABASE.
 	Postgres *string `json:"postgres"`
+	// Shares names what the service uses together with another app.
+	Shares []string `json:"shares"`
 	// Seed marks a task that runs once in each environment, and never on the stack itself.
 	Seed loose[bool] `json:"seed"`
 	// Environments says whether they get a task with a schedule or watch.
@@ -58,10 +64,10 @@ var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
 	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
 	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true", "metrics": "9100", serverKey: "NAME",
-	"environments": "true", "seed": "true",
+	"environments": "true", "seed": "true", "shares": "[NAME]",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
-	"host_certificate": "SECRET",
-	"check.expect":     `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
+	"host_certificate": "SECRET", "redirect": "www.example.com", "error_page": "503.html", "log_requests": "true",
+	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
 
 // loose is a number or a boolean that may be in quotes, as the value of a variable is.
@@ -111,6 +117,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	}
 	l.checkPlaces(s.Name, e)
 	l.sites(out, e)
+	l.front(out, e)
 	l.hostCertificates(out, e)
 	out.Auth = l.auth(path+".auth", e.Auth)
 	out.Metrics = l.metrics(s.Name, e.Metrics)
@@ -124,7 +131,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 		out.Autoscale = l.autoscale(path+".autoscale", *out, *e.Autoscale)
 		out.Instances = out.Autoscale.Min
 	}
-	out.Singleton = e.Singleton.value
+	out.Singleton, out.Claims.Shares = e.Singleton.value, e.Shares
 	if e.Certificate != "" {
 		out.Certificate = l.certificate(path+".certificate", *out, e.Certificate)
 	}

@@ -13,6 +13,7 @@ import (
 	"devctl/images"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
+	"devctl/stacks"
 )
 
 const defaultGrace = 10 * time.Second // as in Compose
@@ -66,6 +67,9 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	if out.Singleton && (out.Trigger != nil || out.Instances > 1 || out.Global || out.StartFirst) {
 		l.report(path+"."+extensionKey+".singleton", "only works for a service that runs all the time, in one instance, and without start-first")
 	}
+	if l.releases.StartsFirst() && out.Order == "" && len(out.Sites) > 0 {
+		out.StartFirst, out.Order = out.MayStartFirst(), api.OrderOfStack
+	}
 	return out
 }
 
@@ -83,7 +87,9 @@ func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	}
 	if s.Deploy != nil && s.Deploy.UpdateConfig != nil {
 		update := s.Deploy.UpdateConfig
-		out.StartFirst = update.Order == "start-first"
+		if update.Order != "" {
+			out.StartFirst, out.Order = update.Order == stacks.StartFirst, api.OrderOfService
+		}
 		out.Patience = cmp.Or(seconds(&update.Monitor, 0), out.Patience)
 	}
 	if !slices.Contains([]string{"", types.RestartPolicyAlways, types.RestartPolicyUnlessStopped}, s.Restart) && !mayEnd(s.Restart) {

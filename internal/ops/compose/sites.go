@@ -94,6 +94,9 @@ func (l *reader) siteConflicts(all []Service, spec *stacks.Spec) {
 		if p.Ports {
 			path = "services." + p.Service + ".ports"
 		}
+		if p.Redirect {
+			path = "services." + p.Service + "." + extensionKey + ".redirect"
+		}
 		l.report(path, "%s", p.Text)
 	}
 }

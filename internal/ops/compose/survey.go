@@ -31,7 +31,7 @@ func Survey(app *stacks.App, stack string, env []string) error {
 				if e.Host == nil || e.Host.ports == nil {
 					site.Port = 0
 				}
-				part.Sites[inFiles] = append(part.Sites[inFiles], stacks.AppSite{Host: site.Host, Path: site.Path, Port: site.Port})
+				part.Sites[inFiles] = append(part.Sites[inFiles], stacks.AppSite{Host: site.Host, Path: site.Path, Port: site.Port, Redirect: site.Redirect})
 			}
 		}
 	}

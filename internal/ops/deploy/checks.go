@@ -163,7 +163,8 @@ func (d Deploy) checkNotOvertaken(ctx context.Context, now api.Assigned, want []
 	if d.Previewed == nil || d.Previewed.Deployment == nil || now.Deployment == nil {
 		return nil
 	}
-	if running := now.Deployment.Services; sameServices(running, d.Previewed.Deployment.Services) || sameServices(running, want) {
+	own := func(all []api.Service) []api.Service { return d.Spec.AppList().Only("", all) }
+	if running := own(now.Deployment.Services); sameServices(running, own(d.Previewed.Deployment.Services)) || sameServices(running, own(want)) {
 		return nil
 	}
 	st, err := d.Stack.Status(ctx)

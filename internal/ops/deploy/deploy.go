@@ -71,7 +71,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		if req.Deployment.Services, sources, err = d.provide(ctx, store, d.Stack.API.Assignments, vault, check); err != nil {
 			return last, false, err
 		}
-		services, err := d.Services.withOthers(req.Deployment.Services, now.Deployment, vault)
+		services, err := d.Services.withOthers(d.Spec, req.Deployment.Services, now.Deployment, vault)
 		if err != nil {
 			return last, false, err
 		}
@@ -82,10 +82,11 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		if err := d.checkPasswords(ctx); err != nil { // images may take minutes
 			return last, false, err
 		}
-		d.warnOfNewHosts(services, slices.Collect(maps.Keys(d.Outputs.Records)))
+		d.warnOfNewHosts(d.Spec.AppList().Only("", services), slices.Collect(maps.Keys(d.Outputs.Records)))
 		maps.Copy(req.Secrets, vault.Values)
 		req.Secrets[api.SecretServiceKey] = string(vault.Key)
 	}
+	req.Deployment.Services = withApps(d.Spec, req.Deployment.Services, now.Deployment) // also without Compose files
 	if err := d.checkNotOvertaken(ctx, now, req.Deployment.Services); err != nil {
 		return last, false, err
 	}
@@ -96,6 +97,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		}
 	}
 	d.sayRemoved(now, req.Deployment.Services)
+	d.sayWaits(now, req.Deployment.Services)
 	last, changed, err = d.Send(ctx, req)
 	if err != nil {
 		return last, changed, err

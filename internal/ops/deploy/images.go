@@ -64,6 +64,7 @@ func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	for _, note := range notes {
 		d.log(note)
 	}
+	fitOrders(ctx, stack, before, services)
 	if err := inherited.CheckWatchers(ctx, services, sources); err != nil {
 		return nil, nil, err
 	}

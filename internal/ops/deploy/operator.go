@@ -42,7 +42,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return d.checkOperator(now, services)
 	})
 	if err == nil {
-		services, err = d.Services.withOthers(services, now.Deployment, vault)
+		services, err = d.Services.withOthers(d.Spec, services, now.Deployment, vault)
 	}
 	if errors.Is(err, errUpload) && d.Spec.Facts().OwnBucket && ctx.Err() == nil {
 		err = ops.WithNext(err, "an admin can deploy this image; once the stack is upgraded, you need no credentials for its cloud")
@@ -50,8 +50,9 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	if err != nil {
 		return last, false, err
 	}
-	d.warnOfNewHosts(services, api.Hosts(now.Deployment.Services)) // without a deployment, there was a refusal
+	d.warnOfNewHosts(services, append(api.Hosts(now.Deployment.Services), d.Spec.AppHosts...)) // without a deployment, there was a refusal
 	d.sayRemoved(now, services)
+	d.sayWaits(now, services)
 	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: now.Deployed}
 	req.Project = d.Services.ProjectName
 	return d.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.DeployServices(ctx, req) })
@@ -73,6 +74,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 		return Redeployment{Unknown: err.Error()}
 	}
 	keepArchives(now, services)
+	fitOrders(ctx, stack, now, services)
 	if now.Deployment == nil {
 		return Redeployment{Obstacles: refusals(now, services)}
 	}
@@ -88,7 +90,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	// The controllers do not show the copies of shards to operators, so all of them seem to be new.
 	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
 	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return op.Assignment.Shard > 0 })
-	r.Obstacles = append(r.Obstacles, refusals(now, services)...)
+	r.Obstacles = append(r.Obstacles, refusals(now, want.Apps.Only(spec.App, services))...)
 	r.Incompatible = own.checkProject(spec.Stack, now)
 	return r
 }

@@ -98,13 +98,16 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 		}()
 	}
 	want := spec.Deployment(refs, out)
+	var stack ops.Stack // only asked about services that run
 	compare := func(want api.Deployment, now api.Assigned) Redeployment {
 		vault := VaultOf(out)
 		services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
 		if err != nil {
 			return Redeployment{Unknown: err.Error()}
 		}
-		_ = sign(services, spec, out, vault) // without an access key, up creates it
+		_ = sign(services, spec, out, vault)                // without an access key, up creates it
+		services = withApps(spec, services, now.Deployment) // as they are signed now
+		fitOrders(ctx, stack, now, services)
 		if out != nil && now.Deployment != nil && spec.ManagesMachines() {
 			want = spec.Deployment(refs, withAddresses(*out, now.Deployment))
 		}
@@ -238,7 +241,7 @@ func withUnnamed(d api.Deployment) api.Deployment {
 // planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.
 func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, _ error) {
 	if len(spec.Services) == 0 {
-		return nil, nil, nil
+		return withApps(spec, nil, running), nil, nil
 	}
 	store, err := own.Images(spec.Provider)
 	if err != nil {
@@ -262,6 +265,6 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	if err != nil {
 		return nil, nil, err
 	}
-	services, err = own.withOthers(services, running, vault)
+	services, err = own.withOthers(spec, services, running, vault)
 	return services, append(chooser.Warnings, notes...), err
 }

@@ -194,10 +194,21 @@ func (own Services) selected(all []compose.Service, running []api.Service) ([]co
 	return slices.DeleteFunc(all, func(s compose.Service) bool { return !slices.Contains(wanted, s.Name) }), nil
 }
 
+// withApps adds the running services that other repositories deploy.
+func withApps(spec *stacks.Spec, services []api.Service, running *api.Deployment) []api.Service {
+	if running == nil {
+		return services
+	}
+	return spec.AppList().Merge(spec.App, services, running.Services)
+}
+
 // withOthers adds the running services to the selected ones, and takes the secrets that none of them uses out of the vault.
-func (own Services) withOthers(services []api.Service, running *api.Deployment, vault *compose.Vault) ([]api.Service, error) {
-	if len(own.Only) == 0 {
+func (own Services) withOthers(spec *stacks.Spec, services []api.Service, running *api.Deployment, vault *compose.Vault) ([]api.Service, error) {
+	if len(own.Only) == 0 && vault.Environment != "" {
 		return services, nil
+	}
+	if len(own.Only) == 0 {
+		return withApps(spec, services, running), nil
 	}
 	if running == nil {
 		return nil, ops.WithNext(errors.New("cannot deploy single services: nothing is deployed yet"), "%s deploys everything", "up")

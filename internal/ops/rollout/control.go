@@ -21,7 +21,7 @@ func (r Rollout) Control(ctx context.Context, action api.Action, names []string)
 	if err != nil {
 		return last, err
 	}
-	environments, err := r.environmentsOf(ctx, names, now.Services)
+	environments, err := r.environmentsOf(ctx, names, now)
 	if err != nil {
 		return last, err
 	}
@@ -46,13 +46,13 @@ func (r Rollout) Control(ctx context.Context, action api.Action, names []string)
 }
 
 // environmentsOf returns the environments that have some of the services. It refuses unknown services.
-func (r Rollout) environmentsOf(ctx context.Context, services []string, own api.ServiceVersions) ([]string, error) {
+func (r Rollout) environmentsOf(ctx context.Context, services []string, own api.History) ([]string, error) {
 	all, err := ops.Ask(ctx, r.Stack.API.Environments)
 	if err != nil && !ops.Refused(err, http.StatusNotFound) { // older controllers have none
 		return nil, err
 	}
 	var names []string
-	known := slices.Sorted(maps.Keys(own))
+	known := slices.Sorted(maps.Keys(own.Services))
 	for _, e := range all {
 		known = append(known, e.Services...)
 		if overlap(e.Services, services) {
@@ -60,10 +60,15 @@ func (r Rollout) environmentsOf(ctx context.Context, services []string, own api.
 		}
 	}
 	for _, name := range services {
-		if !slices.Contains(known, name) {
-			err := fmt.Errorf("stack %q has no service %q%s", r.Stack.Name, name, suggest.Hint(name, known))
-			return nil, ops.WithNext(err, "%s shows the services", "service list")
+		if slices.Contains(known, name) {
+			continue
 		}
+		err := fmt.Errorf("stack %q has no service %q%s", r.Stack.Name, name, suggest.Hint(name, known))
+		apps := api.Apps{Names: own.Apps}
+		if app := apps.Of(name); app != "" && !slices.ContainsFunc(known, func(other string) bool { return apps.Of(other) == app }) {
+			return nil, ops.WithNext(fmt.Errorf("%s is the name of a service of app %s", name, app), "add --app "+app+" to the command")
+		}
+		return nil, ops.WithNext(err, "%s shows the services", "service list")
 	}
 	return names, nil
 }

@@ -48,7 +48,7 @@ func (r Rollout) RunEnvironment(ctx context.Context, name string, life time.Dura
 	trial := newEnvironmentTrial(req.Services)
 	st, err = r.awaitEnvironment(ctx, name, func(st api.EnvironmentStatus) (bool, error) {
 		if whole, err := ops.Ask(ctx, r.Stack.API.Status); err == nil { // it is only for the progress
-			r.Status(within(name, whole))
+			r.Status(whole.Within(name))
 		}
 		return trial.judge(st, time.Now())
 	})

@@ -76,7 +76,7 @@ func (s *settling) rolledBack(complete bool) error {
 	switch {
 	case !complete:
 		result = "your services are still being rolled back"
-	case len(within("", st).Services) == 0:
+	case len(st.Within("").Services) == 0:
 		result = "none of your services runs yet"
 	}
 	service := failedService(st)
@@ -108,11 +108,11 @@ func serviceOf(st api.Status, unit string) (found api.ServiceStatus) {
 	return found
 }
 
-// unfinished returns what a deployment still waits for, and the command that shows more. It waits for no environment.
+// unfinished returns what a deployment still waits for, and the command that shows more. It waits for no environment or other app.
 func unfinished(st api.Status) (items []string, more string) {
 	var units, covered []string // covered are parts of the problems that need no item
 	for _, s := range st.Services {
-		if s.Environment != "" {
+		if s.Environment != "" || s.App != st.App {
 			covered = append(covered, "service "+s.Name+" ")
 		}
 	}
@@ -123,7 +123,7 @@ func unfinished(st api.Status) (items []string, more string) {
 			}
 			covered = append(covered, cmp.Or(u.Cause, u.On(n.Name)))
 			service := serviceOf(st, u.Name)
-			if service.Environment != "" {
+			if service.Environment != "" || service.Name != "" && service.App != st.App {
 				continue
 			}
 			units = append(units, describe(service.Name, n.Name, u))

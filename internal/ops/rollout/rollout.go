@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/base/wake"
 	"devctl/internal/ops"
 )
@@ -136,7 +135,7 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 		s.last, s.advanced = st, s.advanced || slotsMoved(s.last, st) || imagesMoved(s.last, st)
 		if st.Deployed == revision && s.finished(st, sent) {
 			if s.waited {
-				s.Status(within("", st))
+				s.Status(st.Within(""))
 			}
 			return nil
 		}
@@ -146,7 +145,7 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			s.Stack.Show.Start("Rolling back, because " + failedService(st) + " failed")
 		}
 		if undone && st.Deployed != revision && (st.Settled || s.finished(st, sent)) {
-			s.Status(within("", st))
+			s.Status(st.Within(""))
 			return errUndone
 		}
 		ours := undone || st.Deployed == revision
@@ -158,7 +157,7 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			s.Started()
 		}
 		s.waited = true
-		s.Status(within("", st))
+		s.Status(st.Within(""))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -190,10 +189,4 @@ func (r Rollout) finished(st api.Status, sent api.DeployResponse) bool {
 		return false
 	}
 	return st.Settled || st.Applied && lost > 0 && !slotsMove(st)
-}
-
-// within returns the status with only the services of an environment, or for "" those of the stack itself.
-func within(environment string, st api.Status) api.Status {
-	st.Services = lists.Filter(st.Services, func(s api.ServiceStatus) bool { return s.Environment == environment })
-	return st
 }

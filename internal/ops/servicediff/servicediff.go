@@ -34,11 +34,15 @@ var composeKeys = map[string]string{
 	"instances": "replicas", "copies.image": "mounted files", "copies.mounts": "mounts",
 	serverKey + "Engine": serverKey + ".engine", serverKey + "Settings": serverKey + ".settings",
 	"trigger.timeZone": "schedule.TZ", "trigger.seed": "seed",
+	"front.errorPage": errorPageKey, "front.logRequests": "log_requests", "claims.shares": "shares",
 }
+
+const errorPageKey = "error_page"
 
 // Describe returns everything that defines a service. It starts from the service's JSON, so it cannot miss a new field.
 func Describe(s api.Service) Description {
 	s.Origin, s.Archive, s.Copies.Archive, s.Control = nil, "", "", api.Control{} // no Compose file has them
+	s.Claims.Secrets = nil
 	rest := s
 	rest.Sites, rest.Ports, rest.UDP, rest.Volumes, rest.Folders = nil, nil, nil, nil, nil
 	rest.Files, rest.DependsOn = nil, nil
@@ -119,7 +123,11 @@ func (d Description) addUnits(s api.Service) {
 // addEntrances adds how clients reach the service.
 func (d Description) addEntrances(s api.Service) {
 	for _, site := range s.Sites {
-		d.extend("host", site.String()+suffix(site.Port > 0, fmt.Sprintf(" (port %d)", site.Port)))
+		if site.Redirects() {
+			d.extend("redirect", fmt.Sprintf("%s (to %s)", site, site.Redirect))
+		} else {
+			d.extend("host", site.String()+suffix(site.Port > 0, fmt.Sprintf(" (port %d)", site.Port)))
+		}
 		if site.Certificate != "" {
 			d["host_certificate."+site.Host] = site.Certificate
 		}
@@ -173,6 +181,6 @@ func (d Description) Differences(other Description) []string {
 // Opaque reports whether a value is of no use in a summary: it is a secret, or stands for the content of files.
 func (d Description) Opaque(key string) bool {
 	value := d[key]
-	files := strings.HasPrefix(key, "file ") || strings.HasPrefix(key, "mount")
+	files := strings.HasPrefix(key, "file ") || strings.HasPrefix(key, "mount") || key == errorPageKey
 	return value != "" && (files || strings.Contains(value, "${secret:") || strings.ContainsAny(value, "\r\n"))
 }

@@ -85,7 +85,7 @@ func (v Inheritance) declared(ctx context.Context, s api.Service, source images.
 func (v Inheritance) addVolume(s *api.Service, old api.Service, folder string) (string, error) {
 	volume := api.Volume{Name: compose.VolumeFor(s.Name, folder), Target: folder, PerInstance: s.Instances > 1}
 	had := slices.ContainsFunc(old.Volumes, func(o api.Volume) bool { return o.Name == volume.Name })
-	unable := s.StartFirst || s.Global || s.Autoscale != nil || !compose.HasDisks(v.Spec)
+	unable := s.StartFirst && s.Order != api.OrderOfStack || s.Global || s.Autoscale != nil || !compose.HasDisks(v.Spec)
 	// A service that runs without the volume only gets it if that costs no restart and no failover.
 	free := old.Name == "" || mountsAt(old, folder) || old.Image != s.Image && len(s.Volumes) > 0 && s.Instances == 1
 	switch {
@@ -97,7 +97,7 @@ func (v Inheritance) addVolume(s *api.Service, old api.Service, folder string) (
 	case unable || !free:
 		return fmt.Sprintf("which is empty after each restart: write volumes: [%s] to keep its data, or tmpfs: [%[1]s]", folder), nil
 	}
-	if s.Volumes = append(s.Volumes, volume); had {
+	if s.Volumes, s.StartFirst = append(s.Volumes, volume), false; had {
 		return "", nil
 	}
 	return "which becomes the volume " + volume.Name + " and ties each instance to its node", nil

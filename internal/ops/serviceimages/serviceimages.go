@@ -16,6 +16,7 @@ import (
 	"devctl/internal/image/pins"
 	"devctl/internal/ops"
 	"devctl/stacks"
+	"devctl/units"
 )
 
 // Store has the images of this machine, and gives them to the nodes of a stack.
@@ -77,10 +78,20 @@ func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources 
 		return nil, err
 	}
 	notes, err := v.addVolumes(ctx, services, sources)
+	v.keepOrders(services)
 	if len(guessed) > 0 {
 		notes = append(notes, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
 	}
 	return append(notes, v.warnOfHidden(ctx, services, covered)...), err
+}
+
+// keepOrders leaves an unchanged service in the order in which it runs. The stack's order would rename its units.
+func (v Inheritance) keepOrders(services []api.Service) {
+	for i, s := range services {
+		if old := v.Running.Service(s.Name); old != nil && s.Order == api.OrderOfStack && units.SameInstances(s, *old) {
+			services[i].StartFirst = old.StartFirst
+		}
+	}
 }
 
 // checkReader returns the HEALTHCHECK of an image, and whether this machine has the image.

@@ -18,6 +18,7 @@ type Choices struct {
 // Lines that the files of all releases have.
 var (
 	promotion    = regexp.MustCompile(`devctl (?:up|preview) -s ([\w.-]+) --images-from ([\w.-]+)`)
+	appStacks    = regexp.MustCompile(`Deploys app \S+ on ([\w.-]+) after each merge,[^.]*? on ([\w-]+)`)
 	gitLabBranch = regexp.MustCompile(`&merged \$CI_COMMIT_BRANCH == "([^"]+)"`)
 )
 
@@ -65,6 +66,9 @@ func choicesOnGitLab(jobs []byte) Choices {
 func stacksIn(jobs []byte) (c Choices) {
 	if match := promotion.FindSubmatch(jobs); match != nil {
 		c.Production, c.Staging = string(match[1]), string(match[2])
+	}
+	if match := appStacks.FindSubmatch(jobs); match != nil {
+		c.Staging, c.Production = string(match[1]), string(match[2])
 	}
 	return c
 }

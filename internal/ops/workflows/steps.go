@@ -36,5 +36,5 @@ func (r Repository) Steps(ctx context.Context, c Config, done Settings) []string
 	if !strings.Contains(string(pipeline), gitLabJobs) {
 		s.Include = gitLabPipeline.Text
 	}
-	return emptyLines.Split(strings.TrimSpace(render("steps", s)), -1)
+	return emptyLines.Split(strings.TrimSpace(render(c.own("steps"), s)), -1)
 }

@@ -28,6 +28,8 @@ type Config struct {
 	Branch              string // whose commits are deployed
 	Project             string // the folder with Pulumi.yaml, from the top of the repository
 	Source              Source
+	// App is set if the repository only has an app for the stacks. Their specs then only have their names.
+	App string
 }
 
 // Source says where jobs get devctl: from an archive, or else from its git repository.
@@ -70,13 +72,29 @@ const (
 // Files returns the files that belong to devctl.
 func (c Config) Files() []File {
 	if c.System == GitLab {
-		return []File{{gitLabJobs, c.render("gitlab.yml")}, {".gitlab/devctl-install", devctl.Installer}}
+		return []File{{gitLabJobs, c.render(c.own("gitlab.yml"))}, {".gitlab/devctl-install", devctl.Installer}}
 	}
 	files := []File{{actionFolder + "action.yml", c.action()}, {actionFolder + "scripts/install", devctl.Installer}}
-	for _, name := range []string{"pull-request", "comment", "close", "deploy", "rollback", "nightly"} {
-		files = append(files, File{".github/workflows/devctl-" + name + ".yml", c.render(name + ".yml")})
+	add := func(name, template string) {
+		files = append(files, File{".github/workflows/devctl-" + name + ".yml", c.render(template + ".yml")})
+	}
+	add("pull-request", c.own("pull-request"))
+	add("comment", "comment")
+	add("close", "close")
+	add("deploy", c.own("deploy"))
+	add("rollback", c.own("rollback"))
+	if c.App == "" { // the machines belong to the stacks' owner
+		add("nightly", "nightly")
 	}
 	return files
+}
+
+// own returns the name of a template of which apps have their own version.
+func (c Config) own(template string) string {
+	if c.App == "" {
+		return template
+	}
+	return "app-" + template
 }
 
 // action returns devctl's action with the project's values as its defaults, so that they stand in one place.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Front is HTTPS by name: the ports 80 and 443, which all sites share. The zero value has no ports.
@@ -27,6 +28,7 @@ type Site struct {
 	Service   string
 	HTTP2     bool // as in a Listener
 	StopGrace int  // as in a Listener
+	Front     api.Front
 	Instances []Instance
 }
 
@@ -81,7 +83,7 @@ func (f Front) files() []api.File {
 	if f.Thumbprint != "" { // RFC 8555, section 8.3
 		out = append(out, api.File{Path: challengeFile, Mode: 0o444, Content: "%[path,field(4,/)]." + f.Thumbprint})
 	}
-	return append(out, f.Gate.Files...)
+	return slices.Concat(out, f.errorPages(), f.Gate.Files)
 }
 
 func (f Front) hosts() (out []string) {
@@ -92,10 +94,21 @@ func (f Front) hosts() (out []string) {
 	return slices.Compact(out)
 }
 
+// served returns the sites whose requests reach a service.
+func (f Front) served() []Site { return slices.DeleteFunc(slices.Clone(f.Sites), Site.Redirects) }
+
+// redirects returns the rules for the other sites. They also apply to plain HTTP, so a client needs only one redirect.
+func (f Front) redirects() (rules string) {
+	for _, s := range lists.Filter(f.Sites, Site.Redirects) {
+		rules += fmt.Sprintf("    http-request redirect prefix https://%s code 308 if { var(txn.host) -m str %s }\n", s.Redirect, s.Host)
+	}
+	return rules
+}
+
 // routes returns the map from sites to backends, with longer paths first. Each key ends with a slash, so /api does not match /apiary.
 func (f Front) routes() string {
 	var b strings.Builder
-	for _, s := range slices.SortedFunc(slices.Values(f.Sites), func(a, b Site) int {
+	for _, s := range slices.SortedFunc(slices.Values(f.served()), func(a, b Site) int {
 		return cmp.Or(strings.Compare(a.Host, b.Host), strings.Compare(b.Path, a.Path))
 	}) {
 		fmt.Fprintf(&b, "%s/ %s\n", s.Site, s.backend())
@@ -132,7 +145,7 @@ frontend _front
     option http-ignore-probes
     option accept-invalid-http-request
     option h1-case-adjust-bogus-client
-    http-after-response set-header Connection close if { stopping } !{ status 101 }
+%[10]s    http-after-response set-header Connection close if { stopping } !{ status 101 }
     http-request deny deny_status 400 if { req.hdr_names -m reg [^!-~] } || !{ req.fhdr(host) -m reg '^[A-Za-z0-9.-]+(:[0-9]+)?$' }
     http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
 %[5]s    http-request redirect prefix https://%%[var(txn.host)] code 308 unless { ssl_fc }
@@ -146,9 +159,10 @@ frontend _front
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
-`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge+refuseLoop, f.lookup(), f.forwarded(), f.Gate.Rules, isGRPC)
+`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge+refuseLoop+f.redirects(), f.lookup(), f.forwarded(),
+		f.Gate.Rules, isGRPC, requestLog)
 	written := map[string]bool{}
-	for _, s := range f.Sites {
+	for _, s := range f.served() {
 		if !written[s.backend()] {
 			written[s.backend()] = true
 			b.WriteString(s.backends())
@@ -205,7 +219,7 @@ backend %s%s
     option accept-invalid-http-response
     option h1-case-adjust-bogus-server
     retries %d
-%s`, s.backend(), way.suffix, restartSeconds(s.StopGrace)+len(s.Instances), way.settings)
+%s`, s.backend(), way.suffix, restartSeconds(s.StopGrace)+len(s.Instances), way.settings+s.unavailable()+s.logRules())
 		for _, i := range s.Instances {
 			check := "check observe layer4 error-limit 1 on-error mark-down"
 			if way.suffix != "" {

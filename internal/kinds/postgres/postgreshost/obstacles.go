@@ -37,6 +37,8 @@ func withoutDatabase(d api.Deployment, servers []api.PostgresServer, service api
 	case service.Postgres == "":
 	case err != nil:
 		return err.Error()
+	case !On(d) && d.Apps.Of(service.Name) != "":
+		return "the nodes have no PostgreSQL (the stack's owner must have `" + Setting + ": {}` in the spec, and run `devctl up`)"
 	case !On(d):
 		return "the nodes have no PostgreSQL yet (an admin must run `devctl up`)"
 	case len(Hosts(d)) == 0:

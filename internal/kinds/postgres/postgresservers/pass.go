@@ -62,7 +62,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 			continue
 		}
 		errs = append(errs, storePasswords(ctx, l, s), steer(ctx, l, now, s, clusters[s.ID]))
-		errs = append(errs, leaveFullDisk(ctx, l, now.Nodes, s.PostgresServer))
+		errs = append(errs, handOver(ctx, l, now, s.PostgresServer))
 		k.present.Send()
 		if s.Problem() != "" {
 			k.lacking.Send()

@@ -3,6 +3,7 @@ package postgresservers
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
@@ -10,30 +11,30 @@ import (
 	"devctl/internal/postgres"
 )
 
-// leaveFullDisk lets a replica take over before the primary's writes fail. PostgreSQL itself would refuse them until
-// it crashes.
-func leaveFullDisk(ctx context.Context, l kind.Leader, nodes kind.Nodes, s api.PostgresServer) error {
-	next, found := roomierReplica(nodes, s)
+// handOver lets a replica take over before the primary's writes fail, because its node reboots or its disk is full.
+// PostgreSQL itself would refuse writes to a full disk until it crashes.
+func handOver(ctx context.Context, l kind.Leader, now kind.State, s api.PostgresServer) error {
+	next, found := betterReplica(now.Nodes, kind.Resting(now.Values, now.Nodes), s)
 	if !found {
 		return nil
 	}
 	primary, _ := s.Primary()
-	l.Log.Warn("the disk of a PostgreSQL primary is nearly full, switching over", "server", s.Name, "to", next.Node)
+	l.Log.Warn("the node of a PostgreSQL primary reboots or runs out of disk space, switching over", "server", s.Name, "to", next.Node)
 	request := postgres.Switchover(primary.Number, next.Number)
 	if err := l.Store.Put(ctx, postgres.Keys(s)+postgres.SwitchoverKey, request); err != nil {
-		return fmt.Errorf("move the primary of PostgreSQL server %s off a full disk: %w", s.Name, err)
+		return fmt.Errorf("move the primary of PostgreSQL server %s off %s: %w", s.Name, primary.Node, err)
 	}
 	return nil
 }
 
-// roomierReplica returns a replica that is in sync and has room, if the primary runs out of it.
-func roomierReplica(nodes kind.Nodes, s api.PostgresServer) (next api.PostgresCopy, found bool) {
+// betterReplica returns a replica that is in sync, has room and stays, if the primary rests or runs out of room.
+func betterReplica(nodes kind.Nodes, resting []string, s api.PostgresServer) (next api.PostgresCopy, found bool) {
 	primary, _ := s.Primary()
-	if node, _ := nodes.Node(primary.Node); !node.RunsOutOfRoom() {
+	if node, _ := nodes.Node(primary.Node); !node.RunsOutOfRoom() && !slices.Contains(resting, primary.Node) {
 		return next, false
 	}
 	return lists.Find(s.Copies, func(c api.PostgresCopy) bool {
 		node, live := nodes.Node(c.Node)
-		return live && c.State == api.CopyReplica && node.HasRoom()
+		return live && c.State == api.CopyReplica && node.HasRoom() && !slices.Contains(resting, c.Node)
 	})
 }

@@ -34,7 +34,7 @@ func TestPrimaryLeavesAFullDisk(t *testing.T) {
 			s.Copies = append(s.Copies, api.PostgresCopy{Node: fmt.Sprint(i), State: state})
 			nodes = append(nodes, api.NodeRecord{Identity: api.Identity{Name: fmt.Sprint(i)}, FullDisks: c.disks[i]})
 		}
-		if next, _ := roomierReplica(nodes, s); next.Node != c.next {
+		if next, _ := betterReplica(nodes, nil, s); next.Node != c.next {
 			t.Errorf("%s: the next primary is %q, want %q", name, next.Node, c.next)
 		}
 	}

@@ -66,7 +66,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 			}
 			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving))
 		} else if len(leaving) == 0 {
-			errs = append(errs, s.leaveFullDisk(ctx, l, one.RedisServer, primary))
+			errs = append(errs, s.handOver(ctx, l, one.RedisServer, primary))
 		}
 	}
 	if len(moved) == 0 {

@@ -10,10 +10,10 @@ import (
 	"devctl/internal/redis"
 )
 
-// leaveFullDisk lets a replica take over before the primary's writes fail. The Sentinels do not replace a primary that
-// still answers. primary is the address that they name.
-func (s state) leaveFullDisk(ctx context.Context, l kind.Leader, one api.RedisServer, primary string) error {
-	if !slices.ContainsFunc(s.Nodes, api.NodeRecord.RunsOutOfRoom) || !s.replicasHaveRoom(one) {
+// handOver lets a replica take over before the primary's writes fail, because its node reboots or its disk is full. The
+// Sentinels do not replace a primary that still answers. primary is the address that they name.
+func (s state) handOver(ctx context.Context, l kind.Leader, one api.RedisServer, primary string) error {
+	if !slices.ContainsFunc(s.Nodes, s.sheds) || !s.replicasAreBetter(one) {
 		return nil
 	}
 	replicas := s.copies(one)
@@ -24,24 +24,29 @@ func (s state) leaveFullDisk(ctx context.Context, l kind.Leader, one api.RedisSe
 	if err := l.Confirm(ctx); err != nil {
 		return err
 	}
-	l.Log.Warn("the disk of a Redis primary is nearly full, switching over", "server", one.Name)
+	l.Log.Warn("the node of a Redis primary reboots or runs out of disk space, switching over", "server", one.Name)
 	return redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
 }
 
-// replicasHaveRoom reports whether a server's primary runs out of room, and its replicas have some. The Sentinels may
-// choose any replica that runs.
-func (s state) replicasHaveRoom(one api.RedisServer) bool {
-	var isFull, hasReplica bool
+// sheds reports whether a node should have no primaries.
+func (s state) sheds(n api.NodeRecord) bool {
+	return n.RunsOutOfRoom() || slices.Contains(kind.Resting(s.Values, s.Nodes), n.Name)
+}
+
+// replicasAreBetter reports whether the node of a server's primary sheds it, and its replicas have room and stay. The
+// Sentinels may choose any replica that runs.
+func (s state) replicasAreBetter(one api.RedisServer) bool {
+	var mustGo, hasReplica bool
 	for _, a := range s.assigned(one) {
 		switch node, live := s.Node(a.Node); {
 		case a.Instance.Number == one.Primary:
-			isFull = node.RunsOutOfRoom()
+			mustGo = live && s.sheds(node)
 		case !live:
-		case !node.HasRoom():
+		case !node.HasRoom(), s.sheds(node):
 			return false
 		case s.Units[a.Node][a.Unit].Ready():
 			hasReplica = true
 		}
 	}
-	return isFull && hasReplica && !one.Deleted
+	return mustGo && hasReplica && !one.Deleted
 }

@@ -60,7 +60,9 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 	if On(d) {
 		return nil
 	}
-	if named(d) {
+	if named(d) && len(d.Apps.Names) > 0 {
+		out = append(out, "the nodes have no Valkey (the stack's owner must have `"+Setting+": {}` in the spec, and run `devctl up`)")
+	} else if named(d) {
 		out = append(out, "the nodes have no Valkey yet (an admin must run `devctl up`)")
 	}
 	for _, s := range d.Servers {

@@ -82,7 +82,7 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 				case p.Published == 0:
 				case taken[p.Published] != "":
 					no("publishes port %d%s, as %s does", p.Published, suffix, taken[p.Published])
-				case d.Facts().Firewall && !slices.Contains(open, p.Published):
+				case d.Facts().Firewall && !slices.Contains(open, p.Published) && d.Apps.Of(s.Name) == "": // see needsOfApp
 					no("publishes the new port %d%s: an admin must run `devctl up`, which opens it in the firewall", p.Published, suffix)
 				case p.Published >= api.FirstInstancePort && p.Published <= api.LastInstancePort:
 					ports++ // no instance can have it
@@ -91,10 +91,11 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 		}
 		check(s.Ports, "", taken, open)
 		check(s.UDP, "/udp", takenUDP, openUDP)
-		if d.Facts().Firewall && len(s.UDP) > 0 && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return len(now.UDP) > 0 }) {
+		closed := d.Facts().Firewall && len(d.Apps.Names) == 0 // with apps, the firewall is ready for hosts and for UDP
+		if closed && len(s.UDP) > 0 && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return len(now.UDP) > 0 }) {
 			no("has the stack's first UDP port: an admin must run `devctl up`, which allows UDP in the firewall")
 		}
-		if d.Facts().Firewall && len(s.Sites) > 0 && len(d.Hosts()) == 0 {
+		if closed && len(s.Sites) > 0 && len(d.Hosts()) == 0 {
 			no("has the stack's first host: an admin must run `devctl up`, which opens its ports in the firewall")
 		}
 		ports += min(max(s.MaxInstances(), 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(schedule.ChecksFirst(s)))

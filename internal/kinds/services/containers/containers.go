@@ -77,7 +77,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	if err := CheckLimits(d.Services); err != nil {
 		return []string{err.Error()} // the other checks look at each instance
 	}
-	out := append(tooLarge(d, current), tooPrivileged(d)...)
+	out := slices.Concat(tooLarge(d, current), tooPrivileged(d), appObstacles(d))
 	for _, s := range d.Servers {
 		if volume := redishost.Borrowed(d.Services, s); volume != "" {
 			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))

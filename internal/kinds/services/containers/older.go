@@ -25,6 +25,9 @@ func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	if old := ignoringEgress(after, nodes); len(old) > 0 && !reflect.DeepEqual(before.Egress, after.Egress) {
 		return fmt.Errorf("%s runs devctl %s, which would ignore devctl:egress", old[0], api.FirstVersion)
 	}
+	if err := supportsApps(after, nodes); err != nil {
+		return err
+	}
 	hasZone := func(s api.Service) bool { return s.Trigger != nil && s.Trigger.TimeZone != "" }
 	if slices.ContainsFunc(before.Services, hasZone) || !slices.ContainsFunc(after.Services, hasZone) {
 		return nil

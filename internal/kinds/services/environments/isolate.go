@@ -7,8 +7,8 @@ import (
 	"devctl/api"
 )
 
-// Reduce returns the services of a project without what only the stack's own may have: published ports, growth, metrics,
-// and tasks that alarms run.
+// Reduce returns the services of a project without what only the stack's own may have: published ports, redirects, growth,
+// metrics, and tasks that alarms run.
 func Reduce(project []api.Service) (out []api.Service) {
 	for _, s := range project {
 		if s.Trigger != nil && s.Trigger.Alarm != nil {
@@ -17,6 +17,7 @@ func Reduce(project []api.Service) (out []api.Service) {
 		s.Ports, s.UDP, s.Certificate = unpublished(s.Ports), unpublished(s.UDP), ""
 		s.Autoscale, s.Metrics, s.Control = nil, api.ServiceMetrics{}, api.Control{}
 		s.Sites = edited(s.Sites, func(site *api.Site) { site.Certificate = "" })
+		s.Sites = slices.DeleteFunc(s.Sites, api.Site.Redirects)
 		if s.Global {
 			s.Global, s.Instances = false, 1
 		}

@@ -33,8 +33,9 @@ var Kind = kind.Kind{
 const Key kind.Key[api.Folders] = api.KeyRoot + "folders"
 
 // wantedImages keeps an image that the stack already has. When the last folder is no longer replicated, its copies still have work to do.
+// Apps always get it, because the owner's update does not know their folders.
 func wantedImages(d api.Deployment) (out []kind.Image) {
-	if len(api.FolderNames(d.Services...)) == 0 && d.Images.Ref(image) == "" {
+	if len(api.FolderNames(d.Services...))+len(d.Apps.Names) == 0 && d.Images.Ref(image) == "" {
 		return nil
 	}
 	for _, role := range []api.Role{api.RoleWorker, api.RoleData} {

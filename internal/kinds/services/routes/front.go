@@ -25,8 +25,9 @@ func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
 				continue
 			}
 			wanted.Port = s.PortOf(wanted)
-			site := haproxy.Site{Site: wanted, Service: s.Name, StopGrace: s.StopGrace}
-			if at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port }); at >= 0 {
+			site := haproxy.Site{Site: wanted, Service: s.Name, StopGrace: s.StopGrace, Front: s.Front}
+			at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port })
+			if at >= 0 && !s.Control.Stopped { // visitors must not wait for an instance that stops for good
 				site.HTTP2, site.Instances = all[at].HTTP2, all[at].Instances
 			}
 			out.Sites = append(out.Sites, site)

@@ -78,6 +78,9 @@ var builtIn = []Rule{
 		Expr: `max by (kind, name) (devctl_certificate_expiry_timestamp_seconds) - time() < 14 * 86400` +
 			` unless on (kind, name) devctl_certificate_expiry_timestamp_seconds - time() > devctl_certificate_lifetime_seconds / 4`,
 		Summary: "The certificate of {{ $labels.name }} has less than 14 days left"}.held("kind, name"),
+	Rule{Name: "UpdatesOverdue", Severity: api.SeverityWarning, For: 5 * time.Minute,
+		Expr:    `max by (name, reason) (devctl_updates_overdue)`,
+		Summary: "{{ $labels.name }} {{ $labels.reason }}; `devctl status` says what to do"}.held("name, reason"),
 	Rule{Name: "MetricsMissing", Severity: api.SeverityWarning, For: 5 * time.Minute,
 		Expr:    `max by (node) (up{job="devctl-node"}) == 0 and on (node) devctl_node_up == 1`,
 		Summary: "{{ $labels.node }} runs but gives no metrics, so its alarms cannot fire"}.patient("node"),

@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/lists"
+	"devctl/internal/kinds/watch/steady"
 	"devctl/units"
 )
 
@@ -26,7 +27,7 @@ type guard struct {
 
 // plan returns all targets, and why they must not end.
 func (g guard) plan() api.ChaosPlan {
-	p := api.ChaosPlan{Problems: slices.Concat(g.problems(), g.updates(), g.backups()), Targets: g.instances()}
+	p := api.ChaosPlan{Problems: slices.Concat(g.problems(), g.updates(), steady.Backups(g.status, g.deployment)), Targets: g.instances()}
 	if f := g.status.Fault; f.Open() {
 		p.Problems = []string{fmt.Sprintf("the stack has yet to heal from the fault of %s", f.Target)}
 	}
@@ -45,38 +46,19 @@ func (g guard) plan() api.ChaosPlan {
 	return p
 }
 
-// problems says why the stack is not healthy. Unlike Status.Healthy, this includes its own services and all copies of their data.
-func (g guard) problems() []string {
-	if !g.status.Healthy && len(g.status.Problems) > 0 {
-		return g.status.Problems
-	}
-	out := slices.Concat(g.found, g.incomplete())
-	for _, s := range g.status.Services {
-		if s.Ready < s.Instances {
-			out = append(out, fmt.Sprintf("%d of %d instances of %s are ready", s.Ready, s.Instances, s.Name))
-		}
-	}
-	if len(out) == 0 && !(g.status.Healthy && g.status.Settled) {
-		return []string{"a change is in progress"}
-	}
-	return out
-}
+func (g guard) problems() []string { return steady.Problems(g.status, g.found) }
 
-// updates describes the signs of an update that replaces machines. The stack is healthy between its steps.
+// updates describes the changes of machines that are in progress.
 func (g guard) updates() (out []string) {
-	configs := map[api.Role]string{}
 	for _, n := range g.status.Nodes {
-		configs[n.Role] = cmp.Or(configs[n.Role], n.Config)
-		switch {
-		case slices.Contains(g.taken, n.ID):
-			out = append(out, fmt.Sprintf("an update replaces %s; if it has stopped, run `devctl up` or `devctl roll` again", n.Name))
-		case n.Role == api.RoleMain && slices.Contains(g.old, n.Name):
+		if n.Role == api.RoleMain && slices.Contains(g.old, n.Name) {
 			out = append(out, n.Name+" runs an older devctl, whose controller cannot follow a fault")
-		case n.Config != configs[n.Role]:
-			out = append(out, fmt.Sprintf("an update has only replaced some of the %s nodes", n.Role))
 		}
 	}
-	return slices.Compact(out)
+	if server := g.status.Maintenance.Server(); server != "" {
+		out = append(out, "the maintenance of "+server+" is in progress")
+	}
+	return append(out, steady.Updates(g.status, g.taken)...)
 }
 
 // instances returns the instances of services from Compose files. A kill may damage the files that one is writing.

@@ -5,25 +5,21 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/steady"
 )
 
 const (
 	healLook = time.Second
-	// steady is how long a stack must stay healthy after a fault. Each node sends a heartbeat in this time.
-	steady = 5 * time.Second
 	// startLimit is how long a fault may take to reach its nodes, and healLimit how long the stack may then take to heal.
 	startLimit, healLimit = time.Minute, 20 * time.Minute
 	// retryPause is the time between two attempts of the schedule.
 	retryPause = 30 * time.Second
-	// maxReasons is how many reasons an event lists.
-	maxReasons = 3
 )
 
 // leader follows faults to their end, and runs the schedule. Its writes fail once another controller leads.
@@ -68,10 +64,10 @@ func (l *leader) follow(ctx context.Context, s kind.State) error {
 		l.healthy = s.Time
 	}
 	switch age := s.Time.Sub(f.Started).Abs(); {
-	case len(problems) == 0 && s.Time.Sub(l.healthy).Abs() >= steady:
+	case len(problems) == 0 && s.Time.Sub(l.healthy).Abs() >= steady.Time:
 		f.Ended = l.healthy.UTC()
 	case missed && age > startLimit, len(problems) > 0 && age > healLimit:
-		f.Ended, f.Problem = s.Time.UTC(), summarize(problems)
+		f.Ended, f.Problem = s.Time.UTC(), steady.Summarize(problems)
 	default:
 		return nil
 	}
@@ -128,7 +124,7 @@ func (l *leader) runSchedule(ctx context.Context, s kind.State) error {
 			})
 		case wanted.isEarlierDay(key.In(s.Values).Waited[group].Time, s.Time):
 			err = key.Change(ctx, l.Store, func(r *record) {
-				set(&r.Waited, group, note{s.Time, fmt.Sprintf("no %s node could end: %s", group, summarize(p.Reasons()))})
+				set(&r.Waited, group, note{s.Time, fmt.Sprintf("no %s node could end: %s", group, steady.Summarize(p.Reasons()))})
 			})
 		}
 		if err != nil {
@@ -136,12 +132,4 @@ func (l *leader) runSchedule(ctx context.Context, s kind.State) error {
 		}
 	}
 	return nil
-}
-
-// summarize joins the first reasons in one line.
-func summarize(reasons []string) string {
-	if more := len(reasons) - maxReasons; more > 0 {
-		reasons = append(slices.Clone(reasons[:maxReasons]), fmt.Sprintf("and %d more", more))
-	}
-	return fmt.Sprintf("%.500s", strings.Join(strings.Fields(strings.Join(reasons, "; ")), " "))
 }

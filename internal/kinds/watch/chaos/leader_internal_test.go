@@ -18,6 +18,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/window"
 )
 
 // monday is at 14:00 in New York, six days before its clocks change.
@@ -122,7 +123,7 @@ func TestOneMachinePerGroupAndWorkingDay(t *testing.T) {
 	for end := w.now.AddDate(0, 0, 14); w.now.Before(end); w.pass(1 + random.IntN(9)) {
 		w.deposed = random.IntN(3) == 0
 	}
-	zone, _ := parseZone("America/New_York")
+	zone, _ := window.ParseZone("America/New_York")
 	turns := map[string]int{}
 	for node, times := range w.crashes {
 		for _, at := range times {
@@ -218,12 +219,12 @@ func TestHoursAndZones(t *testing.T) {
 		"08:09-15:00": true, "00:00-24:00": true, "": false, "9-15": false, "15:00-09:00": false, "09:00-09:00": false,
 		"09:60-15:00": false, "09:00-24:01": false, "-1:00-15:00": false, "09:00-15:00 UTC": false,
 	} {
-		if _, err := parseHours(text); (err == nil) != valid {
+		if _, err := window.ParseHours(text); (err == nil) != valid {
 			t.Errorf("hours %q: %v", text, err)
 		}
 	}
 	for name, valid := range map[string]bool{"UTC": true, "Asia/Kolkata": true, "": false, "Local": false, "Europe": false, "Berlin": false} {
-		if _, err := parseZone(name); (err == nil) != valid {
+		if _, err := window.ParseZone(name); (err == nil) != valid {
 			t.Errorf("zone %q: %v", name, err)
 		}
 	}

@@ -3,13 +3,12 @@ package chaos
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/window"
 )
 
 // rest is the least time from the end of a fault to the next scheduled one.
@@ -17,20 +16,11 @@ const rest = 10 * time.Minute
 
 // schedule says when the leader ends machines.
 type schedule struct {
+	window.Window
 	stack  string
-	days   []string // such as mon
-	hours  hours
-	zone   *time.Location
 	groups []api.Role
 	down   time.Duration
 	dryRun bool
-}
-
-// hours are minutes since midnight on the wall clock. until is not included.
-type hours struct{ from, until int }
-
-func (h hours) String() string {
-	return fmt.Sprintf("%02d:%02d-%02d:%02d", h.from/60, h.from%60, h.until/60, h.until%60)
 }
 
 // dueIn returns the groups of a stack whose turn has come.
@@ -52,9 +42,8 @@ func (s schedule) due(r record, now time.Time) (out []api.Role) {
 	if f := r.Fault; f != nil && (f.Open() || now.Sub(f.Ended) < rest || f.Problem != "" && !s.isEarlierDay(f.Ended, now)) {
 		return nil
 	}
-	now = now.In(s.zone)
-	minute := 60*now.Hour() + now.Minute()
-	if !slices.Contains(s.days, strings.ToLower(now.Format("Mon"))) || minute >= s.hours.until {
+	minute, open := s.Minute(now)
+	if !open {
 		return nil
 	}
 	for _, group := range api.Roles() {
@@ -70,9 +59,9 @@ func (s schedule) due(r record, now time.Time) (out []api.Role) {
 // of the hours, which leaves time to wait for the guard.
 func (s schedule) turn(group api.Role, day time.Time) int {
 	hash := sha256.Sum256([]byte(s.stack + " " + string(group) + " " + s.date(day)))
-	return s.hours.from + int(binary.BigEndian.Uint16(hash[:]))%max(1, (s.hours.until-s.hours.from)/2)
+	return s.Hours.From + int(binary.BigEndian.Uint16(hash[:]))%max(1, (s.Hours.Until-s.Hours.From)/2)
 }
 
-func (s schedule) date(t time.Time) string { return t.In(s.zone).Format(time.DateOnly) }
+func (s schedule) date(t time.Time) string { return t.In(s.Zone).Format(time.DateOnly) }
 
 func (s schedule) isEarlierDay(then, now time.Time) bool { return s.date(then) < s.date(now) }

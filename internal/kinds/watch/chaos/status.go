@@ -17,7 +17,7 @@ func status(v kind.View) (st kind.Status) {
 		if s, err := scheduleOf(v.Deployment); err != nil {
 			st.Warnings = []string{"the schedule of faults does not run: a setting " + err.Error()}
 		} else {
-			row, zone = append(row, s.String()), s.zone
+			row, zone = append(row, s.String()), s.Zone
 		}
 	}
 	var last note
@@ -59,5 +59,5 @@ func (s schedule) String() string {
 	if s.dryRun {
 		what = "dry runs"
 	}
-	return fmt.Sprintf("%s on %s, %s %s", what, strings.Join(s.days, " "), s.hours, s.zone)
+	return fmt.Sprintf("%s on %s", what, s.Window)
 }

@@ -18,6 +18,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/steady"
 )
 
 const (
@@ -46,7 +47,7 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	for i, n := range s.Nodes {
 		all.Go(func() { _, failures[i] = k.life(ctx, n, "") })
 	}
-	g.found = serverProblems(ctx, s)
+	g.found = steady.Copies(ctx, s)
 	all.Wait()
 	for i, n := range s.Nodes {
 		if errors.Is(failures[i], errOld) {

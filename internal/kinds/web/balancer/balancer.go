@@ -159,7 +159,13 @@ func choose(count int, workers []api.Identity, current []api.Assignment) []api.I
 func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 	var out []kind.Unit
 	reason := "keeps " + d.Endpoint.ForClients() + " available"
+	stays := func(b api.Identity) bool {
+		return !slices.Contains(d.Resting, b.Name) && !slices.Contains(d.Silent, b.Name)
+	}
 	for _, b := range balancers {
+		if slices.Contains(d.Resting, b.Name) && slices.ContainsFunc(balancers, stays) {
+			continue // its peers still list it, so they need no restart
+		}
 		if d.Facts().MappedEndpoint {
 			unit := units.Endpoint(unitName)
 			files := endpoint.Files(d.Endpoint, d.Balancer.StatsPort)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,6 +29,8 @@ type memory struct {
 	Problem string `json:"problem,omitempty"` // of the last update, one on each line
 	// Tried is when each host first got its records, or failed to.
 	Tried map[string]time.Time `json:"tried,omitempty"`
+	// Left is since when the records lack the address of a server, by node.
+	Left map[string]time.Time `json:"left,omitempty"`
 }
 
 // next returns the memory after an update of these hosts.
@@ -37,6 +40,26 @@ func (m memory) next(hosts []string, now time.Time) memory {
 		next.Tried[host] = cmp.Or(m.Tried[host], now)
 	}
 	return next
+}
+
+// left returns the value of Left once the records have these addresses.
+func (m memory) left(d api.Deployment, addresses []string, now time.Time) map[string]time.Time {
+	out := map[string]time.Time{}
+	for node, address := range d.Endpoint.Servers {
+		if !slices.Contains(addresses, address) {
+			out[node] = cmp.Or(m.Left[node], now)
+		}
+	}
+	return out
+}
+
+// Cached reports whether clients may still have the address of a server from the stack's records.
+func Cached(s kind.State, node string) bool {
+	if !wanted(s) || !s.Deployment.Endpoint.Everywhere() {
+		return false
+	}
+	left, found := key.In(s.Values).Left[node]
+	return !found || s.Time.Sub(left) < ttl+spreadTime
 }
 
 func wanted(s kind.State) bool { return s.Deployment != nil && Used(*s.Deployment) }
@@ -108,6 +131,9 @@ func (f *follower) update(ctx context.Context, s kind.State) error {
 	zone.owner.since = known.Since
 	problem := zone.point(ctx, hosts, addresses)
 	f.next = s.Time.Add(recheckPause)
+	if problem == nil { // otherwise, any address may be in the records
+		known.Left = key.In(s.Values).left(d, addresses, s.Time)
+	}
 	if problem != nil {
 		known.Problem, f.next = problem.Error(), s.Time.Add(retryPause)
 	} else if input != f.last {

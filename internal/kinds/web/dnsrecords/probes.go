@@ -6,6 +6,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/dial"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 )
 
@@ -39,7 +40,14 @@ func (p *probes) answering(ctx context.Context, s kind.State) (addresses []strin
 			addresses = append(addresses, public)
 		}
 	}
-	return addresses
+	staying := addresses
+	for _, name := range kind.Resting(s.Values, s.Nodes) {
+		staying = lists.Filter(staying, func(address string) bool { return address != endpoint.Servers[name] })
+	}
+	if len(staying) == 0 {
+		return addresses
+	}
+	return staying
 }
 
 // answers asks a proxy through WireGuard. That uses the public address too, but also works behind NAT, and if the

@@ -36,7 +36,8 @@ func Used(d api.Deployment) bool {
 // ports have the names of published ones, so a cloud keeps its rules when a host replaces such a port. ACME servers do not say from where
 // they connect.
 func ports(d api.Deployment) []kind.Port {
-	if !Used(d) {
+	forApps := len(d.Apps.Names) > 0 && len(clashes(d.Services, "")) == 0 // their first host needs no update
+	if !Used(d) && !forApps {
 		return nil
 	}
 	open := func(port int) kind.Port {
@@ -82,7 +83,11 @@ func supports(_, after api.Deployment, nodes kind.Nodes) error {
 	lacksNew := nodes.RefuseOld("knows neither wildcards nor "+CertificateKey, func(n api.NodeRecord) bool {
 		return n.Role == api.RoleMain && version.Before(n.Version, "0.4.0") && usesNew
 	})
-	return cmp.Or(lacksHosts, lacksNew)
+	usesPages := slices.ContainsFunc(after.Services, func(s api.Service) bool { return s.Front != api.Front{} || len(s.RedirectURLs()) > 0 })
+	lacksPages := nodes.RefuseOld("would ignore redirect, error_page and log_requests", func(n api.NodeRecord) bool {
+		return n.Role == api.RoleMain && version.Before(n.Version, "0.5.0") && usesPages
+	})
+	return cmp.Or(lacksHosts, lacksNew, lacksPages)
 }
 
 // Workers can read these secrets. Services cannot name them.

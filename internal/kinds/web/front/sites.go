@@ -61,6 +61,8 @@ type Problem struct {
 	Service string
 	Text    string // completes a sentence about the service
 	Ports   bool   // it is in the published ports, and not in the sites
+	// Redirect is set if it is in a site that leads to another host.
+	Redirect bool
 }
 
 // Problems checks the sites of all services of a stack.
@@ -74,6 +76,9 @@ func Problems(services []api.Service) (out []Problem) {
 		if len(s.Sites) > 0 && s.Trigger != nil {
 			no("has a host, which only works for a service that runs all the time")
 		}
+		if err := CheckErrorPage(s.Front.ErrorPage); err != nil {
+			no("has an error page that %s", err)
+		}
 		for _, site := range s.Sites {
 			switch err, owner := checkSite(site), owners[site.String()]; {
 			case err != nil:
@@ -82,6 +87,9 @@ func Problems(services []api.Service) (out []Problem) {
 				no("leads %s to port %d, which the service does not have", site, site.Port)
 			case site.Certificate != "" && site.Certificate != certificates[site.Host]:
 				no("has another certificate for %s than a service with the same host: keep one %s", site.Host, CertificateKey)
+			case site.Redirects() && checkRedirect(site, services) != nil:
+				text := fmt.Sprintf("has %s, which %s", site, checkRedirect(site, services))
+				out = append(out, Problem{Service: s.Name, Text: text, Redirect: true})
 			case owner == s.Name:
 				no("has %s twice: remove one", site)
 			case owner != "":

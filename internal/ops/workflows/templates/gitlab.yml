@@ -1,49 +1,6 @@
 # Previews merge requests and runs each as an environment on [[.Staging.Stack]]. Updates [[.Staging.Stack]] after each merge,
 # and [[.Production.Stack]] when you start that job.
-.devctl:
-  stage: deploy
-  image: golang:1.26-trixie
-  timeout: 3 hours
-  variables:
-    DEVCTL_INSTALL_ARCHIVE: [[printf "%q" .Source.Archive]]
-    DEVCTL_INSTALL_SHA256: [[printf "%q" .Source.SHA256]]
-    DEVCTL_INSTALL_GIT: [[printf "%q" .Source.Git]]
-    DEVCTL_INSTALL_REF: [[printf "%q" .Source.Ref]]
-    DEVCTL_INSTALL_GO: [[printf "%q" .Source.Go]]
-    DEVCTL_PROJECT_DIR: [[printf "%q" .Project]]
-  cache: {key: devctl, paths: [.devctl-cache], when: always}
-  # Caches and artifacts leave the checkout while a job runs, so that no image contains them.
-  before_script:
-    - &install |
-      work=$CI_PROJECT_DIR.tmp/devctl-$CI_JOB_ID
-      mkdir -p "$work" .devctl-cache
-      mv .devctl-cache "$work/cache"
-      bash .gitlab/devctl-install "$work/cache"
-      export PATH="$work/cache/bin:$PATH"
-  after_script:
-    - mv "$CI_PROJECT_DIR.tmp/devctl-$CI_JOB_ID/cache" .devctl-cache || true
-    - rm -rf "$CI_PROJECT_DIR.tmp/devctl-$CI_JOB_ID"
-
-# The runner must allow privileged containers, as GitLab's own do.
-.devctl-docker:
-  extends: .devctl
-  services: ["docker:28-dind"]
-  variables:
-    DOCKER_HOST: tcp://docker:2376
-    DOCKER_TLS_CERTDIR: /certs
-    DOCKER_TLS_VERIFY: "1"
-    DOCKER_CERT_PATH: /certs/client
-
-.devctl-previewer:
-  extends: .devctl-docker
-  needs: []
-  resource_group: devctl-mr$CI_MERGE_REQUEST_IID
-  before_script:
-    - *install
-    - &docker command -v docker || { apt-get update && apt-get install --yes --no-install-recommends docker-cli docker-buildx; }
-    - (umask 077 && echo "${DEVCTL_STAGING_ACCESS:?set this variable}" > "$work/access.json")
-    - export DEVCTL_ACCESS="$work/access.json"
-
+[[template "gitlab-base" .]]
 .devctl-admin:
   extends: .devctl-docker
 [[- if .Uses "aws"]]
@@ -85,33 +42,7 @@ devctl-preview:
           "$CI_API_V4_URL/projects/$CI_MERGE_REQUEST_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes"
   artifacts: {expose_as: devctl preview, paths: [preview.md], expire_in: 4 weeks}
 
-devctl-environment:
-  extends: .devctl-previewer
-  rules:
-    # Code from forks never runs on a stack.
-    - if: &own $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID
-  environment:
-    name: review/mr$CI_MERGE_REQUEST_IID
-    url: $REVIEW_URL
-    on_stop: devctl-remove
-  script:
-    - devctl deploy --as "mr$CI_MERGE_REQUEST_IID" --for 72h > "$work/urls.txt"
-    - echo "REVIEW_URL=$(head -n 1 "$work/urls.txt")" > review.env
-  artifacts:
-    reports: {dotenv: review.env}
-
-devctl-remove:
-  extends: .devctl-previewer
-  rules:
-    - if: *own
-      when: manual
-      allow_failure: true
-  environment:
-    name: review/mr$CI_MERGE_REQUEST_IID
-    action: stop
-  script:
-    - devctl env delete "mr$CI_MERGE_REQUEST_IID" --yes
-
+[[template "gitlab-environments" .]]
 devctl-staging:
   extends: .devctl-admin
   rules:

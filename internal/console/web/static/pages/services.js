@@ -48,11 +48,13 @@ export function Services({ stack }) {
   };
   const rows = stack.services.filter(({ name, image, state }) => contains([name, image, state.text].join(" "), filter));
   const hint = filter ? "None matches the filter." : "Name a Compose file under `devctl:services` in the spec, and run `devctl deploy`.";
-  const own = rows.filter((service) => !service.environment);
+  const ofApp = (app) => worstFirst(rows.filter((service) => !service.environment && service.app === app));
+  const apps = stack.apps ?? [];
   const environments = [...new Set(rows.map((service) => service.environment).filter(Boolean))].sort(compare);
   return html`
     <${Heading} title="Services"><${Filter} label="Filter services" value=${filter} onChange=${setFilter} /><//>
-    <${Card}><${Table} rows=${worstFirst(own)} columns=${columns} empty="No services" hint=${hint} /><//>
+    <${Card}><${Table} rows=${ofApp(undefined)} columns=${columns} empty="No services" hint=${hint} /><//>
+    ${apps.map((app) => html`<${Card} key=${app} title="App ${app}"><${Table} rows=${ofApp(app)} columns=${columns} empty="No services" /><//>`)}
     ${environments.map((name) => html`<${Environment} key=${name} name=${name} services=${rows} columns=${columns} />`)}`;
 }
 

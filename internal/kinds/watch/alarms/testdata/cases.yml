@@ -230,6 +230,17 @@ tests:
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, kind: host, name: old.test}
             exp_annotations: {summary: 'The certificate of old.test has less than 14 days left'}
+  - name: overdue updates
+    interval: 1m
+    input_series:
+      - {series: 'devctl_updates_overdue{name="main-2",reason="needs a reboot"}', values: 1x10}
+    alert_rule_test:
+      - {alertname: UpdatesOverdue, eval_time: 3m}
+      - alertname: UpdatesOverdue
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, name: main-2, reason: needs a reboot}
+            exp_annotations: {summary: 'main-2 needs a reboot; `devctl status` says what to do'}
   - name: alarms themselves fail
     interval: 1m
     input_series:

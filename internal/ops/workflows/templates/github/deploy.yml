@@ -20,24 +20,7 @@ jobs:
         with:
           name: plan
           path: ${{ runner.temp }}/plan.json
-  approval:
-    needs: staging
-    runs-on: ubuntu-24.04
-    timeout-minutes: 5
-    environment: production
-    permissions: {actions: read}
-    outputs:
-      given: ${{ steps.ask.outputs.given }}
-    steps:
-      # GitHub does not wait if the environment has no required reviewers.
-      - id: ask
-        env:
-          GH_TOKEN: ${{ github.token }}
-        run: |
-          given=$(gh api "repos/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID/approvals" --jq 'any(.state == "approved")')
-          test "$GITHUB_EVENT_NAME" != workflow_dispatch || given=true
-          test "$given" = true || echo "::notice::To update [[.Production.Stack]], start this workflow with Run workflow."
-          echo "given=$given" >> "$GITHUB_OUTPUT"
+  [[template "approval" .]]
   production:
     needs: approval
     if: needs.approval.outputs.given == 'true'

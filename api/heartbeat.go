@@ -1,0 +1,98 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// UnitStatus is the state of one systemd unit, as reported by its node.
+type UnitStatus struct {
+	Name   string `json:"name"`   // for example redis-1.service
+	Active string `json:"active"` // systemd ActiveState: active, activating, failed, inactive …
+	Sub    string `json:"sub"`    // systemd SubState: running, auto-restart, dead …
+	// Hash is the hash of the last applied assignment. It is empty for units from Ignition.
+	Hash string `json:"hash,omitempty"`
+	// Message says why the unit is not active: the error, then the last lines of its journal.
+	Message string `json:"message,omitempty"`
+	// Cause says in one sentence what is wrong with an instance of a service. It is also the last line of Message.
+	Cause string `json:"cause,omitempty"`
+	// Crashes is how often in a row an instance that is not ready has ended by itself.
+	Crashes int `json:"crashes,omitempty"`
+}
+
+// Values of UnitStatus.Sub that agents add to those of systemd, for instances that run.
+const (
+	SubPort        = "port"        // not ready: the port of its clients does not accept connections
+	SubLoopback    = "loopback"    // failed: only the container itself can reach that port
+	SubUnreachable = "unreachable" // failed: the node does not forward connections to it
+	SubClosed      = "closed"      // ready, although its ports are closed
+)
+
+// Ready reports whether the unit is active.
+func (u UnitStatus) Ready() bool { return u.Active == "active" }
+
+// Failed reports whether the unit has ended by itself. It may start again.
+func (u UnitStatus) Failed() bool { return u.Active == "failed" || u.Sub == "auto-restart" }
+
+// On describes the state of the unit on the given node.
+func (u UnitStatus) On(node string) string {
+	return fmt.Sprintf("%s on %s is %s (%s)", u.Name, node, cmp.Or(u.Active, "unknown"), cmp.Or(u.Sub, "unknown"))
+}
+
+// NodeRecord is a node's heartbeat. etcd stores it under discovery.NodeKey with the node's lease.
+type NodeRecord struct {
+	Identity
+	ID            string          `json:"id"` // container ID or instance ID
+	Version       string          `json:"version"`
+	Config        string          `json:"config"` // hash of the machine's Ignition config
+	Started       time.Time       `json:"started"`
+	LastHeartbeat time.Time       `json:"lastHeartbeat"`
+	Memory        uint64          `json:"memory"` // total, in bytes
+	Units         []UnitStatus    `json:"units"`
+	Instances     *Summary        `json:"instances,omitempty"` // those that are not among the units
+	Redis         []RedisInstance `json:"redis,omitempty"`
+	LoadBalancer  *LoadBalancer   `json:"loadBalancer,omitempty"`
+	Folders       []FolderReport  `json:"folders,omitempty"`
+	HoldsEndpoint bool            `json:"holdsEndpoint,omitempty"` // the virtual IP is on this node
+	Leaving       bool            `json:"leaving,omitempty"`       // the agent was stopped in order, as before a shutdown
+	// CertificateExpires is when the first of the node's certificates expires. Older agents do not report it.
+	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
+	// Trust is the fingerprint of the authorities that the node trusts. It is empty until the node has its certificates from the
+	// one that signs.
+	Trust string `json:"trust,omitempty"`
+	// Layers is set if the node can download an image layer by layer. Older nodes need a whole archive.
+	Layers bool `json:"layers,omitempty"`
+	// Shares is set if the agent can fetch the contents of shared files. Older agents need them in their assignments.
+	Shares bool `json:"shares,omitempty"`
+	// SSHKeys identifies the keys of users that the node has installed. It is empty without any.
+	SSHKeys string `json:"sshKeys,omitempty"`
+	// OS is the release of Fedora CoreOS. It is empty on local nodes.
+	OS string `json:"os,omitempty"`
+	// EndpointLosses is how often the virtual IP has left this node in the last minutes, while its agent ran.
+	EndpointLosses int `json:"endpointLosses,omitempty"`
+	// UnitsSeen is when the agent last saw its units. It is only set if that is long ago, so their states may be wrong.
+	UnitsSeen time.Time `json:"unitsSeen,omitzero"`
+	// FullDisks are the file systems that are nearly full.
+	FullDisks []FullDisk `json:"fullDisks,omitempty"`
+	// Unreached are the addresses (host:port) of the instances from which the node's proxy gets no answer.
+	Unreached []string `json:"unreached,omitempty"`
+	// Repairs are what the node has recently repaired by itself, the oldest first.
+	Repairs []Repair `json:"repairs,omitempty"`
+	// System is only set on the user's own servers.
+	System System `json:"system,omitzero"`
+}
+
+// Repair is something that a node has repaired, such as its firewall rules or an image.
+type Repair struct {
+	Time    time.Time `json:"time"`
+	Message string    `json:"message"` // follows the node's name
+}
+
+// ClearCounters removes what changes with every heartbeat.
+func (r *NodeRecord) ClearCounters() {
+	r.LastHeartbeat = time.Time{}
+	for i := range r.Redis {
+		r.Redis[i].Offset, r.Redis[i].Used, r.Redis[i].Data = 0, 0, 0
+	}
+}

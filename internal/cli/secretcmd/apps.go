@@ -1,0 +1,35 @@
+package secretcmd
+
+import (
+	"context"
+	"fmt"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/secrets"
+	"devctl/stacks"
+)
+
+// An app has secret variables, but no state, and so none of devctl's own secrets.
+
+// specOf returns the spec of the selected stack, also in the repository of an app.
+func specOf(d *session.Session) (*stacks.Spec, error) {
+	if !d.InApp() {
+		return d.Spec()
+	}
+	_, spec, err := d.Files()
+	return spec, err
+}
+
+// listOwn describes devctl's own secrets.
+func listOwn(ctx context.Context, d *session.Session, spec *stacks.Spec) ([]secrets.Secret, error) {
+	if d.InApp() {
+		return []secrets.Secret{}, nil
+	}
+	return d.SecretsOf(spec).List(ctx)
+}
+
+func refuseOwn(key string) error {
+	return ops.WithNext(fmt.Errorf("%s is a secret of the stack itself, nothing was changed", key),
+		"give your variable another name, or run the command in the repository that owns the stack")
+}

@@ -1,0 +1,154 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/base/lists"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/stacks"
+)
+
+// ofApps are the commands that an app's repository has besides the accessible ones.
+var ofApps = []string{"secrets set", "secrets import", "secrets list", "secrets delete"}
+
+// stackless are the commands that use no stack, so an app's folder changes nothing for them.
+var stackless = []string{"", "help", "version", "completion", "docs", "doctor", "init", "stack init", "ci init", cobra.ShellCompRequestCmd}
+
+// bindApp finds the app that a command is about, and the access file in its folder.
+func (d *Session) bindApp(cmd *cobra.Command) (err error) {
+	if d.AppFolder, err = stacks.FindAppFolder(d.Global.Dir); err != nil {
+		return err
+	}
+	given, remembered := d.Global.App, d.AppFolder.Name
+	switch {
+	case given == "" && remembered == "":
+		return nil
+	case given != "" && remembered != "" && given != remembered:
+		return Usagef(cmd, "--app is %s, but %s names the app %s", given, filepath.Join(d.AppFolder.Dir, stacks.AppFile), remembered)
+	case given != "" && stacks.CheckAppName(given) != nil:
+		return Usagef(cmd, "%w", stacks.CheckAppName(given))
+	case slices.Contains(stackless, d.Arguments()):
+		return nil
+	}
+	if d.Global.Access == "" {
+		if d.Global.Access, err = d.findAccess(cmd); err != nil {
+			return err
+		}
+	}
+	switch hasProject := d.projectFolder() != ""; {
+	case d.Global.Access != "":
+		d.Global.App = cmp.Or(given, remembered)
+	case hasProject && given == "": // the app also has stacks of its own
+	case !hasProject, d.Arguments() == "deploy":
+		err := fmt.Errorf("app %s needs an access file for its stack, and %s has none", cmp.Or(given, remembered), d.AppFolder.Dir)
+		return ops.WithNext(err, "let the stack's owner run `devctl access grant NAME --role operator`, and put that file there or name it with --access")
+	case !slices.Contains(accessible, d.Arguments()):
+		return Usagef(cmd, "--app does not work with this command, which is about the whole stack")
+	}
+	return nil
+}
+
+// findAccess returns the access file in the app's folder, or "". A project in that folder keeps its own stacks, unless
+// the command names an app, or the stack of a file.
+func (d *Session) findAccess(cmd *cobra.Command) (string, error) {
+	named := cmd.Root().PersistentFlags().Changed("stack") || d.Getenv("DEVCTL_STACK") != ""
+	if d.projectFolder() != "" && !named && d.Global.App == "" {
+		return "", nil
+	}
+	files, newest := map[string]string{}, map[string]api.AccessFile{} // by stack
+	entries, _ := os.ReadDir(d.AppFolder.Dir)                         // Bind has checked the folder
+	for _, entry := range entries {
+		path := filepath.Join(d.AppFolder.Dir, entry.Name())
+		if !images.IsAccessFile(path, entry) {
+			continue
+		}
+		text, _ := os.ReadFile(path)
+		file, _ := api.ParseAccess(path, text) // bindAccess reports mistakes
+		if !file.Expires.Before(newest[file.Stack].Expires) {
+			files[file.Stack], newest[file.Stack] = path, file
+		}
+	}
+	switch all := SortedKeys(files); {
+	case named:
+		return files[d.Global.Stack], nil
+	case len(all) > 1:
+		return "", Usagef(cmd, "this folder has access files for the stacks %s: choose one with --stack", strings.Join(all, ", "))
+	case len(all) == 1:
+		return files[all[0]], nil
+	}
+	return "", nil
+}
+
+// InApp reports whether the command works with the files of an app, and not with those of a project.
+func (d *Session) InApp() bool { return d.Global.App != "" && d.Global.Access != "" }
+
+// appSpec returns the stack's spec for the app's files. Only the controllers have it.
+func (d *Session) appSpec(ctx context.Context) (*stacks.Spec, error) {
+	c, err := d.Dial(d.Access.Outputs())
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	now, err := c.Services(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the settings of stack %q: %w", d.Global.Stack, err)
+	}
+	if now.Deployment == nil || now.Deployment.Apps.Spec == "" { // older controllers ignore the app of a request
+		return nil, ops.WithNext(errors.New("stack "+d.Global.Stack+" has no apps"),
+			"its owner must add `"+stacks.AppsKey+": ["+d.Global.App+"]` to the spec, and run `devctl up`")
+	}
+	spec, err := d.AppFolder.Spec(d.Global.App, *now.Deployment)
+	d.Unlock(spec)
+	return spec, err
+}
+
+// RememberApp writes the app's name into its folder, and keeps the access file out of its commits.
+func (d *Session) RememberApp() error {
+	if !d.InApp() || d.AppFolder.Name != "" {
+		return nil
+	}
+	if err := d.AppFolder.Remember(d.Global.App); err != nil {
+		return err
+	}
+	d.AppFolder.Name = d.Global.App
+	if d.hasAccessInFolder() {
+		d.KeepOutOfGit(d.Global.Access)
+	}
+	d.Say("Wrote %s, so commands in this folder need no --app. Commit it.", filepath.Join(d.AppFolder.Dir, stacks.AppFile))
+	return nil
+}
+
+func (d *Session) hasAccessInFolder() bool {
+	return d.InApp() && filepath.Dir(d.Global.Access) == filepath.Clean(d.AppFolder.Dir)
+}
+
+// ServiceName returns the name in the stack of a service or an instance. An app's commands may leave out its prefix.
+func (d *Session) ServiceName(name string) string {
+	if d.Global.App == "" || strings.HasPrefix(name, d.Global.App+"-") {
+		return name
+	}
+	return compose.ServiceName(d.Global.App, name)
+}
+
+// ServiceNamesOf is ServiceName for the arguments of a command.
+func (d *Session) ServiceNamesOf(names []string) []string { return lists.Map(names, d.ServiceName) }
+
+// Subject names what a command changes: an app, or else the stack.
+func (d *Session) Subject() string {
+	if d.Global.App == "" {
+		return "stack " + d.Global.Stack
+	}
+	return "app " + d.Global.App + " on stack " + d.Global.Stack
+}

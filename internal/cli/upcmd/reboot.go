@@ -1,0 +1,91 @@
+package upcmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
+)
+
+type rebootOptions struct {
+	update, cancel bool
+	timeout        time.Duration
+}
+
+func NewRebootCommand(d *session.Session) *cobra.Command {
+	var opts rebootOptions
+	cmd := &cobra.Command{
+		Use:   "reboot [SERVER...]",
+		Short: "Reboot or update your own servers, one at a time",
+		Long: `Reboots the named servers, or all in turn. Each first hands over its address or DNS record, its services and its
+primaries. The next one only starts when all copies of your data are in sync again. If a server does not come back,
+no other one is touched.
+
+It asks first if visitors would notice a reboot, as with one server or with a volume that is not replicated.
+The controllers do the work, and continue if you interrupt the command.
+
+With --update, each server installs its security updates, and only reboots if they need it. The window in
+devctl:updates does the same every week.`,
+		Example: `  devctl reboot main-2
+  devctl reboot
+  devctl reboot --update`,
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: session.CompleteNodes(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if opts.cancel && (len(args) > 0 || opts.update) {
+				return session.Usagef(cmd, "--cancel takes neither servers nor --update")
+			}
+			return runReboot(cmd, d, opts, args)
+		},
+	}
+	cmd.Flags().BoolVar(&opts.update, "update", false, "install security updates, and only reboot if they need it")
+	cmd.Flags().BoolVar(&opts.cancel, "cancel", false, "stop the reboots in progress, or end the alarm for failed ones")
+	session.AddTimeout(cmd, &opts.timeout, 20*time.Minute, "time limit for the controllers to answer again")
+	return cmd
+}
+
+func runReboot(cmd *cobra.Command, d *session.Session, opts rebootOptions, servers []string) error {
+	ctx := cmd.Context()
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	downtime, err := machines.Downtime(ctx, d.Stack(c), servers)
+	if err != nil {
+		return err
+	}
+	if opts.cancel {
+		return cancelReboot(ctx, d, c)
+	}
+	if len(downtime) > 0 {
+		d.Say("Visitors will notice a reboot:")
+		for _, line := range downtime {
+			d.Say("  %s", line)
+		}
+		if err := session.MayAsk(cmd, d); err != nil {
+			return err
+		}
+		if err := session.Confirm(ctx, d, "Continue?"); err != nil {
+			return err
+		}
+	}
+	show := d.Display()
+	defer show.Close()
+	return machines.Reboot(ctx, d.Stack(c), api.MaintenanceRequest{Servers: servers, Update: opts.update}, opts.timeout)
+}
+
+func cancelReboot(ctx context.Context, d *session.Session, c ops.Controllers) error {
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
+	defer cancel()
+	if err := c.CancelMaintenance(ctx); err != nil {
+		return err
+	}
+	d.Say("No further server is touched. An installation or a reboot that has begun still ends by itself.")
+	return nil
+}

@@ -1,0 +1,117 @@
+package deploy
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
+)
+
+// sharedStack has the owner's web, and the apps shop and wiki.
+type sharedStack struct {
+	*testing.T
+	h    API
+	term *store.Term
+}
+
+func newSharedStack(t *testing.T) sharedStack {
+	s := sharedStack{T: t, term: controllertest.Lead(t)}
+	s.h.Store = s.term.Store
+	s.h.Self.Stack = controllertest.Stack
+	s.must(s.putWhole(request(""), []string{"shop", "wiki"}, version1("web")))
+	return s
+}
+
+func version1(name string) api.Service {
+	return api.Service{Name: name, Image: "image:1", Instances: 1}
+}
+
+func request(app string) *http.Request {
+	r := httptest.NewRequest(http.MethodPut, "/", nil)
+	api.SetVersion(r.Header)
+	r.Header.Set(api.AppHeader, app)
+	return r
+}
+
+func (s sharedStack) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s sharedStack) putWhole(r *http.Request, apps []string, services ...api.Service) error {
+	d := controllertest.Deployment(2, 3)
+	d.Apps.Names, d.Services = apps, services
+	return s.h.putDeployment(httptest.NewRecorder(), r, api.DeployRequest{Deployment: d})
+}
+
+func (s sharedStack) of(app string) state.State { return controllertest.ReadState(s.T, s.term).Of(app) }
+
+// put deploys the services of an app that has seen base, on a controller that has read now.
+func (s sharedStack) put(now state.State, base string, services ...api.Service) error {
+	w := httptest.NewRecorder()
+	if err := s.h.putServices(w, request(now.App()), api.ServicesRequest{Services: services, Base: base}, now); err != nil {
+		return err
+	}
+	var answer api.DeployResponse
+	if s.must(json.NewDecoder(w.Body).Decode(&answer)); answer.Revision != s.of(now.App()).Base() {
+		return fmt.Errorf("the answer has the revision %s, which the status will not have", answer.Revision)
+	}
+	return nil
+}
+
+func (s sharedStack) expect(want string) {
+	s.Helper()
+	names := lists.Map(s.of("").Deployment.Services, func(one api.Service) string { return one.Name })
+	if got := strings.Join(names, " "); got != want {
+		s.Errorf("the stack runs %q, want %q", got, want)
+	}
+}
+
+func TestAppsDeploySideBySide(t *testing.T) {
+	t.Parallel()
+	s := newSharedStack(t)
+	owner, shop, wiki := s.of("").Base(), s.of("shop"), s.of("wiki")
+	s.must(s.put(shop, shop.Base(), version1("shop-web"), version1("smuggled")))
+	if err := s.put(wiki, wiki.Base(), version1("wiki-web")); !errors.Is(err, errRaced) {
+		t.Errorf("a request that has missed the other app gets %v", err)
+	}
+	s.must(s.put(s.of("wiki"), wiki.Base(), version1("wiki-web")))
+	s.expect("shop-web web wiki-web")
+	if err := s.put(s.of("wiki"), wiki.Base(), version1("wiki-other")); !errors.Is(err, errOvertaken) {
+		t.Errorf("a request that has missed its own app gets %v", err)
+	}
+	s.must(s.put(s.of(""), owner, version1("api")))
+	s.expect("api shop-web wiki-web")
+	if _, err := server.ForApp(request("wikki"), s.of("")); err == nil || !strings.Contains(err.Error(), "devctl:apps") {
+		t.Errorf("an unlisted app gets %v", err)
+	}
+}
+
+func TestOwnerKeepsApps(t *testing.T) {
+	t.Parallel()
+	s := newSharedStack(t)
+	s.must(s.putWhole(request(""), []string{"shop"}, version1("web"), version1("wiki-web"))) // wiki is a project
+	s.must(s.put(s.of("shop"), s.of("shop").Base(), version1("shop-web")))
+	s.must(s.putWhole(request(""), []string{"shop", "wiki"}, version1("web")))
+	s.expect("shop-web web wiki-web")
+
+	old := request("")
+	old.Header.Set(api.ReleaseHeader, "0.4.0")
+	if err := s.putWhole(old, nil, version1("web")); err == nil || !strings.Contains(err.Error(), "would remove the apps shop, wiki") {
+		t.Errorf("an older devctl gets %v", err)
+	}
+	s.must(s.putWhole(request(""), []string{"wiki"}))
+	s.expect("wiki-web")
+}

@@ -1,0 +1,113 @@
+package containers
+
+import (
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/base/version"
+	"devctl/internal/kinds/kind"
+)
+
+// claim is something that two apps only use together if one of them says so.
+type claim struct {
+	what, name string
+	exclusive  bool // two services can never have it
+}
+
+func claimsOf(s api.Service) (out []claim) {
+	add := func(what string, names ...string) {
+		for _, name := range names {
+			out = append(out, claim{what: what, name: name})
+		}
+	}
+	add("host", api.Hosts([]api.Service{s})...)
+	add("generated secret", s.Claims.Secrets...)
+	if server, database := api.SplitPostgres(s.Postgres); s.Postgres != "" && server == database {
+		add("database", server)
+	} else if s.Postgres != "" {
+		add("database", s.Postgres)
+	}
+	if s.Server != "" {
+		add("Redis server", s.Server)
+	}
+	for _, v := range s.Stored() {
+		add("volume", v.Name)
+	}
+	for _, ports := range publishedBy(s) {
+		out = append(out, claim{what: "port", name: ports.String(), exclusive: true})
+	}
+	return out
+}
+
+func publishedBy(s api.Service) (out []api.PortRange) {
+	for i, p := range slices.Concat(s.Ports, s.UDP) {
+		if p.Published > 0 {
+			out = append(out, api.PortRange{First: p.Published, Last: p.Published, UDP: i >= len(s.Ports)})
+		}
+	}
+	return out
+}
+
+// ownerOf names a service with its app.
+func ownerOf(d api.Deployment, s api.Service) string {
+	if app := d.Apps.Of(s.Name); app != "" {
+		return fmt.Sprintf("service %s of app %s", s.Name, app)
+	}
+	return fmt.Sprintf("service %s of the stack's owner", s.Name)
+}
+
+// appObstacles returns what two apps use without saying so, and what an app needs from the stack's owner.
+func appObstacles(d api.Deployment) (out []string) {
+	if len(d.Apps.Names) == 0 {
+		return nil
+	}
+	users := map[claim][]api.Service{}
+	for _, s := range d.OwnServices() {
+		for _, c := range claimsOf(s) {
+			clashes := func(other api.Service) bool {
+				declared := slices.Contains(s.Claims.Shares, c.name) || slices.Contains(other.Claims.Shares, c.name)
+				return d.Apps.Of(other.Name) != d.Apps.Of(s.Name) && (c.exclusive || !declared)
+			}
+			if at := slices.IndexFunc(users[c], clashes); at >= 0 {
+				out = append(out, fmt.Sprintf("%s and %s both have the %s %s (%s)", ownerOf(d, users[c][at]), ownerOf(d, s), c.what, c.name, c.advice()))
+			}
+			users[c] = append(users[c], s)
+		}
+		out = append(out, needsOfApp(d, s)...)
+	}
+	return out
+}
+
+func (c claim) advice() string {
+	if c.exclusive {
+		return "choose another one"
+	}
+	return fmt.Sprintf("choose another name, or write `shares: [%s]` under x-devctl to use it together", c.name)
+}
+
+// needsOfApp returns the ports and the DNS records that a service of an app lacks. Only an update by the owner changes these.
+func needsOfApp(d api.Deployment, s api.Service) (out []string) {
+	if d.Apps.Of(s.Name) == "" {
+		return nil
+	}
+	const text = "%s needs %s (the stack's owner must have %s in %s, and run `devctl up`)"
+	for _, port := range publishedBy(s) {
+		if d.Facts().Firewall && !d.Apps.Opens(port.First, port.UDP) {
+			out = append(out, fmt.Sprintf(text, ownerOf(d, s), "an open port", port, "devctl:appPorts"))
+		}
+	}
+	for _, host := range api.Hosts([]api.Service{s}) {
+		if hasZone := d.Facts().Rented && len(d.Endpoint.Names) > 0; hasZone && !slices.Contains(d.Apps.Hosts, host) {
+			out = append(out, fmt.Sprintf(text, ownerOf(d, s), "a DNS record", host, "devctl:appHosts"))
+		}
+	}
+	return out
+}
+
+// supportsApps refuses apps while a main node would treat their services as the owner's.
+func supportsApps(after api.Deployment, nodes kind.Nodes) error {
+	return nodes.RefuseOld("knows no apps", func(n api.NodeRecord) bool {
+		return len(after.Apps.Names) > 0 && n.Role == api.RoleMain && version.Before(n.Version, "0.5.0")
+	})
+}

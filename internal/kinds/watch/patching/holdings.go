@@ -1,0 +1,110 @@
+package patching
+
+import (
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/web/dnsrecords"
+	"devctl/units"
+)
+
+// downtime returns what a reboot of a server interrupts, one clause each. d is what should run.
+func downtime(d api.Deployment, current []api.Assignment, server string) (out []string) {
+	if !hasStandIn(d, server) {
+		return []string{"no other server can run its services"}
+	}
+	if len(d.Nodes) == 2 {
+		out = append(out, "one server alone has no quorum")
+	}
+	if tcp, udp := api.PublishedPorts(d.Services); d.Endpoint.Everywhere() && !dnsrecords.Used(d) && len(d.Hosts())+len(tcp)+len(udp) > 0 {
+		out = append(out, "DNS records still lead visitors to it without "+dnsrecords.Setting)
+	}
+	for _, a := range current {
+		if s := d.Service(a.Service); a.Node == server && s != nil && s.OfEnvironment == "" && len(s.Volumes) > 0 && !a.Once() {
+			out = append(out, fmt.Sprintf("service %s has a volume there that is not replicated", s.Name))
+		}
+	}
+	for _, s := range d.Postgres {
+		if len(s.Copies) == 1 && s.Copies[0].Node == server && !s.Deleted {
+			out = append(out, fmt.Sprintf("PostgreSQL server %s has no replica", s.Name))
+		}
+	}
+	for _, s := range d.Servers {
+		if s.Copies() == 1 && runsOn(current, s.Service(), 1, server) && !s.Deleted {
+			out = append(out, fmt.Sprintf("Redis server %s has no replica", s.Name))
+		}
+	}
+	return slices.Compact(out)
+}
+
+// hasStandIn reports whether another server responds and takes instances.
+func hasStandIn(d api.Deployment, server string) bool {
+	return slices.ContainsFunc(d.Nodes, func(n api.Identity) bool {
+		return n.Name != server && !slices.Contains(d.Drained, n.Name) && !slices.Contains(d.Silent, n.Name)
+	})
+}
+
+func runsOn(current []api.Assignment, service string, number int, server string) bool {
+	return slices.ContainsFunc(current, func(a api.Assignment) bool {
+		return a.Service == service && a.Node == server && a.Instance != nil && a.Instance.Number == number
+	})
+}
+
+// primaries returns the databases whose primary is on a server, and could be elsewhere.
+func primaries(d api.Deployment, current []api.Assignment, server string) (out []string) {
+	for _, s := range d.Postgres {
+		if primary, leads := s.Primary(); leads && primary.Node == server && len(s.Copies) > 1 && !s.Deleted {
+			out = append(out, "PostgreSQL server "+s.Name)
+		}
+	}
+	for _, s := range d.Servers {
+		if s.Copies() > 1 && runsOn(current, s.Service(), s.Primary, server) && !s.Deleted {
+			out = append(out, "Redis server "+s.Name)
+		}
+	}
+	return out
+}
+
+// holds says what a resting server has yet to hand over. During a shutdown, systemd changes no unit of that server, and
+// there is no time for DNS. It is then enough that its services also run elsewhere.
+func holds(s kind.State, server api.NodeRecord) []string {
+	d := s.Target()
+	out := lists.Map(primaries(d, s.Assignments, server.Name), func(name string) string { return "the primary of " + name + " has not moved" })
+	for _, a := range s.Pending() {
+		if a.Node != server.Name || a.Instance == nil || !units.IsFromCompose(a.Unit) {
+			continue
+		}
+		replaces := func(b api.Assignment) bool { return b.Service == a.Service && b.Node != a.Node && s.Done(b) }
+		if !server.System.Stopping || !a.Instance.Singleton && !slices.ContainsFunc(s.Assignments, replaces) {
+			out = append(out, "service "+a.Service+" has not moved")
+		}
+	}
+	if server.System.Stopping {
+		return out
+	}
+	for _, a := range s.Assignments {
+		if a.Node == server.Name && a.Once() && a.Instance.Run > 0 {
+			out = append(out, "task "+a.Service+" still runs")
+		}
+	}
+	if hasStandIn(d, server.Name) && server.HoldsEndpoint && !d.Endpoint.Everywhere() {
+		out = append(out, "the address "+d.Endpoint.ForClients()+" has not moved")
+	}
+	if hasStandIn(d, server.Name) && dnsrecords.Cached(s, server.Name) {
+		out = append(out, "visitors may still have its DNS record")
+	}
+	return slices.Compact(out)
+}
+
+// late names the proxies and other units of devctl that do not work on a server. It gets no visitors until they do.
+func late(s kind.State, server string) (out []string) {
+	for _, a := range s.Assignments {
+		if a.Node == server && a.Instance == nil && !a.Auxiliary && !s.Done(a) {
+			out = append(out, a.Unit+" is not ready")
+		}
+	}
+	return out
+}

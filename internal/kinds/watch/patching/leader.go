@@ -1,0 +1,196 @@
+package patching
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
+	"devctl/internal/base/wake"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/steady"
+)
+
+const (
+	lookPause    = 500 * time.Millisecond
+	notePause    = 5 * time.Second // between two writes that only change what a step waits for
+	agentTimeout = 4 * time.Second
+)
+
+// leader takes the steps of a maintenance. Its writes fail once another controller leads.
+type leader struct {
+	kind.Leader
+	healthy time.Time // since when the stack is steady
+	noted   time.Time // the last write
+}
+
+// hasWork reports whether a maintenance is due or in progress, or a server waits before its shutdown.
+func hasWork(s kind.State) bool {
+	m := kind.Maintenance.In(s.Values)
+	return m.Server() != "" || isDue(s) || len(kind.Resting(s.Values, s.Nodes)) > 0
+}
+
+// serve returns the leader's work. It sleeps until a pass finds something to do.
+func serve(due wake.Signal) func(context.Context, kind.Leader) error {
+	return func(ctx context.Context, elected kind.Leader) error {
+		l := &leader{Leader: elected}
+		return due.Serve(ctx, func() {
+			for range backoff.Ticks(ctx, lookPause) {
+				s, err := l.Look(ctx)
+				if err == nil && !hasWork(s) {
+					return
+				}
+				if err == nil {
+					err = errors.Join(l.releaseStopping(ctx, s), l.step(ctx, s))
+				}
+				if err != nil && ctx.Err() == nil {
+					l.Log.Warn("cannot continue the maintenance, retrying", "error", err)
+				}
+			}
+		})
+	}
+}
+
+// releaseStopping lets the shutdown of each server continue that has handed over what it can.
+func (l *leader) releaseStopping(ctx context.Context, s kind.State) (err error) {
+	for _, n := range s.Nodes {
+		if n.System.Stopping && len(holds(s, n)) == 0 {
+			err = errors.Join(err, l.send(ctx, n, order{Action: release, Boot: n.System.Boot}))
+		}
+	}
+	return err
+}
+
+// step starts the window's maintenance, or continues the one in progress.
+func (l *leader) step(ctx context.Context, s kind.State) error {
+	m := kind.Maintenance.In(s.Values)
+	if m.Server() == "" && isDue(s) {
+		_, err := keeper{l.Controller}.start(ctx, api.Maintenance{ID: rand.Text(), Update: true, Scheduled: true, Window: opened(s)})
+		return err
+	}
+	if m.Server() == "" {
+		return nil
+	}
+	f, err := l.survey(ctx, s, m)
+	if err != nil {
+		return err
+	}
+	after := next(m, f)
+	if after.Step != m.Step || after.Server() != m.Server() || after.Waits != m.Waits && s.Time.Sub(l.noted).Abs() >= notePause {
+		l.noted = s.Time
+		return l.store(ctx, m, after)
+	}
+	return l.carryOut(ctx, m, f.server)
+}
+
+// store replaces the maintenance, unless a user has changed it since it was read.
+func (l *leader) store(ctx context.Context, before, after api.Maintenance) error {
+	return kind.Maintenance.Change(ctx, l.Store, func(stored *api.Maintenance) {
+		if reflect.DeepEqual(*stored, before) {
+			*stored = after
+		}
+	})
+}
+
+// carryOut tells a server what its stored step needs. It repeats that until the server reports the result.
+func (l *leader) carryOut(ctx context.Context, m api.Maintenance, server api.NodeRecord) error {
+	switch {
+	case server.Name == "", server.Leaving, server.System.Stopping:
+		return nil
+	case m.Step == api.StepInstall:
+		return l.send(ctx, server, order{Action: install, Boot: server.System.Boot, ID: m.ID})
+	case m.Step != api.StepReboot || server.System.Boot != m.Boot:
+		return nil
+	}
+	if err := l.Confirm(ctx); err != nil { // a leader that is cut off may not know of a lost server
+		return err
+	}
+	return l.send(ctx, server, order{Action: reboot, Boot: m.Boot})
+}
+
+// survey collects the facts for the next step.
+func (l *leader) survey(ctx context.Context, s kind.State, m api.Maintenance) (f facts, err error) {
+	d, name := s.Target(), m.Server()
+	f = facts{
+		now: s.Time, closed: opened(s).IsZero(), tolerant: kind.Value[bool](d, SettingDowntime),
+		timeout: cmp.Or(kind.Value[time.Duration](d, settingTimeout), defaultTimeout),
+		removed: !kind.HasNode(d.Nodes, name), downtime: downtime(d, s.Assignments, name), late: late(s, name),
+	}
+	f.server, _ = s.Node(name)
+	if m.Step == api.StepLeave {
+		f.holds = holds(s, f.server)
+	}
+	if m.Step == api.StepInstall || m.Step == api.StepReboot { // the stack need not be steady for these to end
+		l.healthy = time.Time{}
+		return f, nil
+	}
+	if f.problems, err = l.problems(ctx, s, m); len(f.problems) > 0 || err != nil {
+		l.healthy = time.Time{}
+		return f, err
+	}
+	l.healthy = cmp.Or(l.healthy, s.Time)
+	f.calm = s.Time.Sub(l.healthy).Abs() >= steady.Time
+	return f, nil
+}
+
+// problems says why the stack cannot do without a server now. The window also begins no turn while the stack is degraded.
+func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance) ([]string, error) {
+	if m.Scheduled && m.Step == api.StepWait {
+		st, err := l.Verdict(ctx)
+		if err != nil || st.Verdict != api.VerdictHealthy {
+			return lists.Filter(st.Problems, func(problem string) bool { return !slices.Contains(st.Notes, problem) }), err
+		}
+	}
+	st, err := l.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	st.Services = lists.Filter(st.Services, func(one api.ServiceStatus) bool {
+		return one.Environment == "" && !slices.Contains(m.Broken, one.Name)
+	})
+	out := steady.Problems(st, steady.Copies(ctx, s))
+	if !s.Live(m.Server()) && len(out) == 0 { // the status is newer than s
+		out = append(out, m.Server()+" does not respond")
+	}
+	if m.Step == api.StepReturn {
+		return out, nil
+	}
+	if st.Fault.Open() {
+		out = append(out, "the stack has yet to heal from the fault of "+st.Fault.Target.String())
+	}
+	return slices.Concat(out, steady.Updates(st, nil), steady.Backups(st, s.Target())), nil
+}
+
+// send gives the agent of a server an order.
+func (l *leader) send(ctx context.Context, n api.NodeRecord, o order) error {
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	body, _ := json.Marshal(o) // it is plain data
+	url := "https://" + kind.HostPort(n.Address, api.AgentPort) + api.PathMaintenance
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Close = true // a reboot would leave a dead connection for the next request
+	resp, err := l.Nodes.RoundTrip(req)
+	if err != nil {
+		return fmt.Errorf("tell %s to %s: %w", n.Name, o.Action, err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusNoContent {
+		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // the status says enough
+		return fmt.Errorf("tell %s to %s: %s: %q", n.Name, o.Action, resp.Status, bytes.TrimSpace(text))
+	}
+	return nil
+}

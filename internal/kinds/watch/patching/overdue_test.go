@@ -1,0 +1,114 @@
+package patching
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/kind"
+)
+
+// threeServers returns a healthy stack with a moving address, and a window on Sundays.
+func threeServers() kind.State {
+	d := &api.Deployment{
+		Endpoint: api.EndpointSpec{Platform: api.PlatformServers, Floating: "192.0.2.9", Servers: map[string]string{}},
+		Settings: map[string]json.RawMessage{
+			Setting: []byte("true"), Setting + ".days": []byte(`["sun"]`), Setting + ".hours": []byte(`"04:00-06:00"`),
+			Setting + ".timeZone": []byte(`"Europe/Berlin"`),
+		},
+	}
+	s := kind.State{Time: sunday, Deployment: d, Values: kind.Values{}, Target: func() api.Deployment { return *d }}
+	for n := range 3 {
+		id := api.Identity{Name: fmt.Sprint("main-", n+1), Role: api.RoleMain, Works: true}
+		d.Nodes, d.Endpoint.Servers[id.Name] = append(d.Nodes, id), fmt.Sprint("192.0.2.", n+1)
+		s.Nodes = append(s.Nodes, api.NodeRecord{Identity: id, System: api.System{Release: "debian 13", Boot: "old"}})
+	}
+	return s
+}
+
+func TestWindowStartsOnce(t *testing.T) {
+	t.Parallel()
+	s := threeServers()
+	for after, want := range map[time.Duration]bool{-time.Minute: false, 0: true, 119 * time.Minute: true, 2 * time.Hour: false, day: false, 7 * day: true} {
+		if s.Time = sunday.Add(after); isDue(s) != want {
+			t.Errorf("after %s, it is due: %v", after, !want)
+		}
+	}
+	kind.Maintenance.Set(s.Values, api.Maintenance{Window: sunday})
+	for after, want := range map[time.Duration]bool{time.Hour: false, 7 * day: true} {
+		if s.Time = sunday.Add(after); isDue(s) != want {
+			t.Errorf("%s after a maintenance, it is due: %v", after, !want)
+		}
+	}
+}
+
+func TestOverdue(t *testing.T) {
+	t.Parallel()
+	stopped := api.Maintenance{Queue: []string{"main-2"}, Step: api.StepReboot, Boot: "old", Ended: sunday, Problem: "main-2 has not come back"}
+	for want, change := range map[string]func(s *kind.State){
+		"": func(s *kind.State) { // all of this is recent, or over
+			s.Nodes[0].System.SystemUpdates = api.SystemUpdates{Checked: sunday.Add(-day), Pending: 3, PendingSince: sunday.Add(-13 * day)}
+			s.Nodes[1].System.Boot, s.Nodes[2].OS = "new", "44.20261201.3.0"
+			kind.Maintenance.Set(s.Values, stopped)
+		},
+		"main-1 needs a reboot for its updates; run: devctl reboot main-1": func(s *kind.State) { s.Nodes[0].System.RebootDue = sunday },
+		"only does that with devctl:updates.downtime: true, because no other server": func(s *kind.State) {
+			s.Nodes[0].System.RebootDue, s.Deployment.Nodes = sunday, s.Deployment.Nodes[:1]
+		},
+		"main-1 has lacked security updates for 15 days": func(s *kind.State) {
+			s.Nodes[0].System.Pending, s.Nodes[0].System.PendingSince = 3, sunday.Add(-15*day)
+		},
+		"main-1 has got no list of updates for 20 days": func(s *kind.State) { s.Nodes[0].System.Checked = sunday.Add(-20 * day) },
+		"ubuntu 24.04, whose security updates end on 2029-05-31": func(s *kind.State) {
+			s.Nodes[0].System.Release, s.Time = "ubuntu 24.04", sunday.AddDate(2, 0, 0)
+		},
+		"built on debian 12":                                func(s *kind.State) { s.Time = sunday.AddDate(1, 1, 0) },
+		"Fedora CoreOS is up to 63 days old on 1 of 3":      func(s *kind.State) { s.Nodes[0].OS = "44.20261101.3.0" },
+		"the proxies and databases are 61 days old":         func(s *kind.State) { imagesKey.Set(s.Values, imageAge{Since: sunday.Add(-61 * day)}) },
+		"touches no other server: main-2 has not come back": func(s *kind.State) { kind.Maintenance.Set(s.Values, stopped) },
+	} {
+		s := threeServers()
+		change(&s)
+		if got := strings.Join(notes(s), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	s := threeServers()
+	if kind.Maintenance.Set(s.Values, cancelled(stopped, sunday)); len(notes(s)) > 0 {
+		t.Errorf("a cancelled maintenance has the notes %q", notes(s))
+	}
+}
+
+func TestDowntime(t *testing.T) {
+	t.Parallel()
+	site := []api.Site{{Host: "a.test"}}
+	for want, change := range map[string]func(d *api.Deployment){
+		"": func(d *api.Deployment) {
+			d.Services = []api.Service{{Name: "web", Sites: site, Folders: []api.Volume{{Name: "files"}}}}
+			d.Volumes = map[string]string{"unused": "main-1"}
+		},
+		"no other server can run its services": func(d *api.Deployment) { d.Drained, d.Silent = []string{"main-2"}, []string{"main-3"} },
+		"DNS records still lead visitors to it without devctl:dns": func(d *api.Deployment) {
+			d.Endpoint.Floating, d.Services = "", []api.Service{{Name: "web", Sites: site}}
+		},
+		"service web has a volume there that is not replicated": func(d *api.Deployment) {
+			d.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "files"}}}}
+		},
+		"PostgreSQL server shop has no replica": func(d *api.Deployment) {
+			d.Postgres = []api.PostgresServer{{Name: "shop", Copies: []api.PostgresCopy{{Node: "main-1"}}}}
+		},
+	} {
+		d := threeServers().Deployment
+		change(d)
+		current := lists.Map(d.Services, func(s api.Service) api.Assignment {
+			return api.Assignment{Node: "main-1", Service: s.Name, Instance: &api.Instance{Number: 1}}
+		})
+		if got := strings.Join(downtime(*d, current, "main-1"), "; "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package patching
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+// bootedServer returns a server whose agent has started, with a kernel from before that.
+func bootedServer(t *testing.T) (server, api.System) {
+	s := server(t.TempDir())
+	for _, folder := range []string{"run/devctl", "var/lib/devctl"} {
+		if err := os.MkdirAll(s.path(folder), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.write(t, "etc/os-release", "ID=debian\nVERSION_ID=\"13\"\n", -time.Hour)
+	s.write(t, "boot/initrd.img-6.12.1", "", -time.Hour)
+	return s, s.must(t)
+}
+
+func (s server) write(t *testing.T, file, text string, fromNow time.Duration) {
+	at := time.Now().Add(fromNow)
+	err := errors.Join(os.MkdirAll(filepath.Dir(s.path(file)), 0o700), os.WriteFile(s.path(file), []byte(text), 0o600), os.Chtimes(s.path(file), at, at))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (s server) must(t *testing.T) api.System {
+	system, err := s.read()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return system
+}
+
+func TestRebootDue(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]bool{
+		"run/reboot-required": true, "boot/initrd.img-6.12.2": true, "var/lib/dpkg/info/crun.list": true,
+		"var/lib/dpkg/info/libc6:amd64.list": true, "var/lib/dpkg/info/curl.list": false,
+	} {
+		s, before := bootedServer(t)
+		s.write(t, file, "", time.Hour)
+		if after := s.must(t); !before.RebootDue.IsZero() || after.RebootDue.IsZero() == want || after.Boot != before.Boot || after.Release != "debian 13" {
+			t.Errorf("%s changes %+v to %+v", file, before, after)
+		}
+	}
+}
+
+func TestUpdatesAreRecorded(t *testing.T) {
+	t.Parallel()
+	const simulation = `Inst libc6 [2.41-12] (2.41-12+deb13u1 Debian-Security:13/stable-security [amd64])
+Inst curl [8.14.1-1] (8.14.1-2 Debian:13.1/stable [amd64])
+Conf libc6 (2.41-12+deb13u1 Debian-Security:13/stable-security [amd64])`
+	s, _ := bootedServer(t)
+	call := kind.Call{Args: []string{"m"}, Log: slog.New(slog.DiscardHandler), Output: func(_ context.Context, name string, _ ...string) (string, error) {
+		if name == "sh" {
+			return "", errors.New("E: the disk is full")
+		}
+		return simulation, nil
+	}}
+	if err := s.checkUpdates(t.Context(), call); err != nil {
+		t.Fatal(err)
+	}
+	first := s.must(t)
+	if err := s.installUpdates(t.Context(), call); err == nil {
+		t.Error("a failed installation succeeds")
+	}
+	got := s.must(t)
+	if got.Pending != 1 || !got.PendingSince.Equal(first.PendingSince) || got.Installed != "m" || !strings.Contains(got.Failure, "disk is full") {
+		t.Errorf("got %+v after %+v", got, first)
+	}
+}
+
+func TestOrdersHoldForOneBoot(t *testing.T) {
+	t.Parallel()
+	s, system := bootedServer(t)
+	for _, c := range []struct {
+		order order
+		want  string
+	}{
+		{order{Action: reboot, Boot: system.Boot}, "/bin/systemctl reboot"},
+		{order{Action: reboot, Boot: "earlier"}, ""},
+		{order{Action: install, Boot: system.Boot, ID: "m"}, api.Daemon + " install-updates m"},
+		{order{Action: install, Boot: system.Boot, ID: "$HOME"}, ""},
+	} {
+		launched := ""
+		n := kind.Node{Platform: api.PlatformServers, Launch: func(_ context.Context, _ string, argv ...string) error {
+			launched = strings.Join(argv, " ")
+			return nil
+		}}
+		if err := obey(t.Context(), n, s, c.order); launched != c.want || (err == nil) != (c.want != "") {
+			t.Errorf("%+v launches %q: %v", c.order, launched, err)
+		}
+	}
+}

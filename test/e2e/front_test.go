@@ -1,0 +1,47 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"devctl/test/poll"
+)
+
+const withFront = `  blog:
+    build: ./web
+    expose: [8080]
+    x-devctl: {host: blog.example.test, redirect: www.blog.example.test, error_page: 503.html}
+`
+
+// frontServesEverySite has a redirect, a page for a stopped service, and the log of a host.
+func frontServesEverySite(t *testing.T, s *stack) {
+	const host = "blog.example.test"
+	before := s.read(t, "stacks/team.yaml")
+	s.write(t, "stacks/503.html", "<h1>Back at 100%</h1>")
+	s.write(t, "stacks/team.yaml", strings.Replace(before, "services:\n", "services:\n"+withFront, 1))
+	s.must(t, "deploy")
+	client := visitor(s.endpoint(), rootsOf(s.outputs(t).CA), false)
+	client.CheckRedirect = func(req *http.Request, _ []*http.Request) error { return fmt.Errorf("it leads to %s", req.URL) }
+	if _, err := fetch(client, "https://www."+host+"/a?b=c"); !strings.HasSuffix(fmt.Sprint(err), "it leads to https://"+host+"/a?b=c") {
+		t.Errorf("the redirect: %v", err)
+	}
+	if _, err := fetch(client, "https://"+host+"/served"); err != nil {
+		t.Error(err)
+	}
+
+	s.must(t, "service", "stop", "blog")
+	if page, err := fetch(client, "https://"+host+"/failed?token=hidden"); page != "<h1>Back at 100%</h1>" || !strings.HasPrefix(fmt.Sprint(err), "503") {
+		t.Errorf("the stopped service answers %q: %v", page, err)
+	}
+	poll.Until(t, "the log has only the failed request", func() error {
+		logs := s.must(t, "logs", host).stdout
+		if !strings.Contains(logs, host+" 503 GET /failed ") || strings.Contains(logs, "hidden") || strings.Contains(logs, "served") {
+			return fmt.Errorf("it is:\n%s", logs)
+		}
+		return nil
+	})
+	s.write(t, "stacks/team.yaml", before)
+	s.must(t, "deploy")
+}

@@ -1,0 +1,131 @@
+package rehearsal
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+)
+
+const wikiHost = "wiki.example.test"
+
+// wikiFile has a service with the name of the shop's, and its own database on the shop's server.
+const wikiFile = `services:
+  web:
+    build: .
+    expose: [8080]
+    environment: {GREETING: "${TITLE:?}"}
+    x-devctl: {host: ` + wikiHost + `, postgres: shop/wiki}
+`
+
+// wiki is a second app, in a repository of its own.
+type wiki struct {
+	*shop
+	dir    string
+	author *customer
+}
+
+func (w *wiki) write(file, text string) {
+	w.Check(os.WriteFile(filepath.Join(w.dir, file), []byte(text), 0o644))
+}
+
+// run runs a command in the wiki's folder, where nothing names the stack.
+func (w *wiki) run(args ...string) (string, error) {
+	return w.Follow(append([]string{"-C", w.dir}, args...)...)
+}
+
+func (w *wiki) must(args ...string) string {
+	w.T.Helper()
+	said, err := w.run(args...)
+	w.Check(err)
+	return said
+}
+
+func (w *wiki) grantAccess() {
+	file := filepath.Join(w.dir, "access.json")
+	w.Check(os.RemoveAll(file))
+	w.shop.must("access", "grant", "wiki", "--role", "operator", "--file", file)
+}
+
+// expect checks the wiki's title, and that it has all of its pages.
+func (w *wiki) expect(title string) {
+	address := w.living()[0]
+	w.Until("the wiki", func() error {
+		page, err := w.author.request(w.T.Context(), http.MethodGet, "https://"+address)
+		got, _, _ := strings.Cut(page, " Orders:")
+		return wantText(got, err, title)
+	})
+	if lost, err := w.author.order(w.T.Context(), address); len(lost) > 0 || err != nil {
+		w.T.Fatalf("the wiki lacks the pages %v: %v", lost, err)
+	}
+}
+
+// addWiki gives the wiki a good release, a bad one and a rollback, while no request to the shop may fail.
+func (s *shop) addWiki() {
+	w := &wiki{shop: s, dir: s.Whole.TempDir(), author: newCustomerOf(wikiHost, s.issuer.Roots)}
+	s.wiki = w
+	s.Net.Resolve(wikiHost, s.nodes["main-1"].IPv4)
+	copyShop(s.Lab, w.dir)
+	w.write("compose.yaml", strings.Replace(wikiFile, "shop/wiki", "shop", 1))
+	w.write(".env.prod", "TITLE=First\n")
+	s.set("apps", []string{"wiki"})
+	s.must("up")
+	w.grantAccess()
+
+	defer s.requireShop()()
+	said, err := w.run("deploy", "--app", "wiki")
+	s.wantRefusal(said, err, "service web of the stack's owner", "database shop", "shares: [shop]")
+	w.write("compose.yaml", wikiFile)
+	w.must("deploy")
+	w.expect("First")
+	w.write(".env.prod", "TITLE=Second\n")
+	w.must("deploy")
+	w.expect("Second")
+	w.write("compose.yaml", wikiFile+"    entrypoint: [/missing]\n")
+	said, err = w.run("deploy")
+	s.wantRefusal(said, err, "wiki-web failed")
+	w.expect("Second")
+	w.write("compose.yaml", wikiFile)
+	w.must("rollback")
+	w.expect("First")
+	s.must("up")
+	w.expect("First")
+}
+
+// requireShop requests the shop until it is stopped. Each failure fails the step.
+func (s *shop) requireShop() (stop func()) {
+	stopped := make(chan struct{})
+	var visiting sync.WaitGroup
+	visiting.Go(func() {
+		for pace := time.Tick(200 * time.Millisecond); ; {
+			select {
+			case <-stopped:
+				return
+			case <-pace:
+			}
+			if _, err := s.customer.request(s.T.Context(), http.MethodGet, "https://"+s.living()[0]); err != nil {
+				s.T.Errorf("a request to the shop has failed: %v", err)
+			}
+		}
+	})
+	return func() {
+		close(stopped)
+		visiting.Wait()
+	}
+}
+
+// redeployWiki follows the advice of recover, if the stack has had the wiki.
+func (s *shop) redeployWiki(advice string) {
+	if s.wiki == nil {
+		return
+	}
+	if !strings.Contains(advice, "do not run yet: wiki") {
+		s.T.Error("recover does not name the wiki")
+	}
+	s.Net.Resolve(wikiHost, s.nodes["main-1"].IPv4)
+	s.wiki.grantAccess()
+	s.wiki.must("deploy")
+	s.wiki.expect("Second")
+}
