@@ -94,6 +94,12 @@ func TestKeys(t *testing.T) {
 		if strings.HasPrefix(k.path, "devctl:dns.") {
 			base = oneServer + "  devctl:dns: {provider: rfc2136, zone: test, server: ns.test, key: other}\n"
 		}
+		if strings.HasPrefix(k.path, "devctl:updates.") {
+			base = oneServer
+		}
+		if k.path == appPortsKey || k.path == appHostsKey {
+			base += "  devctl:apps: [other]\n"
+		}
 		if strings.HasPrefix(k.path, "devctl:console.") {
 			base += "  devctl:console: {host: other.example.com}\n"
 		}

@@ -1,12 +1,15 @@
-# Runs the linters and the quick tests for each pull request.
+# Runs the linters and the quick tests for each pull request, and for each push to main.
 name: test
 on:
   pull_request:
+  push:
+    branches: [main]
+  workflow_call:
 permissions:
   contents: read
 concurrency:
   group: test-${{ github.ref }}
-  cancel-in-progress: true
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
   test:
     runs-on: ubuntu-24.04

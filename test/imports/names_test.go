@@ -23,7 +23,7 @@ type rule struct {
 var products = []rule{
 	{
 		pattern:    regexp.MustCompile(`(?i:haproxy|keepalived)`),
-		homes:      []string{"proxy/...", "kinds/web/...", "kinds/services/routes", "images", "daemon/endpoint.go"},
+		homes:      []string{"proxy/...", "kinds/web/...", "kinds/services/routes", "images", "daemon/endpoint.go", "cli/nodecmd/requests.go"},
 		exceptions: []string{"api/types.go", "cli/planview/redis.go"},
 	},
 	{ // not RequireDisk
@@ -31,10 +31,11 @@ var products = []rule{
 		homes: []string{
 			"images", "backup/part.go", "backup/rdb", "proxy/haproxy", "proxy/gateway", "kinds/capacity",
 			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/watch/alarms",
-			"kinds/watch/chaos/holdings.go", "ops/controllers.go", "ops/deploy/products.go",
+			"kinds/watch/chaos/holdings.go", "kinds/watch/patching/holdings.go", "kinds/watch/steady/data.go",
+			"ops/controllers.go", "ops/deploy/products.go",
 		},
 		exceptions: []string{
-			"api/types.go", "api/status.go", "console/console.go", "cli/backupcmd/restore.go",
+			"api/types.go", "api/heartbeat.go", "api/status.go", "console/console.go", "cli/backupcmd/restore.go",
 			"cli/commands/groups.go", "cli/session/access.go", "cli/session/gateway.go", "ops/backups/restore.go",
 		},
 	},
@@ -50,6 +51,7 @@ var products = []rule{
 		homes: []string{
 			"api", "backup", "backup/wal", "proxy/gateway", "kinds/capacity", "kinds/services/containers",
 			"kinds/services/environments/databases.go", "kinds/watch/chaos/holdings.go", "kinds/web/transport",
+			"kinds/watch/patching/holdings.go", "kinds/watch/steady/data.go",
 			"ops/controllers.go", "ops/deploy/products.go", "ops/compose", "ops/backups", "ops/backupcheck",
 			"ops/servicediff", "cli/backupcmd", "cli/planview", "cli/view",
 		},
@@ -95,7 +97,7 @@ var folders = rule{
 	pattern: regexp.MustCompile(`^Folder(s|Names?|Nodes|Report|Status|Copy)$`),
 	homes: []string{
 		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/watch/chaos",
-		"ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
+		"kinds/watch/steady/data.go", "ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
 	},
 	exceptions: []string{"cli/planview/risks.go", "ops/machines/drain.go"},
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-const wikiHost = "wiki.example.test"
+const appHost = "wiki.example.test"
 
 // wikiFile has a service with the name of the shop's, and its own database on the shop's server.
 const wikiFile = `services:
@@ -17,40 +17,40 @@ const wikiFile = `services:
     build: .
     expose: [8080]
     environment: {GREETING: "${TITLE:?}"}
-    x-devctl: {host: ` + wikiHost + `, postgres: shop/wiki}
+    x-devctl: {host: ` + appHost + `, postgres: shop/wiki}
 `
 
-// wiki is a second app, in a repository of its own.
-type wiki struct {
+// wikiApp is a second app, in a repository of its own.
+type wikiApp struct {
 	*shop
 	dir    string
 	author *customer
 }
 
-func (w *wiki) write(file, text string) {
+func (w *wikiApp) write(file, text string) {
 	w.Check(os.WriteFile(filepath.Join(w.dir, file), []byte(text), 0o644))
 }
 
 // run runs a command in the wiki's folder, where nothing names the stack.
-func (w *wiki) run(args ...string) (string, error) {
+func (w *wikiApp) run(args ...string) (string, error) {
 	return w.Follow(append([]string{"-C", w.dir}, args...)...)
 }
 
-func (w *wiki) must(args ...string) string {
+func (w *wikiApp) must(args ...string) string {
 	w.T.Helper()
 	said, err := w.run(args...)
 	w.Check(err)
 	return said
 }
 
-func (w *wiki) grantAccess() {
+func (w *wikiApp) grantAccess() {
 	file := filepath.Join(w.dir, "access.json")
 	w.Check(os.RemoveAll(file))
 	w.shop.must("access", "grant", "wiki", "--role", "operator", "--file", file)
 }
 
 // expect checks the wiki's title, and that it has all of its pages.
-func (w *wiki) expect(title string) {
+func (w *wikiApp) expect(title string) {
 	address := w.living()[0]
 	w.Until("the wiki", func() error {
 		page, err := w.author.request(w.T.Context(), http.MethodGet, "https://"+address)
@@ -64,9 +64,9 @@ func (w *wiki) expect(title string) {
 
 // addWiki gives the wiki a good release, a bad one and a rollback, while no request to the shop may fail.
 func (s *shop) addWiki() {
-	w := &wiki{shop: s, dir: s.Whole.TempDir(), author: newCustomerOf(wikiHost, s.issuer.Roots)}
+	w := &wikiApp{shop: s, dir: s.Whole.TempDir(), author: newCustomerOf(appHost, s.issuer.Roots)}
 	s.wiki = w
-	s.Net.Resolve(wikiHost, s.nodes["main-1"].IPv4)
+	s.Net.Resolve(appHost, s.nodes["main-1"].IPv4)
 	copyShop(s.Lab, w.dir)
 	w.write("compose.yaml", strings.Replace(wikiFile, "shop/wiki", "shop", 1))
 	w.write(".env.prod", "TITLE=First\n")
@@ -124,7 +124,7 @@ func (s *shop) redeployWiki(advice string) {
 	if !strings.Contains(advice, "do not run yet: wiki") {
 		s.T.Error("recover does not name the wiki")
 	}
-	s.Net.Resolve(wikiHost, s.nodes["main-1"].IPv4)
+	s.Net.Resolve(appHost, s.nodes["main-1"].IPv4)
 	s.wiki.grantAccess()
 	s.wiki.must("deploy")
 	s.wiki.expect("Second")

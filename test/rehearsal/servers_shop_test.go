@@ -34,7 +34,7 @@ type shop struct {
 	issuer   *acme.Server
 	zone     *knot.Server
 	customer *customer
-	wiki     *wiki        // nil before its step
+	wiki     *wikiApp     // nil before its step
 	uploads  atomic.Int64 // to the bucket
 
 	nodes         map[string]*machine.Server // as in the spec

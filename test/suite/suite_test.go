@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"devctl/test/program"
+	"devctl/internal/base/version"
 	"devctl/test/size"
 )
 
@@ -26,6 +27,16 @@ func TestNightlyHasAllAreas(t *testing.T) {
 	want := "area: [" + strings.Join(strings.Fields(string(areas)), ", ") + "]"
 	if !strings.Contains(string(workflow), want) {
 		t.Errorf("nightly.yml lacks %s", want)
+	}
+}
+
+func TestTagNamesTheVersion(t *testing.T) {
+	t.Parallel()
+	for tag, want := range map[string]bool{"v" + version.Version: true, version.Version: false, "v0.4.0": false, "": false} {
+		said, err := exec.Command("../../scripts/check-tag", tag).CombinedOutput()
+		if accepted := err == nil; accepted != want {
+			t.Errorf("tag %q: accepted is %v: %s", tag, accepted, said)
+		}
 	}
 }
 

@@ -64,7 +64,7 @@ func newRootCommand(d *session.Session) *cobra.Command {
 		Use:   "devctl",
 		Short: "Run the services of a Compose file on a cluster that repairs itself",
 		Long: `devctl runs the services of a Compose file, with HTTPS, PostgreSQL and Redis, on a cluster that repairs itself. Such a
-cluster is a stack. It runs on this machine, on AWS or on DigitalOcean.
+cluster is a stack. It runs on this machine, on your own servers, on AWS or on DigitalOcean.
 
 Data goes to stdout and everything else to stderr. The exit codes are:
 

@@ -15,7 +15,7 @@ services:
 	plain := strings.Replace(file, `volumes: ["files:/files"]`, "scale: 2", 1)
 	for name, tc := range map[string]struct{ file, old, now, want string }{
 		"a new name":            {file, "web:", "app:", "an outage: web has a volume, so it stops before app starts"},
-		"a new version":         {file, "[old]", "[new]", "stalled requests: the only instance of web restarts"},
+		"a new version":         {file, "[old]", "[new]", "stalled requests: visitors of web wait while it restarts, because it has a volume"},
 		"a new name, no volume": {plain, "web:", "app:", "Users notice: **nothing**"},
 		"two instances":         {plain, "[old]", "[new]", "Users notice: **nothing**"},
 		"a variable of a task":  {file, "one", "two", "SMTP_HOST one → two, runs once |"},

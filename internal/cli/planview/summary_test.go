@@ -237,8 +237,8 @@ func TestEveryChangeIsAboveTheFold(t *testing.T) {
 func TestEveryFieldOfAServiceShows(t *testing.T) {
 	t.Parallel()
 	s := api.Service{Name: "web"}
-	// No Compose file has these.
-	internal := strings.Fields(".Name .Origin .Archive .Copies.Archive .Disk .Control .Files.Live .OfEnvironment")
+	// No Compose file has these. The last two are derived from fields that show.
+	internal := strings.Fields(".Name .Origin .Archive .Copies.Archive .Disk .Control .Files.Live .OfEnvironment .Order .Claims.Secrets")
 	var visit func(path string, v reflect.Value)
 	visit = func(path string, v reflect.Value) {
 		if !v.CanSet() || slices.Contains(internal, path) {

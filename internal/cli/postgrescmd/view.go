@@ -70,6 +70,8 @@ func (v serverView) commits() string {
 		return "asynchronous: a failover may lose the last ones"
 	case len(v.Copies) == 2:
 		return "synchronous; on one disk while the replica is away"
+	case !slices.ContainsFunc(v.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica }):
+		return "synchronous once a replica is in sync, which none is now"
 	}
 	return "synchronous"
 }

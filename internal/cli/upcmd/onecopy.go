@@ -45,11 +45,3 @@ func forFailover(spec *stacks.Spec) string {
 func hasFixedRecords(spec *stacks.Spec) bool {
 	return len(spec.Servers) > 0 && !spec.KeepsRecords() && spec.Endpoint.Address == ""
 }
-
-// withFixedRecords returns the lines that say what several servers still need for their visitors.
-func withFixedRecords(spec *stacks.Spec) []string {
-	if len(spec.Servers) == 1 || !hasFixedRecords(spec) {
-		return nil
-	}
-	return []string{"", "Visitors still go to a lost server, unless DNS follows the servers (devctl:dns)."}
-}

@@ -40,7 +40,7 @@ func TestAnotherProjectIsRefused(t *testing.T) {
 			nameProject(w, "wiki")
 			w.Write("stacks/team.yaml", wikiFile)
 			w.Env.PreviewEvents = []engine.Event{clitest.Event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
-			says := []string{`runs web of the project "shop"`, `names the project "wiki"`, "devctl:services", "--take-over"}
+			says := []string{`runs web of the project "shop"`, `names the project "wiki"`, "devctl:apps", "--take-over"}
 			w.Run(ways[way]...).Want(t, 1, says...)
 			if way != "up" {
 				w.Run(append(ways[way], "wiki")...).Want(t, 1, says...)

@@ -74,9 +74,6 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
 	}
 	lines = append(lines, onOneMachine(d, spec, st)...)
-	if changed {
-		lines = append(lines, withFixedRecords(spec)...)
-	}
 	lines = append(lines, "", "Try:")
 	return output.WriteLines(w, append(lines, try.Lines()...))
 }

@@ -81,7 +81,7 @@ func TestSuccessorThatStopsFirst(t *testing.T) {
 		}
 	}
 	old := strings.TrimSuffix(units.InstanceName(before, 1), ".service") + " worker-1"
-	if diff := cmp.Diff([]string{"halt " + old, "put app-web-1 worker-1", "delete " + old}, passes); diff != "" {
+	if diff := cmp.Diff([]string{"halt " + old, "put app-web-1 worker-1, delete " + old}, passes); diff != "" {
 		t.Errorf("passes (-want +got):\n%s", diff)
 	}
 }

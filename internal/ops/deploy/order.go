@@ -14,7 +14,7 @@ import (
 // WhyStopsFirst says why the old version of a service with a host stops before the new one starts. It follows "because".
 func WhyStopsFirst(s api.Service) string {
 	switch {
-	case len(s.Volumes) > 0, len(s.Folders) > 0 && s.Order != api.OrderOfService:
+	case len(s.Volumes) > 0, len(s.Stored()) > 0 && s.Order != api.OrderOfService:
 		return "it has a volume"
 	case s.Singleton:
 		return "it is a singleton"

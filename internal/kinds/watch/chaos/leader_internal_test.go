@@ -44,7 +44,7 @@ func newWorld(t *testing.T) *world {
 	for _, s := range settings {
 		all[s.Key], _ = json.Marshal(s.Default)
 	}
-	all[Setting], all[settingZone], all[settingDryRun] = []byte("true"), []byte(`"America/New_York"`), []byte("false")
+	all[Setting], all[Setting+".timeZone"], all[settingDryRun] = []byte("true"), []byte(`"America/New_York"`), []byte("false")
 	w.deployment.Settings = all
 	return w
 }

@@ -1,0 +1,213 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/upcmd"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/provider"
+	"devctl/internal/clouds/servers"
+	"devctl/internal/engine"
+	"devctl/internal/image/bundle"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/etcdrestore"
+	"devctl/internal/ops/host"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
+	"devctl/stacks"
+)
+
+// closeGrace is how long a stopped provider has to clean up.
+const closeGrace = 10 * time.Second
+
+// opening prepares a stack for a run of the engine.
+type opening struct {
+	d       *session.Session
+	stack   string
+	spec    *stacks.Spec // nil for a run without a program
+	allowed []string     // the nodes that the run may replace
+	only    string       // as in engine.Options
+
+	// A restore of etcd either gives new main nodes their data, or sends it later.
+	etcdData        etcdrestore.EtcdData
+	restoresOverSSH bool
+}
+
+// backends do the work of devctl's provider.
+type backends struct {
+	Cloud   *localcloud.Cloud
+	Servers *servers.Cloud
+	Bundles *bundle.Store
+	Images  *images.Set
+}
+
+func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
+	cloud, err := localcloud.Connect()
+	if err != nil {
+		return nil, err
+	}
+	// After the first Ctrl-C (ctx) the provider finishes its current work and starts nothing new. The second one stops
+	// it.
+	cloud.Stop, cloud.EtcdData = ctx.Done(), o.etcdData
+	serving, stopServing := context.WithCancel(o.d.Hard)
+	var served <-chan struct{}
+	stop := func() {
+		stopServing()
+		o.await(served)
+		_ = cloud.Close()
+	}
+	defer func() {
+		if err != nil {
+			stop()
+		}
+	}()
+	work, err := o.prepare(ctx, cloud)
+	if err != nil {
+		return nil, err
+	}
+	run := engine.Options{
+		Stack: o.stack, Refresh: o.spec != nil, Kill: o.d.Hard.Done(), Download: true,
+		PassphraseCreated: o.d.TellPassphrase, Only: o.only,
+	}
+	made := make(chan *stacks.Outputs, 1)
+	if o.spec != nil {
+		if err := o.completeSpec(ctx, work.Images); err != nil {
+			return nil, err
+		}
+		run.Program = stacks.Program(o.spec, o.d.CloudOf(o.spec, work.Images, o.allowed), work.Images.Etcd(), offerTo(made))
+	}
+	port, served, err := provider.Serve(serving, provider.Options{Cloud: cloud, Images: work.Images, Bundles: work.Bundles, Servers: work.Servers})
+	if err != nil {
+		return nil, err
+	}
+	run.Providers = map[string]int{provider.Name: port}
+	opened, err := o.d.Engine(ctx, run)
+	if err != nil {
+		return nil, err
+	}
+	if err := o.lookAround(ctx, work, opened); err != nil {
+		return nil, err
+	}
+	if o.spec != nil && opened.Exists() {
+		o.addGates(serving, work)
+	}
+	supervise := func(ctx context.Context) error {
+		supervised := cloud.Supervise(ctx, o.stack)
+		return cmp.Or(cloud.StoreBackups(ctx, o.stack, o.spec.BackupSchedule()), supervised)
+	}
+	return &openedStack{Stack: opened, servers: work.Servers, made: made, supervise: supervise, close: stop}, nil
+}
+
+// await gives the provider time to end, if it was started.
+func (o opening) await(served <-chan struct{}) {
+	if served == nil {
+		return
+	}
+	select {
+	case <-served:
+	case <-o.d.After(closeGrace):
+	}
+}
+
+// offerTo never blocks, because a preview of an existing stack has outputs too.
+func offerTo(made chan<- *stacks.Outputs) func(*stacks.Outputs) {
+	return func(out *stacks.Outputs) {
+		select {
+		case made <- out:
+		default:
+		}
+	}
+}
+
+// prepare returns the backends. Without a spec, they have no images.
+func (o opening) prepare(ctx context.Context, cloud *localcloud.Cloud) (work backends, err error) {
+	dir, err := o.d.Bundles()
+	if err != nil {
+		return work, err
+	}
+	work = backends{Cloud: cloud, Bundles: &bundle.Store{Dir: dir, Buckets: o.d.Buckets}, Servers: newServers(ctx, o.d)}
+	work.Servers.Restoring = o.restoresOverSSH
+	if o.spec == nil {
+		return work, nil
+	}
+	if err := compose.Publish(o.spec, o.d.Environ()); err != nil {
+		return work, err
+	}
+	if work.Images, err = o.d.Images(); err != nil {
+		return work, err
+	}
+	if o.d.Driver(o.spec.Provider).Host != nil {
+		if cloud.Supervisor, err = readSupervisor(o.d); err != nil {
+			return work, err
+		}
+	}
+	o.addImages(work)
+	return work, nil
+}
+
+// addImages lets bundles and servers get devctl's images: those that it was installed with, or else Docker's.
+func (o opening) addImages(work backends) {
+	shipped := os.DirFS(filepath.Join(host.NodeDir(host.BinDir(o.d.Getenv), o.spec.Provider), "images"))
+	work.Bundles.Images = work.Images.Refs()
+	work.Bundles.Save = func(ctx context.Context, image string, w io.Writer, log func(string)) error {
+		if found, err := bundle.CopyShipped(shipped, image, w); err != nil || found {
+			return err
+		}
+		return work.Cloud.SaveService(ctx, work.Images, image, w, log)
+	}
+	sender := newSender(work.Bundles.Dir, shipped, work.Cloud.Engine, work.Images)
+	work.Servers.Daemon = work.Images.Daemon
+	work.Servers.Images, work.Servers.PackImages = sendImages(sender), sender.Pack
+}
+
+// completeSpec adds the build of devctl, and what only the state knows.
+func (o opening) completeSpec(ctx context.Context, set *images.Set) error {
+	o.spec.Build = provision.BuildOf(set)
+	if o.only != "" { // the other machines keep their programs
+		last, _ := session.ReadOutputs(ctx, o.d, o.stack) // the update reports an unreadable state
+		o.spec.Build = cmp.Or(last, &stacks.Outputs{}).Build
+	}
+	state := func() (*engine.Stack, error) { return o.d.Engine(ctx, engine.Options{Stack: o.stack}) }
+	return stackstate.CompleteSpec(ctx, state, o.spec, o.allowed)
+}
+
+// lookAround checks the servers and the DNS zone. It changes the spec, which the program only reads when it runs.
+func (o opening) lookAround(ctx context.Context, work backends, opened *engine.Stack) error {
+	if err := survey(ctx, work.Servers, o.spec, opened); err != nil {
+		return err
+	}
+	if err := o.d.CheckHeld(o.spec); err != nil {
+		return err
+	}
+	if o.spec == nil || !o.spec.HasHostsAndZone() {
+		return nil
+	}
+	if err := opened.ReopenSecrets(ctx); err != nil { // for the cloud's token
+		return err
+	}
+	return o.d.LeftoversOf(o.stack, o.spec, opened).ChooseRecords(ctx)
+}
+
+// addGates makes the provider wait for the running stack before and after it replaces a machine.
+func (o opening) addGates(ctx context.Context, work backends) {
+	// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
+	before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(ctx, o.d, o.stack) })
+	vacate := upcmd.Gate(o.d, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+		return machines.Vacate(ctx, s, o.spec, node)
+	})
+	work.Cloud.Spare, work.Servers.Vacate = vacate, vacate
+	work.Cloud.Healthy = upcmd.Gate(o.d, before, machines.WaitHealthy)
+	work.Servers.Spare = upcmd.Gate(o.d, before, machines.WaitReplaceable)
+	work.Servers.Joined = upcmd.Gate(o.d, before, machines.WaitJoined)
+}
