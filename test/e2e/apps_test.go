@@ -42,7 +42,7 @@ func secondApp(t *testing.T, s *stack) {
 	s.must(t, "up", "--yes")
 	stopOwn := sync.OnceFunc(loadWith(t, ownURL, client))
 	defer stopOwn()
-	refused(wiki.run(t, "deploy", "--app", "wiki"), "service web of the stack's owner and service wiki-web of app wiki both have the host")
+	refused(wiki.run(t, "deploy", "--app", "wiki"), "of the stack's owner and service wiki-web of app wiki both have the host www.example.test")
 
 	release("wiki.example.test", `COLOUR: "${COLOUR}"`)
 	set := wiki.command(t.Context(), "secrets", "set", "COLOUR")
@@ -76,7 +76,7 @@ func secondApp(t *testing.T, s *stack) {
 	if logs := wiki.must(t, "logs", "web").stdout; !strings.Contains(logs, "there is no such colour") {
 		t.Errorf("the wiki's logs are:\n%s", logs)
 	}
-	if got := wiki.must(t, "run", "web", "/app", "get", "http://web:8080").stdout; got != "wiki-web-1 first\n" {
+	if got := wiki.must(t, "run", "web", "get", "http://web:8080").stdout; got != "wiki-web-1 first\n" {
 		t.Errorf("the wiki's web is %q", got)
 	}
 	if urls := wiki.must(t, "deploy", "--as", "pr1", "--preview").stdout; !strings.Contains(urls, "wiki-pr1.wiki.example.test") {

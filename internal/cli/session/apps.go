@@ -52,7 +52,8 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 		d.Global.App = cmp.Or(given, remembered)
 	case hasProject && given == "": // the app also has stacks of its own
 	case !hasProject, d.Arguments() == "deploy":
-		err := fmt.Errorf("app %s needs an access file for its stack, and %s has none", cmp.Or(given, remembered), d.AppFolder.Dir)
+		folder, _ := filepath.Abs(d.AppFolder.Dir) // FindAppFolder has done it too
+		err := fmt.Errorf("app %s needs an access file for its stack, and %s has none", cmp.Or(given, remembered), folder)
 		return ops.WithNext(err, "let the stack's owner run `devctl access grant NAME --role operator`, and put that file there or name it with --access")
 	case !slices.Contains(accessible, d.Arguments()):
 		return Usagef(cmd, "--app does not work with this command, which is about the whole stack")

@@ -26,23 +26,43 @@ func TestFilesAreValid(t *testing.T) {
 		{"local", ""}, {"aws", "s3://state"}, {"digitalocean", "s3://state"},
 		{"digitalocean", "s3://state?endpoint=https://fra1.digitaloceanspaces.com"},
 	} {
-		provider, backend := c[0], c[1]
-		r := Repository{Top: t.TempDir()}
-		program.Must(t, "git", "init", r.Top)
-		if _, _, err := r.Write(config(GitHub, provider, backend), false); err != nil {
-			t.Fatal(err)
+		checkFiles(t, config(GitHub, c[0], c[1]))
+	}
+}
+
+func TestFilesOfAnApp(t *testing.T) {
+	t.Parallel()
+	c := config(GitHub, "", "")
+	c.App = "wiki"
+	checkFiles(t, c)
+	for _, c.System = range []System{GitHub, GitLab} {
+		for _, f := range c.Files() {
+			if found := regexp.MustCompile(`(?m)(run:|^ *-|^) +devctl (up|roll|preview)\b|DEVCTL_PASSPHRASE`).FindString(f.Text); found != "" {
+				t.Errorf("%s has %q, but an app has no state", f.Path, found)
+			}
 		}
-		lint(t, r.Top)
-		var jobs map[string]struct {
-			Before []string `yaml:"before_script"`
-			Script []string
-		}
-		if err := yaml.Unmarshal([]byte(config(GitLab, provider, backend).Files()[0].Text), &jobs); err != nil {
-			t.Fatal(err)
-		}
-		for _, job := range jobs {
-			program.Must(t, "bash", "-n", "-c", strings.Join(append(job.Before, job.Script...), "\n"))
-		}
+	}
+}
+
+// checkFiles checks the syntax of a config's files, for both systems.
+func checkFiles(t *testing.T, c Config) {
+	t.Helper()
+	r := Repository{Top: t.TempDir()}
+	program.Must(t, "git", "init", r.Top)
+	if _, _, err := r.Write(c, false); err != nil {
+		t.Fatal(err)
+	}
+	lint(t, r.Top)
+	var jobs map[string]struct {
+		Before []string `yaml:"before_script"`
+		Script []string
+	}
+	c.System = GitLab
+	if err := yaml.Unmarshal([]byte(c.Files()[0].Text), &jobs); err != nil {
+		t.Fatal(err)
+	}
+	for _, job := range jobs {
+		program.Must(t, "bash", "-n", "-c", strings.Join(append(job.Before, job.Script...), "\n"))
 	}
 }
 

@@ -14,6 +14,12 @@ import (
 
 const image = "syncthing"
 
+// Setting is the key of the spec that gives the nodes the image, although none of its own files has a folder.
+const Setting = "devctl:folders"
+
+var specKeys = []kind.Setting{{Key: Setting, Want: "a mapping without keys: {}",
+	Doc: "Lets the nodes keep replicated folders for apps. `{}` turns it on. `replicated: true` in the stack's own Compose files does so too."}}
+
 //go:embed syncthing/Containerfile
 var sources embed.FS
 
@@ -21,7 +27,7 @@ var sources embed.FS
 var Kind = kind.Kind{
 	Units:     place,
 	Keeper:    func(kind.Controller) kind.Keeper { return kind.Keeper{Key: Key, Pass: pass} },
-	Spec:      kind.Spec{Images: wantedImages},
+	Spec:      kind.Spec{Settings: specKeys, Images: wantedImages},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	Access:    kind.Access{Correct: correct},
 	Health:    kind.Health{Status: status, Metrics: metrics, Needs: needs},
@@ -33,9 +39,8 @@ var Kind = kind.Kind{
 const Key kind.Key[api.Folders] = api.KeyRoot + "folders"
 
 // wantedImages keeps an image that the stack already has. When the last folder is no longer replicated, its copies still have work to do.
-// Apps always get it, because the owner's update does not know their folders.
 func wantedImages(d api.Deployment) (out []kind.Image) {
-	if len(api.FolderNames(d.Services...))+len(d.Apps.Names) == 0 && d.Images.Ref(image) == "" {
+	if len(api.FolderNames(d.Services...)) == 0 && !kind.Value[bool](d, Setting) && d.Images.Ref(image) == "" {
 		return nil
 	}
 	for _, role := range []api.Role{api.RoleWorker, api.RoleData} {

@@ -143,6 +143,7 @@ func TestObstacles(t *testing.T) {
 		"all are lost already":     {folder(true, "A B"), nil, ""},
 		"it is still plain":        {folder(false, ""), func(d *api.Deployment) { d.Volumes["uploads"] = "worker-2" }, "only on a disk of worker-2"},
 		"no image":                 {api.Folder{}, func(d *api.Deployment) { d.Images.Others = "" }, "devctl up"},
+		"no image for an app":      {api.Folder{}, func(d *api.Deployment) { d.Images.Others, d.Apps.Names = "", []string{"wiki"} }, "`devctl:folders: {}`"},
 		"no disks":                 {api.Folder{}, func(d *api.Deployment) { d.Endpoint.Platform = "aws" }, "needs disks"},
 		"its port":                 {folder(true, "A+"), func(d *api.Deployment) { d.Services[0].Ports = []api.ServicePort{{Published: firstPort}} }, "publishes port 28000"},
 		"plain for another service": {folder(true, "A+"), func(d *api.Deployment) {

@@ -18,6 +18,9 @@ func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
 	}
 	for _, f := range all {
 		switch {
+		case f.Image == "" && len(d.Apps.Names) > 0:
+			const text = "%s is the stack's first replicated folder (the stack's owner must have `%s: {}` in the spec, and run `devctl up`)"
+			out = append(out, fmt.Sprintf(text, f.Name, Setting))
 		case f.Image == "":
 			out = append(out, fmt.Sprintf("%s is the stack's first replicated folder (an admin must run `devctl up`, which adds its image)", f.Name))
 		case len(d.FolderNodes()) == 0:
