@@ -21,6 +21,7 @@ config:
   devctl:provider: local
   devctl:services: [%s]
   devctl:envFile: .env
+  devctl:releases: {order: start-first}  # the old version serves until the new one works
   devctl:network:
     cidr: %s
   devctl:nodes:

@@ -55,6 +55,9 @@ func TestCreateSmall(t *testing.T) {
 	if shop.Size() != 2 || shop.Network.CIDR == first.String() || !slices.Equal(shop.Services, []string{"../compose.yaml", "../compose.override.yaml"}) {
 		t.Errorf("the spec is %+v", shop)
 	}
+	if !shop.Releases.StartsFirst() {
+		t.Error("the visitors of a new stack wait for each release")
+	}
 	if _, err := create("", "shop"); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("the second time: %v", err)
 	}

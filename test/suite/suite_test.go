@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"devctl/test/program"
 	"devctl/internal/base/version"
+	"devctl/test/program"
 	"devctl/test/size"
 )
 
