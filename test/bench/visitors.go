@@ -8,7 +8,10 @@ import (
 const visitorsText = `The tutorial's app runs in one instance with PostgreSQL on three [servers](../guides/servers.md), with the spec from
 ` + "`stack init`" + ` and an [address that moves](../guides/servers.md#lead-clients-to-a-server-that-answers). The servers are containers.
 One client starts a request every 100 ms, each with a new connection and a query. A wait lasts from the start of a request until it, or a later one, has succeeded.
-The app boots at once, except in the releases. Each figure is from one run.`
+The app boots at once, except in the releases. Each figure is from one run.
+
+A planned reboot misses its bound, partly because the proxies need up to 4.5 s to drop a primary that has handed over. After a death, the app's only instance
+must also [start on another server](#a-service-leaves-a-lost-worker), which first loads its image. All three servers share two processors with the client and with Docker's builds.`
 
 // visitorEvents has the words and the bound in seconds of each event of TestVisitorFigures. A bound of 0 is none.
 var visitorEvents = map[string]struct {
@@ -22,17 +25,22 @@ var visitorEvents = map[string]struct {
 	"death":    {"that server dies", 8},
 }
 
+// visit is what the client has noticed of an event.
+type visit struct {
+	Event            string
+	Longest          time.Duration
+	Failed, Requests int
+}
+
 // visitors measures what a visitor notices of releases, reboots and a lost server.
 func (b *bench) visitors() (section, error) {
+	var visits []visit
+	err := b.inLab("TestVisitorFigures", &visits)
+	return visitorsSection(visits), err
+}
+
+func visitorsSection(visits []visit) section {
 	s := section{title: "What a visitor notices", text: visitorsText, head: []string{"event", "failed requests", "longest wait", "bound", ""}}
-	var visits []struct {
-		Event            string
-		Longest          time.Duration
-		Failed, Requests int
-	}
-	if err := b.inLab("TestVisitorFigures", &visits); err != nil {
-		return s, err
-	}
 	for _, v := range visits {
 		event, bound := visitorEvents[v.Event], unbounded()
 		if event.bound > 0 {
@@ -40,5 +48,5 @@ func (b *bench) visitors() (section, error) {
 		}
 		s.rows = append(s.rows, append([]string{event.what, fmt.Sprintf("%d of %d", v.Failed, v.Requests), seconds(v.Longest)}, bound...))
 	}
-	return s, nil
+	return s
 }
