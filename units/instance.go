@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/shellwords"
 )
 
 // Files of services from Compose files, in the folders of their units.
@@ -380,10 +381,7 @@ func scoped(limits []setting, argv []string) []string {
 	if len(limits) == 0 {
 		return argv
 	}
-	script := "exec"
-	for _, word := range argv {
-		script += " '" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
+	script := "exec " + shellwords.Join(argv)
 	out := []string{"env", "DEVCTL_RUN=" + script, "systemd-run", "--scope", "--quiet", "--collect"}
 	for _, limit := range limits {
 		out = append(out, "--property="+limit.name+"="+limit.value)

@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/agent/readiness"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
@@ -286,7 +287,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			// Own the unit before its first file exists. If it is unassigned during the installation, its files must be found
 			// again.
 			begin[t.Unit], o.Renews = r.way(r.desired[t.Unit], o, text, live[t.Unit])
-			o.Hash, o.Files = "", union(o.Files, paths(r.files[t.Unit]))
+			o.Hash, o.Files = "", lists.Union(o.Files, paths(r.files[t.Unit]))
 			owned[t.Unit], installs = o, append(installs, t.Unit)
 		}
 	}
@@ -435,10 +436,4 @@ func paths(files []api.File) []string {
 		out[i] = f.Path
 	}
 	return out
-}
-
-func union(a, b []string) []string {
-	all := slices.Concat(a, b)
-	slices.Sort(all)
-	return slices.Compact(all)
 }

@@ -8,6 +8,7 @@ import (
 	"devctl/internal/clouds/servers"
 	"devctl/internal/engine"
 	"devctl/internal/ops/etcdrestore"
+	"devctl/internal/ops/ownservers"
 	"devctl/stacks"
 )
 
@@ -54,6 +55,14 @@ func (s *openedStack) Made() <-chan *stacks.Outputs { return s.made }
 
 // Supervise keeps the number of machines in the provider's groups.
 func (s *openedStack) Supervise(ctx context.Context) error { return s.supervise(ctx) }
+
+// Destroy also removes what the state lacks of the user's own servers.
+func (s *openedStack) Destroy(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+	if err := ownservers.RemoveStrays(ctx, s.servers, s); err != nil {
+		return engine.Summary{}, err
+	}
+	return s.Stack.Destroy(ctx, each)
+}
 
 // Close stops the provider.
 func (s *openedStack) Close() { s.close() }

@@ -23,6 +23,7 @@ import (
 	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/machines"
+	"devctl/internal/ops/ownservers"
 	"devctl/internal/ops/provision"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
@@ -184,7 +185,7 @@ func (o opening) completeSpec(ctx context.Context, set *images.Set) error {
 
 // lookAround checks the servers and the DNS zone. It changes the spec, which the program only reads when it runs.
 func (o opening) lookAround(ctx context.Context, work backends, opened *engine.Stack) error {
-	if err := survey(ctx, work.Servers, o.spec, opened); err != nil {
+	if err := ownservers.Survey(ctx, work.Servers, o.spec, opened); err != nil {
 		return err
 	}
 	if err := o.d.CheckHeld(o.spec); err != nil {

@@ -9,14 +9,10 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/servers"
-	"devctl/internal/clouds/servers/serversdriver"
-	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/depot"
 	"devctl/internal/image/docker"
 	"devctl/internal/image/layers"
-	"devctl/internal/ops/stackstate"
-	"devctl/stacks"
 )
 
 // newServers returns what reaches the user's own servers, if the stack has any.
@@ -28,18 +24,6 @@ func newServers(ctx context.Context, d *session.Session) *servers.Cloud {
 		}
 	}
 	return own
-}
-
-// survey checks the servers of a spec, before the program reads it.
-func survey(ctx context.Context, own *servers.Cloud, spec *stacks.Spec, state stackstate.State) error {
-	if spec == nil || len(spec.Servers) == 0 {
-		return nil
-	}
-	saved, err := stackstate.ReadCloud(ctx, state)
-	if err != nil {
-		return err
-	}
-	return own.Survey(ctx, spec, saved.Id, serversdriver.StateIn(saved.Resources))
 }
 
 // newSender takes devctl's images from those that it was installed with, or else from Docker. dir is for its cache.
@@ -59,18 +43,4 @@ func sendImages(sender *depot.Sender) func(context.Context, servers.Server, []st
 	return func(ctx context.Context, s servers.Server, refs []string, log func(string)) error {
 		return sender.Send(ctx, s.Host().Run, refs, func(line string) { log(s.Name + ": " + line) })
 	}
-}
-
-// Destroy also removes the nodes that a killed update has installed on servers, and not saved in the state.
-func (s *openedStack) Destroy(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-	if len(s.servers.Targets) > 0 {
-		saved, err := stackstate.ReadCloud(ctx, s)
-		if err == nil {
-			err = s.servers.Sweep(ctx, saved.Id, serversdriver.StateIn(saved.Resources).Installed)
-		}
-		if err != nil {
-			return engine.Summary{}, err
-		}
-	}
-	return s.Stack.Destroy(ctx, each)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/clouds/servers/statestore"
@@ -41,7 +42,7 @@ func realDeps(s session.Streams) *session.Session {
 // programName returns how devctl was called, so that you can paste commands from messages.
 func programName(args []string) string {
 	if len(args) > 0 && strings.ContainsRune(args[0], filepath.Separator) {
-		return session.Quoted(args[0])
+		return shellwords.Readable(args[0])
 	}
 	return "devctl"
 }

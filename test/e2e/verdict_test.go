@@ -63,7 +63,8 @@ func unreachableInstance(t *testing.T, s *stack) {
 
 // moveVolumesToSmallDisk gives a node's volumes a disk that a test may fill. It ends with the machine.
 const moveVolumesToSmallDisk = `dir=` + api.VolumesDir + `
-systemctl stop devctl-agent postgres-backups 'app-shop_postgres-*'
+systemctl stop devctl-agent
+systemctl stop postgres-backups 'app-shop_postgres-*'
 mount -t tmpfs -o size=1500m,mode=755 small /mnt
 cp -a $dir/. /mnt
 mount --bind /mnt $dir

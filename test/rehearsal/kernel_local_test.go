@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/clouds/servers/shell"
+	"devctl/internal/base/shellwords"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/machine"
@@ -107,7 +107,7 @@ func (l *laptop) order() {
 }
 
 func (l *laptop) sql(statement string) error {
-	_, err := l.try("devctl postgres connect shop -c " + shell.Quote([]string{statement}))
+	_, err := l.try("devctl postgres connect shop -c " + shellwords.Quote(statement))
 	return err
 }
 

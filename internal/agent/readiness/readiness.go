@@ -102,12 +102,10 @@ func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus,
 				u.Sub = "retry"
 			}
 		}
-		switch {
-		case u.Ready():
-		case suspected:
+		if !u.Ready() && suspected {
 			u.Cause, u.Crashes = a.Service+" "+crash.Cause, crash.Count
 			log = w.logOfCrash(ctx, a.Unit, &unit.crashLog, crash, now)
-		case runs:
+		} else if !u.Ready() && runs {
 			log = w.logOfBoot(ctx, a.Unit, &unit.boot, now)
 		}
 	}
@@ -141,28 +139,33 @@ func (w *Watcher) lookAtPorts(a api.Assignment, b *boot, started, now time.Time)
 
 // closedPorts returns a finding for each port that the instance still has to open.
 func (w *Watcher) closedPorts(a api.Assignment, b *boot) (closed []finding) {
-	listeners, known := w.node.Listeners(a.Unit)
 	for _, port := range b.ports {
-		found := examine(listeners, port)
-		untried := found == finding{} && !slices.Contains(b.connected, port)
-		switch {
-		case known && !untried:
-		case !w.node.Connects(a.Instance.Ports[port]):
-			found = examine(nil, port)
-		case known:
-			b.connected = append(b.connected, port)
-			listeners, _ = w.node.Listeners(a.Unit) // they show whether the program has accepted the connection
-			found = examine(listeners, port)
-		default:
-			found = finding{}
-		}
-		if found != (finding{}) {
+		if found := w.examinePort(a, b, port); found != (finding{}) {
 			closed = append(closed, found)
 		} else if len(a.Instance.SitePorts) == 0 {
 			return nil // one is enough
 		}
 	}
 	return closed
+}
+
+// examinePort returns why a port of an instance is closed, or nothing. An open port must have taken one connection.
+func (w *Watcher) examinePort(a api.Assignment, b *boot, port int) finding {
+	listeners, known := w.node.Listeners(a.Unit)
+	found := examine(listeners, port)
+	untried := found == finding{} && !slices.Contains(b.connected, port)
+	if known && !untried {
+		return found
+	}
+	if !w.node.Connects(a.Instance.Ports[port]) {
+		return examine(nil, port)
+	}
+	if !known {
+		return finding{}
+	}
+	b.connected = append(b.connected, port)
+	listeners, _ = w.node.Listeners(a.Unit) // they show whether the program has accepted the connection
+	return examine(listeners, port)
 }
 
 // withPorts returns the status of an instance that runs, after a look at its ports.
@@ -178,13 +181,16 @@ func (b *boot) withPorts(a api.Assignment, u api.UnitStatus, now time.Time) api.
 	if use != forServices || !u.Ready() {
 		u.Cause = a.Service + " " + b.found.cause
 	}
+	if checked && !u.Ready() { // its check says how long it may take
+		return u
+	}
 	switch {
-	case checked && !u.Ready(): // its check says how long it may take
 	case use == forHosts && onLoopback:
 		u.Active, u.Sub = "failed", api.SubLoopback
 	case use == forHosts && age > hostWait:
 		u.Active, u.Sub = "failed", api.SubPort
 	case !u.Ready():
+		return u
 	case use == forHosts, use == forClients && age < publishedWait && !checked && !onLoopback:
 		u.Active, u.Sub = "activating", api.SubPort
 	default:

@@ -84,11 +84,11 @@ func write(path, aside string, fill func(*os.File) error, mode fs.FileMode, owne
 	if err = put(f.Name(), path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return SyncDir(filepath.Dir(path))
 }
 
-// syncDir makes a rename in dir survive a power loss.
-func syncDir(dir string) error {
+// SyncDir makes a rename in dir survive a power loss.
+func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err

@@ -25,6 +25,16 @@ func Filter[T any](items []T, matches func(T) bool) (out []T) {
 	return out
 }
 
+// Without returns the items that are not among the others.
+func Without[T comparable](items, others []T) []T {
+	return Filter(items, func(item T) bool { return !slices.Contains(others, item) })
+}
+
+// Union returns the items of all lists, sorted and without repeats.
+func Union[T cmp.Ordered](all ...[]T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(all...))))
+}
+
 // Count returns how many items match.
 func Count[T any](items []T, matches func(T) bool) (n int) {
 	for _, item := range items {
@@ -45,7 +55,5 @@ func Find[T any](items []T, matches func(T) bool) (item T, found bool) {
 
 // Keys returns the keys that either map has, sorted.
 func Keys[K cmp.Ordered, V any](a, b map[K]V) []K {
-	all := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	slices.Sort(all)
-	return slices.Compact(all)
+	return Union(slices.Collect(maps.Keys(a)), slices.Collect(maps.Keys(b)))
 }

@@ -17,6 +17,12 @@ func TestLists(t *testing.T) {
 	if got := Keys(map[int]bool{3: true, 1: true}, map[int]bool{2: false, 3: false}); !slices.Equal(got, items[:3]) {
 		t.Errorf("Keys returned %v", got)
 	}
+	if got := Without(items, []int{4, 5}); !slices.Equal(got, items[:3]) {
+		t.Errorf("Without returned %v", got)
+	}
+	if got := Union([]int{4, 2}, nil, items); !slices.Equal(got, items) {
+		t.Errorf("Union returned %v", got)
+	}
 	if got := Count(items[:3], even); got != 1 {
 		t.Errorf("Count returned %d", got)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
@@ -115,7 +116,7 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 			return d.Revive(ctx, spec, data)
 		},
 		Operate: func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
-			return session.RunOperation(ctx, d, show, renamed(op, restoreOp, restoreOp+" "+session.Quoted(chosen.Name)), title, done)
+			return session.RunOperation(ctx, d, show, renamed(op, restoreOp, restoreOp+" "+shellwords.Readable(chosen.Name)), title, done)
 		},
 		Status: func(st api.Status) { view.ShowNodes(d, show, spec, st) },
 	}

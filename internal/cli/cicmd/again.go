@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/workflows"
 )
@@ -20,7 +21,7 @@ func keepEarlier(cmd *cobra.Command, d *session.Session, opts *initOptions, earl
 	keep := func(flag string, value *string, old string) {
 		if !given(flag) && old != "" && old != *value {
 			*value = old
-			kept = append(kept, "--"+flag+" "+session.Quoted(old))
+			kept = append(kept, "--"+flag+" "+shellwords.Readable(old))
 		}
 	}
 	keep("staging", &opts.staging, earlier.Staging)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/base/version"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -41,7 +42,7 @@ func Run(ctx context.Context, d *session.Session, args []string) int {
 func asTyped(cmd *cobra.Command) string {
 	words := []string{cmd.Name()}
 	for _, arg := range cmd.Flags().Args() {
-		words = append(words, session.Quoted(arg))
+		words = append(words, shellwords.Readable(arg))
 	}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		value := f.Value.String()
@@ -53,7 +54,7 @@ func asTyped(cmd *cobra.Command) string {
 		case f.NoOptDefVal != "" && value == f.NoOptDefVal:
 			words = append(words, "--"+f.Name)
 		default:
-			words = append(words, "--"+f.Name+"="+session.Quoted(value))
+			words = append(words, "--"+f.Name+"="+shellwords.Readable(value))
 		}
 	})
 	return strings.Join(words, " ")

@@ -123,11 +123,11 @@ func localMachines(e engine.Event) []Machines {
 	case engine.OpReplace:
 		return some(Machines{Action: ActionReplace, Nodes: after, Order: together, By: byDevctl, Why: reasons(e.Diff, replacingLocal, false)})
 	}
-	create := Machines{Action: ActionCreate, Nodes: without(after, before), Order: together, By: byDevctl}
+	create := Machines{Action: ActionCreate, Nodes: lists.Without(after, before), Order: together, By: byDevctl}
 	if role == api.RoleMain {
 		create.Order = oneByOne // etcd adds one member at a time
 	}
-	remove := Machines{Action: ActionRemove, Nodes: without(before, after), Order: oneByOne, By: byDevctl}
+	remove := Machines{Action: ActionRemove, Nodes: lists.Without(before, after), Order: oneByOne, By: byDevctl}
 	stay := lists.Filter(after, func(name string) bool { return slices.Contains(before, name) })
 	replace := Machines{Action: ActionReplace, Order: oneByOne, By: byDevctl, Why: reasons(e.Diff, replacingLocal, false)}
 	if len(replace.Why) > 0 {

@@ -67,7 +67,7 @@ func (d *Deployment) switching(role api.Role, nodes []string) (names []string) {
 			names = append(names, postgresName(a.Service))
 		}
 	}
-	return without(slices.Compact(slices.Sorted(slices.Values(names))), d.pinned(role, nodes))
+	return lists.Without(slices.Compact(slices.Sorted(slices.Values(names))), d.pinned(role, nodes))
 }
 
 // knowsServices reports whether pinned and switching are complete.

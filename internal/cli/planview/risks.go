@@ -68,7 +68,7 @@ func (r *risks) ofLogin(old api.Service, after []api.Service) {
 		case !s.Auth.Limited():
 			r.add(NoticeProtection, "%s admits everybody who can sign in, at %s.", s.Name, where)
 		default:
-			if more := without(admitted(*s.Auth), admitted(*old.Auth)); len(more) > 0 {
+			if more := lists.Without(admitted(*s.Auth), admitted(*old.Auth)); len(more) > 0 {
 				r.add(NoticeProtection, "%s also admits %s, at %s.", s.Name, firstFew(more), where)
 			}
 		}
@@ -85,10 +85,6 @@ func admitted(auth api.Auth) []string {
 		all = append(all, "the group "+group)
 	}
 	return all
-}
-
-func without(all, others []string) []string {
-	return lists.Filter(all, func(item string) bool { return !slices.Contains(others, item) })
 }
 
 // ofDatabase compares the databases of a service. existing are those of the stack, as SERVER/DATABASE.

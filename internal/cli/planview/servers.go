@@ -30,10 +30,10 @@ func serverMachines(e engine.Event) []Machines {
 	}
 	replaced := resources.OtherMachines(e)
 	finished, _ := e.OldOutputs["machines"].(map[string]any)
-	added := lists.Filter(without(after, replaced), func(name string) bool {
+	added := lists.Filter(lists.Without(after, replaced), func(name string) bool {
 		return !slices.Contains(before, name) || (finished != nil && finished[name] == nil)
 	})
-	update := each(ActionUpdate, without(after, slices.Concat(added, replaced)), reasons(e.Diff, restartingServers, false)...)
+	update := each(ActionUpdate, lists.Without(after, slices.Concat(added, replaced)), reasons(e.Diff, restartingServers, false)...)
 	if quiet := reasons(e.Diff, quietOnServers, false); len(update.Why) == 0 && len(quiet) > 0 {
 		update.Order, update.Why = together, quiet
 	}
@@ -44,7 +44,7 @@ func serverMachines(e engine.Event) []Machines {
 		each(ActionInstall, added),
 		each(ActionReplace, replaced, "it is another machine, or was reinstalled"),
 		update,
-		each(ActionRemove, without(before, after)),
+		each(ActionRemove, lists.Without(before, after)),
 	)
 }
 

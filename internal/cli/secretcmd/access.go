@@ -15,6 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/base/lists"
+	"devctl/internal/base/shellwords"
 	"devctl/internal/base/textfile"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -112,7 +113,7 @@ func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessReque
 	}
 	d.KeepOutOfGit(file)
 	d.Say("Wrote %s. With it, %s has the role %s on stack %s until %s:\n  %s --access %s status", file, req.Name, req.Role, d.Global.Stack,
-		granted.Expires.Local().Format(time.DateTime), d.Program, session.Quoted(file))
+		granted.Expires.Local().Format(time.DateTime), d.Program, shellwords.Readable(file))
 	if granted.SSHKeys == "" {
 		return nil
 	}
@@ -128,7 +129,7 @@ func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessReque
 		d.Say("The SSH keys have no effect here, because the nodes of this stack run no SSH server.")
 		return nil
 	}
-	d.Say("In a few seconds, the SSH keys work on all machines:\n  %s --access %s ssh main-1", d.Program, session.Quoted(file))
+	d.Say("In a few seconds, the SSH keys work on all machines:\n  %s --access %s ssh main-1", d.Program, shellwords.Readable(file))
 	return nil
 }
 

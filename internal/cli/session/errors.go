@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/image/dockerfile"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -91,7 +92,7 @@ func (d *Session) Explain(err error) {
 			fmt.Fprintln(w, style.Bold("next: ")+spec.Next)
 			return
 		}
-		fmt.Fprintf(w, "%s%[2]s config schema describes every key, %[2]s config check %[3]s checks the file again\n", style.Bold("next: "), program, Quoted(spec.Problems[0].File))
+		fmt.Fprintf(w, "%s%[2]s config schema describes every key, %[2]s config check %[3]s checks the file again\n", style.Bold("next: "), program, shellwords.Readable(spec.Problems[0].File))
 		return
 	case errors.Is(err, context.Canceled):
 		fmt.Fprintln(w, style.Warn("cancelled: ")+"interrupted")

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/servers/statestore"
@@ -201,14 +202,14 @@ func (d *Session) Command(rest string) string {
 		words = append(words, "--app", d.Global.App)
 	}
 	if d.hasAccessInFolder() {
-		words = append(words, "-s", Quoted(d.Global.Stack))
+		words = append(words, "-s", shellwords.Readable(d.Global.Stack))
 	} else if d.Global.Access != "" {
-		words = append(words, "--access", Quoted(d.Global.Access))
+		words = append(words, "--access", shellwords.Readable(d.Global.Access))
 	} else if usual := cmp.Or(d.Global.Selected, DefaultStack); d.Global.Stack != "" && (d.Global.Stack != usual || cmp.Or(d.Getenv("DEVCTL_STACK"), usual) != usual) {
-		words = append(words, "-s", Quoted(d.Global.Stack))
+		words = append(words, "-s", shellwords.Readable(d.Global.Stack))
 	}
 	if d.Global.Dir != "" && d.Global.Dir != "." {
-		words = append(words, "-C", Quoted(d.Global.Dir))
+		words = append(words, "-C", shellwords.Readable(d.Global.Dir))
 	}
 	return strings.Join(append(words, rest), " ")
 }
@@ -217,17 +218,6 @@ func (d *Session) Command(rest string) string {
 func (d *Session) Arguments() string {
 	_, rest, _ := strings.Cut(d.Running, " ")
 	return rest
-}
-
-// Quoted quotes a word for a shell, if needed.
-func Quoted(word string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+=:@", r)
-	}
-	if strings.IndexFunc(word, func(r rune) bool { return !plain(r) }) < 0 {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // Say prints a message to stderr, unless --quiet is set. If progress is shown, the message becomes part of it.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 )
@@ -94,7 +95,7 @@ Then grant it again, and repeat this command.`,
 			}
 			d.KeepOutOfGit(filepath.Join(args[0], "client.key"))
 			d.Say("Wrote %s and its certificates. They work until %s:\n  prometheus --config.file %s",
-				config, d.Access.Expires.Local().Format(time.DateTime), session.Quoted(config))
+				config, d.Access.Expires.Local().Format(time.DateTime), shellwords.Readable(config))
 			return nil
 		},
 	}

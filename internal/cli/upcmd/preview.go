@@ -13,6 +13,7 @@ import (
 
 	"devctl/components"
 	"devctl/images"
+	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
@@ -234,7 +235,7 @@ func savePlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 	if refusal, ok := errors.AsType[*ops.NextError](err); ok {
 		for i, command := range refusal.Commands {
 			if flags, isUp := strings.CutPrefix(command, "up "); isUp {
-				refusal.Commands[i] = "preview --save-plan " + session.Quoted(opts.savePlan) + " " + flags
+				refusal.Commands[i] = "preview --save-plan " + shellwords.Readable(opts.savePlan) + " " + flags
 			}
 		}
 	}
@@ -242,7 +243,7 @@ func savePlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 		d.Warnf("the plan does not cover your services, because this machine lacks some of their values.")
 	}
 	if err == nil {
-		up := "up --plan " + session.Quoted(opts.savePlan)
+		up := "up --plan " + shellwords.Readable(opts.savePlan)
 		if d.From != nil {
 			up += " --images-from " + d.From.Stack
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds/web/front"
@@ -118,7 +119,7 @@ func inWSL(d *session.Session) bool { return d.Getenv("WSL_DISTRO_NAME") != "" }
 // windowsAdvice says what browsers outside WSL need. They have their own certificates and names.
 func windowsAdvice(file string, sites host.Sites) string {
 	text := "Programs in WSL can now open the hosts. For browsers on Windows, also run:\n" +
-		`  certutil.exe -user -addstore Root "$(wslpath -w ` + session.Quoted(file) + `)"`
+		`  certutil.exe -user -addstore Root "$(wslpath -w ` + shellwords.Readable(file) + `)"`
 	names := strings.Join(slices.DeleteFunc(slices.Clone(sites.Hosts), gateway.IsLocalhost), " ")
 	switch {
 	case names == "":

@@ -128,13 +128,7 @@ func (s State) Drained() []string {
 
 // Avoided returns the drained workers, and the nodes that are about to reboot.
 func (s State) Avoided() []string {
-	out := s.Drained()
-	for _, name := range kind.Resting(s.Values, s.Nodes) {
-		if !slices.Contains(out, name) {
-			out = append(out, name)
-		}
-	}
-	return out
+	return lists.Union(s.Drained(), kind.Resting(s.Values, s.Nodes))
 }
 
 // MissedBeat is how much older than another node's record one is when its node has missed a heartbeat. Heartbeats come

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
@@ -19,7 +20,8 @@ func (s State) Target() api.Deployment {
 	d.Scaled = s.Scaled()
 	d = plan.WithEnvironments(kind.Complete(plan.Expected(d, live, silent, s.Assignments), s.Values))
 	d.Volumes, d.Runs, d.Passwords = s.Volumes, s.Runs.Due, s.Passwords.Valid()
-	d.Sizes, d.Drained, d.Resting = map[string]int64{}, s.Avoided(), kind.Resting(s.Values, s.Nodes)
+	d.Sizes, d.Resting = map[string]int64{}, kind.Resting(s.Values, s.Nodes)
+	d.Drained = lists.Union(s.Drained(), d.Resting)
 	records := s.Records()
 	for _, n := range d.Nodes {
 		record, responds := records[n.Name]

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"devctl/internal/base/atomicfile"
 )
 
 // Names in the data directory, below the mount.
@@ -85,7 +87,7 @@ func complete(ctx context.Context, dir string, image *os.File, size int64) error
 		return nil
 	}
 	seed, trash := filepath.Join(dir, seedDir), filepath.Join(dir, trashDir)
-	if err := errors.Join(os.RemoveAll(trash), gatherSeed(dir), syncDir(dir)); err != nil {
+	if err := errors.Join(os.RemoveAll(trash), gatherSeed(dir), atomicfile.SyncDir(dir)); err != nil {
 		return err
 	}
 	if err := format(ctx, image, seed, size); err != nil {
@@ -94,7 +96,7 @@ func complete(ctx context.Context, dir string, image *os.File, size int64) error
 	if err := os.Rename(seed, trash); err != nil {
 		return err
 	}
-	return errors.Join(syncDir(dir), os.RemoveAll(trash))
+	return errors.Join(atomicfile.SyncDir(dir), os.RemoveAll(trash))
 }
 
 func gatherSeed(dir string) error {
@@ -133,12 +135,4 @@ func allocate(file *os.File, size int64) error {
 			return err
 		}
 	}
-}
-
-func syncDir(name string) error {
-	dir, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/units"
 )
 
 // Maintenance contains the last maintenance of the servers.
@@ -20,4 +22,29 @@ func Resting(v Values, nodes Nodes) (names []string) {
 		}
 	}
 	return names
+}
+
+// Vacated returns the resting nodes whose services have moved. Only then do their primaries follow: an instance that
+// starts during a switchover may crash, and both take longer together.
+func (s State) Vacated() []string {
+	return lists.Filter(Resting(s.Values, s.Nodes), func(name string) bool {
+		node, live := s.Node(name)
+		return live && len(s.Unmoved(node)) == 0
+	})
+}
+
+// Unmoved returns the services that have yet to leave a resting node. During a shutdown, systemd changes no unit there.
+// It is then enough that they also run elsewhere.
+func (s State) Unmoved(node api.NodeRecord) (services []string) {
+	for _, a := range s.Pending() {
+		if a.Node != node.Name || a.Instance == nil || !units.IsFromCompose(a.Unit) {
+			continue
+		}
+		replaces := func(b api.Assignment) bool { return b.Service == a.Service && b.Node != a.Node && s.Done(b) }
+		excused := a.Instance.Singleton || slices.ContainsFunc(s.Assignments, replaces)
+		if !node.System.Stopping || !excused {
+			services = append(services, a.Service)
+		}
+	}
+	return services
 }

@@ -65,8 +65,8 @@ func Reboot(ctx context.Context, s ops.Stack, req api.MaintenanceRequest, patien
 // rebootProgress shows each step and each result once.
 type rebootProgress struct {
 	ops.Stack
-	step string
-	done int
+	server, step string
+	done         int
 }
 
 func (p *rebootProgress) show(m api.Maintenance) {
@@ -77,9 +77,13 @@ func (p *rebootProgress) show(m api.Maintenance) {
 	if m.Server() == "" {
 		return
 	}
+	if m.Server() != p.server {
+		p.server = m.Server()
+		p.Show.Start("Maintenance of " + p.server)
+	}
 	if step := patching.Describe(m); step != p.step {
 		p.step = step
-		p.Show.Start(step)
+		p.Say("%s", step)
 	}
 	if m.Waits != "" {
 		p.Show.Wait(m.Server() + ": " + m.Waits)

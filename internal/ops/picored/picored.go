@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/kinds/services/containers"
 )
 
@@ -98,7 +99,7 @@ func Convert(settings []byte, folder string) (string, error) {
 		out.Services[host] = s
 		names = append(names, host)
 		if host != name {
-			renamed = append(renamed, fmt.Sprintf("%s) name='%s';;", host, strings.ReplaceAll(name, "'", `'\''`)))
+			renamed = append(renamed, fmt.Sprintf("%s) name=%s;;", host, shellwords.Quote(name)))
 		}
 	}
 	slices.Sort(names)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/exec"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/clouds/servers/shell"
 )
 
@@ -76,12 +77,12 @@ func (s Session) args(argv []string) []string {
 	args := s.options(s.Machine)
 	if s.Via.Address != "" {
 		jump := append([]string{"ssh"}, s.options(s.Via)...)
-		args = append(args, "-o", "ProxyCommand="+shell.Quote(append(jump, "-W", "[%h]:%p", target(s.Via))))
+		args = append(args, "-o", "ProxyCommand="+shellwords.Join(append(jump, "-W", "[%h]:%p", target(s.Via))))
 	}
 	if s.Terminal {
 		args = append(args, "-t")
 	}
-	return append(args, target(s.Machine), "--", shell.Quote(append([]string{"sudo", "--"}, argv...)))
+	return append(args, target(s.Machine), "--", shellwords.Join(append([]string{"sudo", "--"}, argv...)))
 }
 
 // options makes SSH remember the key of a machine, and not of an address. SSH gives up on a machine that does not respond.

@@ -96,10 +96,10 @@ func (m Machine) Install(ctx context.Context, layer string, ignition []byte) err
 	}
 	files := slices.Sorted(maps.Keys(c.files))
 	differing := lists.Filter(files, func(name string) bool { return !m.has(name, c.files[name]) })
-	oldFiles, oldUnits := without(r.Files, files), without(r.Units, c.units)
+	oldFiles, oldUnits := lists.Without(r.Files, files), lists.Without(r.Units, c.units)
 	r = record{
-		Files: union(r.Files, files), Units: union(r.Units, c.units),
-		NewDirs: union(r.NewDirs, m.missingFolders(files)), Changed: union(r.Changed, differing, oldFiles),
+		Files: lists.Union(r.Files, files), Units: lists.Union(r.Units, c.units),
+		NewDirs: lists.Union(r.NewDirs, m.missingFolders(files)), Changed: lists.Union(r.Changed, differing, oldFiles),
 	}
 	if err := m.writeRecord(layer, r); err != nil {
 		return err
@@ -174,12 +174,4 @@ func (m Machine) writeRecord(layer string, r record) error {
 		return fmt.Errorf("record what is installed: %w", err)
 	}
 	return nil
-}
-
-func union(all ...[]string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(all...))))
-}
-
-func without(all, some []string) []string {
-	return lists.Filter(all, func(name string) bool { return !slices.Contains(some, name) })
 }

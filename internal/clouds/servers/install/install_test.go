@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition"
+	"devctl/internal/base/lists"
 	"devctl/test/program"
 	"devctl/test/size"
 	"devctl/units"
@@ -80,7 +81,7 @@ func TestUpdateRestartsWhatChanged(t *testing.T) {
 				t.Fatal("the first attempt has not failed")
 			}
 			must(t, m.Install(t.Context(), Node, test.next.config(t)))
-			if diff := cmp.Diff(union(test.want), union(*stopped)); diff != "" {
+			if diff := cmp.Diff(lists.Union(test.want), lists.Union(*stopped)); diff != "" {
 				t.Errorf("restarted units (-want +got):\n%s", diff)
 			}
 		})
@@ -95,7 +96,7 @@ func TestNewRuntimeRestartsConfinedContainers(t *testing.T) {
 		var restarted []string
 		m := Machine{Root: t.TempDir(), Run: func(_ context.Context, argv ...string) error {
 			if argv[1] == "stop" || argv[1] == "try-restart" {
-				restarted = append(restarted, without(argv[2:], []string{"--no-block"})...)
+				restarted = append(restarted, lists.Without(argv[2:], []string{"--no-block"})...)
 			}
 			return nil
 		}}
@@ -107,7 +108,7 @@ func TestNewRuntimeRestartsConfinedContainers(t *testing.T) {
 		m.add(t, unitFile(plain), "ExecStart=podman run")
 		restarted = nil
 		must(t, m.Install(t.Context(), Node, first.config(t)))
-		if diff := cmp.Diff(want, union(restarted)); diff != "" {
+		if diff := cmp.Diff(want, lists.Union(restarted)); diff != "" {
 			t.Errorf("restarted units with %s (-want +got):\n%s", profile, diff)
 		}
 	}
@@ -139,7 +140,7 @@ func TestUninstallLeavesOtherFiles(t *testing.T) {
 	for _, name := range []string{unitFile("own.service"), "/var/lib/own", "/root/.ssh/authorized_keys"} {
 		m.add(t, name, "")
 	}
-	list := func() []string { return union(strings.Fields(program.Must(t, "find", m.Root))) }
+	list := func() []string { return lists.Union(strings.Fields(program.Must(t, "find", m.Root))) }
 	before := list()
 	must(t, m.Install(t.Context(), Node, first.config(t)))
 	m.add(t, units.DeployedFile, `{"app-web-1.service": {"hash": "1"}}`)
@@ -224,7 +225,7 @@ func TestSameAsIgnition(t *testing.T) {
 	var enabled []string
 	m := Machine{Root: t.TempDir(), Run: func(_ context.Context, argv ...string) error {
 		if argv[1] == "enable" {
-			enabled = union(argv[3:])
+			enabled = lists.Union(argv[3:])
 		}
 		return nil
 	}}

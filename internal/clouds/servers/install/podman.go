@@ -50,7 +50,7 @@ func (m Machine) removeOwnImages(ctx context.Context) (others []string, err erro
 	if err != nil {
 		return nil, err
 	}
-	named := without(strings.Fields(listed), []string{unnamedImage})
+	named := lists.Without(strings.Fields(listed), []string{unnamedImage})
 	own := lists.Filter(named, isOwnImage)
 	if len(own) > 0 {
 		if err := m.Run(ctx, append([]string{units.Podman, "rmi", "--force", "--ignore"}, own...)...); err != nil {
@@ -58,7 +58,7 @@ func (m Machine) removeOwnImages(ctx context.Context) (others []string, err erro
 		}
 	}
 	containers, err := m.Output(ctx, units.Podman, "ps", "--all", "--format={{.Names}}")
-	return append(without(named, own), strings.Fields(containers)...), err
+	return append(lists.Without(named, own), strings.Fields(containers)...), err
 }
 
 func isOwnImage(name string) bool {

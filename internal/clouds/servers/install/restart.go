@@ -33,14 +33,14 @@ func (m Machine) activate(ctx context.Context, c config, changed []string) error
 		return err
 	}
 	if !m.exists(crunProfile) { // the runtime then changes nothing
-		changed = without(changed, []string{units.RuntimeFile})
+		changed = lists.Without(changed, []string{units.RuntimeFile})
 	}
 	stale := func(unit string) bool {
 		text, _ := os.ReadFile(m.path(unitFile(unit))) // the agent may just have removed it
 		return slices.ContainsFunc(changed, func(file string) bool { return uses(unit, string(text), file) })
 	}
 	stopping := lists.Filter(c.enabled, stale)
-	reloading := lists.Filter(without(c.enabled, stopping), func(unit string) bool {
+	reloading := lists.Filter(lists.Without(c.enabled, stopping), func(unit string) bool {
 		text := string(c.files[unitFile(unit)].content)
 		named := func(file string) bool { return strings.Contains(text, file) }
 		return strings.Contains(text, "\nExecReload=") && slices.ContainsFunc(changed, named)
@@ -53,19 +53,19 @@ func (m Machine) activate(ctx context.Context, c config, changed []string) error
 	if err := m.Run(ctx, "systemctl", "daemon-reload"); err != nil {
 		return err
 	}
-	for _, folder := range union(lists.Map(changed, path.Dir)) {
+	for _, folder := range lists.Union(lists.Map(changed, path.Dir)) {
 		if unit, found := readers[folder]; found {
 			_ = m.systemctl(ctx, "try-restart", unit) // a server in a container may not change its kernel
 		}
 	}
-	others := without(stopping, []string{units.AgentName}) // it stops last, or the node would count as lost
+	others := lists.Without(stopping, []string{units.AgentName}) // it stops last, or the node would count as lost
 	return errors.Join(
 		m.systemctl(ctx, "enable --no-reload", c.enabled...),
 		m.systemctl(ctx, "stop", others...),
-		m.systemctl(ctx, "stop", without(stopping, others)...),
+		m.systemctl(ctx, "stop", lists.Without(stopping, others)...),
 		m.systemctl(ctx, "try-reload-or-restart", reloading...),
 		m.systemctl(ctx, "start --no-block", c.enabled...),
-		m.systemctl(ctx, "try-restart --no-block", lists.Filter(union(without(c.units, c.enabled), deployed), stale)...),
+		m.systemctl(ctx, "try-restart --no-block", lists.Filter(lists.Union(lists.Without(c.units, c.enabled), deployed), stale)...),
 	)
 }
 

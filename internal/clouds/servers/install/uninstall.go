@@ -41,7 +41,7 @@ func (m Machine) Uninstall(ctx context.Context, user io.Writer) error {
 	if err := m.remove(slices.Concat(r.Files, network.Files, ownFolders, []string{units.NetworkSocket})...); err != nil {
 		return err
 	}
-	for _, folder := range slices.Backward(union(r.NewDirs, network.NewDirs)) {
+	for _, folder := range slices.Backward(lists.Union(r.NewDirs, network.NewDirs)) {
 		_ = os.Remove(m.path(folder)) // it stays if others have added files
 	}
 	if err := m.Run(ctx, "systemctl", "daemon-reload"); err != nil {

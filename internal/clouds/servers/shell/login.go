@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/base/shellwords"
 )
 
 // Marker is the line between what a login prints, for example in .bashrc, and the output of the command.
@@ -30,7 +31,7 @@ func through(script string, argv []string) []string {
 // loginCommand returns text that runs argv as root in any login shell. The shell replaces itself, so it prints nothing
 // at the end.
 func loginCommand(argv []string) string {
-	return "exec " + Quote(through(unescaped, lists.Map(through(asRoot, argv), escape)))
+	return "exec " + shellwords.Join(through(unescaped, lists.Map(through(asRoot, argv), escape)))
 }
 
 // escape hides the characters that sh, fish and tcsh treat differently between single quotes.

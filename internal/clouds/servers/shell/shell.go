@@ -14,8 +14,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"devctl/internal/base/lists"
 )
 
 // Host is a server.
@@ -47,12 +45,6 @@ func (h Host) destination() []string {
 		return []string{"-p", port, "--", host}
 	}
 	return []string{"--", h.Target}
-}
-
-// Quote returns the words as text that a POSIX shell splits into the same words.
-func Quote(words []string) string {
-	quoted := lists.Map(words, func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" })
-	return strings.Join(quoted, " ")
 }
 
 // slowTargets have accepted a connection, and then not answered in time. Such a server is busy rather than dead.

@@ -14,7 +14,7 @@ import (
 // handOver lets a replica take over before the primary's writes fail, because its node reboots or its disk is full.
 // PostgreSQL itself would refuse writes to a full disk until it crashes.
 func handOver(ctx context.Context, l kind.Leader, now kind.State, s api.PostgresServer) error {
-	next, found := betterReplica(now.Nodes, kind.Resting(now.Values, now.Nodes), s)
+	next, found := betterReplica(now, s)
 	if !found {
 		return nil
 	}
@@ -27,14 +27,15 @@ func handOver(ctx context.Context, l kind.Leader, now kind.State, s api.Postgres
 	return nil
 }
 
-// betterReplica returns a replica that is in sync, has room and stays, if the primary rests or runs out of room.
-func betterReplica(nodes kind.Nodes, resting []string, s api.PostgresServer) (next api.PostgresCopy, found bool) {
+// betterReplica returns a replica that is in sync, has room and stays, if the primary's node is vacated or runs out of room.
+func betterReplica(now kind.State, s api.PostgresServer) (next api.PostgresCopy, found bool) {
 	primary, _ := s.Primary()
-	if node, _ := nodes.Node(primary.Node); !node.RunsOutOfRoom() && !slices.Contains(resting, primary.Node) {
+	if node, _ := now.Node(primary.Node); !node.RunsOutOfRoom() && !slices.Contains(now.Vacated(), primary.Node) {
 		return next, false
 	}
+	resting := kind.Resting(now.Values, now.Nodes)
 	return lists.Find(s.Copies, func(c api.PostgresCopy) bool {
-		node, live := nodes.Node(c.Node)
+		node, live := now.Node(c.Node)
 		return live && c.State == api.CopyReplica && node.HasRoom() && !slices.Contains(resting, c.Node)
 	})
 }

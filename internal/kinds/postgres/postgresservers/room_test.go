@@ -34,8 +34,22 @@ func TestPrimaryLeavesAFullDisk(t *testing.T) {
 			s.Copies = append(s.Copies, api.PostgresCopy{Node: fmt.Sprint(i), State: state})
 			nodes = append(nodes, api.NodeRecord{Identity: api.Identity{Name: fmt.Sprint(i)}, FullDisks: c.disks[i]})
 		}
-		if next, _ := betterReplica(nodes, nil, s); next.Node != c.next {
+		if next, _ := betterReplica(kind.State{Nodes: nodes}, s); next.Node != c.next {
 			t.Errorf("%s: the next primary is %q, want %q", name, next.Node, c.next)
+		}
+	}
+}
+
+func TestPrimaryFollowsTheServices(t *testing.T) {
+	t.Parallel()
+	s := api.PostgresServer{Copies: []api.PostgresCopy{{Node: "0", State: api.CopyPrimary}, {Node: "1", State: api.CopyReplica}}}
+	stopping := api.NodeRecord{Identity: api.Identity{Name: "0"}, System: api.System{Stopping: true}}
+	web := api.Assignment{Node: "0", Unit: "app-web-1.service", Service: "web", Instance: &api.Instance{}}
+	for want, pending := range map[string][]api.Assignment{"": {web}, "1": nil} {
+		now := kind.State{Nodes: kind.Nodes{stopping, {Identity: api.Identity{Name: "1"}}}}
+		now.Pending = func() []api.Assignment { return pending }
+		if next, _ := betterReplica(now, s); next.Node != want {
+			t.Errorf("with %d instances to move, the next primary is %q, want %q", len(pending), next.Node, want)
 		}
 	}
 }

@@ -28,9 +28,9 @@ func (s state) handOver(ctx context.Context, l kind.Leader, one api.RedisServer,
 	return redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
 }
 
-// sheds reports whether a node should have no primaries.
+// sheds reports whether a node should give up its primaries now.
 func (s state) sheds(n api.NodeRecord) bool {
-	return n.RunsOutOfRoom() || slices.Contains(kind.Resting(s.Values, s.Nodes), n.Name)
+	return n.RunsOutOfRoom() || slices.Contains(s.Vacated(), n.Name)
 }
 
 // replicasAreBetter reports whether the node of a server's primary sheds it, and its replicas have room and stay. The
@@ -42,7 +42,7 @@ func (s state) replicasAreBetter(one api.RedisServer) bool {
 		case a.Instance.Number == one.Primary:
 			mustGo = live && s.sheds(node)
 		case !live:
-		case !node.HasRoom(), s.sheds(node):
+		case !node.HasRoom(), slices.Contains(kind.Resting(s.Values, s.Nodes), node.Name):
 			return false
 		case s.Units[a.Node][a.Unit].Ready():
 			hasReplica = true

@@ -3,12 +3,12 @@ package patching
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/dnsrecords"
-	"devctl/units"
 )
 
 // downtime returns what a reboot of a server interrupts, one clause each. d is what should run.
@@ -68,19 +68,12 @@ func primaries(d api.Deployment, current []api.Assignment, server string) (out [
 	return out
 }
 
-// holds says what a resting server has yet to hand over. During a shutdown, systemd changes no unit of that server, and
-// there is no time for DNS. It is then enough that its services also run elsewhere.
+// holds says what a resting server has yet to hand over. During a shutdown, there is no time for tasks or DNS.
 func holds(s kind.State, server api.NodeRecord) []string {
 	d := s.Target()
-	out := lists.Map(primaries(d, s.Assignments, server.Name), func(name string) string { return "the primary of " + name + " has not moved" })
-	for _, a := range s.Pending() {
-		if a.Node != server.Name || a.Instance == nil || !units.IsFromCompose(a.Unit) {
-			continue
-		}
-		replaces := func(b api.Assignment) bool { return b.Service == a.Service && b.Node != a.Node && s.Done(b) }
-		if !server.System.Stopping || !a.Instance.Singleton && !slices.ContainsFunc(s.Assignments, replaces) {
-			out = append(out, "service "+a.Service+" has not moved")
-		}
+	out := lists.Map(s.Unmoved(server), func(name string) string { return "service " + name + " has not moved" })
+	for _, name := range primaries(d, s.Assignments, server.Name) {
+		out = append(out, "the primary of "+name+" has not moved")
 	}
 	if server.System.Stopping {
 		return out
@@ -99,11 +92,11 @@ func holds(s kind.State, server api.NodeRecord) []string {
 	return slices.Compact(out)
 }
 
-// late names the proxies and other units of devctl that do not work on a server. It gets no visitors until they do.
+// late names the proxies and other parts of devctl that do not work on a server. It gets no visitors until they do.
 func late(s kind.State, server string) (out []string) {
 	for _, a := range s.Assignments {
 		if a.Node == server && a.Instance == nil && !a.Auxiliary && !s.Done(a) {
-			out = append(out, a.Unit+" is not ready")
+			out = append(out, strings.TrimSuffix(a.Unit, ".service")+" is not ready")
 		}
 	}
 	return out

@@ -149,7 +149,7 @@ func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance) 
 	if m.Scheduled && m.Step == api.StepWait {
 		st, err := l.Verdict(ctx)
 		if err != nil || st.Verdict != api.VerdictHealthy {
-			return lists.Filter(st.Problems, func(problem string) bool { return !slices.Contains(st.Notes, problem) }), err
+			return objections(st), err
 		}
 	}
 	st, err := l.Status(ctx)
@@ -170,6 +170,14 @@ func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance) 
 		out = append(out, "the stack has yet to heal from the fault of "+st.Fault.Target.String())
 	}
 	return slices.Concat(out, steady.Updates(st, nil), steady.Backups(st, s.Target())), nil
+}
+
+// objections says why a stack with this status is not healthy. It returns at least the verdict.
+func objections(st api.Status) []string {
+	if problems := lists.Without(st.Problems, st.Notes); len(problems) > 0 {
+		return problems
+	}
+	return []string{"the stack is " + string(st.Verdict)}
 }
 
 // send gives the agent of a server an order.

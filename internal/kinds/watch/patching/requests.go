@@ -63,7 +63,7 @@ func (k keeper) start(ctx context.Context, m api.Maintenance) (api.Maintenance, 
 	if err := checkServers(s); err != nil {
 		return m, err
 	}
-	if m.Queue, err = queue(s.Target(), m.Queue); err != nil {
+	if m.Queue, err = queue(s.Target(), s.Assignments, m.Queue); err != nil {
 		return m, err
 	}
 	st, err := k.Status(ctx)
@@ -93,7 +93,7 @@ func (k keeper) start(ctx context.Context, m api.Maintenance) (api.Maintenance, 
 }
 
 // queue returns the wanted servers, or all. Those with primaries come last, so that these move only once.
-func queue(d api.Deployment, wanted []string) ([]string, error) {
+func queue(d api.Deployment, current []api.Assignment, wanted []string) ([]string, error) {
 	all := lists.Map(d.Nodes, func(n api.Identity) string { return n.Name })
 	for _, name := range wanted {
 		if !slices.Contains(all, name) {
@@ -102,7 +102,8 @@ func queue(d api.Deployment, wanted []string) ([]string, error) {
 		}
 	}
 	all = lists.Filter(all, func(name string) bool { return len(wanted) == 0 || slices.Contains(wanted, name) })
-	slices.SortStableFunc(all, func(a, b string) int { return len(primaries(d, nil, a)) - len(primaries(d, nil, b)) })
+	count := func(server string) int { return len(primaries(d, current, server)) }
+	slices.SortStableFunc(all, func(a, b string) int { return count(a) - count(b) })
 	return all, nil
 }
 

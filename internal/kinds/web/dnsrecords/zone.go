@@ -106,7 +106,7 @@ func (z Zone) read(ctx context.Context) (map[string]entry, error) {
 func (z Zone) claim(ctx context.Context, host string, now entry, addresses []string) error {
 	foreign := now.aliases
 	if !slices.ContainsFunc(now.owners, z.owner.succeeds) {
-		foreign = slices.Concat(foreign, without(now.addresses, z.own))
+		foreign = slices.Concat(foreign, lists.Without(now.addresses, z.own))
 	}
 	if len(foreign) > 0 {
 		slices.Sort(foreign)
@@ -114,19 +114,19 @@ func (z Zone) claim(ctx context.Context, host string, now entry, addresses []str
 		return fmt.Errorf(text, host, strings.Join(foreign, ", "))
 	}
 	owners := []owner{z.owner}
-	missing := z.records(host, without(owners, now.owners), without(addresses, now.addresses))
+	missing := z.records(host, lists.Without(owners, now.owners), lists.Without(addresses, now.addresses))
 	if len(missing) > 0 {
 		if _, err := z.provider.AppendRecords(ctx, z.name+".", missing); err != nil {
 			return fmt.Errorf("add records of %s: %w", host, err)
 		}
 	}
-	surplus := without(now.addresses, addresses)
+	surplus := lists.Without(now.addresses, addresses)
 	if keeper, hasProxy := z.provider.(proxyKeeper); hasProxy && len(missing)+len(surplus) > 0 {
 		if err := keeper.keepProxy(ctx, z.name, host); err != nil {
 			return fmt.Errorf("keep the proxy in front of %s: %w", host, err)
 		}
 	}
-	return z.delete(ctx, host, without(now.owners, owners), surplus)
+	return z.delete(ctx, host, lists.Without(now.owners, owners), surplus)
 }
 
 // release deletes the stack's records of a host. The stack of another project may have the same name, but not the same
@@ -162,8 +162,4 @@ func (z Zone) records(host string, owners []owner, addresses []string) (out []li
 		out = append(out, libdns.RR{Name: libdns.RelativeName(host, z.name), TTL: ttl, Type: "A", Data: address})
 	}
 	return out
-}
-
-func without[T comparable](all, some []T) []T {
-	return lists.Filter(all, func(one T) bool { return !slices.Contains(some, one) })
 }

@@ -1,0 +1,31 @@
+// Package shellwords quotes words for a POSIX shell.
+package shellwords
+
+import (
+	"strings"
+)
+
+// Quote returns text that a shell reads as this one word.
+func Quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+
+// Join returns text that a shell splits into these words.
+func Join(words []string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = Quote(word)
+	}
+	return strings.Join(quoted, " ")
+}
+
+// Readable is Quote for commands that people read. It only quotes a word that needs it.
+func Readable(word string) string {
+	if word == "" || strings.ContainsFunc(word, isSpecial) {
+		return Quote(word)
+	}
+	return word
+}
+
+func isSpecial(r rune) bool {
+	letter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
+	return !letter && !strings.ContainsRune("0123456789/._-+=:@", r)
+}
