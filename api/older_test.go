@@ -58,3 +58,29 @@ func TestControllerOfTheFirstRelease(t *testing.T) {
 		}
 	}
 }
+
+// Each of these releases reads one header, and refuses a version that is more than one minor release ahead of its own.
+func TestEachReleaseAcceptsThisOne(t *testing.T) {
+	t.Parallel()
+	for release, header := range map[string]string{"0.1.0": VersionHeader, "0.2.0": ReleaseHeader, "0.3.0": ReleaseHeader, "0.4.0": ReleaseHeader} {
+		request, answer := http.Header{}, http.Header{}
+		SetVersion(request)
+		AnswerVersion(answer, http.Header{VersionHeader: {FirstVersion}, ReleaseHeader: {release}})
+		for _, sent := range []http.Header{request, answer} {
+			own, _ := majorMinor(release)
+			seen, _ := majorMinor(sent.Get(header))
+			if seen[0] != own[0] || seen[1] > own[1]+1 || VersionOf(sent) != version.Version {
+				t.Errorf("%s refuses %v", release, sent)
+			}
+		}
+	}
+}
+
+func TestScriptsGetTheRealRelease(t *testing.T) {
+	t.Parallel()
+	answer := http.Header{}
+	AnswerVersion(answer, http.Header{VersionHeader: {"0.3.0"}})
+	if got := answer.Get(ReleaseHeader); got != version.Version {
+		t.Errorf("the answer names the release %s", got)
+	}
+}

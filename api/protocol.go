@@ -40,7 +40,7 @@ const ControllerName = "controller.devctl"
 // VersionHeader contains the version of devctl in every request and response. See SetVersion.
 const VersionHeader = "Devctl-Version"
 
-// ReleaseHeader contains the real version if VersionHeader has an older one.
+// ReleaseHeader contains a later version than VersionHeader. See AnswerVersion.
 const ReleaseHeader = "Devctl-Release"
 
 // CallerHeader says who sends a request, and with which command. Nobody checks it.
@@ -73,7 +73,7 @@ func (e *Error) Error() string {
 }
 
 // CheckVersion returns nil if two versions of devctl are compatible. All releases up to this one are. A later one
-// must be at most one minor release ahead.
+// with the same major version decides by itself, because only it can know.
 // Otherwise the error says which one is older and what to upgrade. self and other are the names of the two programs.
 func CheckVersion(self, selfVersion, other, otherVersion string) error {
 	mine, okMine := majorMinor(selfVersion)
@@ -82,13 +82,13 @@ func CheckVersion(self, selfVersion, other, otherVersion string) error {
 	case !okTheirs:
 		return &Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%s says no version that %s %s knows: %q", other, self, selfVersion, otherVersion),
 			Hint: "Use a devctl of version " + selfVersion + "."}
-	case okMine && mine[0] == theirs[0] && max(mine[1]-theirs[1], theirs[1]-mine[1]) <= 1:
+	case okMine && mine[0] == theirs[0] && mine[1]-theirs[1] <= 1:
 		return nil
 	case released(selfVersion) && released(otherVersion):
 		return nil
 	}
 	older := other
-	if mine[0] < theirs[0] || mine[0] == theirs[0] && mine[1] < theirs[1] {
+	if mine[0] < theirs[0] {
 		older = self
 	}
 	return &Error{Status: http.StatusUpgradeRequired,

@@ -125,7 +125,7 @@ func TestIncompatibleControllers(t *testing.T) {
 		w := clitest.NewWorld(t)
 		w.Env.PreviewEvents = []engine.Event{clitest.Event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
 		w.Cluster.Statuses = []api.Status{clitest.Status()}
-		w.Cluster.Deaf = api.CheckVersion("the controller", "0.1.0", "devctl", "0.99.0")
+		w.Cluster.Deaf = api.CheckVersion("the controller", "0.1.0", "devctl", "1.0.0")
 		w.Run(strings.Fields(command)...).Want(t, 1, "these versions are not compatible", "Upgrade the controller")
 		if slices.Contains(w.Env.Calls, "up") || len(w.Cluster.Deploys) > 0 {
 			t.Errorf("%s changed the stack: %v", command, w.Env.Calls)

@@ -75,7 +75,7 @@ type Router struct {
 }
 
 func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	api.SetVersion(w.Header())
+	api.AnswerVersion(w.Header(), r.Header)
 	err := m.dispatch(w, r)
 	if err == nil {
 		return
