@@ -111,6 +111,7 @@ func TestActive(t *testing.T) {
 		{"active", "stop", "deactivating"},
 		{"active", "reload", "reloading"},
 		{"failed", "restart", "failed"},
+		{"failed", "start", "activating"},
 	} {
 		if got := active(unitState{Active: tc.state, Job: tc.job}); got != tc.want {
 			t.Errorf("%s with job %q is %s, want %s", tc.state, tc.job, got, tc.want)

@@ -74,8 +74,11 @@ func (r *reconciler) status(ctx context.Context, unit string, live unitState) ap
 }
 
 // active returns the state of a unit and takes its pending job into account. A unit that is about to restart does not
-// run the new version yet.
+// run the new version yet, and the exit code of the old version is not a failure of the new one.
 func active(s unitState) string {
+	if s.Active == "failed" && s.Job == "start" { // the second half of a restart
+		return "activating"
+	}
 	if s.Active == "active" {
 		switch s.Job {
 		case "start", "restart":

@@ -1,15 +1,11 @@
 package daemon
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"math"
 	"os"
-	"slices"
 	"time"
-
-	"github.com/coreos/go-systemd/v22/dbus"
 
 	"devctl/internal/agent/readiness"
 	cgroups "devctl/internal/agent/usage"
@@ -62,15 +58,9 @@ func (e programEnd) cause() string {
 	return fmt.Sprintf("exited with code %s after %s", e.status, ran)
 }
 
-// noteEnd tells the agent and the service's log why a program has ended, unless that was expected.
-func noteEnd(ctx context.Context, systemd *dbus.Conn, end programEnd, log *slog.Logger) error {
-	listed, err := systemd.ListUnitsByNamesContext(ctx, []string{end.unit})
-	if err != nil {
-		return fmt.Errorf("ask systemd for %s: %w", end.unit, err)
-	}
-	stops := func(u dbus.UnitStatus) bool { return u.JobType == "stop" || u.JobType == "restart" }
-	recycled := end.result == "success" && end.ran >= steady // as some workers do after a number of jobs
-	if recycled || slices.ContainsFunc(listed, stops) {
+// noteEnd tells the agent and the service's log why a program has ended by itself, unless that is usual.
+func noteEnd(end programEnd, log *slog.Logger) error {
+	if end.result == "success" && end.ran >= steady { // as some workers do after a number of jobs
 		return readiness.OfNode.Forget(end.unit)
 	}
 	log.Warn("the program has ended", "cause", "it "+end.cause())

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/api"
+	"devctl/internal/agent/readiness"
 	"devctl/units"
 )
 
@@ -42,6 +44,13 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 		return fmt.Errorf("connect to systemd: %w", err)
 	}
 	defer systemd.Close()
+	requested, err := stopsOnRequest(ctx, systemd, unit)
+	if err != nil {
+		return err
+	}
+	if requested { // many programs answer a signal with an exit code
+		return readiness.OfNode.Forget(unit)
+	}
 	properties, err := systemd.GetAllPropertiesContext(ctx, unit)
 	if err != nil {
 		return fmt.Errorf("ask systemd for %s: %w", unit, err)
@@ -58,7 +67,7 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	ran := time.Duration(now.Nano()) - time.Duration(started)*time.Microsecond
 	ofService := units.IsFromCompose(unit) || units.IsRun(unit)
 	if ofService {
-		if err := noteEnd(ctx, systemd, endOf(unit, ran, get, properties), log); err != nil {
+		if err := noteEnd(endOf(unit, ran, get, properties), log); err != nil {
 			log.Warn("cannot note why the program has ended", "error", err)
 		}
 	}
@@ -85,6 +94,14 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 		return fmt.Errorf("reload systemd: %w", err)
 	}
 	return nil
+}
+
+func stopsOnRequest(ctx context.Context, systemd *dbus.Conn, unit string) (bool, error) {
+	listed, err := systemd.ListUnitsByNamesContext(ctx, []string{unit})
+	if err != nil {
+		return false, fmt.Errorf("ask systemd for the job of %s: %w", unit, err)
+	}
+	return slices.ContainsFunc(listed, func(u dbus.UnitStatus) bool { return u.JobType == "stop" || u.JobType == "restart" }), nil
 }
 
 // attemptsOf returns how often a unit with these properties may start, or 0 if there is no limit. systemd 252 cannot
