@@ -10,6 +10,9 @@ import (
 
 const idleTitle = "Processor use of an idle stack"
 
+// quietTime lets a stack come to rest.
+const quietTime = 20 * time.Second
+
 // Bounds in percent of a core.
 const (
 	maxIdle       = 18

@@ -42,7 +42,7 @@ var parts = []part{
 	{"follow", (*bench).follow},
 	{"redis-servers", (*bench).servers},
 	{"many-servers", (*bench).manyServers},
-	{"idle-servers", (*bench).serversIdle},
+	{"server-failover", (*bench).serversFailover},
 	{"busy", (*bench).busy},
 	{"ports", (*bench).ports},
 	{"sites", (*bench).sites},

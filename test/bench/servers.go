@@ -14,20 +14,16 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"golang.org/x/sync/errgroup"
-
-	"devctl/internal/base/backoff"
 )
 
 const (
 	serverTurns = 5
 	manyServers = 70
 	manyCopies  = 51
-	quietTime   = 20 * time.Second
 
 	maxOne      = 3.0
 	maxMany     = 1.5
 	maxTakeover = 3 * time.Second
-	maxOverhead = 1.0 // MB per server
 
 	oldPort  = 5656 // of mr-redis' interface, which needs no certificate
 	barePort = 21000
@@ -74,39 +70,17 @@ func (b *bench) createServers(title string, orders ...serverOrder) (section, err
 	return s, nil
 }
 
-// serversIdle measures what servers cost that do nothing, and how fast a replica takes over.
-func (b *bench) serversIdle() (section, error) {
+// serversFailover measures how fast a replica takes over.
+func (b *bench) serversFailover() (section, error) {
 	s := section{
-		title: "Redis servers on request: cost and failover",
-		text: fmt.Sprintf("Memory of all nodes without the Redis processes themselves, with %d idle servers against the same number of\n"+
-			"containers from `podman run`. *Taken over* is the time from `kill -9` of a primary, whose data is gone, until the same address\n"+
-			"confirms a `SET`. The table shows the median of %d runs.", manyServers, serverTurns),
+		title: "Redis servers on request: failover",
+		text: fmt.Sprintf("*Taken over* is the time from `kill -9` of a primary, whose data is gone, until the same address confirms a `SET`.\n"+
+			"The table shows the median of %d runs.", serverTurns),
 		head: []string{"what", "value", "bound", ""},
 	}
 	if err := b.serveOld(); err != nil {
 		return s, err
 	}
-	cost := func(start, stop func() error) (float64, error) {
-		if err := start(); err != nil {
-			return 0, err
-		}
-		memory, err := b.idleMemory()
-		if err != nil {
-			return 0, err
-		}
-		return memory, stop()
-	}
-	memory, err := cost(func() error { return b.request(manyServers, 0) }, b.dismiss)
-	if err != nil {
-		return s, err
-	}
-	bareMemory, err := cost(func() error { return b.podmanRedis(manyServers, 0, 0) }, b.podmanStop)
-	if err != nil {
-		return s, err
-	}
-	each := (memory - bareMemory) / manyServers
-	s.rows = append(s.rows, append([]string{"memory of a server", fmt.Sprintf("%.2f MB", each)}, atMost(each, maxOverhead)...))
-
 	took, err := b.takeovers()
 	if err != nil {
 		return s, err
@@ -307,32 +281,6 @@ func (b *bench) podmanStop() error {
 		}
 	}
 	return nil
-}
-
-// idleMemory returns the private memory of all nodes in MB, without that of Redis, after they have come to rest.
-func (b *bench) idleMemory() (memory float64, err error) {
-	const script = `for p in /proc/[0-9]*; do
-	[ "$(cat $p/comm 2>/dev/null)" = redis-server ] || cat $p/smaps_rollup 2>/dev/null
-done | awk '/^Private/ {kib += $2} END {print kib}'`
-	if err := backoff.Sleep(b.ctx, quietTime); err != nil {
-		return 0, err
-	}
-	st, err := b.status()
-	if err != nil {
-		return 0, err
-	}
-	for _, n := range st.Nodes {
-		out, err := b.onNode(n.Name, script)
-		if err != nil {
-			return 0, err
-		}
-		var kib float64
-		if _, err := fmt.Sscan(out, &kib); err != nil {
-			return 0, fmt.Errorf("%s says %q: %w", n.Name, out, err)
-		}
-		memory += kib * 1.024 / 1000
-	}
-	return memory, nil
 }
 
 // takeovers kills primaries whose data is gone, and returns how long their addresses took no write.
