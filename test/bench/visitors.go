@@ -10,8 +10,10 @@ const visitorsText = `The tutorial's app runs in one instance with PostgreSQL on
 One client starts a request every 100 ms, each with a new connection and a query. A wait lasts from the start of a request until it, or a later one, has succeeded.
 The app boots at once, except in the releases. Each figure is from one run.
 
-A planned reboot misses its bound, partly because the proxies need up to 4.5 s to drop a primary that has handed over. After a death, the app's only instance
-must also [start on another server](#a-service-leaves-a-lost-worker), which first loads its image. All three servers share two processors with the client and with Docker's builds.`
+The journals show where the time goes. Before a primary hands over, PostgreSQL pads its last file of WAL to 16 MiB and sends it to both replicas.
+That takes about 3 s here, where WireGuard runs outside the kernel. Meanwhile it also refuses new connections.
+A dead server counts as lost after 8 s, and the app's only instance then [starts on another one](#a-service-leaves-a-lost-worker).
+Requests from before that fail. All three servers share two processors with the client and with Docker's builds.`
 
 // visitorEvents has the words and the bound in seconds of each event of TestVisitorFigures. A bound of 0 is none.
 var visitorEvents = map[string]struct {
