@@ -104,6 +104,9 @@ func (a NodeArgs) agent() Unit {
 	), setting{"OOMScoreAdjust", "-500"}) // the agent must keep running when Redis has filled the node's memory
 	// A worker whose agent hangs would keep the endpoint, with routes that get older and older.
 	s.hardening = append(s.hardening, setting{"WatchdogSec", "90"})
+	if a.Works {
+		favorAgent(&s)
+	}
 	relaxTimers(&s)
 	return s.Unit(AgentName)
 }

@@ -1,6 +1,9 @@
 package units
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // On a main node that works, etcd and the controller compete with services and databases. Those are in app.slice, which
 // gets at most half of the processors when system.slice needs them.
@@ -10,6 +13,9 @@ const (
 	SystemSliceFile = Dir + "/system.slice.d/50-devctl.conf"
 	SystemSlice     = "[Slice]\nMemoryLow=300M\nIOWeight=1000\n"
 )
+
+// urgentWeight is a hundred times the share of the processors that other units get.
+const urgentWeight = "10000"
 
 // electionTimeout returns that of etcd in milliseconds.
 func (a NodeArgs) electionTimeout() int {
@@ -24,16 +30,26 @@ func (a NodeArgs) electionTimeout() int {
 // etcdSpaceLimits keep the database and the log within etcd's own file system, which has 1 GiB.
 var etcdSpaceLimits = []string{fmt.Sprint("--quota-backend-bytes=", 512<<20), "--max-wals=2"}
 
+// etcdQuiet keeps a busy etcd from writing three long lines for each slow request. It stands still while the journal
+// is behind, which makes more requests slow.
+var etcdQuiet = []string{"--log-level=warn", "--warning-apply-duration=2s", "--warning-unary-request-duration=2s"}
+
 // favorEtcd gives etcd the processors, the memory and the disk before other units.
 func favorEtcd(s *Service) {
 	s.Urgent = true
-	s.Start = append(s.Start, etcdSpaceLimits...)
+	s.Start = slices.Concat(s.Start, etcdSpaceLimits, etcdQuiet)
 	s.hardening = append(s.hardening,
 		setting{"MemoryLow", "128M"},
 		setting{"MemorySwapMax", "0"},
 		setting{"OOMScoreAdjust", "-900"},
 		setting{"IOWeight", "10000"},
 	)
+}
+
+// favorAgent keeps the heartbeats going while etcd is busy. The agent is not urgent, because users' commands would
+// inherit that.
+func favorAgent(s *Service) {
+	s.hardening = append(s.hardening, setting{"CPUWeight", urgentWeight})
 }
 
 // favorController keeps the controller small, and running when services have filled the memory.

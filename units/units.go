@@ -146,7 +146,7 @@ func (s Service) Unit(name string) Unit {
 		setting{"SyslogIdentifier", "%N"},
 	)
 	if s.Urgent { // which of them counts depends on whether the unit has its own cgroup for the processors
-		body = append(body, setting{"Nice", "-20"}, setting{"CPUWeight", "10000"})
+		body = append(body, setting{"Nice", "-20"}, setting{"CPUWeight", urgentWeight})
 	}
 	if s.Directory != "" {
 		body = append(body, setting{"RuntimeDirectory", s.Directory}, setting{"RuntimeDirectoryPreserve", "yes"})
