@@ -21,8 +21,18 @@ type Keeper struct {
 
 // reign is when a member last owned slots.
 type reign struct {
-	seen time.Time // time of the last observation
-	run  string    // ID of the member's process at that time
+	seen  time.Time // time of the last observation
+	run   string    // ID of the member's process at that time
+	epoch uint64    // of its claim
+}
+
+// staleTime is how long after its start a member may claim slots that a replica is just taking over.
+const staleTime = 5 * time.Second
+
+// mayBeOver reports whether a member only has the claim of this reign from its files. If it loses that claim, it has
+// neither been elected nor handed over.
+func (r reign) mayBeOver(o observation) bool {
+	return r.run != o.run && r.epoch == o.self.epoch && o.uptime < staleTime
 }
 
 // note records which members own slots. If the cluster is older than the keeper, every member counts as a recent owner.
@@ -32,8 +42,12 @@ func (k *Keeper) note(p *picture, now time.Time) {
 		k.led = map[string]reign{}
 	}
 	for id, m := range p.byID {
-		if o := p.seen[m.Address]; o.owns() || first && p.formed {
-			k.led[id] = reign{now, o.run}
+		o := p.seen[m.Address]
+		if last, known := k.led[id]; known && last.mayBeOver(o) {
+			continue
+		}
+		if o.owns() || first && p.formed {
+			k.led[id] = reign{now, o.run, o.self.epoch}
 		}
 	}
 }

@@ -59,6 +59,36 @@ func TestKeeperWaits(t *testing.T) {
 	}
 }
 
+// TestKeeperAfterARestart lets a primary return just before its replica is elected.
+func TestKeeperAfterARestart(t *testing.T) {
+	t.Parallel()
+	const address = "198.18.0.101:7101"
+	drawn := func(o observation, epoch uint64, slots ...slotRange) *picture {
+		o.self = node{id: "one", address: address, self: true, primary: len(slots) > 0, slots: slots, epoch: epoch}
+		o.nodes = []node{o.self, {id: "two", address: "198.18.0.102:7102", primary: true, slots: []slotRange{{5461, 10921}}}}
+		return draw(api.RedisSpec{Shards: 3, NodeTimeoutMS: 2000}, []Member{{Node: "data-1", Address: address, Shard: 1}},
+			map[string]observation{address: o}, nil)
+	}
+	start, failover := time.Unix(0, 0), []step{{address: address, command: command{"CLUSTER", "FAILOVER"}}}
+	for name, c := range map[string]struct {
+		epoch  uint64
+		uptime time.Duration
+		due    bool
+	}{
+		"it only had its old claim": {1, time.Second, true},
+		"it was elected again":      {2, time.Second, false},
+		"it has served since":       {1, time.Minute, false},
+	} {
+		var k Keeper
+		restarted := observation{run: "second", uptime: c.uptime}
+		k.note(drawn(observation{run: "first"}, 1, slotRange{0, 5460}), start)
+		k.note(drawn(restarted, c.epoch, slotRange{0, 5460}), start.Add(3*time.Second))
+		if due := len(k.due(drawn(restarted, c.epoch), failover, start.Add(6*time.Second))) > 0; due != c.due {
+			t.Errorf("%s: due is %v, want %v", name, due, c.due)
+		}
+	}
+}
+
 // TestKeeperAsksOnce checks that a replica is not asked again while it may still be taking over from a live primary.
 func TestKeeperAsksOnce(t *testing.T) {
 	t.Parallel()
