@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +42,7 @@ type guestShop struct {
 }
 
 // TestKernelServer runs the README's app on a server with Debian's own kernel, AppArmor and cgroup v2.
-// With -steps, init and install always run.
+// With -steps, init and install always run. reboot needs grow.
 func TestKernelServer(t *testing.T) {
 	requireEmulation(t)
 	if !lab.Inside() {
@@ -63,6 +64,7 @@ func TestKernelServer(t *testing.T) {
 			s.step("broken-image", s.breakImage),
 			s.step("verify", s.verify),
 			s.step("grow", s.growAndMovePrimary),
+			s.step("reboot", s.handOver),
 			s.step("destroy", s.destroy),
 		}))
 	})
@@ -291,12 +293,34 @@ func (s *guestShop) verify() {
 // growAndMovePrimary adds two containers as servers.
 func (s *guestShop) growAndMovePrimary() {
 	s.grow()
-	for _, node := range []string{"main-2", "main-1", "main-3"} {
-		s.waitHealthy()
-		s.must("postgres", "switchover", "shop", "--to", node, "--timeout", emulatedWait.String())
-		s.waitFor("the primary on "+node, func(st api.Status) bool { return primaryNode(st) == node })
-		s.checkOrders(s.living()...)
-	}
+	s.movePrimary("main-2")
+	s.movePrimary("main-1")
+	s.movePrimary("main-3")
+}
+
+func (s *guestShop) movePrimary(node string) {
+	s.waitHealthy()
+	s.must("postgres", "switchover", "shop", "--to", node, "--timeout", emulatedWait.String())
+	s.waitFor("the primary on "+node, func(st api.Status) bool { return primaryNode(st) == node })
+	s.checkOrders(s.living()...)
+}
+
+// handOver checks that a plain reboot reaches the controllers before the guest's units stop.
+func (s *guestShop) handOver() {
+	s.movePrimary("main-1")
+	s.Sh(s.server, "systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot")
+	s.Until("a handover", func() error {
+		log, err := s.Try("-s", "prod", "logs", "devctl-controller")
+		if !strings.Contains(log, "the node of a PostgreSQL primary reboots") {
+			return errors.Join(errors.New("no controller has moved the primary"), err)
+		}
+		return nil
+	})
+	s.waitFor("another primary", func(st api.Status) bool { return !slices.Contains([]string{"main-1", ""}, primaryNode(st)) })
+	s.checkOrders(s.nodes["main-2"].IPv4)
+	s.Check(s.server.Kill()) // QEMU ends instead of a reboot
+	s.Check(s.server.PowerOn())
+	s.waitHealthy()
 }
 
 func primaryNode(st api.Status) string {
