@@ -196,7 +196,7 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 
 bench: ## Measure the main figures for docs/reference/benchmarks.md; PARTS=all measures all
 	@scripts/prerequisites bench
-	@$(MAKE) --silent build
+	@$(MAKE) --silent build $(BIN)/pebble
 	go run ./test/bench -o docs/reference/benchmarks.md $(PARTS)
 
 docs: devctl ## Generate the command reference, docs/reference/cli.md
