@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -177,7 +178,9 @@ func (b *bench) awaitVersion(host string, count int, version string) error {
 
 // versionAt returns the version with which a service answers, or "". It waits for a proxy that holds the request.
 func versionAt(host string, port int) string {
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: answerTime}
+	// A starting container drops the first packet, and the kernel would only send it again after a second.
+	dialer := net.Dialer{Timeout: 50 * time.Millisecond}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialer.DialContext}, Timeout: answerTime}
 	resp, err := client.Get(fmt.Sprintf("http://%s:%d", host, port))
 	if err != nil {
 		return ""
