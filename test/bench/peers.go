@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -176,11 +175,10 @@ func (b *bench) awaitVersion(host string, count int, version string) error {
 	return nil
 }
 
-// versionAt returns the version with which a service answers, or "". It waits for a proxy that holds the request.
+// versionAt returns the version with which a service answers, or "". It gives up soon: Docker's proxy loses its first
+// packet to a starting container, and the kernel only sends that again after a second.
 func versionAt(host string, port int) string {
-	// A starting container drops the first packet, and the kernel would only send it again after a second.
-	dialer := net.Dialer{Timeout: 50 * time.Millisecond}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialer.DialContext}, Timeout: answerTime}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: answerTime}
 	resp, err := client.Get(fmt.Sprintf("http://%s:%d", host, port))
 	if err != nil {
 		return ""
