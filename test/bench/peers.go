@@ -175,8 +175,7 @@ func (b *bench) awaitVersion(host string, count int, version string) error {
 	return nil
 }
 
-// versionAt returns the version with which a service answers, or "". It gives up soon: Docker's proxy loses its first
-// packet to a starting container, and the kernel only sends that again after a second.
+// versionAt returns the version with which a service answers, or "". It waits for a proxy that holds the request.
 func versionAt(host string, port int) string {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: answerTime}
 	resp, err := client.Get(fmt.Sprintf("http://%s:%d", host, port))
