@@ -175,9 +175,10 @@ func (b *bench) awaitVersion(host string, count int, version string) error {
 	return nil
 }
 
-// versionAt returns the version with which a service answers, or "". It waits for a proxy that holds the request.
+// versionAt returns the version with which a service answers, or "". It gives up soon: a starting container may drop a
+// packet, and the kernel only sends that again after a second.
 func versionAt(host string, port int) string {
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: answerTime}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 200 * time.Millisecond}
 	resp, err := client.Get(fmt.Sprintf("http://%s:%d", host, port))
 	if err != nil {
 		return ""
