@@ -2,12 +2,12 @@ package components
 
 import (
 	"reflect"
-	"slices"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/base/lists"
 )
 
 // BucketURL returns the URL that machines use for a bucket, without a slash at the end.
@@ -54,7 +54,7 @@ func (a Access) Rules() []Rule {
 		}
 	}
 	outside := func(name string, role api.Role, first, last int, cidrs []string) {
-		if cidrs := slices.Compact(slices.Sorted(slices.Values(cidrs))); len(cidrs) > 0 {
+		if cidrs := lists.Union(cidrs); len(cidrs) > 0 {
 			rules = append(rules, Rule{Name: name, Role: role, CIDRs: cidrs, Protocol: TCP, First: first, Last: last})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
@@ -51,9 +52,9 @@ func (s *Spec) clientKey(port int, udp bool, listeners []api.Listener) string {
 // clients returns who can connect to the ports with this key of portCidrs, and where the spec says so.
 func (s *Spec) clients(key string) (cidrs []string, path string) {
 	if own, found := s.Endpoint.PortCIDRs[key]; found {
-		return distinct(own), child(portCIDRsKey, key)
+		return lists.Union(own), child(portCIDRsKey, key)
 	}
-	cidrs = distinct(s.Endpoint.ClientCIDRs)
+	cidrs = lists.Union(s.Endpoint.ClientCIDRs)
 	if key == "" { // a service has published the port
 		cidrs = s.orAnywhere(cidrs)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 const egressKey = "devctl:egress"
@@ -22,7 +23,7 @@ func (s *Spec) destinations() (out []api.Destination) {
 	for _, key := range all.keys() {
 		var d api.Destination
 		d.Ports, _ = parsePorts(key) // the spec is valid
-		for _, cidr := range distinct(all[key]) {
+		for _, cidr := range lists.Union(all[key]) {
 			d.To = append(d.To, netip.MustParsePrefix(cidr))
 		}
 		out = append(out, d)

@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/hostnet"
@@ -23,7 +24,7 @@ func (s *Spec) Firewall() []components.Rule {
 			r.Protocol = cmp.Or(components.Protocol(p.Protocol), components.TCP)
 			switch from {
 			case kind.Admins:
-				r.From, r.CIDRs = "", distinct(s.AdminCIDRs)
+				r.From, r.CIDRs = "", lists.Union(s.AdminCIDRs)
 				if p.Role == api.RoleMain && p.First == api.ControllerPort {
 					r.CIDRs = s.APIRanges()
 				}
@@ -47,7 +48,7 @@ func (s *Spec) APIRanges() []string {
 	if len(s.APICIDRs) == 0 {
 		return s.orAnywhere(s.AdminCIDRs)
 	}
-	return distinct(s.APICIDRs)
+	return lists.Union(s.APICIDRs)
 }
 
 // onCloud returns the part of a cloud stack's deployment that decides which ports are open. It needs no valid network.

@@ -54,7 +54,6 @@ func parsePorts(text string) (ports api.PortRange, ok bool) {
 }
 
 // distinct returns ranges as clouds accept them. A spec may list them twice and in any order.
-func distinct(cidrs []string) []string { return slices.Compact(slices.Sorted(slices.Values(cidrs))) }
 
 // portCIDRs reads a mapping. It leaves out invalid keys. An invalid range is empty.
 func (l *loader) portCIDRs(k key, n *yaml.Node) PortCIDRs {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Publish records the ports of the stack's own services. If they publish the port of the page or of mr-redis, that one moves to the
@@ -22,7 +23,7 @@ func (s *Spec) Publish(services []api.Service) {
 
 // Hosts returns the hosts of the stack's own services, of its console and of devctl:appHosts, sorted. Call Publish first.
 func (s *Spec) Hosts() []string {
-	return distinct(append(s.HostsDeployment(s.Composed).Hosts(), s.AppHosts...))
+	return lists.Union(s.HostsDeployment(s.Composed).Hosts(), s.AppHosts)
 }
 
 // HostsDeployment returns the part of a deployment that decides about hosts and their certificates.

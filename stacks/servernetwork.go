@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/dnsrecords"
@@ -45,7 +46,7 @@ func (s *Spec) orAnywhere(cidrs []string) []string {
 	if len(cidrs) == 0 && len(s.Servers) > 0 {
 		return []string{hostnet.Anywhere}
 	}
-	return distinct(cidrs)
+	return lists.Union(cidrs)
 }
 
 // ServerNetwork returns the private network and the firewall of the user's own servers, as JSON. Call Publish first.

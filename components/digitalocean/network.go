@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
+	"devctl/internal/base/lists"
 )
 
 // Description returns how the descriptions of a stack's project, VPC and image start. The stack's ID follows.
@@ -168,5 +169,5 @@ func portRange(first, last int) string {
 }
 
 func sorted(values []string) pulumi.StringArray {
-	return pulumi.ToStringArray(slices.Compact(slices.Sorted(slices.Values(values))))
+	return pulumi.ToStringArray(lists.Union(values))
 }

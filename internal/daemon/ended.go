@@ -46,7 +46,7 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	defer systemd.Close()
 	requested, err := stopsOnRequest(ctx, systemd, unit)
 	if err != nil {
-		return err
+		log.Warn("counting the end as a failure", "error", err)
 	}
 	if requested { // many programs answer a signal with an exit code
 		return readiness.OfNode.Forget(unit)

@@ -61,7 +61,7 @@ func examine(all []Listener, port int) finding {
 	case len(onPort) > 0:
 		return finding{cause: fmt.Sprintf("listens on %s, not on 0.0.0.0", onPort[0]), loopback: true}
 	case len(all) > 0:
-		others := slices.Compact(slices.Sorted(slices.Values(lists.Map(all, Listener.place))))
+		others := lists.Union(lists.Map(all, Listener.place))
 		named := strings.Join(others[:min(len(others), maxNamed)], " and ")
 		return finding{cause: fmt.Sprintf("listens on %s, not on port %d", named, port)}
 	}

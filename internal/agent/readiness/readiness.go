@@ -139,8 +139,9 @@ func (w *Watcher) lookAtPorts(a api.Assignment, b *boot, started, now time.Time)
 
 // closedPorts returns a finding for each port that the instance still has to open.
 func (w *Watcher) closedPorts(a api.Assignment, b *boot) (closed []finding) {
+	listeners, known := w.node.Listeners(a.Unit)
 	for _, port := range b.ports {
-		if found := w.examinePort(a, b, port); found != (finding{}) {
+		if found := w.examinePort(a, b, port, listeners, known); found != (finding{}) {
 			closed = append(closed, found)
 		} else if len(a.Instance.SitePorts) == 0 {
 			return nil // one is enough
@@ -150,8 +151,7 @@ func (w *Watcher) closedPorts(a api.Assignment, b *boot) (closed []finding) {
 }
 
 // examinePort returns why a port of an instance is closed, or nothing. An open port must have taken one connection.
-func (w *Watcher) examinePort(a api.Assignment, b *boot, port int) finding {
-	listeners, known := w.node.Listeners(a.Unit)
+func (w *Watcher) examinePort(a api.Assignment, b *boot, port int, listeners []Listener, known bool) finding {
 	found := examine(listeners, port)
 	untried := found == finding{} && !slices.Contains(b.connected, port)
 	if known && !untried {

@@ -19,6 +19,7 @@ import (
 
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 )
 
@@ -85,7 +86,7 @@ func install(account *user.User, keys []byte, former string) (gone []string, err
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	before := slices.Compact(slices.Sorted(slices.Values(append(strings.Fields(string(noted)), fingerprintsIn(folder)...))))
+	before := lists.Union(strings.Fields(string(noted)), fingerprintsIn(folder))
 	if err := atomicfile.Write(former, []byte(strings.Join(before, "\n")), 0o600); err != nil {
 		return nil, err
 	}

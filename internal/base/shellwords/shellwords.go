@@ -3,19 +3,15 @@ package shellwords
 
 import (
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // Quote returns text that a shell reads as this one word.
 func Quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // Join returns text that a shell splits into these words.
-func Join(words []string) string {
-	quoted := make([]string, len(words))
-	for i, word := range words {
-		quoted[i] = Quote(word)
-	}
-	return strings.Join(quoted, " ")
-}
+func Join(words []string) string { return strings.Join(lists.Map(words, Quote), " ") }
 
 // Readable is Quote for commands that people read. It only quotes a word that needs it.
 func Readable(word string) string {

@@ -101,7 +101,8 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 	}
 	if from.unknown(args) >= 0 && !from.hasHost(args) { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
 		if deployed, err := deployedJournals(ctx, d); err == nil {
-			from.services, from.units = append(from.services, deployed.services...), slices.Compact(slices.Sorted(slices.Values(append(from.units, deployed.units...))))
+			from.services = append(from.services, deployed.services...)
+			from.units = lists.Union(from.units, deployed.units)
 		}
 	}
 	at := from.unknown(args)
@@ -120,7 +121,7 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 
 // names returns the names of the services, and then those of the units.
 func (j journals) names() []string {
-	return append(slices.Compact(slices.Sorted(slices.Values(session.ServiceNames(j.services)))), j.units...)
+	return append(lists.Union(session.ServiceNames(j.services)), j.units...)
 }
 
 // ofApp returns the name that an argument has as a service of the command's app, if there is such a service.

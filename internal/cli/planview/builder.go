@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/ignition/diff"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -181,7 +182,7 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 	}
 	g.Machines = sum(b.fates[name])
 	g.Configs = once(b.configs[name])
-	g.Secrets = slices.Compact(slices.Sorted(slices.Values(b.secrets[name])))
+	g.Secrets = lists.Union(b.secrets[name])
 	g.Notice, g.Why = b.notice(api.Role(name), g.Machines)
 	changed := g.Resources[engine.OpCreate] + g.Resources[engine.OpUpdate] + g.Resources[engine.OpReplace] + g.Resources[engine.OpDelete]
 	var replaced []string

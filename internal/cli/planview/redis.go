@@ -45,7 +45,7 @@ func (d *Deployment) pinned(role api.Role, nodes []string) (names []string) {
 			names = append(names, a.Service)
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
+	return lists.Union(names)
 }
 
 // postgresName returns what users call the server that a service of devctl runs.
@@ -67,7 +67,7 @@ func (d *Deployment) switching(role api.Role, nodes []string) (names []string) {
 			names = append(names, postgresName(a.Service))
 		}
 	}
-	return lists.Without(slices.Compact(slices.Sorted(slices.Values(names))), d.pinned(role, nodes))
+	return lists.Without(lists.Union(names), d.pinned(role, nodes))
 }
 
 // knowsServices reports whether pinned and switching are complete.

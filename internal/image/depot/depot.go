@@ -9,8 +9,9 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"slices"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // copyTimeout limits the transfer of one object between two nodes.
@@ -88,7 +89,7 @@ func (d Depot) push(ctx context.Context, peer, key string) error {
 
 // Keep copies what this node lacks of the images from its peers, and deletes what has long been unused.
 func (d Depot) Keep(ctx context.Context, images []string) (failures error) {
-	for _, image := range slices.Compact(slices.Sorted(slices.Values(images))) {
+	for _, image := range lists.Union(images) {
 		failures = errors.Join(failures, d.fetchImage(ctx, indexKey(image)))
 	}
 	return errors.Join(failures, d.Own.prune())

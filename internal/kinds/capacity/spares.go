@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 const (
@@ -61,5 +62,5 @@ func NeededSpares(d api.Deployment, current []api.Assignment, on []string) []str
 		}
 		needed = append(needed, name)
 	}
-	return slices.Compact(slices.Sorted(slices.Values(needed)))
+	return lists.Union(needed)
 }

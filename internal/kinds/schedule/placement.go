@@ -341,7 +341,7 @@ func (p *Schedule) connect(i *Instance) {
 	}
 	had := i.Reach
 	i.Reach = api.Instance{Number: i.Number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
-	i.Reach.SitePorts = slices.Compact(slices.Sorted(slices.Values(lists.Map(s.Sites, s.PortOf))))
+	i.Reach.SitePorts = lists.Union(lists.Map(s.Sites, s.PortOf))
 	p.claimVolumes(i)
 	next := func() int {
 		if i.Server != nil {

@@ -60,7 +60,8 @@ func Losses(events []engine.Event) []Loss {
 				continue
 			}
 			if known && l.Action == was.Action {
-				l.Why, l.Together = slices.Compact(slices.Sorted(slices.Values(append(was.Why, l.Why...)))), l.Together || was.Together
+				l.Why = lists.Union(was.Why, l.Why)
+				l.Together = l.Together || was.Together
 			}
 			found[l.Name] = l
 		}

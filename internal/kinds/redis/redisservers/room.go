@@ -13,7 +13,7 @@ import (
 // handOver lets a replica take over before the primary's writes fail, because its node reboots or its disk is full. The
 // Sentinels do not replace a primary that still answers. primary is the address that they name.
 func (s state) handOver(ctx context.Context, l kind.Leader, one api.RedisServer, primary string) error {
-	if !slices.ContainsFunc(s.Nodes, s.sheds) || !s.replicasAreBetter(one) {
+	if shedding := s.shedding(); len(shedding) == 0 || !s.replicasAreBetter(one, shedding) {
 		return nil
 	}
 	replicas := s.copies(one)
@@ -28,19 +28,25 @@ func (s state) handOver(ctx context.Context, l kind.Leader, one api.RedisServer,
 	return redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
 }
 
-// sheds reports whether a node should give up its primaries now.
-func (s state) sheds(n api.NodeRecord) bool {
-	return n.RunsOutOfRoom() || slices.Contains(s.Vacated(), n.Name)
+// shedding returns the live nodes that should give up their primaries now.
+func (s state) shedding() []string {
+	names := s.Vacated()
+	for _, n := range s.Nodes {
+		if n.RunsOutOfRoom() {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // replicasAreBetter reports whether the node of a server's primary sheds it, and its replicas have room and stay. The
 // Sentinels may choose any replica that runs.
-func (s state) replicasAreBetter(one api.RedisServer) bool {
+func (s state) replicasAreBetter(one api.RedisServer, shedding []string) bool {
 	var mustGo, hasReplica bool
 	for _, a := range s.assigned(one) {
 		switch node, live := s.Node(a.Node); {
 		case a.Instance.Number == one.Primary:
-			mustGo = live && s.sheds(node)
+			mustGo = slices.Contains(shedding, a.Node)
 		case !live:
 		case !node.HasRoom(), slices.Contains(kind.Resting(s.Values, s.Nodes), node.Name):
 			return false

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
@@ -78,10 +79,10 @@ func addInstance(s *mesh.Service, unit string, node netip.Addr, reach api.Instan
 	for _, more := range []map[int]int{reach.Ports, reach.ReadyPorts, reach.UDP} {
 		ports = slices.AppendSeq(ports, maps.Values(more))
 	}
-	s.Address, s.UDP, s.Instances[at].Ports = address(reach.Address), distinct(slices.AppendSeq(s.UDP, maps.Keys(reach.UDP))), distinct(ports)
+	s.Address = address(reach.Address)
+	s.UDP = lists.Union(s.UDP, slices.Collect(maps.Keys(reach.UDP)))
+	s.Instances[at].Ports = lists.Union(ports)
 }
-
-func distinct(ports []int) []int { return slices.Compact(slices.Sorted(slices.Values(ports))) }
 
 // currentMaps returns the different maps that nodes have.
 func currentMaps(current []api.Assignment) (out []mesh.Map) {
