@@ -88,6 +88,26 @@ func TestUpdateRestartsWhatChanged(t *testing.T) {
 	}
 }
 
+func TestUpdateOutlastsACrashingService(t *testing.T) {
+	t.Parallel()
+	for cancelled, wantError := range map[int]bool{1: false, stopAttempts: true} {
+		m, _ := newMachine(t)
+		must(t, m.Install(t.Context(), Node, first.config(t)))
+		left := cancelled
+		m.Run = func(_ context.Context, argv ...string) error {
+			if argv[1] != "stop" || left == 0 {
+				return nil
+			}
+			left--
+			return errors.New("job for devctl-setup.service canceled")
+		}
+		err := m.Install(t.Context(), Node, release{"bbbb", first.etcd, first.ca}.config(t))
+		if (err != nil) != wantError {
+			t.Errorf("after %d cancelled stops, the error is %v", cancelled, err)
+		}
+	}
+}
+
 // 0.4.0 had no units.Runtime, so its containers cannot send signals where crun has a profile.
 func TestNewRuntimeRestartsConfinedContainers(t *testing.T) {
 	t.Parallel()

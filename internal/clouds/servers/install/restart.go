@@ -50,6 +50,7 @@ func (m Machine) activate(ctx context.Context, c config, changed []string) error
 			stopping = append(stopping, name+".service")
 		}
 	}
+	notEnabled := m.systemctl(ctx, "enable --no-reload", c.enabled...)
 	if err := m.Run(ctx, "systemctl", "daemon-reload"); err != nil {
 		return err
 	}
@@ -60,9 +61,9 @@ func (m Machine) activate(ctx context.Context, c config, changed []string) error
 	}
 	others := lists.Without(stopping, []string{units.AgentName}) // it stops last, or the node would count as lost
 	return errors.Join(
-		m.systemctl(ctx, "enable --no-reload", c.enabled...),
-		m.systemctl(ctx, "stop", others...),
-		m.systemctl(ctx, "stop", lists.Without(stopping, others)...),
+		notEnabled,
+		m.stop(ctx, others...),
+		m.stop(ctx, lists.Without(stopping, others)...),
 		m.systemctl(ctx, "try-reload-or-restart", reloading...),
 		m.systemctl(ctx, "start --no-block", c.enabled...),
 		m.systemctl(ctx, "try-restart --no-block", lists.Filter(lists.Union(lists.Without(c.units, c.enabled), deployed), stale)...),
@@ -103,4 +104,17 @@ func (m Machine) systemctl(ctx context.Context, command string, units ...string)
 		return nil
 	}
 	return m.Run(ctx, slices.Concat([]string{"systemctl"}, strings.Fields(command), units)...)
+}
+
+// stopAttempts is how often stop asks. Only the first attempt takes long.
+const stopAttempts = 3
+
+// stop stops units. A service that crashes meanwhile starts the units that it needs, which cancels their waiting jobs.
+func (m Machine) stop(ctx context.Context, units ...string) (err error) {
+	for range stopAttempts {
+		if err = m.systemctl(ctx, "stop", units...); err == nil {
+			break
+		}
+	}
+	return err
 }

@@ -84,7 +84,7 @@ ip route flush table all root ` + units.ServiceNetwork
 // retire stops and deletes those of the units that exist.
 func (m Machine) retire(ctx context.Context, names []string) error {
 	names = lists.Filter(names, func(unit string) bool { return m.exists(unitFile(unit)) })
-	if err := errors.Join(m.systemctl(ctx, "stop", names...), m.systemctl(ctx, "disable --no-reload", names...)); err != nil {
+	if err := errors.Join(m.stop(ctx, names...), m.systemctl(ctx, "disable --no-reload", names...)); err != nil {
 		return err
 	}
 	_ = m.systemctl(ctx, "reset-failed", names...) // systemd has already forgotten those that stopped cleanly
