@@ -15,8 +15,9 @@ import (
 	"devctl/api"
 )
 
-// systemdTimeout is the time limit for one call.
-const systemdTimeout = 10 * time.Second
+// systemdTimeout is the time limit for one call. It is long, because systemd finishes a reload that nobody waits for.
+// On a busy machine, each new attempt would queue another one, and none would be in time.
+const systemdTimeout = 90 * time.Second
 
 // systemd is the node's service manager, reached through its private socket. That works without a D-Bus daemon, and
 // before one has started. It reconnects when systemd was re-executed.
