@@ -68,6 +68,7 @@ func Dial(endpoints []string, tls *tls.Config) (*clientv3.Client, error) {
 			// Without fixed windows, gRPC measures the connection with a ping after each answer.
 			grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 			grpc.WithChainUnaryInterceptor(askAgain),
+			grpc.WithDisableServiceConfig(), grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy": "` + sparingName + `"}`),
 			// By default, gRPC waits 1 s after the first failure and up to two minutes later. On a machine that boots, etcd
 			// starts just after its first client.
 			grpc.WithConnectParams(grpc.ConnectParams{
