@@ -14,8 +14,9 @@ const (
 	SystemSlice     = "[Slice]\nMemoryLow=300M\nIOWeight=1000\n"
 )
 
-// urgentWeight is a hundred times the share of the processors that other units get.
-const urgentWeight = "10000"
+// urgentWeight is ten times the share of the processors that other units get. With a hundred times, a busy etcd starves
+// sshd, the journal and PostgreSQL's bridge.
+const urgentWeight = "1000"
 
 // electionTimeout returns that of etcd in milliseconds.
 func (a NodeArgs) electionTimeout() int {

@@ -9,7 +9,7 @@ func TestABusyEtcdStarvesNoHeartbeat(t *testing.T) {
 	t.Parallel()
 	args := NodeArgs{Works: true}
 	for _, u := range []Unit{args.agent(), args.etcdGate()} {
-		if !strings.Contains(u.Text, "\nCPUWeight=10000\n") {
+		if !strings.Contains(u.Text, "\nCPUWeight=1000\n") {
 			t.Errorf("%s has less weight than etcd:\n%s", u.Name, u.Text)
 		}
 	}
