@@ -160,6 +160,9 @@ func choose(names []string) ([]part, error) {
 	if len(names) == 0 {
 		names = usualParts
 	}
+	if i := slices.Index(names, "idle-servers"); i >= 0 { // its name up to 0.4.0
+		names[i] = "server-failover"
+	}
 	known := []string{"all"}
 	for _, p := range parts {
 		known = append(known, p.name)
