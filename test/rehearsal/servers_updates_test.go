@@ -135,3 +135,12 @@ func (s *shop) rebootTheOnlyServer() {
 	s.must("reboot")
 	s.Sh(server, "test ! -e /run/before-reboot")
 }
+
+func primaryNode(st api.Status) string {
+	for _, c := range st.Postgres[0].Copies {
+		if c.State == api.CopyPrimary {
+			return c.Node
+		}
+	}
+	return ""
+}
