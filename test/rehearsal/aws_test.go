@@ -18,7 +18,7 @@ func amazon(l *lab.Lab) provider {
 func TestAWS(t *testing.T) {
 	lab.Run(t, "aws", func(l *lab.Lab) {
 		p := amazon(l)
-		p.shareSize = size{mains: 1, workers: 2, data: 1}
+		p.shareIsSmall = true
 		// ssh-keys also loses a worker and the data node. team comes late, because its servers slow down each later step.
 		p.share = []string{
 			"firewall", "previewer", "ssh-keys", "lose-main", "autoscale", "bad-release", "roll",

@@ -24,30 +24,26 @@ func digitalOcean(l *lab.Lab, cloud *dosim.Cloud, settings string) provider {
 	}
 }
 
+// TestDigitalOcean has the default: the controllers have no token, and the workers are a pool of a fixed size.
 // The rehearsals do not run in parallel, because each needs the whole machine.
 func TestDigitalOcean(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
-		cloud := dosim.New(l)
-		p := digitalOcean(l, cloud, "manageDroplets: true, hostedZone: "+account.Zone)
-		p.scaling = scalesByMemory
-		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
-		p.skip = []string{"leave"}
-		p.share = []string{
-			"firewall", "verify", "operator", "app", "roll-data", "lose-three", "adopt", "backup", "etcd", "destroy",
-		}
+		p := digitalOcean(l, dosim.New(l), "hostedZone: "+account.Zone)
+		p.needsUp = true
+		p.skip = []string{"adopt", "autoscale", "leave"}
+		p.share = []string{"firewall", "verify", "operator", "app", "roll-data", "lose-three", "backup", "etcd", "destroy"}
 		rehearse(l, p)
 	})
 }
 
-// TestDigitalOceanWithPool has the steps that differ if the controllers have no token.
-func TestDigitalOceanWithPool(t *testing.T) {
+// TestManagedDroplets has the steps that differ if the controllers have a token.
+func TestManagedDroplets(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
-		p := digitalOcean(l, dosim.New(l), "")
-		p.needsUp = true
-		p.skip = []string{
-			"firewall", "verify", "team", "ssh-keys", "lose-two", "lose-three", "adopt", "autoscale", "roll-data",
-			"backup", "restore", "etcd", "recover", "leave",
-		}
+		cloud := dosim.New(l)
+		p := digitalOcean(l, cloud, "manageDroplets: true")
+		p.scaling = scalesByMemory
+		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
+		p.only = []string{"lose-three", "adopt", "autoscale", "bad-release", "roll", "etcd", "destroy"}
 		rehearse(l, p)
 	})
 }

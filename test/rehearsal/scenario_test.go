@@ -35,8 +35,9 @@ type provider struct {
 	zones         int                   // of a region
 	scaling       string                // more keys for the workers
 	skip          []string              // steps
+	only          []string              // if set, the steps, in their order
 	share         []string              // if set, the steps outside `make soak`, in their order
-	shareSize     size                  // if set, the nodes outside `make soak`
+	shareIsSmall  bool                  // outside `make soak`, the stack has the default size
 }
 
 // backups is the user's own bucket.
@@ -57,6 +58,9 @@ func (s size) shards() int {
 
 // fullSize is the smallest with which a stack keeps serving without any one node.
 var fullSize = size{mains: 3, workers: 2, data: 3}
+
+// smallSize is what `stack init` gives to an app by default.
+var smallSize = size{mains: 1, workers: 1, data: 1}
 
 const spec = `config:
 %[1]s
@@ -138,8 +142,8 @@ var steps = []step{
 // rehearse creates a stack with data, and checks the data after each step.
 func rehearse(l *lab.Lab, p provider) {
 	s := &scenario{Lab: l, provider: p, size: fullSize, compose: services}
-	if p.shareSize.nodes() > 0 && !testsize.Soaking() {
-		s.size = p.shareSize
+	if p.shareIsSmall && !testsize.Soaking() {
+		s.size = smallSize
 	}
 	s.writeProject()
 	s.runAll((*scenario).up, steps)
@@ -154,6 +158,9 @@ func (s *scenario) choose(all []step) (some []step) {
 	names := strings.Fields(strings.ReplaceAll(*chosen, ",", " "))
 	if len(names) == 0 && !testsize.Soaking() {
 		names = s.share
+	}
+	if len(names) == 0 {
+		names = s.only
 	}
 	if len(names) == 0 {
 		return slices.DeleteFunc(slices.Clone(all), func(one step) bool { return slices.Contains(s.skip, one.name) })
@@ -215,7 +222,11 @@ func (s *scenario) prepare() {
 func (s *scenario) writeProject() {
 	s.prepare()
 	if s.initFlags != nil {
-		s.initSpec("--size", "ha", "--domain", "rehearsal."+account.Zone)
+		flags := []string{"--domain", "rehearsal." + account.Zone}
+		if s.size == fullSize {
+			flags = append(flags, "--size", "ha")
+		}
+		s.initSpec(flags...)
 	}
 	s.writeSpec(s.small, s.small)
 	importSecrets(s.Lab, s.secrets)

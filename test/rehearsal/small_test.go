@@ -30,7 +30,7 @@ var smallSteps = []step{
 
 // rehearseSmall starts from the spec of `stack init --size small`.
 func rehearseSmall(l *lab.Lab, p provider) {
-	s := &scenario{Lab: l, provider: p, size: size{mains: 1, workers: 1, data: 1}}
+	s := &scenario{Lab: l, provider: p, size: smallSize}
 	s.writeSmallProject()
 	s.runAll((*scenario).upSmall, smallSteps)
 }
