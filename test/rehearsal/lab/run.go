@@ -87,7 +87,13 @@ func ShopImages(t *testing.T) (refs []string, store string) {
 		t.Fatal(err)
 	}
 	volume := program.Must(t, "docker", "volume", "inspect", "--format={{.Mountpoint}}", set.Store)
-	return append(set.Refs(), set.Base.Ref, set.Node.Ref), filepath.Join(volume, "images")
+	refs = append(set.Refs(), set.Base.Ref, set.Node.Ref)
+	for _, image := range set.Services {
+		if image.Base != nil {
+			refs = append(refs, image.Base.Ref)
+		}
+	}
+	return refs, filepath.Join(volume, "images")
 }
 
 // repeatIsolated runs the test in a new process, and removes its machines and files however it ends.
