@@ -53,8 +53,6 @@ func parsePorts(text string) (ports api.PortRange, ok bool) {
 	return ports, ports.First <= ports.Last && ports.Last <= maxPort
 }
 
-// distinct returns ranges as clouds accept them. A spec may list them twice and in any order.
-
 // portCIDRs reads a mapping. It leaves out invalid keys. An invalid range is empty.
 func (l *loader) portCIDRs(k key, n *yaml.Node) PortCIDRs {
 	out := PortCIDRs{}
