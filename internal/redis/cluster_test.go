@@ -16,6 +16,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/test/poll"
 	"devctl/test/size"
 )
@@ -185,7 +186,7 @@ func TestCluster(t *testing.T) {
 	c.members[5].Ready = true
 
 	status = c.settle()
-	if got := primaries(status); len(slices.Compact(slices.Sorted(slices.Values(got)))) != 3 {
+	if got := primaries(status); len(lists.Union(got)) != 3 {
 		t.Errorf("primaries are on %v, want three nodes", got)
 	}
 	if status.SlotsAssigned != slotCount || status.Primaries != 3 || status.Replicas != 3 || status.Shards[1].Slots != "5461-10921" {

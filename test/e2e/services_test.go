@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
@@ -412,7 +413,7 @@ func TestServices(t *testing.T) {
 			}
 			return told(t, s, "tick", "the clock ticks")
 		})
-		if once := slices.Compact(slices.Sorted(slices.Values(ticks))); len(once) != len(ticks) {
+		if once := lists.Union(ticks); len(once) != len(ticks) {
 			t.Errorf("it has run twice for one time: %q", ticks)
 		}
 	})

@@ -36,14 +36,14 @@ func TestDigitalOcean(t *testing.T) {
 	})
 }
 
-// TestManagedDroplets has the steps that differ if the controllers have a token.
+// TestManagedDroplets gives the controllers a token, so that they replace and add machines.
 func TestManagedDroplets(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		cloud := dosim.New(l)
-		p := digitalOcean(l, cloud, "manageDroplets: true")
+		p := digitalOcean(l, cloud, "manageDroplets: true, hostedZone: "+account.Zone)
 		p.scaling = scalesByMemory
 		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
-		p.only = []string{"lose-three", "adopt", "autoscale", "bad-release", "roll", "etcd", "destroy"}
+		p.skip = []string{"leave"}
 		rehearse(l, p)
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/clouds/servers/install"
 	"devctl/test/program"
@@ -305,5 +306,6 @@ func (s *guestShop) movePrimary(node string) {
 		_, err := s.Follow("postgres", "switchover", "shop", "--to", node, "--timeout", "2m", "-s", "prod")
 		return err
 	})
+	s.waitFor("a status with the primary on "+node, func(st api.Status) bool { return primaryNode(st) == node })
 	s.checkOrders(s.living()...)
 }

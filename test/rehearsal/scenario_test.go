@@ -35,7 +35,6 @@ type provider struct {
 	zones         int                   // of a region
 	scaling       string                // more keys for the workers
 	skip          []string              // steps
-	only          []string              // if set, the steps, in their order
 	share         []string              // if set, the steps outside `make soak`, in their order
 	shareIsSmall  bool                  // outside `make soak`, the stack has the default size
 }
@@ -158,9 +157,6 @@ func (s *scenario) choose(all []step) (some []step) {
 	names := strings.Fields(strings.ReplaceAll(*chosen, ",", " "))
 	if len(names) == 0 && !testsize.Soaking() {
 		names = s.share
-	}
-	if len(names) == 0 {
-		names = s.only
 	}
 	if len(names) == 0 {
 		return slices.DeleteFunc(slices.Clone(all), func(one step) bool { return slices.Contains(s.skip, one.name) })

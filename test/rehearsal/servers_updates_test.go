@@ -137,10 +137,6 @@ func (s *shop) rebootTheOnlyServer() {
 }
 
 func primaryNode(st api.Status) string {
-	for _, c := range st.Postgres[0].Copies {
-		if c.State == api.CopyPrimary {
-			return c.Node
-		}
-	}
-	return ""
+	primary, _ := st.Postgres[0].Primary()
+	return primary.Node
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
@@ -20,7 +21,7 @@ func (s State) Target() api.Deployment {
 	d = plan.WithEnvironments(kind.Complete(plan.Expected(d, live, silent, s.Assignments), s.Values))
 	d.Volumes, d.Runs, d.Passwords = s.Volumes, s.Runs.Due, s.Passwords.Valid()
 	d.Sizes, d.Resting = map[string]int64{}, kind.Resting(s.Values, s.Nodes)
-	d.Drained = s.Avoided()
+	d.Drained = lists.Union(s.Drained(), d.Resting)
 	records := s.Records()
 	for _, n := range d.Nodes {
 		record, responds := records[n.Name]

@@ -74,10 +74,9 @@ type settling struct {
 	// waited is set if the stack was not settled at first. Events alone do not show this, because they may be about the
 	// past.
 	waited bool
-	// advanced is set if data has moved, or a database has started. That takes as long as its size and the machine need,
-	// so the time limit starts again.
+	// advanced is set by progress. That takes as long as the data and the machines need, so the time limit starts again.
 	advanced bool
-	started  started
+	progress progress
 	wake     wake.Signal // something changed in the whole stack: poll now
 }
 
@@ -134,8 +133,7 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			return err
 		}
 		s.warnOfLost(st)
-		newDatabase := s.started.add(st) && s.last.Stack != "" // those of the first status ran before
-		s.advanced = s.advanced || newDatabase || slotsMoved(s.last, st) || imagesMoved(s.last, st)
+		s.advanced = s.progress.add(st) || s.advanced
 		s.last = st
 		if st.Deployed == revision && s.finished(st, sent) {
 			if s.waited {

@@ -2,11 +2,11 @@ package postgreshost
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // stack returns a local stack with a worker in each of the zones, and a service for each of the lines.
@@ -131,7 +131,7 @@ func TestRights(t *testing.T) {
 		for _, r := range rights(api.RoleData, assigned) {
 			keys = append(keys, strings.TrimPrefix(r.Key, api.KeyRoot)+map[bool]string{true: " and write"}[r.Write]+";")
 		}
-		if got := strings.Join(slices.Compact(slices.Sorted(slices.Values(keys))), ""); got != want {
+		if got := strings.Join(lists.Union(keys), ""); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
