@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path"
@@ -10,13 +9,13 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/agent/usage"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/diskuse"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
@@ -101,7 +100,7 @@ func (w diskWatch) run(ctx context.Context) error {
 func (p places) fullDisks() (full []api.FullDisk) {
 	var seen []uint64
 	for _, root := range p.roots {
-		device, exists := fileSystemOf(root)
+		device, exists := diskuse.FileSystem(root)
 		use := usage.Disk("", root)
 		if !exists || len(use) == 0 || slices.Contains(seen, device) {
 			continue
@@ -110,7 +109,7 @@ func (p places) fullDisks() (full []api.FullDisk) {
 		// Each change of a heartbeat wakes the leading controller, so small ones do not count.
 		disk := api.FullDisk{Folder: root, Size: use[0].Size &^ (1<<20 - 1), Free: (use[0].Size - use[0].Used) &^ (1<<20 - 1)}
 		if disk.Low() {
-			ofVolumes, _ := fileSystemOf(p.volumes)
+			ofVolumes, _ := diskuse.FileSystem(p.volumes)
 			disk.HasVolumes = ofVolumes == device
 			full = append(full, disk)
 		}
@@ -122,14 +121,14 @@ func (p places) fullDisks() (full []api.FullDisk) {
 func (p places) measure(ctx context.Context) map[string]*api.DiskContents {
 	all := map[string]*api.DiskContents{}
 	for _, disk := range p.fullDisks() {
-		device, _ := fileSystemOf(disk.Folder)
+		device, _ := diskuse.FileSystem(disk.Folder)
 		all[disk.Folder] = p.contentsOf(ctx, device)
 	}
 	return all
 }
 
 func (p places) contentsOf(ctx context.Context, device uint64) *api.DiskContents {
-	size := func(folders ...string) int64 { return sizeOn(ctx, device, folders) }
+	size := func(folders ...string) int64 { return diskuse.On(ctx, device, folders) }
 	c := &api.DiskContents{
 		Databases: size(p.databases...), Images: size(p.images...), Backups: size(p.backups...), Logs: size(p.logs...),
 	}
@@ -142,39 +141,4 @@ func (p places) contentsOf(ctx context.Context, device uint64) *api.DiskContents
 		*sum += size(filepath.Join(p.volumes, volume.Name()))
 	}
 	return c
-}
-
-// sizeOn returns how many bytes of a file system the files in the folders take. It skips what it cannot read.
-func sizeOn(ctx context.Context, device uint64, folders []string) (bytes int64) {
-	linked := map[uint64]bool{} // the inodes with several names
-	count := func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return ctx.Err()
-		}
-		info, err := entry.Info()
-		if err != nil {
-			return ctx.Err()
-		}
-		switch file := info.Sys().(*syscall.Stat_t); {
-		case uint64(file.Dev) != device && entry.IsDir():
-			return fs.SkipDir
-		case uint64(file.Dev) == device && !linked[file.Ino]:
-			bytes += file.Blocks * 512
-			if file.Nlink > 1 && !entry.IsDir() {
-				linked[file.Ino] = true
-			}
-		}
-		return ctx.Err()
-	}
-	for _, folder := range folders {
-		_ = filepath.WalkDir(folder+"/", count) // it only fails when ctx ends; the slash follows a link
-	}
-	return bytes
-}
-
-// fileSystemOf returns the number of the device that has a folder.
-func fileSystemOf(folder string) (device uint64, exists bool) {
-	var stat syscall.Stat_t
-	err := syscall.Stat(folder, &stat)
-	return uint64(stat.Dev), err == nil
 }

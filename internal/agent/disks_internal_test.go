@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/base/diskuse"
 )
 
 func TestContentsOfADisk(t *testing.T) {
@@ -32,7 +33,7 @@ func TestContentsOfADisk(t *testing.T) {
 	p := places{
 		volumes: in("volumes"), images: []string{in("images")}, backups: []string{in("backups")}, logs: []string{in("none")},
 	}
-	device, _ := fileSystemOf(root)
+	device, _ := diskuse.FileSystem(root)
 	c := p.contentsOf(t.Context(), device)
 	got := api.DiskContents{
 		Volumes: c.Volumes >> 20, Databases: c.Databases >> 20, Images: c.Images >> 20, Backups: c.Backups >> 20, Logs: c.Logs,

@@ -45,6 +45,7 @@ func (c Copy) Unit(image, disk string) units.Unit {
 	s.After = []string{BridgeName} // so it stops first, and can hand over
 	s.StartTimeout = "infinity"    // a first copy of the data may take hours
 	s.StartPost = units.Command{api.Daemon, "await-postgres", hostPort(c.Address, APIPort(c.Server))}
+	s.Environment = append(s.Environment, FolderVariable+"="+units.VolumeFolder(c.Server.Volume(c.Number)))
 	s.Reload = units.Command{units.Podman, "kill", "--signal=HUP", "%N"}
 	s.Mend = units.Command{api.Daemon, "release-postgres", "%n", member(c.Number)}
 	return s.Unit(name)

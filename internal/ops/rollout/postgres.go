@@ -1,12 +1,24 @@
 package rollout
 
-import "devctl/api"
+import (
+	"devctl/api"
+	"devctl/internal/postgres"
+)
 
-// databaseMilestones returns which databases have started.
+// databaseMilestones returns which databases have started, and how much data their members have got while they start.
 func databaseMilestones(st api.Status) (milestones []string) {
 	for _, server := range st.Postgres {
 		if _, leads := server.Primary(); leads {
 			milestones = append(milestones, server.Name+" has a primary")
+		}
+	}
+	for _, n := range st.Nodes {
+		for _, u := range n.Units {
+			if api.IsPostgres(u.Name) {
+				for _, size := range postgres.Grown(u.Message) {
+					milestones = append(milestones, u.Name+" "+size)
+				}
+			}
 		}
 	}
 	return milestones

@@ -12,6 +12,9 @@ func TestOnlyProgressExtendsTheWait(t *testing.T) {
 		return api.Status{Nodes: []api.NodeStatus{{Name: "main-1", Units: []api.UnitStatus{{Name: unit, Message: message}}}}}
 	}
 	image := func(message string) api.Status { return logged("devctl-image-web.service", message) }
+	member := func(size string) api.Status {
+		return logged("app-shop_postgres-2.service", `level=INFO msg=starting data="`+size+`"`+"\nINFO: bootstrap in progress")
+	}
 	cluster := func(shards int, change *api.Resharding) api.Status {
 		return api.Status{Redis: api.RedisStatus{State: "ok", Shards: make([]api.ShardStatus, shards), Resharding: change}}
 	}
@@ -37,6 +40,8 @@ func TestOnlyProgressExtendsTheWait(t *testing.T) {
 		"slots stall":             {[]api.Status{slotsLeft(9), slotsLeft(9)}, false},
 		"the last slot has moved": {[]api.Status{cluster(3, nil), slotsLeft(1), cluster(4, nil)}, true},
 		"a database starts":       {[]api.Status{nothing, database}, true},
+		"a member gets data":      {[]api.Status{member("1.1 GiB"), member("1.2 GiB")}, true},
+		"a member stalls":         {[]api.Status{member("1.1 GiB"), member("1.1 GiB")}, false},
 		"a database ran before":   {[]api.Status{database}, false},
 		"a database starts again": {[]api.Status{nothing, database, nothing, database}, false},
 	} {

@@ -57,12 +57,20 @@ func runBridge(ctx context.Context, c kind.Call) error {
 	return bridge.Serve(ctx, listeners, discovery.Endpoints(mains), config, postgres.Account)
 }
 
+// growthPause is the time between two measurements of a copy that starts.
+const growthPause = 10 * time.Second
+
 // await returns when Patroni reports that PostgreSQL runs. systemd would also wait for it after the container has ended.
 func await(ctx context.Context, c kind.Call) error {
 	monitor, err := strconv.Atoi(os.Getenv("MAINPID"))
+	growth, measured := postgres.Growth{Folder: c.Getenv(postgres.FolderVariable), Log: c.Log}, time.Now()
 	for err == nil && health(ctx, c.Args[0]) != nil {
 		if errors.Is(syscall.Kill(monitor, 0), syscall.ESRCH) {
 			return errors.New("the container has ended")
+		}
+		if time.Since(measured) > growthPause {
+			growth.Report(ctx)
+			measured = time.Now()
 		}
 		err = backoff.Sleep(ctx, 500*time.Millisecond)
 	}
