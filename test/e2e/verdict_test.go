@@ -3,6 +3,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -154,7 +155,7 @@ func (s *stack) redisPrimary(t *testing.T, name string) string {
 func (s *shop) replaceOnlyNode(t *testing.T, _ *stack) {
 	s.must(t, "backup", "create")
 	s.allowKey(t, "one")
-	t.Log(s.must(t, "up", "--yes").stderr)
+	s.replaceMain(t)
 	if _, err := query(s.url, "INSERT INTO commits VALUES (-1, -1)"); err != nil {
 		t.Errorf("up has not waited for PostgreSQL: %v", err)
 	}
@@ -165,6 +166,22 @@ func (s *shop) replaceOnlyNode(t *testing.T, _ *stack) {
 	s.prints(t, "wrote to 2 servers", "verify")
 	if keys := s.must(t, "redis", "send", "--to", "cache", "KEYS", "*").stdout; strings.Contains(keys, "verify") {
 		t.Errorf("verify has left %s", keys)
+	}
+}
+
+// replaceMain runs an up that replaces main-1. The old node must shut down by itself: Docker only kills it after minutes,
+// and up then goes on.
+func (s *shop) replaceMain(t *testing.T) {
+	t.Helper()
+	var console strings.Builder
+	follow := exec.CommandContext(t.Context(), "docker", "logs", "--follow", "--timestamps", "--tail=0", node(t, s.status(t), "main-1").ID)
+	follow.Stdout = &console
+	if err := follow.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Log(s.must(t, "up", "--yes").stderr)
+	if err := follow.Wait(); !strings.Contains(console.String(), "Halting system") {
+		t.Errorf("main-1 has not shut down by itself (%v). Its console shows:\n%s", err, &console)
 	}
 }
 

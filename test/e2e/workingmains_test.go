@@ -107,7 +107,7 @@ func TestWorkingMains(t *testing.T) {
 	s.step(t, "it grows to three nodes", func(t *testing.T, _ *stack) {
 		size.Repeat(t, "TestServers has the step grow")
 		s.editSpec(t, "count: 1", "count: 3")
-		s.must(t, "up", "--yes")
+		s.replaceMain(t)
 		rows := s.status(t).Kinds
 		if slices.ContainsFunc(rows, func(row api.KindStatus) bool { return row.Name == api.OneCopyRow }) {
 			t.Errorf("up has not waited for the replicas: %+v", rows)
