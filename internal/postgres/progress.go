@@ -19,7 +19,7 @@ type Growth struct {
 	most   int64
 }
 
-// Report logs the size if it is larger than ever. A copy that keeps failing and starting again then makes no progress.
+// Report logs the size if it is larger than ever. So Patroni's retries of a first copy, which each begin with no data, make no progress.
 func (g *Growth) Report(ctx context.Context) {
 	device, exists := diskuse.FileSystem(g.Folder)
 	if !exists {

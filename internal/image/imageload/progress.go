@@ -16,10 +16,10 @@ import (
 // reportPause is the time between two reports of a step that makes progress.
 const reportPause = 5 * time.Second
 
-var progressLine = regexp.MustCompile(`(fetching done|unpacking processed)=`)
+var progressLine = regexp.MustCompile(`(fetching done|unpacking processed)=.+`)
 
-// IsProgress reports whether a line of a loader's log shows that data has moved.
-func IsProgress(line string) bool { return progressLine.MatchString(line) }
+// Progress returns the parts of a loader's log that show how much data has moved.
+func Progress(log string) []string { return progressLine.FindAllString(log, -1) }
 
 // progressFile has the last progress of any loader on the node, for those that wait for it.
 func (l Loader) progressFile() string { return l.Dir + ".progress" }

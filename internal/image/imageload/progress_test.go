@@ -21,7 +21,7 @@ func TestPodmanHangs(t *testing.T) {
 	if err := b.loader.load(t.Context(), "archive"); !errors.Is(err, errHangs) {
 		t.Errorf("got %v", err)
 	}
-	if told := b.told.String(); !IsProgress(told) || !strings.HasPrefix(b.loader.ofOthers(), "unpacking processed=") {
+	if told := b.told.String(); len(Progress(told)) == 0 || !strings.HasPrefix(b.loader.ofOthers(), "unpacking processed=") {
 		t.Errorf("other loaders learn %q, and the log has:\n%s", b.loader.ofOthers(), told)
 	}
 }

@@ -12,14 +12,5 @@ func databaseMilestones(st api.Status) (milestones []string) {
 			milestones = append(milestones, server.Name+" has a primary")
 		}
 	}
-	for _, n := range st.Nodes {
-		for _, u := range n.Units {
-			if api.IsPostgres(u.Name) {
-				for _, size := range postgres.Grown(u.Message) {
-					milestones = append(milestones, u.Name+" "+size)
-				}
-			}
-		}
-	}
-	return milestones
+	return append(milestones, logged(st, api.IsPostgres, postgres.Grown)...)
 }

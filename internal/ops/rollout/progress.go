@@ -24,3 +24,18 @@ func (p *progress) add(st api.Status) (advanced bool) {
 	}
 	return advanced && !first
 }
+
+// logged returns the milestones that find sees in the logs of the chosen units.
+func logged(st api.Status, chosen func(unit string) bool, find func(log string) []string) (milestones []string) {
+	for _, n := range st.Nodes {
+		for _, u := range n.Units {
+			if !chosen(u.Name) {
+				continue
+			}
+			for _, mark := range find(u.Message) {
+				milestones = append(milestones, n.Name+" "+u.Name+" "+mark)
+			}
+		}
+	}
+	return milestones
+}

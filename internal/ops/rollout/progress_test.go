@@ -1,9 +1,14 @@
 package rollout
 
 import (
+	"context"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"devctl/api"
+	"devctl/internal/ops/opstest"
 )
 
 func TestOnlyProgressExtendsTheWait(t *testing.T) {
@@ -54,4 +59,41 @@ func TestOnlyProgressExtendsTheWait(t *testing.T) {
 			t.Errorf("%s: progress is %t", name, got)
 		}
 	}
+}
+
+// resharding are controllers that move one slot in each second, until they stall.
+type resharding struct {
+	opstest.Controllers
+	stall time.Time
+}
+
+func (c *resharding) Status(context.Context) (api.Status, error) {
+	left := 1 + max(0, int(time.Until(c.stall).Seconds()+0.999))
+	return api.Status{Stack: "local", Redis: api.RedisStatus{Resharding: &api.Resharding{Shards: 4, SlotsLeft: left}}}, nil
+}
+
+func (*resharding) Events(ctx context.Context, _ int64, _ func(api.Event) error) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestTimeLimitCountsFromTheLastProgress(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := &resharding{stall: time.Now().Add(70 * time.Second)}
+		stack, _ := opstest.StackOf(&c.Controllers)
+		stack.API, stack.After = c, time.After
+		r := Rollout{Stack: stack, Timeout: time.Minute, Status: func(api.Status) {}}
+		sent := 0
+		_, _, err := r.Settle(t.Context(), func(context.Context) (api.DeployResponse, error) {
+			sent++
+			return api.DeployResponse{Revision: "new"}, nil
+		})
+		if err == nil || !strings.Contains(err.Error(), "not ready after 1m0s") {
+			t.Errorf("the error is %v", err)
+		}
+		if waited := time.Since(c.stall).Truncate(time.Second); waited != time.Minute || sent != 1 {
+			t.Errorf("it ended %s after the stall, and sent %d requests", waited, sent)
+		}
+	})
 }

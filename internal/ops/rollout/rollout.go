@@ -45,13 +45,9 @@ func (r Rollout) Running(ctx context.Context, question func(context.Context) (ap
 
 // Settle is Send for any request that starts a deployment.
 func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (last api.Status, changed bool, err error) {
-	s := settling{Rollout: r, wake: wake.New(), begun: time.Now()}
-	for again := true; again; again = s.advanced && s.silence == nil && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		limited, cancel := context.WithTimeout(ctx, r.Timeout)
-		s.advanced = false
-		changed, err = s.run(limited, send)
-		cancel()
-	}
+	now := time.Now()
+	s := settling{Rollout: r, wake: wake.New(), begun: now, deadline: now.Add(r.Timeout)}
+	changed, err = s.run(ctx, send)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return s.last, changed, ops.WithNext(ctx.Err(), "the controllers continue: %s shows their progress", "status --watch")
@@ -74,8 +70,8 @@ type settling struct {
 	// waited is set if the stack was not settled at first. Events alone do not show this, because they may be about the
 	// past.
 	waited bool
-	// advanced is set by progress. That takes as long as the data and the machines need, so the time limit starts again.
-	advanced bool
+	// deadline moves at each milestone, because progress takes as long as the data and the machines need.
+	deadline time.Time
 	progress progress
 	wake     wake.Signal // something changed in the whole stack: poll now
 }
@@ -92,7 +88,9 @@ var errReplaced = errors.New("somebody has deployed another version before this 
 // run sends the deployment and follows it until it is settled. It reports whether anything had to change.
 func (s *settling) run(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (changed bool, err error) {
 	s.Stack.Show.Wait("a controller to answer")
-	answer, err := send(ctx)
+	limited, cancel := context.WithDeadline(ctx, s.deadline)
+	defer cancel()
+	answer, err := send(limited)
 	if err != nil {
 		return false, err
 	}
@@ -127,14 +125,10 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 	revision := sent.Revision
 	seen := false // the stack has had this deployment
 	for polls := 0; ; polls++ {
-		st, err := s.Stack.NextStatus(ctx, s.last)
+		st, err := s.nextStatus(ctx)
 		if err != nil {
-			s.silence, _ = errors.AsType[*ops.SilenceError](err)
 			return err
 		}
-		s.warnOfLost(st)
-		s.advanced = s.progress.add(st) || s.advanced
-		s.last = st
 		if st.Deployed == revision && s.finished(st, sent) {
 			if s.waited {
 				s.Status(st.Within(""))
@@ -163,10 +157,29 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-time.After(time.Until(s.deadline)):
+			return context.DeadlineExceeded
 		case <-s.Stack.After(ops.PollEvery * time.Duration(min(1+polls/20, 5))): // a long deployment needs the processors
 		case <-s.wake:
 		}
 	}
+}
+
+// nextStatus asks for the status until the deadline, and notes what has changed.
+func (s *settling) nextStatus(ctx context.Context) (api.Status, error) {
+	limited, cancel := context.WithDeadline(ctx, s.deadline)
+	defer cancel()
+	st, err := s.Stack.NextStatus(limited, s.last)
+	if err != nil {
+		s.silence, _ = errors.AsType[*ops.SilenceError](err)
+		return st, err
+	}
+	s.warnOfLost(st)
+	if s.progress.add(st) {
+		s.deadline = time.Now().Add(s.Timeout)
+	}
+	s.last = st
+	return st, nil
 }
 
 // warnOfLost names the nodes that have stopped answering since the last status.
