@@ -37,7 +37,9 @@ install BIN=ci GOARCH=amd64
 for name in devctld etcd etcdctl; do cmp from-laptop/$name usr/lib/devctl/$name; done
 test ! -e usr/lib/devctl/cloud
 
-LC_ALL=C sed -i 's/go1[.]/go0./g' ci/etcd # an older Go has built it
+# An older Go writes another build ID and another version.
+go build -C tools -ldflags -buildid=older -o ../ci/etcd .
+LC_ALL=C sed -i 's/go1[.]/go0./g' ci/etcd
 install BIN=ci GOARCH=amd64
 cmp from-laptop/etcd ci/etcd`)
 	script.Dir = t.TempDir()
