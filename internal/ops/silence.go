@@ -63,7 +63,10 @@ func (s Stack) nextStatus(ctx context.Context, last api.Status, notice time.Dura
 // answerer names what a status needs: the only main node, or most of them.
 func answerer(st api.Status) string {
 	mains := NamesOf(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return n.Role == api.RoleMain })
-	if len(mains) == 1 {
+	switch len(mains) {
+	case 0: // there has been no answer yet
+		return "the stack"
+	case 1:
 		return mains[0]
 	}
 	return "a majority of the main nodes"

@@ -43,6 +43,9 @@ func TestSilentControllers(t *testing.T) {
 			t.Errorf("the error is %v", err)
 		}
 	}
+	if got := answerer(api.Status{}); got != "the stack" {
+		t.Errorf("before the first answer, it waits for %q", got)
+	}
 	if got := NotAnswered(200 * time.Second); got != "has not answered for 3m" {
 		t.Errorf("got %q", got)
 	}

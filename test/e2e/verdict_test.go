@@ -190,19 +190,17 @@ func (s *shop) silentServer(t *testing.T, _ *stack) {
 	before := s.healthy(t, 1)
 	s.write(t, "stacks/team.yaml", fmt.Sprintf(appOnMains, "red"))
 	p := s.start(t, "deploy", "--yes")
-	s.waitStatus(t, "the controller has the deployment", func(st api.Status) error {
-		if st.Deployed == before.Deployed {
-			return fmt.Errorf("devctl says:\n%s", &p.said)
+	says := func(text string) func() error {
+		return func() error {
+			if said := p.said.String(); !strings.Contains(said, text) {
+				return fmt.Errorf("it says:\n%s", said)
+			}
+			return nil
 		}
-		return nil
-	})
+	}
+	poll.Until(t, "deploy shows the first status", says("/1 ready"))
 	pause(t, before.Nodes[0].ID)
-	poll.Until(t, "deploy names the silent node", func() error {
-		if said := p.said.String(); !strings.Contains(said, "main-1, which has not answered for ") {
-			return fmt.Errorf("it says:\n%s", said)
-		}
-		return nil
-	})
+	poll.Until(t, "deploy names the silent node", says("main-1, which has not answered for "))
 	docker(t, "unpause", before.Nodes[0].ID)
 	p.end(0)
 	waitForPage(t, "http://"+s.endpoint(), "web-1 red\n")
