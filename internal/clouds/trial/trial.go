@@ -133,9 +133,10 @@ func (r result) quote(words ...string) string {
 // linkSeconds allows for three handshakes of WireGuard, which repeats a lost one after five seconds.
 const linkSeconds = 12
 
-// Silent returns those addresses of main nodes from which the machine gets no packet back.
+// Silent returns those addresses of main nodes from which the machine gets no packet back. It tries etcd's port for clients,
+// because every firewall opens that to all roles.
 func Silent(ctx context.Context, run Shell, addresses []string) ([]string, error) {
-	return silent(ctx, run, linkSeconds, api.ControllerPort, addresses)
+	return silent(ctx, run, linkSeconds, api.EtcdClientPort, addresses)
 }
 
 func silent(ctx context.Context, run Shell, seconds, port int, addresses []string) ([]string, error) {
