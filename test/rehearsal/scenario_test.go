@@ -124,8 +124,8 @@ var steps = []step{
 	{"lose-data", func(s *scenario) { s.loseNodes(s.volumeNode()) }},
 	{"lose-main", func(s *scenario) { s.loseNodes(s.waitHealthy().Etcd.Leader) }},
 	{"lose-two", func(s *scenario) { s.loseNodes(s.volumeNode(), s.waitHealthy().Etcd.Leader) }},
+	{"adopt", (*scenario).adopt}, // before the last of the first main nodes may be lost: only `up` learns the addresses of new droplets
 	{"lose-three", (*scenario).loseOneOfEachRole},
-	{"adopt", (*scenario).adopt},
 	{"autoscale", (*scenario).autoscale},
 	{"bad-release", (*scenario).badRelease},
 	{"roll-data", (*scenario).rollVolumeNode},
