@@ -201,7 +201,10 @@ func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pul
 		Size:             pulumi.Int(g.DiskOf(node)),
 		Encrypted:        pulumi.Bool(true),
 		Tags:             c.tags(name, components.NewTags(g.Stack, name).OfNode(node)),
-	}, c.child(ctx), pulumi.ReplaceWith([]pulumi.Resource{nic})) // the controllers of a new network would not know which volumes it has
+	}, c.child(ctx),
+		// The controllers of a new network would not know which volumes it has. An interrupted run may have replaced only the interface.
+		pulumi.ReplaceWith([]pulumi.Resource{nic}), pulumi.ReplacementTrigger(pulumi.String(node.Address)),
+	)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
@@ -140,7 +141,8 @@ func withUpdatedGroups(t *testing.T, exported []byte, spec *stacks.Spec) []byte 
 	if err := json.Unmarshal(exported, &state); err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range state["deployment"].(object)["resources"].([]any) {
+	resources, triggers := state["deployment"].(object)["resources"].([]any), object{}
+	for _, r := range resources {
 		r := r.(object)
 		if prefix, found := strings.CutSuffix(r["urn"].(string), awsGroup+"::worker"); found {
 			r["replaceWith"], r["replacementTrigger"] = []string{prefix + "aws:ec2/vpc:Vpc::network"}, spec.Network.CIDR
@@ -154,6 +156,13 @@ func withUpdatedGroups(t *testing.T, exported []byte, spec *stacks.Spec) []byte 
 			ignored, _ := r["ignoreChanges"].([]any)
 			r["ignoreChanges"] = append(ignored, setting)
 			r["propertyDependencies"].(object)[setting] = []string{}
+			name := resource.URN(r["urn"].(string)).Name()
+			triggers[api.DiskPrefix+name] = r["replacementTrigger"]
+		}
+	}
+	for _, r := range resources { // a disk gets the trigger of its node's group
+		if r := r.(object); r["type"] == awsVolume {
+			r["replacementTrigger"] = triggers[resource.URN(r["urn"].(string)).Name()]
 		}
 	}
 	updated, err := json.Marshal(state)

@@ -156,8 +156,13 @@ func (s *stack) losesAnswers(v setting, some []string, again ...string) {
 // losesReplacements is losesAnswers for a new network. Nothing may be left of the old one, or of the lost replacements.
 func (s *stack) losesReplacements(moved setting, some []string, again ...string) {
 	s.t.Helper()
-	before := s.counts()
+	before, disks := s.counts(), s.ids("Volume")
 	s.losesAnswers(moved, some, again...)
+	for name, id := range s.ids("Volume") {
+		if id == disks[name] {
+			s.t.Errorf("%s is still the disk of the old network", name)
+		}
+	}
 	if diff := cmp.Diff(before, s.counts()); diff != "" {
 		s.t.Errorf("in the new network (-want +got):\n%s", diff)
 	}
