@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/api/takeover"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
@@ -71,6 +72,9 @@ func (r *Record) watch(s kind.State, d api.Deployment) {
 		if p.Identity = id; !known {
 			p.Excused = s.Time // it may still boot
 		}
+		if n, live := s.Node(id.Name); live && n.ID == p.Machine && r.mainsMayMove(d, s.Time) {
+			p.Started = n.Started
+		}
 		nodes[id.Name] = p.next(s, d)
 		if id.Role != api.RoleWorker || d.Workers == nil { // workers of a cloud's group have no data
 			r.Work = slices.MaxFunc([]time.Time{r.Work, nodes[id.Name].Excused}, time.Time.Compare)
@@ -87,6 +91,12 @@ func (r *Record) watch(s kind.State, d api.Deployment) {
 		}
 	}
 	r.Nodes = nodes
+}
+
+// mainsMayMove reports whether planned work may just have given a main node another address. All agents then restart, and the last
+// heartbeat of one may go to the machine that is gone.
+func (r Record) mainsMayMove(d api.Deployment, now time.Time) bool {
+	return d.Facts().Rented && !facts.Of(d.Endpoint.Platform).FixedMains && now.Sub(r.Work) < reconnectTime
 }
 
 // layoutOf identifies a deployment without its services. Teams deploy these all day, which must not hold back alarms.

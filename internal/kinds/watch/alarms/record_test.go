@@ -77,6 +77,8 @@ func TestPlannedWork(t *testing.T) {
 		"wait":     func(h *history) { h.state.Time = h.state.Time.Add(patience) },
 		"elastic":  func(h *history) { h.d.Workers = &api.ElasticWorkers{Min: 1} },
 		"cloud":    func(h *history) { h.d.Endpoint.Platform = "aws" },
+		"droplets": func(h *history) { h.d.Endpoint.Platform = "digitalocean" },
+		"agent":    func(h *history) { h.state.Nodes[1].Started = h.state.Time },
 		"beat":     func(h *history) { h.state.Nodes[1].LastHeartbeat = h.state.Time },
 		"successor": func(h *history) {
 			h.d.Nodes = append(h.d.Nodes, api.Identity{Name: "worker-2", Role: api.RoleWorker})
@@ -96,6 +98,10 @@ func TestPlannedWork(t *testing.T) {
 		"cloud wait main gone wait":      "planned calm calm planned lost",
 		"cloud wait gone":                "planned calm lost",
 		"cloud wait main beat gone":      "planned calm calm calm lost",
+		"cloud beat agent":               "planned planned lost",
+		"droplets beat agent":            "planned planned planned",
+		"droplets wait agent":            "planned calm lost",
+		"droplets beat gone":             "planned planned lost",
 		"add wait":                       "planned lost",
 		"remove wait":                    "planned calm",
 		"elastic remove wait successor":  "planned lost lost planned",
