@@ -72,10 +72,7 @@ func (r *Record) watch(s kind.State, d api.Deployment) {
 		if p.Identity = id; !known {
 			p.Excused = s.Time // it may still boot
 		}
-		if n, live := s.Node(id.Name); live && n.ID == p.Machine && r.mainsMayMove(d, s.Time) {
-			p.Started = n.Started
-		}
-		nodes[id.Name] = p.next(s, d)
+		nodes[id.Name] = p.next(s, d, r.Work)
 		if id.Role != api.RoleWorker || d.Workers == nil { // workers of a cloud's group have no data
 			r.Work = slices.MaxFunc([]time.Time{r.Work, nodes[id.Name].Excused}, time.Time.Compare)
 		}
@@ -85,18 +82,12 @@ func (r *Record) watch(s kind.State, d api.Deployment) {
 			continue
 		}
 		// A worker of a cloud's group never returns. It is missed until another one has taken its place.
-		p = p.next(s, d)
+		p = p.next(s, d, r.Work)
 		if s.Time.Sub(p.Lost) < shortestOutage || len(kind.Group(d.Nodes, api.RoleWorker)) < d.Workers.Min {
 			nodes[name] = p
 		}
 	}
 	r.Nodes = nodes
-}
-
-// mainsMayMove reports whether planned work may just have given a main node another address. All agents then restart, and the last
-// heartbeat of one may go to the machine that is gone.
-func (r Record) mainsMayMove(d api.Deployment, now time.Time) bool {
-	return d.Facts().Rented && !facts.Of(d.Endpoint.Platform).FixedMains && now.Sub(r.Work) < reconnectTime
 }
 
 // layoutOf identifies a deployment without its services. Teams deploy these all day, which must not hold back alarms.
@@ -106,8 +97,8 @@ func layoutOf(d api.Deployment) string {
 	return api.HashOf(string(text))
 }
 
-// next returns the presence after what the state shows.
-func (p presence) next(s kind.State, d api.Deployment) presence {
+// next returns the presence after what the state shows. work is the time of the last planned work.
+func (p presence) next(s kind.State, d api.Deployment, work time.Time) presence {
 	n, live := s.Node(p.Name)
 	away, restarted := !live || n.Leaving, live && !n.Started.Equal(p.Started)
 	switch {
@@ -116,7 +107,7 @@ func (p presence) next(s kind.State, d api.Deployment) presence {
 		if away && s.Time.Sub(p.Excused) >= patience {
 			p.Lost = s.Time
 		}
-	case n.Leaving, live && n.Config != p.Config, p.mayLeave(s, d), p.reconnecting(s, d):
+	case n.Leaving, live && n.Config != p.Config, p.mayLeave(s, d), p.reconnecting(s, d), p.redirected(s, d, work):
 		p.Excused = s.Time
 	default:
 		p.Lost = s.Time
@@ -147,6 +138,14 @@ func (p presence) reconnecting(s kind.State, d api.Deployment) bool {
 	main, live := s.Node(onlyMain(d))
 	searching := s.Time.Sub(main.Started) < reconnectTime && !p.Main.Equal(main.Started)
 	return onlyMain(d) != "" && (!live || main.Leaving || searching)
+}
+
+// redirected reports whether the agent may have restarted because planned work has just given a main node another address. Its last
+// heartbeat may then go to the machine that is gone.
+func (p presence) redirected(s kind.State, d api.Deployment, work time.Time) bool {
+	n, live := s.Node(p.Name)
+	mainsMove := d.Facts().Rented && !facts.Of(d.Endpoint.Platform).FixedMains
+	return live && n.ID == p.Machine && mainsMove && s.Time.Sub(work) < reconnectTime
 }
 
 // mayLeave reports whether a node may go without saying so. Some clouds delete machines without a shutdown, and no controller sees
