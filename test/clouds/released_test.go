@@ -77,7 +77,7 @@ func TestReleasedState(t *testing.T) {
 			}
 			if pkg == stacks.ProviderAWS {
 				s.plans("the released group of workers", v, "update Group worker: instanceRefresh maxSize", "update RolePolicy main: policy")
-				before = withUpdatedGroups(t, withImageRights(before), s.spec(v))
+				before = withUpdatedMachines(t, withImageRights(before), s.spec(v))
 				if err := s.open(v).Import(t.Context(), before, false); err != nil {
 					t.Fatal(err)
 				}
@@ -133,8 +133,8 @@ func withImageRights(exported []byte) []byte {
 	return []byte(strings.ReplaceAll(string(exported), escape(next), escape(rights+next)))
 }
 
-// withUpdatedGroups returns a state after the update of the groups, which are not in the test's world.
-func withUpdatedGroups(t *testing.T, exported []byte, spec *stacks.Spec) []byte {
+// withUpdatedMachines returns a state after the update of the groups and their disks, which are not in the test's world.
+func withUpdatedMachines(t *testing.T, exported []byte, spec *stacks.Spec) []byte {
 	t.Helper()
 	type object = map[string]any
 	var state object

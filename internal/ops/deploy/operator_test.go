@@ -36,11 +36,6 @@ func (c *deployers) DeployServices(_ context.Context, req api.ServicesRequest) (
 	return api.DeployResponse{Revision: "new", Changed: true}, c.Refuse
 }
 
-func (c *deployers) Events(ctx context.Context, _ int64, _ func(api.Event) error) error {
-	<-ctx.Done()
-	return ctx.Err()
-}
-
 // store has one image, and counts how often the nodes got images.
 type store struct {
 	serviceimages.Store // nil: a test that needs more methods fails

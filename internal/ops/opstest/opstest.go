@@ -38,6 +38,12 @@ func (c *Controllers) Status(ctx context.Context) (api.Status, error) {
 	return st, nil
 }
 
+// Events sends none.
+func (c *Controllers) Events(ctx context.Context, _ int64, _ func(api.Event) error) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
 func (c *Controllers) Assignments(context.Context) (api.Assigned, error) { return c.Assigned, nil }
 
 func (c *Controllers) ServersNeeding(context.Context, string) (next []api.RedisServerStatus, err error) {

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -68,13 +69,8 @@ type resharding struct {
 }
 
 func (c *resharding) Status(context.Context) (api.Status, error) {
-	left := 1 + max(0, int(time.Until(c.stall).Seconds()+0.999))
+	left := 1 + max(0, int(math.Ceil(time.Until(c.stall).Seconds())))
 	return api.Status{Stack: "local", Redis: api.RedisStatus{Resharding: &api.Resharding{Shards: 4, SlotsLeft: left}}}, nil
-}
-
-func (*resharding) Events(ctx context.Context, _ int64, _ func(api.Event) error) error {
-	<-ctx.Done()
-	return ctx.Err()
 }
 
 func TestTimeLimitCountsFromTheLastProgress(t *testing.T) {
