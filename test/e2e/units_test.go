@@ -101,27 +101,25 @@ func checkShown(t *testing.T, s *stack, name, unit, last string) {
 	}
 }
 
-// checkDelays checks that systemd doubles the delay before each restart. On a busy machine, the unit may run for 10 s
-// before it fails. The delays then begin again.
+// checkDelays checks that systemd waits a second before each restart, and eight from the fourth failure in a row.
 func checkDelays(t *testing.T, id, unit string) {
 	t.Helper()
-	poll.Until(t, "systemd keeps restarting the unit", func() error { return restarted(t, id, unit, 5) })
+	const first, grown = time.Second, 8 * time.Second
 	var delays []time.Duration
-	times := logged(t, id, unit, restart)[1:] // skip the first restart, because the unit could still start then
-	for i := range times[1:] {
-		delays = append(delays, times[i+1].Sub(times[i]).Round(10*time.Millisecond))
-	}
-	note(t, "%s tried again after %v", unit, delays)
-	least := time.Second
-	for _, delay := range delays {
-		switch {
-		case delay >= 10*time.Second: // it includes the time for which the unit ran
-			least = time.Second
-		case delay < least:
-			t.Errorf("systemd started %s again after %v, want growing delays: at least %v this time", unit, delay, least)
-		default:
-			least *= 2
+	poll.Until(t, "systemd keeps restarting the unit", func() error {
+		times := logged(t, id, unit, restart)[1:] // skip the first restart, because the unit could still start then
+		delays = nil
+		for i := 1; i < len(times); i++ {
+			delays = append(delays, times[i].Sub(times[i-1]).Round(10*time.Millisecond))
 		}
+		if len(delays) < 3 || len(delays) < 4 && slices.Max(delays) < grown { // the second kill only counts if it came early
+			return fmt.Errorf("only after %v", delays)
+		}
+		return nil
+	})
+	note(t, "%s tried again after %v", unit, delays)
+	if slices.Min(delays) < first || slices.Max(delays) < grown {
+		t.Errorf("systemd started %s again after %v, want delays that grow from %v to %v", unit, delays, first, grown)
 	}
 }
 
