@@ -15,14 +15,8 @@ import (
 func TestReplacedFasterThanDetected(t *testing.T) {
 	size.Long(t, "three nodes are replaced one by one")
 	t.Parallel()
-	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
-	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	for _, p := range ring(loopback()) {
-		c.add(p.node, p.zone, p.address, p.shard)
-	}
-	status := c.settle()
+	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
 	app := c.app()
-	write(t, app)
 	for _, node := range []string{"data-1", "data-2", "data-3"} {
 		held := 0
 		for _, primary := range primaries(status) {
