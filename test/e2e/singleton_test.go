@@ -168,12 +168,10 @@ func TestSingleton(t *testing.T) {
 			return func() {}
 		}},
 	}
-	rounds := len(faults)
-	if soaking() {
-		rounds = 100
-	}
+	const mostRounds = 100
+	deadline := time.Now().Add(*soakFor)
 	all := beats{}
-	for round := range rounds {
+	for round := 0; round < len(faults) || soaking() && round < mostRounds && time.Now().Before(deadline); round++ {
 		f := faults[rand.IntN(len(faults))]
 		if round < len(faults) { // each one at least once
 			f = faults[round]
