@@ -127,6 +127,9 @@ func (f *fencedStore) check(t *testing.T) {
 	}
 }
 
+// singletonSoak limits the random rounds of TestSingleton. It is the time for about a hundred.
+const singletonSoak = 40 * time.Minute
+
 // TestSingleton checks that two instances of a singleton never run at once, whatever happens to its node. A frozen instance
 // may run for a moment when it wakes, but a store that checks the fence takes no write from it.
 func TestSingleton(t *testing.T) {
@@ -152,10 +155,11 @@ func TestSingleton(t *testing.T) {
 			return func() {}
 		}
 	}
-	faults := []struct {
+	type nodeFault struct {
 		name   string
 		inject func(t *testing.T, n api.NodeStatus) (end func())
-	}{
+	}
+	faults := []nodeFault{
 		{"the machine hangs", func(t *testing.T, n api.NodeStatus) func() {
 			pause(t, n.ID)
 			return func() { docker(t, "unpause", n.ID) }
@@ -168,14 +172,8 @@ func TestSingleton(t *testing.T) {
 			return func() {}
 		}},
 	}
-	const mostRounds = 100
-	deadline := time.Now().Add(*soakFor)
 	all := beats{}
-	for round := 0; round < len(faults) || soaking() && round < mostRounds && time.Now().Before(deadline); round++ {
-		f := faults[rand.IntN(len(faults))]
-		if round < len(faults) { // each one at least once
-			f = faults[round]
-		}
+	round := func(f nodeFault) {
 		st := s.healthy(t, nodes)
 		all.listen(st, unit)
 		before, home := all.latest(), home(t, st, unit)
@@ -202,6 +200,14 @@ func TestSingleton(t *testing.T) {
 				note(t, "a frozen instance ended %v after it woke", late)
 			}
 		}
+	}
+	for _, f := range faults {
+		round(f)
+	}
+	if soaking() {
+		eachSeed(t, seeds(0, min(*soakFor, singletonSoak)), func(seed uint64) {
+			round(faults[rand.New(rand.NewPCG(seed, 0)).IntN(len(faults))])
+		})
 	}
 }
 
