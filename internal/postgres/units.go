@@ -11,13 +11,14 @@ import (
 // BridgeName is the name of the unit that Bridge returns.
 const BridgeName = "postgres-bridge.service"
 
-// Bridge returns the unit through which all Patronis of a node reach etcd. mains are the addresses of the main nodes. A reload gives
-// the copies a new certificate.
+// Bridge returns the unit through which all Patronis of a node reach etcd. mains are the addresses of the main nodes. The copies
+// read their certificates again after each reload and each start, because the bridge may get its files while it does not run.
 func Bridge(mains []string) units.Unit {
 	s := units.Bridge("postgres-bridge", strings.Join(mains, ","))
 	s.Description = "Lead the Patronis of this node to etcd"
 	s.Documentation = "https://patroni.readthedocs.io/en/latest/yaml_configuration.html#etcdv3"
 	s.Reload = units.Command{"-/usr/bin/systemctl", "reload", "--no-block", api.InstancePrefix + api.PostgresServer{Name: "*"}.Service() + "-*.service"}
+	s.StartPost = s.Reload
 	return s.Unit(BridgeName)
 }
 
