@@ -18,6 +18,9 @@ var (
 	authorities    = units.Config(BridgeName, "ca.crt")
 )
 
+// CertificateFiles returns the files that a copy only reads at its start and after a signal.
+func CertificateFiles() []string { return []string{certificate, apiCertificate, authorities} }
+
 // CertificatePrefix and a node's name are the secret with the certificate and the key of that node's Patronis.
 const CertificatePrefix = "patroni-certificate-"
 

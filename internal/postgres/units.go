@@ -22,6 +22,9 @@ func Bridge(mains []string) units.Unit {
 	return s.Unit(BridgeName)
 }
 
+// ContainerVariable names the container of a copy.
+const ContainerVariable = "DEVCTL_CONTAINER"
+
 // stopGrace is how many seconds a primary has for its last checkpoint, and to hand over.
 const stopGrace = 60
 
@@ -47,7 +50,13 @@ func (c Copy) Unit(image, disk string) units.Unit {
 	s.StartTimeout = "infinity"    // a first copy of the data may take hours
 	s.StartPost = units.Command{api.Daemon, "await-postgres", hostPort(c.Address, APIPort(c.Server))}
 	s.Environment = append(s.Environment, FolderVariable+"="+units.VolumeFolder(c.Server.Volume(c.Number)))
-	s.Reload = units.Command{units.Podman, "kill", "--signal=HUP", "%N"}
+	s.Environment = append(s.Environment, ContainerVariable+"=%N")
+	s.Reload = ReloadCommand("%N")
 	s.Mend = units.Command{api.Daemon, "release-postgres", "%n", member(c.Number)}
 	return s.Unit(name)
+}
+
+// ReloadCommand returns the command that lets the copy in a container read its files again.
+func ReloadCommand(container string) units.Command {
+	return units.Command{units.Podman, "kill", "--signal=HUP", container}
 }

@@ -64,7 +64,9 @@ const growthPause = 10 * time.Second
 func await(ctx context.Context, c kind.Call) error {
 	monitor, err := strconv.Atoi(os.Getenv("MAINPID"))
 	growth, measured := postgres.Growth{Folder: c.Getenv(postgres.FolderVariable), Log: c.Log}, time.Now()
+	certificates := newReloader(c, postgres.CertificateFiles())
 	for err == nil && health(ctx, c.Args[0]) != nil {
+		certificates.check(ctx)
 		if errors.Is(syscall.Kill(monitor, 0), syscall.ESRCH) {
 			return errors.New("the container has ended")
 		}
@@ -74,6 +76,7 @@ func await(ctx context.Context, c kind.Call) error {
 		}
 		err = backoff.Sleep(ctx, 500*time.Millisecond)
 	}
+	certificates.check(ctx)
 	return err
 }
 
