@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,8 +70,10 @@ type reconciler struct {
 	files    map[string][]api.File // of want, with the secrets filled in
 	problems map[string]string     // why a unit is not as assigned, from the last full pass
 	evidence map[string]evidence
-	starting int                  // units, in the last pass
-	launches map[string]time.Time // since when instances have been starting
+	starting int // units, in the last pass
+
+	launches  map[string]time.Time // since when instances have been starting
+	rerouting time.Time            // since when instances have been waiting for the proxy
 }
 
 // assigned are the node's assignments by unit, as of a revision of etcd.
@@ -157,7 +158,7 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 		return err
 	}
 	if r.want != nil {
-		tasks := r.spareLaunches(diff(r.want, r.owned, live, full), live, time.Now())
+		tasks := r.postpone(diff(r.want, r.owned, live, full), live, time.Now())
 		if !full { // failed units wait for the next full pass
 			tasks = slices.DeleteFunc(tasks, func(t task) bool { return r.problems[t.Unit] != "" })
 		}
@@ -177,32 +178,6 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 		all = append(all, fmt.Errorf("%s: %s", unit, r.problems[unit]))
 	}
 	return errors.Join(all...)
-}
-
-// launchTime is how long an instance may start without being interrupted.
-const launchTime = 15 * time.Second
-
-// spareLaunches leaves the tasks of instances that have just begun to start to a later pass. Such an instance may already have
-// clients, but systemd skips the stop commands of a unit that is not active yet. It would cut their requests off.
-// A singleton does not wait for its clients.
-//
-// It also spares the proxy of services, which can miss a signal while it starts, and then only ends at its timeout.
-// Other installations wait with it, because instances need its new routes.
-func (r *reconciler) spareLaunches(tasks []task, live map[string]unitState, now time.Time) []task {
-	launches := map[string]time.Time{}
-	for unit, state := range live {
-		hasClients := units.IsFromCompose(unit) && !r.owned[unit].Singleton || unit == units.ServicesProxyName
-		if hasClients && (state.Sub == "start" || state.Sub == "start-post") {
-			launches[unit] = cmp.Or(r.launches[unit], now)
-		}
-	}
-	r.launches = launches
-	waits := func(t task) bool {
-		since, starts := launches[t.Unit]
-		return starts && now.Sub(since) < launchTime
-	}
-	proxyWaits := slices.ContainsFunc(tasks, func(t task) bool { return t.Unit == units.ServicesProxyName && waits(t) })
-	return slices.DeleteFunc(tasks, func(t task) bool { return waits(t) || proxyWaits && t.Kind == install })
 }
 
 // render creates the files that the assignments need on disk.

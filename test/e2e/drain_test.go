@@ -89,7 +89,7 @@ func replaceUnderLoad(t *testing.T, s *stack) {
 }
 
 // withoutControl pauses an agent until its instances have moved, and then all main nodes. No container may stop
-// meanwhile, and services must still reach each other by name.
+// meanwhile, and services must still reach each other by name. The clients of that agent's node must notice nothing.
 func (s *stack) withoutControl(t *testing.T) {
 	t.Helper()
 	st := s.healthy(t, 5)
@@ -100,6 +100,7 @@ func (s *stack) withoutControl(t *testing.T) {
 		return all
 	}
 	keeper, mains := containers("app-keeper"), s.mains(t)
+	defer mixedLoad(t, "http://"+node(t, st, "worker-2").Address)()
 	agent := []string{"exec", node(t, st, "worker-2").ID, "systemctl", "kill", "devctl-agent"}
 	docker(t, append(agent, "--signal=STOP")...)
 	s.waitStatus(t, "the lease of worker-2 ends", func(st api.Status) error {

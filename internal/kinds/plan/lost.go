@@ -43,6 +43,15 @@ func (r *round) postpones(op Operation) bool {
 	return r.pinned[kinds.ServiceOf(a)] && !op.Creates() && !r.reloads(op) && !r.now.down(a)
 }
 
+// reroutesLost reports whether an operation only gives new routes to the proxy of a lost node. That proxy may still have clients.
+// When its node learns that an instance has moved, it must also learn where to.
+func (r *round) reroutesLost(op Operation) bool {
+	a := op.Assignment
+	old, exists := r.assigned[refOf(a)]
+	routes := a.Service == api.ServiceProxy || a.Service == api.ServiceRelay
+	return op.Kind == Put && routes && r.now.OnLost(a) && exists && old.Text == a.Text
+}
+
 // awaitsSuccessor reports whether an operation ends an instance on a lost node whose successor is not ready yet. It may
 // still serve, if only the heartbeats fail.
 func (r *round) awaitsSuccessor(op Operation) bool {

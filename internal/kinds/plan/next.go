@@ -55,8 +55,8 @@ func (o Observed) down(a api.Assignment) bool {
 //   - A service that is no longer wanted ends when all new and changed services are ready. Instances without clients end at once.
 //   - An instance with a volume has stopped before its successor starts.
 //
-// Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Nothing
-// changes on nodes that do not respond. A copy of data is only deleted while another one works, or when its part is empty.
+// Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Only
+// routes change on nodes that do not respond. A copy of data is only deleted while another one works, or when its part is empty.
 //
 // Images are downloaded at once on all nodes, while services run. Units that need an image wait for it.
 func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
@@ -72,7 +72,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		service := kinds.ServiceOf(op.Assignment)
 		unwanted := op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !r.stays[op.Assignment.Service]
 		switch {
-		case op.Notes(), op.Kind == Delete && now.stopped(op.Assignment):
+		case op.Notes(), op.Kind == Delete && now.stopped(op.Assignment), r.reroutesLost(op):
 			out = append(out, op)
 		case r.waits(op), interrupts(op, now) && !r.routed:
 		case units.IsImage(op.Assignment.Unit), r.yields(op):

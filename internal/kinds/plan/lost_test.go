@@ -1,0 +1,42 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/proxy/haproxy"
+)
+
+// TestLostProxyFollowsItsInstance checks each state that a lost worker may read when it returns.
+func TestLostProxyFollowsItsInstance(t *testing.T) {
+	t.Parallel()
+	const lost = "worker-1"
+	from := running(2, web(1, 80))
+	for name, d := range map[string]api.Deployment{"local": from, "images from a bucket": with(from, fromBucket)} {
+		current := apply(nil, Assignments(d, nil))
+		d.Silent, d.Lost = []string{lost}, []string{lost}
+		for {
+			now := healthy(current)
+			now.Lost = d.Lost
+			delete(now.Live, lost)
+			next := Next(Assignments(d, current), current, now)
+			if len(next) == 0 {
+				break
+			}
+			current = apply(current, next)
+			if config := proxyConfig(current, lost); !strings.Contains(config, "server web-1-worker-2-") {
+				t.Fatalf("%s: after %v, the lost proxy does not know the successor:\n%s", name, short(next), config)
+			}
+		}
+		if config := proxyConfig(current, lost); strings.Contains(config, "server web-1-"+lost) {
+			t.Errorf("%s: the lost proxy still leads to its old instance:\n%s", name, config)
+		}
+	}
+}
+
+func proxyConfig(current []api.Assignment, node string) string {
+	proxy := current[slices.IndexFunc(current, func(a api.Assignment) bool { return a.Node == node && a.Service == api.ServiceProxy })]
+	return proxy.Files[slices.IndexFunc(proxy.Files, func(f api.File) bool { return f.Path == haproxy.ServicesConfig })].Content
+}
