@@ -369,6 +369,47 @@ func TestPresenceWritesWhatChanged(t *testing.T) {
 	}
 }
 
+// droppingKV lets one transaction time out, as etcd does with those that arrive while its leader changes.
+type droppingKV struct {
+	clientv3.KV
+	dropsNext atomic.Bool
+}
+
+func (kv *droppingKV) Txn(ctx context.Context) clientv3.Txn {
+	if kv.dropsNext.Swap(false) {
+		<-ctx.Done()
+	}
+	return kv.KV.Txn(ctx)
+}
+
+func TestPresenceRepeatsItsLastWrite(t *testing.T) {
+	t.Parallel()
+	cli := etcdtest.Dial(t, etcdtest.Start(t))
+	kv := &droppingKV{KV: cli.KV}
+	cli.KV = kv
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	p := &discovery.Presence{
+		Client: cli, Log: quiet, TTL: time.Hour,
+		Keys: func(time.Time) (map[string][]byte, error) {
+			return map[string][]byte{"/leaving": fmt.Append(nil, ctx.Err() != nil)}, nil
+		},
+		Beaten: func() {
+			kv.dropsNext.Store(true)
+			stop()
+		},
+	}
+	if err := p.Run(ctx); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	poll.Until(t, "etcd has the last write", func() error {
+		if value, _, _, err := discovery.GetRaw(t.Context(), cli, "/leaving"); string(value) != "true" {
+			return fmt.Errorf("it has %q: %v", value, err)
+		}
+		return nil
+	})
+}
+
 func TestReapRemovesOnlyTheSilent(t *testing.T) {
 	t.Parallel()
 	m := etcdtest.Start(t)

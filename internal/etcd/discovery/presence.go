@@ -50,8 +50,8 @@ type Presence struct {
 	written map[string][]byte // under the lease
 }
 
-// Run sends heartbeats until ctx ends, then writes what has changed a last time, and returns the cause. It logs failures and retries forever, unless Denied ends
-// it.
+// Run sends heartbeats until ctx ends, then writes what has changed a last time, and returns the cause. It logs
+// failures and retries forever, unless Denied ends it.
 func (p *Presence) Run(ctx context.Context) error {
 	p.TTL = cmp.Or(p.TTL, TTL)
 	interval := p.TTL * 3 / 10
@@ -59,8 +59,8 @@ func (p *Presence) Run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	defer func() {
-		if ctx.Err() != nil && p.lease != 0 {
-			_ = p.write(context.WithoutCancel(ctx)) // the lease ends anyway
+		if ctx.Err() != nil {
+			p.writeLast(context.WithoutCancel(ctx))
 		}
 	}()
 	var failing bool
@@ -105,6 +105,24 @@ func (p *Presence) Run(ctx context.Context) error {
 		retry.Reset()
 		if p.Beaten != nil {
 			p.Beaten()
+		}
+	}
+}
+
+// lastAttempt is the time for each attempt of the last write.
+const lastAttempt = callTimeout / 4
+
+// writeLast tries several members, but only as long as one request may take. A member may stop together with this
+// process. If that one leads etcd, the others also drop writes while it hands over.
+func (p *Presence) writeLast(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for p.lease != 0 {
+		attempt, cancel := context.WithTimeout(ctx, lastAttempt)
+		err := p.write(attempt)
+		cancel()
+		if err == nil || backoff.Sleep(ctx, 50*time.Millisecond) != nil {
+			return
 		}
 	}
 }
