@@ -109,8 +109,7 @@ func (s *shop) keepDataOnServers() (undo func()) {
 	s.awaitOnEachServer("a snapshot with the folder", "grep -q uploads "+api.SnapshotsDir+"/*.db")
 	return func() {
 		s.Write("compose.yaml", string(compose))
-		s.set("backups", map[string]string{"bucket": backups, "endpoint": "https://" + s3Host})
-		s.must("up")
+		s.moveToBucket()
 		for _, server := range s.nodes {
 			s.deleteBackups(server)
 		}

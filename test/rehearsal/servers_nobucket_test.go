@@ -25,6 +25,12 @@ func (s *shop) backUpWithoutBucket() {
 		return err
 	})
 	s.waitHealthy()
+	s.moveToBucket()
+}
+
+// moveToBucket also takes the backup that the status asks for. Until then, the stack is degraded, and updates wait.
+func (s *shop) moveToBucket() {
 	s.set("backups", map[string]string{"bucket": backups, "endpoint": "https://" + s3Host})
 	s.must("up")
+	s.must("backup", "create")
 }
