@@ -391,10 +391,14 @@ func (r *reconciler) write(unit string, stale []string) error {
 
 // remove removes a stopped unit from the node. It keeps folders with data.
 func (r *reconciler) remove(ctx context.Context, unit string, o applied) error {
-	if err := r.systemd.disable(ctx, unit); err != nil {
-		return err
+	// systemd cannot disable a unit without its file. That is missing after an interrupted installation or removal.
+	unitFile := filepath.Join(r.unitDir, unit)
+	if _, err := os.Stat(unitFile); !errors.Is(err, os.ErrNotExist) {
+		if err := r.systemd.disable(ctx, unit); err != nil {
+			return err
+		}
 	}
-	for _, path := range append(slices.Clone(o.Files), filepath.Join(r.unitDir, unit)) {
+	for _, path := range append(slices.Clone(o.Files), unitFile) {
 		if err := removeFile(path); err != nil {
 			return err
 		}

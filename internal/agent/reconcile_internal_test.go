@@ -53,10 +53,14 @@ func (f *fakeSystemd) units(_ context.Context, names []string) (map[string]unitS
 	return out, f.fail["units"]
 }
 
-func (f *fakeSystemd) reload(context.Context) error                 { return f.call("reload", "") }
-func (f *fakeSystemd) enable(_ context.Context, unit string) error  { return f.call("enable", unit) }
-func (f *fakeSystemd) disable(_ context.Context, unit string) error { return f.call("disable", unit) }
-func (f *fakeSystemd) forget(_ context.Context, unit string) error  { return f.call("forget", unit) }
+func (f *fakeSystemd) reload(context.Context) error                { return f.call("reload", "") }
+func (f *fakeSystemd) enable(_ context.Context, unit string) error { return f.call("enable", unit) }
+func (f *fakeSystemd) forget(_ context.Context, unit string) error { return f.call("forget", unit) }
+
+func (f *fakeSystemd) disable(_ context.Context, unit string) error {
+	_, err := os.Stat(filepath.Join(f.dir, unit))
+	return errors.Join(err, f.call("disable", unit))
+}
 
 func (f *fakeSystemd) restart(_ context.Context, unit string) error {
 	if f.hold {
@@ -356,6 +360,28 @@ func TestReconcileAssignedAgainWhileItStops(t *testing.T) {
 	}
 	b.assign(b.redis("h1", "[Unit]\n"))
 	b.expect("assigned again", "enable redis-1.service", "restart redis-1.service")
+}
+
+func TestReconcileResumesARemoval(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.assign(b.redis("h1", "[Unit]\n"))
+	b.expect("new", "enable redis-1.service", "restart redis-1.service")
+	b.assign()
+	b.expect("unassigned", "stop redis-1.service")
+	before := b.r.owned
+	b.expect("stopped", "disable redis-1.service", "forget redis-1.service", "reload")
+
+	// The agent ends before it has saved that the unit is gone.
+	if err := saveOwned(b.r.stateFile, before); err != nil {
+		t.Fatal(err)
+	}
+	b.restartAgent()
+	b.assign()
+	b.expect("resumed", "forget redis-1.service", "reload")
+	if len(b.r.owned) > 0 {
+		t.Errorf("the agent still owns %v", b.r.owned)
+	}
 }
 
 func TestReconcileNewVersionDropsFiles(t *testing.T) {
