@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"devctl/test/program"
 )
 
 // TestKeyManagementService checks the arguments and the environment of pulumi, because no KMS is available here. A
@@ -16,7 +18,7 @@ func TestKeyManagementService(t *testing.T) {
 	script := "#!/bin/sh\necho \"$PULUMI_BACKEND_URL $*\" >> '" + log + "'\n" +
 		"case \"$*\" in *export*|*select*) echo \"error: no stack named 'prod' found\" >&2; exit 255;; esac\n"
 	path := filepath.Join(dir, "pulumi")
-	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
+	if err := program.Write(path, script); err != nil {
 		t.Fatal(err)
 	}
 	const key, bucket = "awskms://alias/devctl?region=eu-central-1", "s3://states?region=eu-central-1"

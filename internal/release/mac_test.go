@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"devctl/test/program"
 )
 
 // TestMakeOnMac checks which platform each program is built for. Scripts stand in for a Mac's uname, Docker and Go.
@@ -17,7 +19,7 @@ func TestMakeOnMac(t *testing.T) {
 		"docker": "echo arm64",
 		"go":     `for last; do :; done; echo "${GOOS:-darwin}/$GOARCH $last" >>` + log,
 	} {
-		if err := os.WriteFile(filepath.Join(tools, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
+		if err := program.Write(filepath.Join(tools, name), "#!/bin/sh\n"+script+"\n"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -24,6 +23,7 @@ import (
 	"devctl/internal/image/imagestore"
 	"devctl/internal/image/layers"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // imageWithFiles returns a packed archive. Each of its layers has one file, whose content is its name.
@@ -73,7 +73,7 @@ func brokenImages(t *testing.T, s *stack) {
 	podman := fmt.Sprintf(`#!/bin/sh
 [ "$1" != load ] || exec docker exec -i %[1]s podman load <"${3#--input=}"
 exec docker exec %[1]s podman "$@"`, worker)
-	if err := os.WriteFile(loader.Podman, []byte(podman), 0o755); err != nil {
+	if err := program.Write(loader.Podman, podman); err != nil {
 		t.Fatal(err)
 	}
 	load := func(refs ...string) {

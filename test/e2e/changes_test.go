@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/test/program"
 	"devctl/test/size"
 )
 
@@ -129,7 +130,7 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 			if p.Name() == "devctld" {
 				data = append(data, 0)
 			}
-			if err := os.WriteFile(filepath.Join(bin, p.Name()), data, 0o755); err != nil {
+			if err := program.Write(filepath.Join(bin, p.Name()), string(data)); err != nil {
 				t.Fatal(err)
 			}
 		}

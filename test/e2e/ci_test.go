@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -83,7 +82,7 @@ func newAppRepository(t *testing.T) *appRepository {
 	a.commit(t, "green")
 	a.staging.must(t, "access", "grant", "ci", "--role", "previewer", "--for", "2160h", "--file", a.tools+"/access")
 	a.access, a.passphrase = program.Must(t, "cat", a.tools+"/access"), program.Must(t, "cat", a.staging.home+"/passphrase")
-	if err := os.WriteFile(a.tools+"/gh", []byte(mockGH), 0o755); err != nil {
+	if err := program.Write(a.tools+"/gh", mockGH); err != nil {
 		t.Fatal(err)
 	}
 	return a

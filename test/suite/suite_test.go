@@ -98,7 +98,7 @@ func newProject(t *testing.T) project {
 
 func (p project) write(name, text string) {
 	check(p.t, os.MkdirAll(filepath.Dir(filepath.Join(p.dir, name)), 0o755))
-	check(p.t, os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o755))
+	check(p.t, program.Write(filepath.Join(p.dir, name), text))
 }
 
 // wantRun runs the script as on one processor, checks which tests ran in which order, and returns the output.

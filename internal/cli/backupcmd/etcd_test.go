@@ -23,6 +23,7 @@ import (
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/ops/etcdrestore"
 	"devctl/stacks"
+	"devctl/test/program"
 )
 
 // fakeSnapshots are the snapshots and the main nodes of a stack.
@@ -78,7 +79,7 @@ func etcdWorld(t *testing.T) (*clitest.World, *fakeSnapshots, map[string]string)
 for a; do case $a in --data-dir=*) dir=${a#*=};; esac; done
 mkdir -p "$dir/member" && cp "$3" "$dir/member/db" && echo "$@" >"$dir/args"
 `
-	if err := os.WriteFile(filepath.Join(w.Environ["DEVCTL_BIN_DIR"], "etcdutl"), []byte(script), 0o755); err != nil {
+	if err := program.Write(filepath.Join(w.Environ["DEVCTL_BIN_DIR"], "etcdutl"), script); err != nil {
 		t.Fatal(err)
 	}
 	handed := map[string]string{}
@@ -249,7 +250,7 @@ func TestRestoreIsRefused(t *testing.T) {
 		"of another stack": {[]string{"--latest", "--yes"}, func(_ *clitest.World, f *fakeSnapshots) { f.hold(foreign) }, 1, []string{`the snapshot is of stack "alpha"`}},
 		"damaged":          {[]string{"--latest", "--yes"}, func(_ *clitest.World, f *fakeSnapshots) { f.content[3]++ }, 1, []string{"it is damaged"}},
 		"etcdutl fails": {[]string{"--latest", "--yes"}, func(w *clitest.World, _ *fakeSnapshots) {
-			_ = os.WriteFile(filepath.Join(w.Environ["DEVCTL_BIN_DIR"], "etcdutl"), []byte("#!/bin/sh\necho no space left >&2; exit 3\n"), 0o755)
+			_ = program.Write(filepath.Join(w.Environ["DEVCTL_BIN_DIR"], "etcdutl"), "#!/bin/sh\necho no space left >&2; exit 3\n")
 		}, 1, []string{"create the data of etcd member main-1: exit status 3\n", "no space left"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/cli/clitest"
 	"devctl/internal/console"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // newWorld returns devctl with a controller that answers.
@@ -30,7 +31,7 @@ func TestConsole(t *testing.T) {
 	w := newWorld(t)
 	w.Write("alice.json", `{"stack":"prod","name":"alice","role":"viewer","expires":"2100-01-01T00:00:00Z","controllers":["main"]}`)
 	access, browser := "--access="+filepath.Join(w.Dir, "alice.json"), filepath.Join(w.Dir, "browser")
-	if err := os.WriteFile(browser, []byte("#!/bin/sh\nprintf %s \"$1\" >\"$0.new\" && mv \"$0.new\" \"$0.url\"\n"), 0o700); err != nil {
+	if err := program.Write(browser, "#!/bin/sh\nprintf %s \"$1\" >\"$0.new\" && mv \"$0.new\" \"$0.url\"\n"); err != nil {
 		t.Fatal(err)
 	}
 	printed, out := io.Pipe()

@@ -20,7 +20,7 @@ func TestAwaitOnlyEndsWithoutProgress(t *testing.T) {
 	t.Parallel()
 	for _, unpacks := range []bool{true, false} {
 		bin, store := t.TempDir(), t.TempDir()
-		if err := os.WriteFile(filepath.Join(bin, "systemctl"), []byte(slowSystemctl), 0o755); err != nil {
+		if err := program.Write(filepath.Join(bin, "systemctl"), slowSystemctl); err != nil {
 			t.Fatal(err)
 		}
 		env := []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "UNPACKS="}

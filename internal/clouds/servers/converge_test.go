@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds/servers/shell"
+	"devctl/test/program"
 )
 
 // recordingSSH connects to nothing. It records the steps whose order matters, and fails at the one in $FAILING.
@@ -48,7 +49,7 @@ func numbered(n int) Server {
 // recordSteps returns a cloud whose servers and gates only record their steps.
 func recordSteps(t *testing.T, failing string) (c *Cloud, steps func() string) {
 	ssh := filepath.Join(t.TempDir(), "ssh")
-	if err := os.WriteFile(ssh, []byte(recordingSSH), 0o755); err != nil {
+	if err := program.Write(ssh, recordingSSH); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", filepath.Dir(ssh)+":"+os.Getenv("PATH"))

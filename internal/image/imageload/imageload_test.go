@@ -23,6 +23,7 @@ import (
 	"devctl/internal/base/repairs"
 	"devctl/internal/image/layers"
 
+	"devctl/test/program"
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -75,7 +76,7 @@ func serve(data, hashed []byte) http.HandlerFunc {
 func newBench(t *testing.T) *bench {
 	t.Helper()
 	b := &bench{T: t, dir: t.TempDir(), answer: serve(archive(image), archive(image))}
-	if err := os.WriteFile(filepath.Join(b.dir, "podman"), []byte(fake), 0o755); err != nil {
+	if err := program.Write(filepath.Join(b.dir, "podman"), fake); err != nil {
 		t.Fatal(err)
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -220,7 +221,7 @@ case "$1 $2" in
 esac`
 		var packed bytes.Buffer
 		w := gzip.NewWriter(&packed)
-		if err := errors.Join(write(w), w.Close(), os.WriteFile(b.loader.Podman, []byte(podman), 0o755)); err != nil {
+		if err := errors.Join(write(w), w.Close(), program.Write(b.loader.Podman, podman)); err != nil {
 			t.Fatal(err)
 		}
 		b.answer = serve(packed.Bytes(), packed.Bytes())
@@ -244,7 +245,7 @@ esac`, b.loader.Dir, api.HashOf(base))
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	err := layers.Join(w, []layers.Image{one}, map[string]bool{base: true}, nil)
-	if err := errors.Join(err, w.Close(), os.WriteFile(b.loader.Podman, []byte(podman), 0o755)); err != nil {
+	if err := errors.Join(err, w.Close(), program.Write(b.loader.Podman, podman)); err != nil {
 		t.Fatal(err)
 	}
 	b.answer = serve(packed.Bytes(), packed.Bytes())
@@ -319,7 +320,7 @@ func TestPodmanFails(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	broken := "#!/bin/sh\necho 'cannot open the store' >&2\nexit 125\n"
-	if err := os.WriteFile(b.loader.Podman, []byte(broken), 0o755); err != nil {
+	if err := program.Write(b.loader.Podman, broken); err != nil {
 		t.Fatal(err)
 	}
 	b.answer = func(http.ResponseWriter, *http.Request) { t.Error("the bucket is asked") }

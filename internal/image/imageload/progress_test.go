@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"devctl/test/program"
 )
 
 // TestPodmanHangs has a podman that reads for a moment, and then stops. Like TestTwoUnitsLoadOneImage, it is not parallel.
@@ -14,7 +16,7 @@ func TestPodmanHangs(t *testing.T) {
 		t.Skip("the kernel does not count what a process reads")
 	}
 	b := newBench(t)
-	if err := os.WriteFile(b.loader.Podman, []byte("#!/bin/sh\nexec sleep 600\n"), 0o755); err != nil {
+	if err := program.Write(b.loader.Podman, "#!/bin/sh\nexec sleep 600\n"); err != nil {
 		t.Fatal(err)
 	}
 	b.loader.Stall = 50 * time.Millisecond

@@ -142,7 +142,7 @@ esac
 		own = `{"id": 3, "user": {"login": "github-actions[bot]"}, "body": "<!-- devctl preview --> old"}`
 	)
 	dir, script := t.TempDir(), gitHubJobs(t, "comment.yml")["comment"].Steps[1].Run
-	if err := os.WriteFile(filepath.Join(dir, "gh"), []byte(gh), 0o755); err != nil {
+	if err := program.Write(filepath.Join(dir, "gh"), gh); err != nil {
 		t.Fatal(err)
 	}
 	for comments, want := range map[string]string{

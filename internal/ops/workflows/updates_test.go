@@ -52,7 +52,7 @@ func TestNightlyProposesUpdates(t *testing.T) {
 			git config receive.advertisePushOptions true; mkdir -p .git/hooks
 			git -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m first`)
 		for file, text := range map[string]string{"gh": gitHubCLI, "origin.git/.git/hooks/post-receive": gitLabHook} {
-			if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o755); err != nil {
+			if err := program.Write(filepath.Join(dir, file), text); err != nil {
 				t.Fatal(err)
 			}
 		}

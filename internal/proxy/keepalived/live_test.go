@@ -18,6 +18,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/proxy/haproxy"
 	"devctl/test/poll"
+	"devctl/test/program"
 	"devctl/test/size"
 )
 
@@ -166,7 +167,7 @@ func pair(t *testing.T, ep api.EndpointSpec) [2]*host {
 		must(t, "ip", "-n", h.namespace, "link", "set", "eth0", "up")
 		must(t, "ip", "-n", h.namespace, "address", "add", h.identity.Address+"/24", "dev", "eth0")
 		script := filepath.Join(scripts, h.identity.Name)
-		if err := os.WriteFile(script, bytes.ReplaceAll(check, []byte("/run/check-haproxy"), []byte(filepath.Join(h.dir, "verdict"))), 0o755); err != nil {
+		if err := program.Write(script, strings.ReplaceAll(string(check), "/run/check-haproxy", filepath.Join(h.dir, "verdict"))); err != nil {
 			t.Fatal(err)
 		}
 		files := Files(ep, statsPort, h.identity, []api.Identity{hosts[1-i].identity})
