@@ -73,7 +73,7 @@ func TestServers(t *testing.T) {
 }
 
 // repeatedSteps are left to `make soak`: each has a sibling that always runs.
-var repeatedSteps = []string{"scan-one", "reboot-dns", "no-bucket", "restore-etcd", "ca-three"}
+var repeatedSteps = []string{"scan-one", "reboot-dns", "no-bucket", "restore-etcd", "ca-three", "lose-all"}
 
 func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
 	if *chosen == "" && !testsize.Soaking() {
