@@ -70,12 +70,7 @@ func brokenImages(t *testing.T, s *stack) {
 		Podman: filepath.Join(s.dir, "worker-podman"), Store: root + imagestore.OfNode, Repairs: repairs.Book(t.TempDir()),
 		Dir: filepath.Join(t.TempDir(), "archives"), Stall: poll.Limit, NoSums: true, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
-	podman := fmt.Sprintf(`#!/bin/sh
-[ "$1" != load ] || exec docker exec -i %[1]s podman load <"${3#--input=}"
-exec docker exec %[1]s podman "$@"`, worker)
-	if err := program.Write(loader.Podman, podman); err != nil {
-		t.Fatal(err)
-	}
+	writePodmanOf(t, worker, loader.Podman)
 	load := func(refs ...string) {
 		t.Helper()
 		for _, ref := range refs {
@@ -109,4 +104,15 @@ exec docker exec %[1]s podman "$@"`, worker)
 		}
 	}
 	sh("podman image rm " + web + " " + shop)
+}
+
+// writePodmanOf writes a program that runs podman on a node, and loads archives from this machine.
+func writePodmanOf(t *testing.T, node, file string) {
+	t.Helper()
+	podman := fmt.Sprintf(`#!/bin/sh
+[ "$1" != load ] || exec docker exec -i %[1]s podman load <"${3#--input=}"
+exec docker exec %[1]s podman "$@"`, node)
+	if err := program.Write(file, podman); err != nil {
+		t.Fatal(err)
+	}
 }

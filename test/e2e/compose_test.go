@@ -458,12 +458,7 @@ func (s *stack) sendThroughBucket(t *testing.T, node, first string) {
 	}
 	loader := imageload.Loader{Open: digitalocean.Open, Podman: filepath.Join(s.dir, "podman"), Dir: t.TempDir(), Stall: poll.Limit, Log: slog.New(slog.NewTextHandler(&requests, nil))}
 	loader.Store = loader.Dir // the node's is out of reach
-	podman := fmt.Sprintf(`#!/bin/sh
-[ "$1" != load ] || exec docker exec -i %[1]s podman load <"${3#--input=}"
-exec docker exec %[1]s podman "$@"`, node)
-	if err := program.Write(loader.Podman, podman); err != nil {
-		t.Fatal(err)
-	}
+	writePodmanOf(t, node, loader.Podman)
 	for _, image := range []string{first, newestImage(t, "localhost/devctl-services/site")} {
 		at := bundle.Location{Bucket: "stack", Key: "services/" + api.ImageArchive(image)}
 		if err := store.UploadLayers(t.Context(), at, image, func(string) {}); err != nil {

@@ -22,8 +22,8 @@ import (
 	"devctl/api"
 	"devctl/internal/base/repairs"
 	"devctl/internal/image/layers"
-
 	"devctl/test/program"
+
 	"github.com/google/go-cmp/cmp"
 )
 
