@@ -38,6 +38,7 @@ func TestUpgrade(t *testing.T) {
 		{commit: "120c4956", services: true, wiki: true},
 		{commit: "c657627f", services: true, wiki: true},
 		{commit: "bbf2b97b", services: true, wiki: true},
+		{commit: "6e2a8ab4", services: true, wiki: true},
 	}
 	if !soaking() {
 		releases = releases[len(releases)-1:]
