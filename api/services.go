@@ -242,6 +242,8 @@ type URLCheck struct {
 	Expect    string        `json:"expect,omitempty"` // the whole answer; "": any answer with the status 200
 	Interval  time.Duration `json:"interval"`
 	Tolerance int           `json:"tolerance"` // failures in a row until the service is started again
+	// Host is set if the check asks as a visitor of this host does. It is that of a site, so it may be a wildcard.
+	Host string `json:"host,omitempty"`
 }
 
 // URL returns the URL at an address.
