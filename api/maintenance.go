@@ -17,6 +17,8 @@ type System struct {
 	RebootDue time.Time `json:"rebootDue,omitzero"`
 	// Stopping is set while a shutdown waits until the server has handed over its work.
 	Stopping bool `json:"stopping,omitempty"`
+	// Schedule says who starts its updates: "window" or "server". It is empty before version 0.6.
+	Schedule string `json:"schedule,omitempty"`
 	SystemUpdates
 }
 
@@ -28,6 +30,8 @@ type SystemUpdates struct {
 	// Installed is the ID of the last maintenance whose installation has ended. Failure says why it has failed.
 	Installed string `json:"installed,omitempty"`
 	Failure   string `json:"failure,omitempty"`
+	// FailedSources names the package sources that gave it no list at the last try.
+	FailedSources string `json:"failedSources,omitempty"`
 }
 
 // MaintenanceRequest is the body of POST /v1/maintenance.
