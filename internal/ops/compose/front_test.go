@@ -24,7 +24,7 @@ func TestFront(t *testing.T) {
 		`host: a.test, redirect: WWW.a.test`:                       "[a.test→ www.a.test→a.test]",
 		`host: ["*.a.test", a.test/x], redirect: [b.test, c.test]`: "b.test→a.test c.test→a.test]",
 		`host: a.test, redirect: {old.test: other.test}`:           "old.test→other.test]",
-		`host: a.test, error_page: 503.html, log_requests: true`:   "{<h1>Soon</h1> true}",
+		`host: a.test, error_page: 503.html, log_requests: true`:   "{<h1>Soon</h1> true false}",
 
 		`redirect: a.test`:                                         "only works with host",
 		`host: a.test, redirect: a.test`:                           "x-devctl.redirect",
