@@ -31,6 +31,8 @@ type Front struct {
 	ErrorPage string `json:"errorPage,omitempty"`
 	// LogRequests means that the proxy logs all requests, and not only those that fail.
 	LogRequests bool `json:"logRequests,omitempty"`
+	// Sticky means that a cookie keeps each visitor on one instance.
+	Sticky bool `json:"sticky,omitempty"`
 }
 
 // Redirects reports whether the site only leads to another host.
