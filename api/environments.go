@@ -113,6 +113,9 @@ type EnvironmentStatus struct {
 	Waiting  string              `json:"waiting,omitempty"` // for what, in words
 	Pending  []string            `json:"pending,omitempty"` // services that are not yet ready, finished or stopped
 	Failure  *EnvironmentFailure `json:"failure,omitempty"`
+	// Judged means that the controllers try new versions, as they do since 0.6.0. The environment is then only ready once
+	// these have worked, and a failure without patience is final.
+	Judged bool `json:"judged,omitempty"`
 }
 
 // EnvironmentFailure is a service of an environment that has ended with an error.
@@ -120,7 +123,8 @@ type EnvironmentFailure struct {
 	Service  string `json:"service"`
 	Log      string `json:"log"`      // its last lines
 	Patience int    `json:"patience"` // that of the service; 0 for a task, which does not start again
-	// Crashes is as in a UnitStatus, or 0 while the service may be waiting for another one.
+	// Crashes is as in a UnitStatus, or 0 while the service may be waiting for another one. Only controllers before
+	// 0.6.0 set it.
 	Crashes int `json:"crashes,omitempty"`
 }
 

@@ -277,6 +277,8 @@ type ServiceStatus struct {
 	Outdated int `json:"outdated,omitempty"`
 	// Pending is an instance or a run of the latest version that is not ready, or whose published ports are closed.
 	Pending *UnitStatus `json:"pending,omitempty"`
+	// Starting means that it is new, or was stopped, and has not worked yet. Visitors have not had it, so it is not down.
+	Starting bool `json:"starting,omitempty"`
 	// App names the one that it belongs to. It is empty for the services of the stack's owner.
 	App string `json:"app,omitempty"`
 	// Environment names the one that it belongs to, if any.
@@ -297,6 +299,8 @@ type ServicesRequest struct {
 	Secrets  map[string]string `json:"secrets"`  // new values that the services need
 	Base     string            `json:"base"`     // as in a DeployRequest, but always needed
 	Project  string            `json:"-"`        // as in a DeployRequest
+	// Repository identifies that of the request's app. It is in the URL too.
+	Repository string `json:"-"`
 }
 
 // HashRequest is the body of POST /v1/hash.
@@ -333,7 +337,8 @@ func (c *Client) Services(ctx context.Context) (Assigned, error) {
 // DeployServices is Deploy for the services from Compose files only.
 func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (DeployResponse, error) {
 	var out DeployResponse
-	path := PathServices + "?project=" + url.QueryEscape(req.Project)
+	query := url.Values{"project": {req.Project}, "repository": {req.Repository}}
+	path := PathServices + "?" + query.Encode()
 	err := c.call(ctx, http.MethodPut, path, req, &out)
 	if RefusedField(err) == originField {
 		req.Services = WithoutOrigins(req.Services)

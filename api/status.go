@@ -78,8 +78,11 @@ func (st Status) WithVerdict() Status {
 	return st
 }
 
-// Down reports whether the service should run, and has no ready instance. Those of environments do not count.
-func (s ServiceStatus) Down() bool { return s.Instances > 0 && s.Ready == 0 && s.Environment == "" }
+// Down reports whether the service should run, and has no ready instance. One that starts for the first time
+// does not count, nor do those of environments.
+func (s ServiceStatus) Down() bool {
+	return s.Instances > 0 && s.Ready == 0 && !s.Starting && s.Environment == ""
+}
 
 // Down reports whether the server has had a primary, and has none now.
 func (s PostgresServer) Down() bool {

@@ -15,6 +15,7 @@ import (
 const (
 	maxListed    = 8    // instances in a record without a Summary
 	maxExplained = 3    // instances with a message in a record with one
+	maxLeaving   = 8    // instances in such a record that are no longer assigned
 	maxMessage   = 1500 // bytes of the message of an instance
 )
 
@@ -54,10 +55,14 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 		return units, nil
 	}
 	rest = &Summary{Revision: revision, Count: lists.Count(units, UnitStatus.instance), Exceptions: map[string][]byte{}}
+	var leaving []UnitStatus // by name, so that only their owners wait for them
 	for _, u := range failedFirst(units) {
 		a, wanted := assigned[u.Name]
 		asAssigned := u.Hash == a.Hash && u.Sub != SubClosed
 		switch {
+		case u.instance() && !wanted && assigned != nil && len(leaving) < maxLeaving:
+			u.Message = ""
+			leaving = append(leaving, u)
 		case !covered(u), u.Ready() && (!wanted || asAssigned):
 		case u.Message != "" && len(listed)-others < maxExplained:
 			listed = append(listed, u)
@@ -69,7 +74,7 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 			rest.Exceptions[state] = append(rest.Exceptions[state], checksum(u.Name)...)
 		}
 	}
-	return listed, rest
+	return append(listed, leaving...), rest
 }
 
 // Tail returns the end of a message, in at most n bytes.

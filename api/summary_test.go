@@ -116,3 +116,12 @@ func TestSummary(t *testing.T) {
 		t.Errorf("older controllers get %v and %+v", listed, rest)
 	}
 }
+
+func TestLeavingInstancesAreListed(t *testing.T) {
+	t.Parallel()
+	units, assigned := running(20)
+	delete(assigned, units[3].Name)
+	if listed, _ := api.Summarize(units, assigned, 7); !slices.Contains(listed, units[3]) {
+		t.Errorf("the controllers cannot know whose instance still stops: %v", listed)
+	}
+}

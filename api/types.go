@@ -363,6 +363,8 @@ type Assigned struct {
 	Kept []string `json:"kept,omitempty"`
 	// Project is the name of the project that has deployed last. It is empty if no client has told it.
 	Project string `json:"project,omitempty"`
+	// Repository identifies the one that has last deployed the app of the request. It is empty if that is unknown.
+	Repository string `json:"repository,omitempty"`
 	// Contents is only set between Pack and Unpack.
 	Contents Contents `json:"contents,omitempty"`
 }
@@ -386,6 +388,8 @@ type DeployRequest struct {
 	Base string `json:"-"`
 	// Project is the name of the sender's project. Empty keeps the stack's. It is in the URL too.
 	Project string `json:"-"`
+	// RemovedApps are those that the deployment may stop, by no longer listing them. They are in the URL too.
+	RemovedApps []string `json:"-"`
 }
 
 // EtcdMaxChanges is how many keys a stack's etcd changes in one transaction. etcd's own default is 128.
