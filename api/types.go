@@ -133,6 +133,8 @@ type Deployment struct {
 	Silent []string `json:"-"`
 	// Lost are the nodes of any role that have joined, and no longer respond. The controllers add them.
 	Lost []string `json:"-"`
+	// Replacing are the units of instances with hosts whose nodes still report an earlier version. The controllers add them.
+	Replacing []string `json:"-"`
 	// ShardData is the result of LargestShard. The controllers add it.
 	ShardData int64 `json:"-"`
 	// ShardUses is the result of the function with this name. The controllers add it.
