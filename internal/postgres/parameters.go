@@ -153,9 +153,17 @@ func revision(s api.PostgresServer) string {
 	return api.ServiceHash([]byte(s.ID), fmt.Sprintf("%q", s.Settings))[:12]
 }
 
-// parameters returns those that Patroni reads from etcd.
+// clientCheck is how often a statement checks that its client is still connected. Otherwise a cancelled migration would
+// keep running, and keep its locks.
+const clientCheck = "2s"
+
+// parameters returns those that Patroni reads from etcd. Running copies load a change by themselves.
 func parameters(s api.PostgresServer) map[string]string {
-	out := map[string]string{"max_connections": defaultConnections, revisionParameter: revision(s)}
+	out := map[string]string{
+		"max_connections":                  defaultConnections,
+		"client_connection_check_interval": clientCheck,
+		revisionParameter:                  revision(s),
+	}
 	maps.Copy(out, s.Settings)
 	return out
 }

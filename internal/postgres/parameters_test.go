@@ -77,3 +77,12 @@ func TestCommitsWaitAfterARestore(t *testing.T) {
 		}
 	}
 }
+
+func TestOwnSettingWins(t *testing.T) {
+	t.Parallel()
+	const name = "client_connection_check_interval"
+	s := api.PostgresServer{Settings: map[string]string{name: "0"}}
+	if got := SettingsOf(s, cluster(), false).Postgres.Parameters[name]; got != "0" {
+		t.Errorf("%s is %q", name, got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api"
 	"devctl/images"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/kinds/postgres/postgreshost"
@@ -70,6 +71,31 @@ func TestClientsProbeTheirSource(t *testing.T) {
 	var left int
 	if _, err := fmt.Sscanf(timer, "02:%x", &left); err != nil || left > 1000 {
 		t.Errorf("the timer is %q, want a probe within 10 s: %v", timer, err)
+	}
+}
+
+// abandon kills a client while its migration holds a lock. It prints what the next client reads.
+const abandon = `cd /data
+initdb --no-sync db >/dev/null 2>&1
+pg_ctl start -D db -l log >/dev/null
+psql -qc 'CREATE TABLE orders (id int)'
+printf %s "$0" >>db/postgresql.conf
+pg_ctl reload -D db >/dev/null
+psql -h 127.0.0.1 -c 'ALTER TABLE orders ADD note text; SELECT pg_sleep(3600)' &
+until psql -Atc "SELECT wait_event FROM pg_stat_activity" | grep -q PgSleep; do sleep 0.1; done
+kill -9 $!
+PGOPTIONS='-c lock_timeout=2min' psql -Ac 'SELECT * FROM orders'`
+
+func TestMigrationEndsWithItsClient(t *testing.T) {
+	size.Long(t, "it builds the image")
+	t.Parallel()
+	var config strings.Builder
+	for name, value := range postgres.SettingsOf(api.PostgresServer{}, postgres.Cluster{}, false).Postgres.Parameters {
+		fmt.Fprintf(&config, "%s = '%s'\n", name, value)
+	}
+	got := program.Must(t, "docker", "exec", startContainer(t), "sh", "-ec", abandon, config.String())
+	if !strings.Contains(got, "id\n(0 rows)") {
+		t.Errorf("the table is not as before the migration:\n%s", got)
 	}
 }
 
