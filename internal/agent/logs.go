@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
+	"devctl/internal/base/journald"
 )
 
 // maxReaders is how many clients can read the node's journal at once.
@@ -43,8 +44,10 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var complaint bytes.Buffer
 	out := &flusher{w: w, control: http.NewResponseController(w)}
-	cmd := l.command(r.Context(), req.Journalctl())
-	cmd.Stdout, cmd.Stderr = &censor{w: out}, &complaint
+	cmd := l.command(r.Context(), append(req.Journalctl(), journald.Options...))
+	printer := journald.NewPrinter(&censor{w: out})
+	defer printer.Close() // it only fails if the client has left
+	cmd.Stdout, cmd.Stderr = printer, &complaint
 	if req.Follow { // the first line may come much later than the client waits for an answer
 		_, _ = out.Write(nil)
 	}

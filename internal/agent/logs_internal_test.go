@@ -37,6 +37,7 @@ func TestLogs(t *testing.T) {
 			case "$*" in
 			*missing*) echo "no such unit" >&2; exit 1 ;;
 			*ignition*) echo 'GET https://a/main.ign?Expires=1&Signature=c2Vj%3D: attempt' ;;
+			*long*) printf '{"__REALTIME_TIMESTAMP":"1","CONTAINER_PARTIAL_MESSAGE":"true","MESSAGE":"%8192s"}\n' one two ;;
 			*--follow*) echo "$@"; exec sleep 600 ;;
 			*) echo "$@" ;;
 			esac`}, argv...)...)
@@ -65,6 +66,7 @@ func TestLogs(t *testing.T) {
 		{"a worker", client(issue("devctl:worker")), "lines=7", http.StatusForbidden, "only controllers"},
 		{"no number", controller, "lines=all", http.StatusBadRequest, `lines="all"`},
 		{"a signed URL", controller, "lines=7&unit=ignition*", http.StatusOK, "main.ign?Expires=1&Signature=[secret] attempt"},
+		{"a long line", controller, "lines=7&unit=long", http.StatusOK, "one" + strings.Repeat(" ", 8189) + "two\n"},
 		{"a missing unit", controller, "lines=7&unit=missing", http.StatusInternalServerError, "no such unit"},
 	} {
 		resp, err := tc.client.Get(srv.URL + "?" + tc.query)
@@ -81,7 +83,7 @@ func TestLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if line, err := bufio.NewReader(resp.Body).ReadString('\n'); err != nil || !strings.HasSuffix(line, "--lines=7\n") {
+	if line, err := bufio.NewReader(resp.Body).ReadString('\n'); err != nil || !strings.Contains(line, "--lines=7 ") {
 		t.Errorf("the first line is %q: %v", line, err)
 	}
 	if _, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}).Get(srv.URL); err == nil {

@@ -4,7 +4,6 @@ package oldlogs
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,6 +20,7 @@ import (
 
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/journald"
 )
 
 // Store is a folder with one file of JSON lines for each service.
@@ -60,7 +60,7 @@ func (s Store) Keep(ctx context.Context, log *slog.Logger) error {
 			continue
 		}
 		copied = closed // a damaged file would fail again
-		err := journal(ctx, args, s.add)
+		err := readJournal(ctx, args, s.add)
 		if err == nil {
 			err = atomicfile.Write(record, []byte(strings.Join(closed, "\n")), 0o600)
 		}
@@ -71,10 +71,9 @@ func (s Store) Keep(ctx context.Context, log *slog.Logger) error {
 	return context.Cause(ctx)
 }
 
-// journal lets read see the entries that journalctl selects. It must read all of them.
-func journal(ctx context.Context, args []string, read func(io.Reader) error) error {
-	cmd := exec.CommandContext(ctx, "journalctl", append(args, "--quiet", "--all", "--output=json",
-		"--output-fields=MESSAGE,SYSLOG_IDENTIFIER,UNIT,OBJECT_SYSTEMD_UNIT,_SYSTEMD_UNIT,_PID,_HOSTNAME")...)
+// readJournal lets read see the entries that journalctl selects. It must read all of them.
+func readJournal(ctx context.Context, args []string, read func(io.Reader) error) error {
+	cmd := exec.CommandContext(ctx, "journalctl", slices.Concat(args, []string{"--quiet"}, journald.Options)...)
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -87,51 +86,29 @@ func journal(ctx context.Context, args []string, read func(io.Reader) error) err
 	return errors.Join(err, cmd.Wait())
 }
 
-// field is a value in journalctl's JSON: a string, or a list of bytes if it has colours, for example.
-type field string
-
-var colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
-
-// UnmarshalJSON leaves a field with several values empty.
-func (f *field) UnmarshalJSON(text []byte) error {
-	var raw []byte
-	if json.Unmarshal(text, (*string)(f)) != nil && json.Unmarshal(text, &raw) == nil {
-		*f = field(colour.ReplaceAll(raw, nil))
-	}
-	return nil
-}
-
-// entry is one entry of the journal.
-type entry struct {
-	Time       int64 `json:"__REALTIME_TIMESTAMP,string"`
-	Message    field `json:"MESSAGE"`
-	Identifier field `json:"SYSLOG_IDENTIFIER"`
-	Host       field `json:"_HOSTNAME"`
-	PID        field `json:"_PID"`
-	From       field `json:"_SYSTEMD_UNIT"`
-	About      field `json:"UNIT"`                // in messages of systemd
-	Dropped    field `json:"OBJECT_SYSTEMD_UNIT"` // in those of journald
-}
-
 // unitName matches the names of units. Its group is the same for all instances, versions and runs of a service.
 var unitName = regexp.MustCompile(`^([\w.@-]+?)(?:-\d+(?:-[0-9a-f]{6})?|-[0-9a-f]{32})?\.service$`)
 
 // add adds entries of the journal to the files of their services.
 func (s Store) add(entries io.Reader) error {
 	fresh := map[string][]byte{}
+	keep := func(complete []journald.Entry) {
+		for _, e := range complete {
+			if name := unitName.FindStringSubmatch(e.Unit()); name != nil {
+				text, _ := json.Marshal(line{e.Time, name[0], e.Text()}) // it is plain data
+				fresh[name[1]] = tail(append(append(fresh[name[1]], text...), '\n'), maxService)
+			}
+		}
+	}
+	var joiner journald.Joiner
 	for d := json.NewDecoder(entries); d.More(); {
-		var e entry
+		var e journald.Entry
 		if err := d.Decode(&e); err != nil {
 			return err
 		}
-		name := unitName.FindStringSubmatch(string(cmp.Or(e.About, e.Dropped, e.From)))
-		if name == nil {
-			continue
-		}
-		message := strings.TrimRight(string(e.Host+" "+e.Identifier+"["+e.PID+"]: "+e.Message), "\r\n")
-		text, _ := json.Marshal(line{e.Time, name[0], message}) // it is plain data
-		fresh[name[1]] = tail(append(append(fresh[name[1]], text...), '\n'), maxService)
+		keep(joiner.Add(e))
 	}
+	keep(joiner.Rest())
 	if err := os.MkdirAll(string(s), 0o700); err != nil {
 		return err
 	}

@@ -12,9 +12,9 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"devctl/api"
+	"devctl/internal/base/journald"
 )
 
 // Print writes the lines that a request for units asks for, and that the journal no longer has. The output of journalctl continues them.
@@ -29,7 +29,7 @@ func (s Store) Print(ctx context.Context, req api.LogsRequest, w io.Writer) erro
 			return nil
 		}
 	}
-	var first entry
+	var first journald.Entry
 	text, err := exec.CommandContext(ctx, "/bin/sh", "-c", "journalctl --quiet --system --output=json | head -n 1").Output()
 	if err = cmp.Or(err, json.Unmarshal(text, &first)); err != nil {
 		return fmt.Errorf("find the start of the journal: %w", err)
@@ -62,7 +62,7 @@ func (s Store) print(req api.LogsRequest, before int64, w io.Writer) error {
 		found = found[max(0, len(found)-req.Lines):]
 	}
 	for _, l := range found {
-		if _, err := fmt.Fprintln(w, time.UnixMicro(l.Time).UTC().Format("2006-01-02T15:04:05-0700"), l.Text); err != nil {
+		if _, err := fmt.Fprintln(w, journald.Line(l.Time, l.Text)); err != nil {
 			return err
 		}
 	}

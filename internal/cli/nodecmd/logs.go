@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/base/journald"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/configcmd"
@@ -158,7 +160,10 @@ func openJournals(ctx context.Context, d *session.Session) (from journals, mista
 				}
 			}
 			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
-				return exec(ctx, spec.Stack, req.Node, process.Options{Argv: logsCommand(req), Stdout: stdout, Stderr: stderr, Tied: req.Follow})
+				printer := journald.NewPrinter(stdout)
+				command := process.Options{Argv: logsCommand(req), Stdout: printer, Stderr: stderr, Tied: req.Follow}
+				code, err := exec(ctx, spec.Stack, req.Node, command)
+				return code, cmp.Or(err, printer.Close())
 			}
 			from.services, mistakes = d.Services().Load(spec, &compose.Vault{})
 			return from, mistakes, nil
@@ -171,7 +176,8 @@ func openJournals(ctx context.Context, d *session.Session) (from journals, mista
 // logsCommand returns the command that prints the lines on a node, first those that the journal has deleted. An older devctld keeps none.
 func logsCommand(req api.LogsRequest) []string {
 	text, _ := json.Marshal(req) // it is plain data
-	return append([]string{"/bin/sh", "-c", api.Daemon + ` old-logs "$0" 2>/dev/null; exec "$@"`, string(text)}, req.Journalctl()...)
+	oldFirst := []string{"/bin/sh", "-c", api.Daemon + ` old-logs "$0" 2>/dev/null; exec "$@"`, string(text)}
+	return slices.Concat(oldFirst, req.Journalctl(), journald.Options)
 }
 
 // deployedJournals returns the logs that the controllers know.

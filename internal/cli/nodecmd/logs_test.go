@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/internal/base/journald"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/clouds/driver/process"
 )
@@ -23,9 +24,23 @@ func TestLogsOfANode(t *testing.T) {
 	if r.Out != "line\n" {
 		t.Errorf("stdout %q", r.Out)
 	}
-	const want = `--follow sh journalctl --no-pager --quiet --output=short-iso --lines=5 --unit=redis-1.service --unit=crond.timer`
+	want := "--follow sh journalctl --no-pager --quiet --output=short-iso --lines=5 " +
+		"--unit=redis-1.service --unit=crond.timer " + strings.Join(journald.Options, " ")
 	if len(nodes.Calls) != 1 || !strings.HasPrefix(nodes.Calls[0], "local/data-1: ") || !strings.HasSuffix(nodes.Calls[0], want) {
 		t.Errorf("the nodes ran %q", nodes.Calls)
+	}
+}
+
+func TestLogsJoinsLongLines(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	start := strings.Repeat("x", 8192)
+	const entry = `{"__REALTIME_TIMESTAMP":"1","_HOSTNAME":"data-1","SYSLOG_IDENTIFIER":"redis",`
+	parts := entry + `"CONTAINER_PARTIAL_MESSAGE":"true","MESSAGE":"` + start + "\"}\n" + entry + `"MESSAGE":"end"}` + "\n"
+	w.Local.Exec = (&clitest.FakeNodes{Out: map[string]string{"data-1": parts}}).Exec
+	want := "data-1   | 1970-01-01T00:00:00+0000 data-1 redis: " + start + "end\n"
+	if got := w.Run("logs", "redis-1").Want(t, 0).Out; got != want {
+		t.Errorf("got %q", strings.ReplaceAll(got, start, "x…"))
 	}
 }
 
@@ -90,7 +105,8 @@ func TestLastLinesSinceATime(t *testing.T) {
 		nodes := &clitest.FakeNodes{Out: map[string]string{"data-1": older + newer}}
 		w.Local.Exec = nodes.Exec
 		r := w.Run("logs", "data-1", "--since", "2026-01-01T08:00:00Z", "-n", "2").Want(t, 0)
-		if r.Out != newer || !strings.HasSuffix(nodes.Calls[0], "--lines=2") {
+		options := "--lines=2 " + strings.Join(journald.Options, " ")
+		if r.Out != newer || !strings.HasSuffix(nodes.Calls[0], options) {
 			t.Errorf("the node ran %q, and stdout is:\n%s", nodes.Calls, r.Out)
 		}
 	}
