@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"devctl/internal/base/oomkill"
 )
 
 // UnitStatus is the state of one systemd unit, as reported by its node.
@@ -77,6 +79,12 @@ type NodeRecord struct {
 	FullDisks []FullDisk `json:"fullDisks,omitempty"`
 	// Unreached are the addresses (host:port) of the instances from which the node's proxy gets no answer.
 	Unreached []string `json:"unreached,omitempty"`
+	// Failing are the services whose hosts answer nearly all requests at the node's proxy with a status of 5xx.
+	Failing []string `json:"failing,omitempty"`
+	// LastFailed are the other services whose latest answers there had such a status.
+	LastFailed []string `json:"lastFailed,omitempty"`
+	// OutOfMemory are the services of which the kernel has recently killed processes.
+	OutOfMemory []oomkill.Kills `json:"outOfMemory,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.
 	Repairs []Repair `json:"repairs,omitempty"`
 	// System is only set on the user's own servers.

@@ -61,6 +61,9 @@ type Service struct {
 	CapDrop     []string          `json:"capDrop,omitempty"`
 	DNS         []netip.Addr      `json:"dns,omitempty"` // name servers instead of podman's choice
 	Network     Network           `json:"network,omitzero"`
+	// Expanded are the names of the variables in whose values ${NAME} stands for a variable of its database or of its
+	// Redis server. They are sorted.
+	Expanded []string `json:"expanded,omitempty"`
 	// Disk is the ID of the cloud's disk with its volumes. It is only set for an instance that has its node.
 	Disk string `json:"-"`
 	// OfEnvironment names the Environment that it belongs to. Only Deployment.WithEnvironments sets it.
@@ -279,6 +282,10 @@ type ServiceStatus struct {
 	Pending *UnitStatus `json:"pending,omitempty"`
 	// Starting means that it is new, or was stopped, and has not worked yet. Visitors have not had it, so it is not down.
 	Starting bool `json:"starting,omitempty"`
+	// Failing means that its hosts answer nearly all requests with a status of 5xx.
+	Failing bool `json:"failing,omitempty"`
+	// LastFailed means that their latest answers had such a status, but too few to call it failing.
+	LastFailed bool `json:"lastFailed,omitempty"`
 	// App names the one that it belongs to. It is empty for the services of the stack's owner.
 	App string `json:"app,omitempty"`
 	// Environment names the one that it belongs to, if any.
