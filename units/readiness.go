@@ -18,7 +18,13 @@ func admission(s api.Service, address string, reach api.Instance) Command {
 	case s.Check != nil: // the unit is active at once, and the agent reports the check
 		check := *s.Check
 		check.Port = reach.Ports[check.Port]
-		return Command{"/bin/sh", "-c", `'{ "$$0" await-url "$$@"; ` + open + `; } &'`, api.Daemon, quoted(check.URL(address)), quoted(check.Expect)}
+		await, args := "await-url", []string{check.URL(address), check.Expect}
+		if check.Host != "" {
+			await = "await-visit"
+			args = append(args, check.Host)
+		}
+		script := `'{ "$$0" ` + await + ` "$$@"; ` + open + `; } &'`
+		return append(Command{"/bin/sh", "-c", script, api.Daemon}, quotedAll(args)...)
 	case s.Health != nil:
 		return Command{open}
 	}

@@ -2,7 +2,10 @@ package agent
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,6 +37,7 @@ type checks struct {
 type checked struct {
 	api.URLCheck
 	hash     string // of the assignment
+	ofSite   bool   // a host leads to its port
 	stop     context.CancelFunc
 	begins   chan struct{} // holds one value when the instance starts
 	known    chan struct{} // closed after the first result
@@ -79,6 +83,7 @@ func (c *checks) begin(ctx context.Context, desired map[string]api.Assignment) [
 		}
 		ctx, stop := context.WithCancel(ctx)
 		k := &checked{URLCheck: *a.Check, hash: a.Hash, stop: stop, begins: make(chan struct{}, 1), known: make(chan struct{})}
+		k.ofSite = checksSite(a)
 		c.all[unit] = k
 		go c.run(ctx, unit, k)
 		out = append(out, k)
@@ -100,7 +105,7 @@ func (c *checks) run(ctx context.Context, unit string, k *checked) {
 		case <-timer.C:
 		}
 		pause, asked := k.Interval, time.Now()
-		err := liveness.Fetch(ctx, k.URL(c.address), k.Expect)
+		err := k.fetch(ctx, c.address)
 		if err != nil && c.works(k) && !c.expectsAnswer(ctx, unit) {
 			timer.Reset(pause)
 			continue
@@ -118,6 +123,24 @@ func (c *checks) run(ctx context.Context, unit string, k *checked) {
 		}
 		timer.Reset(pause)
 	}
+}
+
+// checksSite reports whether a host leads to the port of an assignment's check.
+func checksSite(a api.Assignment) bool {
+	if a.Instance == nil {
+		return false
+	}
+	return slices.ContainsFunc(a.Instance.SitePorts, func(port int) bool { return a.Instance.Ports[port] == a.Check.Port })
+}
+
+// fetch asks the instance once. If it seems to serve only visitors, the error says how to ask like them.
+func (k *checked) fetch(ctx context.Context, address string) error {
+	err := liveness.Page{URL: k.URL(address), Host: k.Host, Expect: k.Expect}.Fetch(ctx)
+	status, answered := errors.AsType[liveness.StatusError](err)
+	if answered && status.WantsVisitor() && k.ofSite && k.Host == "" {
+		return fmt.Errorf("%w. To ask with its host and HTTPS, as visitors do, write check: {path: %q}", err, k.Path)
+	}
+	return err
 }
 
 func (c *checks) works(k *checked) bool {

@@ -149,3 +149,39 @@ func TestLateAnswer(t *testing.T) {
 		t.Error("the new container counts as healthy")
 	}
 }
+
+// TestCheckOfPickyApp has an app that refuses other hosts, and redirects plain HTTP.
+func TestCheckOfPickyApp(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/host" && r.Host != "a.test":
+			w.WriteHeader(http.StatusBadRequest)
+		case r.Header.Get("X-Forwarded-Proto") != "https":
+			http.Redirect(w, r, "https://"+r.Host, http.StatusMovedPermanently)
+		}
+	}))
+	t.Cleanup(server.Close)
+	address, port := where(t, server)
+	const advice = ". To ask with its host and HTTPS, as visitors do, write check: "
+	for _, c := range []struct {
+		path, host string
+		sitePorts  []int
+		want       string
+	}{
+		{"/host", "a.test", []int{80}, "<nil>"},
+		{"/host", "b.test", []int{80}, "GET /host with Host b.test: 400 Bad Request"},
+		{"/host", "", nil, "GET /host with Host 127.0.0.1: 400 Bad Request"},
+		{"/host", "", []int{80}, "GET /host with Host 127.0.0.1: 400 Bad Request" + advice + `{path: "/host"}`},
+		{"/", "", []int{80}, `GET / with Host 127.0.0.1: 301 Moved Permanently to "https://127.0.0.1"` + advice + `{path: "/"}`},
+	} {
+		a := api.Assignment{
+			Check:    &api.URLCheck{Port: port, Path: c.path, Host: c.host},
+			Instance: &api.Instance{Ports: map[int]int{80: port}, SitePorts: c.sitePorts},
+		}
+		k := checked{URLCheck: *a.Check, ofSite: checksSite(a)}
+		if got := fmt.Sprint(k.fetch(t.Context(), address)); got != c.want {
+			t.Errorf("got  %s\nwant %s", got, c.want)
+		}
+	}
+}

@@ -20,9 +20,9 @@ func (d *Deployment) interruption() (Notice, string) {
 		if from == to {
 			why = from + " stops before it starts with other volumes"
 		}
-		switch stateless := len(h.From.Instance.Volumes)+len(h.To.Instance.Volumes) == 0; {
-		case !d.hasClients(h.From), slices.Contains(reasons, why), stateless && !d.alone(h.To):
-		case stateless:
+		switch restarts := h.Restarts(); {
+		case !d.hasClients(h.From), slices.Contains(reasons, why), restarts && !d.alone(h.To):
+		case restarts:
 			restarted = append(restarted, from)
 		default:
 			notice, reasons = NoticeOutage, append(reasons, why)

@@ -137,7 +137,11 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 			set("x-devctl.check.expect", fmt.Sprintf("%q", c.Expect))
 			set("x-devctl.check.interval", c.Interval)
 			set("x-devctl.check.tolerance", c.Tolerance)
-			set("x-devctl.check.url", fmt.Sprintf("http://127.0.0.1:%d%s", c.Port, c.Path))
+			if c.Host != "" {
+				set("x-devctl.check.path", c.Path)
+			} else {
+				set("x-devctl.check.url", fmt.Sprintf("http://127.0.0.1:%d%s", c.Port, c.Path))
+			}
 		}
 		isNew := !slices.ContainsFunc(d.ServicesBefore, func(old api.Service) bool { return old.Name == s.Name })
 		if isNew { // YAML would have whole files, and times in nanoseconds

@@ -40,6 +40,9 @@ func (r *round) stopFirst(due []Operation) []Operation {
 // Handover is an instance that must stop before another one starts, because of their volumes or their order.
 type Handover struct{ From, To api.Assignment }
 
+// Restarts reports whether only the order separates the two: they are versions of one service, with the same data.
+func (h Handover) Restarts() bool { return h.From.Service == h.To.Service && sameData(h.From, h.To) }
+
 // Handovers returns those that the operations need.
 func Handovers(ops []Operation, current []api.Assignment) (out []Handover) {
 	r := newRound(ops, current, Observed{})

@@ -86,6 +86,47 @@ func TestSuccessorThatStopsFirst(t *testing.T) {
 	}
 }
 
+// TestSuccessorThatSharesVolumes changes a service whose file may let two versions run at once.
+func TestSuccessorThatSharesVolumes(t *testing.T) {
+	t.Parallel()
+	version := func(image, volume string, startFirst bool) api.Service {
+		s := withVolume(web(1, 80), volume)
+		s.Image = image
+		s.StartFirst = startFirst
+		return s
+	}
+	overlap := []string{"put new worker-2", "halt old worker-2", "delete old worker-2"}
+	for name, tc := range map[string]struct {
+		old, next api.Service
+		want      []string
+	}{
+		"it starts first":    {version("web:1", "far", true), version("web:2", "far", true), overlap},
+		"for the first time": {version("web:1", "far", false), version("web:2", "far", true), overlap},
+		"no longer": {
+			version("web:1", "far", true), version("web:2", "far", false),
+			[]string{"halt old worker-2", "put new worker-2, delete old worker-2"},
+		},
+		"another volume": {
+			version("web:1", "far", true), version("web:2", "near", true),
+			[]string{"halt old worker-2", "put new worker-1, delete old worker-2"},
+		},
+	} {
+		unit := func(s api.Service) string { return strings.TrimSuffix(units.InstanceName(s, 1), ".service") + " " }
+		names := strings.NewReplacer(unit(tc.old), "old ", unit(tc.next), "new ")
+		current := apply(nil, Assignments(stored(tc.old), nil))
+		var passes []string
+		for range 10 {
+			ops := Next(Assignments(stored(tc.next), current), current, healthy(current))
+			if current = apply(current, ops); instanceSteps(ops) != "" {
+				passes = append(passes, names.Replace(instanceSteps(ops)))
+			}
+		}
+		if diff := cmp.Diff(tc.want, passes); diff != "" {
+			t.Errorf("%s: passes (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 // instanceSteps describes the operations on instances.
 func instanceSteps(ops []Operation) string {
 	ops = slices.DeleteFunc(slices.Clone(ops), func(op Operation) bool { return op.Assignment.Instance == nil })
@@ -162,6 +203,7 @@ func randomDatabase(r *rand.Rand) api.Deployment {
 	s := database([]string{"db", "pg"}[r.IntN(2)], []string{"data", "near", "far"}[r.IntN(3)])
 	s.Image, s.Instances = fmt.Sprint("db:", r.IntN(2)), []int{0, 1, 1, 1, 2}[r.IntN(5)]
 	s.Singleton = s.Instances == 1 && r.IntN(4) == 0
+	s.StartFirst = !s.Singleton && r.IntN(3) == 0
 	s.Ports[0].Published *= r.IntN(2)
 	if !s.Singleton && r.IntN(4) == 0 {
 		s.Instances, s.Volumes[0].PerInstance = 2+r.IntN(2), true

@@ -337,8 +337,8 @@ team.yaml:9:19: networks.back.driver: is not supported: write bridge: other driv
 			"team.yaml:1:12: services.localhost: is not a host name that other services can use: choose another one\n"},
 		"a singleton with two instances": {"services:\n  a:\n    image: a\n    scale: 2\n    x-devctl: {singleton: true}\n",
 			"team.yaml:5:16: services.a.x-devctl.singleton: only works for a service that runs all the time, in one instance, and without start-first\n"},
-		"two versions with one volume": {"services:\n  a:\n    image: a\n    volumes: [\"data:/x\"]\n    deploy: {update_config: {order: start-first}}\nvolumes: {data: }\n",
-			"team.yaml:5:30: services.a.deploy.update_config.order: is start-first, must be stop-first for a service with volumes: two versions would write to them\n"},
+		"two versions of a database": {"services:\n  a:\n    image: redis\n    volumes: [\"data:/data\"]\n    deploy: {update_config: {order: start-first}}\nvolumes: {data: }\n",
+			"team.yaml:5:30: services.a.deploy.update_config.order: is start-first, must be stop-first: a database keeps its files in /data, and two versions would damage them\n"},
 		"a volume everywhere": {"services:\n  a:\n    image: a\n    volumes: [\"data:/x\"]\n    deploy: {mode: global}\nvolumes: {data: }\n",
 			"team.yaml:5:14: services.a.deploy.mode: is global, must be replicated for a service with volumes: a volume belongs to one worker\n"},
 		"an unknown policy": {"services: {a: {image: a, restart: sometimes}}",
@@ -379,7 +379,7 @@ team.yaml:3:17: services.b.restart: is always, must be "no", on-failure or on-fa
 team.yaml:3:34: services.b.ports: has no meaning for a service that ends by itself: remove it
 team.yaml:3:63: services.b.x-devctl.schedule: is "every day", must be minute, hour, day of the month, month and day of the week, for example "30 3 * * *" in UTC or "TZ=Europe/Berlin 30 3 * * *"
 team.yaml:5:17: services.d.x-devctl: has a schedule and watch, must have only one of them
-team.yaml:6:17: services.e.x-devctl: must only have the keys alarm.cooldown, alarm.names, alarm.resolved, auth, autoscale.cpu, autoscale.down_after, autoscale.max, autoscale.min, certificate, check.expect, check.interval, check.tolerance, check.url, egress, environments, error_page, host, host_certificate, log_requests, login, metrics, port, postgres, redirect, redis, schedule, seed, shares, singleton, timeout, watch
+team.yaml:6:17: services.e.x-devctl: must only have the keys alarm.cooldown, alarm.names, alarm.resolved, auth, autoscale.cpu, autoscale.down_after, autoscale.max, autoscale.min, certificate, check.expect, check.interval, check.path, check.tolerance, check.url, egress, environments, error_page, host, host_certificate, log_requests, login, metrics, port, postgres, redirect, redis, schedule, seed, shares, singleton, timeout, watch
 team.yaml:7:28: services.f.x-devctl.watch: has "b", must be services that run all the time
 team.yaml:7:28: services.f.x-devctl.watch: has "x", must be services that run all the time
 team.yaml:7:43: services.f.x-devctl.timeout: is "soon", must be a time of 1s or more, for example 5m

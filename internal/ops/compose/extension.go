@@ -2,13 +2,11 @@ package compose
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"maps"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,7 +65,8 @@ var examples = map[string]string{
 	"environments": "true", "seed": "true", "shares": "[NAME]",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"host_certificate": "SECRET", "redirect": "www.example.com", "error_page": "503.html", "log_requests": "true",
-	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
+	"check.expect": `"ok"`, "check.interval": "5s", "check.path": "/up", "check.tolerance": "3",
+	"check.url": `"http://127.0.0.1:PORT/"`,
 }
 
 // loose is a number or a boolean that may be in quotes, as the value of a variable is.
@@ -82,14 +81,6 @@ func (l *loose[T]) UnmarshalJSON(text []byte) error {
 
 // stackCertificate means the stack's own certificate, unless a secret has this name.
 const stackCertificate = "stack"
-
-// check is a URL that answers while the service works.
-type check struct {
-	URL       string     `json:"url"`
-	Expect    string     `json:"expect"`
-	Interval  string     `json:"interval"`
-	Tolerance loose[int] `json:"tolerance"`
-}
 
 // Defaults of extensions.
 const (
@@ -327,27 +318,6 @@ func (l *reader) period(path, text string, otherwise time.Duration) time.Duratio
 		l.report(path, "is %q, must be a time of 1s or more, for example 5m", text)
 	}
 	return out
-}
-
-// check translates a check by URL.
-func (l *reader) check(path string, s Service, c check) *api.URLCheck {
-	u, err := url.Parse(c.URL)
-	port := 80
-	if err == nil && u.Port() != "" {
-		port, err = strconv.Atoi(u.Port())
-	}
-	listens := slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Target == port })
-	if err != nil || u.Scheme != "http" || !slices.Contains([]string{"127.0.0.1", "localhost"}, u.Hostname()) || !listens {
-		l.report(path+".url", "is %q, must be http://127.0.0.1:PORT/PATH, with a port that the service has under ports or expose", c.URL)
-		return nil
-	}
-	if c.Tolerance.value < 0 {
-		l.report(path+".tolerance", "is %d, must be 1 or more", c.Tolerance.value)
-	}
-	return &api.URLCheck{
-		Port: port, Path: u.RequestURI(), Expect: c.Expect, Interval: l.period(path+".interval", c.Interval, defaultCheck),
-		Tolerance: cmp.Or(c.Tolerance.value, defaultTolerance),
-	}
 }
 
 // attempts returns how often a run is tried.

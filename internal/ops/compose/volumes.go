@@ -181,14 +181,31 @@ func tmpfs(m mount) string {
 
 // checkVolumes reports ways to run a service that its volumes do not allow.
 func (l *reader) checkVolumes(path string, out Service) {
-	if out.StartFirst && len(out.Volumes) > 0 {
-		l.report(path+".deploy.update_config.order", "is start-first, must be stop-first for a service with volumes: two versions would write to them%s", orReadOnly(out.Volumes...))
-	}
 	if out.Global && len(out.Folders) > 0 {
 		l.report(path+".deploy.mode", "is global, must be replicated for a service with a replicated folder: only nodes with disks have a copy")
 	}
 	if out.Global && len(out.Volumes) > 0 {
 		l.report(path+".deploy.mode", "is global, must be replicated for a service with volumes: a volume belongs to one worker%s", orReadOnly(out.Volumes...))
+	}
+}
+
+// checkOverlap reports the volumes that two versions of a service cannot share, and notes the others.
+func (l *reader) checkOverlap(path string, out Service, s types.ServiceConfig) {
+	if !out.StartFirst {
+		return
+	}
+	const refusal = "is start-first, must be stop-first: "
+	key := path + ".deploy.update_config.order"
+	for _, v := range out.Volumes {
+		switch folder := containers.DatabaseIn(s.Image, s.Environment, v.Target); {
+		case v.Part > 0: // not even a rollback would bring the old files back, because the old version does not restart
+			l.report(key, refusal+"the new version's files would replace those of the running one%s", orReadOnly(v))
+		case v.ReadOnly:
+		case folder != "":
+			l.report(key, refusal+"a database keeps its files in %s, and two versions would damage them", folder)
+		default:
+			l.note(key, "is start-first, so two versions write to the volume %s during a release", v.Name)
+		}
 	}
 }
 

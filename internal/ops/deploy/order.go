@@ -14,12 +14,12 @@ import (
 // WhyStopsFirst says why the old version of a service with a host stops before the new one starts. It follows "because".
 func WhyStopsFirst(s api.Service) string {
 	switch {
-	case len(s.Volumes) > 0, len(s.Stored()) > 0 && s.Order != api.OrderOfService:
-		return "it has a volume"
 	case s.Singleton:
 		return "it is a singleton"
 	case s.Order == api.OrderOfService:
 		return "its deploy.update_config.order is stop-first"
+	case len(s.Stored()) > 0:
+		return "it has a volume (if two versions can share it, set deploy.update_config.order: start-first)"
 	case s.Order == api.OrderOfMemory:
 		return "its node lacks the memory for both versions"
 	}

@@ -85,14 +85,19 @@ func (v Inheritance) declared(ctx context.Context, s api.Service, source images.
 func (v Inheritance) addVolume(s *api.Service, old api.Service, folder string) (string, error) {
 	volume := api.Volume{Name: compose.VolumeFor(s.Name, folder), Target: folder, PerInstance: s.Instances > 1}
 	had := slices.ContainsFunc(old.Volumes, func(o api.Volume) bool { return o.Name == volume.Name })
-	unable := s.StartFirst && s.Order != api.OrderOfStack || s.Global || s.Autoscale != nil || !compose.HasDisks(v.Spec)
+	overlaps := s.StartFirst && s.Order != api.OrderOfStack // two versions only share the volumes that their file lists
+	unable := overlaps || s.Global || s.Autoscale != nil || !compose.HasDisks(v.Spec)
 	// A service that runs without the volume only gets it if that costs no restart and no failover.
 	free := old.Name == "" || mountsAt(old, folder) || old.Image != s.Image && len(s.Volumes) > 0 && s.Instances == 1
 	switch {
 	case mountsAt(*s, folder):
 		return "", nil
+	case had && overlaps:
+		const problem = "deploy service %s: it has data in the volume %s, which two versions would share with start-first"
+		const next = "if that is safe, write volumes: [%s]; otherwise use stop-first"
+		return "", ops.WithNext(fmt.Errorf(problem, s.Name, volume.Name), fmt.Sprintf(next, folder))
 	case had && unable:
-		return "", ops.WithNext(fmt.Errorf("deploy service %s: it has data in the volume %s, which needs a disk, and rules out autoscale, start-first and global", s.Name, volume.Name),
+		return "", ops.WithNext(fmt.Errorf("deploy service %s: it has data in the volume %s, which needs a disk, and rules out autoscale and global", s.Name, volume.Name),
 			"undo that change, or list the image's VOLUME under tmpfs to run without the data")
 	case unable || !free:
 		return fmt.Sprintf("which is empty after each restart: write volumes: [%s] to keep its data, or tmpfs: [%[1]s]", folder), nil

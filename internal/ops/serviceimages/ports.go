@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/ops/compose"
 )
 
 // expose gives services without ports those of their images. It returns the services whose ports it has guessed.
@@ -41,6 +42,15 @@ func (v Inheritance) expose(ctx context.Context, services []api.Service, sources
 		s.AddSitePorts()
 	}
 	return guessed, nil
+}
+
+// aimChecks gives the checks by path the ports that visitors reach, now that those of the images are known.
+func aimChecks(services []api.Service) {
+	for i, s := range services {
+		if s.Check != nil && s.Check.Host != "" {
+			services[i].Check = compose.AsVisitor(s, *s.Check)
+		}
+	}
 }
 
 // imagePorts returns the ports that a service's image exposes, and whether its pin or this machine knows them.

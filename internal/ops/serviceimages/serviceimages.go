@@ -74,6 +74,7 @@ func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources 
 	if err != nil {
 		return nil, err
 	}
+	aimChecks(services)
 	if err := inheritChecks(services, sources, v.Running, v.storedChecks(ctx)); err != nil {
 		return nil, err
 	}
@@ -86,9 +87,11 @@ func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources 
 }
 
 // keepOrders leaves an unchanged service in the order in which it runs. The stack's order would rename its units.
+// With a volume, only the service's own file may let it start first.
 func (v Inheritance) keepOrders(services []api.Service) {
 	for i, s := range services {
-		if old := v.Running.Service(s.Name); old != nil && s.Order == api.OrderOfStack && units.SameInstances(s, *old) {
+		old := v.Running.Service(s.Name)
+		if old != nil && s.Order == api.OrderOfStack && len(s.Volumes) == 0 && units.SameInstances(s, *old) {
 			services[i].StartFirst = old.StartFirst
 		}
 	}

@@ -34,3 +34,32 @@ func TestInheritChecks(t *testing.T) {
 		running.Services = services
 	}
 }
+
+// TestRemovedStartFirst checks that a service with a volume stops first as soon as its file no longer says otherwise.
+func TestRemovedStartFirst(t *testing.T) {
+	t.Parallel()
+	web := api.Service{Name: "web", Volumes: []api.Volume{{Name: "files", Target: "/files"}}, StartFirst: true}
+	running := &api.Deployment{Services: []api.Service{web}}
+	web.StartFirst = false
+	web.Order = api.OrderOfStack
+	services := []api.Service{web}
+	Inheritance{Running: running}.keepOrders(services)
+	if services[0].StartFirst {
+		t.Error("it still starts first")
+	}
+}
+
+func TestCheckGetsPortOfImage(t *testing.T) {
+	t.Parallel()
+	services := []api.Service{{
+		Name:   "web",
+		Origin: &api.Origin{Image: &api.Pin{ID: "1"}},
+		Sites:  []api.Site{{Host: "a.test"}},
+		Check:  &api.URLCheck{Port: api.HTTPPort, Path: "/up", Host: "a.test"},
+	}}
+	running := &api.Deployment{Services: []api.Service{{Name: "web", Ports: []api.ServicePort{{Target: 3000}}}}}
+	_, err := Inheritance{Running: running}.Apply(t.Context(), services, make([]images.Service, 1))
+	if err != nil || services[0].Check.Port != 3000 {
+		t.Errorf("got %+v, %v", services[0].Check, err)
+	}
+}

@@ -16,9 +16,17 @@ import (
 // awaitPause is shorter than the pause between the agent's first checks. So a port is open when the agent calls its instance ready.
 const awaitPause = 200 * time.Millisecond
 
-// awaitURL returns when a URL first answers as expected. It stays silent, because the agent reports why a check fails.
 func awaitURL(ctx context.Context, c kind.Call) error {
-	for liveness.Fetch(ctx, c.Args[0], c.Args[1]) != nil {
+	return awaitPage(ctx, liveness.Page{URL: c.Args[0], Expect: c.Args[1]})
+}
+
+func awaitVisit(ctx context.Context, c kind.Call) error {
+	return awaitPage(ctx, liveness.Page{URL: c.Args[0], Expect: c.Args[1], Host: c.Args[2]})
+}
+
+// awaitPage returns when a page first answers as expected. It stays silent, because the agent reports why a check fails.
+func awaitPage(ctx context.Context, page liveness.Page) error {
+	for page.Fetch(ctx) != nil {
 		if err := backoff.Sleep(ctx, awaitPause); err != nil {
 			return err
 		}

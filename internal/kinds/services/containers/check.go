@@ -156,7 +156,8 @@ func unsafe(s api.Service) []string {
 	}
 	if c := s.Check; c != nil { // the agent fetches the URL, and reaches more than the service does
 		listens := slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Target == c.Port })
-		bad["check"] = !listens || !strings.HasPrefix(c.Path, "/") || c.Interval < time.Second || c.Tolerance < 1
+		ownHost := c.Host == "" || slices.ContainsFunc(s.Sites, func(site api.Site) bool { return site.Host == c.Host })
+		bad["check"] = !listens || !ownHost || !strings.HasPrefix(c.Path, "/") || c.Interval < time.Second || c.Tolerance < 1
 	}
 	if t := s.Trigger; t != nil {
 		_, err := ParseSchedule(t.Schedule, t.TimeZone)

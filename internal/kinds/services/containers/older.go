@@ -20,12 +20,27 @@ func ignoringEgress(d api.Deployment, nodes kind.Nodes) (names []string) {
 	return names
 }
 
-// supports refuses a new egress or time zone that a node would ignore.
+// supportsVisits refuses the first check by path while a node would send it without its host.
+func supportsVisits(before, after api.Deployment, nodes kind.Nodes) error {
+	visits := func(s api.Service) bool { return s.Check != nil && s.Check.Host != "" }
+	if slices.ContainsFunc(before.Services, visits) || !slices.ContainsFunc(after.Services, visits) {
+		return nil
+	}
+	return nodes.RefuseOld("does not know x-devctl.check.path", func(n api.NodeRecord) bool {
+		involved := n.Role == api.RoleMain || slices.Contains(kind.Hosts(after), n.Role)
+		return involved && version.Before(n.Version, "0.6.0")
+	})
+}
+
+// supports refuses a new egress, check or time zone that a node would ignore.
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	if old := ignoringEgress(after, nodes); len(old) > 0 && !reflect.DeepEqual(before.Egress, after.Egress) {
 		return fmt.Errorf("%s runs devctl %s, which would ignore devctl:egress", old[0], api.FirstVersion)
 	}
 	if err := supportsApps(after, nodes); err != nil {
+		return err
+	}
+	if err := supportsVisits(before, after, nodes); err != nil {
 		return err
 	}
 	hasZone := func(s api.Service) bool { return s.Trigger != nil && s.Trigger.TimeZone != "" }

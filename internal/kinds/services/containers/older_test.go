@@ -30,3 +30,26 @@ func TestEgressWithOlderNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckByPathWithOlderNodes(t *testing.T) {
+	t.Parallel()
+	byURL := api.Deployment{Services: []api.Service{{Check: &api.URLCheck{Path: "/up"}}}}
+	byPath := api.Deployment{Services: []api.Service{{Check: &api.URLCheck{Path: "/up", Host: "a.test"}}}}
+	for name, tc := range map[string]struct {
+		after   api.Deployment
+		role    api.Role
+		version string
+		refused bool
+	}{
+		"old worker":    {byPath, api.RoleWorker, "0.5.0", true},
+		"old main node": {byPath, api.RoleMain, "0.5.0", true},
+		"no containers": {byPath, api.RoleData, "0.5.0", false},
+		"new worker":    {byPath, api.RoleWorker, "0.6.0", false},
+		"a URL":         {byURL, api.RoleWorker, "0.5.0", false},
+	} {
+		nodes := kind.Nodes{{Identity: api.Identity{Name: "node", Role: tc.role}, Version: tc.version}}
+		if err := Kind.Admission.Supports(api.Deployment{}, tc.after, nodes); (err != nil) != tc.refused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}

@@ -139,3 +139,12 @@ func TestDiscards(t *testing.T) {
 		t.Errorf("it deletes %q", got)
 	}
 }
+
+func TestCheckHasHostOfEnvironment(t *testing.T) {
+	t.Parallel()
+	web := api.Service{Name: "web", Sites: []api.Site{{Host: "a.test"}}, Check: &api.URLCheck{Host: "a.test"}}
+	got := isolate(api.Environment{Name: "pr1"}, []api.Service{web})[0]
+	if got.Check.Host != "pr1.a.test" || web.Check.Host != "a.test" {
+		t.Errorf("the environment asks for %s, and the stack for %s", got.Check.Host, web.Check.Host)
+	}
+}

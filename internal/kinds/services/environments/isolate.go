@@ -49,6 +49,10 @@ func isolate(e api.Environment, project []api.Service) []api.Service {
 		s.Network.Joins = ownNetworks(e, s.Network.Joins)
 		s.Volumes = edited(s.Volumes, func(v *api.Volume) { v.Name = e.Scope() + v.Name })
 		s.Sites = edited(s.Sites, func(site *api.Site) { site.Host = HostIn(e.Name, site.Host) })
+		if s.Check != nil && s.Check.Host != "" {
+			s.Check = new(*s.Check)
+			s.Check.Host = HostIn(e.Name, s.Check.Host)
+		}
 		s.DependsOn = edited(s.DependsOn, func(d *api.Dependency) { rename(&d.Service) })
 		if s.Trigger != nil {
 			s.Trigger = new(*s.Trigger)
