@@ -42,7 +42,27 @@ func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (
 		}
 	}
 	j.failing, j.starting, j.crashes = failing, starting, crashes
+	if found && unit.Sub != api.SubLoopback {
+		unit.Message = strings.TrimSpace(unit.Message + "\n" + overlapAdvice(s, of, now))
+	}
 	return unit, of, found
+}
+
+// overlapAdvice returns what to say if an instance has failed while its old version runs, or else "".
+func overlapAdvice(s state.State, failed api.Assignment, now plan.Observed) string {
+	service := s.Deployment.Service(failed.Service)
+	isOldVersion := func(a api.Assignment) bool {
+		sameInstance := a.Service == failed.Service && a.Instance != nil && a.Instance.Number == failed.Instance.Number
+		return sameInstance && a.Unit != failed.Unit && now.Done(a)
+	}
+	if !service.StartFirst || !slices.ContainsFunc(s.Assignments, isOldVersion) {
+		return ""
+	}
+	cure := "set deploy.update_config.order: stop-first"
+	if service.Instances > 1 { // the other instances would still run the old version
+		cure += ", and run one replica"
+	}
+	return "The old version ran at the same time. If it blocks the new one, as with a lock, " + cure + "."
 }
 
 func patienceOf(s api.Service) time.Duration { return time.Duration(s.Patience) * time.Second }

@@ -6,6 +6,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/state"
 	"devctl/internal/kinds/plan"
 )
 
@@ -95,6 +97,40 @@ func TestWhatExcusesCrashes(t *testing.T) {
 		web.Origin, web.DependsOn = other.Origin, c.dependsOn
 		if got := s.State.OwnCrashes(web, api.UnitStatus{Crashes: 3}); got != c.want {
 			t.Errorf("%s: %d crashes count, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestFailureBesideOldVersion(t *testing.T) {
+	t.Parallel()
+	const advice = "The old version ran at the same time. If it blocks the new one, as with a lock, " +
+		"set deploy.update_config.order: stop-first"
+	for name, c := range map[string]struct {
+		web  api.Service
+		sub  string
+		want string
+	}{
+		"it starts first":    {api.Service{Instances: 1, StartFirst: true}, "failed", "log\n" + advice + "."},
+		"two replicas":       {api.Service{Instances: 2, StartFirst: true}, "failed", "log\n" + advice + ", and run one replica."},
+		"it stops first":     {api.Service{Instances: 1}, "failed", "log"},
+		"the cause is known": {api.Service{Instances: 1, StartFirst: true}, api.SubLoopback, "log"},
+	} {
+		c.web.Name = "web"
+		c.web.Image = "web:1"
+		c.web.Patience = -1
+		s, judge := controllertest.NewStory(t, c.web), &Judge{}
+		s.Step(0)
+		s.State.Worked = &state.Worked{Services: []api.Service{c.web}}
+		s.Report("web", "active", "running", "")
+		old := s.State.Assignments
+		s.State.Deployment.Services[0].Image = "web:2"
+		s.Step(0)
+		s.Report("web", "failed", c.sub, "log")
+		if c.web.StartFirst {
+			s.State.Assignments = append(s.State.Assignments, old...)
+		}
+		if u, _, _ := judge.failed(s.State, s.State.Operations(), s.State.Observed()); u.Message != c.want {
+			t.Errorf("%s: got %q, want %q", name, u.Message, c.want)
 		}
 	}
 }
