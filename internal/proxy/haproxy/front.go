@@ -29,6 +29,8 @@ type Site struct {
 	HTTP2     bool // as in a Listener
 	StopGrace int  // as in a Listener
 	Front     api.Front
+	Compress  bool // answers with text
+	Replicas  int  // how many instances it has outside releases
 	Instances []Instance
 }
 
@@ -160,7 +162,8 @@ backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
 `, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge+refuseLoop+f.redirects(), f.lookup(), f.forwarded(),
-		f.Gate.Rules, isGRPC, requestLog)
+		f.Gate.Rules+f.upgradeRule(), isGRPC, requestLog)
+	b.WriteString(f.versionsFrontend())
 	written := map[string]bool{}
 	for _, s := range f.served() {
 		if !written[s.backend()] {
@@ -193,41 +196,61 @@ func (f Front) forwarded() string {
 `
 }
 
-// sendAgain repeats the first request of a client if its connection to the instance breaks. For later ones, HAProxy lets the client do
-// that, as after any end of an idle connection. Keeping a copy of each request would double its processor time.
-const sendAgain = "    retry-on conn-failure empty-response\n    http-request disable-l7-retry unless { http_first_req }\n"
+// How a backend uses its connections.
+const (
+	// ownConnection does not tell the instance that the connection ends. After an early answer to an upload, the instance
+	// would reset it, and HAProxy would lose that answer.
+	ownConnection     = "    option http-server-close\n    option http-pretend-keepalive\n    http-reuse never\n"
+	sharedConnections = "    http-reuse always\n    default-server pool-purge-delay 250ms\n"
+	http2Connection   = "    http-reuse never\n    default-server proto h2 max-reuse 0\n"
+)
 
 // backends returns the three ways to the instances of a site.
 //
 // A request that may change something has its own connection, for the reasons at balanceRequests. The others share connections, which is
 // much faster. Checks end this when an instance refuses new connections, so even a single one has them.
 func (s Site) backends() string {
-	const h2 = "    http-reuse never\n    default-server proto h2 max-reuse 0\n"
-	own, shared := "    option http-server-close\n    http-reuse never\n", "    http-reuse always\n    default-server pool-purge-delay 250ms\n"
-	if s.HTTP2 {
-		own, shared = h2, h2
+	ownCheck := func(Instance) string { return checkConnections }
+	sharedCheck := func(i Instance) string { return "track " + s.backend() + "/" + i.Name }
+	own := s.forVisitors("") + s.toInstances(ownConnection) + answerAlways + s.compression() + s.servers(ownCheck)
+	calls := s.forVisitors(".h2") + s.toInstances(http2Connection) + answerAlways + s.servers(sharedCheck)
+	pool := s.forVisitors(".pool")
+	if s.hasTwoVersions() {
+		return own + pool + s.chooseVersion() + s.chooseInstance(newVersion) + s.chooseInstance(oldVersion) + calls
 	}
-	var b strings.Builder
-	for _, way := range []struct{ suffix, settings string }{
-		{"", own + answerAlways}, {".pool", shared + sendAgain}, {".h2", h2 + answerAlways},
-	} {
-		fmt.Fprintf(&b, `
-backend %s%s
+	// Keeping a copy of each request would double its processor time. So clients repeat the later ones of a connection.
+	pool += s.toInstances(sharedConnections) + sendAgain("{ http_first_req }") + s.compression() + s.servers(sharedCheck)
+	return own + pool + calls
+}
+
+func backendStart(name string) string {
+	return "\nbackend " + name + `
     mode http
     balance roundrobin
     option http-no-delay
     option accept-invalid-http-response
     option h1-case-adjust-bogus-server
-    retries %d
-%s`, s.backend(), way.suffix, restartSeconds(s.StopGrace)+len(s.Instances), way.settings+s.unavailable()+s.logRules())
-		for _, i := range s.Instances {
-			check := "check observe layer4 error-limit 1 on-error mark-down"
-			if way.suffix != "" {
-				check = "track " + s.backend() + "/" + i.Name
-			}
-			b.WriteString(serverLine(i.Name, i.Addr, cmp.Or(i.ReadyPort, i.Port), check))
-			b.WriteString(serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup max-reuse 0"))
-		}
+`
+}
+
+// forVisitors returns the start of a backend to which the front sends requests.
+func (s Site) forVisitors(suffix string) string {
+	return backendStart(s.backend()+suffix) + s.unavailable() + s.logRules()
+}
+
+// toInstances returns the settings of a backend whose servers are instances.
+func (s Site) toInstances(connections string) string {
+	if s.HTTP2 {
+		connections = http2Connection
+	}
+	return fmt.Sprintf("    retries %d\n", restartSeconds(s.StopGrace)+len(s.Instances)) + connections + s.stickiness()
+}
+
+func (s Site) servers(check func(Instance) string) string {
+	var b strings.Builder
+	for _, i := range s.Instances {
+		b.WriteString(s.serverLine(i, check(i)))
+		b.WriteString(serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup max-reuse 0"))
 	}
 	return b.String()
 }

@@ -9,8 +9,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"path"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -25,44 +28,97 @@ import (
 	"devctl/test/program"
 )
 
+// runningFront is an HAProxy with a front on loopback.
+type runningFront struct {
+	process      *exec.Cmd
+	socket       string
+	here         *strings.Replacer // from a node's paths and addresses to those of the test
+	at           map[string]string // addresses by the port on a node
+	certificates map[string]string
+	encryption   *tls.Config
+}
+
 // startFront starts HAProxy with a front on these ports of loopback. It returns a client that finds all names there.
 func startFront(t *testing.T, plain, encrypted int, f Front) (*http.Client, *tls.Config) {
+	t.Helper()
+	running := runFront(t, plain, encrypted, f)
+	return running.client(), running.encryption
+}
+
+func runFront(t *testing.T, plain, encrypted int, f Front) *runningFront {
 	t.Helper()
 	ca, err := pki.NewAuthority("test", time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Certificates = map[string]string{}
+	dir := t.TempDir()
+	r := &runningFront{
+		socket:       filepath.Join(dir, "master"),
+		at:           map[string]string{"80": fmt.Sprint("127.0.0.1:", plain), "443": fmt.Sprint("127.0.0.1:", encrypted)},
+		certificates: map[string]string{},
+		encryption:   &tls.Config{RootCAs: x509.NewCertPool()},
+	}
+	r.here = strings.NewReplacer(path.Dir(ServicesConfig), dir, VersionSockets, "abns@"+r.at["443"],
+		"bind :80", "bind "+r.at["80"], "bind :443", "bind "+r.at["443"])
+	r.encryption.RootCAs.AppendCertsFromPEM([]byte(ca.Cert))
 	for _, host := range f.hosts() {
 		own, err := ca.Issue(pki.Profile{CommonName: host, Addresses: []string{host}, Server: true}, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.Certificates[host] = own.Cert + own.Key
+		r.certificates[host] = own.Cert + own.Key
 	}
-	dir, at := t.TempDir(), map[string]string{"80": fmt.Sprint("127.0.0.1:", plain), "443": fmt.Sprint("127.0.0.1:", encrypted)}
-	here := strings.NewReplacer(path.Dir(ServicesConfig), dir, "bind :80", "bind "+at["80"], "bind :443", "bind "+at["443"])
-	for _, file := range f.ServicesFiles(nil, Servers{}) {
-		write(t, here.Replace(file.Path), here.Replace(file.Content))
-	}
-	program.Must(t, "haproxy", "-c", "-dW", "-f", here.Replace(ServicesConfig)) // fails on warnings
-	program.Start(t, "haproxy", "-W", "-db", "-f", here.Replace(ServicesConfig))
+	config := r.configure(t, f)
+	r.process = program.Start(t, "haproxy", "-W", "-db", "-S", r.socket, "-f", r.here.Replace(ServicesConfig))
 	poll.Until(t, "HAProxy listens", func() error {
-		conn, err := net.Dial("tcp", at["443"])
-		if err == nil {
-			conn.Close()
-		}
+		_, err := switched(t.Context(), r.socket, ConfigID(config))
 		return err
 	})
-	encryption := &tls.Config{RootCAs: x509.NewCertPool()}
-	encryption.RootCAs.AppendCertsFromPEM([]byte(ca.Cert))
+	return r
+}
+
+// configure writes the files of a front, and returns its configuration.
+func (r *runningFront) configure(t *testing.T, f Front) string {
+	t.Helper()
+	f.Certificates = r.certificates
+	files := f.ServicesFiles(nil, Servers{})
+	for _, file := range files {
+		write(t, r.here.Replace(file.Path), r.here.Replace(file.Content))
+	}
+	program.Must(t, "haproxy", "-c", "-dW", "-f", r.here.Replace(ServicesConfig)) // fails on warnings
+	return files[0].Content
+}
+
+// reload returns when only a process with this front accepts connections.
+func (r *runningFront) reload(t *testing.T, f Front) {
+	t.Helper()
+	config := r.configure(t, f)
+	if err := r.process.Process.Signal(syscall.SIGUSR2); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "HAProxy has reloaded", func() error {
+		_, err := switched(t.Context(), r.socket, ConfigID(config))
+		return err
+	})
+}
+
+// client returns a new client that finds all names at the front.
+func (r *runningFront) client() *http.Client {
+	dial := func(ctx context.Context, network, to string) (net.Conn, error) {
+		_, port, _ := net.SplitHostPort(to)
+		return new(net.Dialer).DialContext(ctx, network, r.at[port])
+	}
 	return &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{TLSClientConfig: encryption.Clone(), ForceAttemptHTTP2: true, DialContext: func(ctx context.Context, network, to string) (net.Conn, error) {
-			_, port, _ := net.SplitHostPort(to)
-			return new(net.Dialer).DialContext(ctx, network, at[port])
-		}},
-	}, encryption
+		Transport:     &http.Transport{TLSClientConfig: r.encryption.Clone(), ForceAttemptHTTP2: true, DialContext: dial},
+	}
+}
+
+// oldClient is client without HTTP/2.
+func (r *runningFront) oldClient() *http.Client {
+	c := r.client()
+	c.Transport.(*http.Transport).ForceAttemptHTTP2 = false
+	return c
 }
 
 func instanceAt(address net.Addr) []Instance {

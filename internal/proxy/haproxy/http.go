@@ -43,7 +43,7 @@ func (l Listener) protocols() string {
 	return "http/1.1,h2"
 }
 
-// balanceRequests are the settings of a listener for HTTP. A request that changes nothing is sent again if an instance
+// balanceRequests are the settings of a listener for HTTP. A request that changes nothing is sent once more if an instance
 // ends before it has answered.
 //
 // Each request has its own connection to an instance. So an instance that stops can tell when its requests are done, and none
@@ -55,8 +55,9 @@ func (l Listener) protocols() string {
 //
 // The service decides which characters it accepts. Only a header such as "Content-Length :" is refused, because HAProxy and the service
 // could disagree on where its request ends.
-const balanceRequests = `    mode http
+var balanceRequests = `    mode http
     option http-server-close
+    option http-pretend-keepalive
     max-session-srv-conns 0
     timeout http-keep-alive 2m
     option idle-close-on-response
@@ -68,9 +69,7 @@ const balanceRequests = `    mode http
     option h1-case-adjust-bogus-server
     http-request deny deny_status 400 if { req.hdr_names -m reg [^!-~] }
     http-after-response set-header Connection close if { stopping } !{ status 101 }
-    retry-on conn-failure empty-response
-    http-request disable-l7-retry unless { method GET HEAD OPTIONS }
-` + answerAlways
+` + sendAgain("{ method GET HEAD OPTIONS }")
 
 // isGRPC is the condition for a call of gRPC, but not of gRPC-Web.
 const isGRPC = `{ fc_http_major 2 } { req.hdr(content-type) -m reg '^application/grpc($|[+;])' }`
@@ -85,7 +84,7 @@ func (l Listener) requests() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded(), name, only, l.servers())
 	fmt.Fprintf(&b, "\nbackend %s-h2\n    mode http\n    balance roundrobin\n    option http-no-delay\n    http-reuse never\n    default-server proto h2 max-reuse 0\n", name)
-	b.WriteString(answerAlways)
+	b.WriteString(tryTwice)
 	for line := range strings.Lines(l.servers()) {
 		// Both backends share frequent checks. With rare ones, each must notice its own failed connections.
 		if server, _, checked := strings.Cut(line, " check "); checked && !l.rareChecks {

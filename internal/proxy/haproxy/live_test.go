@@ -95,9 +95,9 @@ func write(t *testing.T, path, content string) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(content, badGateway.Path) { // a configuration needs its script
-		write(t, path+".lua", badGateway.Content)
-		content = strings.ReplaceAll(content, badGateway.Path, path+".lua")
+	if strings.Contains(content, answersScript.Path) { // a configuration needs its script
+		write(t, path+".lua", answersScript.Content)
+		content = strings.ReplaceAll(content, answersScript.Path, path+".lua")
 	}
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)

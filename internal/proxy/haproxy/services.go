@@ -48,7 +48,14 @@ type Instance struct {
 	ReadyPort int
 	// Certified is the name in its certificate from the stack's CA, if it has one.
 	Certified string
+	// Outdated means that a release is about to replace it.
+	Outdated bool
 }
+
+func (i Instance) checkedPort() int { return cmp.Or(i.ReadyPort, i.Port) }
+
+// checkConnections are the options of a server that is down after one refused connection.
+const checkConnections = "check observe layer4 error-limit 1 on-error mark-down"
 
 // serverLine returns the line of a server. With port 0, clients reach the port to which they have connected.
 func serverLine(name, addr string, port int, options ...string) string {
@@ -68,12 +75,12 @@ func (l Listener) servers() string {
 	}
 	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
 	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
-	check := "check observe layer4 error-limit 1 on-error mark-down"
+	check := checkConnections
 	if l.rareChecks {
 		check += " inter 30s"
 	}
 	for _, i := range l.Instances {
-		text += serverLine(i.Name, i.Addr, cmp.Or(i.ReadyPort, i.Port), check)
+		text += serverLine(i.Name, i.Addr, i.checkedPort(), check)
 		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
 	}
 	return text
@@ -89,7 +96,7 @@ func restartSeconds(stopGrace int) int {
 // patience returns the lines that let a client wait while the only instance restarts.
 // The time limit of an attempt is also the pause before the next one.
 func (l Listener) patience() string {
-	if l.HTTP { // a request without an answer is also repeated this often
+	if l.HTTP { // its clients may open a connection for each request
 		return fmt.Sprintf("    retries %d\n", restartSeconds(l.StopGrace))
 	}
 	return fmt.Sprintf("    timeout connect 100ms\n    retries %d\n", 10*restartSeconds(l.StopGrace))
@@ -128,8 +135,8 @@ func (f Front) ServicesFiles(listeners []Listener, servers Servers) []api.File {
 	global := httpLimits(listeners, f)
 	var scripts []api.File
 	if len(f.Sites) > 0 || slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP }) {
-		global += "    lua-load " + badGateway.Path + "\n"
-		scripts = append(scripts, badGateway)
+		global += "    lua-load " + answersScript.Path + "\n"
+		scripts = append(scripts, answersScript)
 	}
 	rareChecks := countChecks(listeners) > manyChecks
 	if rareChecks { // a reload forgets which instances are down, so the first checks must not wait

@@ -140,6 +140,7 @@ func (l *lab) startProxy() {
 	l.must(err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	here := strings.NewReplacer(path.Dir(haproxy.ServicesConfig), dir, "bind :443", "bind fd@3", "    bind :80\n", "",
+		haproxy.VersionSockets, "abns@"+dir,
 		"${secret-sha256:"+SecretKey+"}", api.HashOf(string(testKey)), "${secret:"+SecretSessions+"}", strings.Join(l.view().Sessions.Valid(), "\n"))
 	unprivileged := regexp.MustCompile(`(?m)^    (uid|gid|chroot|maxconn) .*\n`)
 	for _, f := range front.ServicesFiles(nil, haproxy.Servers{}) {

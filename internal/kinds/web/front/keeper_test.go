@@ -134,7 +134,8 @@ func (s *stack) says(row, warning string) {
 // startProxy starts HAProxy with the current files. It answers challenges at the address, on challengePort.
 func (s *stack) startProxy(address string) {
 	at := func(port int) string { return fmt.Sprint(address, ":", port) }
-	here := strings.NewReplacer(path.Dir(haproxy.ServicesConfig), s.TempDir(), "bind :80", "bind "+at(challengePort), "bind :443", "bind "+at(challengePort+1))
+	here := strings.NewReplacer(path.Dir(haproxy.ServicesConfig), s.TempDir(), haproxy.VersionSockets, "abns@"+at(challengePort),
+		"bind :80", "bind "+at(challengePort), "bind :443", "bind "+at(challengePort+1))
 	for _, f := range s.files() {
 		for key, value := range s.keys {
 			f.Content = strings.ReplaceAll(f.Content, placeholder(strings.TrimPrefix(key, api.SecretsPrefix)), string(value))

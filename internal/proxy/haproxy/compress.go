@@ -1,0 +1,30 @@
+package haproxy
+
+// The types of text that the front compresses. HAProxy compares their starts.
+const (
+	// fileTypes are never streams.
+	fileTypes = "text/css text/javascript application/javascript image/svg+xml"
+	// pageTypes may be streams, if an answer does not give its length.
+	pageTypes = "text/html text/plain text/xml text/csv application/json application/xml application/rss+xml " +
+		"application/atom+xml application/manifest+json"
+)
+
+// compressText are the settings of a backend that compresses answers. It leaves out what may be a stream, because
+// HAProxy 2.6 holds back the last bytes of each part until the next one arrives. It follows the rules for
+// an answer that does not come.
+const compressText = `    compression algo gzip
+    compression type ` + fileTypes + " " + pageTypes + `
+    acl has_length res.hdr(content-length) -m found
+    acl has_encoding res.hdr(content-encoding) -m found
+    acl is_page res.hdr(content-type) -i -m beg ` + pageTypes + `
+    tcp-response content lua.await-answer if { var(txn.tries) -m int 1 }
+    tcp-response content lua.keep-plain if !has_length !has_encoding is_page
+    http-response del-header content-encoding if { var(txn.plain) -m found }
+`
+
+func (s Site) compression() string {
+	if !s.Compress {
+		return ""
+	}
+	return compressText
+}

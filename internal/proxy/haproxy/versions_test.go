@@ -1,0 +1,171 @@
+package haproxy
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"devctl/api"
+	"devctl/test/poll"
+)
+
+// bundledApp is an instance whose page names a script that only its version has.
+type bundledApp struct {
+	Instance
+	server *httptest.Server
+	misses atomic.Int64 // requests for /missing
+}
+
+// startBundledApp starts an instance with a name like v1-a. With startPage, it answers unknown paths with its page.
+func startBundledApp(t *testing.T, name string, startPage bool) *bundledApp {
+	version, _, _ := strings.Cut(name, "-")
+	app := &bundledApp{}
+	app.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/missing" {
+			app.misses.Add(1)
+		}
+		switch {
+		case r.URL.Path == "/app-"+version+".js":
+			fmt.Fprint(w, "script")
+		case r.URL.Path == "/" || startPage:
+			w.Header().Set("Content-Type", "text/html")
+			fmt.Fprint(w, name)
+		default:
+			http.Error(w, "no such page", http.StatusNotFound)
+		}
+	}))
+	t.Cleanup(app.server.Close)
+	app.Instance = instanceAt(app.server.Listener.Addr())[0]
+	app.Name = name
+	return app
+}
+
+func (a *bundledApp) outdated() Instance {
+	i := a.Instance
+	i.Outdated = true
+	return i
+}
+
+// booting is an instance that refuses connections.
+var booting = Instance{Name: "booting", Addr: "127.0.0.1", Port: 17349}
+
+func siteOf(host string, replicas int, instances ...Instance) Site {
+	service, _, _ := strings.Cut(host, ".")
+	return Site{Site: api.Site{Host: host, Port: 80}, Service: service, Replicas: replicas, Instances: instances}
+}
+
+func visit(c *http.Client, url string) string { return answer(c, http.MethodGet, url, "") }
+
+// pagesOf returns the instances that answer some requests for the page of a host.
+func pagesOf(c *http.Client, host string) string {
+	seen := map[string]bool{}
+	for range 24 {
+		seen[strings.TrimPrefix(visit(c, "https://"+host), "200 ")] = true
+	}
+	return strings.NewReplacer("map[", "", ":true", "", "]", "").Replace(fmt.Sprint(seen))
+}
+
+func TestBothVersionsKeepTheirFiles(t *testing.T) {
+	t.Parallel()
+	start := func(name string) *bundledApp { return startBundledApp(t, name, false) }
+	oldA, oldB, newA, newB := start("v1-a"), start("v1-b"), start("v2-a"), start("v2-b")
+	oldSingle, newSingle := startBundledApp(t, "v1-a", true), startBundledApp(t, "v2-a", true)
+	cases := []struct {
+		site  Site
+		pages string
+	}{
+		{siteOf("one.test", 1, oldA.outdated(), newA.Instance), "v2-a"},
+		{siteOf("rollback.test", 1, oldA.Instance, newA.outdated()), "v1-a"},
+		{siteOf("first-of-two.test", 2, oldA.outdated(), oldB.outdated(), newA.Instance, booting), "v1-a v1-b v2-a"},
+		{siteOf("last-of-two.test", 2, oldB.outdated(), newA.Instance, newB.Instance), "v2-a v2-b"},
+		{siteOf("first-in-place.test", 3, newA.Instance, oldA.outdated(), oldB.outdated()), "v1-a v1-b v2-a"},
+		{siteOf("last-in-place.test", 3, newA.Instance, newB.Instance, oldB.outdated()), "v2-a v2-b"},
+		{siteOf("start-page.test", 1, oldSingle.outdated(), newSingle.Instance), "v2-a"},
+	}
+	f := Front{Sites: []Site{siteOf("boots.test", 1, oldA.outdated(), booting)}}
+	for _, tc := range cases {
+		f.Sites = append(f.Sites, tc.site)
+	}
+	front := runFront(t, 17340, 17341, f)
+	for _, tc := range cases {
+		var visitors sync.WaitGroup
+		for _, c := range []*http.Client{front.client(), front.client(), front.oldClient(), front.oldClient()} {
+			visitors.Go(func() {
+				for n := range 30 {
+					url := fmt.Sprintf("https://%s/app-v%d.js", tc.site.Host, 1+n%2)
+					if got := visit(c, url); got != "200 script" {
+						t.Errorf("%s: got %q", url, got)
+					}
+				}
+			})
+		}
+		visitors.Wait()
+		if got := pagesOf(front.client(), tc.site.Host); got != tc.pages {
+			t.Errorf("the pages of %s came from %s, want %s", tc.site.Host, got, tc.pages)
+		}
+	}
+
+	c := front.client()
+	if got := pagesOf(c, "boots.test"); got != "v1-a" {
+		t.Errorf("while the new version boots, the pages came from %s", got)
+	}
+	if got := visit(c, "https://start-page.test/missing.js"); got != "200 v1-a" {
+		t.Errorf("a script that no version has: got %q, want the app's answer", got)
+	}
+	for method, want := range map[string]int64{http.MethodGet: 2, http.MethodPost: 1} {
+		got := answer(c, method, "https://one.test/missing", "")
+		if count := oldA.misses.Swap(0) + newA.misses.Swap(0); got != "404 no such page\n" || count != want {
+			t.Errorf("%s of a missing page arrived %d times, and got %q", method, count, got)
+		}
+	}
+	oldA.server.Close()
+	if got := visit(c, "https://one.test/missing"); got != "404 no such page\n" {
+		t.Errorf("after the old version has stopped, a missing page got %q", got)
+	}
+}
+
+// TestReleaseEndsWithoutFailures uses connections from before each reload.
+func TestReleaseEndsWithoutFailures(t *testing.T) {
+	t.Parallel()
+	before, after := startBundledApp(t, "v1-a", false), startBundledApp(t, "v2-a", false)
+	with := func(instances ...Instance) Front { return Front{Sites: []Site{siteOf("a.test", 1, instances...)}} }
+	front := runFront(t, 17342, 17343, with(before.Instance))
+	c := front.oldClient()
+	expect := func(path, want string) {
+		t.Helper()
+		if got := visit(c, "https://a.test"+path); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+	expect("/", "200 v1-a")
+	front.reload(t, with(before.outdated(), after.Instance))
+	expect("/app-v1.js", "200 script")
+	expect("/app-v1.js", "200 script")
+	expect("/", "200 v2-a")
+	front.reload(t, with(after.Instance))
+	expect("/app-v2.js", "200 script")
+	expect("/app-v1.js", "404 no such page\n")
+}
+
+// TestReleaseCountsRequestsOnce checks the metrics, to which both passes could add.
+func TestReleaseCountsRequestsOnce(t *testing.T) {
+	t.Parallel()
+	before, after := startBundledApp(t, "v1-a", false), startBundledApp(t, "v2-a", false)
+	front := runFront(t, 17344, 17345, Front{Sites: []Site{siteOf("web.test", 1, before.outdated(), after.Instance)}})
+	visit(front.client(), "https://web.test/app-v1.js")
+	poll.Until(t, "the proxy has counted one success", func() error {
+		text, err := ask(t.Context(), front.socket, "@1 "+showBackends+";quit")
+		if err != nil {
+			return err
+		}
+		all, err := parseTraffic(text)
+		if web := all["web"]; web.sessions != 1 || web.responses != [...]float64{1, 0, 0, 0} {
+			return fmt.Errorf("it has %+v, %v", web, err)
+		}
+		return nil
+	})
+}
