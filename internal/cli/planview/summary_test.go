@@ -193,7 +193,8 @@ var variants = map[string][]string{
 	"devctl:endpoint.tls":            {"endpoint.tls", "required", "optional"},
 	"devctl:endpoint.trustedProxies": {"trustedProxies", "", "[192.0.2.0/24]"},
 	"devctl:volumeBackups":           {"volumeBackups", "", "{}"}, "devctl:monitoring": {"monitoring", "", "{}", "{disk: 3GiB}"},
-	"devctl:acme.email": {"acme", "", "a@example.com"}, "devctl:page": {"page", "", "{port: 7030}", "{port: 7031}"},
+	"devctl:https.compress": {"https", "", "true", "false"},
+	"devctl:acme.email":     {"acme", "", "a@example.com"}, "devctl:page": {"page", "", "{port: 7030}", "{port: 7031}"},
 }
 
 // TestEveryChangeIsAboveTheFold changes random keys of random projects. The preview must name each of them, both

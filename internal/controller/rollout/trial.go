@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/plan"
@@ -90,13 +91,34 @@ func (j *Judge) Observed(s state.State) plan.Observed {
 	now.Unproven = map[[2]string]bool{}
 	for _, a := range s.OnTrial(ops, now) {
 		service := s.Deployment.Service(a.Service)
-		unchecked := service.Health == nil && service.Check == nil
-		if unchecked && now.Done(a) && running.continued(j.running, a) < j.probation(s, a, ops) {
+		if !now.Done(a) {
+			continue
+		}
+		var wait time.Duration
+		switch {
+		case service.Health == nil && service.Check == nil:
+			wait = j.probation(s, a, ops)
+		case endsOldPages(a, ops):
+			wait = plan.ServingProbation
+		}
+		if running.continued(j.running, a) < wait {
 			now.Unproven[[2]string{a.Node, a.Unit}] = true
 		}
 	}
 	j.running = running
 	return now
+}
+
+// endsOldPages reports whether an instance has a host, and only the stop of the last old instance is left. The pages
+// that this one has just served still need it for their files.
+func endsOldPages(a api.Assignment, ops []plan.Operation) bool {
+	if a.Instance == nil || len(a.Instance.SitePorts) == 0 {
+		return false
+	}
+	left := lists.Filter(ops, func(op plan.Operation) bool {
+		return op.Assignment.Service == a.Service && op.Assignment.Instance != nil && !op.Notes()
+	})
+	return len(left) == 1 && !left[0].Creates()
 }
 
 // probation returns how long an instance without a check must be ready until it counts as working.

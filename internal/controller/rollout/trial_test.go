@@ -78,6 +78,34 @@ func TestLengthOfProbation(t *testing.T) {
 	}
 }
 
+func TestLastOldInstanceOutlastsItsPages(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sites     []api.Site
+		instances int
+		waits     bool
+	}{
+		"with a host":            {[]api.Site{{Host: "a.test"}}, 1, true},
+		"without a host":         {nil, 1, false},
+		"more old instances run": {[]api.Site{{Host: "a.test"}}, 3, false},
+	} {
+		web := api.Service{Name: "web", Image: "web:1", Instances: c.instances, StartFirst: true, Sites: c.sites}
+		web.Ports = []api.ServicePort{{Target: 80}}
+		web.Check = &api.URLCheck{Port: 80, Path: "/"}
+		s := controllertest.NewStory(t, web)
+		s.State.Assignments = plan.Apply(nil, s.State.Operations())
+		s.State.Worked = &state.Worked{Services: []api.Service{web}}
+		s.State.Deployment.Services[0].Image = "web:2"
+		successor, _ := lists.Find(s.State.Operations(), plan.Operation.Creates)
+		s.State.Assignments = plan.Apply(s.State.Assignments, []plan.Operation{successor})
+		a := successor.Assignment
+		s.State.Units[a.Node] = map[string]api.UnitStatus{a.Unit: {Hash: a.Hash, Active: "active", Sub: "running"}}
+		if waits := !new(Judge).Observed(s.State).Done(a); waits != c.waits {
+			t.Errorf("%s: the old instance waits: %v", name, waits)
+		}
+	}
+}
+
 func TestWhatExcusesCrashes(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

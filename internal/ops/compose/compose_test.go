@@ -379,7 +379,7 @@ team.yaml:3:17: services.b.restart: is always, must be "no", on-failure or on-fa
 team.yaml:3:34: services.b.ports: has no meaning for a service that ends by itself: remove it
 team.yaml:3:63: services.b.x-devctl.schedule: is "every day", must be minute, hour, day of the month, month and day of the week, for example "30 3 * * *" in UTC or "TZ=Europe/Berlin 30 3 * * *"
 team.yaml:5:17: services.d.x-devctl: has a schedule and watch, must have only one of them
-team.yaml:6:17: services.e.x-devctl: must only have the keys alarm.cooldown, alarm.names, alarm.resolved, auth, autoscale.cpu, autoscale.down_after, autoscale.max, autoscale.min, certificate, check.expect, check.interval, check.path, check.tolerance, check.url, egress, environments, error_page, host, host_certificate, log_requests, login, metrics, port, postgres, redirect, redis, schedule, seed, shares, singleton, timeout, watch
+team.yaml:6:17: services.e.x-devctl: must only have the keys alarm.cooldown, alarm.names, alarm.resolved, auth, autoscale.cpu, autoscale.down_after, autoscale.max, autoscale.min, certificate, check.expect, check.interval, check.path, check.tolerance, check.url, egress, environments, error_page, host, host_certificate, log_requests, login, metrics, port, postgres, redirect, redis, schedule, seed, shares, singleton, sticky, timeout, watch
 team.yaml:7:28: services.f.x-devctl.watch: has "b", must be services that run all the time
 team.yaml:7:28: services.f.x-devctl.watch: has "x", must be services that run all the time
 team.yaml:7:43: services.f.x-devctl.timeout: is "soon", must be a time of 1s or more, for example 5m

@@ -44,6 +44,7 @@ type extension struct {
 	// ErrorPage is the name of a file with HTML.
 	ErrorPage   string      `json:"error_page"`
 	LogRequests loose[bool] `json:"log_requests"`
+	Sticky      loose[bool] `json:"sticky"`
 	// Login is the name of a secret for the registry of the image.
 	Login string `json:"login"`
 	// Postgres is SERVER or SERVER/DATABASE.
@@ -62,7 +63,7 @@ var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
 	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
 	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true", "metrics": "9100", serverKey: "NAME",
-	"environments": "true", "seed": "true", "shares": "[NAME]",
+	"environments": "true", "seed": "true", "shares": "[NAME]", "sticky": "true",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"host_certificate": "SECRET", "redirect": "www.example.com", "error_page": "503.html", "log_requests": "true",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.path": "/up", "check.tolerance": "3",

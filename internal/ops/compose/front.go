@@ -37,7 +37,10 @@ func (r *redirects) UnmarshalJSON(text []byte) error {
 func (l *reader) front(out *Service, e extension) {
 	path := "services." + out.Name + "." + extensionKey + "."
 	if e.Host == nil {
-		for key, set := range map[string]bool{"redirect": e.Redirect != nil, "error_page": e.ErrorPage != "", "log_requests": e.LogRequests.value} {
+		for key, set := range map[string]bool{
+			"redirect": e.Redirect != nil, "error_page": e.ErrorPage != "",
+			"log_requests": e.LogRequests.value, "sticky": e.Sticky.value,
+		} {
 			if set {
 				l.report(path+key, "only works with host")
 			}
@@ -45,6 +48,7 @@ func (l *reader) front(out *Service, e extension) {
 		return
 	}
 	out.Front.LogRequests = e.LogRequests.value
+	out.Front.Sticky = e.Sticky.value
 	if e.ErrorPage != "" {
 		out.Front.ErrorPage = l.errorPage(path+"error_page", e.ErrorPage)
 	}

@@ -25,8 +25,10 @@ func TestFront(t *testing.T) {
 		`host: ["*.a.test", a.test/x], redirect: [b.test, c.test]`: "b.test→a.test c.test→a.test]",
 		`host: a.test, redirect: {old.test: other.test}`:           "old.test→other.test]",
 		`host: a.test, error_page: 503.html, log_requests: true`:   "{<h1>Soon</h1> true false}",
+		`host: a.test, sticky: true`:                               "{ false true}",
 
 		`redirect: a.test`:                                         "only works with host",
+		`sticky: true`:                                             "only works with host",
 		`host: a.test, redirect: a.test`:                           "x-devctl.redirect",
 		`host: [a.test, b.test/x], redirect: b.test`:               "is also a host of web",
 		`host: a.test, redirect: {b.test: c.test, c.test: b.test}`: "leads to the redirect c.test",
@@ -45,6 +47,24 @@ func TestFront(t *testing.T) {
 		}
 		if got := fmt.Sprint(sites, s.Front, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", keys, got, want)
+		}
+	}
+}
+
+func TestRangeOfTheProxy(t *testing.T) {
+	t.Parallel()
+	spec := stackWith(t, "devctl:network: {cidr: 198.18.7.0/24}", map[string]string{
+		"web.env":      "IN_FILE=${DEVCTL_PROXY_RANGE}",
+		"compose.yaml": `services: {web: {image: web, env_file: web.env, environment: {TRUSTED: "${DEVCTL_PROXY_RANGE}"}}}`,
+	})
+	vault := &Vault{}
+	services, err := Load(spec, nil, vault)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"TRUSTED", "IN_FILE"} {
+		if got := vault.reveal(services[0].Environment[name]); got != "198.18.7.0/24" {
+			t.Errorf("%s is %q", name, got)
 		}
 	}
 }

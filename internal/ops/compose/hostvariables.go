@@ -19,6 +19,10 @@ const (
 	hostPrefix = "DEVCTL_HOST_"
 )
 
+// proxyVariable has the range from which the proxies connect to containers. On a laptop, it is not a private one, which
+// apps would trust by themselves.
+const proxyVariable = "DEVCTL_PROXY_RANGE"
+
 func addressSuffix(service string) string {
 	return strings.ToUpper(separators.ReplaceAllString(service, "_"))
 }
@@ -32,7 +36,9 @@ func (l *reader) offerAddresses(spec *stacks.Spec, env []string) {
 		if _, _ = first.load(spec); first.project == nil { // l reports the mistakes
 			return nil
 		}
-		return first.addressesIn(l.vault.Environment)
+		addresses := first.addressesIn(l.vault.Environment)
+		addresses[proxyVariable] = spec.Network.CIDR
+		return addresses
 	})
 }
 
@@ -55,10 +61,10 @@ func (l *reader) addressesIn(environment string) types.Mapping {
 	return out
 }
 
-// withAddresses returns a lookup that also knows the addresses of services.
+// withAddresses returns a lookup that also knows the addresses of services and proxies.
 func (l *reader) withAddresses(lookup func(string) (string, bool)) func(string) (string, bool) {
 	return func(name string) (string, bool) {
-		isAddress := strings.HasPrefix(name, urlPrefix) || strings.HasPrefix(name, hostPrefix)
+		isAddress := strings.HasPrefix(name, urlPrefix) || strings.HasPrefix(name, hostPrefix) || name == proxyVariable
 		if value, set := lookup(name); set || !isAddress {
 			return value, set
 		}

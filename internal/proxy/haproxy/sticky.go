@@ -15,7 +15,7 @@ func (s Site) cookieName() string {
 // cookieValue names an instance in the same way on all workers, without showing its address.
 func (i Instance) cookieValue() string { return fmt.Sprintf("%.12s", api.HashOf(i.Name)) }
 
-// stickiness returns the setting of a backend that sets and follows the cookie. It is no secret, and pages of other
+// stickiness returns the setting of a backend that sets and follows the cookie. It is not a secret, and pages of other
 // sites need it for their connections too.
 func (s Site) stickiness() string {
 	if !s.Front.Sticky {

@@ -19,6 +19,7 @@ func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
 	if console != "" { // the gate leads its requests to the controllers
 		out.Sites = []haproxy.Site{{Site: api.Site{Host: console, Port: api.ConsolePort}, Service: login.ConsoleService}}
 	}
+	compress := front.Compresses(d)
 	for _, s := range d.Services {
 		for _, wanted := range s.Sites {
 			if wanted.Host == console { // a failed deployment has returned to services from before the console
@@ -26,6 +27,8 @@ func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
 			}
 			wanted.Port = s.PortOf(wanted)
 			site := haproxy.Site{Site: wanted, Service: s.Name, StopGrace: s.StopGrace, Front: s.Front}
+			site.Compress = compress
+			site.Replicas = s.Instances
 			at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port })
 			if at >= 0 && !s.Control.Stopped { // visitors must not wait for an instance that stops for good
 				site.HTTP2, site.Instances = all[at].HTTP2, all[at].Instances

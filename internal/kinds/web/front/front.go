@@ -87,7 +87,11 @@ func supports(_, after api.Deployment, nodes kind.Nodes) error {
 	lacksPages := nodes.RefuseOld("would ignore redirect, error_page and log_requests", func(n api.NodeRecord) bool {
 		return n.Role == api.RoleMain && version.Before(n.Version, "0.5.0") && usesPages
 	})
-	return cmp.Or(lacksHosts, lacksNew, lacksPages)
+	usesCookieOrGzip := Compresses(after) || slices.ContainsFunc(after.Services, func(s api.Service) bool { return s.Front.Sticky })
+	lacksCookieAndGzip := nodes.RefuseOld("would ignore x-devctl.sticky and "+compressKey, func(n api.NodeRecord) bool {
+		return n.Role == api.RoleMain && version.Before(n.Version, "0.6.0") && usesCookieOrGzip
+	})
+	return cmp.Or(lacksHosts, lacksNew, lacksPages, lacksCookieAndGzip)
 }
 
 // Workers can read these secrets. Services cannot name them.

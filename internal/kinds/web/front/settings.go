@@ -12,6 +12,7 @@ const (
 	directoryKey = "devctl:acme.directory"
 	emailKey     = "devctl:acme.email"
 	rootsKey     = "devctl:acme.ca"
+	compressKey  = "devctl:https.compress"
 
 	stackAuthority = "the stack's CA"
 
@@ -28,7 +29,13 @@ var settings = []kind.Setting{
 		Doc: "Contact address in the account at the ACME server. Default: none."},
 	{Key: rootsKey, Default: "", Pattern: `-----BEGIN CERTIFICATE-----`, Example: "-----BEGIN CERTIFICATE-----…", Want: "a certificate as PEM",
 		Doc: "CA of the ACME server's own HTTPS certificate, as PEM. Default: the public CAs."},
+	{Key: "devctl:https", Want: "a mapping with the key compress", Doc: "What the proxy does for the hosts of all services."},
+	{Key: compressKey, Default: false, Want: "true or false",
+		Doc: "Whether the proxy compresses text with gzip, except streams. Default: false. `init` and `stack init` write true."},
 }
+
+// Compresses reports whether the proxies compress the answers of the hosts.
+func Compresses(d api.Deployment) bool { return kind.Value[bool](d, compressKey) }
 
 // issuer is where a stack gets the certificates of its hosts.
 type issuer struct {
