@@ -43,7 +43,11 @@ func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImpo
 		return err
 	}
 	if opts.force {
-		question := fmt.Sprintf("Replace the state of stack %s with the servers' copy?", spec.Stack)
+		what := "the state and the imported secrets"
+		if opts.keepSecrets {
+			what = "the state"
+		}
+		question := fmt.Sprintf("Replace %s of stack %s with the servers' copy?", what, spec.Stack)
 		if err := session.Confirm(ctx, d, question); err != nil {
 			return err
 		}
@@ -57,20 +61,30 @@ func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImpo
 	if err != nil {
 		return fmt.Errorf("import into stack %q: %w; nothing was changed", spec.Stack, err)
 	}
-	imported, err := copies.Import(ctx, fetched, opts.force)
+	choice := statecopy.ImportOptions{Force: opts.force, KeepSecrets: opts.keepSecrets}
+	imported, err := copies.Import(ctx, fetched, choice)
 	if err != nil {
 		return err
 	}
 	if fetched.Doubt != nil {
 		d.Warnf("another server may have a newer copy: %s.", strings.ReplaceAll(fetched.Doubt.Error(), "\n", "; "))
 	}
-	text := fmt.Sprintf("No changes: this machine has the newest state of stack %s.", spec.Stack)
-	if imported {
-		text = fmt.Sprintf("Imported the state of stack %s, with its secrets and the key for its backups.\n"+
-			"It was saved at %s by %s. %s shows the stack.",
-			spec.Stack, fetched.Version.Time.Format(time.RFC3339), fetched.Version.By, d.Command("status"))
-	}
+	text := describeImport(d, spec.Stack, fetched.Version, imported)
 	return d.Write(opts.format, importedView{Stack: spec.Stack, Resources: resources}, text)
+}
+
+func describeImport(d *session.Session, stack string, copied statecopy.Version, imported statecopy.Imported) string {
+	saved := fmt.Sprintf("It was saved at %s by %s.", copied.Time.Format(time.RFC3339), copied.By)
+	switch {
+	case !imported.State:
+		return fmt.Sprintf("No changes: this machine has the newest state of stack %s.", stack)
+	case !imported.Secrets:
+		const text = "Imported the state of stack %s, and kept this machine's imported secrets.\n" +
+			"%s %s applies your secrets, and copies them for other machines."
+		return fmt.Sprintf(text, stack, saved, d.Command("up"))
+	}
+	const text = "Imported the state of stack %s, with its secrets and the key for its backups.\n%s %s shows the stack."
+	return fmt.Sprintf(text, stack, saved, d.Command("status"))
 }
 
 // decrypt asks for the passphrase if this machine has none or another one, and keeps it.

@@ -11,6 +11,7 @@ func TestImportFromServersRefusesBadInput(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Run("stack", "import", "--from-servers", "state.json").Want(t, 2, "takes no FILE")
+	w.Run("stack", "import", "--keep-secrets", "state.json").Want(t, 2, "needs --from-servers")
 	w.Run("stack", "import", "--from-servers").Want(t, 2, "needs a stack on your own servers")
 	w.Run("stack", "import", "--from-servers", "--force").Want(t, 2, "needs confirmation")
 }

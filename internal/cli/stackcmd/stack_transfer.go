@@ -53,6 +53,7 @@ type stackImportOptions struct {
 	format      output.Format
 	force       bool
 	fromServers bool
+	keepSecrets bool
 }
 
 // importedView is the output of `devctl stack import`.
@@ -74,7 +75,10 @@ replace a state with an older or an empty one. Use --force to import such a stat
 
 Your own servers keep an encrypted copy of the state. With --from-servers, devctl fetches it over SSH, with the imported
 secrets and the key for the backups. If it needs the stack's passphrase, it asks for it or reads it from stdin.
-"devctl stack passphrase" prints it on a machine that has the state.`,
+"devctl stack passphrase" prints it on a machine that has the state.
+
+A file has no imported secrets. If yours differ from the servers' and either may be newer, devctl refuses to choose.
+With --from-servers, --force takes the servers' secrets, and --keep-secrets keeps yours for all machines.`,
 		Example: `  devctl stack import --from-servers -s prod
   devctl stack import backup.json
   gunzip -c prod.json.gz | devctl stack import -s prod --yes -`,
@@ -84,6 +88,9 @@ secrets and the key for the backups. If it needs the stack's passphrase, it asks
 			}
 			if opts.fromServers {
 				return nil
+			}
+			if opts.keepSecrets {
+				return session.Usagef(cmd, "--keep-secrets needs --from-servers")
 			}
 			return session.Exactly("FILE")(cmd, args)
 		},
@@ -104,6 +111,7 @@ secrets and the key for the backups. If it needs the stack's passphrase, it asks
 	}
 	cmd.Flags().BoolVar(&opts.fromServers, "from-servers", false, "fetch the copy that the stack's own servers keep")
 	cmd.Flags().BoolVar(&opts.force, "force", false, "import the state of another stack, or an older or empty one")
+	cmd.Flags().BoolVar(&opts.keepSecrets, "keep-secrets", false, "keep this machine's imported secrets, not the servers'")
 	session.AddFormat(cmd, &opts.format)
 	return cmd
 }
@@ -145,7 +153,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 		err = copies.Replaced(ctx, opts.force)
 	}
 	if err != nil {
-		return fmt.Errorf("compare the imported state with the servers' copy: %w", err)
+		return fmt.Errorf("the file was imported, but import it again after you have solved this: %w", err)
 	}
 	view := importedView{Stack: stack, Resources: resources}
 	const text = "Imported the state of stack %s. %s compares it with the real resources."

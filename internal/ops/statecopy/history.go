@@ -28,7 +28,32 @@ func (h history) last() Version {
 // includes reports whether the machine's state has all changes of a copy.
 func (h history) includes(v Version) bool {
 	forgotten := len(h) == maxHistory && v.StackID == h[0].StackID && v.Serial < h[0].Serial
-	return forgotten || slices.ContainsFunc(h, v.is)
+	return forgotten && h.last().State != "" || slices.ContainsFunc(h, v.is)
+}
+
+// base returns the last copy that another history continues from, or a zero one. A later one has not reached the
+// machine that wrote the other history.
+func (h history) base(other history) Version {
+	for _, v := range slices.Backward(h) {
+		same := func(o Version) bool {
+			sameState := o.State == v.State || o.State == "" || v.State == ""
+			return o.Serial == v.Serial && o.Secrets == v.Secrets && sameState
+		}
+		earlier := len(other) > 0 && (v.StackID != other[0].StackID || v.Serial < other[0].Serial)
+		if earlier || slices.ContainsFunc(other, same) {
+			return v
+		}
+	}
+	return Version{}
+}
+
+// withoutStates returns the history of a machine that has another state now, but the same imported secrets.
+func (h history) withoutStates() history {
+	h = slices.Clone(h)
+	for n := range h {
+		h[n].State = ""
+	}
+	return h
 }
 
 func (h history) with(v Version) history {

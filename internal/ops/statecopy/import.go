@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"devctl/internal/clouds/driver"
@@ -63,69 +62,106 @@ func (f *Fetched) Decrypt(ctx context.Context, with driver.Cipher) (err error) {
 // State returns the exported state.
 func (f *Fetched) State() []byte { return f.contents.State }
 
-// Import gives this machine the state, the imported secrets and the backups' keys. Without force, it loses no change
-// that only this machine has. It reports false if the machine already had all of it.
-func (c Copies) Import(ctx context.Context, f *Fetched, force bool) (imported bool, err error) {
-	if !force {
-		needed, err := c.checkImport(ctx, f)
-		if err != nil {
-			return false, err
-		}
-		if !needed {
-			return false, c.BackupKeys.AddAll(f.contents.BackupKeys)
-		}
-	}
-	if err := c.State.ImportSecrets(f.contents.Secrets); err != nil {
-		return false, err
-	}
-	if err := c.State.Import(ctx, f.contents.State, false); err != nil {
-		return false, err
-	}
-	return true, c.accept(f.contents)
+// ImportOptions decide what Import cannot.
+type ImportOptions struct {
+	Force       bool // drops the changes that only this machine has
+	KeepSecrets bool // keeps this machine's imported secrets, also with Force; its next copy has them
 }
 
-func (c Copies) checkImport(ctx context.Context, f *Fetched) (needed bool, err error) {
+// Imported says what Import has replaced.
+type Imported struct{ State, Secrets bool }
+
+// Import gives this machine the state, the imported secrets and the backups' keys. Without Force, it loses no change
+// that only this machine has.
+func (c Copies) Import(ctx context.Context, f *Fetched, o ImportOptions) (Imported, error) {
+	replace := Imported{State: true, Secrets: !o.KeepSecrets}
+	if !o.Force {
+		var err error
+		if replace, err = c.planImport(ctx, f, o.KeepSecrets); err != nil {
+			return Imported{}, err
+		}
+	}
+	if !replace.State {
+		return replace, c.BackupKeys.AddAll(f.contents.BackupKeys)
+	}
+	if replace.Secrets {
+		if err := c.State.ImportSecrets(f.contents.Secrets); err != nil {
+			return Imported{}, err
+		}
+	}
+	if err := c.State.Import(ctx, f.contents.State, false); err != nil {
+		return Imported{}, err
+	}
+	return replace, c.accept(f.contents)
+}
+
+// planImport returns what the copy must replace, or refuses to lose a change.
+func (c Copies) planImport(ctx context.Context, f *Fetched, keepSecrets bool) (Imported, error) {
 	own, err := c.digests(ctx)
 	if err != nil {
-		return false, ops.WithNext(err, "--force replaces the state without reading it")
+		return Imported{}, ops.WithNext(err, "--force replaces the state without reading it")
 	}
 	if own.StackID == "" {
-		return true, nil
+		return Imported{State: true, Secrets: !keepSecrets}, nil
 	}
 	known, err := c.history()
 	if err != nil || known.includes(f.Version) {
-		return false, err
+		return Imported{}, err
 	}
-	last := known.last()
-	losesState := own.State != last.State && own.State != f.Version.State
-	losesSecrets := own.Secrets != last.Secrets && own.Secrets != f.Version.Secrets
-	if len(known) == 0 { // it has never seen a copy, so only the times can tell
-		losesSecrets = false
-		if losesState && own.StackID == f.Version.StackID {
-			losesState, err = c.State.IsNewer(ctx, f.contents.State)
+	base := known.base(f.contents.History)
+	newer := newerSecrets(own, base, f.Version)
+	if keepSecrets {
+		newer = thisMachine
+	}
+	losesState := own.State != base.State && own.State != f.Version.State
+	if losesState && base.State == "" && own.StackID == f.Version.StackID { // only the times can tell
+		if losesState, err = c.State.IsNewer(ctx, f.contents.State); err != nil {
+			return Imported{}, err
 		}
 	}
-	if losesState || losesSecrets {
-		err = fmt.Errorf("import into stack %q: this machine has changes that the servers' copy lacks; nothing was changed", c.Stack)
-		return false, ops.WithNext(err, "%s saves your state; then %s replaces it", "stack export FILE", ImportCommand+" --force")
+	switch {
+	case losesState:
+		return Imported{}, c.refuseLoss(newer)
+	case newer == neither:
+		return Imported{}, c.refuseSecrets(f.Version)
 	}
-	return true, err
+	return Imported{State: true, Secrets: newer == theCopy}, nil
 }
 
-// adopt takes the rest of a copy whose state this machine has.
+// refuseLoss says how to give up a state that has changes of its own.
+func (c Copies) refuseLoss(secrets newerSide) error {
+	const text = "import into stack %q: this machine has changes that the servers' copy lacks; nothing was changed"
+	next := "%s saves your state; then %s replaces it"
+	if secrets != theCopy {
+		next += ", and also your imported secrets unless you add --keep-secrets"
+	}
+	return ops.WithNext(fmt.Errorf(text, c.Stack), next, "stack export FILE", ImportCommand+" --force")
+}
+
+// review opens a copy that this machine will continue from, and reports whether its imported secrets must replace the
+// machine's. It refuses if either may be newer.
+func (c Copies) review(ctx context.Context, f file, own Digests) (all contents, takeSecrets bool, err error) {
+	if all, err = f.open(ctx, c.Cipher); err != nil {
+		return all, false, err
+	}
+	known, err := c.history()
+	if err != nil {
+		return all, false, err
+	}
+	newer := newerSecrets(own, known.base(all.History), f.Version)
+	if newer == neither {
+		return all, false, c.refuseSecrets(f.Version)
+	}
+	return all, newer == theCopy && own.Secrets != f.Version.Secrets, nil
+}
+
+// adopt takes all of a copy except its state.
 func (c Copies) adopt(ctx context.Context, f file, own Digests) error {
-	all, err := f.open(ctx, c.Cipher)
+	all, takeSecrets, err := c.review(ctx, f, own)
 	if err != nil {
 		return err
 	}
-	if own.Secrets != f.Version.Secrets {
-		known, err := c.history()
-		if err != nil {
-			return err
-		}
-		if neverCopied := len(known) == 0 && own.Secrets != ""; neverCopied { // the next copy gets them
-			return c.accept(all)
-		}
+	if takeSecrets {
 		if err := c.State.ImportSecrets(all.Secrets); err != nil {
 			return err
 		}
@@ -142,18 +178,30 @@ func (c Copies) accept(all contents) error {
 }
 
 // Replaced notes that the state now comes from a file. With force, it counts as newer than the servers' copy.
-// Otherwise, the next command compares the two.
+// Otherwise, the next command compares the two. A file has no imported secrets, so force does not make them newer.
 func (c Copies) Replaced(ctx context.Context, force bool) error {
-	if err := os.RemoveAll(c.HistoryFile); err != nil || !force {
+	known, _ := c.history() // without it, devctl only asks more often
+	if err := c.setHistory(known.withoutStates()); err != nil {
 		return err
 	}
 	own, err := c.digests(ctx)
 	if err != nil {
 		return err
 	}
+	if own.Secrets == "" { // the stack may have been deleted here, which is no change of its secrets
+		if err := c.setHistory(nil); err != nil {
+			return err
+		}
+	}
+	if !force {
+		return nil
+	}
 	s, err := c.survey(ctx, c.Servers, own.StackID)
 	if err != nil || s.newest == nil {
 		return err
 	}
-	return c.setHistory(history{s.newest.Version})
+	if newest := s.newest.Version; newest.StackID != own.StackID || newest.Secrets == own.Secrets {
+		return c.setHistory(history{newest})
+	}
+	return c.adopt(ctx, *s.newest, own)
 }

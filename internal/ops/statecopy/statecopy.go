@@ -172,23 +172,26 @@ func (c Copies) compare(s survey, own Digests) (behind bool, err error) {
 		return false, err
 	}
 	newest := s.newest.Version
-	hasNewSecrets := len(known) > 0 && own.Secrets != known.last().Secrets && own.Secrets != newest.Secrets
-	if own.State == newest.State && !hasNewSecrets {
+	if own.State == newest.State {
 		return true, nil
 	}
 	return false, ops.WithNext(&OlderError{Stack: c.Stack, Newest: newest},
 		"update your repository; then %s fetches the newer state", ImportCommand)
 }
 
-// Check refuses a missing or older state, as far as the servers respond. It changes nothing.
+// Check refuses what Hold would refuse, as far as the servers respond. It changes nothing.
 func (c Copies) Check(ctx context.Context) error {
 	own, err := c.digests(ctx)
 	if err != nil {
 		return err
 	}
 	s, err := c.survey(ctx, c.Servers, own.StackID)
-	if err == nil {
-		_, err = c.compare(s, own)
+	if err != nil {
+		return err
+	}
+	behind, err := c.compare(s, own)
+	if behind && own.Secrets != s.newest.Version.Secrets {
+		_, _, err = c.review(ctx, *s.newest, own)
 	}
 	return err
 }

@@ -192,13 +192,19 @@ func (l *laptop) command(change func()) error {
 
 func (l *laptop) up() error { return l.command(func() { l.Change++ }) }
 
-func (l *laptop) fetch(force bool) error {
+func (l *laptop) deploy() error { return l.command(func() {}) }
+
+func (l *laptop) setSecret(value string) error { return l.command(func() { l.secret = value }) }
+
+func (l *laptop) fetch(force bool) error { return l.fetchWith(ImportOptions{Force: force}) }
+
+func (l *laptop) fetchWith(o ImportOptions) error {
 	f, err := l.Fetch(l.t.Context(), l.locker())
 	if err == nil {
 		err = f.Decrypt(l.t.Context(), l.Cipher)
 	}
 	if err == nil {
-		_, err = l.Copies.Import(l.t.Context(), f, force)
+		_, err = l.Copies.Import(l.t.Context(), f, o)
 	}
 	return err
 }
