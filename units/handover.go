@@ -22,3 +22,12 @@ func Handover() Unit {
 		stopTimeout: fmt.Sprintf("%.0f", (HandoverTime + 15*time.Second).Seconds()),
 	}.Unit("devctl-handover.service")
 }
+
+// Files that override the owner's settings for unattended-upgrades. apt reads its folder in alphabetical order, and the
+// last value counts.
+const (
+	// UpdateWindowFile turns off its daily run and its reboots, while the spec has a window.
+	UpdateWindowFile = "/etc/apt/apt.conf.d/zzz-devctl"
+	// UpdateRunFile turns off its reboots, while devctl runs it.
+	UpdateRunFile = UpdateWindowFile + "-run"
+)

@@ -17,14 +17,14 @@ var (
 	firstServer    = machine.ServerConfig{Number: 1, System: machine.Debian12, User: "root", Port: 22}
 	secondServer   = machine.ServerConfig{Number: 2, System: machine.Debian13, User: "admin", Port: 2222}
 	thirdServer    = machine.ServerConfig{Number: 3, System: machine.Debian13, User: "root", Port: 22}
-	spareServer    = machine.ServerConfig{Number: 4, System: machine.Debian12, User: "root", Port: 22}
+	spareServer    = machine.ServerConfig{Number: 4, System: machine.Debian12, User: "root", Port: 22, Neglected: true}
 	extraServer    = machine.ServerConfig{Number: 5, System: machine.Debian13, User: "root", Port: 22}
 	recoveryServer = machine.ServerConfig{Number: 6, System: machine.Debian13, User: "admin", Port: 22}
 )
 
 // TestServers is the life of the tutorial's app on existing servers. With -steps, init, install and clients always run.
-// The steps from dns to chaos need grow. reboot-dns needs dns, updates needs keepalived, no-return needs updates, and
-// recover needs destroy.
+// The steps from dns to chaos need grow. reboot-dns needs dns, updates needs replace-3 and keepalived, no-return needs
+// updates, and recover needs destroy.
 func TestServers(t *testing.T) {
 	lab.RunServers(t, func(l *lab.Servers) {
 		s := newShop(l)

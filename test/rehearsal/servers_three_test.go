@@ -77,6 +77,7 @@ func (s *shop) replaceDead() {
 		s.wantRefusal(said, err, "--allow-replace main-3")
 	}
 	s.must("up", "--allow-replace", "main-3")
+	s.checkPendingKernel()
 }
 
 func (s *shop) addFourth() {

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/api"
+	"devctl/test/rehearsal/machine"
 )
 
 // publishPatch puts a version of a package into a local security archive. Its upgrade needs a reboot. The first version
@@ -60,19 +62,68 @@ func (s *shop) awaitMaintenance(what string, last api.Maintenance, reached func(
 
 func hasEnded(m api.Maintenance) bool { return !m.Ended.IsZero() }
 
+// neglected is the node on the server that has come with its own schedule, a dead source and a pending kernel.
+const neglected = "main-3"
+
+func hasNote(st api.Status, text string) bool {
+	return slices.ContainsFunc(st.Notes, func(note string) bool { return strings.Contains(note, text) })
+}
+
+// checkPendingKernel waits until only the kernel from before devctl makes a reboot due. A fault may have booted it.
+func (s *shop) checkPendingKernel() {
+	server := s.nodes[neglected]
+	if !server.Neglected {
+		s.T.Fatal("this step needs replace-3")
+	}
+	pending := server.HasPendingKernel()
+	s.waitFor(fmt.Sprintf("the note about a pending kernel (%t)", pending), func(st api.Status) bool {
+		return hasNote(st, neglected+" needs a reboot") == pending
+	})
+}
+
+// awaitOwnSchedule waits until apt on the neglected server has these settings for its updates and reboots.
+func (s *shop) awaitOwnSchedule(want string) {
+	const script = `eval "$(apt-config shell updates APT::Periodic::Unattended-Upgrade reboots Unattended-Upgrade::Automatic-Reboot)"
+echo $updates $reboots`
+	s.Until("apt's schedule on "+neglected, func() error {
+		got, err := s.nodes[neglected].Sh(script)
+		return wantText(got, err, want)
+	})
+}
+
+// waitForWindow deploys a window that is closed. The server's daily job must then leave the newer package alone.
+func (s *shop) waitForWindow() {
+	s.awaitOwnSchedule("always true")
+	day := strings.ToLower(time.Now().UTC().AddDate(0, 0, 3).Format("Mon"))
+	s.set("updates", map[string]any{"days": []string{day}})
+	s.must("deploy")
+	s.awaitOwnSchedule("0 false")
+	s.Sh(s.nodes[neglected], "/usr/lib/apt/apt.systemd.daily")
+	s.Check(wantText(s.patched(neglected), nil, "1"))
+}
+
 // updateInWindow lets all servers install a newer package, and reboot in turn.
 func (s *shop) updateInWindow() {
+	s.checkPendingKernel()
 	s.publish(1, 2)
+	s.waitForWindow()
 	last := s.openWindow("00:00", "5m")
+	var m api.Maintenance
 	for turns := range len(s.nodes) {
-		m := s.awaitMaintenance("the end of a turn", last, func(m api.Maintenance) bool { return len(m.Done) > turns || hasEnded(m) })
+		m = s.awaitMaintenance("the end of a turn", last, func(m api.Maintenance) bool { return len(m.Done) > turns || hasEnded(m) })
 		if m.Problem != "" {
 			s.T.Fatalf("the maintenance has stopped: %s", m.Problem)
 		}
 	}
 	for name := range s.nodes {
 		s.Check(wantText(s.patched(name), nil, "2 rebooted"))
+		if !slices.Contains(m.Done, name+" has rebooted") {
+			s.T.Errorf("%s has not rebooted in its turn: %q", name, m.Done)
+		}
 	}
+	s.waitFor("a note about the dead source, and none about a reboot", func(st api.Status) bool {
+		return hasNote(st, neglected+" gets no updates from "+machine.DeadSource+";") && !hasNote(st, "needs a reboot")
+	})
 }
 
 // loseDuringReboot cuts the power of the first server that reboots in the next window.
@@ -105,6 +156,7 @@ func (s *shop) loseDuringReboot() {
 	s.waitHealthy()
 	s.set("updates", nil)
 	s.must("deploy")
+	s.awaitOwnSchedule("always true")
 	for _, server := range s.nodes {
 		s.Sh(server, removePatch)
 	}

@@ -77,7 +77,8 @@ func (l *Servers) setUpSSH() {
 // Its name is an alias in the user's SSH config.
 func (l *Servers) Server(c machine.ServerConfig) *machine.Server {
 	s := l.servers[c.Number]
-	if s == nil {
+	isNew := s == nil
+	if isNew {
 		var err error
 		s, err = machine.NewServer(l.Net, c, l.SSHKey)
 		l.Check(err)
@@ -91,6 +92,9 @@ func (l *Servers) Server(c machine.ServerConfig) *machine.Server {
 		_, err := l.SSH(s, "true")
 		return err
 	})
+	if isNew && c.Neglected {
+		l.Check(s.Neglect())
+	}
 	return s
 }
 

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	_ "embed"
 	"errors"
 	"fmt"
 	"net"
@@ -41,6 +42,8 @@ type ServerConfig struct {
 	User      string // root, or admin, who has sudo
 	Port      int    // of sshd
 	MemoryMiB int    // 0 for all of the host's
+	// Neglected is set for a server that updates and reboots by itself, and has a dead source and a pending kernel.
+	Neglected bool
 }
 
 // HostName returns the server's name.
@@ -96,6 +99,24 @@ func NewServer(n *network.Network, c ServerConfig, key string) (*Server, error) 
 		serverImage + c.System,
 	})...)
 	return s, err
+}
+
+//go:embed testdata/server/neglect
+var neglectScript string
+
+// DeadSource is that of a neglected server, as apt names it.
+const DeadSource = "file:/srv/gone backports"
+
+// Neglect applies Neglected to a server that runs.
+func (s *Server) Neglect() error {
+	_, err := s.Sh(neglectScript)
+	return err
+}
+
+// HasPendingKernel reports whether a neglected server has not booted since it got its kernel.
+func (s *Server) HasPendingKernel() bool {
+	_, err := s.Sh("test -e /run/kernel.deb")
+	return err == nil
 }
 
 // PowerOn starts the server, unless it runs. It does not wait for sshd.

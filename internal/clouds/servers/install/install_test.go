@@ -157,7 +157,8 @@ func TestBadConfigsChangeNothing(t *testing.T) {
 func TestUninstallLeavesOtherFiles(t *testing.T) {
 	t.Parallel()
 	m, stopped := newMachine(t)
-	for _, name := range []string{unitFile("own.service"), "/var/lib/own", "/root/.ssh/authorized_keys"} {
+	own := []string{unitFile("own.service"), "/var/lib/own", "/root/.ssh/authorized_keys", "/etc/apt/apt.conf.d/own"}
+	for _, name := range own {
 		m.add(t, name, "")
 	}
 	list := func() []string { return lists.Union(strings.Fields(program.Must(t, "find", m.Root))) }
@@ -166,6 +167,7 @@ func TestUninstallLeavesOtherFiles(t *testing.T) {
 	m.add(t, units.DeployedFile, `{"app-web-1.service": {"hash": "1"}}`)
 	m.add(t, unitFile("app-web-1.service"), "")
 	m.add(t, units.VolumeFolder("files")+"/one", "")
+	m.add(t, units.UpdateWindowFile, "")
 	m.Output = podmanWith(first.etcd+" "+unnamedImage, "")
 	for range 2 {
 		must(t, m.Uninstall(t.Context(), t.Output()))

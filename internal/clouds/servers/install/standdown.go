@@ -35,6 +35,7 @@ func (m Machine) StandDown(ctx context.Context) error {
 		m.systemctl(ctx, "stop --no-block", node...),
 		m.systemctl(ctx, "disable --no-reload", append(node, hostnet.WireGuardUnit, hostnet.ReplacedUnit)...),
 		m.markReplaced(),
+		m.remove(units.UpdateWindowFile), // no window updates it any more
 	)
 }
 

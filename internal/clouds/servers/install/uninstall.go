@@ -38,7 +38,8 @@ func (m Machine) Uninstall(ctx context.Context, user io.Writer) error {
 	if err := m.retire(ctx, network.Units); err != nil {
 		return err
 	}
-	if err := m.remove(slices.Concat(r.Files, network.Files, ownFolders, []string{units.NetworkSocket})...); err != nil {
+	others := []string{units.NetworkSocket, units.UpdateWindowFile, units.UpdateRunFile}
+	if err := m.remove(slices.Concat(r.Files, network.Files, ownFolders, others)...); err != nil {
 		return err
 	}
 	for _, folder := range slices.Backward(lists.Union(r.NewDirs, network.NewDirs)) {

@@ -17,6 +17,8 @@ import (
 const (
 	// updatesUnit runs apt, so there is only one such job at a time.
 	updatesUnit = "devctl-updates.service"
+	// scheduleUnit changes apt's configuration, also while apt runs.
+	scheduleUnit = "devctl-update-schedule.service"
 	// firstCheck leaves a new or rebooted server time for its own start.
 	firstCheck = 15 * time.Minute
 	// stoppingLook is the pause between two looks for a shutdown. systemLook is that for the other files.
@@ -30,6 +32,9 @@ const (
 	install action = "install updates"
 	reboot  action = "reboot"
 	release action = "continue its shutdown"
+
+	followWindow action = "update only in the window"
+	leaveWindow  action = "update by its own schedule"
 )
 
 // order is the body of a request to an agent. It only holds for one boot, so a repeated one reboots nothing twice.
@@ -97,6 +102,10 @@ func obey(ctx context.Context, n kind.Node, s server, o order) error {
 		return errors.New("the server has rebooted in the meantime")
 	case o.Action == release:
 		return s.mark(releasedFile)
+	case o.Action == followWindow:
+		return n.Launch(ctx, scheduleUnit, api.Daemon, "schedule-updates", byWindow)
+	case o.Action == leaveWindow:
+		return n.Launch(ctx, scheduleUnit, api.Daemon, "schedule-updates", byServer)
 	case o.Action == reboot:
 		return n.Launch(ctx, updatesUnit, "/bin/systemctl", "reboot") // in this unit, it waits for a running apt
 	case o.Action != install, strings.ContainsFunc(o.ID, isOdd):

@@ -10,7 +10,6 @@ retry() {
 	"$@"
 }
 
-retry apt-get update --error-on=any
 if ! command -v unattended-upgrade >/dev/null; then
 	# With its own schedule, it would update all servers at the same time.
 	echo 'unattended-upgrades unattended-upgrades/enable_auto_updates boolean false' | debconf-set-selections

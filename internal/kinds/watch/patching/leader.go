@@ -24,7 +24,8 @@ import (
 
 const (
 	lookPause    = 500 * time.Millisecond
-	notePause    = 5 * time.Second // between two writes that only change what a step waits for
+	notePause    = 5 * time.Second  // between two writes that only change what a step waits for
+	alignPause   = 10 * time.Second // between two orders to change a schedule
 	agentTimeout = 4 * time.Second
 )
 
@@ -33,12 +34,15 @@ type leader struct {
 	kind.Leader
 	healthy time.Time // since when the stack is steady
 	noted   time.Time // the last write
+	aligned time.Time // the last order to change a schedule
 }
 
-// hasWork reports whether a maintenance is due or in progress, or a server waits before its shutdown.
+// hasWork reports whether a maintenance is due or in progress, or a server waits before its shutdown or has the wrong
+// schedule.
 func hasWork(s kind.State) bool {
 	m := kind.Maintenance.In(s.Values)
-	return m.Server() != "" || isDue(s) || len(kind.Resting(s.Values, s.Nodes)) > 0
+	unaligned, _ := offSchedule(s)
+	return m.Server() != "" || isDue(s) || len(unaligned) > 0 || len(kind.Resting(s.Values, s.Nodes)) > 0
 }
 
 // serve returns the leader's work. It sleeps until a pass finds something to do.
@@ -52,7 +56,7 @@ func serve(due wake.Signal) func(context.Context, kind.Leader) error {
 					return
 				}
 				if err == nil {
-					err = errors.Join(l.releaseStopping(ctx, s), l.step(ctx, s))
+					err = errors.Join(l.releaseStopping(ctx, s), l.alignSchedules(ctx, s), l.step(ctx, s))
 				}
 				if err != nil && ctx.Err() == nil {
 					l.Log.Warn("cannot continue the maintenance, retrying", "error", err)

@@ -66,7 +66,14 @@ type finding struct {
 }
 
 func notes(s kind.State) []string {
-	return lists.Map(overdue(s), func(f finding) string { return f.note })
+	out := lists.Map(overdue(s), func(f finding) string { return f.note })
+	for _, n := range s.Nodes {
+		if failed := n.System.FailedSources; failed != "" { // no alarm: a mirror may be away for a day
+			const text = "%s gets no updates from %s; see why: devctl exec %[1]s -- apt-get update"
+			out = append(out, fmt.Sprintf(text, n.Name, failed))
+		}
+	}
+	return out
 }
 
 func metrics(s kind.State, _ api.Status, to metric.Subject) {

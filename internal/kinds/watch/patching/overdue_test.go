@@ -46,6 +46,27 @@ func TestWindowStartsOnce(t *testing.T) {
 	}
 }
 
+func TestSchedulesFollowTheSpec(t *testing.T) {
+	t.Parallel()
+	s := threeServers()
+	s.Time = sunday.Add(day)
+	if hasWork(s) {
+		t.Error("the leader has orders for older agents")
+	}
+	s.Nodes[0].System.Schedule = byServer
+	s.Nodes[1].System.Schedule = byWindow
+	check := func(server string, want action) {
+		t.Helper()
+		got, change := offSchedule(s)
+		if len(got) != 1 || got[0].Name != server || change != want || !hasWork(s) {
+			t.Errorf("%v must %s, want that %s must %s", got, change, server, want)
+		}
+	}
+	check("main-1", followWindow)
+	s.Deployment.Settings = nil
+	check("main-2", leaveWindow)
+}
+
 func TestOverdue(t *testing.T) {
 	t.Parallel()
 	stopped := api.Maintenance{Queue: []string{"main-2"}, Step: api.StepReboot, Boot: "old", Ended: sunday, Problem: "main-2 has not come back"}
@@ -63,6 +84,7 @@ func TestOverdue(t *testing.T) {
 			s.Nodes[0].System.Pending, s.Nodes[0].System.PendingSince = 3, sunday.Add(-15*day)
 		},
 		"main-1 has got no list of updates for 20 days": func(s *kind.State) { s.Nodes[0].System.Checked = sunday.Add(-20 * day) },
+		"main-1 gets no updates from http://a.test old": func(s *kind.State) { s.Nodes[0].System.FailedSources = "http://a.test old" },
 		"ubuntu 24.04, whose security updates end on 2029-05-31": func(s *kind.State) {
 			s.Nodes[0].System.Release, s.Time = "ubuntu 24.04", sunday.AddDate(2, 0, 0)
 		},

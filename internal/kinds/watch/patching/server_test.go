@@ -3,9 +3,11 @@ package patching
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +19,7 @@ import (
 // bootedServer returns a server whose agent has started, with a kernel from before that.
 func bootedServer(t *testing.T) (server, api.System) {
 	s := server(t.TempDir())
-	for _, folder := range []string{"run/devctl", "var/lib/devctl"} {
+	for _, folder := range []string{"run/devctl", "var/lib/devctl", "etc/apt/apt.conf.d"} {
 		if err := os.MkdirAll(s.path(folder), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -57,14 +59,38 @@ func TestRebootDue(t *testing.T) {
 	}
 }
 
+func TestKernelFromBeforeTheAgent(t *testing.T) {
+	t.Parallel()
+	const initStat = "1 (sys temd) S 0 1 1 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 360000 22446080 3000"
+	for name, c := range map[string]struct {
+		kernel    string
+		installed time.Duration
+		want      bool
+	}{
+		"after the system's start":  {"6.12.2-amd64", -time.Hour, true},
+		"before the system's start": {"6.12.2-amd64", -150 * time.Minute, false},
+		"removed since":             {"6.12.1-amd64", -time.Hour, false},
+	} {
+		s, _ := bootedServer(t)
+		s.write(t, "proc/stat", fmt.Sprintf("ctxt 7\nbtime %d\n", time.Now().Add(-3*time.Hour).Unix()), 0)
+		s.write(t, "proc/1/stat", initStat, 0)
+		s.write(t, "boot/vmlinuz-"+c.kernel, "", -30*day)
+		s.write(t, "var/lib/dpkg/info/linux-image-6.12.2-amd64.list", "", c.installed)
+		s.write(t, "var/lib/dpkg/info/podman.list", "", -time.Minute) // devctl has installed it
+		if due := s.must(t).RebootDue; due.IsZero() == c.want {
+			t.Errorf("%s: a reboot is due since %s", name, due)
+		}
+	}
+}
+
 func TestUpdatesAreRecorded(t *testing.T) {
 	t.Parallel()
 	const simulation = `Inst libc6 [2.41-12] (2.41-12+deb13u1 Debian-Security:13/stable-security [amd64])
 Inst curl [8.14.1-1] (8.14.1-2 Debian:13.1/stable [amd64])
 Conf libc6 (2.41-12+deb13u1 Debian-Security:13/stable-security [amd64])`
 	s, _ := bootedServer(t)
-	call := kind.Call{Args: []string{"m"}, Log: slog.New(slog.DiscardHandler), Output: func(_ context.Context, name string, _ ...string) (string, error) {
-		if name == "sh" {
+	call := kind.Call{Args: []string{"m"}, Log: slog.New(slog.DiscardHandler), Output: func(_ context.Context, _ string, args ...string) (string, error) {
+		if slices.Contains(args, installScript) {
 			return "", errors.New("E: the disk is full")
 		}
 		return simulation, nil
@@ -93,6 +119,8 @@ func TestOrdersHoldForOneBoot(t *testing.T) {
 		{order{Action: reboot, Boot: "earlier"}, ""},
 		{order{Action: install, Boot: system.Boot, ID: "m"}, api.Daemon + " install-updates m"},
 		{order{Action: install, Boot: system.Boot, ID: "$HOME"}, ""},
+		{order{Action: followWindow, Boot: system.Boot}, api.Daemon + " schedule-updates window"},
+		{order{Action: leaveWindow, Boot: system.Boot}, api.Daemon + " schedule-updates server"},
 	} {
 		launched := ""
 		n := kind.Node{Platform: api.PlatformServers, Launch: func(_ context.Context, _ string, argv ...string) error {

@@ -94,15 +94,19 @@ func waitLimit(m api.Maintenance, timeout time.Duration) time.Duration {
 
 func afterInstall(m api.Maintenance, f facts) api.Maintenance {
 	name, system := m.Server(), f.server.System
+	installed := name + " has installed its updates"
+	if system.FailedSources != "" {
+		installed += " except those from " + system.FailedSources
+	}
 	switch {
 	case system.Installed != m.ID:
 		return waiting(m, f, name+" has not installed its updates", "apt has not ended")
 	case system.Failure != "":
 		return failed(m, f.now, fmt.Sprintf("%s cannot install its updates: %s", name, steady.Summarize([]string{system.Failure})))
 	case system.RebootDue.IsZero():
-		return finished(m, f.now, name+" has installed its updates, and needs no reboot")
+		return finished(m, f.now, installed+", and needs no reboot")
 	case m.Scheduled && !f.tolerant && len(f.downtime) > 0:
-		return finished(m, f.now, name+" has installed its updates, but does not reboot: "+steady.Summarize(f.downtime))
+		return finished(m, f.now, installed+", but does not reboot: "+steady.Summarize(f.downtime))
 	}
 	return stepped(m, f.now, api.StepLeave)
 }

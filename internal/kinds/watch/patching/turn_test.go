@@ -44,6 +44,7 @@ func TestNext(t *testing.T) {
 		"apt hangs":                     {api.StepInstall, []change{late}, "main-1 has not installed"},
 		"apt fails":                     {api.StepInstall, []change{installed, func(_ *api.Maintenance, f *facts) { f.server.System.Failure = "E: full" }}, "main-1 cannot install"},
 		"no reboot is due":              {api.StepInstall, []change{installed}, "main-2 wait"},
+		"a source is dead":              {api.StepInstall, []change{installed, func(_ *api.Maintenance, f *facts) { f.server.System.FailedSources = "a" }}, "main-2 wait"},
 		"a reboot is due":               {api.StepInstall, []change{installed, due}, "main-1 leave"},
 		"downtime is not allowed":       {api.StepInstall, []change{installed, due, alone}, "main-2 wait"},
 		"the spec allows downtime":      {api.StepInstall, []change{installed, due, alone, func(_ *api.Maintenance, f *facts) { f.tolerant = true }}, "main-1 leave"},
