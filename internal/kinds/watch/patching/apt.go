@@ -28,8 +28,8 @@ var installScript string
 var (
 	// securityUpdate matches a package from a security archive, in a simulation of apt.
 	securityUpdate = regexp.MustCompile(`(?mi)^Inst \S+ \[[^]]*\] \(.*-security`)
-	// failedSource matches the URL and the suite of a source in the output of apt-get update.
-	failedSource = regexp.MustCompile(`(?m)\bErr:\d+ (\S+ [^\s/]*)`)
+	// failedSource matches the URL and the suite of a source, and then its file, in the output of apt-get update.
+	failedSource = regexp.MustCompile(`(?m)\bErr:\d+ (\S+ [^\s/]*)(.*)`)
 )
 
 // listing is the result of apt-get update, if it has tried all sources.
@@ -47,14 +47,17 @@ func fetchLists(ctx context.Context, c kind.Call, variables ...string) (*listing
 	if err == nil {
 		return &listing{}, nil
 	}
-	var failed []string
-	for _, match := range failedSource.FindAllStringSubmatch(err.Error(), -1) {
-		failed = append(failed, strings.TrimSuffix(match[1], " ."))
-	}
-	if len(failed) == 0 {
+	matches := failedSource.FindAllStringSubmatch(err.Error(), -1)
+	if len(matches) == 0 {
 		return nil, err
 	}
 	c.Log.Warn("some package sources have failed", "error", err)
+	var failed []string
+	for _, match := range matches {
+		if !strings.Contains(match[2], "Translation-") { // apt 3 also complains of these optional files
+			failed = append(failed, strings.TrimSuffix(match[1], " ."))
+		}
+	}
 	slices.Sort(failed)
 	return &listing{failed: slices.Compact(failed)}, nil
 }

@@ -115,7 +115,8 @@ func updateCloudImage(t *testing.T) {
 
 	// The lists still name the vendor's update. Without a window, only the run's own settings prevent a reboot.
 	vendor.Close()
-	d.sh(`echo 'deb file:/srv/gone backports main' >>/etc/apt/sources.list`)
+	d.sh(`mkdir /srv/plain; touch /srv/plain/Packages # it works, although it lacks all optional files
+		printf 'deb %s\n' 'file:/srv/gone backports main' '[trusted=yes] file:/srv/plain ./' >>/etc/apt/sources.list`)
 	d.run(thisServer.setSchedule, byServer)
 	begun := time.Now()
 	d.run(thisServer.installUpdates, "m")
