@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -13,17 +14,19 @@ import (
 	"devctl/internal/base/lists"
 )
 
-// CatchUp copies to a folder what it lacks of the backups and archives on the peers. It only adds. It skips what the
-// rule would remove, or else the machines would pass expired backups back and forth.
+// CatchUp copies to a folder what it lacks of the backups and archives on the peers. It skips what the rule would
+// remove, or else the machines would pass expired backups back and forth.
 type CatchUp struct {
 	Dir   Dir
 	Rule  Rule
-	Peers []Remote
+	Peers Replicas
+	// Cipher finds damaged entries. It is zero if the stack has no key yet.
+	Cipher LogCipher
 	// Room returns an error if the disk cannot spare that many bytes.
 	Room func(size int64) error
 }
 
-// Run copies once. A peer or a backup that fails does not stop the others.
+// Run copies once, and only adds. A peer or a backup that fails does not stop the others.
 func (c CatchUp) Run(ctx context.Context) error {
 	own, err := c.Dir.List()
 	if err != nil {
@@ -35,80 +38,59 @@ func (c CatchUp) Run(ctx context.Context) error {
 
 // backups copies them, and returns those that the rule keeps.
 func (c CatchUp) backups(ctx context.Context, own []Info) (kept []Info, failed error) {
-	all := own
-	known, sources := map[string]bool{}, map[string][]Remote{}
-	for _, info := range all {
-		known[info.Name] = true
-	}
-	for _, peer := range c.Peers {
-		found, err := peer.List(ctx)
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("list the backups at %s: %w", peer.URL, err))
-		}
-		for _, info := range lists.Filter(found, func(i Info) bool { return !known[i.Name] }) {
-			if sources[info.Name] == nil {
-				all = append(all, info)
-			}
-			sources[info.Name] = append(sources[info.Name], peer)
-		}
-	}
+	isLacking := func(i Info) bool { return !slices.ContainsFunc(own, func(o Info) bool { return o.Name == i.Name }) }
+	found, failures := c.Peers.list(ctx)
+	all := slices.Concat(own, lists.Filter(found, isLacking))
 	Sort(all)
 	stays := c.Rule.kept(all, func(i Info) bool { return time.Since(i.Time) < c.Rule.Age })
 	kept = lists.Filter(all, func(i Info) bool { return stays[i.Name] })
-	for _, info := range kept {
-		err := fromAny(sources[info.Name], func(peer Remote) error { return c.copyBackup(ctx, peer, info) })
-		failed = cmp.Or(failed, err)
+	for _, info := range lists.Filter(kept, isLacking) {
+		failed = cmp.Or(failed, c.copyBackup(ctx, info))
 	}
-	return kept, failed
+	return kept, errors.Join(append(failures, failed)...)
 }
 
-func (c CatchUp) copyBackup(ctx context.Context, from Remote, info Info) error {
+func (c CatchUp) copyBackup(ctx context.Context, info Info) error {
 	if err := c.Room(info.Size()); err != nil {
 		return err
 	}
-	if err := copyBackup(ctx, c.Dir, from, info); err != nil {
+	if err := copyBackup(ctx, c.Dir, c.Peers, info); err != nil {
 		return err
 	}
 	return backdate(c.Dir.info(info.Name), info.Time)
 }
 
 // entries copies those that have not expired, oldest first. So a base backup comes after its pieces.
-func (c CatchUp) entries(ctx context.Context, kept []Info) (failed error) {
-	all, err := c.Dir.Entries(ctx, "")
+func (c CatchUp) entries(ctx context.Context, kept []Info) error {
+	own, err := c.Dir.Entries(ctx, "")
 	if err != nil {
 		return err
 	}
-	known, sources := map[string]bool{}, map[string][]Remote{}
-	for _, e := range all {
-		known[e.Name()] = true
+	found, failures := c.Peers.entries(ctx, "")
+	skipped := map[string]bool{}
+	for _, e := range own {
+		skipped[e.Name()] = true
 	}
-	for _, peer := range c.Peers {
-		found, err := peer.Entries(ctx, "")
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("list the archives at %s: %w", peer.URL, err))
-		}
-		for _, e := range lists.Filter(found, func(e wal.Entry) bool { return !known[e.Name()] }) {
-			all, sources[e.Name()] = append(all, e), append(sources[e.Name()], peer)
-		}
-	}
-	all = distinct(all)
+	isLacking := func(e wal.Entry) bool { return !skipped[e.Name()] }
+	all := slices.Concat(own, lists.Filter(found, isLacking))
 	for _, e := range wal.Expired(all, pointsOf(kept), c.Rule.logHorizon()) {
-		delete(sources, e.Name())
+		skipped[e.Name()] = true
 	}
 	slices.SortFunc(all, func(a, b wal.Entry) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Number, b.Number)) })
-	for _, e := range all {
-		if err := fromAny(sources[e.Name()], func(peer Remote) error { return c.copyEntry(ctx, peer, e) }); err != nil {
-			return errors.Join(failed, err)
+	var lost error
+	for _, e := range lists.Filter(all, isLacking) {
+		switch err := c.copyEntry(ctx, e); {
+		case errors.Is(err, ErrDamaged), errors.Is(err, fs.ErrNotExist): // the next base backup does not need it
+			lost = cmp.Or(lost, err)
+		case err != nil:
+			return errors.Join(append(failures, lost, err)...)
 		}
 	}
-	return failed
+	return errors.Join(append(failures, lost)...)
 }
 
-func (c CatchUp) copyEntry(ctx context.Context, from Remote, e wal.Entry) error {
-	return from.ReadEntries(ctx, []wal.Entry{e}, func(e wal.Entry, content []byte) error {
-		if err := c.Room(int64(len(content))); err != nil {
-			return err
-		}
+func (c CatchUp) copyEntry(ctx context.Context, e wal.Entry) error {
+	return c.fetchEntry(ctx, e, func(content []byte) error {
 		if err := c.Dir.AddEntry(ctx, e, content); err != nil {
 			return err
 		}
@@ -116,14 +98,17 @@ func (c CatchUp) copyEntry(ctx context.Context, from Remote, e wal.Entry) error 
 	})
 }
 
-// fromAny tries one source after the other. Without sources, there is nothing to copy.
-func fromAny(sources []Remote, fetch func(Remote) error) (err error) {
-	for _, peer := range sources {
-		if err = fetch(peer); err == nil {
-			break
+// fetchEntry calls store with a peer's intact copy of an entry.
+func (c CatchUp) fetchEntry(ctx context.Context, e wal.Entry, store func(content []byte) error) error {
+	return c.Peers.ReadEntries(ctx, []wal.Entry{e}, func(e wal.Entry, content []byte) error {
+		if err := c.Cipher.check(e, content); err != nil {
+			return err
 		}
-	}
-	return err
+		if err := c.Room(int64(len(content))); err != nil {
+			return fmt.Errorf("copy %s: %w", e.Name(), err)
+		}
+		return store(content)
+	})
 }
 
 // backdate lets a copy expire with its original.

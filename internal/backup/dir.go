@@ -164,16 +164,12 @@ func (d Dir) Finish(_ context.Context, i Info) error {
 
 // List describes all backups, newest first. A folder that does not exist has none.
 func (d Dir) List() ([]Info, error) {
-	entries, err := os.ReadDir(filepath.Join(string(d), InfoDir))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list backups: %w", err)
+	names, err := d.names()
+	if err != nil {
+		return nil, err
 	}
 	var all []Info
-	for _, e := range entries {
-		name, found := strings.CutSuffix(e.Name(), infoSuffix)
-		if _, err := Begun(name); err != nil || !found {
-			continue // a file that a killed process left
-		}
+	for _, name := range names {
 		i, err := d.find(name)
 		if err != nil {
 			return nil, err
@@ -182,6 +178,21 @@ func (d Dir) List() ([]Info, error) {
 	}
 	Sort(all)
 	return all, nil
+}
+
+// names returns those of the backups that have a description.
+func (d Dir) names() (names []string, err error) {
+	entries, err := os.ReadDir(filepath.Join(string(d), InfoDir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list backups: %w", err)
+	}
+	for _, e := range entries {
+		name, found := strings.CutSuffix(e.Name(), infoSuffix)
+		if _, err := Begun(name); err == nil && found { // others are files that a killed process left
+			names = append(names, name)
+		}
+	}
+	return names, nil
 }
 
 func (d Dir) find(name string) (Info, error) {

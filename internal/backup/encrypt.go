@@ -87,7 +87,7 @@ func (r hashedReader) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if got := hex.EncodeToString(r.hash.Sum(nil)); got != r.want {
-		return n, fmt.Errorf("the file is damaged: its SHA-256 is %s, want %s", got, r.want)
+		return n, fmt.Errorf("the file is %w: its SHA-256 is %s, want %s", ErrDamaged, got, r.want)
 	}
 	return n, err
 }

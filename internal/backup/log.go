@@ -23,6 +23,7 @@ type LogReader interface {
 	// Entries lists those of a server, or of all servers for "".
 	Entries(ctx context.Context, server string) ([]wal.Entry, error)
 	// ReadEntries calls use for one entry after the other. content is only valid until use returns.
+	// Only use can notice damage, with LogCipher.Open.
 	ReadEntries(ctx context.Context, entries []wal.Entry, use func(e wal.Entry, content []byte) error) error
 }
 

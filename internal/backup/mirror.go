@@ -5,23 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"maps"
-	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"devctl/internal/backup/wal"
+	"devctl/internal/base/lists"
+	"devctl/internal/base/wake"
 )
 
-// Mirror is a Place on several machines. It writes to all that run, and reads from any that has a file.
-// Dir.CatchUp gives a machine what it has missed.
+// Mirror is a Place on several machines. It writes to all that run, and reads with Replicas.
+// CatchUp gives a machine what it has missed, and repairs its files.
 type Mirror struct {
 	Own Remote
 	// Peers returns the other machines that run.
 	Peers func(context.Context) ([]Remote, error)
+	// Damaged gets a request when a reader finds a damaged file on this machine.
+	Damaged wake.Signal
 }
 
 // peerGrace is how long the other peers may take after the first one has a copy. A dying peer must not stop backups.
@@ -37,7 +37,8 @@ func (m Mirror) Finish(ctx context.Context, info Info) error {
 	if err := m.Own.Finish(ctx, info); err != nil {
 		return err
 	}
-	return m.spread(ctx, func(ctx context.Context, peer Remote) error { return copyBackup(ctx, peer, m.Own, info) })
+	own := Replicas{m.Own}
+	return m.spread(ctx, func(ctx context.Context, peer Remote) error { return copyBackup(ctx, peer, own, info) })
 }
 
 // AddEntry implements LogWriter.
@@ -75,7 +76,7 @@ func (m Mirror) spread(ctx context.Context, write func(context.Context, Remote) 
 }
 
 // copyBackup copies a whole backup, and checks its files.
-func copyBackup(ctx context.Context, to Place, from Reader, info Info) error {
+func copyBackup(ctx context.Context, to Place, from Replicas, info Info) error {
 	err := copyFiles(ctx, to, from, info)
 	if err == nil {
 		err = to.Finish(ctx, info)
@@ -89,92 +90,97 @@ func copyBackup(ctx context.Context, to Place, from Reader, info Info) error {
 	return fmt.Errorf("copy backup %s: %w", info.Name, err)
 }
 
-func copyFiles(ctx context.Context, to Store, from Reader, info Info) error {
-	for number, described := range info.Files() {
-		file, err := from.Open(ctx, info, number)
+// copyFiles takes each file from the first machine that has it intact. A damaged one fails before it is stored.
+func copyFiles(ctx context.Context, to Store, from Replicas, info Info) error {
+	for number := range info.Files() {
+		err := from.read(ctx, info, number, func(file io.Reader) error {
+			_, err := to.Write(ctx, info.Name, number, file)
+			return err
+		})
 		if err != nil {
 			return err
-		}
-		copied, err := to.Write(ctx, info.Name, number, file)
-		if err := errors.Join(err, file.Close()); err != nil {
-			return err
-		}
-		if copied.SHA256 != described.SHA256 {
-			return fmt.Errorf("%s is damaged", FileName(number))
 		}
 	}
 	return nil
 }
 
-// first returns the answer of this machine, or else of the first peer that has one.
-func first[T any](ctx context.Context, m Mirror, ask func(Remote) (T, error)) (T, error) {
-	found, failure := ask(m.Own)
-	if failure == nil {
-		return found, nil
-	}
+// replicas returns all machines that run, this one first.
+func (m Mirror) replicas(ctx context.Context) (Replicas, error) {
 	peers, err := m.Peers(ctx)
-	if err != nil {
-		return found, err
-	}
-	for _, peer := range peers {
-		found, err := ask(peer)
-		if err == nil {
-			return found, nil
-		}
-		if !errors.Is(err, fs.ErrNotExist) { // it may have the file
-			failure = err
-		}
-	}
-	return found, failure
+	return append(Replicas{ownReplica{m.Own, m.Damaged}}, ReplicasAt(peers)...), err
 }
 
-// Find implements Reader.
+// ReplicasAt returns the reader for other machines.
+func ReplicasAt(peers []Remote) Replicas {
+	return lists.Map(peers, func(peer Remote) Replica { return peer })
+}
+
+// ownReplica reports the damage that readers find.
+type ownReplica struct {
+	Remote
+	damaged wake.Signal
+}
+
+func (r ownReplica) noted(err error) error {
+	if errors.Is(err, ErrDamaged) {
+		r.damaged.Send()
+	}
+	return err
+}
+
+func (r ownReplica) Check(ctx context.Context, info Info, number int) error {
+	return r.noted(r.Remote.Check(ctx, info, number))
+}
+
+func (r ownReplica) ReadEntries(ctx context.Context, entries []wal.Entry, use func(wal.Entry, []byte) error) error {
+	return r.noted(r.Remote.ReadEntries(ctx, entries, use))
+}
+
+// Find implements Reader. If this machine has the backup, a peer that hangs only delays it a little.
 func (m Mirror) Find(ctx context.Context, name string) (Info, error) {
-	return first(ctx, m, func(r Remote) (Info, error) { return r.Find(ctx, name) })
+	all, err := m.replicas(ctx)
+	own, lacking := m.Own.Find(ctx, name)
+	if lacking != nil && err != nil {
+		return Info{}, err
+	}
+	if lacking != nil {
+		return all.Find(ctx, name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerGrace)
+	defer cancel()
+	if agreed, err := all.Find(ctx, name); err == nil {
+		return agreed, nil
+	}
+	return own, nil
 }
 
 // Open implements Reader.
 func (m Mirror) Open(ctx context.Context, info Info, number int) (io.ReadCloser, error) {
-	return first(ctx, m, func(r Remote) (io.ReadCloser, error) { return r.Open(ctx, info, number) })
+	all, err := m.replicas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return all.Open(ctx, info, number)
 }
 
-// Entries implements LogReader. It needs an answer from one of the peers, because this machine may have missed entries.
+// Entries implements LogReader. It needs two answers, because an entry may only have two copies.
 func (m Mirror) Entries(ctx context.Context, server string) ([]wal.Entry, error) {
-	peers, err := m.Peers(ctx)
+	all, err := m.replicas(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := m.Own.Entries(ctx, server)
-	if err != nil {
-		return nil, err
+	entries, failures := all.entries(ctx, server)
+	if len(all)-len(failures) < min(2, len(all)) {
+		return nil, fmt.Errorf("list the archives on the servers: %w", errors.Join(failures...))
 	}
-	var failures []error
-	for _, peer := range peers {
-		entries, err := peer.Entries(ctx, server)
-		if err != nil {
-			failures = append(failures, err)
-		}
-		all = append(all, entries...)
-	}
-	if len(peers) > 0 && len(failures) == len(peers) {
-		return nil, fmt.Errorf("list the archives on the other servers: %w", errors.Join(failures...))
-	}
-	return distinct(all), nil
-}
-
-// distinct returns each entry once, sorted by name.
-func distinct(entries []wal.Entry) []wal.Entry {
-	names := map[string]bool{}
-	for _, e := range entries {
-		names[e.Name()] = true
-	}
-	return wal.Select(slices.Sorted(maps.Keys(names)), "")
+	return entries, nil
 }
 
 // ReadEntries implements LogReader.
 func (m Mirror) ReadEntries(ctx context.Context, entries []wal.Entry, use func(wal.Entry, []byte) error) error {
-	open := func(e wal.Entry) (io.ReadCloser, error) {
-		return first(ctx, m, func(r Remote) (io.ReadCloser, error) { return r.ask(ctx, http.MethodGet, entryPath(e), nil) })
+	all, err := m.replicas(ctx)
+	if err != nil {
+		return err
 	}
-	return ReadEach(entries, open, use)
+	return all.ReadEntries(ctx, entries, use)
 }

@@ -43,7 +43,7 @@ func (m machine) mirror(peers ...machine) backup.Mirror {
 }
 
 func (m machine) catchUp(peers ...machine) backup.CatchUp {
-	return backup.CatchUp{Dir: m.dir, Rule: mirrorRule, Peers: remotes(peers), Room: func(int64) error { return nil }}
+	return backup.CatchUp{Dir: m.dir, Rule: mirrorRule, Peers: backup.ReplicasAt(remotes(peers)), Room: func(int64) error { return nil }}
 }
 
 // want checks that the machine has exactly these backups and entries.
@@ -135,7 +135,7 @@ func TestCatchUp(t *testing.T) {
 	}
 	b.want(t, nil, nil)
 
-	if err := b.catchUp(lost, a).Run(t.Context()); err == nil || !strings.Contains(err.Error(), lost.URL) {
+	if err := b.catchUp(lost, a).Run(t.Context()); err == nil || !strings.Contains(err.Error(), strings.TrimPrefix(lost.URL, "http://")) {
 		t.Errorf("with a lost peer: got %v", err)
 	}
 	b.want(t, []backup.Info{latest, older}, needed)

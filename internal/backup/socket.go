@@ -89,6 +89,14 @@ func (s Remote) Open(ctx context.Context, info Info, number int) (io.ReadCloser,
 	return s.ask(ctx, http.MethodGet, fmt.Sprint(url.PathEscape(info.Name), "/", number), nil)
 }
 
+// Check implements Replica.
+func (s Remote) Check(ctx context.Context, info Info, number int) error {
+	if err := checkFile(ctx, s, info, number); err != nil {
+		return fmt.Errorf("check %s of backup %s at %s: %w", FileName(number), info.Name, s.URL, err)
+	}
+	return nil
+}
+
 func (s Remote) ask(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, method, s.URL+"/"+path, body)
 	if err != nil {

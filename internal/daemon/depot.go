@@ -7,6 +7,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/mainlink"
 	"devctl/internal/backup"
+	"devctl/internal/base/wake"
 	"devctl/internal/clouds/aws/s3store"
 	"devctl/internal/controller"
 	"devctl/internal/controller/mainfiles"
@@ -43,6 +44,7 @@ func equipWithDepot(config *controller.Config) error {
 		Images:    api.DepotDir,
 		Backups:   backup.Dir(api.NodeBackupsDir(config.Identity.Stack)),
 		Snapshots: &mainfiles.Snapshots{Dir: api.SnapshotsDir},
+		Damaged:   wake.New(),
 		Transport: mainlink.Transport(bootstrap),
 	}
 	config.Snapshots = config.Disk.Snapshots

@@ -2,6 +2,7 @@ package mainfiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -44,7 +45,8 @@ func (f Files) BackupPlace(api.BackupSpec) backup.Place {
 		live, _ := s.Around()
 		return lists.Map(f.peers(live, mainlink.Backups), f.backupsAt), nil
 	}
-	return backup.Mirror{Own: f.backupsAt(mainlink.URL(f.Self.Address, mainlink.Backups)), Peers: peers}
+	own := f.backupsAt(mainlink.URL(f.Self.Address, mainlink.Backups))
+	return backup.Mirror{Own: own, Peers: peers, Damaged: f.Damaged}
 }
 
 func (f Files) backupsAt(url string) backup.Remote {
@@ -58,11 +60,23 @@ const (
 	catchUpEvery = 5 * time.Minute
 	// catchUpTimeout ends a transfer that hangs. The next round continues with the same backup.
 	catchUpTimeout = 2 * time.Hour
+	// checkAllEvery is how often a node reads all its backups, because a failing disk changes no file's time.
+	checkAllEvery = 24 * time.Hour
+	// repairAgain is the pause after a repair has failed.
+	repairAgain = time.Hour
 )
 
-// KeepBackups gives this node the backups that it has missed, until ctx ends. It starts when it or another node joins.
+// checks says which files the next repair reads.
+type checks struct {
+	since  time.Time // those written after this
+	allDue time.Time // from then on, all
+}
+
+// KeepBackups gives this node the backups that it has missed, and repairs its damaged ones, until ctx ends.
+// It starts when it or another node joins.
 func (f Files) KeepBackups(ctx context.Context) error {
 	retry := backoff.Backoff{Min: peersLook, Max: catchUpEvery}
+	next := checks{since: time.Now().Add(-catchUpEvery), allDue: time.Now().Add(repairAgain)} // not during a boot
 	var asked []string
 	var due time.Time
 	for {
@@ -72,7 +86,7 @@ func (f Files) KeepBackups(ctx context.Context) error {
 		isDue := time.Now().After(due) || !slices.Equal(peers, asked)
 		if err == nil && keptOnDisks(s) && len(peers) > 0 && isDue {
 			pause := catchUpEvery
-			if err := f.catchUp(ctx, s.Deployment.Backups, peers); err == nil {
+			if err := f.catchUp(ctx, s.Deployment.Backups, peers, &next); err == nil {
 				retry.Reset()
 			} else if ctx.Err() == nil {
 				pause = retry.Next()
@@ -80,17 +94,63 @@ func (f Files) KeepBackups(ctx context.Context) error {
 			}
 			asked, due = peers, time.Now().Add(pause)
 		}
-		if err := backoff.Sleep(ctx, peersLook); err != nil {
-			return err
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(peersLook):
+		case <-f.Damaged:
+			due = time.Time{}
+			next.allDue = time.Time{}
 		}
 	}
 }
 
-func (f Files) catchUp(ctx context.Context, spec api.BackupSpec, peers []string) error {
+func (f Files) catchUp(ctx context.Context, spec api.BackupSpec, peers []string, next *checks) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	work := backup.CatchUp{Dir: f.Backups, Rule: backup.RuleOf(spec), Peers: lists.Map(peers, f.backupsAt), Room: f.room}
+	cipher, err := f.logCipher(ctx)
+	if err != nil {
+		return fmt.Errorf("read the key for backups: %w", err)
+	}
+	work := backup.CatchUp{
+		Dir: f.Backups, Rule: backup.RuleOf(spec), Peers: backup.ReplicasAt(lists.Map(peers, f.backupsAt)),
+		Cipher: cipher, Room: f.room,
+	}
+	f.repair(ctx, work, next) // first, because a damaged description would stop the rest
 	return work.Run(ctx)
+}
+
+func (f Files) repair(ctx context.Context, work backup.CatchUp, next *checks) {
+	begun := time.Now()
+	since := next.since
+	if begun.After(next.allDue) {
+		since = time.Time{}
+		next.allDue = begun.Add(checkAllEvery)
+	}
+	next.since = begun.Add(-time.Second) // the times of files are coarse
+	repaired, err := work.Repair(ctx, since)
+	for _, path := range repaired {
+		f.Log.Warn("replaced a damaged file of a backup with another server's copy", "file", path)
+	}
+	if err == nil {
+		return
+	}
+	f.Log.Warn("cannot repair all backups on this node, retrying", "error", err)
+	if again := time.Now().Add(repairAgain); again.Before(next.allDue) {
+		next.allDue = again
+	}
+}
+
+// logCipher returns a zero one if the stack has no key yet.
+func (f Files) logCipher(ctx context.Context) (backup.LogCipher, error) {
+	key, err := f.Secret(ctx, api.SecretBackupKey)
+	if errors.Is(err, kind.ErrNoSecret) {
+		return backup.LogCipher{}, nil
+	}
+	if err != nil {
+		return backup.LogCipher{}, err
+	}
+	return backup.NewLogCipher(key)
 }
 
 // room keeps old backups from filling a disk that the databases share: a twentieth of it must stay free.

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +16,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/wake"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/mainfiles"
 	"devctl/internal/controller/server"
@@ -36,6 +39,7 @@ func TestBackupsOnThreeMainNodes(t *testing.T) {
 			Backend: server.Backend{Store: &store.Store{Etcd: term.Etcd, Self: self, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}},
 			Disk:    mainfiles.Disk{Backups: backup.Dir(t.TempDir() + "/devctl/test"), Transport: ca.transport(api.RoleMain)},
 		}
+		files.Damaged = wake.New()
 		listener, err := net.Listen("tcp", kind.HostPort(self.Address, api.ControllerPort))
 		must(t, err)
 		deployment.Nodes = append(deployment.Nodes, self)
@@ -74,6 +78,15 @@ func TestBackupsOnThreeMainNodes(t *testing.T) {
 		keeping.Go(func() { _ = node.KeepBackups(ctx) })
 		poll.Until(t, "the node has caught up", func() error { return has(node, 2) })
 	}
+
+	// A failing disk changes no time, so only the reader's request leads to a repair soon.
+	all, err := second.Backups.List()
+	must(t, err)
+	file := filepath.Join(string(second.Backups), all[0].Name, backup.FileName(0))
+	must(t, os.WriteFile(file, []byte("age-encryption.org/v1\nsame data"), 0o600))
+	must(t, os.Chtimes(file, all[0].Time, all[0].Time))
+	must(t, backup.Verify(ctx, second.BackupPlace(deployment.Backups), all[0]))
+	poll.Until(t, "the copy is repaired", func() error { return backup.Verify(ctx, second.Backups, all[0]) })
 
 	firstServer.Close()
 	take(second, time.Now())

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/api/mainlink"
 	"devctl/internal/backup"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/wake"
 	"devctl/internal/controller/imagerelay"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/snapshots"
@@ -25,6 +26,8 @@ type Disk struct {
 	Images    depot.Dir
 	Backups   backup.Dir
 	Snapshots *Snapshots
+	// Damaged asks KeepBackups to check all files.
+	Damaged wake.Signal
 	// Transport reaches the other main nodes, see package mainlink.
 	Transport http.RoundTripper
 }

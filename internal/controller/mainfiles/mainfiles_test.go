@@ -148,6 +148,25 @@ func TestCopyingSnapshots(t *testing.T) {
 			t.Errorf("got %v, %v, %v; want %v and the keys %q", all, keys, err, taken, pattern)
 		}
 	}
+
+	data := snapshot.Data(taken.Name)
+	damage := func(s *mainfiles.Snapshots, file string) {
+		must(t, os.WriteFile(filepath.Join(string(s.Dir), file), []byte("damaged"), 0o600))
+	}
+	wantIntact := func(when string) {
+		t.Helper()
+		all, keys, err := copyAs(api.RoleMain)
+		_, damaged := snapshot.Check(filepath.Join(string(own.Dir), data))
+		if err != nil || damaged != nil || len(all) != 1 || keys.Pattern != "second" {
+			t.Errorf("%s: got %v, %v, %v, %v", when, all, keys, err, damaged)
+		}
+	}
+	for _, file := range []string{data, snapshot.LatestFile, snapshot.InfoDir + "/" + taken.Name + ".json"} {
+		damage(own, file)
+		wantIntact("after damage to " + file)
+	}
+	damage(theirs, data)
+	wantIntact("after damage to the leader's file")
 }
 
 func TestCopyingImagesLeavesAResult(t *testing.T) {

@@ -6,17 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
+	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
 	"devctl/internal/api/mainlink"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/jsonfile"
+	"devctl/internal/base/lists"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/kinds/kind"
 )
@@ -26,12 +26,16 @@ type Snapshots struct {
 	Dir snapshot.Dir
 
 	adding, setting sync.Mutex // both may happen at once after an election
+	checked         time.Time  // when CopySnapshot has last read the latest file
 }
 
 // Add implements snapshots.Place.
 func (s *Snapshots) Add(ctx context.Context, begun time.Time, revision int64, r io.Reader) (snapshot.Info, error) {
 	s.adding.Lock()
 	defer s.adding.Unlock()
+	if err := s.Dir.DropUnreadable(); err != nil { // it would stop the removal of old snapshots
+		return snapshot.Info{}, err
+	}
 	return s.Dir.Add(ctx, begun, revision, r)
 }
 
@@ -53,6 +57,9 @@ type offer struct {
 
 // offer also returns all snapshots.
 func (s *Snapshots) offer() (o offer, all []snapshot.Info, err error) {
+	if err := s.Dir.DropUnreadable(); err != nil { // then it is copied again
+		return o, nil, err
+	}
 	if all, err = s.Dir.List(); err != nil {
 		return o, nil, err
 	}
@@ -60,12 +67,29 @@ func (s *Snapshots) offer() (o offer, all []snapshot.Info, err error) {
 		o.Snapshot = &all[0]
 	}
 	var keys snapshot.Latest
-	err = jsonfile.Read(s.file(snapshot.LatestFile), &keys)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return o, nil, err
+	if jsonfile.Read(s.file(snapshot.LatestFile), &keys) == nil { // damaged keys count as none
+		o.KeysSaved = keys.Saved
 	}
-	o.KeysSaved = keys.Saved
 	return o, all, nil
+}
+
+// checkEvery is how often a node reads its copy of the latest snapshot, unless the file's time has changed.
+const checkEvery = time.Hour
+
+// isIntact reports whether the file of a snapshot is as described.
+func (s *Snapshots) isIntact(info snapshot.Info) bool {
+	path := s.file(snapshot.Data(info.Name))
+	stat, err := os.Stat(path)
+	if err == nil && stat.ModTime().Before(s.checked) && time.Since(s.checked) < checkEvery {
+		return true
+	}
+	begun := time.Now().Add(-time.Second) // the times of files are coarse
+	if got, err := snapshot.Check(path); err != nil || got.SHA256 != info.SHA256 {
+		s.checked = time.Time{}
+		return false
+	}
+	s.checked = begun
+	return true
 }
 
 // Names below mainlink.Snapshots. All others are those of snapshots' files.
@@ -117,7 +141,7 @@ func (f Files) KeepSnapshots(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// CopySnapshot copies what this node lacks of the latest files at a URL, if the node there leads.
+// CopySnapshot copies the latest files at a URL if the node there leads, unless this node has them intact.
 func (f Files) CopySnapshot(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
@@ -135,7 +159,11 @@ func (f Files) CopySnapshot(ctx context.Context, url string) error {
 		}
 	}
 	latest := theirs.Snapshot
-	if latest == nil || slices.ContainsFunc(all, func(i snapshot.Info) bool { return i.Name == latest.Name }) {
+	if latest == nil {
+		return nil
+	}
+	copied, found := lists.Find(all, func(i snapshot.Info) bool { return i.Name == latest.Name })
+	if found && f.Snapshots.isIntact(copied) {
 		return nil
 	}
 	return f.fetch(ctx, url, latest.Name, func(r io.Reader) error {

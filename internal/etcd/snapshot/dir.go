@@ -119,6 +119,22 @@ func (d Dir) List() ([]Info, error) {
 	return out, nil
 }
 
+// DropUnreadable removes the damaged descriptions, which would make List fail. Use it where other folders have copies.
+func (d Dir) DropUnreadable() error {
+	files, _ := fs.Glob(os.DirFS(string(d)), InfoDir+"/[^.]*"+infoSuffix) // the pattern is valid
+	for _, file := range files {
+		path := filepath.Join(string(d), file)
+		text, err := os.ReadFile(path)
+		if _, damaged := ParseInfo(text); err == nil && damaged != nil {
+			err = os.Remove(path)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("check the descriptions of snapshots: %w", err)
+		}
+	}
+	return nil
+}
+
 // ParseInfo reads one file of InfoDir.
 func ParseInfo(text []byte) (Info, error) {
 	var i Info

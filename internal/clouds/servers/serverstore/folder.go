@@ -6,18 +6,50 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strings"
+	"sync/atomic"
+	"time"
+
+	"devctl/internal/backup"
+	"devctl/internal/clouds/servers/shell"
 )
 
 // folder is a folder on a server. One that does not exist is empty.
 type folder struct {
 	server, path string
-	run          func(ctx context.Context, stdin io.Reader, stdout io.Writer, argv ...string) error
+	run          runner
+}
+
+// runner runs a command on a server.
+type runner func(ctx context.Context, stdin io.Reader, stdout io.Writer, argv ...string) error
+
+// absenceLasts is how long a server that has not answered is left out. Each wait for a dead one is long.
+const absenceLasts = 10 * time.Minute
+
+// skipWhileAway returns a runner that repeats the error of a server that is away.
+func skipWhileAway(run runner) runner {
+	type absence struct {
+		since time.Time
+		err   error
+	}
+	var last atomic.Pointer[absence]
+	return func(ctx context.Context, stdin io.Reader, stdout io.Writer, argv ...string) error {
+		if away := last.Load(); away != nil && time.Since(away.since) < absenceLasts {
+			return away.err
+		}
+		err := run(ctx, stdin, stdout, argv...)
+		if errors.Is(err, shell.ErrUnreachable) && ctx.Err() == nil {
+			last.Store(&absence{time.Now(), err})
+		}
+		return err
+	}
 }
 
 // Scripts for a server. $1 is the folder, and $2 a path in it.
 const (
 	printFile  = `cat "$1/$2"`
+	printSum   = `[ ! -e "$1/$2" ] || sha256sum <"$1/$2"`
 	printNames = `[ ! -d "$1/$2" ] || ls "$1/$2"`
 	// packNamed reads the names from its input.
 	packNamed = `cd "$1/$2"; tar -cf - --hard-dereference --verbatim-files-from -T -`
@@ -58,14 +90,32 @@ func (f folder) names(ctx context.Context, below string) ([]string, error) {
 	return strings.Fields(string(text)), err
 }
 
-// parseAll reads the small files that match a pattern, with one login.
+// check fails unless a file has this SHA-256. The server reads it, so it need not travel twice.
+func (f folder) check(ctx context.Context, file, want string) error {
+	out := f.start(ctx, printSum, file, nil)
+	defer out.Close()
+	text, err := io.ReadAll(out)
+	got, _, _ := strings.Cut(string(text), " ")
+	switch {
+	case err != nil:
+		return err
+	case got == "":
+		return fmt.Errorf("%s on %s: %w", file, f.server, fs.ErrNotExist)
+	case got != want:
+		return fmt.Errorf("%s on %s is %w: its SHA-256 is %s, want %s", file, f.server, backup.ErrDamaged, got, want)
+	}
+	return nil
+}
+
+// parseAll reads the small files that match a pattern, with one login. If some are damaged, it also returns the others.
 func parseAll[T any](ctx context.Context, f folder, pattern string, parse func([]byte) (T, error)) (all []T, err error) {
 	out := f.start(ctx, packMatching, pattern, nil)
 	defer out.Close()
+	var unparsed error
 	for archive := tar.NewReader(out); ; {
 		if _, err := archive.Next(); errors.Is(err, io.EOF) {
 			_, err = io.Copy(io.Discard, out) // tar may have skipped a file
-			return all, err
+			return all, errors.Join(unparsed, err)
 		} else if err != nil {
 			return nil, err
 		}
@@ -73,10 +123,10 @@ func parseAll[T any](ctx context.Context, f folder, pattern string, parse func([
 		if err != nil {
 			return nil, err
 		}
-		one, err := parse(text)
-		if err != nil {
-			return nil, err
+		if one, err := parse(text); err == nil {
+			all = append(all, one)
+		} else {
+			unparsed = errors.Join(unparsed, fmt.Errorf("read %s on %s: %w", f.path, f.server, err))
 		}
-		all = append(all, one)
 	}
 }

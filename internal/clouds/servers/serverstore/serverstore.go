@@ -19,16 +19,13 @@ func Open(ctx context.Context, spec *stacks.Spec) (driver.BucketBackups, driver.
 	if wanted := spec.BackupSchedule(); wanted.Folder != "" {
 		return OpenBucket(ctx, wanted.Store, wanted.Folder)
 	}
-	on := func(main api.Peer, path string) folder {
-		return folder{server: main.Name, path: path, run: shell.Host{Target: spec.Servers[main.Name].SSH}.Run}
-	}
-	var kept snapshots
-	all := new(mirrored)
+	var backups, kept []folder
 	for _, main := range spec.Mains() {
-		kept = append(kept, on(main, api.SnapshotsDir))
-		all.copies = append(all.copies, backups{on(main, api.NodeBackupsDir(spec.Stack))})
+		run := skipWhileAway(shell.Host{Target: spec.Servers[main.Name].SSH}.Run)
+		backups = append(backups, folder{server: main.Name, path: api.NodeBackupsDir(spec.Stack), run: run})
+		kept = append(kept, folder{server: main.Name, path: api.SnapshotsDir, run: run})
 	}
-	return all, kept, nil
+	return mirrorOf(backups...), snapshots(kept), nil
 }
 
 // BackupPlace implements driver.Driver.BackupPlace.

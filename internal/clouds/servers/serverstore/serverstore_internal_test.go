@@ -9,7 +9,9 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +20,6 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
-	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/servers/shell"
 	"devctl/internal/etcd/snapshot"
@@ -44,10 +45,6 @@ func here(t *testing.T) folder {
 }
 
 var away = folder{run: func(context.Context, io.Reader, io.Writer, ...string) error { return shell.ErrUnreachable }}
-
-func mirrorOf(folders ...folder) *mirrored {
-	return &mirrored{copies: lists.Map(folders, func(f folder) backups { return backups{f} })}
-}
 
 func TestBackupsOnServer(t *testing.T) {
 	t.Parallel()
@@ -136,6 +133,88 @@ func TestSnapshotsOfLastLeader(t *testing.T) {
 	}
 	if keys, err := s.Latest(ctx, nil); err != nil || keys.Pattern != "newer" {
 		t.Errorf("with a copy: got %v, %v", keys, err)
+	}
+}
+
+// damage changes the last byte of a file.
+func (f folder) damage(t *testing.T, file string) {
+	path := filepath.Join(f.path, file)
+	content, err := os.ReadFile(path)
+	must(t, err)
+	content[len(content)-1]++
+	must(t, os.WriteFile(path, content, 0o600))
+}
+
+func wantContent(t *testing.T, file io.ReadCloser, err error, want []byte) {
+	t.Helper()
+	must(t, err)
+	defer file.Close()
+	if got, err := io.ReadAll(file); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("got %.40q, %v", got, err)
+	}
+}
+
+func TestDamagedBackupHidesNoCopy(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	servers := []folder{here(t), here(t), here(t)}
+	content := []byte("age-encryption.org/v1\nsome data")
+	name := backup.Name(noon)
+	for _, f := range servers {
+		file, err := backup.Dir(f.path).Write(ctx, name, 0, bytes.NewReader(content))
+		must(t, err)
+		must(t, backup.Dir(f.path).Finish(ctx, backup.Info{Name: name, Time: noon, Shards: []backup.File{file}}))
+	}
+	data := filepath.Join(name, backup.FileName(0))
+	servers[0].damage(t, data)
+	servers[1].damage(t, data)
+	servers[2].damage(t, backup.InfoObject(".", name))
+	b := mirrorOf(servers...)
+	info, err := b.Find(ctx, name)
+	must(t, err)
+	file, err := b.Open(ctx, info, 0)
+	wantContent(t, file, err, content)
+
+	servers[2].damage(t, data)
+	if _, err := b.Open(ctx, info, 0); !errors.Is(err, backup.ErrDamaged) {
+		t.Errorf("without an intact copy: got %v", err)
+	}
+}
+
+func TestDamagedSnapshotHidesNoCopy(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	s := snapshots{here(t), here(t), here(t)}
+	database := make([]byte, 512)
+	sum := sha256.Sum256(database)
+	content := slices.Concat(database, sum[:])
+	for _, f := range s {
+		_, err := snapshot.Dir(f.path).Add(ctx, noon, 1, bytes.NewReader(content))
+		must(t, err)
+		must(t, snapshot.Dir(f.path).SetLatest(snapshot.Latest{Pattern: "keys", Saved: noon}))
+	}
+	all, err := s.List(ctx)
+	must(t, err)
+	s[0].damage(t, snapshot.Data(all[0].Name))
+	s[0].damage(t, snapshot.LatestFile)
+	file, err := s.Open(ctx, all[0], nil)
+	wantContent(t, file, err, content)
+	if keys, err := s.Latest(ctx, nil); err != nil || keys.Pattern != "keys" {
+		t.Errorf("got %v, %v", keys, err)
+	}
+}
+
+func TestServerThatIsAwayIsAskedOnce(t *testing.T) {
+	t.Parallel()
+	asked := 0
+	b := mirrorOf(folder{run: skipWhileAway(func(context.Context, io.Reader, io.Writer, ...string) error {
+		asked++
+		return shell.ErrUnreachable
+	})})
+	for range 2 {
+		if _, err := b.List(t.Context()); !errors.Is(err, shell.ErrUnreachable) || asked != 1 {
+			t.Errorf("after %d logins: got %v", asked, err)
+		}
 	}
 }
 

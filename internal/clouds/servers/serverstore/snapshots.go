@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"io/fs"
+	"reflect"
 	"slices"
 
+	"devctl/internal/backup"
 	"devctl/internal/etcd/snapshot"
 )
 
@@ -18,19 +18,28 @@ type snapshots []folder
 
 type findKeyByID = func(id string) (string, error)
 
-// locate returns the snapshots on the servers that respond, the latest first, and the folders with each by its name.
+// List returns the snapshots on the servers that respond, the latest first. Where their descriptions differ, the most
+// common one counts.
+func (s snapshots) List(ctx context.Context) ([]snapshot.Info, error) {
+	all, _, err := s.locate(ctx)
+	return all, err
+}
+
+// locate also returns the folders with each snapshot, by its name.
 func (s snapshots) locate(ctx context.Context) (all []snapshot.Info, homes map[string][]folder, err error) {
-	found, failures := askAll(s, func(f folder) ([]snapshot.Info, error) {
+	found, failures := backup.AskAll(s, func(f folder) ([]snapshot.Info, error) {
 		return parseAll(ctx, f, snapshot.InfoDir+"/*.json", snapshot.ParseInfo)
 	})
 	homes = map[string][]folder{}
+	copies := map[string][]snapshot.Info{}
 	for n, infos := range found {
 		for _, info := range infos {
-			if homes[info.Name] == nil {
-				all = append(all, info)
-			}
 			homes[info.Name] = append(homes[info.Name], s[n])
+			copies[info.Name] = append(copies[info.Name], info)
 		}
+	}
+	for _, infos := range copies {
+		all = append(all, backup.ByVotes(infos, func(a, b snapshot.Info) bool { return a.SHA256 == b.SHA256 })[0])
 	}
 	if len(all) == 0 {
 		return nil, nil, errors.Join(failures...)
@@ -39,39 +48,33 @@ func (s snapshots) locate(ctx context.Context) (all []snapshot.Info, homes map[s
 	return all, homes, ctx.Err()
 }
 
-func (s snapshots) List(ctx context.Context) ([]snapshot.Info, error) {
-	all, _, err := s.locate(ctx)
-	return all, err
-}
-
-func (s snapshots) Open(ctx context.Context, info snapshot.Info, _ findKeyByID) (io.ReadCloser, error) {
-	_, homes, err := s.locate(ctx)
-	if err != nil {
-		return nil, err
-	}
-	home, found := homes[info.Name]
-	if !found {
-		return nil, fmt.Errorf("snapshot %s: %w", info.Name, fs.ErrNotExist)
-	}
-	return home[0].start(ctx, printFile, snapshot.Data(info.Name), nil), nil
+// Open takes the first intact copy.
+func (s snapshots) Open(ctx context.Context, info snapshot.Info, _ findKeyByID) (file io.ReadCloser, err error) {
+	err = backup.FromAny(s, func(f folder) error {
+		if err := f.check(ctx, snapshot.Data(info.Name), info.SHA256); err != nil {
+			return err
+		}
+		file = f.start(ctx, printFile, snapshot.Data(info.Name), nil)
+		return nil
+	})
+	return file, err
 }
 
 // Latest returns the newest keys next to the latest snapshot. A copy of them may be some seconds behind the leader's.
-func (s snapshots) Latest(ctx context.Context, _ findKeyByID) (newest *snapshot.Latest, err error) {
+func (s snapshots) Latest(ctx context.Context, _ findKeyByID) (*snapshot.Latest, error) {
 	all, homes, err := s.locate(ctx)
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	found, failures := askAll(homes[all[0].Name], func(f folder) ([]*snapshot.Latest, error) {
+	found, failures := backup.AskAll(homes[all[0].Name], func(f folder) ([]*snapshot.Latest, error) {
 		return parseAll(ctx, f, snapshot.LatestFile, func(text []byte) (*snapshot.Latest, error) {
 			keys := new(snapshot.Latest)
 			return keys, json.Unmarshal(text, keys)
 		})
 	})
-	for _, keys := range slices.Concat(found...) {
-		if newest == nil || keys.Saved.After(newest.Saved) {
-			newest = keys
-		}
+	variants := backup.ByVotes(slices.Concat(found...), func(a, b *snapshot.Latest) bool { return reflect.DeepEqual(a, b) })
+	if len(variants) == 0 {
+		return nil, errors.Join(failures...)
 	}
-	return newest, errors.Join(failures...)
+	return slices.MaxFunc(variants, func(a, b *snapshot.Latest) int { return a.Saved.Compare(b.Saved) }), ctx.Err()
 }

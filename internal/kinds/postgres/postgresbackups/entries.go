@@ -3,7 +3,6 @@ package postgresbackups
 import (
 	"bytes"
 	"context"
-	"crypto/cipher"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,17 +19,17 @@ import (
 
 // Codec writes and reads the entries of archives with one key.
 //
-// An entry is encrypted together with its name, so none can pass for another. Except in a piece, it starts with a line of JSON that
-// has the server's settings and passwords. A tar file follows, or continues in the next piece.
+// Except in a piece, an entry starts with a line of JSON that has the server's settings and passwords. A tar file
+// follows, or continues in the next piece.
 type Codec struct {
-	keyID string
-	box   cipher.AEAD
+	keyID  string
+	cipher backup.LogCipher
 }
 
 // NewCodec returns the codec for a stack's key for backups.
 func NewCodec(key string) (Codec, error) {
-	box, err := backup.NewBox(key, "devctl postgres archives")
-	return Codec{backup.KeyID(key), box}, err
+	cipher, err := backup.NewLogCipher(key)
+	return Codec{cipher.KeyID, cipher}, err
 }
 
 // ownCodec returns that of the controller's stack.
@@ -78,10 +77,11 @@ func (c Codec) add(ctx context.Context, to backup.LogWriter, e wal.Entry, server
 
 // seal encrypts the content of an entry in its buffer, and stores it.
 func (c Codec) seal(ctx context.Context, to backup.LogWriter, e wal.Entry, plain *bytes.Buffer) error {
-	if plain.Len()+c.box.Overhead() > wal.MaxSize {
-		return fmt.Errorf("%s has more than %d bytes", e.Name(), wal.MaxSize)
+	content, err := c.cipher.Seal(e, plain.Bytes())
+	if err != nil {
+		return err
 	}
-	return to.AddEntry(ctx, e, c.box.Seal(plain.Bytes()[:0], nil, plain.Bytes(), []byte(e.Name())))
+	return to.AddEntry(ctx, e, content)
 }
 
 // addFile stores a file of the log.
@@ -128,9 +128,9 @@ func (c Codec) SaveBase(ctx context.Context, to backup.LogWriter, answer io.Read
 // read decrypts entries. The line with the server is empty for a piece.
 func (c Codec) read(ctx context.Context, from backup.LogReader, entries []wal.Entry, use func(server, data []byte) error) error {
 	return from.ReadEntries(ctx, entries, func(e wal.Entry, content []byte) error {
-		plain, err := c.box.Open(content[:0], nil, content, []byte(e.Name()))
+		plain, err := c.cipher.Open(e, content)
 		if err != nil {
-			return fmt.Errorf("%s is damaged: %w", e.Name(), err)
+			return err
 		}
 		if e.Kind == wal.Piece {
 			return use(nil, plain)
