@@ -188,7 +188,7 @@ func (c Copies) Replaced(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	if own.Secrets == "" { // the stack may have been deleted here, which is no change of its secrets
+	if own.Secrets == "" { // the stack may have been deleted here, which is not a change of its secrets
 		if err := c.setHistory(nil); err != nil {
 			return err
 		}

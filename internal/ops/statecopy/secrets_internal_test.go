@@ -69,7 +69,7 @@ func TestCopyOnOneServerRevertsNoSecret(t *testing.T) {
 		w.away = []bool{false, true, true}
 	})
 	if err == nil {
-		t.Error("two failed copies are no error")
+		t.Error("it does not report the two failed copies")
 	}
 	w.away = []bool{true, false, false}
 	must(t, bob.up())

@@ -96,6 +96,10 @@ func TestArchiveOnServer(t *testing.T) {
 	if got, err := read(piece(1), piece(0), piece(1)); err != nil || got != "bab" {
 		t.Errorf("got %q, %v", got, err)
 	}
+	if got, err := read(piece(0), piece(7)); !errors.Is(err, shell.ErrUnreachable) || got != "a" {
+		t.Errorf("with a gap that the third server may fill: got %q, %v", got, err)
+	}
+	b = mirrorOf(servers[:2]...)
 	if got, err := read(piece(0), piece(7), piece(1)); !errors.Is(err, fs.ErrNotExist) || got != "a" {
 		t.Errorf("with a gap: got %q, %v", got, err)
 	}
