@@ -6,9 +6,11 @@ import (
 )
 
 const (
-	// networkFile leaves half of the containers' addresses to `devctld network`, and turns on the hook.
+	// networkFile leaves half of the containers' addresses to `devctld network`, turns on the hook, and
+	// leaves a port closed until it leads to a container.
 	networkFile   = "/etc/containers/containers.conf.d/60-devctl-network.conf"
-	networkConfig = "[engine]\nhooks_dir = [\"" + units.HooksDir + "\"]\n[network]\ndefault_subnet = \"" + units.BridgeNetwork + "\"\n"
+	networkConfig = "[engine]\nhooks_dir = [\"" + units.HooksDir + "\"]\n" + units.NoPortReservation +
+		"[network]\ndefault_subnet = \"" + units.BridgeNetwork + "\"\n"
 
 	// At this stage, a container has its network, and the hook can still change its mounts.
 	networkHook = `{"version": "1.0.0", "stages": ["precreate"], "when": {"always": true},

@@ -21,3 +21,8 @@ const Redirections = "[Service]\nExecStartPre=-/bin/sh -c '" +
 	`ports=$$(systemctl cat %n 2>/dev/null | grep -oE -- "--publish=[0-9.]+:[0-9]+" | cut -d : -f 2 | paste -s -d "|"); [ -n "$$ports" ] || exit 0; ` +
 	`nft -a list table inet netavark 2>/dev/null | grep -E "chain | dport ($$ports) " | while read -r first second rest; do ` +
 	`if [ $$first = chain ]; then chain=$$second; else nft delete rule inet netavark $$chain handle $${rest##* }; fi; done` + "'\n"
+
+// NoPortReservation is a line for the section "engine" of podman's settings. podman would hold each port of an instance
+// with a listener that accepts nothing. A client that came before the port's rule would wait there for good, whereas
+// the proxies try a refused connection again.
+const NoPortReservation = "enable_port_reservation = false\n"

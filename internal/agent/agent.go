@@ -138,7 +138,7 @@ func Run(outer context.Context, c Config) error {
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
 			kinds: hooks, node: node, newSecrets: newSecrets,
 			readiness:  readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: c.Identity.Address}),
-			forwarding: readiness.Forwarding{Machine: readiness.Machine{Address: c.Identity.Address}},
+			forwarding: readiness.Forwarding{Ports: readiness.Machine{Address: c.Identity.Address}},
 			checks:     &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
 		}
 		return r.run(ctx, desired)

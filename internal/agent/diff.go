@@ -104,7 +104,7 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 		state := live[unit]
 		switch {
 		case !ok && slices.ContainsFunc(w.Volumes, func(name string) bool { return slices.Contains(inUse, name) }):
-		// Its start would take the port's rule away. Clients would then wait at podman's own socket, until that is closed.
+		// Its start would take the port's rule away from a container that still serves.
 		case slices.ContainsFunc(w.Ports, func(port int) bool { return slices.Contains(bound, port) }):
 		// A new machine gets all units of its predecessor at once. Their failed starts would slow down the downloads.
 		case !ok && want[w.Image].Hash != "" && live[w.Image].Active != "active":

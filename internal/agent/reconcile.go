@@ -404,6 +404,7 @@ func (r *reconciler) remove(ctx context.Context, unit string, o applied) error {
 		}
 	}
 	delete(r.evidence, unit)
+	r.forwarding.Forget(unit)
 	return errors.Join(r.readiness.Forget(unit), r.systemd.forget(ctx, unit))
 }
 

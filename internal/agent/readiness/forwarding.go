@@ -7,90 +7,101 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/sockets"
 )
 
 const (
-	forwardingPause = 5 * time.Second  // between two looks at the node's listeners
-	visitPause      = 30 * time.Second // between two connections to a site that seems to work
+	knockPause = 5 * time.Second // between two looks at an instance
+	// maxRefusals in a row mean that a port is not forwarded. After one, a container may just be ending.
+	maxRefusals = 2
 )
 
-// Forwarding finds the instances to which the node does not forward connections, as after a flush of its firewall.
-//
-// podman reserves each port of an instance with a listener that accepts nothing. Without the rule that forwards the
-// port, connections succeed and then wait there. So Forwarding watches these listeners, and connects itself when
-// others have ended up at one. It also connects to sites from time to time, because they may have no visitors. Other
-// programs may count connections that send nothing as attacks.
-type Forwarding struct {
-	Machine Machine
+// Answer is what a port of the node does with the first packet of a connection.
+type Answer int
 
-	looked  time.Time
-	visited bool        // a site since then; one is enough while all work
-	waiting map[int]int // connections at the node's listeners, by port
-	ports   map[int]forwardedPort
+// The answers of a port.
+const (
+	Silent Answer = iota
+	Open
+	Refused
+)
+
+// Ports is what Forwarding can find out about the ports of instances.
+type Ports interface {
+	// Knock starts a connection to a port of the node, and gives it up before a program can accept it.
+	Knock(port int) Answer
+	// Listeners is as in Node.
+	Listeners(unit string) (all []Listener, known bool)
 }
 
-// forwardedPort is the result of the last attempt to connect to a port of the node.
-type forwardedPort struct {
-	tried   time.Time
-	waiting int
-	broken  bool
+// Forwarding finds the instances to which the node does not forward connections, as after a flush of its firewall.
+// The node then refuses a port at which the container listens.
+type Forwarding struct {
+	Ports Ports
+
+	all map[string]*forwarded // by unit
+}
+
+// forwarded is what is known about the ports of an instance since it became ready. They are those in the container.
+type forwarded struct {
+	looked   time.Time
+	opened   map[int]bool
+	refusals map[int]int // in a row
 }
 
 // Judge corrects the status of an instance that runs, if its clients cannot reach it.
 func (f *Forwarding) Judge(a api.Assignment, u api.UnitStatus, now time.Time) api.UnitStatus {
 	if !u.Ready() {
+		f.Forget(a.Unit)
 		return u
 	}
-	if now.Sub(f.looked) >= forwardingPause {
-		f.look(now)
+	ports := f.of(a)
+	if now.Sub(ports.looked) >= knockPause {
+		ports.looked = now
+		f.look(a, ports)
 	}
-	for _, ports := range []map[int]int{a.Instance.Ports, a.Instance.ReadyPorts} {
-		for _, target := range slices.Sorted(maps.Keys(ports)) {
-			if f.broken(ports[target], slices.Contains(a.Instance.SitePorts, target)) {
-				const text = "%s cannot be reached: the node's firewall does not forward connections to its port %d"
-				u.Active, u.Sub = "failed", api.SubUnreachable
-				u.Cause = fmt.Sprintf(text, a.Service, target)
-				u.Message = u.Cause
-				return u
-			}
+	for _, target := range slices.Sorted(maps.Keys(ports.refusals)) {
+		if ports.refusals[target] >= maxRefusals {
+			const text = "%s cannot be reached: the node's firewall does not forward connections to its port %d"
+			u.Active, u.Sub = "failed", api.SubUnreachable
+			u.Cause = fmt.Sprintf(text, a.Service, target)
+			u.Message = u.Cause
+			break
 		}
 	}
 	return u
 }
 
-func (f *Forwarding) look(now time.Time) {
-	f.looked, f.visited, f.waiting = now, false, backlogs()
-	if f.ports == nil {
-		f.ports = map[int]forwardedPort{}
+// Forget forgets a unit that is removed, or gets another container.
+func (f *Forwarding) Forget(unit string) { delete(f.all, unit) }
+
+func (f *Forwarding) of(a api.Assignment) *forwarded {
+	if f.all == nil {
+		f.all = map[string]*forwarded{}
 	}
-	maps.DeleteFunc(f.ports, func(port int, last forwardedPort) bool {
-		waiting, listens := f.waiting[port]
-		return !listens || waiting < last.waiting // its container has ended
-	})
+	if f.all[a.Unit] == nil {
+		f.all[a.Unit] = &forwarded{opened: map[int]bool{}, refusals: map[int]int{}}
+	}
+	return f.all[a.Unit]
 }
 
-// broken reports whether connections to a port end at podman's listener. They stay there after a repair.
-func (f *Forwarding) broken(port int, ofSite bool) bool {
-	last := f.ports[port]
-	waiting, listens := f.waiting[port]
-	suspected := last.broken || waiting != last.waiting
-	due := ofSite && !f.visited && f.looked.Sub(last.tried) >= visitPause
-	if !listens || last.tried.Equal(f.looked) || !(suspected || due) {
-		return last.broken
+// look knocks at each port. Only one that has worked counts: a program may listen on an address to which no rule leads.
+func (f *Forwarding) look(a api.Assignment, ports *forwarded) {
+	for target, port := range a.Instance.Ports {
+		worked := ports.opened[target] || slices.Contains(a.Instance.SitePorts, target)
+		switch answer := f.Ports.Knock(port); {
+		case answer == Open:
+			ports.opened[target] = true
+			delete(ports.refusals, target)
+		case answer == Refused && worked && f.listens(a.Unit, target):
+			ports.refusals[target]++
+		default:
+			delete(ports.refusals, target)
+		}
 	}
-	before := backlogs()[port]
-	connected := f.Machine.Connects(port)
-	after := backlogs()[port]
-	isFull := !connected && last.broken // a full listener takes no more connections
-	f.ports[port] = forwardedPort{tried: f.looked, waiting: after, broken: after > before || isFull}
-	if !suspected {
-		f.visited = !f.ports[port].broken
-	}
-	return f.ports[port].broken
 }
 
-func backlogs() map[int]int {
-	waiting, _ := sockets.Backlogs("/proc/self") // without them, no instance is suspected
-	return waiting
+// listens reports whether the container of a unit has a port open for others.
+func (f *Forwarding) listens(unit string, port int) bool {
+	all, _ := f.Ports.Listeners(unit) // an unknown container has none
+	return slices.ContainsFunc(all, func(l Listener) bool { return int(l.Port()) == port && !l.Addr().IsLoopback() })
 }

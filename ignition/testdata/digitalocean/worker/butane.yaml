@@ -45,6 +45,7 @@ storage:
         inline: |
           [engine]
           hooks_dir = ["/etc/containers/oci/hooks.d"]
+          enable_port_reservation = false
           [network]
           default_subnet = "198.19.192.0/18"
     - path: /etc/containers/oci/hooks.d/devctl-network.json
