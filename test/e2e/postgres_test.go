@@ -22,7 +22,8 @@ const (
 	// reportsTask gets one attempt, so it fails if it starts before its database exists.
 	reportsTask = `  migrate:
     image: %s
-    entrypoint: [sh, -c, 'psql "$$DATABASE_URL" -c "CREATE TABLE one ()" && psql -c "CREATE TABLE two ()"']
+    entrypoint: [sh, -c, 'psql "$$DB_URL" -c "CREATE TABLE one ()" && psql -c "CREATE TABLE two ()"']
+    environment: {DB_URL: "${DATABASE_URL}&application_name=migrate"}
     restart: "no"
     x-devctl: {postgres: shop/reports}
 `
@@ -151,6 +152,7 @@ func TestPostgres(t *testing.T) {
 		s.prints(t, "shop at port 32000", "status")
 		s.prints(t, `devctl_data_replicas_wanted{kind="postgres",name="shop"} 2`, "metrics", "show")
 		s.prints(t, "devctl_postgres_replication_lag_seconds{", "metrics", "show", "worker-1")
+		s.prints(t, "2s", "postgres", "connect", "shop", "-Atc", "SHOW client_connection_check_interval")
 		s.prints(t, "database system is ready", "logs", "shop_postgres")
 		s.write(t, "stacks/team.yaml", "services:\n"+web+fmt.Sprintf(reportsTask, image))
 		s.prints(t, "shop/reports", "preview")

@@ -12,3 +12,13 @@ func Name(text string) (name string, found bool) {
 	}
 	return name, true
 }
+
+// Names returns the names in all placeholders of a text.
+func Names(text string) (names []string) {
+	for _, rest := range strings.Split(text, "${secret:")[1:] {
+		if name, _, closes := strings.Cut(rest, "}"); closes {
+			names = append(names, name)
+		}
+	}
+	return names
+}

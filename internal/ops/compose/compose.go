@@ -107,15 +107,21 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		return nil, l.err()
 	}
 	var unsupported []loader.UnsupportedAttribute
-	project, err := loader.LoadWithContext(context.Background(), details, asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
-		func(o *loader.Options) { o.Interpolate.Substitute = l.substitute },
-		loader.WithSupportedAttributes(obeyed(), func(found []loader.UnsupportedAttribute) { unsupported = append(unsupported, found...) }))
+	read := func(more ...func(*loader.Options)) (*types.Project, error) {
+		options := append(more, asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
+			func(o *loader.Options) { o.Interpolate.Substitute = l.substitute })
+		return loader.LoadWithContext(context.Background(), details, options...)
+	}
+	l.findReferences(read)
+	project, err := read(loader.WithSupportedAttributes(obeyed(), func(found []loader.UnsupportedAttribute) {
+		unsupported = append(unsupported, found...)
+	}))
 	l.treatAll(unsupported, project)
 	if err == nil {
 		l.useStackFiles(project)
 		l.replaceMissingEnvFiles(project)
 		l.written = project.Services
-		l.project, err = project.WithServicesEnvironmentResolved(true)
+		l.project, err = l.references.resolve(project)
 	}
 	if err != nil {
 		l.lacks = l.lacks || errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*template.MissingRequiredError))
@@ -149,6 +155,8 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 type reader struct {
 	naming
 	stackVariables
+	references references
+
 	earlier   []Service // of other projects
 	documents []document
 	env       types.Mapping

@@ -140,15 +140,15 @@ func (v *Vault) assumeVariables(s *api.Service, other api.Service) {
 	}
 }
 
-// isStandIn reports whether a text is the placeholder of a value with a stand-in.
+// isStandIn reports whether a text has the placeholder of a value with a stand-in.
 func (v *Vault) isStandIn(text string) bool {
-	name, hidden := secretref.Name(text)
-	return hidden && strings.Contains(v.Values[name], standInPrefix)
+	return slices.ContainsFunc(secretref.Names(text), func(name string) bool {
+		return strings.Contains(v.Values[name], standInPrefix)
+	})
 }
 
 func (v *Vault) isKnownSecret(text string) bool {
-	_, hidden := secretref.Name(text)
-	return hidden && !v.isStandIn(text)
+	return len(secretref.Names(text)) > 0 && !v.isStandIn(text)
 }
 
 // PublishOffline is Publish on a machine that may lack the secrets.

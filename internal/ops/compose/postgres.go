@@ -13,9 +13,7 @@ func (l *reader) postgres(path string, s types.ServiceConfig, name string) strin
 	if err := api.CheckPostgres(name); err != nil {
 		l.report(path, "must be SERVER or SERVER/DATABASE: %s", err)
 	}
-	if _, own := s.Environment[postgreshost.URLVariable]; own {
-		l.report(path, "sets %s, which the service's environment has too: remove one of the two", postgreshost.URLVariable)
-	}
+	l.refuseOwnURL(path, s, postgreshost.URLVariable)
 	return name
 }
 

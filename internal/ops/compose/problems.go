@@ -114,11 +114,13 @@ func (l *reader) unset(text, name string) {
 	}
 	if !l.remote {
 		place.Message = fmt.Sprintf("the variable %s is not set, and counts as empty: write ${%[1]s:?} if it is needed", name)
+		place.Message += l.references.hint(text, name)
 		l.addNote(place)
 		l.suspects = append(l.suspects, place)
 		return
 	}
 	place.Message = fmt.Sprintf("the variable %s is not set: set it with `devctl secrets set`, or write ${%s:-} for an empty text", name, name)
+	place.Message += l.references.hint(text, name)
 	l.add(place)
 }
 

@@ -53,8 +53,6 @@ func (l *reader) server(path string, s types.ServiceConfig, wanted serverSetting
 			l.report(path+"."+name, "%s", strings.TrimPrefix(err.Error(), name+" "))
 		}
 	}
-	if _, own := s.Environment[redishost.URLVariable]; own {
-		l.report(path, "sets %s, which the service's environment has too: remove one of the two", redishost.URLVariable)
-	}
+	l.refuseOwnURL(path, s, redishost.URLVariable)
 	return api.ServerLink{Server: wanted.Name, ServerEngine: wanted.Engine, ServerSettings: settings}
 }

@@ -59,7 +59,7 @@ func parseDotEnv(text string, earlier map[string]string, lookup dotenv.LookupFn)
 			fmt.Fprintf(&b, `%s="%s" `, name, escape.Replace(value)) // in the first line, so that errors name the right one
 		}
 	}
-	return dotenv.UnmarshalWithLookup(b.String()+text, lookup)
+	return dotenv.UnmarshalWithLookup(b.String()+text, keepingDefaults(text, lookup))
 }
 
 // parseRaw takes values as they are, with quotes and dollar signs.
@@ -91,6 +91,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 		return template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))
 	}
 	replace = func(part string, lookup template.Mapping, cfg *template.Config) (string, error) {
+		lookup = l.references.withReference(text, part, lookup)
 		if name := l.missingVariable(part, lookup); name != "" && l.vault.partial() {
 			lookup = types.Mapping{name: l.standIn(name)}.Resolve
 		}
@@ -104,7 +105,11 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 		if match := alternative.FindStringSubmatch(first); match != nil {
 			value, set := lookup(match[1])
 			if present := set && (value != "" || match[2] == ""); present == (match[3] == "+") {
-				_, _ = all(match[4]) // only for its missing variables: the library replaces it without this function
+				// The library replaces it without this function, which notes missing variables and marks references.
+				if chosen, _ := all(match[4]); markPattern.MatchString(chosen) {
+					rest, err := all(rest)
+					return chosen + rest, err
+				}
 			}
 		}
 		value, err := template.DefaultReplacementFunc(first, lookup, cfg)
@@ -153,6 +158,9 @@ func (l *reader) variables(out *Service, s types.ServiceConfig) {
 			into[name] = l.vault.Hide(s.Name, name, l.standIn(name))
 		case value == nil:
 			l.absent(path + "." + name)
+		case markPattern.MatchString(*value):
+			into[name] = l.withReferences(s.Name, name, *value)
+			out.Expanded = append(out.Expanded, name)
 		case l.public(s.Name, name, *value):
 			into[name] = l.vault.show(s.Name, name, *value)
 		default:

@@ -43,6 +43,7 @@ const errorPageKey = "error_page"
 func Describe(s api.Service) Description {
 	s.Origin, s.Archive, s.Copies.Archive, s.Control = nil, "", "", api.Control{} // no Compose file has them
 	s.Claims.Secrets = nil
+	s.Expanded = nil
 	rest := s
 	rest.Sites, rest.Ports, rest.UDP, rest.Volumes, rest.Folders = nil, nil, nil, nil, nil
 	rest.Files, rest.DependsOn = nil, nil

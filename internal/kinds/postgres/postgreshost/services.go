@@ -7,11 +7,18 @@ import (
 	"strconv"
 
 	"devctl/api"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
 
 // URLVariable is the variable with which a service finds its database.
 const URLVariable = "DATABASE_URL"
+
+// jdbcVariable has the URL in the form that JDBC needs.
+const jdbcVariable = "JDBC_DATABASE_URL"
+
+// Offered are the variables to which a service's own ones can refer.
+var Offered = []string{URLVariable, jdbcVariable, "PGHOST", "PGPORT", "PGDATABASE", "PGUSER", "PGPASSWORD", "PGSSLMODE"}
 
 // nodeTrust names a file with CAs that Node.js trusts in addition to its own.
 const nodeTrust = "NODE_EXTRA_CA_CERTS"
@@ -30,12 +37,16 @@ func Connect(d api.Deployment) []api.Service {
 		name, database := api.SplitPostgres(service.Postgres)
 		at := slices.IndexFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Name == name && !s.Deleted })
 		if at >= 0 {
-			out[i].Environment = variables(d.Postgres[at], d.Endpoint.Address, database)
+			provided := variables(d.Postgres[at], d.Endpoint.Address, database)
 			if d.Transport.ClientsTLS() { // all agents are new enough to fill in the CA
-				out[i].Files = append(slices.Clip(service.Files), authorities)
-				addForOtherClients(out[i].Environment, service)
+				service.Files = append(slices.Clip(service.Files), authorities)
+				addForOtherClients(provided, service)
 			}
-			maps.Copy(out[i].Environment, service.Environment)
+			service = kind.Expand(service, provided)
+			service = kind.Expand(service, map[string]string{jdbcVariable: jdbcURL(provided)}) // also without TLS
+			maps.Copy(provided, service.Environment)
+			service.Environment = provided
+			out[i] = service
 		}
 		if at < 0 || !d.Postgres[at].HasDatabase(database) { // its creation is like a task that has not ended
 			out[i].DependsOn = append(slices.Clip(service.DependsOn), api.Dependency{Service: api.PostgresServer{Name: name}.Service(), Ended: true})
@@ -55,12 +66,16 @@ func FilesOf(s api.Service, a api.Assignment) []api.File {
 // addForOtherClients adds to the result of variables. JDBC has its own kind of URL, and pg for Node.js always verifies
 // the certificate.
 func addForOtherClients(env map[string]string, s api.Service) {
-	env["JDBC_DATABASE_URL"] = fmt.Sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s&sslmode=require",
-		env["PGHOST"], env["PGPORT"], env["PGDATABASE"], env["PGUSER"], env["PGPASSWORD"])
+	env[jdbcVariable] = jdbcURL(env)
 	env[nodeTrust] = authorities.Path
 	if _, own := s.Environment[nodeTrust]; own { // it only takes one file
 		env[URLVariable] += "&sslrootcert=" + authorities.Path
 	}
+}
+
+func jdbcURL(env map[string]string) string {
+	return fmt.Sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s&sslmode=require",
+		env["PGHOST"], env["PGPORT"], env["PGDATABASE"], env["PGUSER"], env["PGPASSWORD"])
 }
 
 // variables returns the URL, and its parts as PostgreSQL's own clients read them.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -12,6 +13,9 @@ import (
 
 // URLVariable is the variable with which a service finds its Redis server.
 const URLVariable = "REDIS_URL"
+
+// Offered are the variables to which a service's own ones can refer. A container only gets the URL by itself.
+var Offered = []string{URLVariable, "REDIS_HOST", "REDIS_PORT", "REDIS_USERNAME", "REDIS_PASSWORD"}
 
 // SecretPrefix is the start of the names of the passwords that services get. Only the nodes that use one can read it.
 const SecretPrefix = "redis-server-"
@@ -29,7 +33,10 @@ func Connect(d api.Deployment) []api.Service {
 		}
 		at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Name == service.Server && !s.Deleted })
 		if at >= 0 {
-			out[i].Environment = map[string]string{URLVariable: serviceURL(d.Servers[at], d.Endpoint.Address)}
+			offered := variables(d.Servers[at], d.Endpoint.Address)
+			service = kind.Expand(service, offered)
+			out[i] = service
+			out[i].Environment = map[string]string{URLVariable: offered[URLVariable]}
 			maps.Copy(out[i].Environment, service.Environment)
 		}
 		if at < 0 || !d.Servers[at].Linked { // its creation is like a task that has not ended
@@ -40,8 +47,17 @@ func Connect(d api.Deployment) []api.Service {
 	return out
 }
 
-func serviceURL(s api.RedisServer, endpoint string) string {
-	return fmt.Sprintf("redis://default:${secret:%s}@%s:%d", SecretPrefix+SecretID(s), endpoint, s.Port)
+// variables returns the URL of a server, and its parts.
+func variables(s api.RedisServer, endpoint string) map[string]string {
+	const user = "default"
+	password := "${secret:" + SecretPrefix + SecretID(s) + "}"
+	return map[string]string{
+		URLVariable:      fmt.Sprintf("redis://%s:%s@%s:%d", user, password, endpoint, s.Port),
+		"REDIS_HOST":     endpoint,
+		"REDIS_PORT":     strconv.Itoa(s.Port),
+		"REDIS_USERNAME": user,
+		"REDIS_PASSWORD": password,
+	}
 }
 
 // HasClient reports whether an instance has the URL of a server.

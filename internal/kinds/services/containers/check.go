@@ -129,6 +129,7 @@ func unsafe(s api.Service) []string {
 		"image":     !imageName.MatchString(s.Image) || ownImage.MatchString(s.Image),
 		"instances": s.Instances < 0 || s.Instances > maxInstances || s.Trigger != nil && s.Instances > 0,
 		"host name": unsafeNetwork(s.Network),
+		"reference": unsafeReferences(s),
 		"alias":     slices.ContainsFunc(s.Aliases, func(name string) bool { return !HostName.MatchString(name) }),
 		"port": s.Trigger != nil && len(s.Ports)+len(s.UDP) > 0 || slices.ContainsFunc(slices.Concat(s.Ports, s.UDP), func(p api.ServicePort) bool {
 			return p.Target < 1 || p.Target > port || p.Published < 0 || p.Published > port

@@ -32,7 +32,7 @@ func supportsVisits(before, after api.Deployment, nodes kind.Nodes) error {
 	})
 }
 
-// supports refuses a new egress, check or time zone that a node would ignore.
+// supports refuses a new egress, check, reference or time zone that a node would ignore.
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	if old := ignoringEgress(after, nodes); len(old) > 0 && !reflect.DeepEqual(before.Egress, after.Egress) {
 		return fmt.Errorf("%s runs devctl %s, which would ignore devctl:egress", old[0], api.FirstVersion)
@@ -41,6 +41,9 @@ func supports(before, after api.Deployment, nodes kind.Nodes) error {
 		return err
 	}
 	if err := supportsVisits(before, after, nodes); err != nil {
+		return err
+	}
+	if err := supportsReferences(before, after, nodes); err != nil {
 		return err
 	}
 	hasZone := func(s api.Service) bool { return s.Trigger != nil && s.Trigger.TimeZone != "" }
