@@ -15,7 +15,7 @@ const withFront = `  blog:
     x-devctl: {host: blog.example.test, redirect: www.blog.example.test, error_page: 503.html}
 `
 
-// frontServesEverySite has a redirect, a page for a stopped service, and the log of a host.
+// frontServesEverySite has a redirect, a warning of errors, a page for a stopped service, and the log of a host.
 func frontServesEverySite(t *testing.T, s *stack) {
 	const host = "blog.example.test"
 	before := s.read(t, "stacks/team.yaml")
@@ -31,11 +31,22 @@ func frontServesEverySite(t *testing.T, s *stack) {
 		t.Error(err)
 	}
 
+	const failing = "blog answers nearly all requests for https://" + host
+	poll.Until(t, "the status names the errors", func() error {
+		for range 10 {
+			_, _ = fetch(client, "https://"+host+"/broken") // it is an error
+		}
+		return s.printed(t, failing, "status")
+	})
+	if warnings := s.must(t, "deploy").stderr; !strings.Contains(warnings, failing) {
+		t.Errorf("deploy does not warn:\n%s", warnings)
+	}
+
 	s.must(t, "service", "stop", "blog")
 	if page, err := fetch(client, "https://"+host+"/failed?token=hidden"); page != "<h1>Back at 100%</h1>" || !strings.HasPrefix(fmt.Sprint(err), "503") {
 		t.Errorf("the stopped service answers %q: %v", page, err)
 	}
-	poll.Until(t, "the log has only the failed request", func() error {
+	poll.Until(t, "the log has only the failed requests", func() error {
 		logs := s.must(t, "logs", host).stdout
 		if !strings.Contains(logs, host+" 503 GET /failed ") || strings.Contains(logs, "hidden") || strings.Contains(logs, "served") {
 			return fmt.Errorf("it is:\n%s", logs)

@@ -31,7 +31,7 @@ func awaitHosts(ctx context.Context, d *session.Session, spec *stacks.Spec, out 
 	if err != nil {
 		return err
 	}
-	for _, problem := range problems {
+	for _, problem := range append(problems, reach.Failing(ctx, stack, *st, environment)...) {
 		d.Warnf("%s.", problem)
 	}
 	return nil

@@ -17,34 +17,67 @@ import (
 )
 
 const (
-	reachPause   = 10 * time.Second // between two questions to the proxy
-	reachHurry   = 2 * time.Second  // the same while it does not reach an instance
-	maxUnreached = 32               // addresses in a heartbeat
+	idlePause     = 5 * time.Second // between two questions to a proxy without visitors
+	unreachedTime = 2 * time.Second // until an instance counts as unreached
+	maxUnreached  = 32              // addresses in a heartbeat
 )
 
-// Reach reports whether visitors get through the proxies to the instances. A node cannot see that by itself.
+// Reach reports whether visitors get through the proxies to the instances, and whether these answer with errors. A node
+// cannot see that by itself.
 var Reach = kind.Kind{
 	Health: kind.Health{Status: reachStatus},
-	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: reportUnreached},
+	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: watchProxy},
 }
 
-// reportUnreached reports the instances that this node's proxy has not reached twice in a row, until ctx ends.
-func reportUnreached(ctx context.Context, n kind.Node) error {
-	var before []string
-	for pause := reachPause; backoff.Sleep(ctx, pause) == nil; {
-		var now []string
+// watchProxy reports what this node's proxy knows about the instances of sites, until ctx ends.
+func watchProxy(ctx context.Context, n kind.Node) error {
+	var answers answerWatch
+	var unreached unreachedWatch
+	var last api.NodeRecord
+	for pause := idlePause; backoff.Sleep(ctx, pause) == nil; {
+		var stats haproxy.SiteStats
+		var err error
 		if haproxy.HasSites(runningConfig()) {
-			now, _ = haproxy.Unreached(ctx, api.ServicesProxySocket) // its unit shows if it does not run
+			stats, err = haproxy.AskSiteStats(ctx, api.ServicesProxySocket)
 		}
-		lasting := lists.Filter(now, func(address string) bool { return slices.Contains(before, address) })
-		lasting = lasting[:min(len(lasting), maxUnreached)]
-		n.Report(kind.Report{Fill: func(r *api.NodeRecord) { r.Unreached = lasting }})
-		before, pause = now, reachPause
-		if len(now) > 0 {
-			pause = reachHurry
+		now := time.Now()
+		if err == nil { // it does not answer during a reload, and its unit shows if it does not run
+			answers.observe(stats, now)
+		}
+		lasting := unreached.observe(stats.Unreached(), now)
+		failing, lastFailed := answers.failing(now)
+		news := !slices.Equal(failing, last.Failing) || !slices.Equal(lastFailed, last.LastFailed) // `deploy` waits for it
+		report := kind.Report{News: news, Fill: func(r *api.NodeRecord) {
+			r.Unreached = lasting
+			r.Failing = failing
+			r.LastFailed = lastFailed
+		}}
+		report.Fill(&last)
+		n.Report(report)
+		pause = idlePause
+		if answers.visited() || len(unreached.since) > 0 {
+			pause = n.Pace()
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// unreachedWatch knows since when the proxy has not reached instances.
+type unreachedWatch struct {
+	since map[string]time.Time // by address
+}
+
+// observe takes the addresses that the proxy does not reach now, and returns those for which this lasts.
+func (w *unreachedWatch) observe(addresses []string, now time.Time) (lasting []string) {
+	since := map[string]time.Time{}
+	for _, address := range addresses {
+		since[address] = cmp.Or(w.since[address], now)
+		if now.Sub(since[address]) >= unreachedTime {
+			lasting = append(lasting, address)
+		}
+	}
+	w.since = since
+	return firstOf(lasting, maxUnreached)
 }
 
 // cutOff is an instance of this service that runs, but that no visitor reaches.
@@ -59,8 +92,10 @@ func (service cutOff) AddTo(st *api.Status) {
 }
 
 // reachStatus names the ready instances that proxies do not reach. If no proxy with visitors does, one is not ready.
+// It also names the failing services.
 func reachStatus(v kind.View) (st kind.Status) {
 	entries := entries(v)
+	st = answerStatus(v, entries)
 	if lacksProxy(v, entries) {
 		st.AddOutage("no proxy serves the stack's hosts and ports; see why: devctl logs services-proxy")
 	}

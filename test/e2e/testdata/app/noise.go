@@ -14,4 +14,7 @@ func init() {
 			fmt.Println(r.FormValue("text"), n)
 		}
 	})
+	http.HandleFunc("/broken", func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusInternalServerError)
+	})
 }
