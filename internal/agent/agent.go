@@ -16,6 +16,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
+	"devctl/internal/agent/oomwatch"
 	"devctl/internal/agent/readiness"
 	"devctl/internal/base/liveness"
 	"devctl/internal/base/wake"
@@ -150,6 +151,7 @@ func Run(outer context.Context, c Config) error {
 		g.Go(func() error { return images.run(ctx, board.statuses) })
 	}
 	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, c.Log) })
+	g.Go(func() error { return oomwatch.OnNode(board.desiredOrApplied, board.reporter(), c.Log).Run(ctx) })
 	disks := diskWatch{places: diskPlaces(), tidy: sd.tidy, report: board.reporter(), log: c.Log}
 	g.Go(func() error { return disks.run(ctx) })
 	g.Go(func() error { return beat(ctx, cli, c, board) })

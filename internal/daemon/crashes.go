@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"devctl/internal/agent/oomwatch"
 	"devctl/internal/agent/readiness"
 	cgroups "devctl/internal/agent/usage"
 	"devctl/units"
@@ -19,7 +20,7 @@ type programEnd struct {
 	ran     time.Duration
 	// These are systemd's $SERVICE_RESULT, $EXIT_CODE and $EXIT_STATUS.
 	result, code, status string
-	outOfMemory          bool
+	kills                cgroups.Kills
 	memoryLimit          uint64 // math.MaxUint64 if it has none
 	timeLimit            time.Duration
 }
@@ -32,7 +33,7 @@ func endOf(unit string, ran time.Duration, get getter, properties map[string]any
 		unit: unit, ran: ran,
 		attempt: readiness.Attempt{Invocation: get("INVOCATION_ID"), Started: now.Add(-ran), Ended: now},
 		result:  get("SERVICE_RESULT"), code: get("EXIT_CODE"), status: get("EXIT_STATUS"),
-		outOfMemory: cgroups.OutOfMemory(os.DirFS("/"), unit), memoryLimit: memoryLimit,
+		kills: cgroups.KillsOf(os.DirFS("/"), unit), memoryLimit: memoryLimit,
 		timeLimit: time.Duration(timeLimit) * time.Microsecond,
 	}
 }
@@ -42,9 +43,9 @@ func (e programEnd) cause() string {
 	const killed = "137" // podman's exit code for SIGKILL
 	ran := max(e.ran.Round(time.Second), time.Second)
 	switch {
-	case e.outOfMemory && e.memoryLimit != math.MaxUint64:
+	case e.kills.Count > 0 && e.memoryLimit != math.MaxUint64:
 		return fmt.Sprintf("ran out of memory after %s: its limit is %d MiB (mem_limit)", ran, e.memoryLimit>>20)
-	case e.outOfMemory:
+	case e.kills.Count > 0:
 		return fmt.Sprintf("ran out of memory after %s: its node has none left", ran)
 	case e.result == "timeout" && units.IsRun(e.unit):
 		return fmt.Sprintf("was stopped at its time limit of %s (x-devctl.timeout)", e.timeLimit)
@@ -64,5 +65,8 @@ func noteEnd(end programEnd, log *slog.Logger) error {
 		return readiness.OfNode.Forget(end.unit)
 	}
 	log.Warn("the program has ended", "cause", "it "+end.cause())
-	return readiness.OfNode.Add(end.unit, end.attempt, end.cause())
+	if err := readiness.OfNode.Add(end.unit, end.attempt, end.cause()); err != nil || end.kills.Count == 0 {
+		return err
+	}
+	return oomwatch.OfNode.Leave(end.unit, end.kills)
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	cgroups "devctl/internal/agent/usage"
 )
 
 func TestCauseOfAnEnd(t *testing.T) {
@@ -13,8 +15,8 @@ func TestCauseOfAnEnd(t *testing.T) {
 		"exited with code 0 after 6s, but a service must keep running": {code: "exited", status: "0"},
 		"was killed after 6s":                                          {code: "exited", status: "137"},
 		"could not start":                                              {result: "exit-code"},
-		"ran out of memory after 6s: its limit is 80 MiB (mem_limit)":  {outOfMemory: true, memoryLimit: 80 << 20},
-		"ran out of memory after 6s: its node has none left":           {outOfMemory: true, memoryLimit: math.MaxUint64},
+		"ran out of memory after 6s: its limit is 80 MiB (mem_limit)":  {kills: cgroups.Kills{Count: 1}, memoryLimit: 80 << 20},
+		"ran out of memory after 6s: its node has none left":           {kills: cgroups.Kills{Count: 1}, memoryLimit: math.MaxUint64},
 		"was stopped at its time limit of 5s (x-devctl.timeout)": {
 			unit: "app-migrate_run-1.service", result: "timeout", timeLimit: 5 * time.Second,
 		},

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"syscall"
 )
 
 // Processes returns the IDs of the processes of an instance or a run.
@@ -20,19 +21,45 @@ func Processes(root fs.FS, unit string) (ids []string) {
 	return ids
 }
 
-// OutOfMemory reports whether the kernel has killed a process of an instance or a run, because it lacked memory.
-func OutOfMemory(root fs.FS, unit string) bool {
+// Kills are the processes of a unit that the kernel has killed since its start, because they lacked memory.
+type Kills struct {
+	Group uint64 `json:"group"` // identifies its cgroup, which is new at each start
+	Count int    `json:"count"`
+	// Limit is its memory limit in bytes. It is 0 if the unit has never reached one, so the node had no memory left.
+	Limit int64 `json:"limit"`
+}
+
+// KillsOf returns the Kills of an instance or a run. They are empty if it does not run.
+func KillsOf(root fs.FS, unit string) (kills Kills) {
 	r := newReader(root)
-	file := "memory.events"
+	countFile, limitFile := "memory.events", "memory.max"
+	reachedFile, reachedKey := "memory.events", "oom"
 	if r.memory == memoryV1 {
-		file = "memory.oom_control"
+		countFile, limitFile = "memory.oom_control", "memory.limit_in_bytes"
+		reachedFile, reachedKey = "memory.failcnt", ""
 	}
 	for _, group := range groupsOf(root, r.memory, unit) {
-		if kills, _ := r.number(path.Join(group, file), "oom_kill"); kills > 0 {
-			return true
+		info, err := fs.Stat(root, group)
+		if err != nil { // the unit has just ended
+			continue
+		}
+		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+			kills.Group = stat.Ino
+		}
+		count, _ := r.number(path.Join(group, countFile), "oom_kill")
+		kills.Count = int(count)
+		if reached, _ := r.number(path.Join(group, reachedFile), reachedKey); reached > 0 {
+			limit, _ := r.number(path.Join(group, limitFile), "")
+			kills.Limit = int64(limit)
 		}
 	}
-	return false
+	return kills
+}
+
+// AllKills returns how many processes the kernel has killed for lack of memory, in any cgroup.
+func AllKills(root fs.FS) int {
+	count, _ := reader{root: root}.number("proc/vmstat", "oom_kill") // each kernel since 4.13 has it
+	return int(count)
 }
 
 // groupsOf returns the cgroup of an instance or a run, if it exists. Some services have their own slice.

@@ -29,7 +29,7 @@ func TestInstanceInEachVersion(t *testing.T) {
 		if got := Processes(root, unit); !slices.Equal(got, []string{"7", "8"}) {
 			t.Errorf("version %s: the processes are %q", version, got)
 		}
-		if web, db := OutOfMemory(root, unit), OutOfMemory(root, "app-db-1.service"); !web || db {
+		if web, db := KillsOf(root, unit), KillsOf(root, "app-db-1.service"); web.Count != 1 || db.Count != 0 {
 			t.Errorf("version %s: out of memory: web %v, db %v", version, web, db)
 		}
 	}
