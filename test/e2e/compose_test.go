@@ -239,6 +239,11 @@ func TestCompose(t *testing.T) {
 		p.signal(syscall.SIGINT)
 		p.end(130)
 		poll.Until(t, "Ctrl-C has ended the single run", limited(2))
+		p = s.start(t, "run", "monitor", "--", "echo begun; exec sleep infinity")
+		p.until("the command runs", func() bool { return strings.Contains(p.said.String(), "begun\n") })
+		p.signal(syscall.SIGKILL)
+		p.end(-1)
+		poll.Until(t, "the single run has ended with its client", limited(2))
 		if r := s.run(t, "run", "monitor", "--", "exit 7"); r.code != 7 {
 			t.Errorf("a failed command: exit %d\n%s", r.code, r.stderr)
 		}

@@ -29,14 +29,16 @@ type way struct {
 }
 
 // wayTo returns how a command reaches its node. The machine of a local stack uses Docker, which needs no controller. All
-// others ask the controllers, and use SSH if these cannot reach the node's agent, or are too old.
+// others ask the controllers, and use SSH if these cannot reach the node's agent, or are too old. A new container
+// prefers the controllers on a local stack too, because the agent ends it when its client is gone. Docker does not.
 func wayTo(ctx context.Context, d *session.Session, command instances.Command) (way, error) {
 	argv, err := units.Exec(command.ExecRequest, command.Service)
 	if err != nil {
 		return way{}, err
 	}
-	if w, found, err := byDriver(ctx, d, command.Node, argv, command.Env); found || err != nil {
-		return w, err
+	direct, hasDirect, err := byDriver(ctx, d, command.Node, argv, command.Env)
+	if err != nil || hasDirect && command.Action != api.ExecRun {
+		return direct, err
 	}
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
@@ -48,6 +50,8 @@ func wayTo(ctx context.Context, d *session.Session, command instances.Command) (
 	switch next := d.Command("status") + " shows the nodes"; {
 	case err == nil:
 		return way{run: func(o process.Options) (int, error) { return remote.Attach(ctx, conn, o) }, next: next}, nil
+	case hasDirect:
+		return direct, nil
 	case !refused:
 		return way{}, ops.WithNext(err, "on a cloud, check that your address is in devctl:apiCidrs")
 	case refusal.Status != http.StatusNotFound && refusal.Status != http.StatusNotImplemented:
