@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"devctl/api"
@@ -65,9 +66,10 @@ func TestVolumesOnDisks(t *testing.T) {
 	reads("on the next machine", "r--")
 
 	d.Disks["data-1"] = api.Disk{ID: "vol-3", Device: "/dev/one"}
-	if err := deploy(); !controllertest.Refused(err, http.StatusConflict, "db needs volume data, which was on the lost disk vol-1 of data-1") {
-		t.Errorf("with another disk: %v", err)
+	if err := deploy(); err != nil {
+		t.Fatalf("with another disk: %v", err)
 	}
+	restoreLostVolume(t, admin)
 
 	stop()
 	l := c.registry()
@@ -80,6 +82,33 @@ func TestVolumesOnDisks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// restoreLostVolume gives the volume of db the new disk of data-1.
+func restoreLostVolume(t *testing.T, admin *api.Client) {
+	const advice = "volume data of db is lost with the old disk of data-1"
+	st, err := admin.Status(t.Context())
+	if err != nil || !strings.Contains(strings.Join(st.Outages, "\n"), advice) {
+		t.Errorf("the outages are %q: %v", st.Outages, err)
+	}
+	move := api.MoveRequest{Names: []string{"data"}, From: "data-1", To: "data-2", Deployed: st.Deployed}
+	if err := admin.MoveVolumes(t.Context(), move); !controllertest.Refused(err, http.StatusConflict, "is lost") {
+		t.Errorf("a move to another node: %v", err)
+	}
+	move.To = move.From
+	for range 2 { // a client asks again if an answer is lost
+		if err := admin.MoveVolumes(t.Context(), move); err != nil {
+			t.Fatal(err)
+		}
+	}
+	poll.Until(t, "db has the new disk", func() error {
+		now, err := admin.Assignments(t.Context())
+		onNewDisk := func(a api.Assignment) bool { return a.Service == "db" && a.Instance.Disk == "vol-3" }
+		if err == nil && !slices.ContainsFunc(now.Assignments, onNewDisk) {
+			err = fmt.Errorf("the volumes are %v", now.Volumes)
+		}
+		return err
+	})
 }
 
 // TestRedisServersOnDisks creates two servers on a cloud, loses a disk that both use, and deletes them.

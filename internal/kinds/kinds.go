@@ -2,6 +2,8 @@
 package kinds
 
 import (
+	"net/http"
+
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresbackups"
@@ -79,6 +81,14 @@ func IsDatabasePort(port int) bool {
 // IsDatabaseVolume reports whether a volume has a copy of a Redis server or a PostgreSQL server.
 func IsDatabaseVolume(name string) bool {
 	return redisservers.IsVolume(name) || postgresservers.IsVolume(name)
+}
+
+// CheckLostVolumes refuses new versions of the services whose volumes are lost. Without before, all versions are new.
+func CheckLostVolumes(before *api.Deployment, after api.Deployment) error {
+	if err := volumebackups.CheckLosses(before, after); err != nil {
+		return kind.Refuse(http.StatusConflict, "Let the stack's owner do that, and run the command again.", "%v", err)
+	}
+	return nil
 }
 
 // Reserves returns the bytes of memory that an assignment takes before services get any.

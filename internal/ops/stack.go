@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/stacks"
 )
 
@@ -107,6 +109,9 @@ func (s Stack) WarnOfFaults(st api.Status) {
 		s.Say("warning: no response from %s. Each node catches up when it is back.", lost)
 	case !st.Healthy:
 		s.Say("warning: the stack is not healthy:%s", Problems(st))
+	}
+	for _, problem := range lists.Filter(st.Problems, volumebackups.MentionsLoss) {
+		s.Say("warning: %s.", problem)
 	}
 	for _, service := range st.Postponed {
 		s.Say("warning: the change of %s is not complete until then.", strings.TrimPrefix(service, "devctl/"))

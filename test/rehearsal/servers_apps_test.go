@@ -94,6 +94,49 @@ func (s *shop) addWiki() {
 	w.expect("First")
 }
 
+const wikiVolume = "wiki.data"
+
+const wikiFileWithVolume = wikiFile + `    volumes: ["data:/data"]
+volumes: {data: {}}
+`
+
+// addVolume gives the wiki a plain volume on main-1, with one file. Its new access file knows all servers.
+func (w *wikiApp) addVolume() {
+	w.grantAccess()
+	w.write("compose.yaml", wikiFileWithVolume)
+	w.must("deploy")
+	w.shop.must("volume", "move", wikiVolume, "main-1")
+	w.expect("Second")
+	w.write("page.txt", value)
+	w.must("cp", filepath.Join(w.dir, "page.txt"), "web:/data/page.txt")
+	w.Check(os.Remove(filepath.Join(w.dir, "page.txt"))) // it would change the image
+}
+
+// restoreVolume checks that each way leads to the restore, which up has advised too. The shop can deploy before it.
+func (w *wikiApp) restoreVolume(warning string) {
+	const restore = "backup restore --latest --volume " + wikiVolume
+	w.wantAdvice(warning, restore)
+	w.shop.must("deploy")
+	w.write(".env.prod", "TITLE=Third\n")
+	said, err := w.run("deploy")
+	w.wantRefusal(said, err, wikiVolume+" of wiki-web is lost", restore)
+	w.write(".env.prod", "TITLE=Second\n")
+
+	w.mustFollow(w.shop.must("status"), restore)
+	file := filepath.Join(w.T.TempDir(), "page.txt")
+	w.must("cp", "web:/data/page.txt", file) // at once, because the restore has waited for the service
+	page, err := os.ReadFile(file)
+	w.Check(wantText(string(page), err, value))
+	w.expect("Second")
+}
+
+// removeVolume undoes addVolume, so that later steps can replace main-1.
+func (w *wikiApp) removeVolume() {
+	w.write("compose.yaml", wikiFile)
+	w.must("deploy")
+	w.shop.must("volume", "delete", wikiVolume)
+}
+
 // requireShop requests the shop until it is stopped. Each failure fails the step.
 func (s *shop) requireShop() (stop func()) {
 	stopped := make(chan struct{})

@@ -59,8 +59,12 @@ func (s *shop) refused(args ...string) string {
 }
 
 // loseTwo loses main-1 and another server of a stack without a bucket. They take PostgreSQL's primary and both copies
-// of the shop's Redis server with them.
+// of the shop's Redis server with them, and the wiki's plain volume.
 func (s *shop) loseTwo() {
+	if s.wiki == nil {
+		s.addWiki()
+	}
+	s.wiki.addVolume()
 	undo := s.keepDataOnServers()
 	lost := s.chooseLostServers()
 	s.checkOrders(s.living()...)
@@ -75,14 +79,17 @@ func (s *shop) loseTwo() {
 	said, err := s.follow(said, "up")
 	s.wantRefusal(said, err)
 	s.mustFollow(said, "redis delete cache")
-	s.must("up")
+	warning := s.must("up")
 	s.mustFollow(said, "backup restore --latest --redis cache")
+	s.checkOrders(s.living()...)
+	s.wiki.restoreVolume(warning)
 	s.waitHealthy()
 	s.checkData()
 	s.checkCopies()
 
 	s.bringBack(old)
 	s.checkData()
+	s.wiki.removeVolume()
 	undo()
 }
 
@@ -106,6 +113,7 @@ func (s *shop) keepDataOnServers() (undo func()) {
 	s.checkCopies()
 	s.must("backup", "create")
 	s.awaitOnEachServer("a backup", "ls "+api.NodeBackupsDir("prod")+"/*/shard-1.rdb")
+	s.awaitOnEachServer("the wiki's backup", "grep -rqF --include=*.json "+wikiVolume+" "+api.NodeBackupsDir("prod"))
 	s.awaitOnEachServer("a snapshot with the folder", "grep -q uploads "+api.SnapshotsDir+"/*.db")
 	return func() {
 		s.Write("compose.yaml", string(compose))

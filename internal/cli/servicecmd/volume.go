@@ -72,7 +72,8 @@ func newVolumeImportCommand(d *session.Session) *cobra.Command {
 		Aliases: []string{"restore"},
 		Short:   "Create a volume from a tar archive",
 		Long: `Creates a volume with the files of a tar archive. If the stack already has the volume, add --replace: its services
-then restart with the new files, and the old ones stay in the volume VOLUME.replaced-TIME.
+then restart with the new files, and the old ones stay in the volume VOLUME.replaced-TIME. A volume that was lost
+with its disk needs no flag.
 
 "devctl backup restore --volume" restores a volume from one of the stack's backups.`,
 		Example: `  devctl volume import data data.tar
@@ -92,7 +93,7 @@ func newVolumeDeleteCommand(d *session.Session) *cobra.Command {
 		Use:   "delete VOLUME",
 		Short: "Delete a volume that no service uses",
 		Long: `Deletes a volume and its data, after you have confirmed it. If a service uses the volume, remove it from the Compose
-file first and deploy.`,
+file first and deploy. A volume that was lost with its disk needs no deployment: its services start with an empty one.`,
 		Example:           `  devctl volume delete data`,
 		Args:              session.Exactly("VOLUME"),
 		ValidArgsFunction: session.CompleteVolumes(d),
@@ -131,7 +132,11 @@ func runVolumeList(ctx context.Context, d *session.Session, format output.Format
 	return withVolumes(ctx, d, func(known volumes.Volumes) error {
 		g := output.NewGrid("NAME", "NODE", "SERVICES")
 		for _, v := range known.All {
-			g.Row(v.Name, cmp.Or(strings.Join(v.Copies, ", "), v.Node), strings.Join(v.Services, ", "))
+			nodes := cmp.Or(strings.Join(v.Copies, ", "), v.Node)
+			if v.Lost {
+				nodes = "lost with the old disk of " + v.Node
+			}
+			g.Row(v.Name, nodes, strings.Join(v.Services, ", "))
 		}
 		return d.WriteList(format, known.All, g, "Stack %s has no volumes.", d.Global.Stack)
 	})
@@ -151,6 +156,9 @@ func runVolumeExport(ctx context.Context, d *session.Session, name, file string)
 func runVolumeImport(ctx context.Context, d *session.Session, name, file string, replace bool) error {
 	return withVolumes(ctx, d, func(known volumes.Volumes) error {
 		present, exists := lists.Find(known.All, func(v volumes.Volume) bool { return v.Name == name })
+		if present.Lost {
+			return refillVolume(ctx, d, known, present, file)
+		}
 		if exists && replace {
 			return replaceVolume(ctx, d, known, present, file)
 		}
@@ -171,6 +179,14 @@ func runVolumeImport(ctx context.Context, d *session.Session, name, file string,
 	})
 }
 
+func refillVolume(ctx context.Context, d *session.Session, known volumes.Volumes, v volumes.Volume, file string) error {
+	if err := known.Refill(ctx, v, file); err != nil {
+		return err
+	}
+	d.Say("Restored volume %s on %s.", v.Name, v.Node)
+	return nil
+}
+
 func replaceVolume(ctx context.Context, d *session.Session, known volumes.Volumes, v volumes.Volume, file string) error {
 	if err := known.CheckReplaceable(v); err != nil {
 		return err
@@ -188,7 +204,11 @@ func runVolumeDelete(ctx context.Context, d *session.Session, name string) error
 		if err := v.CheckUnused(); err != nil {
 			return err
 		}
-		if err := session.Confirm(ctx, d, fmt.Sprintf("Delete volume %s on %s, with all its data?", name, v.Node)); err != nil {
+		question := fmt.Sprintf("Delete volume %s on %s, with all its data?", name, v.Node)
+		if v.Lost {
+			question = fmt.Sprintf("Give up the lost volume %s? Its services then start with an empty one.", name)
+		}
+		if err := session.Confirm(ctx, d, question); err != nil {
 			return err
 		}
 		if err := known.Remove(ctx, v); err != nil {

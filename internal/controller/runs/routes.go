@@ -13,6 +13,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
 
@@ -32,6 +33,12 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest,
 	s = s.WithEnvironments()
 	if service := s.Deployment.Service(req.Service); service == nil || service.Trigger == nil {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that ends by itself", req.Service)}
+	}
+	alone := *s.Deployment
+	alone.Services = []api.Service{*s.Deployment.Service(req.Service)}
+	alone.Volumes = s.Volumes
+	if err := kinds.CheckLostVolumes(nil, alone); err != nil {
+		return err
 	}
 	var run api.Run
 	err := store.Update(r.Context(), h, discovery.RunsKey, func(all *state.Runs) error {

@@ -152,6 +152,7 @@ func (s State) Judge() kind.Status {
 	out = s.judgeScaling()
 	v := kind.View{Nodes: s.Nodes, Units: s.Units, Holders: s.Holders(), Values: s.Values}
 	v.Deployment, v.Assignments = plan.Sorted(*s.WithEnvironments().Deployment, s.Assignments)
+	v.Deployment.Volumes = s.Volumes
 	out.Merge(kinds.Status(v))
 	return out
 }

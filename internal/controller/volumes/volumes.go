@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -20,6 +21,7 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/schedule"
 )
 
 // API changes where volumes are.
@@ -48,7 +50,7 @@ func (h API) putVolume(w http.ResponseWriter, r *http.Request, req api.VolumeReq
 	return server.Reply(w, struct{}{})
 }
 
-// checkVolume refuses to forget a volume in use, and to create one that exists.
+// checkVolume refuses to forget a volume in use, unless it is lost, and to create one that exists.
 func checkVolume(s state.State, req api.VolumeRequest) error {
 	where := s.Volumes[req.Name]
 	switch {
@@ -60,6 +62,7 @@ func checkVolume(s state.State, req api.VolumeRequest) error {
 		return kind.Refuse(http.StatusNotFound, "", "there is no volume %s", req.Name)
 	case req.Node == "" && kinds.Replicated(s.Target(), req.Name):
 		return kind.Refuse(http.StatusConflict, "", "volume %s is replicated: deploy without it, and wait until its other copies are gone", req.Name)
+	case req.Node == "" && isLost(s, req.Name):
 	case req.Node == "":
 		for _, a := range s.Assignments {
 			if a.Instance != nil && slices.Contains(a.Instance.Volumes, req.Name) {
@@ -79,6 +82,11 @@ func checkVolume(s state.State, req api.VolumeRequest) error {
 	return nil
 }
 
+// isLost reports whether a volume of services was on a disk that its node no longer has.
+func isLost(s state.State, name string) bool {
+	return s.Deployment != nil && schedule.IsLost(s.Target(), name) && !kinds.IsDatabaseVolume(name)
+}
+
 // storeVolume writes what checkVolume has allowed. It fails if there is another deployment or another volume by now.
 func (h API) storeVolume(ctx context.Context, s state.State, req api.VolumeRequest) error {
 	key := discovery.VolumeKey(req.Name)
@@ -96,9 +104,10 @@ func (h API) storeVolume(ctx context.Context, s state.State, req api.VolumeReque
 	return err
 }
 
-// putMove stores that volumes were copied to another node.
+// putMove stores that volumes were copied to another node, or that lost ones were restored on their node's new disk.
 func (h API) putMove(w http.ResponseWriter, r *http.Request, req api.MoveRequest, s state.State) error {
-	if !allOn(s, req.Names, req.To) { // or the answer to an earlier attempt was lost
+	lost := slices.ContainsFunc(req.Names, func(name string) bool { return isLost(s, name) })
+	if lost || !allOn(s, req.Names, req.To) { // or the answer to an earlier attempt was lost
 		if err := checkMove(s, req); err != nil {
 			return &api.Error{Status: http.StatusConflict, Message: err.Error()}
 		}
@@ -129,6 +138,12 @@ func checkMove(s state.State, req api.MoveRequest) error {
 	}
 	if !kind.HasNode(s.Deployment.VolumeNodes(), req.To) {
 		return fmt.Errorf("%s is not a %s with a disk for volumes", req.To, s.Deployment.VolumeHost())
+	}
+	if req.From == req.To { // no service moves, so what else is lost does not matter
+		return nil
+	}
+	if name, lost := lists.Find(req.Names, func(name string) bool { return isLost(s, name) }); lost {
+		return fmt.Errorf("volume %s is lost, so it cannot move; `devctl status` says how to restore it", name)
 	}
 	after.Volumes = maps.Clone(s.Volumes)
 	for _, name := range req.Names {

@@ -31,12 +31,12 @@ func withDisks() api.Deployment {
 func TestPlacesOnDisks(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		recorded, want, obstacle string // about the volume data
-		formats                  []string
+		recorded, want string // about the volume data
+		formats        []string
 	}{
-		"new":  {"", "data-2/vol-2", "", []string{"data-1", "data-2", "data-3"}},
-		"kept": {"data-3/vol-3", "data-3/vol-3", "", []string{"data-1", "data-2"}},
-		"lost": {"data-3/vol-0", "data-3/vol-0", "db needs volume data, which was on the lost disk vol-0 of data-3", []string{"data-1", "data-2", "data-3"}},
+		"new":  {"", "data-2/vol-2", []string{"data-1", "data-2", "data-3"}},
+		"kept": {"data-3/vol-3", "data-3/vol-3", []string{"data-1", "data-2"}},
+		"lost": {"data-3/vol-0", "", []string{"data-1", "data-2", "data-3"}},
 	} {
 		d := withDisks()
 		d.Volumes = map[string]string{"data": tc.recorded}
@@ -53,13 +53,18 @@ func TestPlacesOnDisks(t *testing.T) {
 				t.Errorf("%s: %s starts without its disk", name, a.Unit)
 			}
 		}
-		if diff := cmp.Diff(map[string]string{"files": "data-1/vol-1", "db": tc.want, "dump": tc.want, "web": "worker-1"}, places); diff != "" {
+		want := map[string]string{"files": "data-1/vol-1", "web": "worker-1"}
+		if tc.want != "" {
+			want["db"] = tc.want
+			want["dump"] = tc.want
+		}
+		if diff := cmp.Diff(want, places); diff != "" {
 			t.Errorf("%s: places (-want +got):\n%s", name, diff)
 		}
 		if !slices.Equal(formats, tc.formats) {
 			t.Errorf("%s: %v may format their disks, want %v", name, formats, tc.formats)
 		}
-		if got := strings.Join(Obstacles(d, nil), "; "); !strings.HasPrefix(got, tc.obstacle) || tc.obstacle == "" && got != "" {
+		if got := Obstacles(d, nil); len(got) > 0 {
 			t.Errorf("%s: the obstacles are %q", name, got)
 		}
 	}

@@ -72,7 +72,7 @@ func NodesFor(d api.Deployment, s api.Service) []api.Identity {
 	return d.ServiceWorkers()
 }
 
-// setDisk sets the disk without which an instance does not start. If one of its volumes is on a lost disk, it waits for that one.
+// setDisk sets the disk without which an instance does not start. A server whose data is on a lost disk waits for that.
 func (i *Instance) setDisk(d api.Deployment) {
 	own := d.Disks[i.Node.Name].ID
 	i.Service.Disk = own

@@ -63,7 +63,8 @@ func (p *Schedule) Run(s api.Service, run api.Run) (Instance, bool) {
 	if len(s.Volumes) > 0 && p.d.Facts().Disks {
 		i.Node = append(NodesFor(p.d, s), api.Identity{})[0] // the first with a disk, if there is one
 	}
-	if i.Node.Name = cmp.Or(p.home(s), p.volumes[p.locality[s.Name].Volume], i.Node.Name); i.Node.Name == "" {
+	i.Node.Name = cmp.Or(p.home(s), p.volumes[p.locality[s.Name].Volume], i.Node.Name)
+	if i.Node.Name == "" || LacksData(p.d, s) {
 		return i, false
 	}
 	p.claimVolumes(&i)
@@ -246,7 +247,7 @@ func (p *Schedule) choose(i *Instance) bool {
 		p.Waiting = p.Waiting || len(nodes) == 0
 	}
 	switch {
-	case len(nodes) == 0:
+	case len(nodes) == 0, i.Server == nil && LacksData(p.d, i.Service):
 		i.Node = api.Identity{}
 		return false
 	case !kind.HasNode(nodes, kept):

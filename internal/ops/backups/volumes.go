@@ -10,10 +10,12 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/volumes"
 	"devctl/stacks"
 )
 
@@ -43,47 +45,88 @@ func (r *restoring) volumes(ctx context.Context, names []string) error {
 	return r.replaceVolumes(ctx, selected, now)
 }
 
-// replaceVolumes swaps volumes with those of the backup, once all are unpacked. New volumes keep the old data.
+// replaceVolumes puts the volumes of the backup in place, once all are unpacked. It waits for the services of lost ones.
 func (r *restoring) replaceVolumes(ctx context.Context, selected []backup.Volume, now api.Assigned) error {
 	byNode, err := homesOf(selected, now)
 	if err != nil {
 		return err
 	}
 	nodes := slices.Sorted(maps.Keys(byNode))
+	vacant := map[string]bool{} // the volumes that have no data to keep
 	for _, node := range nodes {
 		for _, v := range byNode[node] {
-			if err := r.stageVolume(ctx, node, v); err != nil {
+			occupied, err := r.stageVolume(ctx, node, v)
+			if err != nil {
 				return fmt.Errorf("no volume was changed: restore volume %s: %w", v.Name, err)
 			}
+			vacant[v.Name] = !occupied && volumes.IsLost(now, v.Name)
 		}
 	}
-	suffix := ".replaced-" + r.Now.UTC().Format("20060102-150405")
+	var renewed []string
 	for _, node := range nodes {
 		r.stack.Show.Start("Replacing the volumes on " + node)
-		for _, v := range byNode[node] { // first, so that an interruption hides no data
-			for _, name := range []string{v.Name, v.Name + suffix} {
-				if err := r.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
-					return err
-				}
-			}
-			r.done.Replaced = append(r.done.Replaced, v.Name+suffix)
-		}
-		job := volumebackups.Job{Step: volumebackups.Swap, Node: node, Volumes: byNode[node], Suffix: suffix}
-		if err := volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, nil); err != nil {
+		if err := r.putInPlace(ctx, node, byNode[node], vacant); err != nil {
 			return err
+		}
+		names := lists.Map(byNode[node], func(v backup.Volume) string { return v.Name })
+		if lost := lists.Filter(names, func(name string) bool { return volumes.IsLost(now, name) }); len(lost) > 0 {
+			if err := volumes.Renew(ctx, r.stack, now, node, lost...); err != nil { // last, because their services start
+				return err
+			}
+			renewed = append(renewed, lost...)
 		}
 		r.stack.Show.Done("Replaced the volumes on " + node)
 	}
-	return nil
+	if len(renewed) == 0 {
+		return nil
+	}
+	return volumes.AwaitRenewed(ctx, r.stack, renewed...)
+}
+
+// putInPlace gives the volumes of a node their unpacked data.
+func (r *restoring) putInPlace(ctx context.Context, node string, staged []backup.Volume, vacant map[string]bool) error {
+	var occupied []backup.Volume
+	for _, v := range staged {
+		if !vacant[v.Name] {
+			occupied = append(occupied, v)
+		} else if err := r.fillVolume(ctx, node, v); err != nil {
+			return fmt.Errorf("restore volume %s: %w", v.Name, err)
+		}
+	}
+	if len(occupied) == 0 {
+		return nil
+	}
+	return r.swapVolumes(ctx, node, occupied)
+}
+
+// swapVolumes keeps the old data in new volumes.
+func (r *restoring) swapVolumes(ctx context.Context, node string, staged []backup.Volume) error {
+	suffix := ".replaced-" + r.Now.UTC().Format("20060102-150405")
+	for _, v := range staged { // first, so that an interruption hides no data
+		for _, name := range []string{v.Name, v.Name + suffix} {
+			if err := r.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
+				return err
+			}
+		}
+		r.done.Replaced = append(r.done.Replaced, v.Name+suffix)
+	}
+	job := volumebackups.Job{Step: volumebackups.Swap, Node: node, Volumes: staged, Suffix: suffix}
+	return volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, nil)
+}
+
+// fillVolume leaves a volume with files as it is.
+func (r *restoring) fillVolume(ctx context.Context, node string, staged backup.Volume) error {
+	job := volumebackups.Job{Step: volumebackups.Fill, Node: node, Volumes: []backup.Volume{staged}}
+	return volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, nil)
 }
 
 // homesOf sorts volumes by their nodes. Unknown ones share a node, because a service may need them together.
-func homesOf(volumes []backup.Volume, now api.Assigned) (map[string][]backup.Volume, error) {
+func homesOf(selected []backup.Volume, now api.Assigned) (map[string][]backup.Volume, error) {
 	if now.Deployment == nil || len(now.Deployment.VolumeNodes()) == 0 {
-		return nil, fmt.Errorf("the stack has no disk for volume %s: set devctl:nodes.data.disk in the spec", volumes[0].Name)
+		return nil, fmt.Errorf("the stack has no disk for volume %s: set devctl:nodes.data.disk in the spec", selected[0].Name)
 	}
 	out := map[string][]backup.Volume{}
-	for _, v := range volumes {
+	for _, v := range selected {
 		node, _ := api.SplitLocation(schedule.VolumeHome(api.VolumeUsers(now.Deployment.Services), now.Volumes, api.Volume{Name: v.Name}))
 		node = cmp.Or(node, now.Deployment.VolumeNodes()[0].Name)
 		out[node] = append(out[node], v)
@@ -91,11 +134,12 @@ func homesOf(volumes []backup.Volume, now api.Assigned) (map[string][]backup.Vol
 	return out, nil
 }
 
-func (r *restoring) stageVolume(ctx context.Context, node string, v backup.Volume) error {
+// stageVolume unpacks a volume next to its place. It reports whether that place has files.
+func (r *restoring) stageVolume(ctx context.Context, node string, v backup.Volume) (occupied bool, _ error) {
 	r.stack.Show.Start("Unpacking volume " + v.Name)
 	key, err := r.Keys.Read(v.KeyID)
 	if err != nil {
-		return fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
+		return false, fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
 	}
 	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: r.From.Name, Saved: r.From.files != nil, Key: key}
 	var data func(io.Writer) error
@@ -104,14 +148,14 @@ func (r *restoring) stageVolume(ctx context.Context, node string, v backup.Volum
 	}
 	if job.Saved && !r.From.verified {
 		if err := data(io.Discard); err != nil { // the client would take it for an error of the network, and try again
-			return err
+			return false, err
 		}
 	}
-	if err := volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, data); err != nil {
-		return err
+	if occupied, err = volumebackups.Sender(r.stack.API.VolumeJob).Stage(ctx, job, data); err != nil {
+		return false, err
 	}
 	r.stack.Show.Done("Unpacked volume " + v.Name)
-	return nil
+	return occupied, nil
 }
 
 // fillVolumes creates the volumes that the stack lacks, on the nodes that the wanted deployment would choose for them.
@@ -130,13 +174,13 @@ func (r *restoring) fillVolumes(ctx context.Context, selected []backup.Volume, n
 		return err
 	}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		for i, v := range byNode[node] {
+		for _, v := range byNode[node] {
 			if now.Volumes[v.Name] != "" {
 				continue
 			}
-			err := r.stageVolume(ctx, node, v)
+			_, err := r.stageVolume(ctx, node, v)
 			if err == nil {
-				err = volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, volumebackups.Job{Step: volumebackups.Fill, Node: node, Volumes: byNode[node][i : i+1]}, nil)
+				err = r.fillVolume(ctx, node, v)
 			}
 			if err == nil { // last, so a volume that the stack knows is complete
 				err = r.stack.API.Volume(ctx, api.VolumeRequest{Name: v.Name, Node: node})

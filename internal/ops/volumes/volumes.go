@@ -16,6 +16,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/volumebackups"
@@ -32,6 +33,8 @@ type Volume struct {
 	Services []string `json:"services"` // that use it
 	// Copies are the nodes with complete copies of a replicated folder. Node is one of them.
 	Copies []string `json:"copies,omitempty"`
+	// Lost is set if the node has got another disk since.
+	Lost bool `json:"lost,omitempty"`
 
 	units []string
 	tasks []string // the services that end by themselves, and may write to it
@@ -60,7 +63,7 @@ func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
 		st := now.Volume(name)
-		v := Volume{Name: name, Services: st.Services, Copies: st.Copies}
+		v := Volume{Name: name, Services: st.Services, Copies: st.Copies, Lost: IsLost(now, name)}
 		v.Node, v.disk = api.SplitLocation(now.Volumes[name])
 		for _, a := range now.Assignments {
 			uses := a.Instance.Mounts(name)
@@ -68,6 +71,9 @@ func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
 			if uses && !slices.Contains(a.Instance.Folders, name) || a.Node == v.Node && (uses || a.Unit == units.FolderName(name)) {
 				v.units = append(v.units, a.Unit)
 			}
+		}
+		if v.Lost { // its services have no instances
+			v.Services = lists.Union(v.Services, usersOf(withLocations(now), []string{name}))
 		}
 		for _, s := range services {
 			if s.Trigger != nil && slices.ContainsFunc(s.Stored(), func(m api.Volume) bool { return m.Name == name && !m.ReadOnly }) {
@@ -120,6 +126,9 @@ func (v Volumes) run(ctx context.Context, node, script string, in io.Reader, out
 
 // Copy copies a volume to a file, which only appears when it is complete.
 func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
+	if err := volume.CheckIntact(); err != nil {
+		return err
+	}
 	unwritten, err := v.watchTasks(ctx, volume)
 	if err != nil {
 		return err
@@ -225,7 +234,7 @@ func (v Volumes) create(ctx context.Context, node, name string, from archiveFile
 // LostOn returns a volume on a node whose data is gone with the disks of the leaving nodes, or "".
 func (v Volumes) LostOn(node string, leaving []string) string {
 	for _, one := range v.All {
-		if one.Node == node && !one.survives(leaving) && !postgresops.Clonable(v.now, one.Name, node, leaving) {
+		if one.Node == node && !one.Lost && !one.survives(leaving) && !postgresops.Clonable(v.now, one.Name, node, leaving) {
 			return one.Name
 		}
 	}
@@ -237,9 +246,9 @@ func (v Volume) survives(leaving []string) bool {
 	return slices.ContainsFunc(v.Copies, func(node string) bool { return !slices.Contains(leaving, node) })
 }
 
-// CheckUnused refuses to delete a volume that a service uses.
+// CheckUnused refuses to delete a volume that a service uses, unless it is lost.
 func (v Volume) CheckUnused() error {
-	if len(v.Services) == 0 {
+	if len(v.Services) == 0 || v.Lost {
 		return nil
 	}
 	return ops.WithNext(fmt.Errorf("volume %s is in use by %s", v.Name, strings.Join(v.Services, ", ")), "remove it from the Compose file, and run %s", "deploy")
@@ -247,8 +256,8 @@ func (v Volume) CheckUnused() error {
 
 // Remove deletes a volume and its data.
 func (v Volumes) Remove(ctx context.Context, volume Volume) error {
-	// From now on, no service can use it.
-	if err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: volume.Name}); err != nil {
+	// From now on, no service can use it. Those of a lost one start with a new volume.
+	if err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: volume.Name}); err != nil || volume.Lost {
 		return err
 	}
 	if err := v.run(ctx, volume.Node, units.RequireDisk(v.disks[volume.Node].ID)+removeVolume, nil, io.Discard, volume.Name); err != nil {

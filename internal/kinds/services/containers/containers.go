@@ -69,7 +69,7 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 const lostServer = "Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`); " +
 	"after the deployment, `devctl backup restore --latest --redis %[1]s` brings back its keys"
 
-// IsLostDisk reports whether an obstacle is data on a disk that the stack no longer has.
+// IsLostDisk reports whether an obstacle is a server with its data on a disk that the stack no longer has.
 func IsLostDisk(obstacle string) bool { return strings.Contains(obstacle, " on the lost disk ") }
 
 // obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
@@ -108,9 +108,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
 			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
 				out = append(out, fmt.Sprintf(lostServer, api.ServerOf(s.Name), disk, node))
-			case disk != d.Disks[node].ID:
-				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume delete %[2]s`)", s.Name, v.Name, disk, node))
-			default:
+			default: // a lost volume only stops its own services
 				owner, first = node, v.Name
 			}
 		}

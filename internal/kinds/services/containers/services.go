@@ -24,6 +24,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	if len(d.Services)+len(capacity.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 && d.ConsoleHost() == "" {
 		return append(out, disks(d, "")...)
 	}
+	d.Services = withoutLostDependencies(d)
 	d.Services = postgreshost.Connect(d)
 	d.Services = redishost.Connect(d)
 	d.Services = lists.Map(d.Services, withURL)
@@ -42,6 +43,20 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		out = append(out, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
 	}
 	return slices.Concat(out, redishost.Copies(d, current, copies), runs(d, p, current))
+}
+
+// withoutLostDependencies returns services that do not wait for one with a lost volume, just as for a stopped one.
+// They still wait for tasks.
+func withoutLostDependencies(d api.Deployment) []api.Service {
+	lost := map[string]bool{}
+	for _, instance := range api.VolumeUsers(d.Services) {
+		lost[instance.Name] = lost[instance.Name] || schedule.LacksData(d, instance)
+	}
+	inVain := func(on api.Dependency) bool { return lost[on.Service] && !on.Ended }
+	return lists.Map(d.Services, func(s api.Service) api.Service {
+		s.DependsOn = slices.DeleteFunc(slices.Clone(s.DependsOn), inVain)
+		return s
+	})
 }
 
 // AsAssigned returns a service with the disk and the files that it has in one of its units.

@@ -134,8 +134,8 @@ func discards(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
 			continue
 		}
 		for _, volume := range volumesOf(e, d.Volumes) {
-			node, disk := api.SplitLocation(d.Volumes[volume])
-			unit := units.Discard(volume, "local-fs.target", disk)
+			node, _ := api.SplitLocation(d.Volumes[volume]) // if its disk is lost, the unit finds nothing on the new one
+			unit := units.Discard(volume, "local-fs.target", d.Disks[node].ID)
 			out = append(out, kind.Once(node, volume, unit, "environment "+e.Name+" is being removed"))
 		}
 	}

@@ -53,6 +53,8 @@ type result struct {
 	Error string            `json:"error,omitempty"`
 	Taken map[string]taken  `json:"taken,omitempty"` // by volume; empty ones are missing
 	Gaps  map[string]string `json:"gaps,omitempty"`  // those of the job
+	// Occupied is set after Stage if the node already has files under the volume's name.
+	Occupied bool `json:"occupied,omitempty"`
 }
 
 type taken struct {
@@ -71,6 +73,15 @@ func (send Sender) Run(ctx context.Context, job Job, data func(io.Writer) error)
 		return err
 	}
 	return rest.Close()
+}
+
+// Stage does a job with that step. It reports whether the node already has files under the volume's name.
+func (send Sender) Stage(ctx context.Context, job Job, data func(io.Writer) error) (occupied bool, err error) {
+	r, rest, err := send.open(ctx, job, data)
+	if err != nil {
+		return false, err
+	}
+	return r.Occupied, rest.Close()
 }
 
 // open does a job, and returns its result and the rest of the answer.

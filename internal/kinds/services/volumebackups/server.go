@@ -74,7 +74,9 @@ func (n *node) do(ctx context.Context, job Job, received string) (out result, er
 			err = errors.New("another backup has started")
 		}
 	case Stage:
-		err = n.stage(ctx, job.Key, v, received)
+		if err = n.stage(ctx, job.Key, v, received); err == nil {
+			out.Occupied, err = HasFiles(filepath.Join(n.dir, v.Name, top))
+		}
 	case Swap:
 		err = n.swap(ctx, job)
 	case Fill:

@@ -6,6 +6,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
 )
 
 // Source adds the volumes of services to backups.
@@ -29,7 +30,7 @@ func downloadVolumes(ctx context.Context, c kind.BackupClient, d *backup.Draft) 
 	return t.Add(ctx, &d.Info)
 }
 
-// volumesAway returns the volumes whose nodes cannot take jobs.
+// volumesAway returns the volumes that are lost, or whose nodes cannot take jobs.
 func volumesAway(s kind.State) (out []backup.Part) {
 	ready := map[string]bool{}
 	for _, a := range s.Assignments {
@@ -37,8 +38,13 @@ func volumesAway(s kind.State) (out []backup.Part) {
 			ready[a.Node] = s.Done(a)
 		}
 	}
+	var d api.Deployment
+	if s.Deployment != nil {
+		d = *s.Deployment
+		d.Volumes = s.Volumes
+	}
 	for name, location := range s.Volumes {
-		if node, _ := api.SplitLocation(location); !ready[node] {
+		if node, _ := api.SplitLocation(location); !ready[node] || schedule.IsLost(d, name) {
 			out = append(out, backup.VolumePart.Named(name))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -61,7 +62,7 @@ func (t Taker) Add(ctx context.Context, info *backup.Info) error {
 		return nil
 	}
 	last := t.base(ctx, info.Time)
-	for _, group := range Groups(t.Deployment.OwnServices(), t.Locations) {
+	for _, group := range Groups(t.Deployment.OwnServices(), t.withoutLost(info)) {
 		err := t.addGroup(ctx, info, last, group)
 		if err == nil {
 			continue
@@ -73,6 +74,20 @@ func (t Taker) Add(ctx context.Context, info *backup.Info) error {
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// withoutLost returns the locations of the other volumes, and notes the lost ones as missing. They would look empty
+// on the new disk, and their last copies would expire.
+func (t Taker) withoutLost(info *backup.Info) map[string]string {
+	d := t.Deployment
+	d.Services = d.OwnServices()
+	d.Volumes = t.Locations
+	intact := maps.Clone(t.Locations)
+	for _, l := range Losses(d) {
+		info.MissPart(backup.VolumePart.Named(l.Volume), errors.New("it was on the old disk of "+l.Node))
+		delete(intact, l.Volume)
+	}
+	return intact
 }
 
 // base returns the backup to build on. It is empty if a full copy is due, or if a part is gone. All volumes get their full copies

@@ -45,6 +45,7 @@ var Kind = kind.Kind{
 		},
 		Ports: ports,
 	},
+	Health:   kind.Health{Status: status},
 	Commands: []kind.Command{{Use: "serve-volumes IMAGE ADDRESS", Help: "back up and restore volumes for the controllers (nodes with volumes)", Run: serve}},
 }
 

@@ -1,0 +1,97 @@
+package volumebackups
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
+	"devctl/units"
+)
+
+// Loss is a lost volume that services mount.
+type Loss struct {
+	Volume, Node string
+	Services     []string
+
+	environment string // that the volume belongs to, or ""
+	backedUp    bool   // the stack's backups have volumes
+	outage      bool   // one of the services should run all the time
+}
+
+// Losses returns the lost volumes of the services in d.
+func Losses(d api.Deployment) (all []Loss) {
+	for _, s := range api.VolumeUsers(d.Services) {
+		for _, v := range s.Volumes {
+			if !schedule.IsLost(d, v.Name) {
+				continue
+			}
+			at := slices.IndexFunc(all, func(l Loss) bool { return l.Volume == v.Name })
+			if at < 0 {
+				node, _ := api.SplitLocation(d.Volumes[v.Name])
+				at = len(all)
+				all = append(all, Loss{Volume: v.Name, Node: node, environment: s.OfEnvironment, backedUp: On(d)})
+			}
+			all[at].Services = lists.Union(all[at].Services, []string{s.Name})
+			all[at].outage = all[at].outage || s.Trigger == nil && !s.Control.Stopped
+		}
+	}
+	return all
+}
+
+const lostMark = " is lost with the old disk of "
+
+// MentionsLoss reports whether a problem or a refusal of the controllers is about a lost volume.
+func MentionsLoss(text string) bool { return strings.Contains(text, lostMark) }
+
+// String says what is lost, and how its services run again.
+func (l Loss) String() string {
+	return "volume " + l.Volume + " of " + strings.Join(l.Services, ", ") + lostMark + l.Node + "; " + l.advice()
+}
+
+func (l Loss) advice() string {
+	empty := fmt.Sprintf("`devctl volume delete %s` continues with an empty one", l.Volume)
+	switch {
+	case l.environment != "":
+		return fmt.Sprintf("run `devctl env delete %s`, and deploy the environment again", l.environment)
+	case l.backedUp:
+		return fmt.Sprintf("`devctl backup restore --latest --volume %s` brings it back; without a backup, %s", l.Volume, empty)
+	}
+	const text = "the stack has no backups of volumes, so `devctl volume import %s FILE` brings back an export, or %s"
+	return fmt.Sprintf(text, l.Volume, empty)
+}
+
+// CheckLosses refuses new versions of the services with lost volumes, because nothing could show that they work.
+// It allows everything else, also to stop or remove them. before may be nil.
+func CheckLosses(before *api.Deployment, after api.Deployment) error {
+	changes := func(name string) bool {
+		old := before.Service(name)
+		next := after.Service(name)
+		return !next.Control.Stopped && (old == nil || !units.SameInstances(*old, *next))
+	}
+	var refusals []error
+	for _, l := range Losses(after) {
+		if slices.ContainsFunc(l.Services, changes) {
+			refusals = append(refusals, errors.New(l.String()))
+		}
+	}
+	return errors.Join(refusals...)
+}
+
+// status leaves out environments, because a broken pull request harms no visitor.
+func status(v kind.View) (st kind.Status) {
+	for _, l := range Losses(v.Deployment) {
+		switch {
+		case l.environment != "":
+		case l.outage:
+			st.AddOutage(l.String())
+		default:
+			st.Warnings = append(st.Warnings, l.String())
+		}
+	}
+	return st
+}

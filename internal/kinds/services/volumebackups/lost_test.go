@@ -1,0 +1,89 @@
+package volumebackups
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/kind"
+)
+
+// withLoss returns a deployment in which wiki has lost one of its volumes.
+func withLoss() api.Deployment {
+	return api.Deployment{
+		Nodes:    []api.Identity{{Name: "main-1"}, {Name: "main-2"}},
+		Disks:    map[string]api.Disk{"main-1": {ID: "one"}, "main-2": {ID: "new"}},
+		Volumes:  map[string]string{"carts": "main-1/one", "pages": "main-2/old", "index": "main-2/new"},
+		Settings: map[string]json.RawMessage{Setting: []byte("true")},
+		Services: []api.Service{
+			{Name: "shop", Instances: 1, Volumes: []api.Volume{{Name: "carts"}}},
+			{Name: "wiki", Instances: 1, Volumes: []api.Volume{{Name: "pages"}, {Name: "index"}}},
+		},
+	}
+}
+
+func TestStatusOfLosses(t *testing.T) {
+	t.Parallel()
+	const lost = "volume pages of wiki is lost with the old disk of main-2; "
+	const restore = lost + "`devctl backup restore --latest --volume pages` brings it back; " +
+		"without a backup, `devctl volume delete pages` continues with an empty one"
+	for name, c := range map[string]struct {
+		change func(*api.Deployment)
+		want   string
+		down   bool
+	}{
+		"with backups":   {func(*api.Deployment) {}, restore, true},
+		"without them":   {func(d *api.Deployment) { d.Settings = nil }, "`devctl volume import pages FILE`", true},
+		"stopped":        {func(d *api.Deployment) { d.Services[1].Control.Stopped = true }, restore, false},
+		"restored":       {func(d *api.Deployment) { d.Volumes["pages"] = "main-2/new" }, "", false},
+		"an environment": {func(d *api.Deployment) { d.Services[1].OfEnvironment = "pr1" }, "", false},
+	} {
+		d := withLoss()
+		c.change(&d)
+		st := status(kind.View{Deployment: d})
+		got := strings.Join(st.Warnings, "\n")
+		if !strings.Contains(got, c.want) || MentionsLoss(got) != (c.want != "") || c.down != (len(st.Outages) > 0) {
+			t.Errorf("%s: got %+v, want %q", name, st, c.want)
+		}
+	}
+}
+
+func TestOnlyNewVersionsAreRefused(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change  func(*api.Deployment)
+		refused bool
+	}{
+		"no change":       {func(*api.Deployment) {}, false},
+		"another service": {func(d *api.Deployment) { d.Services[0].Image = "shop:2" }, false},
+		"a stop":          {func(d *api.Deployment) { d.Services[1].Control.Stopped = true }, false},
+		"a removal":       {func(d *api.Deployment) { d.Services = d.Services[:1] }, false},
+		"a new version":   {func(d *api.Deployment) { d.Services[1].Image = "wiki:2" }, true},
+		"a restart":       {func(d *api.Deployment) { d.Services[1].Control.Restarted = "now" }, true},
+		"a new service":   {func(d *api.Deployment) { d.Services[1].Name = "docs" }, true},
+	} {
+		after := withLoss()
+		c.change(&after)
+		if err := CheckLosses(new(withLoss()), after); (err != nil) != c.refused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestBackupsMissLostVolumes(t *testing.T) {
+	t.Parallel()
+	d := withLoss()
+	var info backup.Info
+	intact := Taker{Deployment: d, Locations: d.Volumes}.withoutLost(&info)
+	if got := fmt.Sprint(Groups(d.Services, intact)); got != "[[carts] [index]]" {
+		t.Errorf("it copies %s", got)
+	}
+	pages := []backup.Part{backup.VolumePart.Named("pages")}
+	if got := info.MissingParts(); !slices.Equal(got, pages) {
+		t.Errorf("it misses %v", got)
+	}
+}
