@@ -3,6 +3,7 @@ package statuscmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,7 +48,8 @@ A node has one of these states:
 A node is outdated if it runs an older machine configuration than the stack's newest.
 
 The exit code is 0 if the controllers answered, even if the stack is down. In JSON, check the field
-"verdict". Missing nodes are in "missing", not in "nodes".
+"verdict". Missing nodes are in "missing", not in "nodes". If etcd has no quorum, the exit code is 1, and
+the verdict in JSON is "down".
 
 With --watch, a terminal is updated every 2 seconds. Other outputs get a line for each change, or a document with
 -o json.`,
@@ -75,7 +77,7 @@ func runStatus(ctx context.Context, d *session.Session, opts statusOptions) erro
 	}
 	st, err := askVerdict(ctx, d, c)
 	if err != nil {
-		return err
+		return errors.Join(err, writeOutage(d, opts.format, err))
 	}
 	return d.Write(opts.format, st, statusLines(st, d.Now(), d.OutStyle())...)
 }

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops"
 )
 
 // askVerdict returns the status for users and their scripts. Unlike updates of machines, they must not take a stack
@@ -19,6 +20,20 @@ func askVerdict(ctx context.Context, d *session.Session, c session.Cluster) (api
 	st = st.WithVerdict()
 	st.Healthy = st.Healthy && st.Verdict != api.VerdictDown
 	return st, err
+}
+
+// writeOutage gives scripts a verdict if the status has failed for lack of a quorum. Other errors do not show whether
+// the stack is down, or only out of reach.
+func writeOutage(d *session.Session, format output.Format, failed error) error {
+	refusal := ops.NoQuorum(failed)
+	if refusal == nil || format == output.Table {
+		return nil
+	}
+	problems := []string{refusal.Message}
+	return d.Write(format, api.Status{
+		Stack: d.Global.Stack, Verdict: api.VerdictDown, Problems: problems, Outages: problems,
+		Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{},
+	})
 }
 
 // verdictText returns the verdict, with its age if it rests on old states of units.

@@ -2,6 +2,7 @@ package statuscmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -53,7 +54,7 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 		}
 		w.silent = true
 		_, err := fmt.Fprintf(w.d.Streams.Err, "%s %s\n", w.d.Now().Format(time.TimeOnly), failed)
-		return err
+		return errors.Join(err, writeOutage(w.d, w.format, failed))
 	}
 	lines := statusChanges(w.last, st)
 	again := w.silent
