@@ -3,13 +3,16 @@ package kinds
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
 	"github.com/robfig/cron/v3"
 
 	"devctl/api"
+	"devctl/internal/api/execstream"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/environments"
 	"devctl/internal/kinds/watch/alarms"
@@ -99,3 +102,17 @@ func CheckDeployer(d api.Deployment, role api.AccessRole) error {
 
 // Remains says what the removal of an environment waits for, or returns "".
 func Remains(e api.Environment, s kind.State) string { return environments.Remains(e, s) }
+
+// IsDatabaseAction reports whether a request for a command is about a database.
+func IsDatabaseAction(action api.ExecAction) bool {
+	return action == postgresservers.ExecClient || action == postgresservers.ExecImport
+}
+
+// DatabaseCommand returns what a node runs for such a request.
+func DatabaseCommand(s kind.State, req api.ExecRequest) (execstream.Command, error) {
+	if s.Deployment == nil {
+		return execstream.Command{}, kind.Refuse(http.StatusConflict, "", "nothing is deployed yet")
+	}
+	unrestricted := api.Service{Disk: s.Deployment.Disks[req.Node].ID}
+	return postgresservers.Command(s, req, containers.Firewall(*s.Deployment, unrestricted, ""))
+}

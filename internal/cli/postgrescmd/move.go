@@ -134,7 +134,8 @@ func newExportCommand(d *session.Session) *cobra.Command {
 		Long: `Runs the server's own pg_dump, and writes SQL to a file or to the standard output. A name that ends in .gz gets
 compressed SQL, and one that ends in .dump an archive for pg_restore. The file only appears when it is complete.
 
-The dump has no owners and no rights, so any user can load it into any server.`,
+The dump has no owners and no rights, so any user can load it into any server. An operator dumps as the database's
+owner, and needs an admin if that user cannot read a table.`,
 		Example: `  devctl postgres export shop shop.dump
   devctl postgres export shop/reports | less`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -178,8 +179,11 @@ func runDump(ctx context.Context, d *session.Session, name, path string) error {
 func openDatabase(ctx context.Context, d *session.Session, name string) (dump.Database, error) {
 	server, primary, err := findPrimary(ctx, d, name)
 	enter := []string{"podman", "exec", "--interactive", postgres.Container(server.PostgresServer, primary.Number)}
-	exec := func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
-		return nodecmd.ExecOn(d)(ctx, primary.Node, slices.Concat(enter, argv), in, out, errs)
+	exec := func(ctx context.Context, p dump.Program, in io.Reader, out, errs io.Writer) (int, error) {
+		return nodecmd.ExecOn(d)(ctx, primary.Node, slices.Concat(enter, p.Argv), in, out, errs)
+	}
+	if !entersMembers(d) {
+		exec = execAsOperator(d, server, primary.Node)
 	}
 	return dump.Database{Name: server.Database, Exec: exec, Progress: func(int64) {}}, err
 }

@@ -18,6 +18,7 @@ import (
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/postgresops"
 	"devctl/internal/postgres"
+	"devctl/internal/postgres/dump"
 	"devctl/stacks"
 )
 
@@ -124,7 +125,7 @@ func newConnectCommand(d *session.Session) *cobra.Command {
 		Use:   "connect NAME[/DATABASE] [ARG...]",
 		Short: "Open psql for a PostgreSQL server",
 		Long: `Opens psql as the owner of a database, or runs it with the given arguments. You do not need to install it, because it
-runs on the primary's node.`,
+runs on the primary's node. --superuser needs the role admin.`,
 		Example: `  devctl postgres connect shop
   devctl postgres connect shop -c 'SELECT now()'
   devctl postgres connect shop -v ON_ERROR_STOP=1 < changes.sql
@@ -160,9 +161,17 @@ func findPrimary(ctx context.Context, d *session.Session, name string) (server a
 }
 
 func runConnect(ctx context.Context, d *session.Session, name string, superuser bool, args []string) error {
+	if superuser && !entersMembers(d) {
+		return ops.WithNext(fmt.Errorf("you have the role %s, but --superuser needs the role %s", d.Access.Role, api.Admin),
+			"leave it out to log in as the database's owner, or ask an admin")
+	}
 	server, primary, err := findPrimary(ctx, d, name)
 	if err != nil {
 		return err
+	}
+	if !entersMembers(d) {
+		psql := dump.Program{Argv: append([]string{"psql"}, args...)}
+		return nodecmd.AttachRelayed(ctx, d, requestFor(server, primary.Node, psql))
 	}
 	user := server.Database
 	if superuser {

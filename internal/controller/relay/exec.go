@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/api/execstream"
@@ -49,11 +50,15 @@ func (h Agents) postExec(w http.ResponseWriter, r *http.Request, req api.ExecReq
 	return nil
 }
 
-// commandFor returns what a node runs for a user with this role. An operator only reaches the stack's own services.
+// commandFor returns what a node runs for a user with this role. An operator only reaches the stack's own services,
+// and databases as their owner.
 func commandFor(s state.State, req api.ExecRequest, role api.AccessRole) (out execstream.Command, err error) {
 	var service api.Service
 	if (req.Action == api.ExecOnNode || len(req.Env) > 0) && role != api.Admin {
 		return out, kind.RefuseRole(role, "a command on a node needs the role %s", api.Admin)
+	}
+	if kinds.IsDatabaseAction(req.Action) {
+		return kinds.DatabaseCommand(s.ForKeepers(time.Time{}), req)
 	}
 	if req.Action != api.ExecOnNode {
 		if service, err = ownService(s, req.Node, req.Unit); err != nil {

@@ -12,7 +12,7 @@ import (
 
 // These scripts keep an archive in the primary's volume, because pg_restore reads it once for each section.
 const (
-	enterWork   = `mkdir -p "$work/$2"; cd "$work/$2"` + "\n"
+	enterWork   = `cd "$work/$2"` + "\n"
 	storeFile   = enterWork + `cat >archive`
 	storeFolder = enterWork + `mkdir files; tar --extract --directory=files; cat >/dev/null
 [ -z "$(find files ! -type f ! -type d)" ] || { echo "a dump must not contain links" >&2; exit 1; }
@@ -23,7 +23,7 @@ mv "${found[0]}" archive`
 	// read its schema.
 	storeServer = enterWork + `IFS= read -r password
 exec 3>&1
-PGPASSWORD=$password PGCONNECT_TIMEOUT=20 env -u PGHOST -u PGPORT -u PGOPTIONS \
+PGPASSWORD=$password PGCONNECT_TIMEOUT=20 env -u PGHOST -u PGPORT -u PGOPTIONS -u PGUSER -u PGDATABASE \
   pg_dump --no-password --format=custom --compress=zstd:1 --exclude-schema=_heroku --dbname="$3" |
   dd bs=64K status=progress 2>&3 | cat >archive`
 	restore = enterWork + `pg_restore --exit-on-error --no-owner --no-privileges --no-tablespaces "${@:3}" archive`

@@ -1,4 +1,4 @@
-// Package dump moves one database into and out of a server. PostgreSQL's own tools do that, in the primary's container.
+// Package dump moves one database into and out of a server. PostgreSQL's own tools do that, on the primary's node.
 package dump
 
 import (
@@ -14,12 +14,23 @@ import (
 // Database is a database on a primary.
 type Database struct {
 	Name string // also of its owner; api.CheckPostgres accepts it
-	// Exec runs a program in the primary's container, and returns its exit code. in may be nil.
-	Exec func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error)
+	Exec Exec
 	// Progress gets the number of bytes so far.
 	Progress func(bytes int64)
 	// Step gets what an import waits for after the transfer.
 	Step func(what string)
+}
+
+// Exec runs a program where PostgreSQL's clients reach the primary, and returns its exit code. in may be nil.
+type Exec func(ctx context.Context, p Program, in io.Reader, out, errs io.Writer) (int, error)
+
+// Program is a part of a dump or an import. It only needs the rights of the database's owner, unless it is a Step.
+type Program struct {
+	Argv []string
+	// Staging is the name of an import's new database, or "". The program needs the folder with this name in the
+	// primary's volume.
+	Staging string
+	Step    Step
 }
 
 // Dump writes the database without owners and rights, so that any user can load it. The end of file's name chooses the
@@ -33,7 +44,8 @@ func (db Database) Dump(ctx context.Context, file string, to io.Writer) error {
 		format = "--compress=gzip"
 	}
 	counted := io.MultiWriter(to, &counter{report: db.Progress})
-	return db.run(ctx, nil, counted, `exec pg_dump --no-owner --no-privileges "$@"`, format, db.Name)
+	argv := shell(`exec pg_dump --no-owner --no-privileges "$@"`, format, db.Name)
+	return db.run(ctx, Program{Argv: argv}, nil, counted)
 }
 
 // prelude starts each script. The server's settings are for apps, and must not end a long statement.
@@ -44,10 +56,15 @@ export PGOPTIONS='-c statement_timeout=0 -c transaction_timeout=0 -c idle_sessio
 sql() { psql --no-psqlrc --quiet --no-align --tuples-only --set=ON_ERROR_STOP=1 "$@"; }
 `
 
-// run runs a script, and fails with its messages.
-func (db Database) run(ctx context.Context, in io.Reader, out io.Writer, script string, args ...string) error {
+// shell returns the command for a script.
+func shell(script string, args ...string) []string {
+	return append([]string{"bash", "-c", prelude + script, "bash"}, args...)
+}
+
+// run runs a program, and fails with its messages.
+func (db Database) run(ctx context.Context, p Program, in io.Reader, out io.Writer) error {
 	var said tail
-	code, err := db.Exec(ctx, append([]string{"bash", "-c", prelude + script, "bash"}, args...), in, out, &said)
+	code, err := db.Exec(ctx, p, in, out, &said)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()

@@ -48,8 +48,8 @@ func startServer(t *testing.T, extensions ...string) (container string) {
 // shopIn returns the database shop of a container.
 func shopIn(container string) dump.Database {
 	db := dump.Database{Name: "shop", Progress: func(int64) {}, Step: func(string) {}}
-	db.Exec = func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
-		cmd := exec.CommandContext(ctx, "docker", append([]string{"exec", "--interactive", container}, argv...)...)
+	db.Exec = func(ctx context.Context, p dump.Program, in io.Reader, out, errs io.Writer) (int, error) {
+		cmd := exec.CommandContext(ctx, "docker", append([]string{"exec", "--interactive", container}, p.Argv...)...)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, errs
 		_ = cmd.Run() // the exit code shows errors
 		return cmd.ProcessState.ExitCode(), nil

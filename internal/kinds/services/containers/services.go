@@ -65,6 +65,16 @@ func AsAssigned(s api.Service, a api.Assignment) api.Service {
 	return s
 }
 
+// Firewall returns the rules that a node loads before a container of a service starts.
+func Firewall(d api.Deployment, s api.Service, unit string) string {
+	bus := fmt.Sprintf("%d-%d", api.RedisBusPort(1), api.RedisBusPort(api.MaxShards))
+	rules := units.Firewall(s, unit, routes.StackNetwork(d).String(), bus)
+	if d.MainsWork() {
+		rules += units.MainFirewall()
+	}
+	return rules
+}
+
 // files returns the firewall, the environment and the files of an instance.
 func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
 	var b strings.Builder
@@ -74,11 +84,7 @@ func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
 	for _, key := range slices.Sorted(maps.Keys(i.Service.Environment)) {
 		fmt.Fprintf(&b, "%s=%s\n", key, i.Service.Environment[key])
 	}
-	bus := fmt.Sprintf("%d-%d", api.RedisBusPort(1), api.RedisBusPort(api.MaxShards))
-	rules := units.Firewall(i.Service, unit, routes.StackNetwork(d).String(), bus)
-	if d.MainsWork() {
-		rules += units.MainFirewall()
-	}
+	rules := Firewall(d, i.Service, unit)
 	out := []api.File{
 		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: rules + units.Unready(i.Reach)},
 		{Path: path.Join(api.ServicesDir, unit, units.EnvironmentFile), Mode: 0o400, Content: b.String()},

@@ -1,0 +1,48 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/clouds/driver/process"
+	"devctl/internal/ops"
+	"devctl/internal/ops/remote"
+)
+
+// relayed returns the way for a request whose command only the controllers can write.
+func relayed(ctx context.Context, d *session.Session, req api.ExecRequest) (way, error) {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return way{}, err
+	}
+	defer c.Close()
+	conn, err := c.Exec(ctx, req)
+	if err != nil && strings.Contains(err.Error(), "is not one of your services") { // they expect a unit
+		err = ops.WithNext(errors.New("the controllers run an older devctl"), "ask an admin to upgrade the stack")
+	}
+	run := func(o process.Options) (int, error) { return remote.Attach(ctx, conn, o) }
+	return way{run: run, next: d.Command("status") + " shows the nodes"}, err
+}
+
+// AttachRelayed is RunOnNode for such a request.
+func AttachRelayed(ctx context.Context, d *session.Session, req api.ExecRequest) error {
+	req.Terminal = d.Streams.Terminal()
+	w, err := relayed(ctx, d, req)
+	if err != nil {
+		return err
+	}
+	return w.attach(ctx, d, req.Node, req.Argv[0])
+}
+
+// ExecRelayed runs such a request without a terminal, and returns its exit code.
+func ExecRelayed(ctx context.Context, d *session.Session, req api.ExecRequest, in io.Reader, out, errs io.Writer) (int, error) {
+	w, err := relayed(ctx, d, req)
+	if err != nil {
+		return 0, err
+	}
+	return w.run(process.Options{Stdin: in, Stdout: out, Stderr: errs})
+}
