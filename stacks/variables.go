@@ -31,10 +31,13 @@ func (s *Spec) SecretsFile() string { return cmp.Or(s.OwnSecretsFile, s.SharedSe
 // SharedSecretsFile returns the path of that file in the project.
 func (s *Spec) SharedSecretsFile() string {
 	if s.App != "" {
-		return s.resolve("devctl." + s.Stack + ".secrets")
+		return s.resolve(AppSecretsName(s.Stack))
 	}
 	return s.resolve(secretsName(s.Stack))
 }
+
+// AppSecretsName returns the name of that file in the folder of an app.
+func AppSecretsName(stack string) string { return "devctl." + stack + ".secrets" }
 
 // IsPersonal reports whether each machine creates its own stack from the spec: a local one without a shared state.
 func (s *Spec) IsPersonal() bool { return s.Private() && s.App == "" }

@@ -21,6 +21,7 @@ volumes: {uploads: {}}
 `
 
 // TestLastBackup follows the advice of destroy, also after an empty stack of the same name has come and gone.
+// Before that, its stack has an app.
 func TestLastBackup(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2elast", "198.18.32.0/24")
@@ -30,6 +31,10 @@ func TestLastBackup(t *testing.T) {
 	s.write(t, "stacks/team.yaml", fmt.Sprintf(uploadsFile, program.Shell(t)))
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
 	s.must(t, "deploy")
+	wiki := addWiki(t, s)
+	s.step(t, "an operator uses the database of an app", wiki.useDatabase)
+	s.step(t, "a lost volume only stops its app", wiki.loseVolume)
+	wiki.remove(t, s)
 	sql := func(statement string) string {
 		return s.must(t, "postgres", "connect", "shop", "--", "-Atqc", statement).stdout
 	}

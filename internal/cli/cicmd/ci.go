@@ -55,7 +55,8 @@ func newInitCommand(d *session.Session) *cobra.Command {
 - A merge updates staging. After an approval, production gets the same images.
 - A nightly job finds drift, and opens a pull request with security updates. Its merge replaces the machines.
 
-In the repository of an app, the jobs only deploy that app, with access files from the stacks' owner.
+In the repository of an app, the jobs only deploy that app, with access files from the stacks' owner. An app
+needs both stacks too. Its production job builds the images again, so they can differ from those on staging.
 
 If GitHub's program gh is signed in, it also offers to create the environments and to let jobs open pull requests.
 

@@ -52,16 +52,21 @@ func newConfigCheckCommand(d *session.Session) *cobra.Command {
 value and what is valid. If there are problems, the exit code is 2.
 
 For the stack, it also checks the Compose files, and what the controllers or the cloud's firewall would refuse. It
-warns of data without backups, of the example's values, and of variables that this machine lacks.`,
+warns of data without backups, of the example's values, and of variables that this machine lacks.
+
+In the repository of an app, it checks the app's Compose files, and what its stack would refuse.`,
 		Example: `  devctl config check
   devctl config check stacks/Pulumi.local.yaml
   sed 's/count: 3/count: 4/' stacks/Pulumi.local.yaml | devctl config check -`,
 		Args: session.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return checkStack(cmd.Context(), d)
+			switch {
+			case len(args) > 0:
+				return checkFile(d, args[0])
+			case d.InApp():
+				return checkApp(cmd.Context(), d)
 			}
-			return checkFile(d, args[0])
+			return checkStack(cmd.Context(), d)
 		},
 	}
 }

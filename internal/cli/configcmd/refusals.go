@@ -12,18 +12,23 @@ import (
 	"devctl/stacks"
 )
 
-// checkServices checks the Compose files. It only warns of missing secrets, which no pull request has.
 func checkServices(d *session.Session, spec *stacks.Spec) error {
+	services, err := loadServices(d, spec)
+	if err != nil {
+		return err
+	}
+	return d.CheckSize(spec, services)
+}
+
+// loadServices checks the Compose files. It only warns of missing secrets, which no pull request has.
+func loadServices(d *session.Session, spec *stacks.Spec) ([]compose.Service, error) {
 	vault := &compose.Vault{Partial: true}
 	services, err := d.Services().Load(spec, vault)
 	if len(vault.Missing) > 0 {
 		d.Warn([]stacks.Problem{{File: spec.ComposeFiles()[0], Message: "this machine cannot deploy it without " +
 			strings.Join(vault.Missing, ", ") + ": " + d.Command("secrets list") + " lists the stack's secrets"}})
 	}
-	if err != nil {
-		return err
-	}
-	return d.CheckSize(spec, services)
+	return services, err
 }
 
 // checkRefusals returns why the controllers or the cloud would refuse a spec whose keys are all valid.

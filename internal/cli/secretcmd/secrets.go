@@ -195,6 +195,11 @@ prompt on a terminal. An argument would be visible in the shell's history and in
 	return cmd
 }
 
+func unknownKey(cmd *cobra.Command, d *session.Session, err error) error {
+	err = d.AdviseApp(&session.UsageError{Command: cmd.CommandPath(), Err: err})
+	return ops.WithNext(err, d.Command("secrets list")+" lists the keys")
+}
+
 func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
 	spec, err := specOf(d)
 	if err != nil {
@@ -202,7 +207,7 @@ func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format ou
 	}
 	secret, err := spec.FindSecret(key)
 	if err != nil && !spec.IsVariable(key) {
-		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets list")+" lists the keys")
+		return unknownKey(cmd, d, err)
 	}
 	value, err := readSecret(cmd.Context(), d, key)
 	if err != nil {
@@ -260,7 +265,7 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 	}
 	secret, err := spec.FindSecret(key)
 	if err != nil {
-		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets list")+" lists the keys")
+		return unknownKey(cmd, d, err)
 	}
 	if d.InApp() {
 		return refuseOwn(key)

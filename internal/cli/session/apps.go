@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,7 +22,7 @@ import (
 )
 
 // ofApps are the commands that an app's repository has besides the accessible ones.
-var ofApps = []string{"secrets set", "secrets import", "secrets list", "secrets delete"}
+var ofApps = []string{"secrets set", "secrets import", "secrets list", "secrets delete", "config check"}
 
 // stackless are the commands that use no stack, so an app's folder changes nothing for them.
 var stackless = []string{"", "help", "version", "completion", "docs", "doctor", "init", "stack init", "ci init", cobra.ShellCompRequestCmd}
@@ -68,8 +69,23 @@ func (d *Session) findAccess(cmd *cobra.Command) (string, error) {
 	if d.projectFolder() != "" && !named && d.Global.App == "" {
 		return "", nil
 	}
-	files, newest := map[string]string{}, map[string]api.AccessFile{} // by stack
-	entries, _ := os.ReadDir(d.AppFolder.Dir)                         // Bind has checked the folder
+	files := d.accessFiles()
+	switch all := SortedKeys(files); {
+	case named:
+		return files[d.Global.Stack], nil
+	case len(all) > 1:
+		return "", Usagef(cmd, "this folder has access files for the stacks %s: choose one with --stack", strings.Join(all, ", "))
+	case len(all) == 1:
+		return files[all[0]], nil
+	}
+	return "", nil
+}
+
+// accessFiles returns the newest access file for each stack in the app's folder.
+func (d *Session) accessFiles() map[string]string {
+	files := map[string]string{}
+	newest := map[string]api.AccessFile{}
+	entries, _ := os.ReadDir(d.AppFolder.Dir) // Bind has checked the folder
 	for _, entry := range entries {
 		path := filepath.Join(d.AppFolder.Dir, entry.Name())
 		if !images.IsAccessFile(path, entry) {
@@ -81,15 +97,37 @@ func (d *Session) findAccess(cmd *cobra.Command) (string, error) {
 			files[file.Stack], newest[file.Stack] = path, file
 		}
 	}
-	switch all := SortedKeys(files); {
-	case named:
-		return files[d.Global.Stack], nil
-	case len(all) > 1:
-		return "", Usagef(cmd, "this folder has access files for the stacks %s: choose one with --stack", strings.Join(all, ", "))
-	case len(all) == 1:
-		return files[all[0]], nil
+	return files
+}
+
+// AdviseApp gives an error its next step if the command lacks --app: the folder has an access file, but neither a
+// project nor the name of an app.
+func (d *Session) AdviseApp(err error) error {
+	if d.Global.App != "" || d.Global.Access != "" || d.AppFolder.Name != "" || d.projectFolder() != "" {
+		return err
 	}
-	return "", nil
+	all := SortedKeys(d.accessFiles())
+	if len(all) == 0 {
+		return err
+	}
+	return ops.WithNext(err, "this folder has an access file for stack "+strings.Join(all, ", ")+
+		": add --app NAME, with the name that the stack's owner has listed in "+stacks.AppsKey)
+}
+
+// otherSecretsNote returns a note for an app that lacks variables, and only has a file with secret ones for another
+// stack. That happens after a recovery under a new name.
+func (d *Session) otherSecretsNote(problems []stacks.Problem) string {
+	unset := func(p stacks.Problem) bool { return strings.Contains(p.Message, "not set") }
+	if !d.InApp() || !slices.ContainsFunc(problems, unset) {
+		return ""
+	}
+	own := stacks.AppSecretsName(d.Global.Stack)
+	found, _ := fs.Glob(os.DirFS(d.AppFolder.Dir), stacks.AppSecretsName("*")) // the pattern is valid
+	if len(found) == 0 || slices.Contains(found, own) {
+		return ""
+	}
+	return fmt.Sprintf("if stack %s was recovered from the stack of %s, copy that file to %s",
+		d.Global.Stack, strings.Join(found, " or "), own)
 }
 
 // InApp reports whether the command works with the files of an app, and not with those of a project.

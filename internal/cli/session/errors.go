@@ -88,6 +88,9 @@ func (d *Session) Explain(err error) {
 		for _, note := range stacks.Summarize(spec.Notes) {
 			fmt.Fprintf(w, "note: %s\n", note)
 		}
+		if note := d.otherSecretsNote(spec.Problems); note != "" {
+			fmt.Fprintf(w, "note: %s\n", note)
+		}
 		if spec.Next != "" {
 			fmt.Fprintln(w, style.Bold("next: ")+spec.Next)
 			return

@@ -180,7 +180,7 @@ func (d *Session) NotUp(ctx context.Context, stack string) error {
 		err = fmt.Errorf("this machine has no state of stack %q, and cannot ask its servers: %s", stack, oneLine(away))
 		return ops.WithNext(err, "%s fetches the state of a running stack, %s creates a new one", statecopy.ImportCommand, "up")
 	}
-	return ops.WithNext(fmt.Errorf("stack %q is not up", stack), d.Command("up"))
+	return ops.WithNext(d.AdviseApp(fmt.Errorf("stack %q is not up", stack)), d.Command("up"))
 }
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

@@ -80,7 +80,7 @@ func (c *Cloud) checkLost(ctx context.Context, stackID string, gone []Server) er
 // Advice for a server that already runs a stack.
 const (
 	importState = "`devctl stack import --from-servers` fetches that state"
-	secondApp   = "to add a second app, list its Compose file in devctl:services of that stack's spec, as NAME=FILE"
+	secondApp   = "to add a second app, list it in devctl:apps of that stack's spec, and run `devctl deploy --app NAME` here"
 )
 
 // identify returns the ID of the machine's installation, or the one that it will get. before is the node in the state.
