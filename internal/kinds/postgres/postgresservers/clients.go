@@ -16,8 +16,8 @@ import (
 	"devctl/units"
 )
 
-// The actions with which operators use the SERVER/DATABASE in the request's Name. Its Node must have a member. Whoever
-// chooses a program in a member's container is the superuser, and has the node's network and the endpoint's key.
+// The actions with which operators use the SERVER/DATABASE in the request's Name. Its Node must have a member. Any
+// program in a member's container is the superuser, and has the node's network and the endpoint's key.
 const (
 	// ExecClient runs Argv as the database's owner in a new container, which has the Number. During an import, Path
 	// names the new database.
