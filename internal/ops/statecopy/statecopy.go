@@ -143,7 +143,7 @@ func (c Copies) missing(s survey) error {
 		return ops.WithNext(err, "%s", ImportCommand)
 	case s.project != "":
 		return ops.WithNext(fmt.Errorf("%w: it belongs to the project %s", err, s.project),
-			"work in that project; to add a second app, list its Compose file in devctl:services of that spec, as NAME=FILE")
+			"work in that project; to add a second app, list it in devctl:apps of that spec, and run `devctl deploy --app NAME` here")
 	}
 	return ops.WithNext(fmt.Errorf("%w, and the servers have no intact copy", err),
 		"run %s on the machine with the state, then %s here; if that machine is lost, "+

@@ -260,7 +260,7 @@ func TestAnotherMachineContinues(t *testing.T) {
 
 	other := w.laptop("cat")
 	other.Project = "wiki"
-	wantRefusal(t, other.up(), "belongs to the project shop", "devctl:services")
+	wantRefusal(t, other.up(), "belongs to the project shop", "devctl:apps")
 }
 
 func TestCommandsExcludeEachOther(t *testing.T) {
