@@ -21,7 +21,7 @@ func TestCheckCredentials(t *testing.T) {
 		says        string // start of the error, or "" for none
 	}{
 		"taken":     {key: "AKIATEST", status: http.StatusOK, answer: "<R><GetCallerIdentityResult/></R>"},
-		"none":      {says: "no AWS credentials found; sign in with `aws sso login`, "},
+		"none":      {says: "no AWS credentials found; sign in with `aws login` or `aws sso login`, "},
 		"refused":   {key: "AKIATEST", status: http.StatusForbidden, answer: refused, says: "AWS rejects the credentials: InvalidClientTokenId (403): The security token included in the request is invalid.; sign in with "},
 		"broken":    {key: "AKIATEST", status: http.StatusBadGateway, says: "AWS does not respond; `preview --offline` works without it: Bad Gateway (502)"},
 		"no answer": {key: "AKIATEST", closed: true, says: "AWS does not respond; `preview --offline` works without it: Post "},

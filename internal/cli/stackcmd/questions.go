@@ -145,7 +145,7 @@ func (i *interview) run(cmd *cobra.Command) error {
 
 // ask repeats a question until the spec is valid with the answer.
 func (i *interview) ask(ctx context.Context, q question) error {
-	usual := i.usual(q)
+	usual := i.usual(ctx, q)
 	if usual != "" {
 		q.prompt += " [" + usual + "]"
 	}
@@ -178,10 +178,13 @@ func (i *interview) try(q question, answer string) error {
 }
 
 // usual returns the answer that Enter gives, or "".
-func (i *interview) usual(q question) string {
+func (i *interview) usual(ctx context.Context, q question) string {
 	switch q.flag {
 	case "region":
 		region, _ := i.draft.Spec.Bucket()
+		if own := i.d.Driver(i.draft.Spec.Provider).UsualRegion; own != nil { // a new account may allow no other
+			region = cmp.Or(own(ctx, i.d.Getenv), region)
+		}
 		return region
 	case "ssh-key":
 		files, _ := filepath.Glob(filepath.Join(i.d.Getenv("HOME"), ".ssh", "id_*.pub")) // there may be none

@@ -19,7 +19,20 @@ type refusal struct {
 	text   string
 }
 
-func (r refusal) Error() string { return fmt.Sprintf("%s (%d): %s", r.code, r.status, r.text) }
+// PolicyDenial is in the text of a refusal that no permission of the user can overcome. PolicyRemedy says what can.
+const (
+	PolicyDenial = "service control policy"
+	PolicyRemedy = "a policy above the account forbids this. A new account of AWS only allows its own region, and no role " +
+		"for CI: put that region into the spec, or activate the account's advanced features. In an organization, ask its admin"
+)
+
+func (r refusal) Error() string {
+	text := fmt.Sprintf("%s (%d): %s", r.code, r.status, r.text)
+	if strings.Contains(r.text, PolicyDenial) {
+		text += "; " + PolicyRemedy
+	}
+	return text
+}
 
 // HTTPStatusCode is for the SDK's retryer.
 func (r refusal) HTTPStatusCode() int { return r.status }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"devctl/api/facts"
+	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/image/bundle"
 	"devctl/stacks"
@@ -24,6 +25,7 @@ var Driver = driver.Driver{
 	Types:            types,
 	Remedies:         remedies,
 	CheckCredentials: checkCredentials,
+	UsualRegion:      usualRegion,
 	Environment:      environment,
 	Schemes:          []string{"s3", "awskms"},
 	Cipher:           newKMSKey,
@@ -56,7 +58,8 @@ func places(saved []driver.Resource) (ranges, addresses map[string]string) {
 const deleteUnsaved = "if an interrupted update has left this resource behind, delete it in AWS's console: "
 
 var remedies = map[string]string{
-	"VolumeInUse": driver.DetachDisk,
+	aws.PolicyDenial: aws.PolicyRemedy,
+	"VolumeInUse":    driver.DetachDisk,
 	"AddressLimitExceeded": "raise \"EC2-VPC Elastic IPs\" in AWS's Service Quotas: the endpoint and each main node need one, " +
 		"and with devctl:egress each data node with a disk",
 	"vCPU limit": "raise \"Running On-Demand Standard instances\" in AWS's Service Quotas",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -38,6 +39,8 @@ func newClient(ctx context.Context, region string) (aws.Client, error) {
 type profile struct {
 	settings sdk.Config
 	mfa      bool
+	// loginVariables calls serveLogin once.
+	loginVariables func() ([]string, error)
 
 	asking sync.Mutex // held while the terminal is in use
 	mu     sync.Mutex
@@ -49,6 +52,7 @@ func profileOf(ctx context.Context, region string) (*profile, error) {
 	session := driver.SessionOf(ctx)
 	return driver.Once(session, func() (*profile, error) {
 		p := &profile{}
+		p.loginVariables = sync.OnceValues(p.serveLogin)
 		role := func(o *stscreds.AssumeRoleOptions) {
 			o.Duration = cmp.Or(o.Duration, roleDuration)
 			if device := o.SerialNumber; device != nil {
@@ -64,6 +68,17 @@ func profileOf(ctx context.Context, region string) (*profile, error) {
 		}
 		return p, nil
 	})
+}
+
+// usualRegion returns the region of the user's profile, or "".
+func usualRegion(ctx context.Context, getenv func(string) string) string {
+	folder := filepath.Join(getenv("HOME"), ".aws")
+	name := cmp.Or(getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE"), config.DefaultSharedConfigProfile)
+	shared, _ := config.LoadSharedConfigProfile(ctx, name, func(o *config.LoadSharedConfigOptions) { // there may be none
+		o.ConfigFiles = []string{cmp.Or(getenv("AWS_CONFIG_FILE"), filepath.Join(folder, "config"))}
+		o.CredentialsFiles = []string{cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(folder, "credentials"))}
+	})
+	return cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), shared.Region)
 }
 
 var errNoTerminal = errors.New("there is no terminal to ask for the code; run devctl in a terminal, or set AWS_ACCESS_KEY_ID, " +

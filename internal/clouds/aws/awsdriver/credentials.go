@@ -12,7 +12,7 @@ import (
 	"devctl/stacks"
 )
 
-const signIn = "sign in with `aws sso login`, choose a profile with AWS_PROFILE, " +
+const signIn = "sign in with `aws login` or `aws sso login`, choose a profile with AWS_PROFILE, " +
 	"or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 
 // ExplainStateError replaces the error of Pulumi's SDK for missing credentials, which only names its last attempt.
@@ -44,12 +44,17 @@ func checkCredentials(ctx context.Context, spec *stacks.Spec) error {
 	return nil
 }
 
-// environment gives Pulumi the credentials of a profile with MFA, because it cannot ask for a code. Pulumi finds all others
-// itself, so that it can renew them.
+// environment gives Pulumi the credentials of a profile with MFA, because it cannot ask for a code, and those of
+// `aws login`. Pulumi finds all others itself, so that it can renew them.
 func environment(ctx context.Context, spec *stacks.Spec) ([]string, error) {
 	p, err := profileOf(ctx, spec.AWS.Region)
-	if err != nil || !p.mfa {
+	switch {
+	case err != nil:
 		return nil, err
+	case p.usesLogin():
+		return p.loginVariables()
+	case !p.mfa:
+		return nil, nil
 	}
 	found, err := p.Retrieve(ctx)
 	if err != nil {

@@ -120,6 +120,9 @@ func (b Bucket) inspect(ctx context.Context) (exists bool, content string, err e
 }
 
 func explained(err error) error {
+	if cause := aws.Cause(err); strings.Contains(cause.Error(), aws.PolicyDenial) { // another name would not help
+		return cause
+	}
 	switch aws.Code(err) {
 	case "AccessDenied", "BucketAlreadyExists", "PermanentRedirect":
 		return fmt.Errorf("%w; if another account or region has this name, choose another one in the spec", aws.Cause(err))
