@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"devctl/internal/base/textfile"
+	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
@@ -24,6 +25,18 @@ func (d *Session) SayNotes(spec *stacks.Spec) {
 	d.Warn(spec.UnfitMachines())
 	d.Warn(append(spec.OpenToAll(), compose.UnusedPorts(*spec, d.Environ())...))
 	d.Warn(d.risks(spec))
+}
+
+// WarnOfOldCoreOS is for a stack without machines. Later, a newer release replaces all of them.
+func (d *Session) WarnOfOldCoreOS(spec *stacks.Spec) {
+	_, release := spec.CoreOS()
+	if days, old := patching.CoreOSAge(release, d.Now()); old {
+		on := *d
+		on.Global.Stack = spec.Stack
+		const text = "the spec's release of Fedora CoreOS is %d days old, and lacks security updates. " +
+			"Run `%s` before you create the machines: later, it replaces them all."
+		d.Warnf(text, days, on.Command("outdated --update"))
+	}
 }
 
 // Warn prints warnings about a file, even with --quiet.

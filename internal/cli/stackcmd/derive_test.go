@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -150,5 +151,31 @@ func TestNewProjects(t *testing.T) {
 		edit(w, "Pulumi.yaml", version.Version, "9.0.0")
 		w.Run("deploy").Want(t, 1, "pins devctl 9.0.0", "`devctlVersion: "+version.Version+"`")
 		w.Run("secrets", "ls").Want(t, 0)
+	}
+}
+
+func TestRegionOfTheProfile(t *testing.T) {
+	t.Parallel()
+	w, keyFile := newApp(t)
+	w.Write(".aws/config", "[default]\nregion = eu-north-1\n")
+	w.Terminal("")
+	w.Run("stack", "init", "prod", "--from", "aws", "--domain", "shop.example", "--ssh-key", keyFile,
+		"--admin-cidr", "192.0.2.1", "--backups", "shop-backups", "--state", "shop-state").Want(t, 0, "Region [eu-north-1]: ")
+	if region := w.Spec("prod").AWS.Region; region != "eu-north-1" {
+		t.Errorf("the stack is in %s", region)
+	}
+}
+
+func TestOldCoreOS(t *testing.T) {
+	t.Parallel()
+	for _, args := range []string{"--from aws", "--from digitalocean", "--from aws --example"} {
+		for years, want := range []bool{false, true} {
+			w, _ := newApp(t)
+			w.Fake.Now = func() time.Time { return clitest.Time.AddDate(10*years, 0, 0) }
+			said := w.Run(strings.Fields("stack init prod "+args)...).Want(t, 0).Err
+			if strings.Contains(said, "-s prod outdated --update` before you create the machines") != want {
+				t.Errorf("%s after %d years: %s", args, 10*years, said)
+			}
+		}
 	}
 }

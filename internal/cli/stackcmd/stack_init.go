@@ -104,7 +104,19 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}
+	warnOfOldCoreOS(d, name)
 	return d.Write(opts.format, created, createdLines(d, created)...)
+}
+
+// warnOfOldCoreOS reads the project again, because it may be a new one. The next command reports errors.
+func warnOfOldCoreOS(d *session.Session, stack string) {
+	project, err := stacks.FindProject(d.Global.Dir)
+	if err != nil {
+		return
+	}
+	if spec, err := project.Load(stack); err == nil {
+		d.WarnOfOldCoreOS(spec)
+	}
 }
 
 // notCreated explains why the spec of a new stack was not written.

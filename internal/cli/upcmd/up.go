@@ -142,7 +142,9 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 	if !spec.Facts().Depot { // see checkBackupPlace
 		warnOfBucketRule(ctx, d, spec, isNew)
 	}
-	if !isNew {
+	if isNew {
+		d.WarnOfOldCoreOS(spec)
+	} else {
 		warnOfBackupsOnServer(d, spec)
 	}
 	d.WarnOfOtherProject(spec.Stack)

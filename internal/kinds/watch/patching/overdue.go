@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -149,14 +150,27 @@ func endOfSupport(release string, now time.Time) (end string, near bool) {
 	return endsOfSupport[release], err == nil && last.Sub(now) < supportNotice
 }
 
-// ofCoreOS finds old machines on clouds. A release has its date, as in 44.20260802.3.1.
+// coreOSDate matches the date in a release such as 44.20260802.3.1, or in the URL of its image.
+var coreOSDate = regexp.MustCompile(`\b\d+\.(\d{8})\.`)
+
+// CoreOSAge returns the age of a release of Fedora CoreOS in days, and whether it is overdue.
+func CoreOSAge(release string, now time.Time) (age int, overdue bool) {
+	match := coreOSDate.FindStringSubmatch(release)
+	if match == nil {
+		return 0, false
+	}
+	built, err := time.Parse("20060102", match[1])
+	age = days(built, now)
+	return age, err == nil && age > int(maxReleaseAge/day)
+}
+
+// ofCoreOS finds old machines on clouds.
 func ofCoreOS(nodes []api.NodeRecord, now time.Time) []finding {
 	old, oldest := 0, 0
 	for _, n := range nodes {
-		_, rest, _ := strings.Cut(n.OS, ".")
-		date, _, _ := strings.Cut(rest, ".")
-		if built, err := time.Parse("20060102", date); err == nil && days(built, now) > int(maxReleaseAge/day) {
-			old, oldest = old+1, max(oldest, days(built, now))
+		if age, overdue := CoreOSAge(n.OS, now); overdue {
+			old++
+			oldest = max(oldest, age)
 		}
 	}
 	if old == 0 {
