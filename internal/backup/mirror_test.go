@@ -43,7 +43,8 @@ func (m machine) mirror(peers ...machine) backup.Mirror {
 }
 
 func (m machine) catchUp(peers ...machine) backup.CatchUp {
-	return backup.CatchUp{Dir: m.dir, Rule: mirrorRule, Peers: backup.ReplicasAt(remotes(peers)), Room: func(int64) error { return nil }}
+	others := backup.ReplicasAt(remotes(peers))
+	return backup.CatchUp{Dir: m.dir, Rule: mirrorRule, Peers: others, Room: func(int64) error { return nil }}
 }
 
 // want checks that the machine has exactly these backups and entries.

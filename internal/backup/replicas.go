@@ -79,7 +79,7 @@ func (all Replicas) choose(ctx context.Context, copies []Info) Info {
 	return variants[0]
 }
 
-// sameData compares what a restore reads. An older machine stores a description without the fields that it does not know.
+// sameData compares what a restore reads. An older machine drops the fields that it does not know.
 func sameData(a, b Info) bool {
 	data := func(i Info) Info {
 		return Info{

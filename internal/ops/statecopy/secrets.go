@@ -31,8 +31,8 @@ func newerSecrets(own Digests, base, copied Version) newerSide {
 
 // refuseSecrets leaves the choice between two sets of imported secrets to the user.
 func (c Copies) refuseSecrets(copied Version) error {
-	const text = "the imported secrets of stack %q differ from the servers' copy, and devctl cannot tell which are newer: " +
-		"that copy was saved at %s by %s"
+	const text = "the imported secrets of stack %q differ from the servers' copy, " +
+		"and devctl cannot tell which are newer: that copy was saved at %s by %s"
 	err := fmt.Errorf(text, c.Stack, copied.Time.Format(time.RFC3339), copied.By)
 	return ops.WithNext(err, "%s takes the servers' secrets and state; %s keeps your secrets for all machines",
 		ImportCommand+" --force", ImportCommand+" --keep-secrets")

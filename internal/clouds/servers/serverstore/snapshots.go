@@ -72,7 +72,8 @@ func (s snapshots) Latest(ctx context.Context, _ findKeyByID) (*snapshot.Latest,
 			return keys, json.Unmarshal(text, keys)
 		})
 	})
-	variants := backup.ByVotes(slices.Concat(found...), func(a, b *snapshot.Latest) bool { return reflect.DeepEqual(a, b) })
+	same := func(a, b *snapshot.Latest) bool { return reflect.DeepEqual(a, b) }
+	variants := backup.ByVotes(slices.Concat(found...), same)
 	if len(variants) == 0 {
 		return nil, errors.Join(failures...)
 	}

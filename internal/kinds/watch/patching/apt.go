@@ -40,7 +40,7 @@ func (l listing) hasSecurity() bool {
 	return !slices.ContainsFunc(l.failed, func(source string) bool { return strings.Contains(source, "-security") })
 }
 
-// fetchLists runs apt-get update with more variables. A source that fails is not an error, because the others still work.
+// fetchLists runs apt-get update with more variables. A dead source is not an error: the others still work.
 func fetchLists(ctx context.Context, c kind.Call, variables ...string) (*listing, error) {
 	args := slices.Concat(variables, []string{"LC_ALL=C", "apt-get", "update", "--error-on=any"})
 	_, err := c.Output(ctx, "env", args...)

@@ -25,7 +25,8 @@ Unattended-Upgrade::InstallOnShutdown "false";
 `
 
 // windowConfig also keeps apt's timer from starting it.
-const windowConfig = `// Servers update in turn, in the window of devctl:updates. devctl removes this file with the window.
+const windowConfig = `// Servers update in turn, in the window of devctl:updates.
+// devctl removes this file with the window.
 APT::Periodic::Unattended-Upgrade "0";
 ` + runConfig
 
