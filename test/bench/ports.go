@@ -50,7 +50,7 @@ func (b *bench) ports() (section, error) {
 		if err != nil {
 			return s, err
 		}
-		row, err := contest(c.clients, load{"GET", 50, 1}, minRate, plain(c.port), plain(minimalPort))
+		row, err := contest(c.clients, load{"GET", 50, 1}, minRate, plain(c.port), minimalHAProxy(plain(minimalPort)))
 		if err != nil {
 			return s, err
 		}

@@ -25,6 +25,8 @@ const (
 	minWithLogin = 0.8
 )
 
+var siteLoad = load{"GET", 50, 1}
+
 // minimalFront is what a user would write who has one site, and its certificate.
 const minimalFront = `defaults
     mode http
@@ -45,6 +47,10 @@ func (b *bench) sites() (section, error) {
 			"node that has the same certificate and leads to the same container. Turns are as above.",
 		head: throughputHead,
 	}
+	traefik := b.traefikVersion()
+	if traefik != "" {
+		s.text += "\nTraefik " + traefik + " runs there too, with its default settings."
+	}
 	if err := b.stand(); err != nil {
 		return s, err
 	}
@@ -64,8 +70,15 @@ func (b *bench) sites() (section, error) {
 		if err != nil {
 			return s, err
 		}
-		row, err := contest(c.clients, load{"GET", 50, 1}, c.least, v.at(b.ctx, api.HTTPSPort), v.at(b.ctx, minimalPort))
-		if err = errors.Join(err, b.stopMinimal(holder)); err != nil {
+		row, err := contest(c.clients, siteLoad, c.least, v.at(b.ctx, api.HTTPSPort), minimalHAProxy(v.at(b.ctx, minimalPort)))
+		if err = errors.Join(err, b.stopMinimal(holder.name)); err != nil {
+			return s, err
+		}
+		s.rows = append(s.rows, row)
+		if traefik == "" || c.auth != "" {
+			continue
+		}
+		if row, err = b.againstTraefik(v, holder); err != nil {
 			return s, err
 		}
 		s.rows = append(s.rows, row)
@@ -80,25 +93,33 @@ type visitor struct {
 	cookies        http.CookieJar
 }
 
+// frontNode is the node that holds the endpoint's address, with what another proxy there needs for a host.
+type frontNode struct {
+	name        string
+	certificate string // a file that also has the key
+	instance    string // host:port
+}
+
 // besideHost starts the minimal HAProxy for a host on the node that holds the endpoint's address, and returns that node.
-func (b *bench) besideHost(host string) (v visitor, holder string, err error) {
+func (b *bench) besideHost(host string) (v visitor, holder frontNode, err error) {
 	st, err := b.status()
 	if err != nil {
-		return v, "", err
+		return v, holder, err
 	}
 	var outputs struct{ CA string }
 	text, err := b.devctl("outputs", "-o", "json")
 	if err = errors.Join(err, json.Unmarshal([]byte(text), &outputs)); err != nil {
-		return v, "", err
+		return v, holder, err
 	}
 	v = visitor{host: host, endpoint: st.Endpoint.Address, roots: x509.NewCertPool()}
 	v.roots.AppendCertsFromPEM([]byte(outputs.CA))
 	v.cookies, _ = cookiejar.New(nil) // only options can fail
-	holder = st.Endpoint.Holder
-	behind, err := b.onNode(holder, "awk '/server web-1-/ {print $3; exit}' "+haproxy.ServicesConfig)
+	holder.name = st.Endpoint.Holder
+	holder.certificate = path.Join(path.Dir(haproxy.ServicesConfig), "host-"+host+".pem")
+	holder.instance, err = b.onNode(holder.name, "awk '/server web-1-/ {print $3; exit}' "+haproxy.ServicesConfig)
 	if err == nil {
-		certificate := path.Join(path.Dir(haproxy.ServicesConfig), "host-"+host+".pem")
-		err = b.startHAProxy(holder, fmt.Sprintf(minimalFront, minimalPort, strings.TrimSpace(behind)), "--volume "+certificate+":/site.pem:ro")
+		config := fmt.Sprintf(minimalFront, minimalPort, holder.instance)
+		err = b.startHAProxy(holder.name, config, "--volume "+holder.certificate+":/site.pem:ro")
 	}
 	if err == nil {
 		err = b.until("the minimal HAProxy answers", func() bool { return v.send(v.client(minimalPort), http.MethodGet, "https://"+host) == nil })

@@ -63,7 +63,7 @@ func (b *bench) throughput() (section, error) {
 	}
 	minimal := fmt.Sprintf("%s:%d", a.Address, minimalPort)
 	for _, l := range loads {
-		row, err := contest("plain", l, minRate, plain(a.endpoint()), plain(minimal))
+		row, err := contest("plain", l, minRate, plain(a.endpoint()), minimalHAProxy(plain(minimal)))
 		if err != nil {
 			return s, err
 		}
@@ -72,10 +72,18 @@ func (b *bench) throughput() (section, error) {
 	return s, b.stopMinimal(st.Endpoint.Holder)
 }
 
-// contest lets our proxy and the minimal HAProxy take turns, and returns their row. least bounds the ratio.
-func contest(clients string, l load, least float64, ours, minimal func(load) (rate, error)) ([]string, error) {
+// rival is a proxy with which ours is compared.
+type rival struct {
+	name    string
+	measure func(load) (rate, error)
+}
+
+func minimalHAProxy(measure func(load) (rate, error)) rival { return rival{"minimal HAProxy", measure} }
+
+// contest lets our proxy and another one take turns, and returns their row. least bounds the ratio.
+func contest(clients string, l load, least float64, ours func(load) (rate, error), theirs rival) ([]string, error) {
 	progress("%s clients: %s, %d at a time, pipeline %d", clients, l.op, l.clients, l.pipeline)
-	contenders := []func(load) (rate, error){ours, minimal}
+	contenders := []func(load) (rate, error){ours, theirs.measure}
 	var measured [2][]rate
 	for turn := range maxTurns() {
 		if turn >= minTurns && known(measured[0], measured[1]) {
@@ -93,7 +101,7 @@ func contest(clients string, l load, least float64, ours, minimal func(load) (ra
 	their, theirP99 := split(measured[1])
 	ratio, deviation := quotient(our, their)
 	row := []string{
-		clients, "minimal HAProxy", l.op, strconv.Itoa(l.clients), strconv.Itoa(l.pipeline), strconv.Itoa(len(our)),
+		clients, theirs.name, l.op, strconv.Itoa(l.clients), strconv.Itoa(l.pipeline), strconv.Itoa(len(our)),
 		fmt.Sprintf("%.0f/s", mean(our)), milliseconds(median(p99)),
 		fmt.Sprintf("%.0f/s", mean(their)), milliseconds(median(theirP99)),
 		fmt.Sprintf("%.2f ± %.2f", ratio, deviation),
