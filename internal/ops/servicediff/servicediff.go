@@ -35,6 +35,7 @@ var composeKeys = map[string]string{
 	serverKey + "Engine": serverKey + ".engine", serverKey + "Settings": serverKey + ".settings",
 	"trigger.timeZone": "schedule.TZ", "trigger.seed": "seed",
 	"front.errorPage": errorPageKey, "front.logRequests": "log_requests", "claims.shares": "shares",
+	"front.sticky": "sticky",
 }
 
 const errorPageKey = "error_page"
