@@ -15,9 +15,15 @@ const limited = `services:
     cpus: 0.5
     read_only: true
     working_dir: /not/in/the/image
+  greedy:
+    build: ./limited
+    command: [sh, -c, 'tail /dev/zero; exec sleep infinity']
+    healthcheck: {test: [CMD, 'true'], interval: 1h}
+    mem_limit: 80m
 `
 
 // seeLimits checks what programs such as the JVM read to choose the size of their heap, with either version of cgroups.
+// It also checks that a killed child process is reported.
 func seeLimits(t *testing.T, s *stack) {
 	s.write(t, "stacks/limited/Dockerfile", "FROM "+program.Shell(t)+"\nSTOPSIGNAL SIGKILL\nCMD [\"sleep\", \"infinity\"]\n")
 	s.write(t, "stacks/team.yaml", limited)
@@ -30,4 +36,7 @@ if [ -e memory.max ]; then cat memory.max cpu.max; else cat memory/memory.limit_
 			t.Errorf("%s prints %q, want %q", command, got, want)
 		}
 	}
+	const killed = "a process of greedy was killed at its memory limit of 80 MiB"
+	s.awaitOutput(t, killed, "status")
+	s.awaitOutput(t, killed, "logs", "greedy")
 }

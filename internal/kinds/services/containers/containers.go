@@ -20,7 +20,7 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	Access:    kind.Access{Rights: rights},
-	Health:    kind.Health{Status: status},
+	Health:    kind.Health{Notes: memoryNotes, Status: status},
 	Commands:  commands,
 }
 
