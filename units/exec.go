@@ -42,7 +42,7 @@ func Exec(r api.ExecRequest, s api.Service) ([]string, error) {
 			return nil, errors.New("the container's number is missing")
 		}
 		argv := Once(s, r.Unit, r.Number, r.Terminal, r.Argv)
-		if s.Trigger != nil {
+		if IsRun(r.Unit) {
 			argv = Held(r.Unit, argv)
 		}
 		return argv, nil

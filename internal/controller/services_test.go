@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/controller/controllertest"
 	"devctl/test/size"
 )
@@ -24,7 +25,7 @@ func TestRollback(t *testing.T) {
 	d := controllertest.Deployment(1, 0)
 	d.Redis, d.Endpoint, d.Balancer.Instances = api.RedisSpec{}, api.EndpointSpec{}, 0
 	main, worker := d.Nodes[0], d.Nodes[1]
-	startAgent(t, c, main, c.issue(main.Name, "devctl:main"))
+	startAgentOf(t, version.Version, c, main, c.issue(main.Name, "devctl:main"))
 	cert, _ := c.join(worker)
 	agent := startAgent(t, c, worker, cert)
 	secrets := map[string]string{api.InstancePrefix + "old": "old", api.InstancePrefix + "new": "new"}
@@ -158,5 +159,8 @@ func TestRollback(t *testing.T) {
 	})
 	if _, err := cli.Run(t.Context(), api.RunRequest{Service: "web"}); err == nil {
 		t.Error("a service that runs all the time was run once")
+	}
+	if run, err := cli.Run(t.Context(), api.RunRequest{Service: "web", Hold: true}); err != nil || !run.Hold {
+		t.Errorf("the held run for a command is %+v: %v", run, err)
 	}
 }

@@ -52,7 +52,10 @@ secrets: {password: {file: password}}
 		if running := docker(t, "exec", worker, "podman", "ps"); strings.Contains(running, "app-store") {
 			t.Errorf("store still runs:\n%s", running)
 		}
+		operator.must(t, access, "run", "store", "--", "note", "by hand")
 		s.must(t, "service", "start", "store")
+		waitForPage(t, web+"/store/note", "by hand")
+		s.must(t, "exec", "store", "--", "/app", "note", "kept")
 		s.must(t, "service", "restart", "store")
 		waitForPage(t, web+"/store/note", "kept")
 		for name, want := range map[string]int{"web": 2, "store": 3} {
@@ -95,6 +98,12 @@ secrets: {password: {file: password}}
 		s.awaitOutput(t, "it has 1 of 2 replicas: its Distribution of 2", "redis", "show", "My_Cache")
 		says(t, s.run(t, "redis", "list"), 0, "My_Cache")
 		s.must(t, "redis", "delete", "My_Cache", "--yes")
+	})
+	t.Run("logs has whole lines", func(t *testing.T) {
+		long := strings.Repeat("x", 9000)
+		waitForPage(t, store+"/say?text="+long, "")
+		s.awaitOutput(t, "]: "+long+" 0\n", "logs", "store")
+		says(t, viewer.run(t, access, "logs", "store"), 0, "]: "+long+" 0\n")
 	})
 	t.Run("logs outlive noise", func(t *testing.T) {
 		waitForPage(t, store+"/say?text=quiet", "")

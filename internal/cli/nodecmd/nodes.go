@@ -68,8 +68,9 @@ func NewRunCommand(d *session.Session) *cobra.Command {
 		Short: "Run a service or a command once",
 		Long: `Runs a command in a new container with the image, the variables, the files and the volumes of one of your own
 services, and exits with its exit code. The container is deleted afterwards. It runs on the same worker as the first
-instance of the service, and reaches other services in the same way. For a service that ends by itself, it runs where
-the next run would. That run waits until the command has ended.
+instance of the service, and reaches other services in the same way. It also works while the service is stopped. For a
+service that ends by itself, it runs where the next run would. That run waits until the command has ended.
+The command ends when you close your terminal.
 
 Without a command, it runs a service that ends by itself, for example before its schedule, and waits
 until it has ended.`,

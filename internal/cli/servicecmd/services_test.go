@@ -291,6 +291,28 @@ func TestExecInAService(t *testing.T) {
 	}
 }
 
+func TestRunInAStoppedService(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	nodes := &clitest.FakeNodes{}
+	w.Local.Exec = nodes.Exec
+	w.Cluster.Desired = &api.Deployment{Services: []api.Service{{
+		Name: "web", Image: "web:1", Control: api.Control{Stopped: true},
+		Volumes: []api.Volume{{Name: "data", Target: "/data", PerInstance: true}},
+	}}}
+	const held = "app-web_run-7.service"
+	w.Cluster.Assigned = []api.Assignment{{Node: "worker-2", Unit: held, Service: "web", Instance: &api.Instance{Run: 7}}}
+	w.Run("exec", "web", "ls").Want(t, 1, "it is stopped", "devctl run web -- COMMAND")
+	w.Run("run", "web", "ls").Want(t, 0)
+	for _, want := range []string{"local/worker-2: ", held + " flock", "--volume=" + api.InstanceVolume("data", 1) + ":"} {
+		if !strings.Contains(nodes.Calls[0], want) {
+			t.Errorf("the command lacks %q: %s", want, nodes.Calls[0])
+		}
+	}
+	w.Cluster.Refuse = &api.Error{Status: 404, Message: `there is no service "web" that ends by itself`}
+	w.Run("run", "web", "ls").Want(t, 1, "too old", "devctl service start web")
+}
+
 // TestExecWithAmbiguousName has a service with the name of a role. A command for its container must not run as root on the node.
 func TestExecWithAmbiguousName(t *testing.T) {
 	t.Parallel()

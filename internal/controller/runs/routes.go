@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -28,14 +29,18 @@ func (h API) Routes() []kind.Route {
 	}
 }
 
-// postRun lets a service run once, now. It responds with the run.
+// postRun lets a service run once, now. It responds with the run. Any service can have a held one.
 func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest, s state.State) error {
 	s = s.WithEnvironments()
-	if service := s.Deployment.Service(req.Service); service == nil || service.Trigger == nil {
+	service := s.Deployment.Service(req.Service)
+	if service == nil || service.Trigger == nil && !req.Hold {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that ends by itself", req.Service)}
 	}
+	if old := olderMain(s.Nodes); service.Trigger == nil && old != nil {
+		return kind.Refuse(http.StatusConflict, "Finish the upgrade with `devctl up`.", "%v", old)
+	}
 	alone := *s.Deployment
-	alone.Services = []api.Service{*s.Deployment.Service(req.Service)}
+	alone.Services = []api.Service{*service}
 	alone.Volumes = s.Volumes
 	if err := kinds.CheckLostVolumes(nil, alone); err != nil {
 		return err
@@ -58,6 +63,13 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest,
 	}
 	h.Record(r, "run of %s requested", req.Service)
 	return server.Reply(w, run)
+}
+
+// olderMain returns an error if a main node would drop the run of a stopped service when it leads.
+func olderMain(nodes kind.Nodes) error {
+	return nodes.RefuseOld("runs no commands in a stopped service", func(n api.NodeRecord) bool {
+		return n.Role == api.RoleMain && version.Before(n.Version, "0.6.0")
+	})
 }
 
 // putMark sets the state of a service that its watchers get.

@@ -82,7 +82,7 @@ func removeEnded(r *state.Runs, s state.State, now time.Time) []api.Event {
 	}
 	r.Due = slices.DeleteFunc(r.Due, func(run api.Run) bool {
 		service := s.Deployment.Service(run.Service)
-		if service == nil || service.Trigger == nil {
+		if service == nil || service.Trigger == nil && !run.Hold {
 			return true
 		}
 		a, assigned := lists.Find(s.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })

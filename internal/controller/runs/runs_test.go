@@ -303,6 +303,37 @@ func TestHeldRun(t *testing.T) {
 	}
 }
 
+// TestHeldRunOfAStoppedService checks that a command gets the files of a stopped service, and that the service can
+// start meanwhile.
+func TestHeldRunOfAStoppedService(t *testing.T) {
+	t.Parallel()
+	s := controllertest.NewStory(t, api.Service{
+		Name: "web", Image: "image", Command: []string{"serve"}, Instances: 1, Control: api.Control{Stopped: true},
+		Volumes: []api.Volume{{Name: "data", Target: "/data", PerInstance: true}},
+		Ports:   []api.ServicePort{{Target: 80}},
+		Check:   &api.URLCheck{Port: 80, Path: "/"},
+	})
+	runs.Add(&s.State.Runs, s.State, api.Run{Service: "web", Hold: true})
+	s.Expect("while it is stopped", s.Step(0), "web")
+	all := s.State.Assignments
+	if len(all) != 1 || !all[0].Once() || all[0].Check != nil || strings.Contains(all[0].Text, " serve") {
+		t.Fatalf("the assignments are %+v", all)
+	}
+	if volumes := all[0].Instance.Volumes; !slices.Equal(volumes, []string{api.InstanceVolume("data", 1)}) {
+		t.Errorf("it has the volumes %q", volumes)
+	}
+	s.State.Deployment.Services[0].Control.Stopped = false
+	s.Expect("after a start", s.Step(time.Second), "web")
+	if all := s.State.Assignments; len(all) != 2 {
+		t.Errorf("the assignments are %+v", all)
+	}
+	s.Report("web", "active", "exited", "")
+	s.Expect("when the command has ended", s.Step(time.Second))
+	if len(s.State.Runs.Last) > 0 {
+		t.Errorf("it has the result %+v", s.State.Runs.Last)
+	}
+}
+
 // TestRunKeepsItsAssignmentUntilItsEndIsStored has a leader that cannot write. Without its assignment, the run would start again.
 func TestRunKeepsItsAssignmentUntilItsEndIsStored(t *testing.T) {
 	t.Parallel()

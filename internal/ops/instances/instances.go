@@ -37,7 +37,8 @@ func Find(ctx context.Context, s ops.Stack, name string, others []string) (found
 		others = append(others, one.Name)
 		for _, a := range now.Assignments {
 			named := one.Name == name || a.Instance != nil && fmt.Sprintf("%s-%d", one.Name, a.Instance.Number) == name
-			if a.Service == one.Name && named && (found.Instance == nil || rank(a) < rank(found)) {
+			holdsFiles := a.Once() && one.Trigger == nil // for the command of somebody else
+			if a.Service == one.Name && named && !holdsFiles && (found.Instance == nil || rank(a) < rank(found)) {
 				found, service = a, one
 			}
 		}
@@ -54,6 +55,10 @@ func Find(ctx context.Context, s ops.Stack, name string, others []string) (found
 	}
 	if service.Trigger != nil {
 		return found, service, ops.WithNext(err, "it ends by itself: %s runs a command in a new one", "run "+name+" -- COMMAND")
+	}
+	if service.Control.Stopped {
+		const next = "it is stopped: %s starts it, and %s runs a command in a new container"
+		return found, service, ops.WithNext(err, next, "service start "+name, "run "+name+" -- COMMAND")
 	}
 	return found, service, ops.WithNext(err, "%s shows its instances", "service show "+name)
 }
@@ -77,10 +82,10 @@ type Once struct {
 	Hard context.Context // cancels this too
 }
 
-// Run runs argv where the service runs, or where its next run would.
+// Run runs argv where the service runs. For a task or a stopped service, the controllers choose the node.
 func (o Once) Run(ctx context.Context, name string, argv []string) error {
 	found, service, err := Find(ctx, o.Stack, name, nil)
-	if service.Trigger != nil {
+	if service.Trigger != nil || service.Name != "" && found.Instance == nil {
 		found, err = hold(ctx, o.Stack, service.Name)
 	}
 	if err != nil {
@@ -104,9 +109,13 @@ func (o Once) Run(ctx context.Context, name string, argv []string) error {
 // holdTimeout is how long a node has to download the image of a service.
 const holdTimeout = 10 * time.Minute
 
-// hold lets a node get the image and the files of a service that ends by itself, and returns the unit that holds them.
+// hold lets a node get the image and the files of a service without an instance, and returns the unit that holds them.
 func hold(ctx context.Context, s ops.Stack, name string) (api.Assignment, error) {
 	run, err := s.API.Run(ctx, api.RunRequest{Service: name, Hold: true})
+	if ops.Refused(err, http.StatusNotFound) { // before 0.6.0, they only do this for tasks
+		err = fmt.Errorf("service %s has no container now, and the controllers are too old to run one: %w", name, err)
+		return api.Assignment{}, ops.WithNext(err, "%s starts it, and %s upgrades the stack", "service start "+name, "up")
+	}
 	if err != nil {
 		return api.Assignment{}, ops.WithNext(err, "%s shows its runs", "service show "+name)
 	}

@@ -21,11 +21,11 @@ func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []ki
 	busy := map[string]bool{}
 	for _, run := range d.Runs {
 		service := d.Service(run.Service)
-		if service == nil || service.Trigger == nil || busy[run.Service] {
+		if service == nil || service.Trigger == nil && !run.Hold || busy[run.Service] {
 			continue
 		}
 		busy[run.Service] = true
-		i, placed := p.Run(*service, run)
+		i, placed := p.Run(asTask(*service), run)
 		if !placed {
 			continue
 		}
@@ -52,6 +52,18 @@ func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []ki
 		out = append(out, kind.Unit{Assignment: i.Assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.Service.Image, Reason: run.Reason})
 	}
 	return out
+}
+
+// asTask returns a service for the unit of a run. One that runs all the time only gets such a unit to hold the image,
+// the files and the volumes of its first instance for a command.
+func asTask(s api.Service) api.Service {
+	if s.Trigger == nil {
+		s = s.OfInstance(1)
+		s.Trigger = &api.Trigger{Attempts: 1}
+		s.Check = nil
+		s.Metrics = api.ServiceMetrics{}
+	}
+	return s
 }
 
 // variables returns what a run learns about its cause.

@@ -59,8 +59,9 @@ func withoutLostDependencies(d api.Deployment) []api.Service {
 	})
 }
 
-// AsAssigned returns a service with the disk and the files that it has in one of its units.
+// AsAssigned returns a service with the disk, the volumes and the files that it has in one of its units.
 func AsAssigned(s api.Service, a api.Assignment) api.Service {
+	s = s.OfInstance(max(1, a.Instance.Number)) // a run has no number
 	s.Disk, s.Files = a.Instance.Disk, postgreshost.FilesOf(s, a)
 	return s
 }
