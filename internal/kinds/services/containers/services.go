@@ -35,13 +35,15 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		own, copies = all[:first], all[first:]
 	}
 	watchers, watching := redishost.Sentinels(d, current)
-	out = slices.Concat(out, watchers, routes.Units(d, current, own, copies, watching), disks(d, units.ServicesProxyName))
+	var instances []kind.Unit
 	for _, i := range own {
 		i.Reach.Folders = api.FolderNames(i.Service)
 		unit := units.Instance(i.Service, i.Node.Address, i.Reach)
 		reason := fmt.Sprintf("instance %d of %d", i.Number, i.Service.Instances)
-		out = append(out, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
+		instances = append(instances, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
 	}
+	proxies := routes.Units(d, current, own, copies, instances, watching)
+	out = slices.Concat(out, watchers, proxies, disks(d, units.ServicesProxyName), instances)
 	return slices.Concat(out, redishost.Copies(d, current, copies), runs(d, p, current))
 }
 

@@ -9,8 +9,8 @@ import (
 	"devctl/internal/proxy/haproxy"
 )
 
-// frontOf returns the sites of the deployment, each with the instances of its service's listener.
-func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
+// frontOf returns the sites of the deployment, each with the instances of its service's listener. outdated has names of instances.
+func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool) haproxy.Front {
 	if !front.Used(d) {
 		return haproxy.Front{}
 	}
@@ -31,7 +31,11 @@ func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
 			site.Replicas = s.Instances
 			at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port })
 			if at >= 0 && !s.Control.Stopped { // visitors must not wait for an instance that stops for good
-				site.HTTP2, site.Instances = all[at].HTTP2, all[at].Instances
+				site.HTTP2 = all[at].HTTP2
+				site.Instances = slices.Clone(all[at].Instances)
+			}
+			for n, i := range site.Instances {
+				site.Instances[n].Outdated = outdated[i.Name]
 			}
 			out.Sites = append(out.Sites, site)
 		}

@@ -3,7 +3,6 @@ package routes
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -22,8 +21,8 @@ import (
 const SSHPort = 22
 
 // Units returns the proxies. They lead to the instances of the stack's own services, and to those copies of Redis servers that the
-// sentinels (host:port) name.
-func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.Instance, sentinels []string) (out []kind.Unit) {
+// sentinels (host:port) name. wanted are the units of the own instances.
+func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.Instance, wanted []kind.Unit, sentinels []string) (out []kind.Unit) {
 	ports := serverPorts(d, copies)
 	old := leaving(d, own, current)
 	reachable := slices.Concat(withoutHeldPorts(own, old), old)
@@ -31,7 +30,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
 	})
 	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
-	front := frontOf(d, services)
+	front := frontOf(d, services, outdatedServers(d, current, wanted))
 	routes := slices.Concat(withoutMachinePorts(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
 	out = relays(d, reachable)
 	shared := slices.Concat(hosts(reachable), networkMap(d, current, own, routes), drainFiles(d, current))
@@ -154,7 +153,7 @@ func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
 	for _, i := range all {
 		for _, port := range i.Service.Ports {
 			reached := i.Reach.Ports[port.Target]
-			server := haproxy.Instance{Name: fmt.Sprintf("%s-%s-%d", i.Name(), i.Node.Name, reached), Addr: i.Node.Address, Port: reached}
+			server := haproxy.Instance{Name: serverName(i.Service.Name, i.Number, i.Node.Name, reached), Addr: i.Node.Address, Port: reached}
 			if !i.Unchecked {
 				server.ReadyPort = i.Reach.ReadyPorts[port.Target]
 			}
