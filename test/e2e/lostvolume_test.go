@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,14 +72,16 @@ func (w wikiRepository) useDatabase(t *testing.T, owner *stack) {
 	}
 }
 
-// loseDisk leaves a volume as a replaced server does. Local disks have no IDs, so it changes the record in etcd.
-func (s *stack) loseDisk(t *testing.T, volume string) {
+// loseWikiDisk leaves its volume as a replaced server does. Local disks have no IDs, so it changes the record in etcd.
+func (s *stack) loseWikiDisk(t *testing.T) {
+	const volume = "wiki.data"
 	controller := s.etcd(t, s.pair(t, "main-1", "controller"))
 	if _, err := controller.Put(t.Context(), discovery.VolumeKey(volume), api.Location("worker-1", "old")); err != nil {
 		t.Fatal(err)
 	}
-	s.waitStatus(t, "the volume's service has ended", func(st api.Status) error {
-		if !st.Settled || st.Verdict != api.VerdictDown {
+	s.waitStatus(t, "the wiki has ended", func(st api.Status) error {
+		ofWiki := func(u api.UnitStatus) bool { return strings.HasPrefix(u.Name, api.InstancePrefix+"wiki-") }
+		if st.Verdict != api.VerdictDown || slices.ContainsFunc(node(t, st, "worker-1").Units, ofWiki) {
 			return fmt.Errorf("the stack is %s: %q", st.Verdict, st.Problems)
 		}
 		return nil
@@ -91,7 +94,7 @@ func (w wikiRepository) loseVolume(t *testing.T, owner *stack) {
 	const restore = "backup restore --latest --volume wiki.data"
 	w.must(t, "exec", "web", "--", "sh", "-c", "echo first file >/data/page")
 	owner.must(t, "backup", "create")
-	owner.loseDisk(t, "wiki.data")
+	owner.loseWikiDisk(t)
 	owner.prints(t, restore, "status")
 	owner.prints(t, "lost with the old disk", "volume", "list")
 	owner.refusesWith(t, "lacks the volume wiki.data", "backup", "create")
@@ -108,7 +111,7 @@ func (w wikiRepository) loseVolume(t *testing.T, owner *stack) {
 	w.prints(t, "first file", "exec", "web", "--", "cat", "/data/page")
 	w.must(t, "deploy")
 
-	owner.loseDisk(t, "wiki.data")
+	owner.loseWikiDisk(t)
 	owner.must(t, "volume", "delete", "wiki.data", "--yes")
 	w.awaitOutput(t, "empty", "exec", "web", "--", "sh", "-c", "test -e /data/page || echo empty")
 }

@@ -33,6 +33,7 @@ func TestAdviceInAnApp(t *testing.T) {
 	t.Parallel()
 	w := inWiki(t)
 	w.Run("secrets", "set", "WIKI_KEY").Want(t, 2, "next: this folder has an access file for stack local: add --app NAME")
+	w.Run("deploy", "-s", "prod").Want(t, 2, "add --app NAME")
 	w.Write("compose.yaml", `services: {web: {image: web, environment: {KEY: "${WIKI_KEY:?}"}}}`)
 	w.Write("devctl.prod.secrets", "")
 	w.Run("deploy", "--app", "wiki").Want(t, 2, "devctl.prod.secrets, copy that file to devctl.local.secrets")

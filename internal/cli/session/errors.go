@@ -77,6 +77,9 @@ func (d *Session) Explain(err error) {
 	if errors.As(err, new(*ops.InputError)) {
 		err = &UsageError{Command: d.Running, Err: err}
 	}
+	if errors.As(err, new(*stacks.NotFoundError)) {
+		err = d.AdviseApp(err)
+	}
 	switch {
 	case err == nil, errors.As(err, new(*ExitError)):
 		return
