@@ -46,6 +46,3 @@ func Image(service, ref, folder string, before ...string) Unit {
 
 // IsImage reports whether a unit downloads an image.
 func IsImage(name string) bool { return strings.HasPrefix(name, imagePrefix) }
-
-// IsImageOf reports whether a unit can download a version of a service's image, or of its files.
-func IsImageOf(name, service string) bool { return strings.HasPrefix(name, imagePrefix+service+"-") }

@@ -19,6 +19,7 @@ import (
 	"devctl/internal/controller/assign"
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/heartbeats"
+	"devctl/internal/controller/rollout"
 	"devctl/internal/controller/runs"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
@@ -126,7 +127,7 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 	err = errors.Join(errs...)
 	// A deployment during a fault also needs its snapshot, and the fault may last for days.
 	l.snapshots.Settled.Store(err == nil && (st.Settled || st.Applied && len(st.Missing) > 0))
-	return st.Settled, err
+	return st.Settled && !rollout.TriesEnvironments(s), err
 }
 
 // watch wakes the loop when something changes that may need action. It is only a trigger: the loop reads everything

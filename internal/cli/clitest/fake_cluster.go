@@ -43,6 +43,7 @@ type fakeCluster struct {
 	OnStatus     func(asked int)
 	Assigned     []api.Assignment
 	Project      string // that has deployed last
+	Repository   string // of the app that asks
 	Desired      *api.Deployment
 	Volumes      map[string]string
 	Deaf         error // error of Assignments
@@ -202,7 +203,7 @@ func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	defer c.Mu.Unlock()
 	return api.Assigned{
 		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Volumes: c.Volumes, Servers: c.Requested,
-		Live: c.Live, Project: c.Project,
+		Live: c.Live, Project: c.Project, Repository: c.Repository,
 	}, c.Deaf
 }
 

@@ -30,6 +30,9 @@ func (r *risks) add(notice Notice, format string, args ...any) {
 func risksOf(in Input) []Risk {
 	var r risks
 	if d := in.Deployment; d.compared() {
+		for _, app := range d.RemovedApps {
+			r.add(NoticeDataLoss, "The app %s stops, because %s no longer lists it. Its data and its releases stay.", app, stacks.AppsKey)
+		}
 		for _, old := range d.ServicesBefore {
 			r.ofLogin(old, d.ServicesAfter)
 			r.ofVolumes(old, d.ServicesAfter)

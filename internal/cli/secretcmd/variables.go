@@ -147,7 +147,7 @@ func setVariables(ctx context.Context, d *session.Session, spec *stacks.Spec, va
 
 func encrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, file secretfile.File, values map[string]string) error {
 	if d.InApp() {
-		return cmp.Or(d.SetAppVariables(ctx, file, values), d.RememberApp())
+		return cmp.Or(d.SetAppVariables(ctx, file, values), d.RememberNewApp(ctx))
 	}
 	keys, err := d.VariableKeys(spec)
 	if err != nil {

@@ -37,7 +37,8 @@ func NewDeployCommand(d *session.Session) *cobra.Command {
 "devctl up" does the same after it has updated the machines.
 
 It removes the services that the Compose files no longer have, and keeps their data. It refuses a stack that runs the
-services of another project, which has another name in its Pulumi.yaml.
+services of another project, which has another name in its Pulumi.yaml. It also refuses a spec that lacks a running
+app: only "devctl up" removes apps.
 
 With names, it only deploys these services, and those that they depend on and the stack lacks.
 
@@ -54,7 +55,8 @@ their URLs. The stack removes this environment after the time in --for. "devctl 
 With --access and the role operator, it only deploys your own services. It needs the project, but not its state.
 
 With --app, it deploys the Compose file in this folder as one of the apps in devctl:apps, and touches no other. It only
-needs an access file in the folder. The folder then remembers the name.`,
+needs an access file in the folder. The folder then remembers the name. If the app runs from another repository, it
+needs --take-over.`,
 		Example: `  devctl deploy
   devctl deploy web
   devctl deploy --preview
@@ -99,7 +101,7 @@ func addVerbose(d *session.Session, cmd *cobra.Command) {
 }
 
 func addTakeOver(d *session.Session, cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&d.TakeOver, "take-over", false, "replace the services that another project has deployed")
+	cmd.Flags().BoolVar(&d.TakeOver, "take-over", false, "replace the services that another project or repository has deployed")
 }
 
 // addPull adds the flags that choose the images of services.
@@ -131,6 +133,9 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 		return err
 	}
 	show.Close()
+	if err := d.RememberApp(); err != nil {
+		return err
+	}
 	if !changed {
 		d.Say("No changes: deployment %s of stack %s runs.", st.Deployed, spec.Stack)
 	}
@@ -140,17 +145,14 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 
 // warnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.
 func warnOfBroken(d *session.Session, st api.Status) {
-	for _, s := range st.Services {
-		if s.App != st.App {
-			continue
-		}
+	for _, s := range st.Within("").Services {
 		if s.Stopped {
 			d.Say("Service %s is stopped; %s starts it.", s.Name, d.Command("service start "+s.Name))
 		}
-		if u := s.Pending; u != nil && u.Sub == api.SubClosed && s.Environment == "" {
+		if u := s.Pending; u != nil && u.Sub == api.SubClosed {
 			d.Warnf("%s, so its published port does not answer.", u.Cause)
 		}
-		if s.Ready < s.Instances && s.Environment == "" {
+		if s.Ready < s.Instances {
 			d.Warnf("service %s has %d of %d instances ready; %s shows why.", s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
 		}
 	}
@@ -161,7 +163,7 @@ func warnOfBroken(d *session.Session, st api.Status) {
 func deployable(ctx context.Context, d *session.Session) (spec *stacks.Spec, out *stacks.Outputs, release func(), err error) {
 	if d.Global.Access != "" {
 		if _, spec, err = d.Files(); err == nil {
-			err = d.RememberApp()
+			err = d.RememberNewApp(ctx)
 		}
 		return spec, d.Access.Outputs(), func() {}, err
 	}

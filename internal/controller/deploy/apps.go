@@ -6,11 +6,16 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/api"
-	"devctl/internal/base/version"
+	"devctl/internal/api/owner"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 )
@@ -18,16 +23,18 @@ import (
 // errRaced lets a client repeat its request, which then gets the other app's new services.
 var errRaced = &api.Error{Status: http.StatusServiceUnavailable, Message: "another app has deployed at the same moment"}
 
-// checkKnowsApps refuses a whole deployment that is not the owner's. An older devctl would also drop the list of apps.
-func checkKnowsApps(r *http.Request, s state.State) error {
+// checkKeepsApps refuses a whole deployment that is not the project's, or that drops an app without naming it.
+func checkKeepsApps(r *http.Request, s state.State, next api.Deployment) error {
 	if r.Header.Get(api.AppHeader) != "" {
 		return kind.Refuse(http.StatusConflict, "Run the command without --app.", "an app only deploys its own services")
 	}
-	if sender := api.VersionOf(r.Header); len(s.Apps().Names) > 0 && version.Before(sender, "0.5.0") {
-		return kind.Refuse(http.StatusConflict, "Upgrade devctl.", "devctl %s would remove the apps %s, so nothing was changed",
-			sender, strings.Join(s.Apps().Names, ", "))
+	dropped := lists.Without(owner.Dropped(s.Deployment, next.Apps), r.URL.Query()["removeApp"])
+	if len(dropped) == 0 {
+		return nil
 	}
-	return nil
+	hint := "List them in devctl:apps. To remove them, run `devctl up` with the stack's version of devctl."
+	return kind.Refuse(http.StatusConflict, hint, "this would remove the apps %s, so nothing was changed",
+		strings.Join(dropped, ", "))
 }
 
 // withApps returns the owner's services in a deployment, with the running ones of the apps that it lists.
@@ -43,12 +50,79 @@ func ofApp(s state.State) string {
 	return " of app " + s.App()
 }
 
-// forgetApps deletes the histories of the apps that are no longer listed. Their images and secrets are not kept.
-func (h API) forgetApps(ctx context.Context, before state.State, now api.Apps) (err error) {
-	for _, app := range before.Apps().Names {
-		if !slices.Contains(now.Names, app) {
-			err = errors.Join(err, history.Forget(ctx, h.Store, app))
+// filesOf names the files from which the state's owner deploys.
+func filesOf(s state.State) string {
+	if s.App() == "" {
+		return "the stack's file"
+	}
+	return "the app's Compose file"
+}
+
+// maxRepository limits what a client can store about its repository.
+const maxRepository = 64
+
+// noteRepository stores where the request's app was deployed from. An older devctl does not say that.
+func (h API) noteRepository(r *http.Request, s state.State) error {
+	sent := owner.Repository(r.URL.Query().Get("repository"))
+	if s.App() == "" || sent == "" || len(sent) > maxRepository || sent.Same(s.AppRecords[s.App()].Repository) {
+		return nil
+	}
+	return h.changeApp(r.Context(), s.App(), func(record *state.AppRecord) { record.Repository = sent })
+}
+
+// changeApp changes the record of an app. An empty one is deleted.
+func (h API) changeApp(ctx context.Context, app string, change func(*state.AppRecord)) error {
+	return store.Change(ctx, h, discovery.AppsKey, func(all *state.AppRecords) {
+		if *all == nil {
+			*all = state.AppRecords{}
+		}
+		record := (*all)[app]
+		change(&record)
+		(*all)[app] = record
+		if record == (state.AppRecord{}) {
+			delete(*all, app)
+		}
+	})
+}
+
+// keepRemoved is how long the history of a removed app stays, even if it has no data.
+const keepRemoved = 30 * 24 * time.Hour
+
+// keepHistories notes which apps a deployment has removed. Their releases stay as long as their data, so that an app
+// can roll back once it is listed again. s is the state before the deployment.
+func (h API) keepHistories(ctx context.Context, s state.State, listed api.Apps, now time.Time) (err error) {
+	removeAt := func(app string, when time.Time) {
+		err = errors.Join(err, h.changeApp(ctx, app, func(record *state.AppRecord) { record.Removed = when }))
+	}
+	for _, app := range lists.Without(s.Apps().Names, listed.Names) {
+		removeAt(app, now)
+	}
+	for app, record := range s.AppRecords {
+		switch {
+		case record.Removed.IsZero():
+		case slices.Contains(listed.Names, app):
+			removeAt(app, time.Time{})
+		case now.Sub(record.Removed) > keepRemoved:
+			err = errors.Join(err, h.forgetIfEmpty(ctx, s, app))
 		}
 	}
 	return err
+}
+
+// forgetIfEmpty deletes the history of a removed app, unless the stack has data of one of its releases.
+func (h API) forgetIfEmpty(ctx context.Context, s state.State, app string) error {
+	releases, err := history.Stored(ctx, h.Store, app)
+	if err != nil {
+		return err
+	}
+	target := s.Target()
+	for _, release := range releases {
+		if slices.ContainsFunc(release.Services, func(one api.Service) bool { return kinds.HasData(target, one) }) {
+			return nil
+		}
+	}
+	if err := history.Forget(ctx, h.Store, app); err != nil {
+		return err
+	}
+	return h.changeApp(ctx, app, func(record *state.AppRecord) { *record = state.AppRecord{} })
 }

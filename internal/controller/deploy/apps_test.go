@@ -6,15 +6,20 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/history"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
 )
 
 // sharedStack has the owner's web, and the apps shop and wiki.
@@ -112,6 +117,94 @@ func TestOwnerKeepsApps(t *testing.T) {
 	if err := s.putWhole(old, nil, version1("web")); err == nil || !strings.Contains(err.Error(), "would remove the apps shop, wiki") {
 		t.Errorf("an older devctl gets %v", err)
 	}
-	s.must(s.putWhole(request(""), []string{"wiki"}))
+	if err := s.putWhole(request(""), []string{"wiki"}); err == nil || !strings.Contains(err.Error(), "would remove the apps shop,") {
+		t.Errorf("an older branch gets %v", err)
+	}
+	s.must(s.putWhole(removing("shop"), []string{"wiki"}))
 	s.expect("wiki-web")
+}
+
+func removing(app string) *http.Request {
+	r := request("")
+	r.URL.RawQuery = "removeApp=" + app
+	return r
+}
+
+// work lets the services of an app count as a release.
+func (s sharedStack) work(app string) {
+	now := s.of(app)
+	own := now.Own(now.Deployment.Services)
+	s.must(history.Add(s.Context(), s.term, now, own))
+	controllertest.PutJSON(s.T, s.term.Etcd, discovery.ServicesKey, now.WithOwnWorked(state.Worked{Services: own}))
+}
+
+func (s sharedStack) rollBack(app string, number int) error {
+	now := s.of(app)
+	return s.h.postRollback(httptest.NewRecorder(), request(app), api.RollbackRequest{Number: number, Base: now.Base()}, now)
+}
+
+func TestHistoryStaysWithTheData(t *testing.T) {
+	t.Parallel()
+	s := newSharedStack(t)
+	s.work("")
+	wiki := version1("wiki-web")
+	wiki.Image = "wiki:1"
+	wiki.Volumes = []api.Volume{{Name: "wiki.data", Target: "/data"}}
+	wiki.Environment = map[string]string{"KEY": "${secret:app-wiki-key}"}
+	controllertest.PutJSON(t, s.term.Etcd, discovery.SecretKey("app-wiki-key"), "value")
+	s.must(s.putWhole(request(""), []string{"shop"}, version1("web"), wiki)) // an admin admits it
+	s.must(s.putWhole(request(""), []string{"shop", "wiki"}, version1("web")))
+	s.work("wiki")
+	_, err := s.term.Etcd.Put(t.Context(), discovery.VolumeKey("wiki.data"), "worker-1")
+	s.must(err)
+	remove := func() {
+		s.must(s.putWhole(removing("wiki"), []string{"shop"}, version1("web")))
+		s.work("")
+	}
+	kept := func(after time.Duration) bool {
+		now := s.of("")
+		s.must(s.h.keepHistories(t.Context(), now, now.Apps(), time.Now().Add(after)))
+		assigned, err := s.h.Assigned(t.Context())
+		s.must(err)
+		return slices.Contains(assigned.Kept, wiki.Image)
+	}
+
+	remove()
+	s.must(s.putWhole(request(""), []string{"shop"}, version1("api"))) // this one deletes unused secrets
+	if _, err := s.h.Secret(t.Context(), "app-wiki-key"); !kept(2*keepRemoved) || err != nil {
+		t.Fatalf("the removed app has lost its image or its secret: %v", err)
+	}
+	s.must(s.putWhole(request(""), []string{"shop", "wiki"}, version1("web")))
+	s.must(s.rollBack("wiki", 1))
+	s.expect("web wiki-web")
+
+	remove()
+	_, err = s.term.Etcd.Delete(t.Context(), discovery.VolumeKey("wiki.data"))
+	s.must(err)
+	if soon, later := kept(time.Hour), kept(2*keepRemoved); !soon || later {
+		t.Errorf("without data, the history stays for an hour: %v, and for ever: %v", soon, later)
+	}
+}
+
+func TestRollbackTakesNoHost(t *testing.T) {
+	t.Parallel()
+	s := newSharedStack(t)
+	deploy := func(app, host string) error {
+		web := version1(app + "-web")
+		web.Image = images.ServiceRef(web.Name, strings.Repeat("0", 12))
+		web.Ports = []api.ServicePort{{Target: 80}}
+		web.Sites = []api.Site{{Host: host, Port: 80}}
+		return s.put(s.of(app), s.of(app).Base(), web)
+	}
+	s.must(deploy("shop", "old.test"))
+	s.work("shop")
+	s.must(deploy("shop", "new.test"))
+	if err := deploy("wiki", "old.test"); err == nil || !strings.Contains(err.Error(), "keeps until its new release works") {
+		t.Errorf("while the shop may still roll back by itself, the wiki gets %v", err)
+	}
+	s.work("shop")
+	s.must(deploy("wiki", "old.test"))
+	if err := s.rollBack("shop", 1); err == nil || !strings.Contains(err.Error(), "both have the host old.test") {
+		t.Errorf("the shop's rollback gets %v", err)
+	}
 }

@@ -24,7 +24,7 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 	if err := checkControl(req, *s.WithEnvironments().Deployment); err != nil {
 		return err
 	}
-	foreign, ofOthers := lists.Find(req.Services, func(name string) bool { return !s.Includes(name) })
+	foreign, ofOthers := lists.Find(req.Services, func(name string) bool { return s.Owners().Of(name).App != s.App() })
 	if ofOthers && s.App() != "" { // the owner's console may control all
 		return kind.Refuse(http.StatusConflict, "", "service %s does not belong to app %s", foreign, s.App())
 	}

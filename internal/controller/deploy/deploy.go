@@ -62,11 +62,14 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
-	if err := checkKnowsApps(r, s); err != nil {
+	if err := checkKeepsApps(r, s, req.Deployment); err != nil {
 		return err
 	}
 	if s = s.Of(""); s.Deployment != nil {
 		req.Deployment.Services = withApps(req.Deployment, s.Deployment.Services)
+	}
+	if err := checkKeepsFields(r, s.Deployment, req.Deployment); err != nil {
+		return err
 	}
 	if h.HasFleet {
 		fleet.ForgetToken(req.Secrets)
@@ -101,9 +104,9 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 		req.Deployment.Sizes = s.Target().Sizes
 		kinds.AddUsage(&req.Deployment, *s.Deployment, s.Nodes)
 	}
-	if obstacles := plan.Obstacles(req.Deployment.WithEnvironments(), s.Assignments); len(obstacles) > 0 {
+	if obstacles := obstaclesFor(s, req.Deployment.WithEnvironments()); len(obstacles) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
-			Hint: "Do what the brackets say, if there are any, or undo the change in the stack's file."}
+			Hint: "Do what the brackets say, if there are any, or undo the change in " + filesOf(s) + "."}
 	}
 	if err := kinds.CheckSupported(s.Deployment, req.Deployment, s.Nodes); err != nil {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
@@ -157,13 +160,26 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	}
 	if changed {
 		h.Record(r, "deployment %s%s requested", revision, ofApp(s))
-		if err := errors.Join(h.forgetApps(r.Context(), s, req.Deployment.Apps), h.forgetSecrets(r.Context(), string(text), s)); err != nil {
+		err := h.keepHistories(r.Context(), s, req.Deployment.Apps, time.Now())
+		if err := errors.Join(err, h.forgetSecrets(r.Context(), string(text), s)); err != nil {
 			h.Log.Warn("cannot delete old secrets or releases, trying again after the next deployment", "error", err)
 		}
+	}
+	if err := h.noteRepository(r, s); err != nil {
+		return h.Unavailable(r.Context(), err)
 	}
 	answer := api.DeployResponse{Revision: revision, Changed: changed, Seq: s.Told.Seq}
 	answer.Degraded = changesOnlyServices(s, req.Deployment) && !status.Of(s, h.Self.Stack, time.Now()).Healthy
 	return server.Reply(w, answer)
+}
+
+// obstaclesFor returns why the state's owner cannot have a deployment.
+func obstaclesFor(s state.State, next api.Deployment) []string {
+	var worked []api.Service
+	if s.Worked != nil {
+		worked = slices.Concat(s.Worked.Services, s.Worked.Fallbacks)
+	}
+	return plan.ObstaclesFor(s.Owner(), next, s.Assignments, worked)
 }
 
 // errOvertaken refuses a deployment that would undo another one.

@@ -19,7 +19,6 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 )
 
 // putEnvironment creates or changes an environment. It leaves the deployment and its history as they are.
@@ -95,7 +94,7 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 	if err := kinds.CheckCounts(&before, after); err != nil {
 		return kind.Refuse(http.StatusConflict, "`devctl env list` shows the other environments.", "%v", err)
 	}
-	if obstacles := plan.Obstacles(after, s.Assignments); len(obstacles) > 0 {
+	if obstacles := obstaclesFor(s.For(s.Owners().Environment(req.Name)), after); len(obstacles) > 0 {
 		return kind.Refuse(http.StatusConflict, "", "%s", strings.Join(obstacles, "\n  "))
 	}
 	return nil

@@ -40,6 +40,9 @@ func (h API) putServices(w http.ResponseWriter, r *http.Request, req api.Service
 	}
 	d := *s.Deployment // save checks that it is still the latest one
 	d.Services = s.WithOwn(req.Services, d.Services)
+	if err := checkKeepsFields(r, s.Deployment, d); err != nil {
+		return err
+	}
 	project := r.URL.Query().Get("project")
 	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Secrets: secrets, Base: req.Base, Project: project})
 }

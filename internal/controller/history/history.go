@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -61,9 +62,13 @@ func versionsOf(services []api.Service) api.ServiceVersions {
 	return out
 }
 
-// Releases returns the history of the state's app, the oldest first. Without one, it begins with the services that worked last.
-func Releases(ctx context.Context, db *store.Store, s state.State) ([]Release, error) {
-	resp, err := db.Get(ctx, prefixOf(s.App()), clientv3.WithPrefix())
+// Stored returns the releases of an app as etcd has them, the oldest first. The stack need not list the app.
+func Stored(ctx context.Context, db *store.Store, app string) ([]Release, error) {
+	return read(ctx, db, prefixOf(app))
+}
+
+func read(ctx context.Context, db *store.Store, prefix string) ([]Release, error) {
+	resp, err := db.Get(ctx, prefix, clientv3.WithPrefix())
 	if err != nil {
 		return nil, fmt.Errorf("read the history: %w", err)
 	}
@@ -72,6 +77,15 @@ func Releases(ctx context.Context, db *store.Store, s state.State) ([]Release, e
 		if err := store.Decode(resp.Kvs[i:], &all[i]); err != nil {
 			return nil, err
 		}
+	}
+	return all, nil
+}
+
+// Releases returns the history of the state's app, the oldest first. Without one, it begins with the services that worked last.
+func Releases(ctx context.Context, db *store.Store, s state.State) ([]Release, error) {
+	all, err := Stored(ctx, db, s.App())
+	if err != nil {
+		return nil, err
 	}
 	for i := range all { // a project may have become an app
 		all[i].Services = s.Own(all[i].Services)
@@ -82,16 +96,17 @@ func Releases(ctx context.Context, db *store.Store, s state.State) ([]Release, e
 	return all, nil
 }
 
-// OfAllApps returns the releases of the owner and of all apps.
-func OfAllApps(ctx context.Context, db *store.Store, s state.State) (all []Release, _ error) {
-	for _, part := range s.Parts() {
-		some, err := Releases(ctx, db, part)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, some...)
+// OfAllApps returns the releases of the project and of all apps, also of removed ones.
+func OfAllApps(ctx context.Context, db *store.Store, s state.State) ([]Release, error) {
+	all, err := Releases(ctx, db, s.Of(""))
+	if err != nil {
+		return nil, err
 	}
-	return all, nil
+	ofApps, err := read(ctx, db, discovery.AppHistoryPrefix)
+	if s.Worked != nil { // an app that was a project has no stored release yet
+		all = append(all, Release{Services: s.Owners().Others(owner.Project, s.Worked.Services)})
+	}
+	return append(all, ofApps...), err
 }
 
 // Forget deletes the history of an app.

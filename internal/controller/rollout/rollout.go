@@ -23,7 +23,7 @@ import (
 	"devctl/units"
 )
 
-// Judge watches new versions of services during one term.
+// Judge watches the new versions of one owner's services during one term.
 type Judge struct {
 	*store.Term
 	// Since when their instances have failed at times, have not been healthy, and have run without a check.
@@ -59,8 +59,7 @@ func (j *Judge) Pass(ctx context.Context, s *state.State) ([]api.Event, error) {
 		return nil, j.remember(ctx, s, working(*s, ops, now))
 	}
 	for _, service := range own {
-		last := s.Runs.Last[service.Name]
-		if service.Trigger.Once() && last.Error != "" && state.IsVersion(service, last.Version) && slices.Contains(now.Changed, service.Name) {
+		if last, failed := s.FailedRun(service); failed && slices.Contains(now.Changed, service.Name) {
 			unit := units.RunName(service.Name, strconv.FormatInt(last.Number, 10))
 			return j.rollBack(ctx, s, service.Name, api.Rollback{Deployed: s.Base(), Unit: unit, Node: last.Node, Log: last.Error})
 		}

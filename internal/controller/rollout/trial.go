@@ -22,7 +22,7 @@ const firstHealth = 2 * time.Minute
 func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (unit api.UnitStatus, of api.Assignment, found bool) {
 	failing, starting, crashes := timers{}, timers{}, map[unitVersion]plan.CrashCount{}
 	for _, a := range s.OnTrial(ops, now) {
-		u, service := s.Units[a.Node][a.Unit], *s.Deployment.Service(a.Service)
+		u, service := s.Units[a.Node][a.Unit], *s.Service(a.Service)
 		count := j.crashes[versionOf(a)]
 		loops := !u.Ready() && count.Note(s.OwnCrashes(service, u))
 		crashes[versionOf(a)] = count
@@ -51,7 +51,7 @@ func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (
 
 // overlapAdvice returns what to say if an instance has failed while its old version runs, or else "".
 func overlapAdvice(s state.State, failed api.Assignment, now plan.Observed) string {
-	service := s.Deployment.Service(failed.Service)
+	service := s.Service(failed.Service)
 	isOldVersion := func(a api.Assignment) bool {
 		sameInstance := a.Service == failed.Service && a.Instance != nil && a.Instance.Number == failed.Instance.Number
 		return sameInstance && a.Unit != failed.Unit && now.Done(a)
@@ -90,7 +90,7 @@ func (j *Judge) Observed(s state.State) plan.Observed {
 	now, ops, running := s.Observed(), s.Operations(), timers{}
 	now.Unproven = map[[2]string]bool{}
 	for _, a := range s.OnTrial(ops, now) {
-		service := s.Deployment.Service(a.Service)
+		service := s.Service(a.Service)
 		if !now.Done(a) {
 			continue
 		}

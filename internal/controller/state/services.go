@@ -7,7 +7,6 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/plan"
-	"devctl/units"
 )
 
 // itself returns a service without what a change of other services changes. One without instances, for example, leaves the
@@ -36,17 +35,30 @@ func HashOf(s api.Service) string {
 // Changed returns the services that are new or different since all of them worked. It returns none if it does not know
 // which ones worked.
 func (s State) Changed() []string {
-	if s.Worked == nil {
+	proven, known := s.proof()
+	if !known {
 		return nil
 	}
-	worked := s.Worked.Proven()
 	var out []string
-	for _, now := range s.Own(s.Deployment.OwnServices()) {
-		if !reflect.DeepEqual(itself(worked[now.Name]), itself(now)) {
+	for _, now := range s.Wanted() {
+		if !proven(now) {
 			out = append(out, now.Name)
 		}
 	}
 	return out
+}
+
+// proof returns a function that reports whether this version of one of the owner's services has worked.
+func (s State) proof() (proven func(api.Service) bool, known bool) {
+	if s.Owner().Temporary() {
+		trial, tried := s.Trials[s.Owner().Environment]
+		return func(now api.Service) bool { return now.Trigger != nil || trial.Proven[now.Name] == VersionOf(now) }, tried
+	}
+	if s.Worked == nil {
+		return nil, false
+	}
+	worked := s.Worked.Proven()
+	return func(now api.Service) bool { return reflect.DeepEqual(itself(worked[now.Name]), itself(now)) }, true
 }
 
 // Fails reports whether the current version of a unit has failed, and has not worked since.
@@ -55,8 +67,7 @@ func (s State) Fails(a api.Assignment) bool {
 }
 
 // Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for servers on
-// request, for environments, for other apps, or for a service that fails although the deployment does not change it. ops are
-// what is left to do.
+// request, for other owners, or for a service that fails although the deployment does not change it. ops are what is left to do.
 func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 	changed, broken := s.Changed(), map[string]bool{}
 	for _, a := range s.Assignments {
@@ -68,8 +79,8 @@ func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 		broken[op.Assignment.Service] = false
 	}
 	return func(a api.Assignment) bool {
-		ofOthers := s.divided() && (a.Auxiliary || units.IsFromCompose(a.Unit) && !s.Includes(a.Service)) // an instance waits for its image
-		return !ofOthers && !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service] && !s.InEnvironment(a.Service)
+		ofOthers := s.Foreign(a.Unit) || s.divided() && a.Auxiliary // an instance waits for its image
+		return !ofOthers && !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service]
 	}
 }
 
@@ -89,6 +100,26 @@ func (s State) OnTrial(ops []plan.Operation, now plan.Observed) (out []api.Assig
 		}
 	}
 	return out
+}
+
+// AsWanted reports whether a service is in its wanted state: finished, stopped or serving.
+func (s State) AsWanted(service api.Service, ops []plan.Operation, now plan.Observed) bool {
+	switch {
+	case service.Trigger.Once():
+		return s.Succeeded(s.Runs, service)
+	case service.Control.Stopped:
+		runs := func(a api.Assignment) bool { return a.Service == service.Name && now.Live[a.Node] }
+		return !slices.ContainsFunc(s.Assignments, runs)
+	}
+	return service.Instances == 0 || s.Serves(service.Name, ops, now)
+}
+
+// Serves reports whether a service runs, and all of its units on live nodes are ready and up to date.
+func (s State) Serves(service string, ops []plan.Operation, now plan.Observed) bool {
+	counts := func(a api.Assignment) bool { return a.Service == service && now.Live[a.Node] }
+	late := func(a api.Assignment) bool { return counts(a) && !now.Done(a) }
+	changes := slices.ContainsFunc(ops, func(op plan.Operation) bool { return counts(op.Assignment) })
+	return !changes && slices.ContainsFunc(s.Assignments, counts) && !slices.ContainsFunc(s.Assignments, late)
 }
 
 // Ended returns the services that run once, and whose current version has ended with success.

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/passwords"
 	"devctl/internal/kinds"
@@ -29,6 +30,8 @@ type State struct {
 	Stored      int64           // etcd's revision of the deployment
 	Project     string          // that has deployed last, or ""
 	Worked      *Worked         // nil if unknown
+	AppRecords  AppRecords
+	Trials      Trials
 	Runs        Runs
 	Skipped     Tasks // by a rollback; they count as finished
 	Nodes       []api.NodeRecord
@@ -57,7 +60,7 @@ type State struct {
 	Endpoint    pki.Pair           // certificate of the load balancers for clients; empty if there is none yet
 	Changes     []*mvccpb.KeyValue // by users, without an event yet
 
-	app *string // see Of; nil for the whole stack
+	owner *owner.Owner // see For; nil for the whole stack
 }
 
 // RevisionOf returns the revision of a deployment: the first 12 hex digits of the SHA-256 of its JSON as stored.
@@ -102,9 +105,7 @@ func (s *State) Apply(ops ...plan.Operation) {
 func (s State) Environments() []api.Environment { return kinds.Environments(s.Values) }
 
 // InEnvironment reports whether a service belongs to one.
-func (s State) InEnvironment(service string) bool {
-	return slices.ContainsFunc(s.Environments(), func(e api.Environment) bool { return e.Has(service) })
-}
+func (s State) InEnvironment(service string) bool { return s.Owners().Of(service).Temporary() }
 
 // WithEnvironments returns the state with the services of all environments in its deployment. What stores a deployment,
 // or judges one, must not use it.

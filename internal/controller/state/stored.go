@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/controller/autoscale"
 	"devctl/internal/kinds/kind"
 )
@@ -112,6 +113,25 @@ func (w Worked) Proven() map[string]api.Service {
 		out[service.Name] = service
 	}
 	return out
+}
+
+// AppRecords has an entry for each app, by its name. It stays as long as the app's history.
+type AppRecords map[string]AppRecord
+
+// AppRecord is what no deployment says about an app.
+type AppRecord struct {
+	Repository owner.Repository `json:"repository,omitempty"` // that has deployed it last
+	Removed    time.Time        `json:"removed,omitzero"`     // when the stack stopped listing it
+}
+
+// Trials has an entry for each environment, by its name.
+type Trials map[string]Trial
+
+// Trial is what Worked is for other owners. It needs no whole services, because an environment is not rolled back.
+type Trial struct {
+	Deployed string            `json:"deployed"`          // the revision of the environment
+	Proven   map[string]string `json:"proven,omitempty"`  // by service: the version that has worked
+	Failure  *api.Rollback     `json:"failure,omitempty"` // why this revision was given up
 }
 
 // Scaling is what the leaders have decided because of the load. It only changes with a decision, not with a measurement.

@@ -137,6 +137,7 @@ func (s State) Observed() plan.Observed {
 		o.Live[n.Name] = true
 	}
 	o.Lost = s.lost()
+	o.Owners = s.Owners()
 	if holders := s.Holders(); len(holders) == 1 {
 		o.Holder = holders[0]
 	}

@@ -64,3 +64,9 @@ func (s State) Succeeded(r Runs, task api.Service) bool {
 	worked := s.Worked != nil && slices.ContainsFunc(s.Worked.Services, same)
 	return worked || s.Skipped[task.Name] == version
 }
+
+// FailedRun returns the last run of a task that runs once, if this version has failed in it.
+func (s State) FailedRun(task api.Service) (last api.RunResult, failed bool) {
+	last = s.Runs.Last[task.Name]
+	return last, task.Trigger.Once() && last.Error != "" && IsVersion(task, last.Version)
+}

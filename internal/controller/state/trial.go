@@ -15,17 +15,18 @@ func GivesUpEarly(service api.Service) bool {
 	return time.Duration(service.Patience)*time.Second <= plan.DefaultPatience
 }
 
-// OwnCrashes returns how often in a row an instance of a service has crashed. It returns 0 while something else starts,
-// because many programs exit until their database answers.
+// OwnCrashes returns how often in a row an instance of a service has crashed. It returns 0 while a database or another
+// service of its owner starts, because many programs exit until these answer.
 func (s State) OwnCrashes(service api.Service, u api.UnitStatus) int {
 	if u.Crashes == 0 || !GivesUpEarly(service) {
 		return 0
 	}
 	deployed, records := s.WithEnvironments().Deployment, s.Records()
+	ofOwner := s.For(s.Owners().Of(service.Name))
 	starts := func(a api.Assignment) bool {
 		other, unit := deployed.Service(a.Service), s.Units[a.Node][a.Unit]
 		switch {
-		case a.Service == service.Name, records[a.Node] == nil, unit.Failed(), unit.Crashes > 0:
+		case a.Service == service.Name, records[a.Node] == nil, unit.Failed(), unit.Crashes > 0, ofOwner.Foreign(a.Unit):
 			return false
 		case other != nil && a.Once():
 			return other.Trigger.Once()
@@ -59,3 +60,12 @@ func programOf(s api.Service) string {
 	}
 	return s.Image
 }
+
+// TrialOf returns that of an environment, and whether it is about its latest revision.
+func (s State) TrialOf(e api.Environment) (trial Trial, latest bool) {
+	trial = s.Trials[e.Name]
+	return trial, trial.Deployed == EnvironmentRevision(e)
+}
+
+// EnvironmentRevision returns a text that differs for each deployment of an environment.
+func EnvironmentRevision(e api.Environment) string { return RevisionOf([]byte(Encode(e))) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/server"
@@ -85,7 +86,7 @@ func unitProblems(s state.State, own bool) []string {
 		}
 		for _, u := range nodeStatus(n, s.Units[n.Name]).Units {
 			switch {
-			case units.IsRun(u.Name), own != kinds.Dispensable(u.Name), !u.Failed() && isImageOfTask(s, u.Name):
+			case units.IsRun(u.Name), own != dispensable(s, u.Name), !u.Failed() && isImageOfTask(s, u.Name):
 			case u.Cause != "":
 				out = append(out, fmt.Sprintf("on %s, %s", n.Name, u.Cause))
 			case !u.Ready():
@@ -96,20 +97,17 @@ func unitProblems(s state.State, own bool) []string {
 	return out
 }
 
-// isImageOfTask reports whether a unit loads an image for the runs of a task. It starts and stops with each run. The
-// name must tell, because the unit has no assignment while it stops.
+// isImageOfTask reports whether a unit loads an image for the runs of a task. It starts and stops with each run.
 func isImageOfTask(s state.State, unit string) bool {
 	if s.Deployment == nil || !units.IsImage(unit) {
 		return false
 	}
-	var owner api.Service
-	for _, service := range s.WithEnvironments().Deployment.Services {
-		if units.IsImageOf(unit, service.Name) && len(service.Name) > len(owner.Name) { // it may start with another name
-			owner = service
-		}
-	}
-	return owner.Trigger != nil
+	service := s.Service(owner.ServiceOf(unit))
+	return service != nil && service.Trigger != nil
 }
+
+// dispensable reports whether the stack is healthy without a unit. Nobody waits for the images of another owner.
+func dispensable(s state.State, unit string) bool { return kinds.Dispensable(unit) || s.Foreign(unit) }
 
 // assignmentProblems returns the assigned units on live nodes that their agent has not started or updated yet, selected as
 // in unitProblems.
@@ -120,7 +118,7 @@ func assignmentProblems(s state.State, own bool) []string {
 		u, known := s.Units[a.Node][a.Unit]
 		switch {
 		case records[a.Node] == nil: // the node itself is a problem
-		case own != (a.Instance != nil || kinds.Dispensable(a.Unit)), a.Once():
+		case own != (a.Instance != nil || dispensable(s, a.Unit)), a.Once():
 		case a.Auxiliary && isImageOfTask(s, a.Unit):
 		case !known:
 			out = append(out, fmt.Sprintf("%s on %s has not been started yet", a.Unit, a.Node))

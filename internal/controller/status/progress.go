@@ -30,14 +30,3 @@ func addProgress(services []api.ServiceStatus, s state.State, ops []plan.Operati
 		}
 	}
 }
-
-// environmentFailure describes an instance of an environment that has failed.
-func environmentFailure(s state.State, service api.Service, u api.UnitStatus) *api.EnvironmentFailure {
-	f := &api.EnvironmentFailure{Service: service.Name, Log: u.Message, Patience: service.Patience}
-	f.Crashes = s.OwnCrashes(service, u)
-	waited := u.Sub == api.SubPort || u.Sub == api.SubLoopback // its agent has done that
-	if waited && state.GivesUpEarly(service) {
-		f.Patience = 0
-	}
-	return f
-}

@@ -119,7 +119,8 @@ func applied(s state.State, now plan.Observed) (done bool, waiting []string) {
 	return done, slices.Compact(waiting)
 }
 
-// lingers reports whether a node still has a unit that is no longer assigned to it. It may take a moment to stop.
+// lingers reports whether a node still has a unit that is no longer assigned to it. It may take a moment to stop. Those
+// of other owners do not count.
 func lingers(s state.State) bool {
 	assigned := map[string]bool{}
 	for _, a := range s.Assignments {
@@ -127,7 +128,8 @@ func lingers(s state.State) bool {
 	}
 	for node, reported := range s.Units {
 		for unit, u := range reported {
-			if u.Hash != "" && !assigned[discovery.AssignmentKey(node, unit)] { // others came with the machine
+			ofMachine := u.Hash == ""
+			if !ofMachine && !assigned[discovery.AssignmentKey(node, unit)] && !s.Foreign(unit) {
 				return true
 			}
 		}
@@ -146,10 +148,13 @@ func services(s state.State) []api.ServiceStatus {
 		expires[e.Name] = e.Expires
 	}
 	var out []api.ServiceStatus
+	starting := startingServices(s)
 	for _, service := range s.Target().Services {
 		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, URLs: service.URLs(), Trigger: service.Trigger, Marked: s.Runs.Marks[service.Name]}
 		st.Running, st.Stopped = s.Runs.First(service.Name), service.Control.Stopped
-		st.Redirects, st.App = service.RedirectURLs(), s.Apps().Of(service.Name)
+		st.Redirects = service.RedirectURLs()
+		st.App = s.Owners().Of(service.Name).App
+		st.Starting = starting[service.Name]
 		if last, known := s.Runs.Last[service.Name]; known {
 			st.Last = &last
 		}
@@ -157,6 +162,21 @@ func services(s state.State) []api.ServiceStatus {
 		st.Ready, st.Environment = ready[service.Name], service.OfEnvironment
 		st.Expires = expires[service.OfEnvironment]
 		out = append(out, st)
+	}
+	return out
+}
+
+// startingServices returns those that should get instances, and had none when their owner's services last worked.
+func startingServices(s state.State) map[string]bool {
+	if s.Worked == nil {
+		return nil
+	}
+	proven := s.Worked.Proven()
+	out := map[string]bool{}
+	for _, service := range s.Deployment.Services {
+		before, known := proven[service.Name]
+		served := known && before.Instances > 0 && !before.Control.Stopped
+		out[service.Name] = !served && service.Instances > 0 && !service.Control.Stopped
 	}
 	return out
 }

@@ -15,7 +15,7 @@ func TestImageOfATask(t *testing.T) {
 	t.Parallel()
 	s := serving()
 	s.Deployment.Images.Source = "s3://bucket/images"
-	s.Deployment.Services = append(s.Deployment.Services, api.Service{Name: "tick", Image: "tick:1", Trigger: &api.Trigger{}})
+	s.Deployment.Services = append(s.Deployment.Services, api.Service{Name: "tick", Image: "tick:0123456789ab", Trigger: &api.Trigger{}})
 	settle(&s)
 	want := func(when string, verdict api.Verdict) {
 		t.Helper()

@@ -18,12 +18,22 @@ func WithVerdict(st api.Status, s state.State, now time.Time, others []string) a
 	down := lists.Filter(st.Services, api.ServiceStatus.Down)
 	st.Outages = slices.Concat(Outages(down), judged.Outages)
 	st.Notes = slices.Concat(changeNotes(s), environmentProblems(s, st.Services), kinds.Notes(s.ForKeepers(now)))
-	rest := slices.Concat(staleProblems(s, now), diskProblems(s), st.Problems, ServiceProblems(s), judged.Warnings, others)
+	rest := slices.Concat(staleProblems(s, now), diskProblems(s), firstStarts(st.Services), st.Problems, ServiceProblems(s), judged.Warnings, others)
 	rest = slices.DeleteFunc(rest, func(problem string) bool {
 		return slices.Contains(st.Outages, problem) || slices.Contains(st.Notes, problem)
 	})
 	st.Problems = append([]string{}, slices.Concat(st.Outages, rest, st.Notes)...)
 	return st.WithVerdict()
+}
+
+// firstStarts names the new services that do not serve yet. No visitor has lost anything, so they are no outage.
+func firstStarts(services []api.ServiceStatus) (out []string) {
+	for _, s := range services {
+		if s.Starting && s.Ready == 0 {
+			out = append(out, fmt.Sprintf("service %s is starting, and has no ready instance yet", s.Name))
+		}
+	}
+	return out
 }
 
 // changeNotes returns what follows from the changes of users: a rollback, and drained nodes.

@@ -84,6 +84,19 @@ func TestVerdict(t *testing.T) {
 			change:  func(s *state.State) { crash(s, "worker-1", webUnit) },
 			verdict: api.VerdictDown, first: "service web is down",
 		},
+		"a new app starts": {change: func(s *state.State) {
+			s.Worked = &state.Worked{Services: s.Deployment.Services}
+			s.Deployment.Apps.Names = []string{"wiki"}
+			s.Deployment.Services = append(s.Deployment.Services, api.Service{Name: "wiki-web", Instances: 1, Image: "wiki:1"})
+			settle(s)
+			for _, reported := range s.Units {
+				delete(reported, "app-wiki-web-1.service")
+			}
+		}, verdict: api.VerdictDegraded, first: "service wiki-web is starting"},
+		"a service that has worked crashes": {change: func(s *state.State) {
+			s.Worked = &state.Worked{Services: s.Deployment.Services}
+			crash(s, "worker-1", webUnit)
+		}, verdict: api.VerdictDown, first: "service web is down"},
 		"the endpoint's proxy is down": {
 			change:  func(s *state.State) { crash(s, "worker-1", units.ServicesProxyName) },
 			verdict: api.VerdictDown, first: "no proxy serves", blocks: true,
@@ -165,6 +178,22 @@ func TestLastBackupInAnOldPlace(t *testing.T) {
 		kind.Backups.Set(s.Values, api.BackupStatus{Last: &api.Backup{Place: place}})
 		if got := status.Of(s, controllertest.Stack, controllertest.Noon).Backups.Moved; got != moved {
 			t.Errorf("a backup in %q: moved is %v", place, got)
+		}
+	}
+}
+
+func TestOwnersSettleApart(t *testing.T) {
+	t.Parallel()
+	s := serving()
+	s.Deployment.Apps.Names = []string{"shop", "wiki"}
+	s.Worked = &state.Worked{Services: s.Deployment.Services}
+	const leaving = "app-wiki-web-1.service"
+	s.Units["worker-1"][leaving] = api.UnitStatus{Name: leaving, Active: "deactivating", Hash: "old"}
+	const loading = "devctl-image-wiki-web-0123456789ab.service"
+	s.Units["worker-2"][loading] = api.UnitStatus{Name: loading, Active: "activating"}
+	for app, want := range map[string]bool{"": true, "shop": true, "wiki": false} {
+		if st := status.Of(s.Of(app), "dev", time.Now()); st.Settled != want {
+			t.Errorf("while the wiki stops, app %q is settled: %v %v", app, st.Settled, st.Problems)
 		}
 	}
 }

@@ -31,6 +31,7 @@ func (db *Store) Read(ctx context.Context) (state.State, error) {
 		discovery.PlacementKey: &s.Placement, discovery.PasswordsKey: &s.Passwords, discovery.RevokedKey: &s.Revoked, discovery.ToldSeqKey: &seq,
 		discovery.DrainedKey: &s.Drains, discovery.SparesKey: &s.Spares, discovery.ScalingKey: &s.Scaling, discovery.JoinedKey: &s.Joined,
 		discovery.SSHKeysKey: &s.SSHKeys, discovery.SkippedKey: &s.Skipped, discovery.ProjectKey: &s.Project,
+		discovery.AppsKey: &s.AppRecords, discovery.TrialsKey: &s.Trials,
 	}
 	endpointKey := discovery.SecretKey(api.SecretEndpoint)
 	own := []clientv3.Op{

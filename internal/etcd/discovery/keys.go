@@ -23,6 +23,8 @@ const (
 	ServicesKey       = root + "services"     // which services from Compose files worked last
 	SkippedKey        = root + "skipped"      // tasks that a rollback does not run; only for controllers
 	ProjectKey        = root + "project"      // string: the project that has deployed last; only for controllers
+	AppsKey           = root + "apps"         // what is known about apps, also about removed ones; only for controllers
+	TrialsKey         = root + "trials"       // which services of environments have worked; only for controllers
 	RunsKey           = root + "runs"         // services that run once; only for controllers
 	AccessKey         = root + "access"       // who may use the controllers, only for them
 	SSHKeysKey        = root + "ssh-keys"     // string: the authorized_keys file with the keys of users

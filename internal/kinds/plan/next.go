@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
@@ -24,6 +25,8 @@ type Observed struct {
 	Records kind.Nodes
 	// Holder is the node that has the endpoint's address, or "".
 	Holder string
+	// Owners says who has deployed each service.
+	Owners owner.Directory
 	// Changed are the services from Compose files that have not worked yet in this version.
 	Changed []string
 	// Ended are the services that run once, and whose current version has ended with success.
@@ -52,7 +55,8 @@ func (o Observed) down(a api.Assignment) bool {
 //     Those on lost nodes only count if they have volumes, because they may form a quorum.
 //   - Any other service changes node by node. The node with the endpoint is the last.
 //   - A singleton is only assigned to a node when no other node has it.
-//   - A service that is no longer wanted ends when all new and changed services are ready. Instances without clients end at once.
+//   - A service that is no longer wanted ends when the new and changed services of its owner are ready. Instances without
+//     clients end at once.
 //   - An instance with a volume has stopped before its successor starts.
 //
 // Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Only
@@ -77,7 +81,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		case r.waits(op), interrupts(op, now) && !r.routed:
 		case units.IsImage(op.Assignment.Unit), r.yields(op):
 			out = append(out, op)
-		case unwanted && !kinds.Independent(op.Assignment.Service) && (!r.proven || r.heirStarts(op)):
+		case unwanted && !kinds.Independent(op.Assignment.Service) && (r.onTrial[r.ownerOf(op)] || r.heirStarts(op)):
 		case unwanted && !interrupts(op, now) && !r.replacing[op.Assignment.Service]:
 			out = append(out, op)
 		case op.Creates() && !r.versionsOf(op.Assignment).anyOperation(func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
@@ -130,7 +134,7 @@ func (r *round) waits(op Operation) bool {
 	if op.alone() && service.anyCurrent(func(a api.Assignment) bool { return refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once() }) {
 		return true
 	}
-	if r.singletons.anyOperation(op.displaces) || r.unprepared(op) {
+	if r.singletons.anyOperation(func(other Operation) bool { return r.displaces(op, other) }) || r.unprepared(op) {
 		return true
 	}
 	return slices.ContainsFunc(op.Assignment.After, func(d api.Dependency) bool {
@@ -299,14 +303,15 @@ func (o Operation) alone() bool {
 // yields reports whether the operation ends an instance for which another one waits.
 func (r *round) yields(op Operation) bool {
 	return op.Kind == Delete && op.Assignment.Instance != nil && r.singletons.anyOperation(func(o Operation) bool {
-		return o.Kind == Put && o.Assignment.Service == op.Assignment.Service || o.displaces(op)
+		return o.Kind == Put && o.Assignment.Service == op.Assignment.Service || r.displaces(o, op)
 	})
 }
 
-// displaces reports whether the operation creates a singleton while other deletes another one. Both may be the same service under two
-// names.
-func (o Operation) displaces(other Operation) bool {
-	return o.Creates() && other.Kind == Delete && o.alone() && other.alone() && o.Assignment.Service != other.Assignment.Service
+// displaces reports whether op creates a singleton while other deletes another one of the same owner. Both may be the
+// same service under two names.
+func (r *round) displaces(op, other Operation) bool {
+	swaps := op.Creates() && other.Kind == Delete && op.alone() && other.alone()
+	return swaps && op.Assignment.Service != other.Assignment.Service && r.ownerOf(op) == r.ownerOf(other)
 }
 
 // succeeds reports whether the operation creates the successor of an instance that other deletes. The successor of a singleton
@@ -353,9 +358,16 @@ func (r *round) heirStarts(op Operation) bool {
 	return starts
 }
 
-// proven reports whether all new and changed services run and are ready. Instances that only have to end do not count,
-// nor do those that wait for lost nodes.
-func proven(r *round) bool {
+// onTrial returns the owners that may still get a rollback, because a new or changed service is not ready yet. Instances
+// that only have to end do not count, nor do those that wait for lost nodes.
+func onTrial(r *round) map[owner.Owner]bool {
 	starts := func(a api.Assignment) bool { return !a.Once() && !r.now.Done(a) && !r.deletes(a) && !r.now.OnLost(a) }
-	return !slices.ContainsFunc(r.now.Changed, func(service string) bool { return r.advancing[service] || r.services[service].anyCurrent(starts) })
+	out := map[owner.Owner]bool{}
+	for _, service := range r.now.Changed {
+		who := r.now.Owners.Of(service)
+		if !who.Temporary() && (r.advancing[service] || r.services[service].anyCurrent(starts)) {
+			out[who] = true
+		}
+	}
+	return out
 }

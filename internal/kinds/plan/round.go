@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/kinds"
 	"devctl/units"
 )
@@ -33,7 +34,9 @@ type round struct {
 	assigned   map[ref]api.Assignment
 	needed     map[ref]bool // by another unit of its node
 
-	routed, proven bool // see the functions with these names
+	// See the functions with these names.
+	routed  bool
+	onTrial map[owner.Owner]bool
 }
 
 // scope are some operations and current assignments, in their order.
@@ -87,7 +90,8 @@ func newRound(ops []Operation, current []api.Assignment, now Observed) *round {
 			r.advancing[op.Assignment.Service] = true
 		}
 	}
-	r.routed, r.proven = routed(r), proven(r)
+	r.routed = routed(r)
+	r.onTrial = onTrial(r)
 	return r
 }
 
@@ -114,6 +118,8 @@ func publishes(a api.Assignment) bool {
 }
 
 func (r *round) serviceOf(a api.Assignment) scope { return r.services[kinds.ServiceOf(a)] }
+
+func (r *round) ownerOf(op Operation) owner.Owner { return r.now.Owners.Of(op.Assignment.Service) }
 
 // versionsOf returns the scope of an instance. It is empty for other units.
 func (r *round) versionsOf(a api.Assignment) scope {

@@ -52,10 +52,11 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	} else {
 		now, _ = ops.Ask(ctx, d.Stack.API.Assignments) // new controllers may still start, and Send waits for them
 	}
-	if err := d.Services.checkProject(d.Spec.Stack, now); err != nil {
+	if err := d.Services.checkOwner(d.Spec, now); err != nil {
 		return last, false, err
 	}
 	req.Project = d.Services.ProjectName
+	req.RemovedApps = d.Services.droppedApps(d.Spec, now)
 	if len(d.Spec.Services) > 0 {
 		store, err := d.Services.Images(d.Spec.Provider)
 		if err != nil {
@@ -86,7 +87,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		maps.Copy(req.Secrets, vault.Values)
 		req.Secrets[api.SecretServiceKey] = string(vault.Key)
 	}
-	req.Deployment.Services = withApps(d.Spec, req.Deployment.Services, now.Deployment) // also without Compose files
+	req.Deployment.Services = d.Services.withApps(d.Spec, req.Deployment.Services, now.Deployment) // also without Compose files
 	if err := d.checkNotOvertaken(ctx, now, req.Deployment.Services); err != nil {
 		return last, false, err
 	}
@@ -121,6 +122,9 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 	}
 	now, err := d.Running(ctx, d.Stack.API.Assignments)
 	if err != nil {
+		return last, false, err
+	}
+	if err := d.Services.checkOwner(d.Spec, now); err != nil { // first, because an older branch may also lack machines
 		return last, false, err
 	}
 	if now.Deployment != nil && d.Spec.ManagesMachines() {

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/api/owner"
 	"devctl/internal/base/lists"
 	"devctl/internal/image/bundle"
 	"devctl/internal/kinds/plan"
@@ -110,15 +111,18 @@ func compareEnvironment(name string, project []api.Service, now api.Assigned) (R
 	if err != nil {
 		return Redeployment{}, fmt.Errorf("preview environment %s: %w", name, err)
 	}
-	now.Environments = all
-	whole := Compare(*now.Deployment, now)
+	now.Environments = existing
+	want := *now.Deployment
+	want.Environments = all
+	r := compareFor(owner.In(want).Environment(name), want, now)
+	// A pull request's preview shows nothing of the stack, not even its proxies.
 	belongs := func(a api.Assignment) bool { return before.Has(a.Service) || after.Has(a.Service) }
 	return Redeployment{
-		Before: lists.Filter(whole.Before, belongs), After: lists.Filter(whole.After, belongs),
-		Operations:     lists.Filter(whole.Operations, func(op plan.Operation) bool { return belongs(op.Assignment) }),
-		ServicesBefore: before.Services, ServicesAfter: after.Services,
+		Owner: r.Owner, Before: lists.Filter(r.Before, belongs), After: lists.Filter(r.After, belongs),
+		Operations:     lists.Filter(r.Operations, func(op plan.Operation) bool { return belongs(op.Assignment) }),
+		ServicesBefore: r.ServicesBefore, ServicesAfter: r.ServicesAfter,
 		Runs:      dueTasks(nil, after.Services, now), // an unchanged task runs again if it has failed
-		Obstacles: whole.Obstacles, Databases: whole.Databases,
+		Obstacles: r.Obstacles, Databases: r.Databases,
 	}, nil
 }
 

@@ -35,14 +35,12 @@ func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	}
 	chooser := own.chooser(spec, store, before.Deployment)
 	chooser.Preview = false
-	services, sources, err := own.render(ctx, spec, chooser, vault)
-	if err == nil && own.From != nil {
-		promoting := own.From.Into(spec, store, own.Buckets)
-		store, err = promoting, promoting.Rename(ctx, services, sources)
+	var promoting renamer
+	if own.From != nil {
+		into := own.From.Into(spec, store, own.Buckets)
+		store, promoting = into, into
 	}
-	if vault.Environment != "" {
-		tagForEnvironment(services, sources, chooser.Running)
-	}
+	services, sources, err := own.prepare(ctx, spec, chooser, promoting, vault)
 	for _, warning := range chooser.Warnings {
 		stack.Say("warning: %s", warning)
 	}

@@ -47,7 +47,7 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 		services = last.Deployment.Services
 	}
 	vault.AssumeUnchanged(services, vault.Running)
-	spec.AddServices(&want, withApps(spec, services, last.Deployment))
+	spec.AddServices(&want, own.withApps(spec, services, last.Deployment))
 	last.ShardData, last.ShardUses = 0, nil // keys come and go
 	r := Compare(want, last.Assigned).lacking(vault, unreadable)
 	r.Recorded = true

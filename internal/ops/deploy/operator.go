@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,8 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	if err != nil {
 		return last, false, err
 	}
-	if err := d.Services.checkProject(d.Spec.Stack, now); err != nil {
+	d.Services.operator = true
+	if err := d.Services.checkOwner(d.Spec, now); err != nil {
 		return last, false, err
 	}
 	d.Services.Buckets = bundle.Through(d.Stack.API, d.Services.Buckets)
@@ -39,7 +41,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	defer store.Close()
 	services, _, err := d.provide(ctx, store, d.Stack.API.Services, vault, func(services []api.Service) error {
 		keepArchives(now, services)
-		return d.checkOperator(now, services)
+		return cmp.Or(d.Services.checkCheckout(d.Spec, now, services), d.checkOperator(now, services))
 	})
 	if err == nil {
 		services, err = d.Services.withOthers(d.Spec, services, now.Deployment, vault)
@@ -55,6 +57,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	d.sayWaits(now, services)
 	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: now.Deployed}
 	req.Project = d.Services.ProjectName
+	req.Repository = string(d.Services.Checkout.Repository)
 	return d.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.DeployServices(ctx, req) })
 }
 
@@ -67,6 +70,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	if err != nil {
 		return Redeployment{Unknown: err.Error()}
 	}
+	own.operator = true
 	own.Buckets = bundle.Through(stack.API, own.Buckets)
 	vault := remoteVault(ctx, stack)
 	services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
@@ -91,7 +95,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
 	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return op.Assignment.Shard > 0 })
 	r.Obstacles = append(r.Obstacles, refusals(now, want.Apps.Only(spec.App, services))...)
-	r.Incompatible = own.checkProject(spec.Stack, now)
+	r.Incompatible = cmp.Or(own.checkOwner(spec, now), own.checkCheckout(spec, now, services))
 	return r
 }
 

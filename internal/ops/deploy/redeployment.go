@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/api/owner"
 	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
@@ -25,7 +26,11 @@ import (
 
 // Redeployment is how deploying a spec would change what the nodes run.
 type Redeployment struct {
+	// Owner deploys it. The services of other owners are left out.
+	Owner         owner.Owner
 	Before, After []api.Assignment
+	// RemovedApps are the running apps that the spec no longer lists.
+	RemovedApps []string
 	// Running is the answer of the controllers, or nil without one.
 	Running *api.Assigned
 	// Unknown is a clause that says why Before is unknown: "no controller answers". Nothing is compared then.
@@ -79,11 +84,13 @@ func (r Redeployment) Check() error {
 	if len(r.Obstacles) == 0 {
 		return r.Incompatible
 	}
-	next := "undo the change in the spec, or destroy the stack and create it again"
-	if len(r.Before) == 0 {
+	next := "do what the brackets say, if there are any, or undo the change in the spec or the Compose files"
+	switch {
+	case r.Owner != owner.Project:
+		next = "do what the brackets say, if there are any, or undo the change in the Compose files"
+	case len(r.Before) == 0:
 		next = "change the spec"
-	}
-	if slices.ContainsFunc(r.Obstacles, containers.IsLostDisk) {
+	case slices.ContainsFunc(r.Obstacles, containers.IsLostDisk):
 		next = "undo the change in the spec; if the disk is lost, do what the brackets say, and run the command again"
 	}
 	return ops.WithNext(fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "\n  ")), next)
@@ -105,8 +112,8 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 		if err != nil {
 			return Redeployment{Unknown: err.Error()}
 		}
-		_ = sign(services, spec, out, vault)                // without an access key, up creates it
-		services = withApps(spec, services, now.Deployment) // as they are signed now
+		_ = sign(services, spec, out, vault)                    // without an access key, up creates it
+		services = own.withApps(spec, services, now.Deployment) // as they are signed now
 		fitOrders(ctx, stack, now, services)
 		if out != nil && now.Deployment != nil && spec.ManagesMachines() {
 			want = spec.Deployment(refs, withAddresses(*out, now.Deployment))
@@ -138,7 +145,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 	}
 	r = compare(want, now)
 	r.Running = &now
-	r.Incompatible = cmp.Or(own.checkProject(spec.Stack, now), r.Incompatible)
+	r.Incompatible = cmp.Or(own.checkOwner(spec, now), r.Incompatible)
 	if !clouds.Driver(spec.Provider).Rolls { // there, up replaces outdated nodes
 		if st, err := ops.Ask(ctx, stack.API.Status); err == nil {
 			ops.MarkOutdated(&st, out.Configs)
@@ -168,7 +175,8 @@ func withinLimits(spec *stacks.Spec, want api.Deployment, now api.Assigned, unkn
 	if err := checkGrowth(spec, now.Deployment, want); err != nil {
 		return Redeployment{Unknown: "the stack is too large", Incompatible: err}
 	}
-	r := Compare(want, now)
+	want.Environments = now.Environments
+	r := compareFor(owner.Owner{App: spec.App}, want, now)
 	r.Unknowns = unknowns
 	return r
 }
@@ -189,42 +197,6 @@ func (r Redeployment) lacking(vault *compose.Vault, unreadable error) Redeployme
 	return r
 }
 
-// errOtherShape refuses to move everything between workers and main nodes. The data would stay behind.
-var errOtherShape = ops.WithNext(errors.New("devctl:nodes.worker.min cannot change to or from 0, nothing was changed"),
-	"change the spec back, or create another stack: %s and %s move the data", "backup save", "recover")
-
-// Compare compares a deployment with the current assignments.
-func Compare(want api.Deployment, now api.Assigned) Redeployment {
-	// Runs of services that end by themselves come and go without a deployment.
-	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
-	want.Scaled = now.Scaled
-	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
-	want.Volumes, want.Passwords, want.Environments = now.Volumes, now.Passwords, now.Environments
-	want.Sizes, want.Drained = now.Sizes, now.Drained
-	addProducts(&want, now)
-	want.Lost, want.Silent = now.Lost, slices.Clone(now.Lost)
-	for _, n := range now.Silent {
-		want.Silent = append(want.Silent, n.Name)
-	}
-	want = plan.WithEnvironments(want)
-	r := Redeployment{Before: before, Obstacles: plan.Obstacles(want, before), Databases: databases(now)}
-	arrangeServers(&want)
-	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
-	r.ServicesAfter = want.OwnServices()
-	if now.Deployment != nil {
-		if now.Deployment.MainsWork() != want.MainsWork() {
-			r.Incompatible = errOtherShape
-		}
-		r.ServicesBefore = now.Deployment.Services
-		r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
-		r.ValuesBefore, r.ValuesAfter = stacks.DeployedValues(*now.Deployment), stacks.DeployedValues(want)
-		r.SettingsBefore, r.SettingsAfter = stacks.ControllerSettings(*now.Deployment), stacks.ControllerSettings(want)
-	}
-	r.Runs = dueTasks(r.ServicesBefore, r.ServicesAfter, now)
-	r.After = plan.Apply(before, r.Operations)
-	return r
-}
-
 // withUnnamed adds one load balancer where workers choose their own names. It also adds a placeholder for an address
 // that the cloud has not assigned yet.
 func withUnnamed(d api.Deployment) api.Deployment {
@@ -241,7 +213,7 @@ func withUnnamed(d api.Deployment) api.Deployment {
 // planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.
 func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, _ error) {
 	if len(spec.Services) == 0 {
-		return withApps(spec, nil, running), nil, nil
+		return own.withApps(spec, nil, running), nil, nil
 	}
 	store, err := own.Images(spec.Provider)
 	if err != nil {
@@ -250,17 +222,15 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	defer store.Close()
 	chooser := own.chooser(spec, store, running)
 	vault.Partial = true
-	services, sources, err := own.render(ctx, spec, chooser, vault)
-	vault.AssumeUnchanged(services, chooser.Running)
-	if err == nil && own.From != nil && running != nil {
-		err = own.From.Into(spec, store, own.Buckets).Rename(ctx, services, sources)
+	var promoting renamer
+	if own.From != nil && running != nil {
+		promoting = own.From.Into(spec, store, own.Buckets)
 	}
+	services, sources, err := own.prepare(ctx, spec, chooser, promoting, vault)
 	if err != nil {
 		return nil, nil, err
 	}
-	if vault.Environment != "" {
-		tagForEnvironment(services, sources, chooser.Running)
-	}
+	vault.AssumeUnchanged(services, chooser.Running)
 	notes, err := serviceimages.Inheritance{Spec: spec, Running: running, Store: store}.Apply(ctx, services, sources)
 	if err != nil {
 		return nil, nil, err

@@ -35,8 +35,12 @@ type Services struct {
 	Project func() string
 	// ProjectName is the name in Pulumi.yaml, which is the same in every checkout.
 	ProjectName string
-	// TakeOver allows replacing the services of another project.
+	// Checkout describes the folder of an app.
+	Checkout Checkout
+	// TakeOver allows replacing the services of another project, or those that another repository has deployed as the app.
 	TakeOver bool
+	// RemovesApps allows removing the apps that the spec no longer lists. Only up does that, because it asks.
+	RemovesApps bool
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
@@ -51,6 +55,8 @@ type Services struct {
 	Saved []pins.Saved
 	// Only names the services to deploy. Everything else then stays as it runs. If it is empty, all are deployed.
 	Only []string
+
+	operator bool // only services are deployed, and the rest of the spec is ignored
 }
 
 // Load loads the services from the spec's Compose files. The vault gets their secrets. The last deployment from this machine says
@@ -165,6 +171,25 @@ func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins
 	return services, sources, nil
 }
 
+// renamer gives services the images of another stack.
+type renamer interface {
+	Rename(context.Context, []api.Service, []images.Service) error
+}
+
+// prepare is render with the names that the images get on this stack. A deployment and its preview both start with it.
+// promoting may be nil.
+func (own Services) prepare(ctx context.Context, spec *stacks.Spec, chooser *pins.Chooser, promoting renamer,
+	vault *compose.Vault) ([]api.Service, []images.Service, error) {
+	services, sources, err := own.render(ctx, spec, chooser, vault)
+	if err == nil && promoting != nil {
+		err = promoting.Rename(ctx, services, sources)
+	}
+	if err == nil && vault.Environment != "" {
+		tagForEnvironment(services, sources, chooser.Running)
+	}
+	return services, sources, err
+}
+
 // VaultOf returns a vault for the secrets of the services on a stack that is up, or nil.
 func VaultOf(out *stacks.Outputs) *compose.Vault {
 	if out == nil {
@@ -195,11 +220,15 @@ func (own Services) selected(all []compose.Service, running []api.Service) ([]co
 }
 
 // withApps adds the running services that other repositories deploy.
-func withApps(spec *stacks.Spec, services []api.Service, running *api.Deployment) []api.Service {
+func (own Services) withApps(spec *stacks.Spec, services []api.Service, running *api.Deployment) []api.Service {
 	if running == nil {
 		return services
 	}
-	return spec.AppList().Merge(spec.App, services, running.Services)
+	apps := spec.AppList()
+	if own.operator { // its spec may be from an older branch
+		apps.Names = lists.Union(apps.Names, running.Apps.Names)
+	}
+	return apps.Merge(spec.App, services, running.Services)
 }
 
 // withOthers adds the running services to the selected ones, and takes the secrets that none of them uses out of the vault.
@@ -208,7 +237,7 @@ func (own Services) withOthers(spec *stacks.Spec, services []api.Service, runnin
 		return services, nil
 	}
 	if len(own.Only) == 0 {
-		return withApps(spec, services, running), nil
+		return own.withApps(spec, services, running), nil
 	}
 	if running == nil {
 		return nil, ops.WithNext(errors.New("cannot deploy single services: nothing is deployed yet"), "%s deploys everything", "up")

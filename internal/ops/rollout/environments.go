@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
 )
 
@@ -105,54 +104,29 @@ func (r Rollout) awaitEnvironment(ctx context.Context, name string, done func(ap
 	}
 }
 
-// environmentTrial decides whether the new version of an environment works.
+// environmentTrial follows the trial of an environment's new version.
 type environmentTrial struct {
-	probation time.Duration
-	ready     time.Time            // since when, without a break
-	failing   map[string]time.Time // the first failure of each service
-	crashes   map[string]plan.CrashCount
-	begun     time.Time
+	begun time.Time
+	older *olderTrial
 }
 
-func newEnvironmentTrial(services []api.Service) *environmentTrial {
-	t := &environmentTrial{failing: map[string]time.Time{}, crashes: map[string]plan.CrashCount{}, begun: time.Now()}
-	for _, s := range services {
-		switch {
-		case s.Instances == 0, s.Health != nil, s.Check != nil:
-		case len(s.Sites) > 0:
-			t.probation = max(t.probation, plan.ServingProbation)
-		default:
-			t.probation = plan.Probation
-		}
-	}
-	return t
+func newEnvironmentTrial(services []api.Service) environmentTrial {
+	return environmentTrial{begun: time.Now(), older: newOlderTrial(services)}
 }
 
 // judge reports whether the environment works. It returns an error if waiting is useless.
-func (t *environmentTrial) judge(st api.EnvironmentStatus, now time.Time) (bool, error) {
-	switch st.State {
-	case "", api.EnvironmentRemoving:
+func (t environmentTrial) judge(st api.EnvironmentStatus, now time.Time) (bool, error) {
+	if st.State == "" || st.State == api.EnvironmentRemoving {
 		return false, fmt.Errorf("environment %s has expired or was removed before it was ready", st.Name)
-	case api.EnvironmentReady:
-		if t.ready.IsZero() {
-			t.ready = now
-		}
-		return now.Sub(t.ready) >= t.probation, nil
 	}
-	t.ready = time.Time{}
-	f := st.Failure
-	if f == nil {
-		return false, nil
+	works := st.State == api.EnvironmentReady
+	failed := st.Failure != nil && st.Failure.Patience == 0
+	if !st.Judged {
+		works, failed = t.older.judge(st, now)
 	}
-	if t.failing[f.Service].IsZero() {
-		t.failing[f.Service] = now
+	if !failed {
+		return works, nil
 	}
-	count := t.crashes[f.Service]
-	loops := count.Note(f.Crashes)
-	t.crashes[f.Service] = count
-	if !loops && now.Sub(t.failing[f.Service]) < time.Duration(f.Patience)*time.Second {
-		return false, nil
-	}
-	err := fmt.Errorf("deploy environment %s: %s failed:\n    %s", st.Name, f.Service, indent(f.Log))
-	return false, withWholeLog(err, f.Service, t.begun)
+	err := fmt.Errorf("deploy environment %s: %s failed:\n    %s", st.Name, st.Failure.Service, indent(st.Failure.Log))
+	return false, withWholeLog(err, st.Failure.Service, t.begun)
 }

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/api/owner"
 	"devctl/internal/clouds"
 	"devctl/internal/ops"
 )
@@ -108,11 +109,12 @@ func serviceOf(st api.Status, unit string) (found api.ServiceStatus) {
 	return found
 }
 
-// unfinished returns what a deployment still waits for, and the command that shows more. It waits for no environment or other app.
+// unfinished returns what a deployment still waits for, and the command that shows more. It waits for no other owner.
 func unfinished(st api.Status) (items []string, more string) {
 	var units, covered []string // covered are parts of the problems that need no item
+	foreign := func(s api.ServiceStatus) bool { return s.Name != "" && owner.OfStatus(s) != owner.Owner{App: st.App} }
 	for _, s := range st.Services {
-		if s.Environment != "" || s.App != st.App {
+		if foreign(s) {
 			covered = append(covered, "service "+s.Name+" ")
 		}
 	}
@@ -123,7 +125,7 @@ func unfinished(st api.Status) (items []string, more string) {
 			}
 			covered = append(covered, cmp.Or(u.Cause, u.On(n.Name)))
 			service := serviceOf(st, u.Name)
-			if service.Environment != "" || service.Name != "" && service.App != st.App {
+			if foreign(service) {
 				continue
 			}
 			units = append(units, describe(service.Name, n.Name, u))

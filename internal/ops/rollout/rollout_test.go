@@ -36,12 +36,16 @@ func TestEnvironmentTrial(t *testing.T) {
 		'c': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 4}},
 		't': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "migrate"}},
 		'-': {},
+		'R': {State: api.EnvironmentReady, Judged: true},
+		'C': {State: api.EnvironmentFailing, Judged: true, Failure: &api.EnvironmentFailure{Service: "web", Patience: 1}},
+		'F': {State: api.EnvironmentFailing, Judged: true, Failure: &api.EnvironmentFailure{Service: "web"}},
 		'1': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 120, Crashes: 1}},
 		'3': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 120, Crashes: 3}},
 	}
 	// Each character is one second, and only the last one decides.
 	for seconds, works := range map[string]bool{
 		"..rrrrrrrrrrr": true, "rrc.rrrrrrrrrrr": true, "crcrc": false, ".t": false, ".-": false, "11.3": false,
+		".CCCR": true, ".CCCF": false,
 	} {
 		trial := newEnvironmentTrial([]api.Service{{Name: "web", Instances: 1}})
 		for at, state := range seconds {

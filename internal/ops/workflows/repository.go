@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/api/owner"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
 	"devctl/stacks"
@@ -26,6 +27,13 @@ type Repository struct {
 	Branch  string // the default one
 	// Host and Path say where its remote "origin" is. They are empty if that is not on a server.
 	Host, Path string
+
+	root string // its first commit, or "" in a shallow clone
+}
+
+// ID returns what tells the project's folder in this repository from all others.
+func (r Repository) ID() owner.Repository {
+	return owner.NewRepository(r.root, strings.ToLower(path.Join(r.Host, r.Path)), r.Project)
 }
 
 // remoteURL matches the host and the path in a URL for HTTPS or SSH, and in the short form git@host:path.
@@ -48,6 +56,9 @@ func FindRepository(ctx context.Context, dir string) (Repository, error) {
 	}
 	if match := remoteURL.FindStringSubmatch(git("remote", "get-url", "origin")); match != nil {
 		r.Host, r.Path = match[1], match[2]
+	}
+	if git("rev-parse", "--is-shallow-repository") == "false" {
+		r.root = git("rev-list", "--first-parent", "--max-parents=0", "HEAD")
 	}
 	return r, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
@@ -65,16 +66,60 @@ func appObstacles(d api.Deployment) (out []string) {
 	users := map[claim][]api.Service{}
 	for _, s := range d.OwnServices() {
 		for _, c := range claimsOf(s) {
-			clashes := func(other api.Service) bool {
-				declared := slices.Contains(s.Claims.Shares, c.name) || slices.Contains(other.Claims.Shares, c.name)
-				return d.Apps.Of(other.Name) != d.Apps.Of(s.Name) && (c.exclusive || !declared)
-			}
+			clashes := func(other api.Service) bool { return c.divides(d, s, other) }
 			if at := slices.IndexFunc(users[c], clashes); at >= 0 {
 				out = append(out, fmt.Sprintf("%s and %s both have the %s %s (%s)", ownerOf(d, users[c][at]), ownerOf(d, s), c.what, c.name, c.advice()))
 			}
 			users[c] = append(users[c], s)
 		}
 		out = append(out, needsOfApp(d, s)...)
+	}
+	return out
+}
+
+// divides reports whether two services with this claim belong to different apps, and do not share it.
+func (c claim) divides(d api.Deployment, a, b api.Service) bool {
+	declared := slices.Contains(a.Claims.Shares, c.name) || slices.Contains(b.Claims.Shares, c.name)
+	return d.Apps.Of(a.Name) != d.Apps.Of(b.Name) && (c.exclusive || !declared)
+}
+
+// Reserved returns what an owner's services would take from an app whose new release has given it up, but may still
+// fail. The rollback to the services that worked would then take it back.
+func Reserved(who owner.Owner, d api.Deployment, worked []api.Service) (out []string) {
+	if len(d.Apps.Names) == 0 {
+		return nil
+	}
+	const text = "%s needs the %s %s, which %s keeps until its new release works (try again then)"
+	released := releasedClaims(d, worked)
+	for _, s := range owner.In(d).Only(who, d.OwnServices()) {
+		for _, c := range claimsOf(s) {
+			if old, found := released[c]; found && c.divides(d, s, old) {
+				out = append(out, fmt.Sprintf(text, ownerOf(d, s), c.what, c.name, ownerOf(d, old)))
+			}
+		}
+	}
+	return out
+}
+
+// releasedClaims returns the claims of the services that worked, if their app no longer has them in d.
+func releasedClaims(d api.Deployment, worked []api.Service) map[claim]api.Service {
+	type holding struct {
+		app string
+		claim
+	}
+	held := map[holding]bool{}
+	for _, s := range d.OwnServices() {
+		for _, c := range claimsOf(s) {
+			held[holding{d.Apps.Of(s.Name), c}] = true
+		}
+	}
+	out := map[claim]api.Service{}
+	for _, old := range worked {
+		for _, c := range claimsOf(old) {
+			if !held[holding{d.Apps.Of(old.Name), c}] {
+				out[c] = old
+			}
+		}
 	}
 	return out
 }

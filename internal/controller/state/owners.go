@@ -4,21 +4,64 @@ import (
 	"maps"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
+	"devctl/internal/base/lists"
 )
 
-// Of returns the state as one app sees it, or for "" as the stack's owner does. It then neither waits for the services
-// of others, nor judges them. Deployment and Worked stay whole.
-func (s State) Of(app string) State {
-	s.app = &app
+// For returns the state as one owner sees it. It then neither waits for the services of others, nor judges them.
+// Deployment and Worked stay whole.
+func (s State) For(who owner.Owner) State {
+	s.owner = &who
 	return s
 }
 
-// App returns the argument of Of, or "".
-func (s State) App() string {
-	if s.app == nil {
-		return ""
+// Of is For with the name of an app, or with "" for the stack's project.
+func (s State) Of(app string) State { return s.For(owner.Owner{App: app}) }
+
+// Owner returns the argument of For, or the project.
+func (s State) Owner() owner.Owner {
+	if s.owner == nil {
+		return owner.Project
 	}
-	return *s.app
+	return *s.owner
+}
+
+// App returns the name of the owner's app, or "".
+func (s State) App() string { return s.Owner().App }
+
+// Owners says who has deployed each service.
+func (s State) Owners() owner.Directory {
+	return owner.Directory{Apps: s.Apps(), Environments: s.Environments()}
+}
+
+// Foreign reports whether a unit belongs to a service of another owner. For the whole stack, these are the environments.
+func (s State) Foreign(unit string) bool {
+	owners := s.Owners()
+	if s.owner != nil || !owners.Shared() {
+		return owners.Foreign(s.Owner(), unit)
+	}
+	who, _ := owners.OfUnit(unit)
+	return who.Temporary()
+}
+
+// Wanted returns the services that the owner has deployed. For the whole stack, these are all outside environments.
+func (s State) Wanted() []api.Service {
+	if !s.Owner().Temporary() {
+		return s.Own(s.Deployment.OwnServices())
+	}
+	e, _ := lists.Find(s.Environments(), func(e api.Environment) bool { return e.Name == s.Owner().Environment })
+	return e.Services
+}
+
+// Service returns a service of any owner, or nil.
+func (s State) Service(name string) *api.Service {
+	found := s.Deployment.Service(name)
+	for _, e := range s.Environments() {
+		if found == nil {
+			found = (&api.Deployment{Services: e.Services}).Service(name)
+		}
+	}
+	return found
 }
 
 // Apps returns those of the deployment.
@@ -29,7 +72,7 @@ func (s State) Apps() api.Apps {
 	return s.Deployment.Apps
 }
 
-// Parts returns a state for the owner and for each app.
+// Parts returns a state for the project and for each app.
 func (s State) Parts() []State {
 	parts := []State{s.Of("")}
 	for _, app := range s.Apps().Names {
@@ -39,10 +82,7 @@ func (s State) Parts() []State {
 }
 
 // divided reports whether the state leaves out some services.
-func (s State) divided() bool { return s.app != nil && len(s.Apps().Names) > 0 }
-
-// Includes reports whether a service from a Compose file is one of the app.
-func (s State) Includes(service string) bool { return !s.divided() || s.Apps().Of(service) == s.App() }
+func (s State) divided() bool { return s.owner != nil && len(s.Apps().Names) > 0 }
 
 // Own returns the app's among some services.
 func (s State) Own(services []api.Service) []api.Service {

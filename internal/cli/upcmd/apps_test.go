@@ -1,0 +1,173 @@
+package upcmd_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/cli/clitest"
+	"devctl/internal/engine"
+	"devctl/internal/kinds/plan"
+	"devctl/stacks"
+)
+
+const ownerSpec = clitest.LocalSpec + "  devctl:services: [team.yaml]\n"
+
+func site(service, host string) string {
+	return "services: {" + service + `: {image: "wiki:1", expose: [80], x-devctl: {host: ` + host + "}}}"
+}
+
+// appsWorld has a stack with the project's web, and the apps tool and wiki.
+type appsWorld struct {
+	*clitest.World
+	access string
+}
+
+func withApps(t *testing.T) appsWorld {
+	world, _ := clitest.WithServices(t)
+	w := appsWorld{world, filepath.Join(t.TempDir(), "access.json")}
+	w.Write("stacks/Pulumi.local.yaml", ownerSpec+"  devctl:apps: [tool, wiki]\n")
+	w.DeployFile(shopFile)
+	w.Run("access", "grant", "wiki", "--role", "operator", "--file", w.access).Want(t, 0)
+	return w
+}
+
+// folder returns a new folder of an app. With a remote, it is a repository with its own first commit.
+func (w appsWorld) folder(compose, remote string) string {
+	dir := w.T.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(compose), 0o644); err != nil {
+		w.T.Fatal(err)
+	}
+	if remote == "" {
+		return dir
+	}
+	const script = `git init && git remote add origin "$1" &&
+		git -c user.name=test -c user.email=test@shop.test commit --allow-empty -m "$PWD"`
+	git := exec.Command("sh", "-c", script, "sh", remote)
+	git.Dir = dir
+	if out, err := git.CombinedOutput(); err != nil {
+		w.T.Fatalf("create a repository: %v\n%s", err, out)
+	}
+	return dir
+}
+
+func (w appsWorld) in(dir, app string, args ...string) clitest.Result {
+	return w.Run(append([]string{"-C", dir, "--access", w.access, "--app", app}, args...)...)
+}
+
+// deploy deploys an app, and lets it run.
+func (w appsWorld) deploy(dir, app string) {
+	w.in(dir, app, "deploy").Want(w.T, 0)
+	c := w.Cluster
+	sent := c.Own[len(c.Own)-1]
+	c.Desired.Services = c.Desired.Apps.Merge(app, sent.Services, c.Desired.Services)
+	c.Repository = sent.Repository
+	c.Assigned = plan.Apply(c.Assigned, plan.Assignments(*c.Desired, c.Assigned))
+}
+
+func TestOnlyUpRemovesAnApp(t *testing.T) {
+	t.Parallel()
+	w := withApps(t)
+	w.deploy(w.folder(site("web", "wiki.test"), ""), "wiki")
+	w.Write("stacks/Pulumi.local.yaml", ownerSpec) // an older branch
+	for _, args := range [][]string{{"deploy"}, {"deploy", "--take-over"}, {"deploy", "--preview"}} {
+		w.Run(args...).Want(t, 1, "runs wiki from another repository", "to remove wiki, run", "devctl up")
+	}
+	if len(w.Cluster.Deploys) != 1 {
+		t.Fatal("the stack has changed")
+	}
+	for _, args := range [][]string{{"--access", w.access, "deploy"}, {"--access", w.access, "deploy", "--preview"}} {
+		if r := w.Run(args...).Want(t, 0); strings.Contains(r.Out+r.Err, "wiki") {
+			t.Errorf("an operator cannot remove the wiki, but reads:\n%s%s", r.Out, r.Err)
+		}
+	}
+	w.Run("deploy", "web").Want(t, 0)
+	w.Session.Only = nil // all commands of a world have one session
+
+	w.Env.PreviewEvents = []engine.Event{clitest.Event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
+	w.Terminal("n").Run("up").Want(t, 130, "The app wiki stops")
+	w.Terminal("y").Run("up").Want(t, 0, "Removing service wiki-web")
+	if last := w.Cluster.Deploys[len(w.Cluster.Deploys)-1]; strings.Join(last.RemovedApps, " ") != "wiki" {
+		t.Errorf("up allows the removal of %v", last.RemovedApps)
+	}
+}
+
+func TestAnotherRepositoryNeedsTakeOver(t *testing.T) {
+	t.Parallel()
+	const own, other = "git@git.test:team/wiki.git", "https://git.test/team/tool"
+	same := site("web", "wiki.test")
+	for name, tc := range map[string]struct {
+		compose, remote string
+		named, terminal bool
+		refused         bool
+	}{
+		"another host":                    {compose: site("web", "tool.test"), refused: true},
+		"other services":                  {compose: site("api", "wiki.test"), refused: true},
+		"another repository":              {compose: same, remote: other, refused: true},
+		"a user with a copy":              {compose: same, terminal: true, refused: true},
+		"a copy of a template":            {compose: site("web", "tool.test"), remote: other, named: true, refused: true},
+		"CI without git and the app file": {compose: same},
+		"CI that changes the host":        {compose: site("web", "new.test"), remote: "https://job:token@git.test/team/wiki"},
+		"CI on a mirror":                  {compose: same, remote: other, named: true},
+		"a new host without git":          {compose: site("web", "new.test"), named: true, terminal: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := withApps(t)
+			w.deploy(w.folder(same, own), "wiki")
+			dir := w.folder(tc.compose, tc.remote)
+			if tc.named {
+				if err := (stacks.AppFolder{Dir: dir}).Remember("wiki"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if tc.terminal {
+				w.Terminal()
+			}
+			if !tc.refused {
+				w.in(dir, "wiki", "deploy").Want(t, 0)
+				return
+			}
+			for _, args := range [][]string{{"deploy"}, {"deploy"}, {"deploy", "--preview"}} { // the first changes no file
+				w.in(dir, "wiki", args...).Want(t, 1, "app wiki already runs", "wiki.test", "--take-over")
+			}
+			if len(w.Cluster.Own) != 1 {
+				t.Fatal("the app was replaced")
+			}
+			w.in(dir, "wiki", "deploy", "--take-over").Want(t, 0)
+			if folder, _ := stacks.FindAppFolder(dir); folder.Name != "wiki" {
+				t.Error("the folder does not remember the app")
+			}
+		})
+	}
+}
+
+func TestPreviewShowsOnlyOwnChanges(t *testing.T) {
+	t.Parallel()
+	w := withApps(t)
+	wiki := w.folder(site("web", "wiki.test"), "")
+	w.deploy(w.folder(site("web", "tool.test"), ""), "tool")
+	w.deploy(wiki, "wiki")
+	w.Cluster.Desired.Service("tool-web").Control = api.Control{Stopped: true} // its instance still runs
+	for name, r := range map[string]clitest.Result{
+		"the wiki":    w.in(wiki, "wiki", "deploy", "--preview", "--verbose"),
+		"the project": w.Run("deploy", "--preview"),
+	} {
+		if r.Want(t, 0); strings.Contains(r.Out, "tool-web") {
+			t.Errorf("%s sees the stop of another app:\n%s", name, r.Out)
+		}
+	}
+}
+
+func TestTakenHostNeedsNoDestroy(t *testing.T) {
+	t.Parallel()
+	w := withApps(t)
+	w.deploy(w.folder(site("web", "wiki.test"), ""), "wiki")
+	r := w.in(w.folder(site("web", "wiki.test"), ""), "tool", "deploy", "--preview")
+	if r.Want(t, 1, "both have the host wiki.test", "Compose files"); strings.Contains(r.Err, "destroy") {
+		t.Errorf("the advice is:\n%s", r.Err)
+	}
+}

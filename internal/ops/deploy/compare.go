@@ -1,0 +1,101 @@
+package deploy
+
+import (
+	"errors"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/api/owner"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// errOtherShape refuses to move everything between workers and main nodes. The data would stay behind.
+var errOtherShape = ops.WithNext(errors.New("devctl:nodes.worker.min cannot change to or from 0, nothing was changed"),
+	"change the spec back, or create another stack: %s and %s move the data", "backup save", "recover")
+
+// Compare compares a deployment of the stack's project with the current assignments.
+func Compare(want api.Deployment, now api.Assigned) Redeployment {
+	want.Environments = now.Environments
+	return compareFor(owner.Project, want, now)
+}
+
+// compareFor returns what one owner changes with a deployment, which has the wanted environments. All previews use it.
+func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeployment {
+	// Runs of services that end by themselves come and go without a deployment.
+	now.Assignments = slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
+	want = asPlanned(want, now)
+	r := Redeployment{Owner: who, Before: now.Assignments, Databases: databases(now)}
+	r.Obstacles = plan.ObstaclesFor(who, want, now.Assignments, now.Worked)
+	r.Operations = operationsFor(want, now)
+	r.ServicesAfter = owner.In(want).Only(who, want.Services)
+	if now.Deployment != nil {
+		r.compareWithRunning(want, now)
+	}
+	r.Runs = dueTasks(r.ServicesBefore, r.ServicesAfter, now)
+	r.After = plan.Apply(r.Before, r.Operations)
+	return r
+}
+
+// compareWithRunning adds what runs before the deployment, and leaves out the unfinished changes of other owners.
+func (r *Redeployment) compareWithRunning(want api.Deployment, now api.Assigned) {
+	running := *now.Deployment
+	running.Environments = now.Environments
+	running = asPlanned(running, now)
+	// The services of a removed app are the project's change.
+	owners := owner.Directory{Apps: want.Apps, Environments: slices.Concat(want.Environments, now.Environments)}
+	r.ServicesBefore = owners.Only(r.Owner, running.Services)
+	r.RemovedApps = owner.Dropped(now.Deployment, want.Apps)
+	// With another devctl, each owner's units may change.
+	if upgrades := want.Images != running.Images; owners.Shared() && !upgrades {
+		r.Operations = withoutForeign(r.Operations, operationsFor(running, now), owners, r.Owner)
+	}
+	if running.MainsWork() != want.MainsWork() {
+		r.Incompatible = errOtherShape
+	}
+	r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
+	r.ValuesBefore, r.ValuesAfter = stacks.DeployedValues(*now.Deployment), stacks.DeployedValues(want)
+	r.SettingsBefore, r.SettingsAfter = stacks.ControllerSettings(*now.Deployment), stacks.ControllerSettings(want)
+}
+
+// withoutForeign removes the operations that are pending anyway, unless they are those of the owner. Shared units, such
+// as proxies, are the project's, but not while they follow the services of others.
+func withoutForeign(ops, pending []plan.Operation, owners owner.Directory, who owner.Owner) []plan.Operation {
+	foreign := func(op plan.Operation) bool { return owners.Foreign(who, op.Assignment.Unit) }
+	ownsShared := who == owner.Project && !slices.ContainsFunc(pending, foreign)
+	type change struct {
+		kind             plan.Kind
+		node, unit, hash string
+	}
+	changeOf := func(op plan.Operation) change {
+		return change{op.Kind, op.Assignment.Node, op.Assignment.Unit, op.Assignment.Hash}
+	}
+	anyway := map[change]bool{}
+	for _, op := range pending {
+		_, ofService := owners.OfUnit(op.Assignment.Unit)
+		anyway[changeOf(op)] = foreign(op) || !ofService && !ownsShared
+	}
+	return lists.Filter(ops, func(op plan.Operation) bool { return !anyway[changeOf(op)] })
+}
+
+// asPlanned completes a deployment with what the controllers know, as they do before they plan.
+func asPlanned(d api.Deployment, now api.Assigned) api.Deployment {
+	d.Scaled = now.Scaled
+	d = plan.Expected(d.WithSpares(now.Spares), now.Live, now.Silent, now.Assignments)
+	d.Volumes, d.Passwords = now.Volumes, now.Passwords
+	d.Sizes, d.Drained = now.Sizes, now.Drained
+	addProducts(&d, now)
+	d.Lost, d.Silent = now.Lost, slices.Clone(now.Lost)
+	for _, n := range now.Silent {
+		d.Silent = append(d.Silent, n.Name)
+	}
+	return plan.WithEnvironments(d)
+}
+
+// operationsFor returns the operations that lead to a deployment, and that a node notices.
+func operationsFor(d api.Deployment, now api.Assigned) []plan.Operation {
+	arrangeServers(&d)
+	return slices.DeleteFunc(plan.Assignments(d, now.Assignments), plan.Operation.Notes)
+}
