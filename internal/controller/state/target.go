@@ -34,8 +34,20 @@ func (s State) Target() api.Deployment {
 		}
 	}
 	d.Lost = s.lost()
+	d.Replacing = s.replacing()
 	s.estimateSpares(d)
 	return d
+}
+
+// replacing returns the units of instances with hosts whose nodes have not applied their latest assignment yet.
+func (s State) replacing() (units []string) {
+	for _, a := range s.Assignments {
+		u, reported := s.Units[a.Node][a.Unit]
+		if a.Instance != nil && len(a.Instance.SitePorts) > 0 && reported && u.Hash != a.Hash {
+			units = append(units, a.Unit)
+		}
+	}
+	return units
 }
 
 // ownMemory is what a main node that works keeps for its system, etcd and devctl's programs.
