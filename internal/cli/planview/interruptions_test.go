@@ -19,6 +19,7 @@ services:
 		"a new name":            {file, "web:", "app:", "an outage: web has a volume, so it stops before app starts"},
 		"a new version":         {file, "[old]", "[new]", "stalled requests: visitors of web wait while it restarts, because it has a volume (if two versions can share it, set deploy.update_config.order: start-first)"},
 		"start-first":           {shared, "[old]", "[new]", "Users notice: **nothing**"},
+		"a shared volume":       {shared, "[old]", "[new]", "both versions share its volumes (order: start-first)"},
 		"the first start-first": {file, "command: [old]", startFirst + "command: [new]", "Users notice: **nothing**"},
 		"stop-first again":      {shared, startFirst, "", "visitors of web wait while it restarts"},
 		"a new name, no volume": {plain, "web:", "app:", "Users notice: **nothing**"},

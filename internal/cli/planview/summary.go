@@ -10,6 +10,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops/servicediff"
 	"devctl/stacks"
+	"devctl/units"
 )
 
 // ServiceChange is what happens to one of the stack's own services.
@@ -20,6 +21,8 @@ type ServiceChange struct {
 	Changes []KeyChange `json:"changes,omitempty"`
 	// Runs is set for a task that the deployment runs, such as a migration.
 	Runs bool `json:"runs,omitempty"`
+	// SharesVolumes is set if its new version starts first, on the volumes that the old one still uses.
+	SharesVolumes bool `json:"sharesVolumes,omitempty"`
 }
 
 // KeyChange is a key of the spec or of a service that gets another value. An empty value means that it is not set.
@@ -66,6 +69,7 @@ func serviceChange(old *api.Service, s api.Service) ServiceChange {
 	before, after := servicediff.Description{}, servicediff.Describe(s)
 	if old != nil {
 		change.Op, before = engine.OpUpdate, servicediff.Describe(*old)
+		change.SharesVolumes = sharesVolumes(*old, s)
 	}
 	shown := func(d servicediff.Description, key string) string {
 		if d.Opaque(key) {
@@ -83,6 +87,13 @@ func serviceChange(old *api.Service, s api.Service) ServiceChange {
 		}
 	}
 	return change
+}
+
+// sharesVolumes reports whether two different versions of a service run at once with the same volumes.
+func sharesVolumes(old, next api.Service) bool {
+	runsBoth := next.StartFirst && old.Instances > 0 && next.Instances > 0 && !units.SameInstances(old, next)
+	sameName := func(a, b api.Volume) bool { return a.Name == b.Name }
+	return runsBoth && len(next.Volumes) > 0 && slices.EqualFunc(old.Volumes, next.Volumes, sameName)
 }
 
 // built is the name of an image that devctl builds.
@@ -155,6 +166,9 @@ func (s ServiceChange) words() string {
 	}
 	if s.Runs {
 		parts = append(parts, "runs once")
+	}
+	if s.SharesVolumes {
+		parts = append(parts, "both versions share its volumes (order: start-first)")
 	}
 	return strings.Join(parts, ", ")
 }
