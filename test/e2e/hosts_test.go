@@ -88,6 +88,7 @@ func TestHosts(t *testing.T) {
 	s.step(t, "the URLs of an environment answer at once", environmentAnswers)
 	s.step(t, "a wildcard has the user's certificate", ownCertificate)
 	s.step(t, "a version that never serves is rolled back", badReleases)
+	s.step(t, "a release of Django breaks no page", djangoRelease)
 	s.step(t, "the front redirects, shows an error page and logs requests", frontServesEverySite)
 	s.step(t, "a second app deploys from its own folder", secondApp)
 	pebble := acme.Start(t, s.address(1), api.HTTPPort, 24*time.Hour)
