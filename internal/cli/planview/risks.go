@@ -42,6 +42,9 @@ func risksOf(in Input) []Risk {
 				r.ofConnections(old, *s)
 			}
 		}
+		for _, loss := range d.Losses {
+			r.add(NoticeDataLoss, "Afterwards, %s.", loss)
+		}
 		r.ofBackups(d.values())
 		r.ofSpec(d.values())
 		r.ofShards(d.values())

@@ -108,6 +108,9 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
 			Hint: "Do what the brackets say, if there are any, or undo the change in " + filesOf(s) + "."}
 	}
+	if err := kinds.CheckLostVolumes(s.Deployment, req.Deployment); err != nil {
+		return err
+	}
 	if err := kinds.CheckSupported(s.Deployment, req.Deployment, s.Nodes); err != nil {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
 			Hint: "Undo the change in the stack's file until all nodes are upgraded. `devctl outdated` lists the old ones."}

@@ -97,7 +97,8 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 	if obstacles := obstaclesFor(s.For(s.Owners().Environment(req.Name)), after); len(obstacles) > 0 {
 		return kind.Refuse(http.StatusConflict, "", "%s", strings.Join(obstacles, "\n  "))
 	}
-	return nil
+	after.Services = slices.DeleteFunc(after.Services, func(s api.Service) bool { return s.OfEnvironment != req.Name })
+	return kinds.CheckLostVolumes(nil, after)
 }
 
 // storeEnvironments writes the environments and their new secrets, unless they or the deployment have changed since s.

@@ -34,6 +34,7 @@ func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeploy
 	if now.Deployment != nil {
 		r.compareWithRunning(want, now)
 	}
+	r.Losses = newLosses(want, now.Deployment)
 	r.Runs = dueTasks(r.ServicesBefore, r.ServicesAfter, now)
 	r.After = plan.Apply(r.Before, r.Operations)
 	return r

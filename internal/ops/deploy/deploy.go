@@ -99,7 +99,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	}
 	d.sayRemoved(now, req.Deployment.Services)
 	d.sayWaits(now, req.Deployment.Services)
-	last, changed, err = d.Send(ctx, req)
+	last, changed, err = d.send(ctx, req, now.Deployment)
 	if err != nil {
 		return last, changed, err
 	}

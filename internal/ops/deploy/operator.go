@@ -95,6 +95,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
 	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return op.Assignment.Shard > 0 })
 	r.Obstacles = append(r.Obstacles, refusals(now, want.Apps.Only(spec.App, services))...)
+	r.Obstacles = append(r.Obstacles, lossRefusals(now, want)...)
 	r.Incompatible = cmp.Or(own.checkOwner(spec, now), own.checkCheckout(spec, now, services))
 	return r
 }

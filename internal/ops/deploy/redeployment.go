@@ -17,6 +17,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/rollout"
@@ -52,6 +53,8 @@ type Redeployment struct {
 	Recorded bool
 	// ServicesBefore and ServicesAfter are the services from Compose files.
 	ServicesBefore, ServicesAfter []api.Service
+	// Losses are their volumes that are on disks which the stack then no longer has.
+	Losses []volumebackups.Loss
 	// Runs names the tasks among them that the deployment runs.
 	Runs []string
 	// EntranceBefore and EntranceAfter are how clients connect. They are empty if unknown.

@@ -1,0 +1,56 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"devctl/api"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/services/volumebackups"
+)
+
+// send is Send for a whole deployment. If a lost volume keeps a service from changing, new machines still get the rest
+// of the deployment, because the restore of that volume needs them.
+func (d Deploy) send(ctx context.Context, req api.DeployRequest, running *api.Deployment) (api.Status, bool, error) {
+	last, changed, refused := d.Send(ctx, req)
+	refusal, answered := errors.AsType[*api.Error](refused)
+	if !answered || !volumebackups.MentionsLoss(refusal.Message) || running == nil {
+		return last, changed, refused
+	}
+	if !d.Whole && maps.Equal(req.Deployment.Disks, running.Disks) {
+		return last, changed, refused
+	}
+	d.Spec.AddServices(&req.Deployment, plan.OnEachWorker(running.Services, req.Deployment.Nodes))
+	last, changed, err := d.Send(ctx, req)
+	if err != nil {
+		return last, changed, err
+	}
+	return last, changed, fmt.Errorf("the machines are ready, but your services keep their versions: %w", refusal)
+}
+
+// newLosses returns the volumes of services that want has lost, and that the running deployment still has.
+func newLosses(want api.Deployment, running *api.Deployment) (out []volumebackups.Loss) {
+	if running == nil {
+		return nil
+	}
+	before := *running
+	before.Volumes = want.Volumes
+	for _, loss := range volumebackups.Losses(want) {
+		if !schedule.IsLost(before, loss.Volume) {
+			out = append(out, loss)
+		}
+	}
+	return out
+}
+
+// lossRefusals returns why the controllers would refuse services whose volumes are lost.
+func lossRefusals(now api.Assigned, want api.Deployment) []string {
+	want.Volumes = now.Volumes
+	if err := volumebackups.CheckLosses(now.Deployment, want); err != nil {
+		return []string{err.Error()}
+	}
+	return nil
+}
