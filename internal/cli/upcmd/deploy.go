@@ -189,6 +189,7 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 	if err := checkNewest(ctx, d, spec); err != nil {
 		return err
 	}
+	d.SayNotes(spec)
 	in := planview.InputOf(spec)
 	found := previewDeployment(ctx, d, spec)
 	if found.Unknown != "" {

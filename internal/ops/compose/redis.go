@@ -12,6 +12,9 @@ import (
 
 const serverKey = "redis"
 
+// serverVariables are those that this key provides.
+var serverVariables = redishost.Offered
+
 // serverExtension is the part of an extension that names a Redis server.
 type serverExtension struct {
 	Server *serverSetting `json:"redis"`

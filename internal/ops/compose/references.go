@@ -15,7 +15,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/kinds/postgres/postgreshost"
-	"devctl/internal/kinds/redis/redishost"
 )
 
 // references are the uses of the variables of databases, such as ${DATABASE_URL}. Only the controllers know their
@@ -42,14 +41,14 @@ func mark(text int, variable string) string {
 }
 
 // databaseVariables are all that a reference can name.
-var databaseVariables = slices.Concat(postgreshost.Offered, redishost.Offered)
+var databaseVariables = slices.Concat(postgreshost.Offered, serverVariables)
 
 // keyFor returns the key of x-devctl that provides a variable, or "".
 func keyFor(variable string) string {
 	switch {
 	case slices.Contains(postgreshost.Offered, variable):
 		return "postgres"
-	case slices.Contains(redishost.Offered, variable):
+	case slices.Contains(serverVariables, variable):
 		return serverKey
 	}
 	return ""

@@ -35,7 +35,7 @@ var composeKeys = map[string]string{
 	serverKey + "Engine": serverKey + ".engine", serverKey + "Settings": serverKey + ".settings",
 	"trigger.timeZone": "schedule.TZ", "trigger.seed": "seed",
 	"front.errorPage": errorPageKey, "front.logRequests": "log_requests", "claims.shares": "shares",
-	"front.sticky": "sticky",
+	"front.sticky": "sticky", "expanded": "variables from its databases",
 }
 
 const errorPageKey = "error_page"
@@ -44,7 +44,6 @@ const errorPageKey = "error_page"
 func Describe(s api.Service) Description {
 	s.Origin, s.Archive, s.Copies.Archive, s.Control = nil, "", "", api.Control{} // no Compose file has them
 	s.Claims.Secrets = nil
-	s.Expanded = nil
 	rest := s
 	rest.Sites, rest.Ports, rest.UDP, rest.Volumes, rest.Folders = nil, nil, nil, nil, nil
 	rest.Files, rest.DependsOn = nil, nil
