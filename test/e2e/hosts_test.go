@@ -90,6 +90,7 @@ func TestHosts(t *testing.T) {
 	s.step(t, "a version that never serves is rolled back", badReleases)
 	s.step(t, "a release of Django breaks no page", djangoRelease)
 	s.step(t, "the front redirects, shows an error page and logs requests", frontServesEverySite)
+	s.step(t, "no page loses its files in a release or a rollback", pagesKeepTheirFiles)
 	s.step(t, "a second app deploys from its own folder", secondApp)
 	pebble := acme.Start(t, s.address(1), api.HTTPPort, 24*time.Hour)
 	pebble.Resolve(t, s.endpoint())
