@@ -36,7 +36,7 @@ if [ -e memory.max ]; then cat memory.max cpu.max; else cat memory/memory.limit_
 			t.Errorf("%s prints %q, want %q", command, got, want)
 		}
 	}
-	const killed = "a process of greedy was killed at its memory limit of 80 MiB"
+	const killed = "killed at its memory limit of 80 MiB" // podman shares the limit, so there may be several kills
 	s.awaitOutput(t, killed, "status")
 	s.awaitOutput(t, killed, "logs", "greedy")
 }
