@@ -97,6 +97,9 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 	if obstacles := obstaclesFor(s.For(s.Owners().Environment(req.Name)), after); len(obstacles) > 0 {
 		return kind.Refuse(http.StatusConflict, "", "%s", strings.Join(obstacles, "\n  "))
 	}
+	if err := kinds.CheckSupported(&before, after, s.Nodes); err != nil {
+		return kind.Refuse(http.StatusConflict, "Finish the upgrade first. `devctl outdated` lists the old nodes.", "%v", err)
+	}
 	after.Services = slices.DeleteFunc(after.Services, func(s api.Service) bool { return s.OfEnvironment != req.Name })
 	return kinds.CheckLostVolumes(nil, after)
 }

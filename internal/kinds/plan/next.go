@@ -31,7 +31,8 @@ type Observed struct {
 	Changed []string
 	// Ended are the services that run once, and whose current version has ended with success.
 	Ended []string
-	// Unproven are instances of changed services that run, but have no check and may still crash. They do not count as done.
+	// Unproven are instances of changed services that run, but may still crash, or whose predecessor still has visitors.
+	// They do not count as done.
 	Unproven map[[2]string]bool // by node and unit
 }
 
