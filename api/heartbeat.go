@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"time"
-
-	"devctl/internal/base/oomkill"
 )
 
 // UnitStatus is the state of one systemd unit, as reported by its node.
@@ -84,7 +82,7 @@ type NodeRecord struct {
 	// LastFailed are the other services whose latest answers there had such a status.
 	LastFailed []string `json:"lastFailed,omitempty"`
 	// OutOfMemory are the services of which the kernel has recently killed processes.
-	OutOfMemory []oomkill.Kills `json:"outOfMemory,omitempty"`
+	OutOfMemory []MemoryKills `json:"outOfMemory,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.
 	Repairs []Repair `json:"repairs,omitempty"`
 	// System is only set on the user's own servers.

@@ -18,7 +18,6 @@ import (
 	"devctl/internal/agent/usage"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/jsonfile"
-	"devctl/internal/base/oomkill"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
@@ -68,7 +67,7 @@ type Watch struct {
 	counted     map[uint64]int // by cgroup
 	total       int            // of the whole kernel
 	searchUntil time.Time
-	recent      []oomkill.Kills // the latest last
+	recent      []api.MemoryKills // the latest last
 }
 
 // OnNode returns the Watch of this node.
@@ -92,7 +91,7 @@ func (w *Watch) Run(ctx context.Context) error {
 // look reads one counter of the kernel, and those of the units only if it has grown.
 func (w *Watch) look(now time.Time) {
 	before := w.recent
-	w.recent = slices.DeleteFunc(slices.Clone(before), func(k oomkill.Kills) bool { return now.Sub(k.Last) > keepTime })
+	w.recent = slices.DeleteFunc(slices.Clone(before), func(k api.MemoryKills) bool { return now.Sub(k.Last) > keepTime })
 	if total := usage.AllKills(w.Root); total != w.total {
 		w.total = total
 		w.searchUntil = now.Add(searchTime)
@@ -121,7 +120,7 @@ func (w *Watch) search(now time.Time) {
 			known := max(w.counted[kills.Group], counts[kills.Group])
 			counts[kills.Group] = max(known, kills.Count)
 			if kills.Count > known && w.counted != nil {
-				w.add(a.Unit, oomkill.Kills{Service: a.Service, Count: kills.Count - known, Last: now.UTC(), Limit: kills.Limit})
+				w.add(a.Unit, api.MemoryKills{Service: a.Service, Count: kills.Count - known, Last: now.UTC(), Limit: kills.Limit})
 			}
 		}
 	}
@@ -129,11 +128,11 @@ func (w *Watch) search(now time.Time) {
 }
 
 // add logs new kills, and adds them to those of their service.
-func (w *Watch) add(unit string, kills oomkill.Kills) {
+func (w *Watch) add(unit string, kills api.MemoryKills) {
 	if err := w.Write(unit, kills.String()); err != nil {
 		w.Log.Warn("cannot write to the log of a service", "unit", unit, "error", err)
 	}
-	if at := slices.IndexFunc(w.recent, func(k oomkill.Kills) bool { return k.Service == kills.Service }); at >= 0 {
+	if at := slices.IndexFunc(w.recent, func(k api.MemoryKills) bool { return k.Service == kills.Service }); at >= 0 {
 		if w.recent[at].Limit == kills.Limit {
 			kills.Count += w.recent[at].Count
 		}

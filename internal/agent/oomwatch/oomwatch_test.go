@@ -12,7 +12,6 @@ import (
 	"devctl/api"
 	"devctl/internal/agent/usage"
 	"devctl/internal/base/lists"
-	"devctl/internal/base/oomkill"
 	"devctl/internal/kinds/kind"
 )
 
@@ -59,7 +58,7 @@ func TestWatch(t *testing.T) {
 			},
 		}
 		killed := func(count int) []string {
-			return []string{oomkill.Kills{Service: "web", Count: count, Limit: limit}.String()}
+			return []string{api.MemoryKills{Service: "web", Count: count, Limit: limit}.String()}
 		}
 		now := time.Now()
 		for _, step := range []struct {
@@ -98,7 +97,7 @@ func TestWatch(t *testing.T) {
 			if want := lists.Map(step.wantLog, func(s string) string { return unit + ": " + s }); !slices.Equal(logged, want) {
 				t.Errorf("%s, %s: it logs %q, want %q", version, step.name, logged, want)
 			}
-			if got := lists.Map(record.OutOfMemory, oomkill.Kills.String); !slices.Equal(got, step.want) {
+			if got := lists.Map(record.OutOfMemory, api.MemoryKills.String); !slices.Equal(got, step.want) {
 				t.Errorf("%s, %s: it reports %q, want %q", version, step.name, got, step.want)
 			}
 		}

@@ -67,7 +67,7 @@ func (s State) Fails(a api.Assignment) bool {
 }
 
 // Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for servers on
-// request, for other owners, or for a service that fails although the deployment does not change it. ops are what is left to do.
+// request, or for other owners. Nor does it wait for an unchanged service that fails. ops are what is left to do.
 func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 	changed, broken := s.Changed(), map[string]bool{}
 	for _, a := range s.Assignments {

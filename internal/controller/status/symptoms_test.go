@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/base/oomkill"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
@@ -17,8 +16,8 @@ func TestSymptomsOfAReadyService(t *testing.T) {
 	const limit = 200 << 20
 	kill := func(limit int64) func(*state.State) {
 		return func(s *state.State) {
-			kills := oomkill.Kills{Service: "web", Count: 3, Last: controllertest.Noon, Limit: limit}
-			controllertest.Record(s, "worker-1").OutOfMemory = []oomkill.Kills{kills}
+			kills := api.MemoryKills{Service: "web", Count: 3, Last: controllertest.Noon, Limit: limit}
+			controllertest.Record(s, "worker-1").OutOfMemory = []api.MemoryKills{kills}
 		}
 	}
 	for name, tc := range map[string]struct {

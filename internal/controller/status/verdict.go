@@ -26,7 +26,7 @@ func WithVerdict(st api.Status, s state.State, now time.Time, others []string) a
 	return st.WithVerdict()
 }
 
-// firstStarts names the new services that do not serve yet. No visitor has lost anything, so they are no outage.
+// firstStarts names the new services that do not serve yet. No visitor has lost anything, so this is not an outage.
 func firstStarts(services []api.ServiceStatus) (out []string) {
 	for _, s := range services {
 		if s.Starting && s.Ready == 0 {

@@ -47,7 +47,11 @@ func TestTakenPortStopsNoOthers(t *testing.T) {
 	})
 
 	other.Close()
-	if config, ports := WithoutTaken(whole); config != whole {
-		t.Errorf("with only HAProxy on the machine, it leaves out %v", ports)
-	}
+	// A process that another test has just forked keeps the listener until it runs its program.
+	poll.Until(t, "only HAProxy has a port", func() error {
+		if config, ports := WithoutTaken(whole); config != whole {
+			return fmt.Errorf("it leaves out %v", ports)
+		}
+		return nil
+	})
 }

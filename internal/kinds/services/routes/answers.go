@@ -133,7 +133,7 @@ func blame(instances map[string]instanceAnswers, service string, errors int, now
 	}
 }
 
-// countByInstance adds the counters of all backends. It leaves out the servers that are no instances of their own.
+// countByInstance adds the counters of all backends. It leaves out the servers that only repeat an instance.
 func countByInstance(servers []haproxy.SiteServer) map[string]instanceAnswers {
 	instances := map[string]instanceAnswers{}
 	for _, s := range servers {

@@ -1,13 +1,12 @@
-// Package oomkill describes the processes that the kernel has killed because they lacked memory.
-package oomkill
+package api
 
 import (
 	"fmt"
 	"time"
 )
 
-// Kills are the killed processes of one service on one node.
-type Kills struct {
+// MemoryKills are the processes of one service that the kernel of a node has killed, because they lacked memory.
+type MemoryKills struct {
 	Service string    `json:"service"`
 	Count   int       `json:"count"`
 	Last    time.Time `json:"last"`
@@ -16,7 +15,7 @@ type Kills struct {
 }
 
 // String says what has happened, and why.
-func (k Kills) String() string {
+func (k MemoryKills) String() string {
 	killed := fmt.Sprintf("%d processes of %s were killed", k.Count, k.Service)
 	if k.Count == 1 {
 		killed = fmt.Sprintf("a process of %s was killed", k.Service)
