@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,7 +15,7 @@ func (s *shop) makeMistakes() {
 	tool := &wikiApp{shop: s, dir: s.Whole.TempDir()}
 	copyShop(s.Lab, tool.dir)
 	tool.write("compose.yaml", "services: {tick: {build: ., expose: [8080], x-devctl: {postgres: shop/tool}}}\n")
-	tool.grantAccess()
+	s.must("access", "grant", "tool", "--role", "operator", "--file", filepath.Join(tool.dir, "access.json"))
 	said, err := tool.run("deploy", "--app", "wiki")
 	s.wantRefusal(said, err, "app wiki already runs", "--take-over")
 
