@@ -257,6 +257,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 	d := s.wanted()
 	d.Endpoint, d.Nodes, d.Spares, d.Workers, d.Disks, d.Images = endpoint, nodes, s.Spares(), workers, s.disks(out), images
 	d.Egress = s.destinations()
+	d.Architecture = s.deployedArchitecture()
 	d.Autoscale = s.Nodes.Worker.autoscale()
 	if d.Balancer.Shards > 0 {
 		d.Redis.Endpoint = endpoint.Address

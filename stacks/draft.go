@@ -28,6 +28,7 @@ import (
 type Answers struct {
 	Region, Domain string
 	Servers        []Server
+	Architecture   string // of the Servers
 	HostedZone     string
 	SSHKeys        []string
 	AdminCIDRs     []string

@@ -76,7 +76,7 @@ func keys() []key {
 		doc:   "Version of this file's format. Default: 1. Leave it out while devctl 0.1 must read the file.",
 		want:  "the version of the file's format, for example 1",
 		field: func(s *Spec) any { return &s.format }}
-	return slices.Concat(commonKeys(), cloudKeys(), []key{serversKey, format})
+	return slices.Concat(commonKeys(), cloudKeys(), []key{serversKey, architectureKey, format})
 }
 
 // commonKeys returns the keys that are not specific to one provider.

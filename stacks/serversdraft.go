@@ -36,6 +36,7 @@ func (r Request) setServers(config *yaml.Node, model *Spec) error {
 		setKey(one, "address", s.Address)
 		one.Style = yaml.FlowStyle
 	}
+	setArchitecture(config, r.Answers.Architecture)
 	if !model.source.has(patching.Setting) {
 		addWindow(entry(config, patching.Setting))
 	}

@@ -57,6 +57,8 @@ type Spec struct {
 	AWS          AWS          `json:"aws,omitzero"`
 	DigitalOcean DigitalOcean `json:"digitalocean,omitzero"`
 	Servers      Servers      `json:"servers,omitempty"`
+	// Architecture is that of the Servers, if the file names it. See NodeArchitecture.
+	Architecture string `json:"architecture,omitempty"`
 
 	// Published are the ports of the stack's own services for clients, sorted. They are not in the stack file: package
 	// compose reads them from the Compose files. Only the firewalls of clouds need them.

@@ -1,0 +1,22 @@
+// Package arch names the types of processors that nodes can have, as Go, Docker and Debian do.
+package arch
+
+// The architectures.
+const (
+	AMD64 = "amd64"
+	ARM64 = "arm64"
+)
+
+// All returns the architectures.
+func All() []string { return []string{AMD64, ARM64} }
+
+// Parse returns the architecture with this name, or with this output of `uname -m`. It returns "" for all others.
+func Parse(name string) string {
+	switch name {
+	case AMD64, "x86_64":
+		return AMD64
+	case ARM64, "aarch64":
+		return ARM64
+	}
+	return ""
+}

@@ -1,0 +1,56 @@
+package stacks
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+
+	"go.yaml.in/yaml/v3"
+
+	"devctl/api"
+	"devctl/internal/base/arch"
+)
+
+// ArchitectureKey names the processors of your own servers.
+const ArchitectureKey = "devctl:architecture"
+
+var architectureKey = key{path: ArchitectureKey, provider: ProviderServers, example: arch.ARM64, enum: arch.All(),
+	doc:   "Processor type of all your own servers. A running stack cannot change it. Default: amd64, which is x86-64.",
+	want:  "amd64 or arm64",
+	field: func(s *Spec) any { return &s.Architecture },
+}
+
+// NodeArchitecture returns the processor type of the nodes: amd64 or arm64. Local nodes have that of this machine.
+func (s *Spec) NodeArchitecture() string {
+	if !s.Facts().Remote {
+		return runtime.GOARCH
+	}
+	return cmp.Or(s.Architecture, arch.AMD64)
+}
+
+// deployedArchitecture leaves out the default, because older controllers refuse the field.
+func (s *Spec) deployedArchitecture() string {
+	if s.Architecture == arch.AMD64 {
+		return ""
+	}
+	return s.Architecture
+}
+
+// CheckArchitecture refuses a spec for other processors than its stack has. running may be nil.
+func (s *Spec) CheckArchitecture(running *api.Deployment) error {
+	if running == nil || running.Architecture == s.deployedArchitecture() {
+		return nil
+	}
+	deployed := cmp.Or(running.Architecture, arch.AMD64)
+	return fmt.Errorf("stack %q runs on %s, but its spec is for %s, nothing was changed: write `%s: %[2]s` into the spec",
+		s.Stack, deployed, s.NodeArchitecture(), ArchitectureKey)
+}
+
+// setArchitecture writes the processors of a new stack's servers, if they are known.
+func setArchitecture(config *yaml.Node, architecture string) {
+	if architecture == arch.AMD64 {
+		removeKey(config, ArchitectureKey)
+		return
+	}
+	setKey(config, ArchitectureKey, architecture)
+}
