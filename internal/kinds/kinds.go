@@ -39,6 +39,7 @@ var All = []kind.Kind{
 	routes.Kind,
 	routes.Network,
 	routes.Reach,
+	routes.Databases,
 	front.Kind,
 	dnsrecords.Kind,
 	login.Kind,

@@ -17,11 +17,10 @@ func Keys(s api.PostgresServer) string { return Prefix(s) + s.Archive + "/" }
 
 // Names of Patroni's keys, after Keys.
 const (
-	SettingsKey   = "config"
-	SwitchoverKey = "failover"
-	leaderKey     = "leader"
-	syncKey       = "sync"
-	membersKey    = "members/"
+	SettingsKey = "config"
+	leaderKey   = "leader"
+	syncKey     = "sync"
+	membersKey  = "members/"
 )
 
 // Roles matches the keys of all servers that say which copy leads, or may do so. With old values, Patroni would promote a copy that lacks
@@ -127,11 +126,5 @@ func (c Cluster) Stalled(number int) (position int64, stalled bool) {
 	return own.Position, number != c.Leader() && (own.State == "running" || own.State == "starting") && own.Replication != "streaming"
 }
 
-// Switchover returns the value of SwitchoverKey that lets one copy take over from another.
-func Switchover(from, to int) []byte {
-	text, _ := json.Marshal(struct { // it is plain data
-		From string `json:"leader"`
-		To   string `json:"member"`
-	}{member(from), member(to)})
-	return text
-}
+// Address returns that of a copy's node, as the copy reports it.
+func (c Cluster) Address(number int) (string, error) { return c.members[member(number)].address() }

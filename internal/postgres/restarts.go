@@ -22,13 +22,27 @@ func (p pending) lowers() bool {
 	return to < from
 }
 
+func lowersBound(name string, change pending) bool {
+	return slices.Contains(boundToPrimary, name) && change.lowers()
+}
+
+// RestartsPrimaryFirst reports whether the replicas can only get their new settings after the primary.
+func (c Cluster) RestartsPrimaryFirst() bool {
+	for name, change := range c.members[c.leader].Pending {
+		if lowersBound(name, change) {
+			return true
+		}
+	}
+	return false
+}
+
 // NextRestart returns the copy that should restart next for its settings. Replicas go first, unless they have to wait
 // for a lower value on the primary.
 func (c Cluster) NextRestart(s api.PostgresServer) (_ api.PostgresCopy, due bool) {
 	onPrimary := c.members[c.leader].Pending
 	for _, one := range s.Copies {
 		for name, change := range c.members[member(one.Number)].Pending {
-			waits := slices.Contains(boundToPrimary, name) && change.lowers() && onPrimary[name].lowers()
+			waits := lowersBound(name, change) && onPrimary[name].lowers()
 			if one.State == api.CopyReplica && !waits {
 				return one, true
 			}

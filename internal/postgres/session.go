@@ -23,6 +23,9 @@ func (a Admin) Connect(ctx context.Context, address string) (Session, error) {
 	return a.connectTo(ctx, address, "postgres")
 }
 
+// Another logs in to the same copy again.
+func (s Session) Another(ctx context.Context) (Session, error) { return s.Connect(ctx, s.address) }
+
 func (a Admin) connectTo(ctx context.Context, address, database string) (Session, error) {
 	conn, err := connectAsSuperuser(ctx, address, Port(a.Server), a.Password(Superuser), database)
 	return Session{a, address, conn}, err

@@ -305,6 +305,13 @@ func TestServices(t *testing.T) {
 			return err
 		})
 		poll.Until(t, "logs --follow shows the second start", starts(2))
+		s.caused = "at its memory limit of 64 MiB"
+		s.waitStatus(t, "the status tells of the kill", func(st api.Status) error {
+			if !slices.ContainsFunc(st.Notes, s.isCaused) {
+				return fmt.Errorf("its notes are %q", st.Notes)
+			}
+			return nil
+		})
 		if after := others(); !slices.Equal(slices.Sorted(strings.Lines(after+"\n")), slices.Sorted(strings.Lines(before+"\n"))) {
 			t.Errorf("the node's own services were\n%s\nand are\n%s", before, after)
 		}

@@ -24,6 +24,7 @@ import (
 
 // stack is a test environment with a project folder, a data directory and a unique name.
 type stack struct {
+	caused string // part of a lasting note that the test has caused
 	name   string
 	cidr   string
 	dir    string
@@ -301,12 +302,17 @@ func (s *stack) healthy(t *testing.T, nodes int, since ...time.Time) api.Status 
 				return fmt.Errorf("%s was not heard of since", st.Nodes[i].Name)
 			}
 		}
+		st.Problems = slices.DeleteFunc(slices.Clone(st.Problems), s.isCaused)
 		return unwell(st, nodes)
 	})
 	if len(since) > 0 {
 		note(t, "healthy after %v", time.Since(since[0]).Round(100*time.Millisecond))
 	}
 	return st
+}
+
+func (s *stack) isCaused(problem string) bool {
+	return s.caused != "" && strings.Contains(problem, s.caused)
 }
 
 // unwell returns an error that lists what a stack with this number of nodes lacks to be healthy.

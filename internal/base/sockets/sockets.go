@@ -22,6 +22,7 @@ const (
 // Socket is a listener, or one end of a connection.
 type Socket struct {
 	Local  netip.AddrPort
+	Remote netip.Addr
 	State  State
 	Owned  bool // by a program; a connection is not until it is accepted
 	Queued bool // connections wait at a listener, or data at a connection
@@ -41,7 +42,10 @@ func Of(process string) (all []Socket, err error) {
 	for _, s := range append(four, six...) {
 		address, _ := netip.AddrFromSlice(s.LocalAddr)
 		local := netip.AddrPortFrom(address.Unmap(), uint16(s.LocalPort))
-		all = append(all, Socket{Local: local, State: State(s.St), Owned: s.Inode != 0, Queued: s.RxQueue > 0})
+		remote, _ := netip.AddrFromSlice(s.RemAddr)
+		all = append(all, Socket{
+			Local: local, Remote: remote.Unmap(), State: State(s.St), Owned: s.Inode != 0, Queued: s.RxQueue > 0,
+		})
 	}
 	return all, nil
 }

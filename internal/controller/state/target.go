@@ -148,6 +148,7 @@ func (s State) Observed() plan.Observed {
 	for _, n := range s.Nodes {
 		o.Live[n.Name] = true
 	}
+	o.Pinned = judged.Pinned
 	o.Lost = s.lost()
 	o.Owners = s.Owners()
 	if holders := s.Holders(); len(holders) == 1 {

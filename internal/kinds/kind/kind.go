@@ -107,6 +107,7 @@ type Status struct {
 	Warnings []string // nothing waits for them
 	Outages  []string // the problems and warnings that mean that clients are not served; others only degrade the stack
 	Lagging  []string // services whose copies are not all in sync, so none of them may change
+	Pinned   []string // units that must not restart yet, because their clients do not wait
 	Emptied  []string // services whose surplus parts hold no data any longer, so all their copies may end
 	Unsaved  []string // nodes whose copies of the data may not be on their disks
 	Lines    []Line
@@ -125,6 +126,7 @@ func (s *Status) Merge(other Status) {
 	s.Warnings = append(s.Warnings, other.Warnings...)
 	s.Outages = append(s.Outages, other.Outages...)
 	s.Lagging = append(s.Lagging, other.Lagging...)
+	s.Pinned = append(s.Pinned, other.Pinned...)
 	s.Emptied = append(s.Emptied, other.Emptied...)
 	s.Unsaved = append(s.Unsaved, other.Unsaved...)
 	s.Lines = append(s.Lines, other.Lines...)

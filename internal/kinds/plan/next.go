@@ -20,6 +20,8 @@ type Observed struct {
 	Lost []string
 	// Lagging are the services that do not serve all their data, or whose copies are not all in sync.
 	Lagging []string
+	// Pinned are the units of copies that must not restart yet.
+	Pinned []string
 	// Emptied are the services whose surplus parts hold no data any longer.
 	Emptied []string
 	Records kind.Nodes
@@ -51,7 +53,8 @@ func (o Observed) down(a api.Assignment) bool {
 //
 // New units start at once. Running units change one at a time. Each service has its own order, so that a broken service
 // never holds back another one:
-//   - A copy of data changes when all copies are in sync, and all units changed before are ready again.
+//   - A copy of data changes when all copies are in sync, and all units changed before are ready again. A primary also
+//     waits for its keeper.
 //   - An instance of a service from a Compose file changes when all others are ready, and the proxies are up to date.
 //     Those on lost nodes only count if they have volumes, because they may form a quorum.
 //   - Any other service changes node by node. The node with the endpoint is the last.
@@ -202,7 +205,7 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 			// Do not wait for nodes that left the stack.
 			free = free || !now.Live[a.Node]
 		}
-		if !free && busy {
+		if !free && (busy || op.Kind == Put && slices.Contains(now.Pinned, a.Unit)) {
 			continue
 		}
 		busy = busy || !free

@@ -40,6 +40,7 @@ func TestServicesFiles(t *testing.T) {
 	want := []api.File{
 		{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate},
 		{Path: "/etc/devctl/services/services-proxy.service/web-tls.pem", Mode: 0o400, Content: "${secret:own}"},
+		waitingScript,
 		answersScript,
 	}
 	if diff := cmp.Diff(want, files[1:]); diff != "" {

@@ -32,6 +32,7 @@ type Site struct {
 	Compress  bool // answers with text
 	Replicas  int  // how many instances it has outside releases
 	Instances []Instance
+	Databases []int // as in a Listener
 }
 
 // Gate decides which requests reach the sites.
@@ -123,6 +124,13 @@ const refuseLoop = `    http-request return status 400 content-type text/plain s
 	`"The proxy in front of this site must use HTTPS and port 443. At Cloudflare, choose the mode Full (strict).\n"` +
 	" if !{ ssl_fc } { req.hdr(X-Forwarded-Proto) -i https }\n"
 
+// chooseBackend ends a frontend that has set txn.site.
+const chooseBackend = `    use_backend %[var(txn.site)].pool if { method GET HEAD OPTIONS }
+    use_backend %[var(txn.site)].h2 if ` + isGRPC + `
+    use_backend %[var(txn.site)]
+    default_backend _front.unknown
+`
+
 // sections returns the front's part of the configuration. balanceRequests explains the options.
 func (f Front) sections() string {
 	if len(f.Sites) == 0 {
@@ -153,16 +161,12 @@ frontend _front
 %[5]s    http-request redirect prefix https://%%[var(txn.host)] code 308 unless { ssl_fc }
     http-request set-var(req.path) path
 %[6]s    http-request set-var(txn.service) var(txn.site),field(2,.)
-%[7]s%[8]s    use_backend %%[var(txn.site)].pool if { method GET HEAD OPTIONS }
-    use_backend %%[var(txn.site)].h2 if %[9]s
-    use_backend %%[var(txn.site)]
-    default_backend _front.unknown
-
+%[7]s%[8]s%[9]s
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
 `, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge+refuseLoop+f.redirects(), f.lookup(), f.forwarded(),
-		f.Gate.Rules+f.upgradeRule(), isGRPC, requestLog)
+		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog)
 	b.WriteString(f.versionsFrontend())
 	written := map[string]bool{}
 	for _, s := range f.served() {
@@ -235,7 +239,8 @@ func backendStart(name string) string {
 
 // forVisitors returns the start of a backend to which the front sends requests.
 func (s Site) forVisitors(suffix string) string {
-	return backendStart(s.backend()+suffix) + s.unavailable() + s.logRules()
+	return backendStart(s.backend()+suffix) + s.unavailable() + s.logRules() +
+		holdRule(Visitors, s.Databases, "")
 }
 
 // toInstances returns the settings of a backend whose servers are instances.
@@ -252,5 +257,5 @@ func (s Site) servers(check func(Instance) string) string {
 		b.WriteString(s.serverLine(i, check(i)))
 		b.WriteString(serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup max-reuse 0"))
 	}
-	return b.String()
+	return b.String() + successorLine(successorSocket, 0, "backup max-reuse 0")
 }

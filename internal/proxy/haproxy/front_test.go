@@ -34,6 +34,7 @@ type runningFront struct {
 	socket       string
 	here         *strings.Replacer // from a node's paths and addresses to those of the test
 	at           map[string]string // addresses by the port on a node
+	listeners    []Listener
 	certificates map[string]string
 	encryption   *tls.Config
 }
@@ -45,7 +46,7 @@ func startFront(t *testing.T, plain, encrypted int, f Front) (*http.Client, *tls
 	return running.client(), running.encryption
 }
 
-func runFront(t *testing.T, plain, encrypted int, f Front) *runningFront {
+func runFront(t *testing.T, plain, encrypted int, f Front, listeners ...Listener) *runningFront {
 	t.Helper()
 	ca, err := pki.NewAuthority("test", time.Now())
 	if err != nil {
@@ -55,6 +56,7 @@ func runFront(t *testing.T, plain, encrypted int, f Front) *runningFront {
 	r := &runningFront{
 		socket:       filepath.Join(dir, "master"),
 		at:           map[string]string{"80": fmt.Sprint("127.0.0.1:", plain), "443": fmt.Sprint("127.0.0.1:", encrypted)},
+		listeners:    listeners,
 		certificates: map[string]string{},
 		encryption:   &tls.Config{RootCAs: x509.NewCertPool()},
 	}
@@ -81,7 +83,7 @@ func runFront(t *testing.T, plain, encrypted int, f Front) *runningFront {
 func (r *runningFront) configure(t *testing.T, f Front) string {
 	t.Helper()
 	f.Certificates = r.certificates
-	files := f.ServicesFiles(nil, Servers{})
+	files := f.ServicesFiles(r.listeners, Servers{})
 	for _, file := range files {
 		write(t, r.here.Replace(file.Path), r.here.Replace(file.Content))
 	}

@@ -82,7 +82,7 @@ func (l Listener) requests() string {
 		only = ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded(), name, only, l.servers())
+	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded()+l.holdRequests(), name, only, l.servers())
 	fmt.Fprintf(&b, "\nbackend %s-h2\n    mode http\n    balance roundrobin\n    option http-no-delay\n    http-reuse never\n    default-server proto h2 max-reuse 0\n", name)
 	b.WriteString(tryTwice)
 	for line := range strings.Lines(l.servers()) {

@@ -95,10 +95,14 @@ func write(t *testing.T, path, content string) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(content, answersScript.Path) { // a configuration needs its script
-		write(t, path+".lua", answersScript.Content)
-		content = strings.ReplaceAll(content, answersScript.Path, path+".lua")
+	for _, script := range []api.File{answersScript, waitingScript} {
+		if strings.Contains(content, script.Path) { // a configuration needs its scripts
+			own := filepath.Join(filepath.Dir(path), filepath.Base(script.Path))
+			write(t, own, script.Content)
+			content = strings.ReplaceAll(content, script.Path, own)
+		}
 	}
+	content = strings.ReplaceAll(content, HoldsFile, filepath.Join(filepath.Dir(path), "holds"))
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package haproxy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -169,26 +168,16 @@ func Lead(ctx context.Context, sock string, routes map[string]Route, primaries m
 	return disconnectOld(ctx, sock, changed)
 }
 
-// sessionLine matches the ID and the slot of a connection in the answer to "show sess".
-var sessionLine = regexp.MustCompile(`(?m)^(0x[0-9a-f]+): .* be=` + serversBackend + ` srv=(\S+)`)
-
-// disconnectOld closes the connections to slots that processes from before a reload still have. These processes refuse commands for
-// whole slots.
+// disconnectOld closes the connections to slots that processes from before a reload still have.
 func disconnectOld(ctx context.Context, sock string, slots []string) error {
 	if len(slots) == 0 {
 		return nil
 	}
 	old, err := oldWorkers(ctx, sock)
-	for _, pid := range old {
-		sessions, _ := ask(ctx, sock, "@!"+pid+" show sess;quit") // it may have ended
-		for _, found := range sessionLine.FindAllStringSubmatch(sessions, -1) {
-			if slices.Contains(slots, found[2]) {
-				_, failed := ask(ctx, sock, "@!"+pid+" shutdown session "+found[1]+";quit")
-				err = cmp.Or(err, failed)
-			}
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	return disconnect(ctx, old, func(s session) bool { return s.backend == serversBackend && slices.Contains(slots, s.server) })
 }
 
 // target returns where a slot must lead. It only moves between the server's own copies if the Sentinels report that.

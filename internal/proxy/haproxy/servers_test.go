@@ -118,10 +118,12 @@ func TestFailoverAfterAReload(t *testing.T) {
 	oldClients := func(want ...string) error {
 		old, err := oldWorkers(t.Context(), sock)
 		var got []string
-		for _, pid := range old {
-			sessions, _ := ask(t.Context(), sock, "@!"+pid+" show sess;quit")
-			for _, found := range sessionLine.FindAllStringSubmatch(sessions, -1) {
-				got = append(got, strings.TrimPrefix(found[2], "port"))
+		for _, w := range old {
+			sessions, _ := w.sessions(t.Context())
+			for _, s := range sessions {
+				if s.backend == serversBackend {
+					got = append(got, strings.TrimPrefix(s.server, "port"))
+				}
 			}
 		}
 		if slices.Sort(got); !slices.Equal(got, want) {

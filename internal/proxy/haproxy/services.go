@@ -35,6 +35,8 @@ type Listener struct {
 	PrimaryPort int
 	// Transport says whether that port has TLS.
 	Transport api.Transport
+	// Databases are the ports of those that the service uses. Its requests wait while one of them is held.
+	Databases []int
 
 	rareChecks bool // see manyChecks
 }
@@ -67,11 +69,11 @@ func serverLine(name, addr string, port int, options ...string) string {
 
 // servers returns the lines that lead a listener's port to its instances.
 func (l Listener) servers() string {
-	if len(l.Instances) == 1 { // checks would not change where clients go
-		return l.patience() + serverLine(l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
-	}
 	if l.PrimaryPort > 0 {
 		return l.primary()
+	}
+	if len(l.Instances) == 1 {
+		return l.single()
 	}
 	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
 	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
@@ -83,7 +85,13 @@ func (l Listener) servers() string {
 		text += serverLine(i.Name, i.Addr, i.checkedPort(), check)
 		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
 	}
-	return text
+	return text + successorLine(l.Address, l.Port, "backup")
+}
+
+// single is servers for one instance. Checks would not change where clients go.
+func (l Listener) single() string {
+	i := l.Instances[0]
+	return l.patience() + serverLine(i.Name, i.Addr, i.Port) + successorLine(l.Address, l.Port)
 }
 
 // restartSeconds returns how long clients wait for an instance. The old one may use its grace period twice: for its
@@ -134,14 +142,20 @@ func ServicesFiles(listeners []Listener, servers Servers) []api.File {
 func (f Front) ServicesFiles(listeners []Listener, servers Servers) []api.File {
 	global := httpLimits(listeners, f)
 	var scripts []api.File
+	if len(f.Sites)+len(listeners) > 0 {
+		global += loadWaiting()
+		scripts = append(scripts, waitingScript)
+	}
 	if len(f.Sites) > 0 || slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP }) {
 		global += "    lua-load " + answersScript.Path + "\n"
 		scripts = append(scripts, answersScript)
 	}
 	rareChecks := countChecks(listeners) > manyChecks
-	if rareChecks { // a reload forgets which instances are down, so the first checks must not wait
-		global += "    max-spread-checks 1s\n"
+	spread := "50ms" // a reload forgets which instances are down, so the first checks must not wait
+	if rareChecks {
+		spread = "1s"
 	}
+	global += "    max-spread-checks " + spread + "\n"
 	var b strings.Builder
 	fmt.Fprintf(&b, `# HAProxy in front of the services from Compose files. Rendered by devctl.
 global
@@ -150,9 +164,7 @@ global
     chroot /var/lib/haproxy
     maxconn 8000
     nbthread 2
-    # Open connections continue after a reload.
-    hard-stop-after 1h
-    # HTTP connections without a request end within this time, before the old routes become wrong.
+    # Open connections continue after a reload. Those of HTTP without a request end within this time.
     close-spread-time %[3]dms
 %[4]s
 defaults
@@ -232,8 +244,8 @@ func Published(config string) (ports []string) {
 	return ports
 }
 
-// serverAddress matches the line of a server, with its host and port.
-var serverAddress = regexp.MustCompile(`(?m)^    server \S+ (\S+)`)
+// serverAddress matches the line of a server, with its name and its address.
+var serverAddress = regexp.MustCompile(`(?m)^    server (\S+) (\S+)`)
 
 // Neighbours returns the other addresses (host:port) that share their clients with one of these, in a configuration from ServicesFiles.
 func Neighbours(config string, own []string) (out []string) {
@@ -241,7 +253,9 @@ func Neighbours(config string, own []string) (out []string) {
 	for listener := range strings.SplitSeq(config, "\n\n") {
 		var all []string
 		for _, found := range serverAddress.FindAllStringSubmatch(listener, -1) {
-			all = append(all, found[1])
+			if found[1] != successor {
+				all = append(all, found[2])
+			}
 		}
 		if strings.HasPrefix(listener, "listen ") && slices.ContainsFunc(all, isOwn) {
 			out = append(out, slices.DeleteFunc(all, isOwn)...)
@@ -287,19 +301,6 @@ func loaded(ctx context.Context, sock, config string) error {
 	}
 }
 
-// workerLine matches the processes that HAProxy lists as old workers, each with its ID.
-var workerLine = regexp.MustCompile(`(?m)^(\d+)\s+worker\s`)
-
-// oldWorkers returns the IDs of the processes from before a reload.
-func oldWorkers(ctx context.Context, sock string) (pids []string, err error) {
-	processes, err := ask(ctx, sock, "show proc;quit")
-	_, old, _ := strings.Cut(processes, "# old workers")
-	for _, found := range workerLine.FindAllStringSubmatch(old, -1) {
-		pids = append(pids, found[1])
-	}
-	return pids, err
-}
-
 // switched returns an error unless only a worker with the wanted configuration accepts connections. busy means that an old one
 // still has connections.
 func switched(ctx context.Context, sock, want string) (busy bool, err error) {
@@ -314,12 +315,12 @@ func switched(ctx context.Context, sock, want string) (busy bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	for _, pid := range old {
-		info, err := ask(ctx, sock, "@!"+pid+" show info;quit")
+	for _, w := range old {
+		info, err := w.ask(ctx, "show info")
 		switch {
 		case err != nil || !strings.Contains(info, "\nStopping: "): // it has ended
 		case !strings.Contains(info, "\nStopping: 1\n"):
-			return false, fmt.Errorf("the old worker %s still accepts connections", pid)
+			return false, fmt.Errorf("the old worker %s still accepts connections", w.pid)
 		case !strings.Contains(info, "\nCurrConns: 0\n"):
 			busy = true
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // SiteStats is what a proxy knows about the sites. Its counters start at its last reload.
@@ -34,25 +36,38 @@ func HasSites(config string) bool { return strings.Contains(config, "\nbackend _
 
 // AskSiteStats asks the HAProxy in front of the services. sock is the socket of its master process.
 func AskSiteStats(ctx context.Context, sock string) (SiteStats, error) {
-	text, err := ask(ctx, sock, "@1 show stat -1 6 -1 no-maint;quit") // backends and servers
+	rows, err := askStats(ctx, sock, "-1 6 -1 no-maint") // backends and servers
 	if err != nil {
 		return SiteStats{}, err
 	}
-	return parseSiteStats(text)
+	return siteStats(rows), nil
 }
 
-func parseSiteStats(text string) (SiteStats, error) {
+// askStats returns the rows of the newest process that match the arguments of "show stat".
+func askStats(ctx context.Context, sock, arguments string) ([]statRow, error) {
+	text, err := ask(ctx, sock, "@1 show stat "+arguments+";quit")
+	if err != nil {
+		return nil, err
+	}
+	return parseStats(text)
+}
+
+func parseStats(text string) ([]statRow, error) {
 	table := csv.NewReader(strings.NewReader(text))
-	table.FieldsPerRecord, table.LazyQuotes = -1, true
+	table.FieldsPerRecord = -1
+	table.LazyQuotes = true
 	rows, err := table.ReadAll()
 	if err != nil || len(rows) == 0 || rows[0][0] != "# pxname" {
-		return SiteStats{}, fmt.Errorf("ask HAProxy for its servers: unexpected answer %.100q", text)
+		return nil, fmt.Errorf("ask HAProxy for its servers: unexpected answer %.100q", text)
 	}
+	return lists.Map(rows[1:], func(fields []string) statRow { return statRow{rows[0], fields} }), nil
+}
+
+func siteStats(rows []statRow) SiteStats {
 	stats := SiteStats{OwnErrors: map[string]int{}}
-	for _, fields := range rows[1:] {
-		row := statRow{rows[0], fields}
+	for _, row := range rows {
 		switch {
-		case !strings.HasPrefix(fields[0], "_front."):
+		case !strings.HasPrefix(row.fields[0], "_front."):
 		case row.text("svname") == "BACKEND": // it also counts the answers of its servers
 			stats.OwnErrors[row.service()] += row.sum("hrsp_5xx")
 		default:
@@ -60,7 +75,7 @@ func parseSiteStats(text string) (SiteStats, error) {
 			stats.Servers = append(stats.Servers, row.siteServer())
 		}
 	}
-	return stats, nil
+	return stats
 }
 
 // statRow is a row of "show stat".

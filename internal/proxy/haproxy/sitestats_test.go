@@ -21,12 +21,12 @@ _front.web.80.pool,dropped,DOWN (via _front.web.80/dropped),,,10.0.0.2:1,
 shop_postgres-5432,replica,DOWN,L4TOUT,,10.0.0.2:2,
 
 `
-	parsed, err := parseSiteStats(stats)
-	got := parsed.Unreached()
+	rows, err := parseStats(stats)
+	got := siteStats(rows).Unreached()
 	if want := []string{"10.0.0.2:1", "10.0.0.3:1"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
-	if _, err := parseSiteStats("Can't find the target PID\n"); err == nil {
+	if _, err := parseStats("Can't find the target PID\n"); err == nil {
 		t.Error("an error of HAProxy counts as a table")
 	}
 }

@@ -24,6 +24,9 @@ const (
 // namespace can have them.
 const VersionSockets = "abns@devctl-version-"
 
+// successorSocket is where the processes from before a reload pass on the requests that they cannot deliver.
+const successorSocket = VersionSockets + successor
+
 func (v version) address() string { return VersionSockets + string(v) }
 
 func (v version) other() version {
@@ -57,11 +60,12 @@ func (f Front) upgradeRule() string {
 func (f Front) versionsFrontend() string {
 	var rules []string
 	for _, s := range lists.Filter(f.served(), Site.hasTwoVersions) {
-		const rule = "    use_backend %s if { var(txn.site) -m str %s }\n"
+		const rule = "    use_backend %s if { var(txn.site) -m str %s } !{ so_name -m str " + successor + " }\n"
 		rules = append(rules, fmt.Sprintf(rule, s.backendOf("%[so_name]"), s.backend()))
 	}
 	return fmt.Sprintf(`
 frontend _front.versions
+    bind %s name %s
     bind %s name %s
     bind %s name %s
     mode http
@@ -69,9 +73,8 @@ frontend _front.versions
     http-request disable-l7-retry
     http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
     http-request set-var(req.path) path
-%s%s    use_backend %%[var(txn.site)].pool
-    default_backend _front.unknown
-`, newVersion.address(), newVersion, oldVersion.address(), oldVersion, f.lookup(), strings.Join(lists.Union(rules), ""))
+%s%s%s`, newVersion.address(), newVersion, oldVersion.address(), oldVersion, successorSocket, successor,
+		f.lookup(), strings.Join(lists.Union(rules), ""), chooseBackend)
 }
 
 // Many apps answer each unknown path with their start page. For a script or a style, that counts as status 404 until

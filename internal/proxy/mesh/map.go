@@ -21,6 +21,8 @@ type Map struct {
 	Stack    netip.Prefix              `json:"stack"` // contains all nodes
 	Nodes    map[netip.Addr]netip.Addr `json:"nodes"` // their addresses in units.InstanceNetwork, by those in Stack
 	Services []Service                 `json:"services"`
+	// Endpoint is set if that address moves between the nodes. Containers then reach databases through their own node.
+	Endpoint netip.Addr `json:"endpoint,omitzero"`
 	// Egress is as in api.Deployment.
 	Egress []api.Destination `json:"egress,omitempty"`
 }

@@ -34,6 +34,7 @@ func (f *Findings) warn(format string, args ...any) {
 // inspector looks for what users have changed in SQL, in one life of a server's data.
 type inspector struct {
 	kind.Leader
+	mover    *mover
 	next     time.Time
 	collated map[string]bool
 	undone   map[string]time.Time // by the reason
@@ -42,26 +43,26 @@ type inspector struct {
 }
 
 // inspectAll runs until there are no servers, or ctx ends.
-func inspectAll(ctx context.Context, l kind.Leader) {
+func inspectAll(ctx context.Context, l kind.Leader, mv *mover) {
 	var inspectors map[string]*inspector
 	for range backoff.Ticks(ctx, changePause) {
 		now, err := l.Look(ctx)
 		if err != nil {
 			continue
 		}
-		if inspectors = inspectDue(ctx, l, now, inspectors); len(inspectors) == 0 {
+		if inspectors = inspectDue(ctx, l, mv, now, inspectors); len(inspectors) == 0 {
 			return
 		}
 	}
 }
 
 // inspectDue returns the inspectors for the next round.
-func inspectDue(ctx context.Context, l kind.Leader, now kind.State, known map[string]*inspector) map[string]*inspector {
+func inspectDue(ctx context.Context, l kind.Leader, mv *mover, now kind.State, known map[string]*inspector) map[string]*inspector {
 	next := map[string]*inspector{}
 	for _, s := range Key.In(now.Values).All {
 		i := known[s.ID+s.Archive]
 		if i == nil {
-			i = &inspector{Leader: l, collated: map[string]bool{}, undone: map[string]time.Time{}}
+			i = &inspector{Leader: l, mover: mv, collated: map[string]bool{}, undone: map[string]time.Time{}}
 		}
 		next[s.ID+s.Archive] = i
 		if s.Deleted || s.Founder > 0 || !s.Changing && time.Now().Before(i.next) {
@@ -115,16 +116,26 @@ func (i *inspector) inspect(ctx context.Context, name string) error {
 		i.restart = api.PostgresCopy{}
 		return err
 	}
-	return errors.Join(err, i.restartCopy(limited, now, s, next))
+	return errors.Join(err, i.restartCopy(ctx, now, s, cluster, next))
 }
 
 // restartCopy only acts when two inspections agree, because Patroni's reports lag.
-func (i *inspector) restartCopy(ctx context.Context, now kind.State, s Server, c api.PostgresCopy) error {
+func (i *inspector) restartCopy(ctx context.Context, now kind.State, s Server, cluster postgres.Cluster, c api.PostgresCopy) error {
 	if i.restart != c {
 		i.restart = c
 		return nil
 	}
 	i.restart = api.PostgresCopy{}
+	if c.State == api.CopyPrimary {
+		m := move{reason: "its settings need a restart", from: c.Number}
+		if !cluster.RestartsPrimaryFirst() {
+			m.next, _ = bestReplica(now, s.PostgresServer)
+		}
+		i.mover.start(ctx, i.Controller, now, s, cluster, m)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, workTimeout)
+	defer cancel()
 	i.Log.Info("restarting PostgreSQL for its settings", "server", s.Name, "node", c.Node)
 	node, _ := now.Node(c.Node)
 	return s.admin().Restart(ctx, i.Nodes, now.Target().Transport, node.Address)

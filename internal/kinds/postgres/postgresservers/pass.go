@@ -42,6 +42,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 			if _, leads := s.Primary(); leads && cluster.Initialized {
 				s.Founder = 0
 			}
+			s.Yielded = s.Yielded && hasOldUnit(now, s.PostgresServer)
 			s.Restored = s.Restored && len(s.Copies) > 1 && !replicated(s)
 			kept, clusters[s.ID] = append(kept, s), cluster
 		}
@@ -62,7 +63,9 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 			continue
 		}
 		errs = append(errs, storePasswords(ctx, l, s), steer(ctx, l, now, s, clusters[s.ID]))
-		errs = append(errs, handOver(ctx, l, now, s.PostgresServer))
+		if _, due := dueMove(now, s, clusters[s.ID].Leader()); due {
+			k.moving.Send()
+		}
 		k.present.Send()
 		if s.Problem() != "" {
 			k.lacking.Send()
@@ -94,19 +97,15 @@ func storePasswords(ctx context.Context, l kind.Leader, s Server) error {
 	return nil
 }
 
-// steer gives the Patronis of a server their settings. If the primary is a copy that should go, it lets another one take over.
-func steer(ctx context.Context, l kind.Leader, now kind.State, s Server, cluster postgres.Cluster) (err error) {
-	keys := postgres.Keys(s.PostgresServer)
+// steer gives the Patronis of a server their settings. They keep the old ones while the primary is a copy that should go.
+func steer(ctx context.Context, l kind.Leader, now kind.State, s Server, cluster postgres.Cluster) error {
 	wanted := postgres.SettingsOf(s.PostgresServer, cluster, replicaCanCome(now, s))
-	if _, stays := s.Copy(cluster.Leader()); cluster.Leader() > 0 && !stays {
-		if at := slices.IndexFunc(s.Copies, api.PostgresCopy.InSync); at >= 0 {
-			err = l.Store.Put(ctx, keys+postgres.SwitchoverKey, postgres.Switchover(cluster.Leader(), s.Copies[at].Number))
-		}
-	} else if !reflect.DeepEqual(wanted, cluster.Settings) {
-		text, _ := json.Marshal(wanted) // it is plain data
-		err = l.Store.Put(ctx, keys+postgres.SettingsKey, text)
+	_, stays := s.Copy(cluster.Leader())
+	if cluster.Leader() > 0 && !stays || reflect.DeepEqual(wanted, cluster.Settings) {
+		return nil
 	}
-	if err != nil {
+	text, _ := json.Marshal(wanted) // it is plain data
+	if err := l.Store.Put(ctx, postgres.Keys(s.PostgresServer)+postgres.SettingsKey, text); err != nil {
 		return fmt.Errorf("configure PostgreSQL server %s: %w", s.Name, err)
 	}
 	return nil

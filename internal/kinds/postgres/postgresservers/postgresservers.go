@@ -36,6 +36,8 @@ type Server struct {
 	Request string `json:"request,omitempty"` // ID of the request that has created it
 	// Changing is set until all copies run with the latest settings.
 	Changing bool `json:"changing,omitempty"`
+	// Yielded is set once the primary's unit may restart, because its clients wait.
+	Yielded bool `json:"yielded,omitempty"`
 	Findings
 }
 
@@ -108,10 +110,12 @@ type keeper struct {
 	kind.Controller
 	lacking wake.Signal // holds a value when a pass has found a server that needs work
 	present wake.Signal // the same for any server
+	moving  wake.Signal // the same for a server whose primary should move
+	mover   *mover
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{Controller: c, lacking: wake.New(), present: wake.New()}
+	k := keeper{Controller: c, lacking: wake.New(), present: wake.New(), moving: wake.New(), mover: new(mover)}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work, Guard: k.guard,
 		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
@@ -37,6 +39,7 @@ func change(ctx context.Context, c kind.Controller, apply func(now kind.State, a
 func Add(ctx context.Context, c kind.Controller, s Server) error {
 	s.Copies, s.Founder, s.Deleted = nil, 0, false
 	s.Findings = Findings{}
+	s.Yielded = false
 	s.Databases = slices.Clone(s.Databases)
 	for i := range s.Databases {
 		s.Databases[i].Archive = ""
@@ -255,9 +258,9 @@ func applied(now kind.State, s Server, ignored ...string) bool {
 	return running == len(s.Copies)
 }
 
-// switchover asks Patroni to make a replica the primary.
+// switchover makes a replica the primary. The answer comes before that has happened.
 func (k keeper) switchover(w http.ResponseWriter, r *http.Request, req api.SwitchoverRequest) error {
-	now, s, _, err := k.look(r.Context(), req.Name)
+	now, s, cluster, err := k.look(r.Context(), req.Name)
 	if err != nil {
 		return err
 	}
@@ -271,13 +274,11 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request, req api.Switc
 	case !next.InSync():
 		return kind.Refuse(http.StatusConflict, hint, "the member of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
 	case next != primary:
-		// After an error, the next inspection adopts the settings.
-		_ = withPrimary(r.Context(), now, s, func(ctx context.Context, session postgres.Session) error {
-			_, err := adopt(ctx, k.Controller, session)
-			return err
-		})
-		if err := k.Store.Put(r.Context(), postgres.Keys(s.PostgresServer)+postgres.SwitchoverKey, postgres.Switchover(primary.Number, next.Number)); err != nil {
-			return k.Unavailable(r.Context(), err)
+		m := move{reason: "a user has asked for it", from: primary.Number, next: next}
+		for !k.mover.start(context.WithoutCancel(r.Context()), k.Controller, now, s, cluster, m) {
+			if err := backoff.Sleep(r.Context(), 100*time.Millisecond); err != nil {
+				return fmt.Errorf("wait for the last move of %s: %w", s.Name, err)
+			}
 		}
 		k.Record(r, "switchover of PostgreSQL server %s to %s requested", s.Name, next.Node)
 	}

@@ -50,11 +50,10 @@ func (s stall) next(position int64, now time.Time) stall {
 
 // work does what needs a connection to the copies. It rests while no server lacks anything.
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
-	var inspecting sync.WaitGroup
-	defer inspecting.Wait()
-	inspecting.Go(func() {
-		_ = k.present.Serve(ctx, func() { inspectAll(ctx, l) }) // it has the same cause
-	})
+	var others sync.WaitGroup // they end with the same cause
+	defer others.Wait()
+	others.Go(func() { _ = k.present.Serve(ctx, func() { inspectAll(ctx, l, k.mover) }) })
+	others.Go(func() { _ = k.moving.Serve(ctx, func() { k.startDue(ctx, l) }) })
 	return k.lacking.Serve(ctx, func() {
 		r := repairs{Leader: l, stalled: map[string]stall{}, errors: map[string]string{}}
 		for r.round(ctx) {

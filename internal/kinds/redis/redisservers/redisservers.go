@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/base/wake"
@@ -33,11 +34,12 @@ var IsVolume = regexp.MustCompile("^" + api.CopyVolumes + "$").MatchString
 type keeper struct {
 	kind.Controller
 	serving serverChanges
-	present wake.Signal // there are servers to watch
+	present wake.Signal          // there are servers to watch
+	held    map[string]time.Time // since when the clients of a server wait for its next primary, by group; only for passes
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := &keeper{Controller: c, present: wake.New()}
+	k := &keeper{Controller: c, present: wake.New(), held: map[string]time.Time{}}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{api.SecretServers}, Wakes: true, Pages: k.pages(), Pass: k.pass,
 		Work: k.watchMemory, Warnings: warnOfFull,
@@ -57,7 +59,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 func (k *keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.Event, error) {
 	s := stateOf(now)
 	failed := errors.Join(keepNamed(ctx, l, &s), keepServers(ctx, l, &s))
-	news, err := keepReplicas(ctx, l, &s)
+	news, err := k.keepReplicas(ctx, l, &s)
 	Key.Set(s.Values, s.servers)
 	if hasWatched(s.State) {
 		k.present.Send()

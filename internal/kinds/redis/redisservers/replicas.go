@@ -14,7 +14,7 @@ import (
 
 // keepReplicas lets the Sentinels watch the Redis servers with replicas, and stores which copies they name as primaries. A failover
 // does not need it.
-func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, error) {
+func (k *keeper) keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, error) {
 	sentinels := s.sentinels()
 	if cmp.Or(sentinels...) == "" {
 		return nil, nil
@@ -56,6 +56,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 				continue
 			}
 			moved[one.Hash] = number
+			k.release(ctx, l, *s, one.RedisServer)
 			if one.Primary > 0 {
 				news = append(news, api.Event{Level: kind.Info, Message: fmt.Sprintf("Redis server %s has another primary: member %d", one.Name, number)})
 			}
@@ -66,7 +67,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 			}
 			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving))
 		} else if len(leaving) == 0 {
-			errs = append(errs, s.handOver(ctx, l, one.RedisServer, primary))
+			errs = append(errs, k.handOver(ctx, l, *s, one.RedisServer, primary))
 		}
 	}
 	if len(moved) == 0 {

@@ -4,15 +4,17 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/holds"
 	"devctl/internal/redis"
 )
 
 // handOver lets a replica take over before the primary's writes fail, because its node reboots or its disk is full. The
 // Sentinels do not replace a primary that still answers. primary is the address that they name.
-func (s state) handOver(ctx context.Context, l kind.Leader, one api.RedisServer, primary string) error {
+func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.RedisServer, primary string) error {
 	if shedding := s.shedding(); len(shedding) == 0 || !s.replicasAreBetter(one, shedding) {
 		return nil
 	}
@@ -20,12 +22,33 @@ func (s state) handOver(ctx context.Context, l kind.Leader, one api.RedisServer,
 	if replicas[one.Primary] != primary { // a failover has just happened
 		return nil
 	}
+	if time.Since(k.held[one.Group]) < holds.Lifetime { // a handover that keeps failing must not hold the clients all the time
+		return nil
+	}
 	delete(replicas, one.Primary)
 	if err := l.Confirm(ctx); err != nil {
 		return err
 	}
 	l.Log.Warn("the node of a Redis primary reboots or runs out of disk space, switching over", "server", one.Name)
-	return redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
+	proxies := holds.Of(l.Controller, s.State, one.Port)
+	if slices.ContainsFunc(s.Target().Services, func(service api.Service) bool { return service.Server == one.Name }) {
+		proxies.Hold(ctx)
+		k.held[one.Group] = time.Now()
+		l.Hurry()
+	}
+	err := redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
+	if _, held := k.held[one.Group]; held && err != nil {
+		proxies.Release(ctx)
+	}
+	return err
+}
+
+// release lets the clients of a server continue that has got another primary.
+func (k *keeper) release(ctx context.Context, l kind.Leader, s state, one api.RedisServer) {
+	if _, held := k.held[one.Group]; held {
+		holds.Of(l.Controller, s.State, one.Port).Release(ctx)
+		delete(k.held, one.Group)
+	}
 }
 
 // shedding returns the live nodes that should give up their primaries now.

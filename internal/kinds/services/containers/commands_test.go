@@ -36,7 +36,8 @@ func TestAccepted(t *testing.T) {
 	defer client.Close()
 	poll.Until(t, "the table has the connection", func() error { // it may skip lines while other sockets come and go
 		table, err := sockets.Of("/proc/self")
-		if open := accepted(table); !slices.Contains(open, netip.MustParseAddrPort(l.Addr().String())) {
+		isOwn := func(s sockets.Socket) bool { return s.Local.String() == l.Addr().String() && s.Remote.IsLoopback() }
+		if open := accepted(table); !slices.ContainsFunc(open, isOwn) {
 			return fmt.Errorf("it has %v: %w", open, err)
 		}
 		return nil
@@ -44,5 +45,23 @@ func TestAccepted(t *testing.T) {
 	outgoing := sockets.Socket{Local: netip.MustParseAddrPort("127.0.0.1:40000"), State: sockets.Established}
 	if open := accepted([]sockets.Socket{outgoing}); len(open) > 0 {
 		t.Errorf("a connection to another server counts: %v", open)
+	}
+}
+
+func TestOnlyVisitorsDelayTheAddress(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, local, remote string
+		want                bool
+	}{
+		{"a visitor", "192.0.2.50:443", "192.0.2.7", true},
+		{"a service at its database", "10.0.0.10:32000", "198.19.192.5", false},
+		{"another node", "10.0.0.11:32000", "10.0.0.12", false},
+		{"an old process of the proxy", "127.0.0.1:32000", "127.0.0.1", false},
+	} {
+		s := sockets.Socket{Local: netip.MustParseAddrPort(c.local), Remote: netip.MustParseAddr(c.remote)}
+		if got := comesFromOutside(s, "10.0.0.11"); got != c.want {
+			t.Errorf("%s: got %t", c.name, got)
+		}
 	}
 }

@@ -45,12 +45,12 @@ func drain(ctx context.Context, c kind.Call) error {
 // waitDrained gives all connections of a container some time, and those at the ports of its hosts their own.
 func waitDrained(ctx context.Context, pid string, limit time.Duration, hosts routes.Drain) error {
 	end := time.Now().Add(time.Duration(hosts.Seconds) * time.Second)
-	fromOutside := func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() }
+	fromOutside := func(s sockets.Socket) bool { return !s.Local.Addr().IsLoopback() }
 	if err := waitIdle(ctx, pid, limit, fromOutside); err != nil {
 		return err
 	}
-	return waitIdle(ctx, pid, time.Until(end), func(local netip.AddrPort) bool {
-		return fromOutside(local) && slices.Contains(hosts.Ports, int(local.Port()))
+	return waitIdle(ctx, pid, time.Until(end), func(s sockets.Socket) bool {
+		return fromOutside(s) && slices.Contains(hosts.Ports, int(s.Local.Port()))
 	})
 }
 
@@ -81,14 +81,17 @@ const newConnection = "tcp flags & (syn | ack) == syn"
 
 // leave runs before keepalived gives up the endpoint's address, which breaks all connections to it. Clients of the stack's own
 // services first finish their requests. New connections get no answer, so their kernels try again, and reach the next holder.
+// The node's own containers are exempt: they need their databases for those requests.
 func leave(ctx context.Context, c kind.Call) error {
 	n, err := c.Node()
 	ports := routes.PublishedPorts()
 	if err != nil || len(ports) == 0 || crashed() {
 		return err
 	}
-	rules := fmt.Sprintf("table inet devctl_leave { set ports { type inet_service; timeout %s; elements = { %s }; }; chain input { type filter hook input priority 0; "+
-		"ip daddr != { %s, %s } tcp dport @ports %s drop; }; }", 2*drainTime, strings.Join(ports, ", "), n.Address, units.ServiceNetwork, newConnection)
+	rules := fmt.Sprintf("table inet devctl_leave { set ports { type inet_service; timeout %s; elements = { %s }; }; "+
+		"chain input { type filter hook input priority 0; "+
+		"iif != lo ip saddr != %s ip daddr != { %s, %s } tcp dport @ports %s drop; }; }",
+		2*drainTime, strings.Join(ports, ", "), units.ContainerNetwork, n.Address, units.ServiceNetwork, newConnection)
 	if _, err := c.Output(ctx, "nft", "table inet devctl_leave; delete table inet devctl_leave; "+rules); err != nil {
 		return err
 	}
@@ -96,14 +99,21 @@ func leave(ctx context.Context, c kind.Call) error {
 	if _, err := c.Output(ctx, "podman", "kill", "--signal=USR2", strings.TrimSuffix(units.ServicesProxyName, ".service")); err != nil {
 		return err
 	}
-	return waitIdle(ctx, "self", drainTime, func(local netip.AddrPort) bool {
-		inside := local.Addr().String() == n.Address || netip.MustParsePrefix(units.ServiceNetwork).Contains(local.Addr())
-		return !inside && slices.Contains(ports, fmt.Sprint(local.Port()))
+	return waitIdle(ctx, "self", drainTime, func(s sockets.Socket) bool {
+		return comesFromOutside(s, n.Address) && slices.Contains(ports, fmt.Sprint(s.Local.Port()))
 	})
 }
 
-// waitIdle waits for a limited time until the network of a process has no clients at the addresses that count.
-func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(netip.AddrPort) bool) error {
+// comesFromOutside reports whether a connection may depend on the endpoint's address.
+func comesFromOutside(s sockets.Socket, node string) bool {
+	local := s.Local.Addr()
+	toNode := local.String() == node || local.IsLoopback()
+	toService := netip.MustParsePrefix(units.ServiceNetwork).Contains(local)
+	return !toNode && !toService && !netip.MustParsePrefix(units.ContainerNetwork).Contains(s.Remote)
+}
+
+// waitIdle waits for a limited time until the network of a process has no clients that count.
+func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(sockets.Socket) bool) error {
 	for begun := time.Now(); time.Since(begun) < limit; {
 		table, _ := sockets.Of("/proc/" + pid) // a process that has ended has no clients
 		if !slices.ContainsFunc(accepted(table), counts) {
@@ -116,16 +126,16 @@ func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(
 	return nil
 }
 
-// accepted returns the local addresses of the clients' connections.
-func accepted(table []sockets.Socket) (open []netip.AddrPort) {
+// accepted returns the connections of clients.
+func accepted(table []sockets.Socket) (open []sockets.Socket) {
 	listens := map[uint16]bool{}
 	for _, s := range table {
 		switch s.State {
 		case sockets.Listening:
 			listens[s.Local.Port()] = true
 		case sockets.Established, sockets.SynReceived, sockets.CloseWait:
-			open = append(open, s.Local)
+			open = append(open, s)
 		}
 	}
-	return slices.DeleteFunc(open, func(local netip.AddrPort) bool { return !listens[local.Port()] })
+	return slices.DeleteFunc(open, func(s sockets.Socket) bool { return !listens[s.Local.Port()] })
 }

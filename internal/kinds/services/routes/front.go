@@ -29,6 +29,7 @@ func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool)
 			site := haproxy.Site{Site: wanted, Service: s.Name, StopGrace: s.StopGrace, Front: s.Front}
 			site.Compress = compress
 			site.Replicas = s.Instances
+			site.Databases = databasePorts(d, s)
 			at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port })
 			if at >= 0 && !s.Control.Stopped { // visitors must not wait for an instance that stops for good
 				site.HTTP2 = all[at].HTTP2

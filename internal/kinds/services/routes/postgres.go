@@ -36,3 +36,31 @@ func atEndpoint(d api.Deployment, published []haproxy.Listener) []haproxy.Listen
 	}
 	return out
 }
+
+// databasePorts returns the ports of the PostgreSQL server and of the Redis server that a service uses.
+func databasePorts(d api.Deployment, service api.Service) (ports []int) {
+	name, _ := api.SplitPostgres(service.Postgres)
+	for _, s := range d.Postgres {
+		if s.Name == name && !s.Deleted {
+			ports = append(ports, s.Port)
+		}
+	}
+	for _, s := range d.Servers {
+		if s.Name == service.Server && s.Copies() > 1 && !s.Deleted {
+			ports = append(ports, s.Port)
+		}
+	}
+	return ports
+}
+
+// withDatabases tells the listeners of services for which databases their requests wait.
+func withDatabases(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+	ports := map[string][]int{}
+	for _, s := range d.Services {
+		ports[s.Name] = databasePorts(d, s)
+	}
+	for i, l := range all {
+		all[i].Databases = ports[l.Service]
+	}
+	return all
+}

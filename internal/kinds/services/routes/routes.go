@@ -30,6 +30,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
 	})
 	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
+	services = withDatabases(d, services)
 	front := frontOf(d, services, outdatedServers(d, current, wanted))
 	routes := slices.Concat(withoutMachinePorts(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
 	out = relays(d, reachable)

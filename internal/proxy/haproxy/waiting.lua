@@ -1,0 +1,70 @@
+-- Lets clients wait while a database or an instance moves. Rendered by devctl.
+
+local max_wait = 30 -- seconds for one client
+local pause_ms = 20
+
+-- The holds by the port of their database. Each has a stage, and the Unix time at which it ends.
+local holds = {}
+local holds_end = 0
+
+local function read_holds(text)
+    holds = {}
+    holds_end = 0
+    for port, stage, time in text:gmatch("(%d+):(%a+):(%d+)") do
+        holds[port] = {stage = stage, ends = tonumber(time)}
+        holds_end = math.max(holds_end, tonumber(time))
+    end
+end
+
+local file = io.open(os.getenv("DEVCTL_HOLDS")) -- so holds survive a reload
+if file ~= nil then
+    read_holds(file:read("a"))
+    file:close()
+end
+
+core.register_cli({"set", "holds"}, "set holds PORT:STAGE:TIME,... : replace the holds", function(applet, _, _, text)
+    read_holds(text or "")
+    applet:set_var("proc.holds_end", holds_end)
+    applet:send("Done.\n")
+end)
+
+local function is_held(txn, stage, ports)
+    for port in ports:gmatch("%d+") do
+        local hold = holds[port]
+        if hold ~= nil and hold.ends > txn.f:date() and (hold.stage == stage or hold.stage == "all") then
+            return true
+        end
+    end
+    return false
+end
+
+local function wait_while(condition)
+    local ends = core.now().sec + max_wait
+    while condition() and core.now().sec < ends do
+        core.msleep(pause_ms)
+    end
+    return act.CONTINUE
+end
+
+core.register_action("hold", {"http-req", "tcp-req"}, function(txn, stage, ports)
+    txn:set_var("proc.holds_end", holds_end) -- after this time, no request pays for this action
+    return wait_while(function() return is_held(txn, stage, ports) end)
+end, 2)
+
+core.register_action("await-primary", {"tcp-req"}, function(txn, checks)
+    return wait_while(function() return txn.f:nbsrv(checks) ~= 1 and txn.f:stopping() == 0 end)
+end, 1)
+
+-- After a reload, this process knows no new instances and runs no checks. So it opens the way to the next one. The
+-- runtime API refuses that in a process that stops.
+core.register_task(function()
+    while core.get_info().Stopping == 0 do
+        core.msleep(250)
+    end
+    for _, backend in pairs(core.backends) do
+        local successor = backend.servers["_successor"]
+        if successor ~= nil then
+            successor:set_ready()
+        end
+    end
+end)

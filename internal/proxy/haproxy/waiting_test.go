@@ -1,0 +1,357 @@
+package haproxy
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/test/poll"
+)
+
+// reloadAgain reloads, and waits for the new process, although the configuration is the same.
+func (r *runningFront) reloadAgain(t *testing.T, f Front) {
+	t.Helper()
+	r.listeners = append(r.listeners, Listener{Service: fmt.Sprint("unused", len(r.listeners)), Address: "127.0.0.1", Port: freePort(t)})
+	r.reload(t, f)
+}
+
+func freePort(t *testing.T) int {
+	t.Helper()
+	l := listenAt(t, "127.0.0.1:0")
+	defer l.Close()
+	return l.Addr().(*net.TCPAddr).Port
+}
+
+func listenAt(t *testing.T, address string) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+func (r *runningFront) config(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile(r.here.Replace(ServicesConfig))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func (r *runningFront) hold(t *testing.T, holds ...Hold) {
+	t.Helper()
+	poll.Until(t, "HAProxy has the holds", func() error {
+		return SetHolds(t.Context(), r.socket, filepath.Join(filepath.Dir(r.socket), "holds"), holds)
+	})
+}
+
+// awaitSessions waits until all processes together have this many matching sessions.
+func (r *runningFront) awaitSessions(t *testing.T, what string, want int, matches func(session) bool) {
+	t.Helper()
+	poll.Until(t, what, func() error {
+		all, err := workers(t.Context(), r.socket)
+		var found []session
+		for _, w := range all {
+			sessions, _ := w.sessions(t.Context())
+			found = append(found, slices.DeleteFunc(sessions, func(s session) bool { return !matches(s) })...)
+		}
+		if len(found) != want {
+			return fmt.Errorf("it has %+v: %w", found, err)
+		}
+		return nil
+	})
+}
+
+func waitsAt(prefix string) func(session) bool {
+	return func(s session) bool { return strings.HasPrefix(s.backend, prefix) && !s.hasServer() }
+}
+
+// post sends a request that nobody may repeat, and returns where its answer arrives.
+func post(c *http.Client, url string) <-chan string {
+	answered := make(chan string, 1)
+	go func() { answered <- answer(c, http.MethodPost, url, "") }()
+	return answered
+}
+
+func expectAnswer(t *testing.T, what string, got <-chan string, want string) {
+	t.Helper()
+	if text := <-got; text != want {
+		t.Errorf("%s: got %q, want %q", what, text, want)
+	}
+}
+
+func TestHoldsLetRequestsWait(t *testing.T) {
+	t.Parallel()
+	const database = 32000
+	var arrived atomic.Int32
+	finish := make(chan struct{})
+	shop := siteWith(t, "shop", "shop.test", "", func(w http.ResponseWriter, r *http.Request) {
+		arrived.Add(1)
+		if r.URL.Path == "/slow" {
+			<-finish
+		}
+		fmt.Fprint(w, "sold")
+	})
+	shop.Databases = []int{30001, database}
+	wiki := siteWith(t, "wiki", "wiki.test", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "saved") })
+	wiki.Databases = []int{database + 1}
+	f := Front{Sites: []Site{shop, wiki}}
+	inside := Listener{Service: "shop", Address: "127.0.0.1", Port: 17602, HTTP: true, Instances: shop.Instances, Databases: shop.Databases}
+	r := runFront(t, 17600, 17601, f, inside)
+	hasRequests := func(want bool) {
+		t.Helper()
+		poll.Until(t, fmt.Sprint("requests run: ", want), func() error {
+			if got, err := HasRequests(t.Context(), r.socket, r.config(t), database, time.Hour); err != nil || got != want {
+				return fmt.Errorf("got %t: %w", got, err)
+			}
+			return nil
+		})
+	}
+	hold := Hold{Port: database, Stage: Visitors, Until: time.Now().Add(time.Hour)}
+
+	running := post(r.client(), "https://shop.test/slow")
+	hasRequests(true)
+	r.hold(t, hold)
+	before := post(r.oldClient(), "https://shop.test/")
+	r.awaitSessions(t, "a visitor waits", 1, waitsAt("_front.shop"))
+	expectAnswer(t, "another app", post(r.client(), "https://wiki.test/"), "200 saved")
+	expectAnswer(t, "a call during the drain", post(http.DefaultClient, "http://127.0.0.1:17602/"), "200 sold")
+	r.reloadAgain(t, f)
+	after := post(r.client(), "https://shop.test/")
+	r.awaitSessions(t, "a visitor of the new process waits too", 2, waitsAt("_front.shop"))
+	hasRequests(true)
+	close(finish)
+	expectAnswer(t, "the running request", running, "200 sold")
+	hasRequests(false)
+
+	hold.Stage = All
+	r.hold(t, hold)
+	call := post(http.DefaultClient, "http://127.0.0.1:17602/")
+	r.awaitSessions(t, "a call waits", 1, waitsAt("shop-"))
+	if got := arrived.Load(); got != 2 {
+		t.Errorf("%d requests have arrived during the hold, want 2", got)
+	}
+	r.hold(t)
+	for _, answered := range []<-chan string{before, after, call} {
+		expectAnswer(t, "after the release", answered, "200 sold")
+	}
+
+	hold.Until = time.Now().Add(2 * time.Second)
+	r.hold(t, hold)
+	expectAnswer(t, "without a release", post(r.client(), "https://shop.test/"), "200 sold")
+	if time.Now().Unix() < hold.Until.Unix() || arrived.Load() != 6 {
+		t.Errorf("the last request has not waited, or %d of 6 have arrived", arrived.Load())
+	}
+}
+
+// TestRequestsFollowTheirInstance lets requests wait for an instance that never returns. Its successor comes with a reload.
+func TestRequestsFollowTheirInstance(t *testing.T) {
+	t.Parallel()
+	site := siteWith(t, "shop", "shop.test", "", func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		fmt.Fprint(w, r.Header.Get("X-Forwarded-For"), " ", len(body))
+	})
+	moved := site.Instances
+	site.Instances = []Instance{{Name: "lost", Addr: "127.0.0.1", Port: 17613}}
+	inside := Listener{Service: "shop", Address: "127.0.0.1", Port: 17612, HTTP: true, Instances: site.Instances}
+	r := runFront(t, 17610, 17611, Front{Sites: []Site{site}}, inside)
+	order := post(r.client(), "https://shop.test/")
+	page := make(chan string, 1)
+	go func() { page <- visit(r.oldClient(), "https://shop.test/") }()
+	call := post(http.DefaultClient, "http://127.0.0.1:17612/")
+	r.awaitSessions(t, "all wait", 3, func(s session) bool { return strings.HasPrefix(s.server, "lost") })
+	site.Instances = moved
+	r.listeners[0].Instances = moved
+	r.reload(t, Front{Sites: []Site{site}})
+	expectAnswer(t, "the order", order, "200 127.0.0.1 25")
+	expectAnswer(t, "the page", page, "200 127.0.0.1 0")
+	expectAnswer(t, "the call", call, "200 192.0.2.1 25")
+}
+
+// member greets its clients with its name, and answers checks as Patroni does.
+type member struct {
+	Instance
+	clients net.Listener
+	answer  atomic.Pointer[string] // the status and the body
+}
+
+const (
+	asPrimary  = `200 {"state": "running", "role": "primary"}`
+	asReplica  = `503 {"state": "running", "role": "replica"}`
+	asStopping = `200 {"state": "stopping", "role": "primary"}`
+	asElected  = `200 {"state": "running", "role": "replica"}`
+)
+
+func startMember(t *testing.T, name, address string, checkPort int, answer string) *member {
+	t.Helper()
+	m := &member{clients: listenAt(t, address+":0")}
+	m.Instance = Instance{Name: name, Addr: address, Port: m.clients.Addr().(*net.TCPAddr).Port}
+	m.answer.Store(&answer)
+	go func() {
+		for conn, err := m.clients.Accept(); err == nil; conn, err = m.clients.Accept() {
+			fmt.Fprintln(conn, name)
+			go func() { _, _ = io.Copy(conn, conn) }()
+		}
+	}()
+	checks := &httptest.Server{Listener: listenAt(t, fmt.Sprint(address, ":", checkPort)), Config: &http.Server{}}
+	checks.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		status, body, _ := strings.Cut(*m.answer.Load(), " ")
+		if status != "200" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprint(w, body)
+	})
+	checks.Start()
+	t.Cleanup(checks.Close)
+	return m
+}
+
+// databaseClient is a connection that has sent its first bytes, as clients of PostgreSQL do.
+type databaseClient struct {
+	net.Conn
+	lines *bufio.Reader
+}
+
+func dialDatabase(t *testing.T, port int) databaseClient {
+	t.Helper()
+	conn := sendRaw(t, "127.0.0.1", fmt.Sprint("127.0.0.1:", port), "hello\n")
+	return databaseClient{conn, bufio.NewReader(conn)}
+}
+
+func (c databaseClient) expectMember(t *testing.T, want string) databaseClient {
+	t.Helper()
+	for _, line := range []string{want, "hello"} {
+		if got, err := c.lines.ReadString('\n'); got != line+"\n" {
+			t.Fatalf("got %q and %v, want %q", got, err, line)
+		}
+	}
+	return c
+}
+
+func (c databaseClient) works() bool {
+	fmt.Fprintln(c, "ping")
+	got, _ := c.lines.ReadString('\n')
+	return got == "ping\n"
+}
+
+func (c databaseClient) expectClosed(t *testing.T) {
+	t.Helper()
+	if _, err := io.ReadAll(c.lines); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the connection stays open")
+	}
+}
+
+func TestConnectionsFollowThePrimary(t *testing.T) {
+	t.Parallel()
+	const port, checkPort = 17622, 17623
+	one := startMember(t, "one", "127.0.0.2", checkPort, asPrimary)
+	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	r := runFront(t, 17620, 17621, Front{}, l)
+	db := Databases(r.config(t))[0]
+	awaitPrimary := func(want string) {
+		t.Helper()
+		poll.Until(t, "the proxy knows the primary "+want, func() error {
+			if got, err := db.Primary(t.Context(), r.socket); err != nil || got != want {
+				return fmt.Errorf("got %q: %w", got, err)
+			}
+			return nil
+		})
+	}
+	old := dialDatabase(t, port).expectMember(t, "one")
+	r.reloadAgain(t, Front{})
+	idle := dialDatabase(t, port).expectMember(t, "one")
+
+	// The primary is lost. One client is already connecting, and the others find no primary, before and after a reload.
+	one.clients.Close()
+	waiting := []databaseClient{dialDatabase(t, port)}
+	r.awaitSessions(t, "a client tries the lost primary", 1, func(s session) bool { return s.server == "one" && !s.connected })
+	one.answer.Store(new(asStopping))
+	two.answer.Store(new(asElected))
+	awaitPrimary("")
+	waiting = append(waiting, dialDatabase(t, port))
+	r.reloadAgain(t, Front{})
+	waiting = append(waiting, dialDatabase(t, port))
+	r.awaitSessions(t, "all wait for a primary", len(waiting), waitsAt("db-"))
+	if !idle.works() {
+		t.Error("failed checks alone have closed a connection")
+	}
+	two.answer.Store(new(asPrimary))
+	awaitPrimary("two")
+	if err := db.FollowPrimary(t.Context(), r.socket, "two"); err != nil {
+		t.Fatal(err)
+	}
+	for _, client := range waiting {
+		client.expectMember(t, "two")
+	}
+	old.expectClosed(t)
+	idle.expectClosed(t)
+
+	r.hold(t, Hold{Port: port, Stage: All, Until: time.Now().Add(time.Hour)})
+	held := dialDatabase(t, port)
+	r.awaitSessions(t, "a hold lets a client wait", 1, waitsAt("db-"))
+	r.hold(t)
+	held.expectMember(t, "two")
+}
+
+func TestPreferNeedsNoCheck(t *testing.T) {
+	t.Parallel()
+	const port, checkPort = 17632, 17633
+	one := startMember(t, "one", "127.0.0.2", checkPort, asPrimary)
+	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	r := runFront(t, 17630, 17631, Front{}, l)
+	dialDatabase(t, port).expectMember(t, "one")
+	const stopChecks = "@1 disable health db-17632.checks/one;@1 disable health db-17632.checks/two;quit"
+	if _, err := ask(t.Context(), r.socket, stopChecks); err != nil {
+		t.Fatal(err)
+	}
+	if err := Databases(r.config(t))[0].Prefer(t.Context(), r.socket, "two"); err != nil {
+		t.Fatal(err)
+	}
+	dialDatabase(t, port).expectMember(t, "two")
+}
+
+func TestOldProcessesKeepDatabases(t *testing.T) {
+	t.Parallel()
+	const port = 17642
+	only := []Instance{startMember(t, "one", "127.0.0.2", 17643, asPrimary).Instance}
+	r := runFront(t, 17640, 17641, Front{},
+		Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: 17643, Instances: only},
+		Listener{Service: "chat", Port: 80, Published: []int{port + 2}, Instances: only})
+	pool := dialDatabase(t, port).expectMember(t, "one")
+	visitor := dialDatabase(t, port+2).expectMember(t, "one")
+	r.reloadAgain(t, Front{})
+	var retirement Retirement
+	step := func(after time.Duration) {
+		t.Helper()
+		if err := retirement.Step(t.Context(), r.socket, r.config(t), time.Now().Add(after)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	step(0)
+	step(visitorsStay - time.Minute)
+	if !visitor.works() {
+		t.Error("a visitor's connection has ended early")
+	}
+	step(visitorsStay)
+	visitor.expectClosed(t)
+	if !pool.works() {
+		t.Error("a connection to a database has ended with its process")
+	}
+}

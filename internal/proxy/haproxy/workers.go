@@ -1,0 +1,153 @@
+package haproxy
+
+import (
+	"context"
+	"math"
+	"net/netip"
+	"regexp"
+	"strings"
+	"time"
+
+	"devctl/internal/base/lists"
+	"devctl/units"
+)
+
+// worker is a process of the HAProxy in front of the services. An old one is from before a reload, and runs until its
+// last connection ends.
+type worker struct {
+	sock string // of the master process
+	pid  string
+	old  bool
+}
+
+// workerLine matches the processes that HAProxy lists as workers, each with its ID.
+var workerLine = regexp.MustCompile(`(?m)^(\d+)\s+worker\s`)
+
+// workers returns all processes, the newest first.
+func workers(ctx context.Context, sock string) (all []worker, err error) {
+	processes, err := ask(ctx, sock, "show proc;quit")
+	if err != nil {
+		return nil, err
+	}
+	current, old, _ := strings.Cut(processes, "# old workers")
+	for _, found := range workerLine.FindAllStringSubmatch(current, -1) {
+		all = append(all, worker{sock: sock, pid: found[1]})
+	}
+	for _, found := range workerLine.FindAllStringSubmatch(old, -1) {
+		all = append(all, worker{sock: sock, pid: found[1], old: true})
+	}
+	return all, nil
+}
+
+func oldWorkers(ctx context.Context, sock string) ([]worker, error) {
+	all, err := workers(ctx, sock)
+	return lists.Filter(all, func(w worker) bool { return w.old }), err
+}
+
+// ask sends one command. If the process has ended, the master answers with a message.
+func (w worker) ask(ctx context.Context, command string) (string, error) {
+	return ask(ctx, w.sock, "@!"+w.pid+" "+command+";quit")
+}
+
+// session is a connection, or a request.
+type session struct {
+	id              string
+	source          netip.Addr // invalid if it comes from HAProxy itself, through a socket without an address
+	backend, server string
+	age             time.Duration
+	connected       bool // to its server; until then, another one can get it
+}
+
+func (s session) hasServer() bool { return s.server != "<none>" }
+
+// sessionLine matches a line of "show sess". The last group is the state of the server's side.
+var sessionLine = regexp.MustCompile(`(?m)^(0x[0-9a-f]+): .* src=(\S+) .* be=(\S+) srv=(\S+) .* age=(\S+) .* scb=\[(\d+),`)
+
+// established is the number of that state.
+const established = "8"
+
+func (w worker) sessions(ctx context.Context) (all []session, err error) {
+	text, err := w.ask(ctx, "show sess")
+	for _, found := range sessionLine.FindAllStringSubmatch(text, -1) {
+		source, _ := netip.ParseAddrPort(found[2])
+		age, unknownUnit := time.ParseDuration(found[5])
+		if unknownUnit != nil { // days
+			age = math.MaxInt64
+		}
+		all = append(all, session{
+			id: found[1], source: source.Addr(), backend: found[3], server: found[4], age: age,
+			connected: found[6] == established,
+		})
+	}
+	return all, err
+}
+
+// disconnect closes the matching sessions of some processes. Old ones refuse commands for whole servers.
+func disconnect(ctx context.Context, all []worker, matches func(session) bool) error {
+	for _, w := range all {
+		sessions, err := w.sessions(ctx)
+		if err != nil {
+			return err
+		}
+		for _, s := range lists.Filter(sessions, matches) {
+			if _, err := w.ask(ctx, "shutdown session "+s.id); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Limits for the processes from before a reload. Each takes memory.
+const (
+	visitorsStay  = time.Hour
+	maxOldWorkers = 20
+)
+
+// Retirement ends the processes from before a reload. HAProxy's own limit would also close the connections of services
+// and to databases, which many programs never open again.
+type Retirement struct {
+	since map[string]time.Time // when a process was first seen as old
+}
+
+// Step closes the sessions that have had their time. sock is the socket of the master process.
+func (r *Retirement) Step(ctx context.Context, sock, config string, now time.Time) error {
+	old, err := oldWorkers(ctx, sock)
+	if err != nil {
+		return err
+	}
+	since := map[string]time.Time{}
+	for _, w := range old {
+		since[w.pid] = now
+		if first, known := r.since[w.pid]; known {
+			since[w.pid] = first
+		}
+	}
+	r.since = since
+	surplus := old[min(len(old), maxOldWorkers):]
+	if err := disconnect(ctx, surplus, func(session) bool { return true }); err != nil {
+		return err
+	}
+	overdue := lists.Filter(old, func(w worker) bool { return now.Sub(since[w.pid]) >= visitorsStay })
+	lasting := map[string]bool{serversBackend: true, "encrypted": true, "decrypted": true}
+	for _, db := range Databases(config) {
+		lasting[db.backend] = true
+	}
+	return disconnect(ctx, overdue, func(s session) bool { return !lasting[s.backend] && !isOfService(s.source) })
+}
+
+func isOfService(source netip.Addr) bool {
+	return netip.MustParsePrefix(units.ContainerNetwork).Contains(source) ||
+		netip.MustParsePrefix(units.ServiceNetwork).Contains(source) // an older process has passed it on
+}
+
+// successor is the name of the server that leads to the newest process. An old one enables it, see waiting.lua.
+const successor = "_successor"
+
+// successorLine returns the line of that server. As a backup, it only gets clients while no instance passes its check.
+func successorLine(addr string, port int, options ...string) string {
+	if addr == "" {
+		return ""
+	}
+	return serverLine(successor, addr, port, append(options, "disabled")...)
+}
