@@ -1,22 +1,17 @@
 package rehearsal
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"testing"
-	"time"
 
 	"devctl/api"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/network"
-	"devctl/units"
 )
 
 // slowShop is the README's Compose file. Its program boots for 15 s, and then starts the shop or crashes.
@@ -27,14 +22,6 @@ const slowShop = `services:
     environment: {GREETING: %q, BOOT: %s, CRASH: %q}
     x-devctl: {host: shop.localhost, postgres: shop}
 `
-
-// visit is what one client has noticed of an event.
-type visit struct {
-	Event    string        `json:"event"`
-	Longest  time.Duration `json:"longest"` // from the start of a request until it, or a later one, has succeeded
-	Failed   int           `json:"failed"`
-	Requests int           `json:"requests"`
-}
 
 // visitors measures events on three servers with a moving address.
 type visitors struct {
@@ -51,15 +38,16 @@ func TestVisitorFigures(t *testing.T) {
 	lab.RunServers(t, func(l *lab.Servers) {
 		v := &visitors{shop: newShop(l)}
 		v.address, _ = network.OnLAN(50)
-		l.RunSteps([]lab.Step{
+		l.RunSteps(pickSteps(t, "install", []lab.Step{
 			v.step("install", v.install),
 			v.step("good", func() { v.measure("good", func() { v.Check(v.release("Second", "15s", "")) }) }),
 			v.step("crash", func() { v.measure("crash", v.releaseCrash) }),
 			v.step("quick", func() { v.Check(v.release("Third", "0s", "")) }),
-			v.step("reboot", func() { v.disturb("reboot", func(name string) { v.must("reboot", name) }) }),
+			v.step("resize", func() { v.measure("resize", v.resize) }),
+			v.step("reboot", func() { v.measure("reboot", func() { v.must("reboot") }) }),
 			v.step("shutdown", func() { v.disturb("shutdown", func(name string) { v.Reboot(v.nodes[name]) }) }),
 			v.step("death", func() { v.disturb("death", v.kill) }),
-		})
+		}))
 	})
 }
 
@@ -68,6 +56,7 @@ func (v *visitors) install() {
 	program.Build(v.T, filepath.Join(v.Dir, "slow"), "./testdata/slow")
 	v.Write("Dockerfile", "FROM scratch\nCOPY app slow /\nENTRYPOINT [\"/slow\"]\n")
 	v.Write("compose.yaml", fmt.Sprintf(slowShop, "First", "0s", ""))
+	v.writePool()
 	v.nodes["main-2"], v.nodes["main-3"] = v.rent(secondServer), v.rent(thirdServer)
 	v.listServers()
 	v.set("endpoint", map[string]string{"address": v.address})
@@ -77,7 +66,7 @@ func (v *visitors) install() {
 }
 
 func (v *visitors) release(greeting, boot, crash string) error {
-	v.Write("compose.yaml", fmt.Sprintf(slowShop, greeting, boot, crash))
+	v.Write("compose.yaml", fmt.Sprintf(slowShop, greeting, boot, crash)+poolService)
 	_, err := v.run("deploy")
 	return err
 }
@@ -88,14 +77,9 @@ func (v *visitors) releaseCrash() {
 	}
 }
 
-// disturb measures what happens to the server with the app, after that has also got the primary.
+// disturb measures what happens to the server with the pool, after that has also got the primary.
 func (v *visitors) disturb(event string, do func(server string)) {
-	st := v.waitHealthy()
-	runsApp := func(u api.UnitStatus) bool { return units.IsFromCompose(u.Name) }
-	name := st.Nodes[slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, runsApp) })].Name
-	if primaryNode(st) != name {
-		v.must("postgres", "switchover", "shop", "--to", name)
-	}
+	name := v.gather()
 	v.measure(event, func() { do(name) })
 }
 
@@ -104,53 +88,9 @@ func (v *visitors) kill(name string) {
 	v.waitFor("the loss of "+name, func(st api.Status) bool { return slices.Contains(st.Lost(), name) })
 }
 
-// measure starts a request every 100 ms during an event, and until the shop takes orders again.
 func (v *visitors) measure(event string, do func()) {
-	v.waitHealthy()
-	v.checkOrders(v.address)
-	ctx, stop := context.WithCancel(v.T.Context())
-	var requests []*request
-	var all sync.WaitGroup
-	patient := newCustomer(v.issuer.Roots)
-	patient.client.Timeout = 2 * time.Minute
-	all.Go(func() {
-		for pace := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-pace {
-			r := &request{begun: time.Now()}
-			requests = append(requests, r)
-			all.Go(func() {
-				_, r.err = patient.request(v.T.Context(), http.MethodGet, "https://"+v.address)
-				r.ended = time.Now()
-			})
-		}
-	})
-	func() {
-		defer all.Wait()
-		defer stop()
-		do()
-		v.checkOrders(v.address)
-	}()
-	v.visits = append(v.visits, summarize(event, requests))
-	v.T.Logf("%+v", v.visits[len(v.visits)-1])
+	v.visits = append(v.visits, v.watch(event, v.address, do))
 	figures, err := json.Marshal(v.visits)
 	v.Check(err)
 	v.Check(os.WriteFile(*figuresFile, figures, 0o600))
-}
-
-type request struct {
-	begun, ended time.Time
-	err          error
-}
-
-func summarize(event string, requests []*request) visit {
-	out := visit{Event: event, Requests: len(requests)}
-	var served time.Time // the first success of this request or a later one
-	for _, r := range slices.Backward(requests) {
-		if r.err != nil {
-			out.Failed++
-		} else if served.IsZero() || r.ended.Before(served) {
-			served = r.ended
-		}
-		out.Longest = max(out.Longest, served.Sub(r.begun))
-	}
-	return out
 }

@@ -1,0 +1,174 @@
+package rehearsal
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"devctl/api"
+	"devctl/test/program"
+	"devctl/units"
+)
+
+const poolHost = "pool.example.test"
+
+// poolService writes to the shop's table, in one instance.
+const poolService = `  pool:
+    build: pool
+    expose: [8080]
+    x-devctl: {host: ` + poolHost + `, postgres: shop}
+`
+
+// writePool adds the service with a pool to the Compose file, and returns the file without it.
+func (s *shop) writePool() (before string) {
+	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
+	s.Check(err)
+	program.Build(s.T, filepath.Join(s.Dir, "pool", "pooled"), "./testdata/pooled")
+	s.Write("pool/Dockerfile", "FROM scratch\nCOPY pooled /\nENTRYPOINT [\"/pooled\"]\n")
+	s.Write("compose.yaml", string(compose)+poolService)
+	return string(compose)
+}
+
+// withPool deploys that service for one step.
+func (s *shop) withPool(run func()) {
+	defer s.Write("compose.yaml", s.writePool()) // also after a failure, for the next try
+	s.must("deploy")
+	run()
+}
+
+// visit is what the clients have noticed of an event.
+type visit struct {
+	Event    string        `json:"event"`
+	Longest  time.Duration `json:"longest"` // from the start of a request until it, or a later one, has succeeded
+	Failed   int           `json:"failed"`
+	Requests int           `json:"requests"`
+}
+
+type request struct {
+	item         string
+	begun, ended time.Time
+	err          error
+}
+
+// watch sends an order to the shop and one to the pool every 100 ms during an event, and until both take orders again.
+// No order may be stored twice, and each confirmed one must be stored.
+func (s *shop) watch(event, address string, do func()) visit {
+	s.waitHealthy()
+	clients := []*customer{newCustomer(s.issuer.Roots), newCustomerOf(poolHost, s.issuer.Roots)}
+	awaitOrders := func() {
+		for _, c := range clients {
+			c := newCustomerOf(c.host, s.issuer.Roots)
+			s.Until("an order at "+c.host, func() error {
+				_, err := c.request(s.T.Context(), http.MethodPost, "https://"+address+"/?item=probe")
+				return err
+			})
+		}
+	}
+	awaitOrders()
+	requests := make([][]*request, len(clients))
+	ctx, stop := context.WithCancel(s.T.Context())
+	var all sync.WaitGroup
+	for i, c := range clients {
+		c.client.Timeout = time.Minute
+		all.Go(func() { requests[i] = orderUntil(ctx, c, address) })
+	}
+	func() {
+		defer all.Wait()
+		defer stop()
+		do()
+		awaitOrders()
+	}()
+	stored, err := clients[1].request(s.T.Context(), http.MethodGet, "https://"+address)
+	s.Check(err)
+	total := visit{Event: event}
+	for i, c := range clients {
+		s.checkStoredOnce(requests[i], stored)
+		one := s.summarize(c.host, requests[i])
+		total.Longest = max(total.Longest, one.Longest)
+		total.Failed += one.Failed
+		total.Requests += one.Requests
+	}
+	s.T.Logf("visitors: %+v", total)
+	return total
+}
+
+// orderUntil starts an order every 100 ms, and returns when all have ended.
+func orderUntil(ctx context.Context, c *customer, address string) (requests []*request) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for pace := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-pace {
+		r := &request{begun: time.Now()}
+		r.item = fmt.Sprintf("%.1s%d", c.host, r.begun.UnixMilli()%1e8)
+		requests = append(requests, r)
+		running.Go(func() {
+			_, r.err = c.request(context.WithoutCancel(ctx), http.MethodPost, "https://"+address+"/?item="+r.item)
+			r.ended = time.Now()
+		})
+	}
+	return requests
+}
+
+func (s *shop) checkStoredOnce(requests []*request, stored string) {
+	rows := map[string]int{}
+	for item := range strings.FieldsSeq(stored) {
+		rows[item]++
+	}
+	for _, r := range requests {
+		if rows[r.item] > 1 || rows[r.item] == 0 && r.err == nil {
+			s.T.Errorf("the order of %s has %d rows; its error: %v", r.begun.Format(time.StampMilli), rows[r.item], r.err)
+		}
+	}
+}
+
+// summarize also logs the requests that have failed.
+func (s *shop) summarize(host string, requests []*request) (out visit) {
+	out.Requests = len(requests)
+	var served time.Time // the first success of this request or a later one
+	var slowest *request
+	for _, r := range slices.Backward(requests) {
+		if r.err != nil {
+			out.Failed++
+			s.T.Logf("%s, %s, after %s: %v", host, r.begun.Format(time.StampMilli), r.ended.Sub(r.begun), r.err)
+		} else if served.IsZero() || r.ended.Before(served) {
+			served = r.ended
+		}
+		if served.Sub(r.begun) > out.Longest {
+			out.Longest = served.Sub(r.begun)
+			slowest = r
+		}
+	}
+	if slowest != nil {
+		s.T.Logf("%s: the longest wait has begun at %s, and taken %s", host, slowest.begun.Format(time.StampMilli), out.Longest)
+	}
+	return out
+}
+
+// failsNothing is watch for a planned event.
+func (s *shop) failsNothing(event, address string, do func()) {
+	if v := s.watch(event, address, do); v.Failed > 0 {
+		s.T.Errorf("%s fails %d of %d requests", event, v.Failed, v.Requests)
+	}
+}
+
+// resize gives PostgreSQL another amount of memory, which restarts all of its members.
+func (s *shop) resize() {
+	memory := s.waitHealthy().Postgres[0].Memory>>20 + 64
+	s.must("postgres", "update", "shop", "--memory", fmt.Sprint(memory, "m"))
+}
+
+// gather makes the server with the pool that of the primary, and returns its name.
+func (s *shop) gather() string {
+	st := s.waitHealthy()
+	isPool := func(u api.UnitStatus) bool { return units.IsFromCompose(u.Name) && strings.Contains(u.Name, "pool") }
+	name := st.Nodes[slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, isPool) })].Name
+	if primaryNode(st) != name {
+		s.must("postgres", "switchover", "shop", "--to", name)
+	}
+	return name
+}
