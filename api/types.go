@@ -135,6 +135,8 @@ type Deployment struct {
 	Silent []string `json:"-"`
 	// Lost are the nodes of any role that have joined, and no longer respond. The controllers add them.
 	Lost []string `json:"-"`
+	// Suspects are nodes that are probably lost, although their records are still there. The leader adds them.
+	Suspects []string `json:"-"`
 	// Replacing are the units of instances with hosts whose nodes still report an earlier version. The controllers add them.
 	Replacing []string `json:"-"`
 	// ShardData is the result of LargestShard. The controllers add it.

@@ -35,6 +35,7 @@ type leader struct {
 
 	// These parts remember something during a term.
 	monitor   *heartbeats.Monitor
+	suspects  heartbeats.Suspects
 	judge     *rollout.Judges
 	teller    *events.Teller
 	spares    *scaling.SpareKeeper
@@ -90,6 +91,7 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.watch(ctx) })
 	g.Go(func() error { return l.reconcileLoop(ctx) })
+	g.Go(func() error { return l.suspects.Run(ctx, l.wake.Send) })
 	g.Go(func() error { return l.snapshots.Run(ctx) })
 	g.Go(func() error { return l.scaler.Run(ctx, c.config.scaleInterval) })
 	g.Go(func() error { return c.nodes.KeepUsers().Run(ctx, c.Log) })

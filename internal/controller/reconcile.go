@@ -100,6 +100,7 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 	errs := []error{l.forgetMachines(ctx, &s)}
 	l.scaler.Active.Store(s.Scales())
 	s.Floods = l.monitor.Floods(s.Told.Floods, time.Now())
+	s.Suspects = l.suspects.Among(s.Nodes)
 	s.Clocks = l.monitor.Wrong(s.Nodes, s.Told.Clocks)
 	l.Ahead.Store(int64(s.Clocks[l.Self.Name]))
 	var news []api.Event
@@ -157,6 +158,7 @@ func (l *leader) watchPrefix(ctx context.Context, prefix string) error {
 				var r api.NodeRecord
 				if prefix == discovery.NodesPrefix && e.Type == mvccpb.PUT && json.Unmarshal(e.Kv.Value, &r) == nil && string(e.Kv.Key) == discovery.NodeKey(r.Name) {
 					l.monitor.Hear(r, time.Now())
+					l.suspects.Hear(r.Name, time.Now())
 				}
 			}
 			if resp.Created || slices.ContainsFunc(resp.Events, func(e *clientv3.Event) bool { return heartbeats.Matters(beats, e) }) {

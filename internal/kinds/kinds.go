@@ -69,6 +69,9 @@ func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(
 // PrepareRestore changes the keys in a snapshot of etcd that must not come back as they were.
 func PrepareRestore(s kind.Snapshot) error { return postgresservers.ResetRoles(s) }
 
+// LeasedPrimaries returns the nodes with primaries whose failover waits for a lease in etcd.
+func LeasedPrimaries(v kind.Values) []string { return postgresservers.Key.In(v).Primaries() }
+
 // Lacks returns what a service waits for before it serves all its data, or "".
 func Lacks(st api.Status) string { return rediscluster.Lacks(st) }
 

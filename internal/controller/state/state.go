@@ -44,6 +44,7 @@ type State struct {
 	ToldParts   ToldParts
 	Leading     bool                      // this controller leads, and decides what is left to do
 	Floods      []string                  // nodes that write too much to etcd; only the leader knows
+	Suspects    []string                  // nodes that are probably lost; only the leader knows
 	Clocks      map[string]time.Duration  // how wrong the nodes' clocks are; only the leader knows
 	Volumes     map[string]string         // as in a deployment
 	Values      kind.Values               // of the keepers

@@ -34,6 +34,7 @@ func (s State) Target() api.Deployment {
 		}
 	}
 	d.Lost = s.lost()
+	d.Suspects = s.Suspects
 	d.Replacing = s.replacing()
 	s.estimateSpares(d)
 	return d

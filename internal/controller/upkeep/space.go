@@ -1,4 +1,5 @@
-// Package upkeep keeps etcd working: it frees space, revokes unused leases, and removes the members of deleted nodes.
+// Package upkeep keeps etcd working: it frees space, revokes unused leases, chooses its leader, and removes the members of
+// deleted nodes.
 package upkeep
 
 import (
@@ -33,19 +34,20 @@ const (
 	leasesKept = 1000
 )
 
-// KeepSpace keeps space free in etcd's database. Every controller runs it, but only the one on the
+// KeepSpace keeps space free in etcd's database, and its leader away from primaries. Every controller runs it, but only the one on the
 // machine of etcd's leader does the work. An election among controllers would need a write, which a full database
 // rejects.
 func KeepSpace(db *store.Store) periodic.Job {
 	var unused map[clientv3.LeaseID]bool
 	check := func(ctx context.Context) error {
 		leads, err := makeRoom(ctx, db)
-		if leads && err == nil {
-			unused, err = revokeUnused(ctx, db, unused)
+		if !leads || err != nil {
+			return err
 		}
-		return err
+		unused, err = revokeUnused(ctx, db, unused)
+		return errors.Join(err, avoidPrimaries(ctx, db))
 	}
-	return periodic.Job{Goal: "free space in etcd's database", Interval: upkeepLook, Check: check}
+	return periodic.Job{Goal: "look after etcd", Interval: upkeepLook, Check: check}
 }
 
 // makeRoom compacts and defragments until every database has free space. Then it clears the alarm that etcd raised when
@@ -136,15 +138,8 @@ func handOver(ctx context.Context, db *store.Store, leader store.Member, members
 	if i < 0 {
 		return errors.New("no other etcd member can lead while this one is defragmented")
 	}
-	direct, err := discovery.Dial([]string{leader.URL}, db.TLS) // only the leader accepts this request
-	if err != nil {
+	if err := moveLeader(ctx, db, leader, members[i]); err != nil {
 		return err
-	}
-	defer func() { _ = direct.Close() }()
-	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
-	defer cancel()
-	if _, err := direct.MoveLeader(ctx, members[i].ID); err != nil {
-		return fmt.Errorf("make etcd member %s the leader: %w", members[i].Name, err)
 	}
 	db.Log.Info("another etcd member leads while this one is defragmented", "member", members[i].Name)
 	return nil

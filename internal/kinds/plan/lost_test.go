@@ -40,3 +40,19 @@ func proxyConfig(current []api.Assignment, node string) string {
 	proxy := current[slices.IndexFunc(current, func(a api.Assignment) bool { return a.Node == node && a.Service == api.ServiceProxy })]
 	return proxy.Files[slices.IndexFunc(proxy.Files, func(f api.File) bool { return f.Path == haproxy.ServicesConfig })].Content
 }
+
+func TestSuspectNodeOnlyLosesWhatMayRunTwice(t *testing.T) {
+	t.Parallel()
+	lone := service("lone", 1)
+	lone.Singleton = true
+	d := running(1, withVolume(service("db", 1), "data"), lone, web(1))
+	current := apply(nil, Assignments(d, nil))
+	d = running(2, d.Services...)
+	d.Volumes = map[string]string{"data": "worker-1"}
+	current = apply(current, Assignments(d, current))
+	d.Suspects = []string{"worker-1"}
+	next := apps(Next(Assignments(d, current), current, healthy(current)))
+	if len(next) != 1 || !next[0].Creates() || next[0].Assignment.Service != "web" || next[0].Assignment.Node != "worker-2" {
+		t.Errorf("got %v, want only web on worker-2", next)
+	}
+}

@@ -142,7 +142,8 @@ func remember(d api.Deployment, current []api.Assignment, others Tenants) *Sched
 
 // open reports whether a node responds and takes instances.
 func (p *Schedule) open(n api.Identity) bool {
-	return !slices.Contains(p.d.Silent, n.Name) && !slices.Contains(p.d.Drained, n.Name)
+	return !slices.Contains(p.d.Silent, n.Name) && !slices.Contains(p.d.Drained, n.Name) &&
+		!slices.Contains(p.d.Suspects, n.Name)
 }
 
 // avoids reports whether an instance should be on another node.
@@ -150,7 +151,13 @@ func (p *Schedule) avoids(i *Instance, n api.Identity) bool {
 	s := &i.Service
 	drained := slices.Contains(p.d.Drained, n.Name) && !s.Global
 	silent := slices.Contains(p.d.Silent, n.Name) && !p.waitsFor(i, n)
-	return (drained || silent) && slices.ContainsFunc(p.nodes[s.Name], p.open) || p.strands(i, n)
+	suspect := slices.Contains(p.d.Suspects, n.Name) && mayRunTwice(i)
+	return (drained || silent || suspect) && slices.ContainsFunc(p.nodes[s.Name], p.open) || p.strands(i, n)
+}
+
+// mayRunTwice reports whether an instance can start elsewhere while its node may still run it.
+func mayRunTwice(i *Instance) bool {
+	return i.Server == nil && len(i.Service.Volumes) == 0 && !i.Service.Singleton && !i.Service.Global
 }
 
 // waitsFor reports whether an instance accepts a node that does not respond. Most accept one that still boots, or they

@@ -73,6 +73,16 @@ func (all List) AddTo(d *api.Deployment) {
 	d.Postgres = lists.Map(all.All, func(s Server) api.PostgresServer { return s.PostgresServer })
 }
 
+// Primaries returns the nodes of the primaries that have replicas.
+func (all List) Primaries() (nodes []string) {
+	for _, s := range all.All {
+		if primary, leads := s.Primary(); leads && len(s.Copies) > 1 && !s.Deleted {
+			nodes = append(nodes, primary.Node)
+		}
+	}
+	return nodes
+}
+
 // Find returns the server with a name, unless it is deleted.
 func (all List) Find(name string) (*Server, error) {
 	if at := slices.IndexFunc(all.All, func(s Server) bool { return s.Name == name && !s.Deleted }); at >= 0 {
