@@ -150,13 +150,19 @@ func withServers() api.Deployment {
 	return d
 }
 
-// checkHAProxy checks that HAProxy accepts a configuration without other files.
-func checkHAProxy(t *testing.T, config string) {
+// checkHAProxy checks that HAProxy accepts the files of a proxy. dir has those with secrets.
+func checkHAProxy(t *testing.T, dir string, proxy api.Assignment) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "haproxy.cfg")
-	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
+	here := strings.NewReplacer(api.ServicesDir+"/"+proxy.Unit, dir)
+	for _, f := range proxy.Files {
+		if !slices.Contains([]string{".cfg", ".lua"}, filepath.Ext(f.Path)) {
+			continue
+		}
+		if err := os.WriteFile(here.Replace(f.Path), []byte(here.Replace(f.Content)), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
+	file := filepath.Join(dir, "haproxy.cfg")
 	if out, err := exec.CommandContext(t.Context(), "haproxy", "-c", "-f", file).CombinedOutput(); err != nil {
 		t.Errorf("HAProxy refuses the configuration: %v\n%s", err, out)
 	}
@@ -175,7 +181,7 @@ func TestRedisServersOnDisks(t *testing.T) {
 			for _, f := range a.Files {
 				proxies[a.Node] += f.Path + f.Content
 				if a.Node == "data-2" && filepath.Base(f.Path) == "haproxy.cfg" {
-					checkHAProxy(t, f.Content)
+					checkHAProxy(t, t.TempDir(), a)
 				}
 			}
 		case api.IsRedisServer(a.Service):

@@ -51,8 +51,9 @@ func TestSuspectNodeOnlyLosesWhatMayRunTwice(t *testing.T) {
 	d.Volumes = map[string]string{"data": "worker-1"}
 	current = apply(current, Assignments(d, current))
 	d.Suspects = []string{"worker-1"}
-	next := apps(Next(Assignments(d, current), current, healthy(current)))
+	next := Next(Assignments(d, current), current, healthy(current))
+	next = slices.DeleteFunc(next, func(op Operation) bool { return op.Assignment.Instance == nil })
 	if len(next) != 1 || !next[0].Creates() || next[0].Assignment.Service != "web" || next[0].Assignment.Node != "worker-2" {
-		t.Errorf("got %v, want only web on worker-2", next)
+		t.Errorf("got %v, want only web on worker-2", short(next))
 	}
 }

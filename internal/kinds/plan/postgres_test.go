@@ -99,9 +99,10 @@ func TestPostgresOnACloud(t *testing.T) {
 		t.Fatal(err)
 	}
 	for node, bind := range map[string]string{"worker-1": "bind :32000\n", "data-1": "bind 198.18.0.10:32000\n"} {
-		config := find(node, "services-proxy.service").Files[0].Content
-		config = strings.ReplaceAll(config, api.ServicesDir+"/services-proxy.service", dir)
-		if checkHAProxy(t, config); !strings.Contains(config, bind) || strings.Count(config, ":32010 check port 32020") != 3 {
+		proxy := find(node, "services-proxy.service")
+		checkHAProxy(t, dir, proxy)
+		config := proxy.Files[0].Content
+		if !strings.Contains(config, bind) || strings.Count(config, ":32010 check port 32020") != 3 {
 			t.Errorf("%s does not lead to the copies:\n%s", node, config)
 		}
 	}

@@ -487,20 +487,18 @@ func TestLoaded(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	sock, file := filepath.Join(dir, "sock"), filepath.Join(dir, "haproxy.cfg")
-	write := func(listeners ...Listener) string {
+	configure := func(listeners ...Listener) string {
 		t.Helper()
 		text := ServicesFiles(listeners, Servers{})[0].Content
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		write(t, file, text)
 		return text
 	}
-	first := write(Listener{Service: "web", Address: "127.0.0.1", Port: 17031})
+	first := configure(Listener{Service: "web", Address: "127.0.0.1", Port: 17031})
 	proxy := program.Start(t, "haproxy", "-W", "-f", file, "-S", sock+",mode,600")
 	if err := loaded(t.Context(), sock, first); err != nil {
 		t.Fatal(err)
 	}
-	second := write(Listener{Service: "web", Address: "127.0.0.1", Port: 17030})
+	second := configure(Listener{Service: "web", Address: "127.0.0.1", Port: 17030})
 	open, err := net.Dial("tcp", "127.0.0.1:17031") // the old worker waits for it, but not for long
 	if err != nil {
 		t.Fatal(err)
