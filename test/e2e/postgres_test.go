@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"devctl/api"
 	"devctl/test/poll"
@@ -186,6 +189,26 @@ func TestPostgres(t *testing.T) {
 		s.prints(t, "100MB", "postgres", "connect", "shop", "-Atc", "SHOW shared_buffers")
 		s.recovered(t)
 	})
+	s.step(t, "a service keeps its connection when the endpoint moves", func(t *testing.T, _ *stack) {
+		client := s.start(t, "exec", "web", "--", "psql", "-c", "SELECT pg_sleep(1000)")
+		const sleeper = " FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+		s.awaitOutput(t, "1", "postgres", "connect", "shop", "-Atqc", "SELECT count(*)"+sleeper)
+		st := s.complete(t)
+		docker(t, "exec", node(t, st, st.Endpoint.Holder).ID, "systemctl", "restart", "keepalived")
+		s.waitStatus(t, "another worker has the address", func(now api.Status) error {
+			if slices.Contains([]string{"", st.Endpoint.Holder}, now.Endpoint.Holder) {
+				return fmt.Errorf("its holder is %q", now.Endpoint.Holder)
+			}
+			return nil
+		})
+		s.sql(t, "SELECT pg_cancel_backend(pid)"+sleeper, "t")
+		poll.Until(t, "the answer reaches the service", func() error {
+			if !strings.Contains(client.said.String(), "canceling statement due to user request") {
+				return fmt.Errorf("it has printed %q", &client.said)
+			}
+			return nil
+		})
+	})
 	s.step(t, "the primary's container is killed", func(t *testing.T, _ *stack) {
 		primary, _ := s.primary(t)
 		killPatroni(t, primary) // it may be back first, and lead again
@@ -204,9 +227,19 @@ func TestPostgres(t *testing.T) {
 	})
 	beforeSilence := time.Now()
 	s.step(t, "the primary freezes", func(t *testing.T, _ *stack) {
-		primary, _ := s.primary(t)
-		pause(t, primary.ID)
+		primary, replica := s.primary(t)
+		listener, err := pgconn.Connect(t.Context(), strings.Replace(s.url, s.address(10), replica.Address, 1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer listener.Close(t.Context())
+		pause(t, primary.ID) // its kernel still answers, so no keepalive fails
 		s.failsOver(t, primary)
+		patience, cancel := context.WithTimeout(t.Context(), poll.Limit)
+		defer cancel()
+		if err := listener.WaitForNotification(patience); !listener.IsClosed() {
+			t.Errorf("an idle connection to the frozen primary stays open: %v", err)
+		}
 		docker(t, "unpause", primary.ID)
 		s.recovered(t)
 	})
