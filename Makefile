@@ -28,6 +28,7 @@ gotestsum_pkg   := gotest.tools/gotestsum
 
 export CGO_ENABLED := 0
 export GOAMD64 := v1
+export GOARM64 := v8.0
 
 # On a Mac, everything is built for the processor of the Docker engine. That is not Go's if one of them is emulated.
 ifeq ($(shell uname -s),Darwin)
@@ -45,10 +46,10 @@ GO_BUILD := go build -buildvcs=false -ldflags '-s -w'
 STEP     := @scripts/step
 
 .DEFAULT_GOAL := help
-.PHONY: help build devctl client daemons cloud early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
+.PHONY: help build devctl client daemons cloud arm64 early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
 
 help: ## Show this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: devctl tools ## Build devctl, its daemons and the pinned tools into bin/
 
@@ -89,8 +90,22 @@ $(BIN)/cloud/etcd $(BIN)/cloud/etcdctl: $(BIN)/cloud/%: tools/go.mod tools/go.su
 	$(STEP) "build $* for clouds" $(FOR_CLOUD) go build -C tools -o ../$@ -ldflags '-s -w' $($*_pkg)
 	@touch $@
 
+# The same for servers with arm64. Few stacks need them, so they are only built on request.
+ifneq ($(wildcard $(BIN)/arm64),)
+devctl: arm64
+endif
+
+FOR_ARM64 := env GOOS=linux GOARCH=arm64
+
+arm64: $(BIN)/arm64/etcd $(BIN)/arm64/etcdctl ## Build the programs for servers with arm64 processors
+	$(STEP) "build the daemon for arm64" $(FOR_ARM64) $(GO_BUILD) -o $(BIN)/arm64/ ./cmd/devctld
+
+$(BIN)/arm64/etcd $(BIN)/arm64/etcdctl: $(BIN)/arm64/%: tools/go.mod tools/go.sum
+	$(STEP) "build $* for arm64" $(FOR_ARM64) go build -C tools -o ../$@ -ldflags '-s -w' $($*_pkg)
+	@touch $@
+
 # etcd is part of a stack's build. One from another version of Go would differ from that of CI, so it is built again.
-BUILT_ETCD := $(wildcard $(ETCD:%=$(BIN)/%) $(BIN)/cloud/etcd*)
+BUILT_ETCD := $(wildcard $(ETCD:%=$(BIN)/%) $(BIN)/cloud/etcd* $(BIN)/arm64/etcd*)
 ifneq ($(BUILT_ETCD),)
 .PHONY: $(shell go version $(BUILT_ETCD) 2>/dev/null | awk -F ': ' -v go="$$(go env GOVERSION 2>/dev/null)" '$$2 != go {print $$1}')
 endif
@@ -130,9 +145,10 @@ INSTALLED := devctl devctld devctl-supervisor $(TOOLS)
 install: build ## Install devctl in ~/.local, or as root in /usr/local; PREFIX=DIR changes that
 	@mkdir -p "$(DESTDIR)$(PREFIX)/bin" "$(DESTDIR)$(PREFIX)/lib/devctl"
 	@install -m 755 $(INSTALLED:%=$(BIN)/%) "$(DESTDIR)$(PREFIX)/lib/devctl"
-	@rm -rf "$(DESTDIR)$(PREFIX)/lib/devctl/cloud"
-	@[ ! -d $(BIN)/cloud ] || { install -d "$(DESTDIR)$(PREFIX)/lib/devctl/cloud" && \
-	  install -m 755 $(BIN)/cloud/* "$(DESTDIR)$(PREFIX)/lib/devctl/cloud"; }
+	@set -e; for dir in cloud arm64; do \
+	  to="$(DESTDIR)$(PREFIX)/lib/devctl/$$dir"; rm -rf "$$to"; \
+	  if [ -d $(BIN)/$$dir ]; then install -d "$$to"; install -m 755 $(BIN)/$$dir/* "$$to"; fi; \
+	done
 	@ln -sf ../lib/devctl/devctl "$(DESTDIR)$(PREFIX)/bin/devctl"
 	@echo "Installed $(DESTDIR)$(PREFIX)/bin/devctl."
 	@case ":$$PATH:" in *":$(PREFIX)/bin:"*) ;; *) echo 'To use it, run: export PATH="$(PREFIX)/bin:$$PATH"' ;; esac
@@ -140,8 +156,8 @@ install: build ## Install devctl in ~/.local, or as root in /usr/local; PREFIX=D
 uninstall: ## Remove what make install has installed; stacks and their state are kept
 	rm -rf "$(DESTDIR)$(PREFIX)/bin/devctl" "$(DESTDIR)$(PREFIX)/lib/devctl"
 
-# All archives contain linux/amd64 programs for cloud machines. They also have Linux programs for local nodes with their
-# own processor. Pulumi is compiled, because the list of licences needs its source.
+# All archives contain the programs for machines with amd64 and arm64. They also have Linux programs for local nodes with
+# their own processor. Pulumi is compiled, because the list of licences needs its source.
 dist: ## Build the archives and Debian packages of a release into dist/
 	@git diff --quiet HEAD -- '*Pulumi*.yaml' || { echo "devctl contains the example specs, and they are changed: run git stash first" >&2; exit 1; }
 	@set -e; for platform in linux/amd64 $(filter-out linux/amd64,$(PLATFORMS)); do \
@@ -149,6 +165,7 @@ dist: ## Build the archives and Debian packages of a release into dist/
 	  $(MAKE) --no-print-directory BIN=$$nodes daemons $(addprefix $$nodes/,$(ETCD)); \
 	  GOOS=$${platform%/*} $(MAKE) --no-print-directory BIN=$$bin PULUMI_FROM=source client $$bin/pulumi; \
 	done
+	@GOARCH=arm64 $(MAKE) --no-print-directory BIN=$(BIN)/linux/arm64 daemons $(addprefix $(BIN)/linux/arm64/,etcd etcdctl)
 	@go run ./internal/release $$(git log -1 --format=%ct) $(PLATFORMS)
 
 up: ## Install missing packages, build devctl, and start the local stack

@@ -82,6 +82,7 @@ type Stored struct {
 	Digest   string // in the registry of its name; empty if it was neither pulled nor pushed
 	// MaybeBuilt means that no registry may know Digest, because the containerd store gives one to every image.
 	MaybeBuilt bool
+	Foreign    bool // ID is empty, because the image is only there for other processors
 	Created    time.Time
 	Ports      []int    // see TCPPorts
 	Volumes    []string // as in an api.Pin

@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/arch"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/localcloud"
@@ -36,7 +37,7 @@ func serve(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find the folder of this program: %w", err)
 	}
-	bin := host.CloudDir(filepath.Dir(self))
+	bin := host.MachineDir(filepath.Dir(self), arch.AMD64)
 	set, err := images.Load(os.DirFS(bin), nil)
 	if err != nil {
 		return fmt.Errorf("load programs from %s: %w; run `make build`", bin, err)
@@ -60,7 +61,7 @@ func serve(ctx context.Context) error {
 			return clouds.Buckets(ctx, cloud, region, accessKey)
 		},
 		Save: func(ctx context.Context, image string, w io.Writer, log func(string)) error {
-			return docker.SaveService(ctx, sets[image], image, w, log)
+			return docker.For(arch.AMD64).SaveService(ctx, sets[image], image, w, log)
 		},
 	}})
 }

@@ -48,8 +48,8 @@ func run(ctx *pulumi.Context, dir, bin string) error {
 	if bin == "" {
 		bin = filepath.Join(project.Root, "bin")
 	}
-	bin = host.CloudDir(bin)
-	if err := host.CheckProcessor(bin, spec.Provider); err != nil {
+	bin = host.NodeDir(bin, spec)
+	if err := host.CheckProcessor(bin, spec); err != nil {
 		return fmt.Errorf("%w; run `make build`", err)
 	}
 	set, err := spec.LoadImages(os.DirFS(bin))

@@ -8,7 +8,6 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud"
-	"devctl/internal/engine"
 	"devctl/internal/image/registry"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/serviceimages"
@@ -36,13 +35,13 @@ func loadImages(d *session.Session) (*images.Set, error) {
 		return nil, err
 	}
 	bin := host.BinDir(d.Getenv)
-	dir := host.NodeDir(bin, spec.Provider)
-	if err := host.CheckProcessor(dir, spec.Provider); err != nil {
-		return nil, fmt.Errorf("%w; %s", err, engine.Reinstall(bin))
+	dir := host.NodeDir(bin, spec)
+	if err := host.CheckProcessor(dir, spec); err != nil {
+		return nil, fmt.Errorf("%w; %s", err, host.GetPrograms(bin, spec))
 	}
 	set, err := d.Services().ForImages(spec).LoadImages(os.DirFS(dir))
 	if err != nil {
-		return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, engine.Reinstall(bin))
+		return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, host.GetPrograms(bin, spec))
 	}
 	return set, nil
 }
@@ -55,12 +54,12 @@ func (s *imageSource) DeployImages() (*images.Set, error) {
 	return s.d.Services().ForImages(spec).LoadImages(nil)
 }
 
-func (s *imageSource) ImageStore(provider string) (serviceimages.Store, error) {
+func (s *imageSource) ImageStore(architecture string) (serviceimages.Store, error) {
 	docker, err := localcloud.Connect()
 	if err != nil {
 		return nil, err
 	}
-	docker.Architecture = serviceimages.Architecture(provider)
+	docker.Architecture = architecture
 	return struct {
 		*localcloud.Cloud
 		*registry.Client

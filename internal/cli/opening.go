@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"sync"
@@ -157,19 +156,15 @@ func (o opening) prepare(ctx context.Context, cloud *localcloud.Cloud) (work bac
 	return work, nil
 }
 
-// addImages lets bundles and servers get devctl's images: those that it was installed with, or else Docker's.
+// addImages lets bundles and servers get devctl's images.
 func (o opening) addImages(work backends) {
-	shipped := os.DirFS(filepath.Join(host.NodeDir(host.BinDir(o.d.Getenv), o.spec.Provider), "images"))
-	work.Bundles.Images = work.Images.Refs()
-	work.Bundles.Save = func(ctx context.Context, image string, w io.Writer, log func(string)) error {
-		if found, err := bundle.CopyShipped(shipped, image, w); err != nil || found {
-			return err
-		}
-		return work.Cloud.SaveService(ctx, work.Images, image, w, log)
+	own := ownImages{
+		set: work.Images, architecture: o.spec.NodeArchitecture(), docker: work.Cloud.Engine,
+		shipped: os.DirFS(filepath.Join(host.NodeDir(host.BinDir(o.d.Getenv), o.spec), "images")),
 	}
-	sender := newSender(work.Bundles.Dir, shipped, work.Cloud.Engine, work.Images)
-	work.Servers.Daemon = work.Images.Daemon
-	work.Servers.Images, work.Servers.PackImages = sendImages(sender), sender.Pack
+	work.Bundles.Images = work.Images.Refs()
+	work.Bundles.Save = own.saveOne
+	own.offerTo(work.Servers, work.Bundles.Dir)
 }
 
 // completeSpec adds the build of devctl, and what only the state knows.

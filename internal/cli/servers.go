@@ -2,11 +2,13 @@ package cli
 
 import (
 	"context"
+	"io"
 	"io/fs"
 	"path/filepath"
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/arch"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/servers"
 	"devctl/internal/image/bundle"
@@ -26,21 +28,49 @@ func newServers(ctx context.Context, d *session.Session) *servers.Cloud {
 	return own
 }
 
-// newSender takes devctl's images from those that it was installed with, or else from Docker. dir is for its cache.
-func newSender(dir string, shipped fs.FS, builder *docker.Engine, set *images.Set) *depot.Sender {
-	save := func(ctx context.Context, refs []string, into *layers.Archive, log func(string)) error {
-		others, err := bundle.AddShipped(shipped, refs, into)
-		if err != nil || len(others) == 0 {
-			return err
-		}
-		return builder.SaveServices(ctx, set, others, into, log)
-	}
-	return &depot.Sender{Cache: depot.Dir(filepath.Join(dir, "depot")), To: api.DepotDir, Save: save}
+// ownImages has devctl's images for the machines of a stack: those that it was installed with, or else Docker's.
+type ownImages struct {
+	set          *images.Set
+	architecture string
+	shipped      fs.FS
+	docker       *docker.Engine
 }
 
-// sendImages returns servers.Cloud.Images.
-func sendImages(sender *depot.Sender) func(context.Context, servers.Server, []string, func(string)) error {
-	return func(ctx context.Context, s servers.Server, refs []string, log func(string)) error {
+func (o ownImages) saveOne(ctx context.Context, ref string, w io.Writer, log func(string)) error {
+	if found, err := bundle.CopyShipped(o.shipped, ref, w); err != nil || found {
+		return err
+	}
+	return o.docker.For(o.architecture).SaveService(ctx, o.set, ref, w, log)
+}
+
+func (o ownImages) saveAll(ctx context.Context, refs []string, into *layers.Archive, log func(string)) error {
+	others, err := bundle.AddShipped(o.shipped, refs, into)
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	return o.docker.For(o.architecture).SaveServices(ctx, o.set, others, into, log)
+}
+
+// check fails if saveAll would need an emulator that Docker lacks.
+func (o ownImages) check(ctx context.Context, refs []string) error {
+	others, err := bundle.Unshipped(o.shipped, refs)
+	if err != nil {
+		return err
+	}
+	return o.docker.For(o.architecture).CheckBuildable(ctx, o.set, others)
+}
+
+// offerTo lets servers get the images. dir is for their cache.
+func (o ownImages) offerTo(own *servers.Cloud, dir string) {
+	cache := filepath.Join(dir, "depot")
+	if o.architecture != arch.AMD64 { // images have the same names for all processors
+		cache += "-" + o.architecture
+	}
+	sender := &depot.Sender{Cache: depot.Dir(cache), To: api.DepotDir, Save: o.saveAll}
+	own.Daemon = o.set.Daemon
+	own.PackImages = sender.Pack
+	own.CheckImages = func(ctx context.Context, refs []string) error { return o.check(ctx, sender.Uncached(ctx, refs)) }
+	own.Images = func(ctx context.Context, s servers.Server, refs []string, log func(string)) error {
 		return sender.Send(ctx, s.Host().Run, refs, func(line string) { log(s.Name + ": " + line) })
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud/localdriver"
+	"devctl/internal/clouds/servers/shell"
 	"devctl/internal/clouds/servers/statestore"
 	"devctl/internal/image/registry"
 	"devctl/internal/ops/host"
@@ -69,4 +70,8 @@ func (c connector) Gateway(ctx context.Context, out *stacks.Outputs) (session.Ga
 
 func (connector) SSH(ctx context.Context, s remote.Session, argv []string) (int, error) {
 	return remote.Exec(ctx, s, argv)
+}
+
+func (connector) AskProcessor(ctx context.Context, target string) (string, error) {
+	return shell.Host{Target: target}.Script(ctx, nil, "uname -m")
 }

@@ -9,7 +9,8 @@ import (
 	"devctl/test/size"
 )
 
-// TestInstallOnARM runs the Makefile with tiny programs. Cloud machines must get the same bytes as from CI on amd64.
+// TestInstallOnARM runs the Makefile with tiny programs. Machines must get the same bytes from a laptop with arm64 and
+// from CI on amd64.
 func TestInstallOnARM(t *testing.T) {
 	size.Repeat(t, "it installs for another processor than TestInstall")
 	files := fstest.MapFS{
@@ -41,7 +42,12 @@ test ! -e usr/lib/devctl/cloud
 go build -C tools -ldflags -buildid=older -o ../ci/etcd .
 LC_ALL=C sed -i 's/go1[.]/go0./g' ci/etcd
 install BIN=ci GOARCH=amd64
-cmp from-laptop/etcd ci/etcd`)
+cmp from-laptop/etcd ci/etcd
+
+install BIN=ci GOARCH=amd64 arm64
+for name in devctld etcd etcdctl; do cmp laptop/$name ci/arm64/$name; done
+install BIN=ci GOARCH=amd64
+cmp laptop/devctld usr/lib/devctl/arm64/devctld`)
 	script.Dir = t.TempDir()
 	if err := os.CopyFS(script.Dir, files); err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"devctl/images"
+	"devctl/internal/base/arch"
 	"devctl/internal/base/lists"
 	"devctl/internal/image/docker"
 	"devctl/internal/image/layers"
@@ -61,7 +62,7 @@ func saveImages(ctx context.Context, dir, bin string, created time.Time) error {
 	var all []layers.Manifest
 	for _, ref := range set.Refs() {
 		var saved bytes.Buffer
-		if err := engine.SaveService(ctx, set, ref, &saved, func(line string) { fmt.Println(line) }); err != nil {
+		if err := engine.For(arch.AMD64).SaveService(ctx, set, ref, &saved, func(line string) { fmt.Println(line) }); err != nil {
 			return err
 		}
 		image, err := unpackImage(dir, ref, saved.Bytes(), created)

@@ -19,17 +19,22 @@ import (
 
 	"github.com/klauspost/compress/gzip" // several times faster than Go's own
 
+	"devctl/internal/base/arch"
 	"devctl/internal/base/version"
 )
 
-// cloudPlatform is the platform of all cloud machines.
-const cloudPlatform = "linux/amd64"
+const (
+	// cloudPlatform is the platform of all cloud machines, and of most servers.
+	cloudPlatform = "linux/" + arch.AMD64
+	// armPlatform is that of the other servers. Their images are not shipped, because a release would need an emulator.
+	armPlatform = "linux/" + arch.ARM64
+)
 
 var (
 	client = []string{"devctl", "pulumi"}
 	// local are the other programs that local stacks need. They run in containers, so they are always for Linux.
 	local = []string{"devctl-supervisor", "devctld", "etcd", "etcdctl", "etcdutl"}
-	// cloud are the programs that devctl installs on cloud machines.
+	// cloud are the programs that devctl installs on cloud machines and servers.
 	cloud = []string{"devctld", "etcd", "etcdctl"}
 )
 
@@ -91,7 +96,7 @@ func packDeb(archive []byte, architecture string, created time.Time) ([]byte, er
 // folder returns the name of the only folder in a platform's archive.
 func folder(platform string) string { return "devctl-" + strings.ReplaceAll(platform, "/", "-") }
 
-// pack returns the archive for a platform. Its folder cloud is for cloud machines.
+// pack returns the archive for a platform. Its folders cloud and arm64 are for machines with amd64 and arm64.
 func pack(bin, platform string, created time.Time) ([]byte, error) {
 	var archive bytes.Buffer
 	compressed := gzip.NewWriter(&archive)
@@ -124,14 +129,16 @@ func pack(bin, platform string, created time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
-	for _, name := range cloud {
-		var err error
-		if nodePlatform == cloudPlatform {
-			err = w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: folder(platform) + "/cloud/" + name, Linkname: "../" + name, Mode: 0o777, ModTime: created})
-		} else {
-			err = addProgram("cloud/"+name, filepath.Join(bin, cloudPlatform, name))
+	addForMachines := func(dir, machines, name string) error {
+		if machines != nodePlatform {
+			return addProgram(dir+"/"+name, filepath.Join(bin, machines, name))
 		}
-		if err != nil {
+		return w.WriteHeader(&tar.Header{
+			Typeflag: tar.TypeSymlink, Name: folder(platform) + "/" + dir + "/" + name, Linkname: "../" + name, Mode: 0o777, ModTime: created,
+		})
+	}
+	for _, name := range cloud {
+		if err := errors.Join(addForMachines("cloud", cloudPlatform, name), addForMachines(arch.ARM64, armPlatform, name)); err != nil {
 			return nil, err
 		}
 	}

@@ -39,8 +39,13 @@ func TestInstall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	tiny := filepath.Join(t.TempDir(), "tiny")
+	program.Must(t, "env", "GOARCH=arm64", "go", "build", "-buildvcs=false", "-o", tiny, "./testdata/tiny")
 	t.Chdir("../..")
 	bin, dist := t.TempDir(), filepath.Join(t.TempDir(), "dist")
+	for _, name := range cloud {
+		link(t, tiny, filepath.Join(bin, armPlatform, name))
+	}
 	link(t, own, filepath.Join(bin, cloudPlatform))
 	if err := run(dist, bin, time.Unix(1e9, 0), []string{cloudPlatform}); err != nil {
 		t.Fatal(err)
@@ -60,6 +65,11 @@ devctl config check
 devctl preview --offline
 devctl stack init prod --from aws
 devctl -s prod preview --offline
+devctl stack init arm --from servers
+echo '  devctl:architecture: arm64' >>stacks/Pulumi.arm.yaml
+devctl -s arm preview --offline
+rm -r ~/devctl-linux-amd64/arm64
+devctl -s arm preview --offline 2>&1 | grep "make arm64"
 rm ~/devctl-linux-amd64/cloud/etcd
 devctl -s prod preview --offline 2>&1 | grep "install devctl again"`)
 	script.Dir = dist

@@ -1,6 +1,8 @@
 // Package arch names the types of processors that nodes can have, as Go, Docker and Debian do.
 package arch
 
+import "fmt"
+
 // The architectures.
 const (
 	AMD64 = "amd64"
@@ -20,3 +22,11 @@ func Parse(name string) string {
 	}
 	return ""
 }
+
+// Error means that something is not available for the processors of a stack's nodes. Its text has the way out.
+type Error struct{ Text string }
+
+func (e *Error) Error() string { return e.Text }
+
+// Errorf returns an *Error.
+func Errorf(format string, args ...any) error { return &Error{fmt.Sprintf(format, args...)} }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -53,12 +54,18 @@ func TestPostgresRestore(t *testing.T) {
 // saveBase stores a base backup of the server wiki, as the controllers of the lost stack would.
 func saveBase(t *testing.T, to backup.LogWriter, segment int, at time.Time) wal.Point {
 	t.Helper()
+	return saveBaseOn(t, "", to, segment, at)
+}
+
+func saveBaseOn(t *testing.T, architecture string, to backup.LogWriter, segment int, at time.Time) wal.Point {
+	t.Helper()
 	codec, err := postgresbackups.NewCodec(lostKey)
 	if err != nil {
 		t.Fatal(err)
 	}
 	point, err := codec.SaveBase(t.Context(), to, strings.NewReader(fmt.Sprintf(
-		`{"server": {"name": "wiki", "secret": "old"}, "file": {"archive": "1", "name": "00000001%016X", "time": %q}}`+"\nfiles", segment, api.ExactTime(at))))
+		`{"server": {"name": "wiki", "secret": "old", "architecture": %q}, `+
+			`"file": {"archive": "1", "name": "00000001%016X", "time": %q}}`+"\nfiles", architecture, segment, api.ExactTime(at))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,6 +110,22 @@ func TestRecoverPostgresAfterSave(t *testing.T) {
 	w.Run(command...).Want(t, 0, "as of "+api.ExactTime(latest))
 	if got := w.Cluster.PostgresRestores; len(got) != 1 || got[0].Contents == nil || got[0].Contents.Last.Number != 5 {
 		t.Errorf("it has sent %+v", got)
+	}
+}
+
+func TestRecoverPostgresFromOtherProcessors(t *testing.T) {
+	t.Parallel()
+	other := map[string]string{"amd64": "arm64", "arm64": "amd64"}[runtime.GOARCH]
+	dir := t.TempDir()
+	w, command := lostWorld(t, backup.Dir(dir), func(_ *clitest.World, b *backup.Info) {
+		b.Postgres = []wal.Point{saveBaseOn(t, other, backup.Dir(dir), 1, clitest.Time)}
+	})
+	turnOnPostgres(t, w)
+	command = append(command, "--from", dir)
+	w.Run(command...).Want(t, 1, "nothing was changed", "wiki are for "+other, "postgres export", "--partial")
+	w.Run(append(command, "--partial")...).Want(t, 0, "left out", "Recovered stack local")
+	if got := w.Cluster.PostgresRestores; len(got) > 0 || len(w.Cluster.SentKeys) == 0 {
+		t.Errorf("it has restored %+v, or no keys", got)
 	}
 }
 

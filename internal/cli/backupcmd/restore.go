@@ -185,7 +185,11 @@ func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) stri
 		g.Row("  Redis servers", fmt.Sprintf("%d, with %s", len(b.Servers), view.KeyCount(b.Keys-b.Cluster().Keys())))
 	}
 	for _, p := range b.Postgres {
-		g.Row("  PostgreSQL "+p.Server, "as of "+api.ExactTime(p.Time))
+		text := "as of " + api.ExactTime(p.Time)
+		if !slices.Contains(b.SelectedNames(backup.PostgresPart), p.Server) {
+			text = d.ErrStyle().Warn("left out")
+		}
+		g.Row("  PostgreSQL "+p.Server, text)
 	}
 	if len(b.Volumes) > 0 {
 		g.Row("  Volumes", strings.Join(b.SelectedNames(backup.VolumePart), ", "))

@@ -41,10 +41,12 @@ type Fakes struct {
 	Buckets     serviceimages.Buckets // for any keys
 
 	Images     func() (*images.Set, error)
-	ImageStore func(provider string) (serviceimages.Store, error)
+	ImageStore func(architecture string) (serviceimages.Store, error)
 
 	Dial func(out *stacks.Outputs) (session.Cluster, error)
 	SSH  func(ctx context.Context, on remote.Session, argv []string) (exit int, err error)
+
+	AskProcessor func(target string) (string, error)
 }
 
 // newFakes returns the default answers. A test must set any other that its commands need.
@@ -77,8 +79,9 @@ func newFakes(w *World) *Fakes {
 			}
 			return w.Env.Outputs, nil
 		},
-		Account: func(context.Context, *stacks.Spec, string) (driver.Account, error) { return nil, nil },
-		Exists:  func(string) bool { return w.Env.Present },
+		Account:      func(context.Context, *stacks.Spec, string) (driver.Account, error) { return nil, nil },
+		AskProcessor: func(string) (string, error) { return "x86_64", nil },
+		Exists:       func(string) bool { return w.Env.Present },
 		State: func(_ context.Context, stack string, moved bool) (session.StateStore, error) {
 			return w.State.open(stack, moved)
 		},

@@ -72,6 +72,8 @@ type FakeImages struct {
 	Saved    []string
 	Built    []string
 	Packages map[string]string // dpkg's lists, by image
+	// NoEmulator is the answer of CheckEmulator.
+	NoEmulator error
 }
 
 func (f *FakeImages) ImageID(_ context.Context, ref string) (string, error) { return f.Ids[ref], nil }
@@ -119,6 +121,8 @@ func (*FakeImages) HashFolder(context.Context, string, string, string) (string, 
 func (*FakeImages) Builder(context.Context) (dockerfile.Builder, error) {
 	return dockerfile.Builder{BuildKit: true}, nil
 }
+
+func (f *FakeImages) CheckEmulator(context.Context) error { return f.NoEmulator }
 
 // ImageVolumes returns none.
 func (f *FakeImages) ImageVolumes(context.Context, string) ([]string, error) { return nil, nil }

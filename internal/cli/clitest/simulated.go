@@ -95,12 +95,16 @@ func (s simulated) Sweeper(cloud, token string) driver.Sweeper { return s.w.Fake
 
 func (s simulated) Images() (*images.Set, error) { return s.w.Fake.Images() }
 
-func (s simulated) ImageStore(provider string) (serviceimages.Store, error) {
-	return s.w.Fake.ImageStore(provider)
+func (s simulated) ImageStore(architecture string) (serviceimages.Store, error) {
+	return s.w.Fake.ImageStore(architecture)
 }
 
 func (s simulated) Dial(out *stacks.Outputs) (session.Cluster, error) { return s.w.Fake.Dial(out) }
 
 func (s simulated) SSH(ctx context.Context, on remote.Session, argv []string) (exit int, err error) {
 	return s.w.Fake.SSH(ctx, on, argv)
+}
+
+func (s simulated) AskProcessor(_ context.Context, target string) (string, error) {
+	return s.w.Fake.AskProcessor(target)
 }

@@ -25,7 +25,7 @@ import (
 // CloudOf returns the cloud of a spec. allowed are the names given with --allow-replace. Where devctl cannot replace
 // machines one by one, up replaces only these.
 func (d *Session) CloudOf(spec *stacks.Spec, set *images.Set, allowed []string) components.Cloud {
-	return d.Cloud(spec, set, host.NodeDir(host.BinDir(d.Getenv), spec.Provider), func(node string) bool { return !slices.Contains(allowed, node) })
+	return d.Cloud(spec, set, host.NodeDir(host.BinDir(d.Getenv), spec), func(node string) bool { return !slices.Contains(allowed, node) })
 }
 
 // LeftoversOf returns what handles the resources of a cloud stack that are not in its state.

@@ -85,8 +85,8 @@ type ImageSource interface {
 	Images() (*images.Set, error)
 	// DeployImages is Images for a deployment, which sends no programs to nodes. It has no etcd, daemon or store.
 	DeployImages() (*images.Set, error)
-	// ImageStore opens this machine's store, with images for the provider's nodes.
-	ImageStore(provider string) (serviceimages.Store, error)
+	// ImageStore opens this machine's store, with images for nodes of an architecture.
+	ImageStore(architecture string) (serviceimages.Store, error)
 }
 
 // Connector reaches the nodes of a running stack.
@@ -97,4 +97,6 @@ type Connector interface {
 	Gateway(context.Context, *stacks.Outputs) (Gateway, error)
 	// SSH runs a command on a cloud's machine.
 	SSH(ctx context.Context, s remote.Session, argv []string) (exit int, err error)
+	// AskProcessor returns what `uname -m` prints on one of the user's own servers.
+	AskProcessor(ctx context.Context, target string) (string, error)
 }

@@ -25,6 +25,15 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 	if err != nil {
 		return notCreated(cmd, r.Stack, err)
 	}
+	// The first draft has checked the targets for ssh.
+	if r.Answers.Architecture, err = findArchitecture(cmd.Context(), d, r.Answers.Servers); err != nil {
+		return fmt.Errorf("nothing was written: %w", err)
+	}
+	if r.Answers.Architecture != "" {
+		if draft, err = project.Draft(r); err != nil {
+			return notCreated(cmd, r.Stack, err)
+		}
+	}
 	asking := interview{d: d, project: project, request: r, draft: draft}
 	if draft.Spec.Facts().Remote && d.Streams.InTerminal && d.Streams.ErrTerminal && !d.Global.Yes {
 		if err := asking.run(cmd); err != nil {
@@ -61,6 +70,7 @@ func describe(d *session.Session, draft *stacks.Draft) []string {
 	for _, name := range spec.Servers.Names() {
 		g.Optional("  "+name, spec.Servers[name].SSH)
 	}
+	g.Optional("  Processors", spec.Architecture)
 	if len(spec.Servers) == 0 {
 		g.Optional("  Nodes", fmt.Sprintf("%d main, %d worker, %d data", spec.Nodes.Main.Count, spec.Nodes.Worker.Min, spec.Nodes.Data.Count))
 	}

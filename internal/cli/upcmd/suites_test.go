@@ -17,11 +17,11 @@ type twoSuites struct {
 	openssl string
 }
 
-func (r twoSuites) Packages(ctx context.Context, suite string) (map[string]string, error) {
+func (r twoSuites) Packages(ctx context.Context, suite, architecture string) (map[string]string, error) {
 	if suite == images.Trixie {
 		return map[string]string{"openssl": r.openssl}, nil
 	}
-	return r.Releases.Packages(ctx, suite)
+	return r.Releases.Packages(ctx, suite, architecture)
 }
 
 // TestOutdatedOnDebian13 adds an image to a cloud stack whose versions are already written down.

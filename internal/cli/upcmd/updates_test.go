@@ -25,7 +25,7 @@ type fakeReleases struct {
 	coreOS   updates.CoreOS
 }
 
-func (f fakeReleases) Packages(context.Context, string) (map[string]string, error) {
+func (f fakeReleases) Packages(context.Context, string, string) (map[string]string, error) {
 	return f.packages, nil
 }
 func (f fakeReleases) CoreOS(context.Context) (updates.CoreOS, error) { return f.coreOS, nil }

@@ -19,6 +19,7 @@ import (
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/api/types/versions"
 
+	"devctl/internal/base/arch"
 	"devctl/internal/base/lists"
 	"devctl/internal/image/docker"
 )
@@ -99,7 +100,7 @@ func engineProblems(info system.Info, processor string) (problems []error) {
 	if isSnap(info) {
 		problem("%w", errSnap)
 	}
-	if engine := map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[info.Architecture]; engine != "" && engine != processor {
+	if engine := arch.Parse(info.Architecture); engine != "" && engine != processor {
 		problem("the Docker engine runs on %s, but this devctl and its programs for nodes are for %s; "+
 			"run `make install` again, or use the archive for %[1]s", engine, processor)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/internal/base/arch"
 	"devctl/stacks"
 	"devctl/units"
 )
@@ -38,7 +39,7 @@ func (r report) clashes(spec *stacks.Spec) (all []string) {
 	rivals := strings.Join(r.rivals, " ")
 	add(!slices.Contains(slices.Concat(testedSystems, untestedSystems), r.system),
 		"runs %q: install Debian 12 or 13, or Ubuntu 24.04 or 26.04", r.system)
-	add(r.processor != "x86_64", "has the processor %q: use a server with x86-64", r.processor)
+	add(arch.Parse(r.processor) == "", "has the processor %q: use a server with x86-64 or arm64", r.processor)
 	add(!r.hasSystemd, "does not run systemd: install systemd-sysv, and reboot")
 	add(r.memory < minMemory, "has %d MiB of memory: use a server with 1 GiB or more", r.memory/stacks.MiB)
 	add(r.freeDisk < minDisk, "has %d MiB free in /var/lib: make room for %s", r.freeDisk/stacks.MiB, minDisk)
@@ -57,6 +58,30 @@ func (r report) clashes(spec *stacks.Spec) (all []string) {
 			"already uses the network %s, which containers need: move that network to another range", route)
 	}
 	return append(all, r.takenPorts(spec, false)...)
+}
+
+// processorClashes returns the servers whose processors are not those in the spec.
+func processorClashes(spec *stacks.Spec, reports map[string]report) []string {
+	found := map[string][]string{} // names by architecture
+	for _, name := range spec.Servers.Names() {
+		if architecture := arch.Parse(reports[name].processor); architecture != "" {
+			found[architecture] = append(found[architecture], name)
+		}
+	}
+	wanted := spec.NodeArchitecture()
+	var all []string
+	for architecture, names := range found {
+		if architecture == wanted {
+			continue
+		}
+		fix := fmt.Sprintf("write `%s: %s` into the spec", stacks.ArchitectureKey, architecture)
+		if len(found[wanted]) > 0 {
+			fix = "all servers of a stack need the same, so use another server"
+		}
+		all = append(all, fmt.Sprintf("%s: has an %s processor, but the spec is for %s: %s",
+			strings.Join(names, ", "), architecture, wanted, fix))
+	}
+	return all
 }
 
 // listenerLine finds the protocol, the port, the program and its process in a line of ss.

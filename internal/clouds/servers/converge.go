@@ -45,6 +45,9 @@ func (u *update) run(ctx context.Context) error {
 	if !u.isQuorum(len(present)) {
 		return fmt.Errorf("no server was changed, because SSH does not reach %s: %w", names(away), u.found[away[0].Name].err)
 	}
+	if err := u.checkImages(ctx, present); err != nil {
+		return fmt.Errorf("no server was changed: %w", err)
+	}
 	added := lists.Filter(present, func(s Server) bool { return u.found[s.Name].applied.Node == "" })
 	if len(added) > 0 && u.PackImages != nil {
 		stop := u.packAhead(ctx)

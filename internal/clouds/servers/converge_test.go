@@ -150,3 +150,14 @@ func TestOrderOfSteps(t *testing.T) {
 		})
 	}
 }
+
+func TestImagesThatCannotBeBuilt(t *testing.T) {
+	c, steps := recordSteps(t, "")
+	refusal := errors.New("no emulator")
+	c.CheckImages = func(context.Context, []string) error { return refusal }
+	c.reports.Store("1", plain())
+	_, err := c.Converge(t.Context(), Group{Servers: []Server{numbered(1)}}, State{}, func(string) {})
+	if !errors.Is(err, refusal) || steps() != "" {
+		t.Errorf("the error is %v, after the steps %q", err, steps())
+	}
+}

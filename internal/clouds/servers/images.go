@@ -12,6 +12,15 @@ import (
 	"devctl/units"
 )
 
+// checkImages fails if a server needs images that this machine cannot build.
+func (u *update) checkImages(ctx context.Context, servers []Server) error {
+	lacks := func(s Server) bool { return u.found[s.Name].applied.Images != u.Wanted().Images }
+	if u.CheckImages == nil || !slices.ContainsFunc(servers, lacks) {
+		return nil
+	}
+	return u.CheckImages(ctx, u.Group.Images)
+}
+
 // packAhead packs the images on this machine while new servers install their packages.
 func (u *update) packAhead(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)

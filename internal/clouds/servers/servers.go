@@ -75,6 +75,8 @@ type Cloud struct {
 	Images func(ctx context.Context, s Server, refs []string, log func(string)) error
 	// PackImages, if set, does the part of Images that needs no server.
 	PackImages func(ctx context.Context, refs []string, log func(string)) error
+	// CheckImages, if set, fails if PackImages cannot work on this machine.
+	CheckImages func(ctx context.Context, refs []string) error
 	// Spare comes before a node restarts, Vacate before it goes, and Joined after it has started.
 	Spare, Vacate, Joined Gate
 	// Restoring is set if etcd has lost its quorum, and gets a snapshot next. Then nothing waits for the stack.

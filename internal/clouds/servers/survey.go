@@ -32,7 +32,7 @@ func (c *Cloud) Survey(ctx context.Context, spec *stacks.Spec, stackID string, l
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	var problems []string
+	problems := processorClashes(spec, reports)
 	owners := map[string]string{}
 	for _, s := range servers {
 		r := reports[s.Name]

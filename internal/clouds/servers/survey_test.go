@@ -61,12 +61,16 @@ func TestSurvey(t *testing.T) {
 		"port taken":    {third: installedAs(3, onEtcdPort, "packaged=9"), problems: []string{"port 2379/tcp"}},
 		"listed twice":  {second: plain(), third: plain(), problems: []string{"same machine as main-2"}},
 		"two lost":      {second: plain("hardware=h2"), third: plain(), problems: []string{"quorum without main-2, main-3"}},
+		"mixed": {
+			third:    plain("processor=aarch64"),
+			problems: []string{"main-3: has an arm64 processor, but the spec is for amd64: all servers of a stack need the same"},
+		},
 		"Ubuntu": {
 			third: plain("system=ubuntu 26.04"), replaced: true,
 			warning: "main-3 runs Ubuntu 26.04, on which devctl is untested",
 		},
 		"clashes": {
-			third: plain("system=ubuntu 22.04", "processor=aarch64", "time=1100", "memory=500000", "disk=1024",
+			third: plain("system=ubuntu 22.04", "processor=riscv64", "time=1100", "memory=500000", "disk=1024",
 				"rival=docker.service", "has=ufw", "has=containers", "route=198.18.0.0/16", onEtcdPort),
 			problems: []string{"Debian 12 or 13", "x86-64", "by 1m39s", "488 MiB of memory", "1 MiB free", "--now docker.service",
 				"ufw disable", "podman system reset", "devctl:network.cidr", "nginx listens on port 2379/tcp"},
@@ -137,5 +141,25 @@ func TestLostServerGetsAnotherID(t *testing.T) {
 	again, problems := plain().identify(spec, "id", numbered(4), Server{}, []Server{{Machine: first}})
 	if again == first || again == "" {
 		t.Errorf("after its uninstall, the server gets the ID %q of its lost node %q: %q", again, first, problems)
+	}
+}
+
+func TestSurveyNamesTheArchitecture(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ key, processor, want string }{
+		{"", "aarch64", "write `devctl:architecture: arm64`"},
+		{`, "devctl:architecture": arm64`, "x86_64", "write `devctl:architecture: amd64`"},
+		{`, "devctl:architecture": arm64`, "aarch64", "<nil>"},
+	} {
+		const text = `config: {"devctl:provider": servers, "devctl:servers": {main-1: {ssh: 203.0.113.1}}%s}`
+		spec, err := stacks.Parse("spec", fmt.Appendf(nil, text, test.key), "prod")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := &Cloud{}
+		c.reports.Store("203.0.113.1", plain("processor="+test.processor))
+		if err := c.Survey(t.Context(), spec, "id", State{}); !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("%+v: the error is %v", test, err)
+		}
 	}
 }

@@ -55,15 +55,23 @@ func CopyShipped(folder fs.FS, image string, w io.Writer) (found bool, err error
 	return true, archive.Close()
 }
 
-// AddShipped adds the shipped ones of some images to an archive, and returns the others.
-func AddShipped(folder fs.FS, images []string, into *layers.Archive) (others []string, _ error) {
+// Unshipped returns those of some images that the folder lacks.
+func Unshipped(folder fs.FS, images []string) ([]string, error) {
 	all, err := Shipped(folder)
+	isShipped := func(image string) bool {
+		return slices.ContainsFunc(all, func(m layers.Manifest) bool { return slices.Contains(m.RepoTags, image) })
+	}
+	return slices.DeleteFunc(slices.Clone(images), isShipped), err
+}
+
+// AddShipped adds the shipped ones of some images to an archive, and returns the others.
+func AddShipped(folder fs.FS, images []string, into *layers.Archive) ([]string, error) {
+	others, err := Unshipped(folder, images)
 	if err != nil {
 		return nil, err
 	}
 	for _, image := range images {
-		if !slices.ContainsFunc(all, func(m layers.Manifest) bool { return slices.Contains(m.RepoTags, image) }) {
-			others = append(others, image)
+		if slices.Contains(others, image) {
 			continue
 		}
 		err := into.Add(func(w io.Writer) error {

@@ -81,14 +81,19 @@ func (s *Sender) command(script string, keys []string) []string {
 	return append([]string{"sh", "-euc", script, "images", string(s.To)}, keys...)
 }
 
+// Uncached returns those of some images that Pack would have to save.
+func (s *Sender) Uncached(ctx context.Context, images []string) []string {
+	return lists.Filter(images, func(image string) bool {
+		found, _ := s.Cache.Exists(ctx, indexKey(image)) // writing reports a broken cache
+		return !found
+	})
+}
+
 // Pack puts images into the cache. It needs no server, so it can run long before Send.
 func (s *Sender) Pack(ctx context.Context, images []string, log func(string)) error {
 	s.packing.Lock()
 	defer s.packing.Unlock()
-	missing := lists.Filter(images, func(image string) bool {
-		found, _ := s.Cache.Exists(ctx, indexKey(image)) // writing reports a broken cache
-		return !found
-	})
+	missing := s.Uncached(ctx, images)
 	if len(missing) == 0 {
 		return nil
 	}

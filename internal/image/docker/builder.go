@@ -113,6 +113,9 @@ func (e *Engine) buildImage(ctx context.Context, ref string, b images.Build) err
 		return err
 	}
 	report := reportBuild(redact(cmp.Or(output, err.Error()), call.secrets, b.Args))
+	if foreign, _ := e.foreign(ctx); foreign && strings.Contains(output, "exec format error") {
+		return fmt.Errorf("%s\n%w", report, e.noEmulator())
+	}
 	if unsupported != nil { // Docker got its chance, because the target may not need that line
 		return fmt.Errorf("%w\n%s", unsupported, report)
 	}

@@ -43,6 +43,11 @@ type Engine struct {
 	buildKit sync.Map // the answers of hasBuildKit, by program
 }
 
+// For returns the same connection for machines with other processors. Only e must be closed.
+func (e *Engine) For(architecture string) *Engine {
+	return &Engine{API: e.API, Stop: e.Stop, Architecture: architecture}
+}
+
 // Stopped reports whether no new work may start.
 func (e *Engine) Stopped() bool {
 	select {

@@ -73,9 +73,6 @@ func (e *Engine) buildForeign(ctx context.Context, img images.Image, base string
 		Args: map[string]string{"BASE": e.foreignName(base), "VERSIONS": img.Versions},
 	}
 	if err := e.buildImage(ctx, e.foreignName(img.Ref), build); err != nil {
-		if strings.Contains(err.Error(), "exec format error") {
-			err = fmt.Errorf("%w\nDocker has no emulator: install qemu-user-static on its machine", err)
-		}
 		return fmt.Errorf("build image %q for %s: %w", img.Name, e.Architecture, err)
 	}
 	log(fmt.Sprintf("image %s: built in %s", img.Name, Seconds(started)))

@@ -22,6 +22,7 @@ import (
 	"github.com/docker/docker/api/types/image"
 
 	"devctl/images"
+	"devctl/internal/base/arch"
 	"devctl/internal/base/downloads"
 	"devctl/internal/base/excerpt"
 )
@@ -55,7 +56,7 @@ func (e *Engine) ensureBase(ctx context.Context, base images.Image, log func(str
 	}
 	publisher := "library"
 	if foreign { // Docker Hub has the same images there. The usual tag must stay that of Docker's own processor.
-		publisher = e.Architecture
+		publisher = strings.Replace(e.Architecture, arch.ARM64, "arm64v8", 1)
 	}
 	registryBase := "docker.io/" + publisher + "/debian:" + base.Release() + "-slim"
 	pullErr := e.pullBase(ctx, registryBase)

@@ -14,34 +14,32 @@ import (
 	"devctl/internal/image/layers"
 )
 
-// SaveService writes an archive of a service image for cloud machines, in podman's format. It first builds all missing
+// SaveService writes an archive of a service image for machines, in podman's format. It first builds all missing
 // images of the set, because the others are usually needed next.
 func (e *Engine) SaveService(ctx context.Context, set *images.Set, image string, w io.Writer, log func(string)) error {
-	builder := &Engine{API: e.API, Stop: e.Stop, Architecture: "amd64"}
-	if err := builder.BuildImages(ctx, set.Base, set.Services, log); err != nil {
+	if err := e.BuildImages(ctx, set.Base, set.Services, log); err != nil {
 		return err
 	}
-	return builder.saveOwn(ctx, image, w, log)
+	return e.saveOwn(ctx, image, w, log)
 }
 
 // SaveServices is SaveService for several images. Docker reads the layers that they share only once.
 func (e *Engine) SaveServices(ctx context.Context, set *images.Set, refs []string, into *layers.Archive,
 	log func(string)) error {
-	builder := &Engine{API: e.API, Stop: e.Stop, Architecture: "amd64"}
-	if err := builder.BuildImages(ctx, set.Base, set.Services, log); err != nil {
+	if err := e.BuildImages(ctx, set.Base, set.Services, log); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, TransferTimeout)
 	defer cancel()
 	refOf := map[string]string{}
 	for _, ref := range refs {
-		name, err := builder.nameInDocker(ctx, ref)
+		name, err := e.nameInDocker(ctx, ref)
 		if err != nil {
 			return err
 		}
 		refOf[name] = ref
 	}
-	err := into.Add(func(w io.Writer) error { return builder.Export(ctx, slices.Sorted(maps.Keys(refOf)), w) })
+	err := into.Add(func(w io.Writer) error { return e.Export(ctx, slices.Sorted(maps.Keys(refOf)), w) })
 	for _, image := range into.Images {
 		for i, name := range image.Names {
 			image.Names[i] = cmp.Or(refOf[name], name)

@@ -119,8 +119,12 @@ func (e *Engine) ImageEntrypoint(ctx context.Context, ref string) ([]string, err
 // StoredImage describes an image on this machine. Its ID is the same in both of Docker's image stores, and empty as for ImageID.
 func (e *Engine) StoredImage(ctx context.Context, name string) (images.Stored, error) {
 	found, err := e.inspect(ctx, name)
-	if err != nil || found.ID == "" {
+	if err != nil {
 		return images.Stored{}, err
+	}
+	if found.ID == "" {
+		other, err := e.For("").inspect(ctx, name)
+		return images.Stored{Foreign: other.ID != ""}, err
 	}
 	stored := images.Stored{ID: found.ID, DockerID: found.ID, Digest: repoDigest(name, found.RepoDigests), Ports: exposedPorts(found), Volumes: declaredVolumes(found)}
 	stored.Created, _ = time.Parse(time.RFC3339Nano, found.Created) // it is optional

@@ -28,6 +28,8 @@ type File struct {
 	Bases []Base // those that the target needs
 	// Reads are patterns for the files and folders that the target takes from the context.
 	Reads []string
+	// Runs is set if the target needs a RUN on the platform of the image. FROM --platform avoids that.
+	Runs bool
 
 	text string
 }
@@ -36,6 +38,7 @@ type stage struct {
 	name  string
 	uses  []Base // images and other stages
 	reads []string
+	runs  bool
 }
 
 var fromFlag = regexp.MustCompile(`^(?:--|--mount=(?:.*,)?)from=([^,]+)`)
@@ -64,6 +67,7 @@ func Parse(text, target, architecture string, args map[string]string, contexts .
 		case len(stages) > 0:
 			s := &stages[len(stages)-1]
 			s.reads = append(s.reads, reads(node, "")...)
+			s.runs = s.runs || strings.EqualFold(node.Value, "run")
 			for _, flag := range node.Flags {
 				if found := fromFlag.FindStringSubmatch(flag); found != nil {
 					s.uses = append(s.uses, Base{Name: found[1], node: node, flag: true})
@@ -90,8 +94,18 @@ func Parse(text, target, architecture string, args map[string]string, contexts .
 		if used[i] || unsure {
 			file.Reads = append(file.Reads, s.reads...)
 		}
+		if used[i] && s.runs && !hasOwnPlatform(stages, i) {
+			file.Runs = true
+		}
 	}
 	return file, nil
+}
+
+// hasOwnPlatform reports whether stage i or one of its parents names a platform.
+func hasOwnPlatform(stages []stage, i int) bool {
+	from := stages[i].uses[0]
+	parent := find(stages[:i], from.Name)
+	return from.OwnPlatform || parent >= 0 && hasOwnPlatform(stages, parent)
 }
 
 func words(node *parser.Node) (out []string) {

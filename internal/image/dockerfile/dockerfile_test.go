@@ -44,3 +44,20 @@ func TestMistake(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 }
+
+func TestRuns(t *testing.T) {
+	t.Parallel()
+	const cross = "FROM --platform=$BUILDPLATFORM golang AS tools\nFROM tools AS build\nRUN make\n"
+	for text, want := range map[string]bool{
+		"FROM a\nCOPY . /":                              false,
+		"FROM a\nrun make":                              true,
+		"FROM a AS unused\nRUN make\nFROM b":            false,
+		"FROM a AS parent\nRUN make\nFROM parent":       true,
+		cross + "FROM a\nCOPY --from=build / /":         false,
+		cross + "FROM a\nCOPY --from=build / /\nRUN id": true,
+	} {
+		if file, err := Parse(text, "", "arm64", nil); err != nil || file.Runs != want {
+			t.Errorf("%q: Runs is %t, and the error is %v", text, file.Runs, err)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/arch"
 	"devctl/internal/image/registry"
 )
 
@@ -53,6 +54,9 @@ func (c *Chooser) pin(ctx context.Context, w wanted, before *api.Pin) (api.Pin, 
 		c.warn("The registry does not provide %s now, so the stack gets this machine's copy, which may be old.", w.name)
 		return here.Pin, nil
 	}
+	if here.foreign && (errors.Is(err, registry.ErrNotFound) || err != nil && !c.Preview) && ctx.Err() == nil {
+		return pin, fmt.Errorf("this machine's %w; %v", c.otherProcessor(w), err)
+	}
 	return pin, err
 }
 
@@ -95,6 +99,7 @@ func (c *Chooser) followUnsure(ctx context.Context, w wanted, before, here api.P
 type localCopy struct {
 	api.Pin
 	dockerID string
+	foreign  bool // there is one, but only for other processors
 }
 
 // local returns this machine's image of a name. Its ID is empty if there is none.
@@ -104,7 +109,7 @@ func (c *Chooser) local(ctx context.Context, w wanted) (localCopy, error) {
 	}
 	stored, err := c.Store.StoredImage(ctx, w.name)
 	if err != nil || stored.ID == "" {
-		return localCopy{}, err
+		return localCopy{foreign: stored.Foreign}, err
 	}
 	here, unsure := localCopy{dockerID: stored.DockerID}, false
 	if stored.MaybeBuilt && strings.HasPrefix(w.name, "localhost/") {
@@ -150,9 +155,14 @@ func (c *Chooser) fromRegistry(ctx context.Context, w wanted) (api.Pin, error) {
 	case found.err != nil:
 		return api.Pin{}, UnknownError{found.err}
 	case found.pin.ID == "" || found.pin.Manifest == "" && !w.anyPlatform:
-		return api.Pin{}, UnknownError{fmt.Errorf("image %q of service %s is for another processor than that of the nodes (%s)", w.name, w.service, c.Architecture)}
+		return api.Pin{}, c.otherProcessor(w)
 	}
 	return found.pin, nil
+}
+
+func (c *Chooser) otherProcessor(w wanted) error {
+	return arch.Errorf("image %q of service %s is for another processor than that of the nodes (%s): "+
+		"choose one that has this platform, or build it with `docker build --platform linux/%[3]s`", w.name, w.service, c.Architecture)
 }
 
 func (c *Chooser) download(ctx context.Context, w wanted) (api.Pin, error) {

@@ -1,14 +1,15 @@
 package pins
 
 import (
+	"errors"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/images"
+	"devctl/internal/base/arch"
 	"devctl/internal/image/registry"
 	"devctl/internal/image/registry/registrytest"
 )
@@ -64,8 +65,14 @@ func TestProcessorOfTheNodes(t *testing.T) {
 		w.gets(w.checkout(0o022, "FROM "+w.tag+"\nCOPY . /"), false, "17.1")
 	}
 	w.Running, w.Architecture = nil, "s390x"
-	if _, err := w.try(db, false); err == nil || !strings.Contains(err.Error(), "another processor") {
+	if _, err := w.try(db, false); err == nil || !errors.As(err, new(*arch.Error)) {
 		t.Errorf("the error is %v", err)
+	}
+	byHand := images.Service{From: w.tag + "-by-hand"}
+	w.buildByHand(byHand.From, "1")
+	defer w.docker("rmi", byHand.From)
+	if _, err := w.try(byHand, false); !errors.As(err, new(*arch.Error)) {
+		t.Errorf("for an image that only this machine has, the error is %v", err)
 	}
 }
 

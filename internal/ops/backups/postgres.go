@@ -257,16 +257,26 @@ func (l Lost) catchUp(ctx context.Context, b Stored) (Stored, error) {
 	return b, err
 }
 
-// verifyPostgres reads all that the restores of a backup's servers need.
-func (l Lost) verifyPostgres(ctx context.Context, files backup.Reader, b Stored) error {
-	b.files = files
+// verifyPostgres reads all that the restores of a backup's servers need. With Partial, it leaves out those whose files are
+// for other processors.
+func (l Lost) verifyPostgres(ctx context.Context, files backup.Reader, b *Stored) error {
+	from := *b
+	from.files = files
 	for _, p := range b.Postgres {
-		if !slices.Contains(b.Selected, backup.PostgresPart.Named(p.Server)) {
+		part := backup.PostgresPart.Named(p.Server)
+		if !slices.Contains(b.Selected, part) {
 			continue
 		}
-		r := b.postgresRestore(p)
+		r := from.postgresRestore(p)
 		if _, err := r.open(ctx, l.Keys); err != nil {
 			return fmt.Errorf("check PostgreSQL server %s: %w", p.Server, err)
+		}
+		err := r.Contents.Server.CheckArchitecture(l.Spec.NodeArchitecture(), !l.Spec.Facts().Remote)
+		if err != nil && !l.Partial {
+			return err
+		}
+		if err != nil {
+			b.Selected = lists.Filter(b.Selected, func(other backup.Part) bool { return other != part })
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/arch"
 	"devctl/internal/engine"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/kinds/services/volumebackups"
@@ -79,6 +80,7 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 			return r, nil, err
 		}
 	}
+	r.dropUnusedCopies()
 	r.Images, err = l.Services.Recall(ctx, l.Spec, r.From.Images)
 	return r, empty, err
 }
@@ -103,7 +105,10 @@ func (l Lost) verify(ctx context.Context, b *Stored) error {
 		return err
 	}
 	l.Show.Start("Checking backup " + b.Name)
-	err = l.verifyPostgres(ctx, files, *b)
+	err = l.verifyPostgres(ctx, files, b)
+	if _, foreign := errors.AsType[*arch.Error](err); foreign {
+		return ops.WithNext(err, "add --partial to start without that server's data, and import it afterwards")
+	}
 	for _, p := range b.Selected {
 		if err == nil {
 			err = backup.VerifyPart(ctx, files, b.Info, p)
@@ -325,6 +330,11 @@ func (r *Rebuild) sources() []*Stored {
 		all = append(all, &r.From.LastCopies[i])
 	}
 	return all
+}
+
+// dropUnusedCopies forgets the older backups of which all parts are left out.
+func (r *Rebuild) dropUnusedCopies() {
+	r.From.LastCopies = slices.DeleteFunc(r.From.LastCopies, func(old Stored) bool { return len(old.Selected) == 0 })
 }
 
 // fill restores the data of a stack that then gets the wanted deployment.

@@ -153,7 +153,7 @@ func (l Lost) leaveOutCluster(r *Rebuild) error {
 		}
 		from.Selected = slices.DeleteFunc(from.Selected, func(p backup.Part) bool { return p == backup.Cluster })
 	}
-	r.From.LastCopies = slices.DeleteFunc(r.From.LastCopies, func(old Stored) bool { return len(old.Selected) == 0 })
+	r.dropUnusedCopies()
 	return nil
 }
 

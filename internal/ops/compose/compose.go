@@ -78,6 +78,7 @@ const implicit = "networks: {default: {}}"
 func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	stack := spec.Stack
 	l.remote, l.releases = spec.Facts().Remote, spec.Releases
+	l.architecture = spec.NodeArchitecture()
 	var details types.ConfigDetails
 	var first string
 	for i := range spec.Services {
@@ -178,6 +179,8 @@ type reader struct {
 	releases  stacks.Releases
 	remote    bool
 	lacks     bool // a variable or a file is missing on this machine
+
+	architecture string // of the nodes
 }
 
 // asWritten returns the options with which Compose's library adds nothing to the files.

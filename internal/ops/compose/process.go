@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"devctl/internal/base/arch"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/services/containers"
 )
 
@@ -96,15 +97,12 @@ const defaultCPUPeriod = 100_000
 
 // platform checks that the nodes can run a service.
 func (l *reader) platform(path, platform string) {
-	nodes := "amd64"
-	if !l.remote {
-		nodes = runtime.GOARCH
-	}
-	switch parts := strings.Split(strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(platform), "/"); {
+	nodes := l.architecture
+	switch parts := strings.Split(platform, "/"); {
 	case platform == "", platform == "linux":
 	case parts[0] != "linux" && (len(parts) > 1 || platform == "windows"):
 		l.report(path, "is %s, must be linux/%s: the nodes run nothing else", platform, nodes)
-	case !slices.Contains(parts, nodes):
+	case !slices.Contains(lists.Map(parts, arch.Parse), nodes):
 		l.note(path, "the nodes get the image for their own processor, linux/%s", nodes)
 	}
 }

@@ -58,7 +58,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	req.Project = d.Services.ProjectName
 	req.RemovedApps = d.Services.droppedApps(d.Spec, now)
 	if len(d.Spec.Services) > 0 {
-		store, err := d.Services.Images(d.Spec.Provider)
+		store, err := d.Services.Images(d.Spec.NodeArchitecture())
 		if err != nil {
 			return last, false, err
 		}

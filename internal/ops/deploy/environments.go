@@ -25,7 +25,7 @@ const environmentVariable = "DEVCTL_ENVIRONMENT"
 
 // RunAs runs the spec's services once more, as an environment. An operator needs no secrets in the outputs.
 func (d Deploy) RunAs(ctx context.Context, name string, life time.Duration, operator bool) (api.EnvironmentStatus, error) {
-	store, err := d.Services.Images(d.Spec.Provider)
+	store, err := d.Services.Images(d.Spec.NodeArchitecture())
 	if err != nil {
 		return api.EnvironmentStatus{}, err
 	}
@@ -40,6 +40,9 @@ func (d Deploy) provideAs(ctx context.Context, store serviceimages.Store, name s
 	operator bool) ([]api.Service, map[string]string, error) {
 	now, err := d.Running(ctx, d.Stack.API.Services)
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := d.Spec.CheckArchitecture(now.Deployment); err != nil {
 		return nil, nil, err
 	}
 	d, vault := d.forEnvironment(ctx, name, operator)

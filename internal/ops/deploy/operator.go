@@ -34,7 +34,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	}
 	d.Services.Buckets = bundle.Through(d.Stack.API, d.Services.Buckets)
 	vault := remoteVault(ctx, d.Stack)
-	store, err := d.Services.Images(d.Spec.Provider)
+	store, err := d.Services.Images(d.Spec.NodeArchitecture())
 	if err != nil {
 		return last, false, err
 	}
@@ -75,7 +75,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	vault := remoteVault(ctx, stack)
 	services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
 	if err != nil {
-		return Redeployment{Unknown: err.Error()}
+		return unplanned(err)
 	}
 	keepArchives(now, services)
 	fitOrders(ctx, stack, now, services)

@@ -19,8 +19,12 @@ type Checkout struct {
 	Attended   bool // a user runs the command in a terminal, so it is not a job of CI
 }
 
-// checkOwner refuses to replace or remove what another repository has deployed. It needs no Compose files.
+// checkOwner refuses to replace or remove what another repository has deployed, and a spec for other processors.
+// It needs no Compose files.
 func (own Services) checkOwner(spec *stacks.Spec, now api.Assigned) error {
+	if err := spec.CheckArchitecture(now.Deployment); err != nil {
+		return err
+	}
 	if now.Deployment == nil || spec.App != "" {
 		return nil
 	}

@@ -27,7 +27,7 @@ func (own Services) Recall(ctx context.Context, spec *stacks.Spec, ran []backup.
 	if err != nil || len(services) == 0 {
 		return r, err
 	}
-	store, err := own.Images(spec.Provider)
+	store, err := own.Images(spec.NodeArchitecture())
 	if err != nil {
 		return r, err
 	}

@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/api/owner"
+	"devctl/internal/base/arch"
 	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
@@ -37,7 +38,7 @@ type Redeployment struct {
 	// Unknown is a clause that says why Before is unknown: "no controller answers". Nothing is compared then.
 	Unknown string
 	// Incompatible is set if the version of the controllers is the reason, if they do not know a setting, or if they run
-	// another project.
+	// another project. It is also set if an image is not available for the nodes' processor.
 	Incompatible error
 	// Unknowns are details that the comparison cannot know, one sentence each.
 	Unknowns []string
@@ -113,7 +114,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 		vault := VaultOf(out)
 		services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
 		if err != nil {
-			return Redeployment{Unknown: err.Error()}
+			return unplanned(err)
 		}
 		_ = sign(services, spec, out, vault)                    // without an access key, up creates it
 		services = own.withApps(spec, services, now.Deployment) // as they are signed now
@@ -213,12 +214,20 @@ func withUnnamed(d api.Deployment) api.Deployment {
 	return d
 }
 
+// unplanned returns the comparison after an error of planned.
+func unplanned(err error) Redeployment {
+	if _, certain := errors.AsType[*arch.Error](err); certain {
+		return Redeployment{Unknown: "an image is not available for the nodes", Incompatible: fmt.Errorf("nothing was changed: %w", err)}
+	}
+	return Redeployment{Unknown: err.Error()}
+}
+
 // planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.
 func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, _ error) {
 	if len(spec.Services) == 0 {
 		return own.withApps(spec, nil, running), nil, nil
 	}
-	store, err := own.Images(spec.Provider)
+	store, err := own.Images(spec.NodeArchitecture())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -232,6 +241,11 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	services, sources, err := own.prepare(ctx, spec, chooser, promoting, vault)
 	if err != nil {
 		return nil, nil, err
+	}
+	if own.From == nil {
+		if err := serviceimages.CheckBuilds(ctx, store, spec.NodeArchitecture(), sources, chooser.Running); err != nil {
+			return nil, nil, err
+		}
 	}
 	vault.AssumeUnchanged(services, chooser.Running)
 	notes, err := serviceimages.Inheritance{Spec: spec, Running: running, Store: store}.Apply(ctx, services, sources)

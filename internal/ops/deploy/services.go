@@ -28,9 +28,9 @@ import (
 
 // Services finds the stack's own services, and gives their images to its nodes.
 type Services struct {
-	Environ func() []string                                    // variables for the Compose files, as NAME=VALUE
-	Images  func(provider string) (serviceimages.Store, error) // of this machine, for the provider's nodes
-	Bundles func() (folder string, err error)                  // for images on their way to a bucket
+	Environ func() []string                                        // variables for the Compose files, as NAME=VALUE
+	Images  func(architecture string) (serviceimages.Store, error) // of this machine
+	Bundles func() (folder string, err error)                      // for images on their way to a bucket
 	// Project returns the absolute folder of the project, or "" for the built-in one.
 	Project func() string
 	// ProjectName is the name in Pulumi.yaml, which is the same in every checkout.
@@ -117,7 +117,7 @@ func (own Services) Render(ctx context.Context, spec *stacks.Spec, vault *compos
 
 // chooser returns a chooser for a preview. store and running may be nil.
 func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.Deployment) *pins.Chooser {
-	c := &pins.Chooser{Store: store, Architecture: serviceimages.Architecture(spec.Provider), Pull: own.Pull, Preview: true}
+	c := &pins.Chooser{Store: store, Architecture: spec.NodeArchitecture(), Pull: own.Pull, Preview: true}
 	c.OwnEnv = spec.EnvFile != "" && spec.EnvFile != stacks.DefaultEnvFile
 	if own.From != nil {
 		c.From = &own.From.Tested

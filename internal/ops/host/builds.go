@@ -32,7 +32,7 @@ func (d Doctor) buildChecks() []Check {
 
 func (d Doctor) checkBuilds(ctx context.Context, builds []*images.Build) Finding {
 	const noDocker = "install or start Docker to build images on this machine"
-	store, err := d.Images(d.Spec.Provider)
+	store, err := d.Images(d.Spec.NodeArchitecture())
 	if err != nil {
 		return Warn(err.Error(), noDocker)
 	}
@@ -41,7 +41,11 @@ func (d Doctor) checkBuilds(ctx context.Context, builds []*images.Build) Finding
 	if err != nil {
 		return Warn(err.Error(), noDocker)
 	}
-	return judgeBuilder(builder, builds)
+	found := judgeBuilder(builder, builds)
+	if err := store.CheckEmulator(ctx); err != nil && found.Verdict != VerdictFail {
+		return Warn(err.Error(), "builds without RUN still work")
+	}
+	return found
 }
 
 func judgeBuilder(builder dockerfile.Builder, builds []*images.Build) Finding {

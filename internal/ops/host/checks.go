@@ -17,6 +17,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
+	"devctl/stacks"
 )
 
 // Verdicts of a check.
@@ -60,19 +61,19 @@ const (
 const NobodyElse = 0o077
 
 // machineChecks returns the checks for running devctl on this machine.
-func machineChecks(home, bin, provider string) []Check {
+func machineChecks(home, bin string, spec *stacks.Spec) []Check {
 	return []Check{
-		{"binaries", func(context.Context) Finding { return checkBinaries(bin, provider) }},
+		{"binaries", func(context.Context) Finding { return checkBinaries(bin, spec) }},
 		{"data folder", func(context.Context) Finding { return CheckHome(home) }},
 		{"disk", func(context.Context) Finding { return checkDisk(home) }},
 	}
 }
 
 // checkBinaries looks for the programs that devctl starts or installs on nodes.
-func checkBinaries(bin, provider string) Finding {
-	nodes := NodeDir(bin, provider)
+func checkBinaries(bin string, spec *stacks.Spec) Finding {
+	nodes := NodeDir(bin, spec)
 	needed := []string{filepath.Join(bin, "pulumi"), filepath.Join(nodes, images.DaemonBinary), filepath.Join(nodes, "etcd"), filepath.Join(nodes, "etcdctl")}
-	if clouds.Driver(provider).HostImages {
+	if clouds.Driver(spec.Provider).HostImages {
 		needed = append(needed, filepath.Join(bin, localcloud.SupervisorBinary), filepath.Join(bin, "etcdutl"))
 	}
 	missing := slices.DeleteFunc(slices.Clone(needed), func(path string) bool {
@@ -82,8 +83,8 @@ func checkBinaries(bin, provider string) Finding {
 	if len(missing) > 0 {
 		return Fail("missing: "+strings.Join(missing, ", "), engine.Reinstall(bin))
 	}
-	if err := CheckProcessor(nodes, provider); err != nil {
-		return Fail(err.Error(), engine.Reinstall(bin))
+	if err := CheckProcessor(nodes, spec); err != nil {
+		return Fail(err.Error(), GetPrograms(bin, spec))
 	}
 	return OK(fmt.Sprintf("%d programs in %s", len(needed), bin))
 }

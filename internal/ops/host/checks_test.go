@@ -35,7 +35,7 @@ func TestVerdicts(t *testing.T) {
 		"a new data folder":       {CheckHome(filepath.Join(open, "new", "devctl")), VerdictOK, "created by the first"},
 		"a file instead":          {CheckHome(filepath.Join(open, "passphrase")), VerdictFail, "is not a folder"},
 		"a readable passphrase":   {CheckHome(open), VerdictFail, "mode 0644"},
-		"programs are not built":  {checkBinaries(open, stacks.ProviderAWS), VerdictFail, "pulumi"},
+		"programs are not built":  {checkBinaries(open, &stacks.Spec{Provider: stacks.ProviderAWS}), VerdictFail, "pulumi"},
 	} {
 		if tc.got.Verdict != tc.verdict || !strings.Contains(tc.got.Detail, tc.says) {
 			t.Errorf("%s: got %+v, want %s with %q", name, tc.got, tc.verdict, tc.says)

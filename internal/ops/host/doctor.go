@@ -37,7 +37,7 @@ type Doctor struct {
 	Secrets     func(context.Context, *stacks.Spec) error // names the missing ones
 	Credentials func(context.Context, *stacks.Spec) error
 	Host        *driver.Host // nil unless the stack's nodes run on this machine
-	Images      func(provider string) (serviceimages.Store, error)
+	Images      func(architecture string) (serviceimages.Store, error)
 	Leftovers   func(ctx context.Context, stack string) ([]string, error)
 	List        func(context.Context) ([]engine.StackInfo, error)
 	Exists      func(stack string) bool
@@ -79,21 +79,22 @@ func (d Doctor) Preflight(ctx context.Context) error {
 
 // Checks returns all checks, in the order in which users read them.
 func (d Doctor) Checks() []Check {
-	checks, provider := []Check{{"spec", d.checkSpec}}, stacks.ProviderLocal
+	checks := []Check{{"spec", d.checkSpec}}
 	switch {
 	case d.Host != nil:
 		checks = append(checks, Check{"docker", d.checkDocker})
 	case d.Spec != nil && len(d.Spec.Servers) > 0:
-		checks, provider = append(checks, d.serverChecks()...), d.Spec.Provider
+		checks = append(checks, d.serverChecks()...)
 	case d.Spec != nil:
-		checks, provider = append(checks, Check{"credentials", d.checkCredentials}), d.Spec.Provider
+		checks = append(checks, Check{"credentials", d.checkCredentials})
 	}
 	checks = append(checks, d.buildChecks()...)
 	home, err := DataDir(d.Getenv)
 	if err != nil {
 		return append(checks, Check{"data folder", func(context.Context) Finding { return Fail(err.Error(), "set DEVCTL_HOME to a folder") }})
 	}
-	checks = append(checks, machineChecks(home, BinDir(d.Getenv), provider)...)
+	spec := cmp.Or(d.Spec, &stacks.Spec{Provider: stacks.ProviderLocal})
+	checks = append(checks, machineChecks(home, BinDir(d.Getenv), spec)...)
 	if d.Host != nil {
 		checks = append(checks, nodeChecks(d.Spec.Size())...)
 	}

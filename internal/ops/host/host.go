@@ -7,7 +7,9 @@ import (
 	"os/user"
 	"path/filepath"
 
+	"devctl/internal/base/arch"
 	"devctl/internal/clouds"
+	"devctl/stacks"
 )
 
 // BinDir returns the folder of the programs that devctl starts or installs on nodes. By default it is devctl's own
@@ -27,17 +29,20 @@ func BinDir(getenv func(string) string) string {
 }
 
 // NodeDir returns the folder in bin with the programs for a stack's nodes. An installed devctl has separate programs for
-// cloud machines, because it may run on another platform.
-func NodeDir(bin, provider string) string {
-	if clouds.Driver(provider).HostImages {
+// servers and cloud machines, because it may run on another platform.
+func NodeDir(bin string, spec *stacks.Spec) string {
+	if clouds.Driver(spec.Provider).HostImages {
 		return bin
 	}
-	return CloudDir(bin)
+	return MachineDir(bin, spec.NodeArchitecture())
 }
 
-// CloudDir is NodeDir for any cloud.
-func CloudDir(bin string) string {
-	dir := filepath.Join(bin, "cloud")
+// MachineDir is NodeDir for any servers or cloud machines of an architecture.
+func MachineDir(bin, architecture string) string {
+	dir := filepath.Join(bin, architecture)
+	if architecture == arch.AMD64 {
+		dir = filepath.Join(bin, "cloud")
+	}
 	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		return dir
 	}

@@ -8,12 +8,14 @@ import (
 	"strings"
 
 	"devctl/images"
-	"devctl/internal/ops/serviceimages"
+	"devctl/internal/base/arch"
+	"devctl/internal/engine"
+	"devctl/stacks"
 )
 
-// CheckProcessor refuses programs in a NodeDir that the nodes of a provider cannot run. It ignores missing ones.
-func CheckProcessor(dir, provider string) error {
-	wanted := "linux/" + serviceimages.Architecture(provider)
+// CheckProcessor refuses programs in a NodeDir that the nodes of a stack cannot run. It ignores missing ones.
+func CheckProcessor(dir string, spec *stacks.Spec) error {
+	wanted := "linux/" + spec.NodeArchitecture()
 	var wrong []string
 	for _, name := range []string{images.DaemonBinary, "etcd", "etcdctl"} {
 		if found := platformOf(filepath.Join(dir, name)); found != "" && found != wanted {
@@ -24,6 +26,14 @@ func CheckProcessor(dir, provider string) error {
 		return nil
 	}
 	return fmt.Errorf("the nodes need programs for %s, but in %s, %s", wanted, dir, strings.Join(wrong, ", "))
+}
+
+// GetPrograms says how bin gets the programs for the nodes of a stack. A checkout only builds those for arm64 on request.
+func GetPrograms(bin string, spec *stacks.Spec) string {
+	if spec.Architecture == arch.ARM64 {
+		return "run `make arm64 install` in devctl's checkout, or install an archive from `make dist`"
+	}
+	return engine.Reinstall(bin)
 }
 
 // platformOf returns what a program was compiled for, or "" if that is unknown.

@@ -26,14 +26,15 @@ import (
 type Updates struct {
 	Spec   *stacks.Spec
 	Images *images.Set
-	Store  func(provider string) (serviceimages.Store, error)
+	Store  func(architecture string) (serviceimages.Store, error)
 	Newest Releases
 	Say    func(format string, args ...any)
 }
 
 // Releases knows the newest versions: updates.Servers.
 type Releases interface {
-	Packages(ctx context.Context, suite string) (map[string]string, error) // of a Debian release, by source package
+	// Packages returns the versions in a Debian release, by source package.
+	Packages(ctx context.Context, suite, architecture string) (map[string]string, error)
 	CoreOS(ctx context.Context) (updates.CoreOS, error)
 }
 
@@ -76,7 +77,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 	asking.Go(func() (err error) {
 		for _, image := range tracked {
 			if suite := image.Release(); err == nil && newest[suite] == nil {
-				newest[suite], err = u.Newest.Packages(ctx, suite)
+				newest[suite], err = u.Newest.Packages(ctx, suite, u.Spec.NodeArchitecture())
 			}
 		}
 		return err
@@ -137,7 +138,7 @@ func (u Updates) installed(ctx context.Context, tracked []images.Image, update b
 		}
 	}
 	if local || update {
-		store, err := u.Store(u.Spec.Provider)
+		store, err := u.Store(u.Spec.NodeArchitecture())
 		if err != nil {
 			return nil, err
 		}
@@ -217,7 +218,7 @@ func ServiceImages(ctx context.Context, own deploy.Services, spec *stacks.Spec, 
 	if err != nil || now.Deployment == nil {
 		return nil, nil, err
 	}
-	store, err := own.Images(spec.Provider)
+	store, err := own.Images(spec.NodeArchitecture())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -227,6 +228,6 @@ func ServiceImages(ctx context.Context, own deploy.Services, spec *stacks.Spec, 
 	for _, s := range services {
 		logins[s.Name] = s.Login
 	}
-	newer, unknowns = pins.FindNewer(ctx, store, serviceimages.Architecture(spec.Provider), now.Deployment.Services, logins)
+	newer, unknowns = pins.FindNewer(ctx, store, spec.NodeArchitecture(), now.Deployment.Services, logins)
 	return newer, unknowns, nil
 }

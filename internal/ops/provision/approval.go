@@ -83,6 +83,11 @@ func (a Approval) check(ctx context.Context, p Previewer, isNew bool) (found Pre
 
 // checkConfirmed is check for an update whose changes nobody sees. It only compares what it has to.
 func (a Approval) checkConfirmed(ctx context.Context, p Previewer, isNew bool) (found Preview, err error) {
+	if isNew && p.Spec.Facts().Remote { // its images may not fit its processors
+		if err := p.Deployment(ctx).Incompatible; err != nil {
+			return found, err
+		}
+	}
 	if isNew && !p.onCloud() { // it cannot lose anything, and no account can refuse it
 		return found, a.guard(p.Spec, nil)
 	}

@@ -27,7 +27,7 @@ type Promotion struct {
 
 // NewPromotion asks the stack of the spec from which images it runs. buckets has the credentials of that stack.
 func NewPromotion(ctx context.Context, from, to *stacks.Spec, controllers ops.Observer, buckets Buckets) (*Promotion, error) {
-	if theirs, ours := Architecture(from.Provider), Architecture(to.Provider); theirs != ours {
+	if theirs, ours := from.NodeArchitecture(), to.NodeArchitecture(); theirs != ours {
 		return nil, fmt.Errorf("its images are for %s, and stack %q needs %s", theirs, to.Stack, ours)
 	}
 	now, err := ops.Ask(ctx, controllers.Services)

@@ -6,12 +6,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime"
 	"strings"
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/clouds"
 	"devctl/internal/image/dockerfile"
 	"devctl/internal/image/pins"
 	"devctl/internal/ops"
@@ -38,6 +36,8 @@ type Store interface {
 	HashFolder(ctx context.Context, stack, ref, folder string) (string, error)
 	// Builder describes what builds images on this machine.
 	Builder(ctx context.Context) (dockerfile.Builder, error)
+	// CheckEmulator returns an *arch.Error if builds cannot run programs for the nodes' processor.
+	CheckEmulator(ctx context.Context) error
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
 	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
 	// PackageList returns dpkg's list of the packages in an image.
@@ -49,14 +49,6 @@ type Store interface {
 	SaveDeployed(ctx context.Context, stack, ref string, w io.Writer) error
 	LoadImage(ctx context.Context, archive io.Reader) error
 	Close() error
-}
-
-// Architecture returns the processor type of a provider's nodes.
-func Architecture(provider string) string {
-	if clouds.Driver(provider).HostImages {
-		return runtime.GOARCH
-	}
-	return "amd64" // stacks accept no other machine types
 }
 
 // Inheritance gives services what their images declare: ports, a health check and volumes.

@@ -32,19 +32,20 @@ func Public() Servers {
 	return Servers{Debian: "https://deb.debian.org", Fedora: "https://builds.coreos.fedoraproject.org"}
 }
 
-// indexesOf returns the parts of a Debian release that images install packages from. Other processors get the same versions.
-func indexesOf(suite string) []string {
+// indexesOf returns the parts of a Debian release that images install packages from.
+func indexesOf(suite, architecture string) []string {
+	index := "/main/binary-" + architecture + "/Packages.xz"
 	return []string{
-		"/debian/dists/" + suite + "/main/binary-amd64/Packages.xz",
-		"/debian/dists/" + suite + "-updates/main/binary-amd64/Packages.xz",
-		"/debian-security/dists/" + suite + "-security/main/binary-amd64/Packages.xz",
+		"/debian/dists/" + suite + index,
+		"/debian/dists/" + suite + "-updates" + index,
+		"/debian-security/dists/" + suite + "-security" + index,
 	}
 }
 
 // Packages returns the newest version of each source package in a Debian release. It trusts the server's certificate. When an
 // image is built, apt also checks Debian's signature.
-func (s Servers) Packages(ctx context.Context, suite string) (map[string]string, error) {
-	indexes := indexesOf(suite)
+func (s Servers) Packages(ctx context.Context, suite, architecture string) (map[string]string, error) {
+	indexes := indexesOf(suite, architecture)
 	found := make([]map[string]string, len(indexes))
 	all, ctx := errgroup.WithContext(ctx)
 	for i, index := range indexes {

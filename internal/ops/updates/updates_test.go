@@ -59,10 +59,10 @@ func serve(t *testing.T, files map[string]string) Servers {
 
 func TestNewestPackages(t *testing.T) {
 	t.Parallel()
-	files := map[string]string{"/debian/dists/bookworm-updates/main/binary-amd64/Packages.xz": ""}
+	files := map[string]string{"/debian/dists/bookworm-updates/main/binary-arm64/Packages.xz": ""}
 	for path, name := range map[string]string{
-		"/debian/dists/bookworm/main/binary-amd64/Packages.xz":                   "main",
-		"/debian-security/dists/bookworm-security/main/binary-amd64/Packages.xz": "security",
+		"/debian/dists/bookworm/main/binary-arm64/Packages.xz":                   "main",
+		"/debian-security/dists/bookworm-security/main/binary-arm64/Packages.xz": "security",
 	} {
 		text, err := os.ReadFile(filepath.Join("testdata", name))
 		if err != nil {
@@ -70,7 +70,7 @@ func TestNewestPackages(t *testing.T) {
 		}
 		files[path] = string(text)
 	}
-	got, err := serve(t, files).Packages(t.Context(), "bookworm")
+	got, err := serve(t, files).Packages(t.Context(), "bookworm", "arm64")
 	want := map[string]string{
 		"adduser": "3.134", "iproute2": "6.1.0-3", "libcap2": "1:2.66-4+deb12u3+b1",
 		"openssl": "3.0.22-1~deb12u2", "redis": "5:7.0.15-1~deb12u10", "util-linux": "2.38.1-5+deb12u4",
@@ -78,8 +78,8 @@ func TestNewestPackages(t *testing.T) {
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, d)
 	}
-	delete(files, "/debian-security/dists/bookworm-security/main/binary-amd64/Packages.xz")
-	if _, err := serve(t, files).Packages(t.Context(), "bookworm"); err == nil || !strings.Contains(err.Error(), `Packages.xz: the server says "404 Not Found"`) {
+	delete(files, "/debian-security/dists/bookworm-security/main/binary-arm64/Packages.xz")
+	if _, err := serve(t, files).Packages(t.Context(), "bookworm", "arm64"); err == nil || !strings.Contains(err.Error(), `Packages.xz: the server says "404 Not Found"`) {
 		t.Errorf("without the security updates: error %v", err)
 	}
 }

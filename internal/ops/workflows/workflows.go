@@ -9,6 +9,7 @@ import (
 	"text/template"
 
 	"devctl"
+	"devctl/internal/base/arch"
 	"devctl/stacks"
 )
 
@@ -47,6 +48,11 @@ type File struct {
 // Uses reports whether one of the stacks has this provider.
 func (c Config) Uses(provider string) bool {
 	return c.Staging.Provider == provider || c.Production.Provider == provider
+}
+
+// NeedsEmulator reports whether hosted runners, which have amd64, build images for other processors.
+func (c Config) NeedsEmulator() bool {
+	return c.Staging.Architecture == arch.ARM64 || c.Production.Architecture == arch.ARM64
 }
 
 // Stacks returns both stacks.

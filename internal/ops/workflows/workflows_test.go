@@ -123,3 +123,17 @@ func TestScriptsHaveNoExpressions(t *testing.T) {
 		}
 	}
 }
+
+func TestJobsForARM(t *testing.T) {
+	t.Parallel()
+	c := config(GitHub, "servers", "s3://state")
+	installs := func(f File) bool { return strings.Contains(f.Text, "qemu-user-static") }
+	if slices.ContainsFunc(c.Files(), installs) {
+		t.Error("the jobs for amd64 install an emulator")
+	}
+	c.Production.Architecture = "arm64"
+	if !slices.ContainsFunc(c.Files(), installs) {
+		t.Error("the jobs for arm64 install no emulator")
+	}
+	checkFiles(t, c)
+}

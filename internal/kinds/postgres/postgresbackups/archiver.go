@@ -249,7 +249,7 @@ func (a *archiver) fetch(ctx context.Context, s kind.State, j job, one postgress
 			if j.Stored = r.File; place == nil {
 				return nil
 			}
-			e, err := a.codec.addFile(ctx, place, handover{one, r.File}, data)
+			e, err := a.codec.addFile(ctx, place, newHandover(one, r.File), data)
 			if err == nil {
 				a.entries, a.summed = append(a.entries, e), wal.Archive{}
 			}
@@ -295,7 +295,7 @@ func addBase(ctx context.Context, c kind.Controller, s kind.State, one postgress
 	ctx, cancel := context.WithTimeout(ctx, baseTimeout)
 	defer cancel()
 	err := onPrimary(ctx, c, s, one.PostgresServer, takeBase, func(r result, data io.Reader) error {
-		_, err := codec.addBase(ctx, to, handover{one, r.File}, data)
+		_, err := codec.addBase(ctx, to, newHandover(one, r.File), data)
 		return err
 	})
 	if err != nil {

@@ -2,15 +2,18 @@ package postgresbackups
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/base/arch"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresservers"
@@ -45,10 +48,33 @@ func (c Codec) archive(server, id string) wal.Archive {
 	return wal.Archive{Server: server, ID: id, KeyID: c.keyID}
 }
 
+// SavedServer is the first line of an entry.
+type SavedServer struct {
+	postgresservers.Server
+	// Architecture is that of the nodes that wrote its files. Releases before 0.6.0 do not record it.
+	Architecture string `json:"architecture,omitempty"`
+}
+
+// CheckArchitecture refuses files from other processors. For example, pg_trgm sorts its indexes differently there.
+// A local stack has the processors of any laptop, so only the others know that an older backup is from amd64.
+func (s SavedServer) CheckArchitecture(nodes string, local bool) error {
+	saved := cmp.Or(s.Architecture, arch.AMD64)
+	if saved == nodes || s.Architecture == "" && local {
+		return nil
+	}
+	return arch.Errorf("the files of PostgreSQL server %s are for %s, but the nodes have %s: move its databases with "+
+		"`devctl postgres export` on a stack with %[2]s, and `devctl postgres import`", s.Name, saved, nodes)
+}
+
 // handover is a file or a base backup that a copy hands over.
 type handover struct {
-	Server postgresservers.Server `json:"server"`
-	File   *pgbackrest.File       `json:"file"`
+	Server SavedServer      `json:"server"`
+	File   *pgbackrest.File `json:"file"`
+}
+
+// newHandover is for a controller, which has the same processor as all nodes.
+func newHandover(server postgresservers.Server, file *pgbackrest.File) handover {
+	return handover{SavedServer{server, runtime.GOARCH}, file}
 }
 
 func (c Codec) entry(h handover) (wal.Entry, error) {
@@ -64,7 +90,7 @@ func (c Codec) entry(h handover) (wal.Entry, error) {
 }
 
 // add stores an entry. server is nil for a piece.
-func (c Codec) add(ctx context.Context, to backup.LogWriter, e wal.Entry, server *postgresservers.Server, data io.Reader) error {
+func (c Codec) add(ctx context.Context, to backup.LogWriter, e wal.Entry, server *SavedServer, data io.Reader) error {
 	var plain bytes.Buffer
 	if server != nil {
 		_ = json.NewEncoder(&plain).Encode(server) // it is plain data
@@ -142,7 +168,7 @@ func (c Codec) read(ctx context.Context, from backup.LogReader, entries []wal.En
 
 // Contents describes the data of a restore.
 type Contents struct {
-	Server postgresservers.Server `json:"server"` // as it was then
+	Server SavedServer `json:"server"` // as it was then
 	pgbackrest.Replay
 }
 
@@ -180,7 +206,7 @@ func (c Codec) Open(ctx context.Context, from backup.LogReader, to wal.Point) (_
 		contents.To = to.Time
 	}
 	err = c.read(ctx, from, []wal.Entry{plan.Last}, func(server, _ []byte) error { return json.Unmarshal(server, &contents.Server) })
-	c.updatePasswords(ctx, from, all, &contents.Server)
+	c.updatePasswords(ctx, from, all, &contents.Server.Server)
 	return contents, func(w io.Writer) error {
 		return c.read(ctx, from, plan.Entries(), func(_, data []byte) error {
 			_, err := w.Write(data)

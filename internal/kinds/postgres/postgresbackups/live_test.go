@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -264,6 +265,16 @@ func TestRealServer(t *testing.T) {
 	err = r.k.restore(t.Context(), Restore{Name: live.Name, Replace: live.Archive, From: end, Contents: &contents}, &data)
 	if err == nil || !strings.Contains(err.Error(), "cannot be read after") || r.server().Archive != live.Archive {
 		t.Errorf("got %v and archive %s", err, r.server().Archive)
+	}
+
+	t.Log("files from other processors are refused")
+	if contents.Server.Architecture != runtime.GOARCH {
+		t.Errorf("the archive is for %q", contents.Server.Architecture)
+	}
+	contents.Server.Architecture = "s390x"
+	err = r.k.restore(t.Context(), Restore{Name: live.Name, Replace: live.Archive, From: end, Contents: &contents}, &data)
+	if err == nil || !strings.Contains(err.Error(), "are for s390x") {
+		t.Errorf("got %v", err)
 	}
 
 	r.wantRows(at(end, afterAll), nil, "z")

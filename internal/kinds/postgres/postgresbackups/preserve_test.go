@@ -20,7 +20,7 @@ func TestPreserve(t *testing.T) {
 		segment := wal.Segment{Timeline: 1, Number: uint64(n)}
 		server := postgresservers.Server{PostgresServer: api.PostgresServer{Name: "wiki"}, Secret: "secret"}
 		server.Databases = []api.PostgresDatabase{{Name: "wiki", PasswordID: strconv.Itoa(n)}}
-		return handover{server, &pgbackrest.File{Archive: "1", Name: segment.String(), Time: hour(n)}}
+		return newHandover(server, &pgbackrest.File{Archive: "1", Name: segment.String(), Time: hour(n)})
 	}
 	must(codec.addBase(ctx, place, file(1), strings.NewReader("base\n")))
 	must(codec.addFile(ctx, place, file(2), strings.NewReader("log\n")))

@@ -78,7 +78,7 @@ func (k keeper) getBase(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return refuse(onPrimary(r.Context(), k.Controller, s, one.PostgresServer, takeBase, func(taken result, data io.Reader) error {
-		httpbody.SendFile(w, r, nodejob.Body(handover{one, taken.File}, func(w io.Writer) error {
+		httpbody.SendFile(w, r, nodejob.Body(newHandover(one, taken.File), func(w io.Writer) error {
 			_, err := io.Copy(w, data)
 			return err
 		}), k.Log)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
 	"slices"
 	"time"
 
@@ -69,7 +70,10 @@ func (k keeper) restore(ctx context.Context, req Restore, sent io.Reader) error 
 	if err != nil {
 		return err
 	}
-	if err := k.admit(ctx, s, req, contents.Server); err != nil {
+	if err := contents.Server.CheckArchitecture(runtime.GOARCH, !s.Deployment.Facts().Remote); err != nil {
+		return err
+	}
+	if err := k.admit(ctx, s, req, contents.Server.Server); err != nil {
 		return err
 	}
 	s, j, one, err := k.awaitCopy(ctx, req.Name)
