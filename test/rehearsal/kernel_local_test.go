@@ -69,7 +69,7 @@ rm -rf "$1/var/lib/docker/containerd" "$1/var/lib/docker/network"`
 func (l *laptop) boot() {
 	config := guestServer
 	config.MemoryMiB = 4096
-	l.guest = l.Guest(config)
+	l.guest = l.Guest(qemu.PC(l.T), config)
 	project := filepath.Join(l.guest.Root(), "root/shop")
 	copyShop(l.Lab, project)
 	compose, err := os.ReadFile(filepath.Join(project, "compose.yaml"))

@@ -84,8 +84,13 @@ const adoptImages = `systemd-run --quiet --path-property=PathExists=` + install.
 cd /var/lib/containers/storage; rm -rf overlay overlay-images overlay-layers; mv /var/lib/unpacked/* .'`
 
 func (s *guestShop) initStack() {
-	s.guest = s.Guest(guestServer)
+	s.guest = s.Guest(qemu.PC(s.T), guestServer)
 	_, store := lab.ShopImages(s.T)
+	s.initOnGuest(store)
+}
+
+// initOnGuest boots the guest with the images in a store of podman, and writes the spec.
+func (s *guestShop) initOnGuest(store string) {
 	const copyImages = `mkdir -p "$1/unpacked" "$1/containers/storage"; cd "$0"; cp -a overlay overlay-images overlay-layers "$1/unpacked"`
 	program.Must(s.T, "sh", "-ec", copyImages, store, filepath.Join(s.guest.Root(), "var/lib"))
 	s.shop.initStack(guestServer, "")

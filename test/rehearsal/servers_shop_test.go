@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -65,7 +66,11 @@ func newShop(l *lab.Servers) *shop {
 // copyShop copies the tutorial's app into a folder, and compiles it.
 func copyShop(l *lab.Lab, dir string) {
 	l.Check(os.CopyFS(dir, os.DirFS("../../examples/shop")))
-	program.Must(l.T, "env", "CGO_ENABLED=0", "go", "build", "-buildvcs=false", "-ldflags=-s -w",
+	compileShop(l, dir, runtime.GOARCH)
+}
+
+func compileShop(l *lab.Lab, dir, architecture string) {
+	program.Must(l.T, "env", "CGO_ENABLED=0", "GOARCH="+architecture, "go", "build", "-buildvcs=false", "-ldflags=-s -w",
 		"-o", filepath.Join(dir, "app"), "../../examples/shop/main.go")
 }
 

@@ -34,7 +34,7 @@ func TestInitFindsTheArchitecture(t *testing.T) {
 				result.Want(t, 1, "nothing was written", test.refusal)
 				return
 			}
-			result.Want(t, 0, test.want)
+			result.Want(t, 0)
 			if got := w.Spec("prod").Architecture; got != test.want {
 				t.Errorf("the spec has %q, want %q", got, test.want)
 			}

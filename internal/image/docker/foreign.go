@@ -37,8 +37,8 @@ func (e *Engine) foreignName(ref string) string {
 	return strings.Replace(ref, ":", "."+e.Architecture+":", 1)
 }
 
-// nameInDocker returns the name under which Docker has an image of the machines.
-func (e *Engine) nameInDocker(ctx context.Context, ref string) (string, error) {
+// NameInDocker returns the name under which Docker has an image of the machines.
+func (e *Engine) NameInDocker(ctx context.Context, ref string) (string, error) {
 	if !strings.HasPrefix(ref, ownRepository) {
 		return ref, nil
 	}
@@ -81,7 +81,7 @@ func (e *Engine) buildForeign(ctx context.Context, img images.Image, base string
 
 // saveOwn writes an archive of one of devctl's images, with the name that it has on the machines.
 func (e *Engine) saveOwn(ctx context.Context, ref string, w io.Writer, log func(string)) error {
-	name, err := e.nameInDocker(ctx, ref)
+	name, err := e.NameInDocker(ctx, ref)
 	if err != nil {
 		return err
 	}

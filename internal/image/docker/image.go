@@ -157,7 +157,7 @@ func (e *Engine) bootstrapBase(ctx context.Context, base images.Image) (err erro
 
 // tagBase makes an image the base for the machines' processor.
 func (e *Engine) tagBase(ctx context.Context, source string, base images.Image) error {
-	name, err := e.nameInDocker(ctx, base.Ref)
+	name, err := e.NameInDocker(ctx, base.Ref)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ const packageList = "/var/lib/dpkg/status"
 // PackageList returns dpkg's list of the packages in an image of this machine. It reads the list from a container that never
 // starts. The container has the stack's label, so that a killed devctl leaves nothing that `destroy` does not remove.
 func (e *Engine) PackageList(ctx context.Context, stack, ref string) (list []byte, err error) {
-	if ref, err = e.nameInDocker(ctx, ref); err != nil {
+	if ref, err = e.NameInDocker(ctx, ref); err != nil {
 		return nil, err
 	}
 	err = e.Call(ctx, fmt.Sprintf("list the packages of image %q", ref), func(ctx context.Context) (err error) {

@@ -33,7 +33,7 @@ func (e *Engine) SaveServices(ctx context.Context, set *images.Set, refs []strin
 	defer cancel()
 	refOf := map[string]string{}
 	for _, ref := range refs {
-		name, err := e.nameInDocker(ctx, ref)
+		name, err := e.NameInDocker(ctx, ref)
 		if err != nil {
 			return err
 		}

@@ -73,7 +73,7 @@ func (e *Engine) inspect(ctx context.Context, ref string) (found image.InspectRe
 
 // ImageID returns Docker's ID of an image on this machine. It is empty if there is none, or only one for other processors.
 func (e *Engine) ImageID(ctx context.Context, ref string) (string, error) {
-	name, err := e.nameInDocker(ctx, ref)
+	name, err := e.NameInDocker(ctx, ref)
 	if err != nil {
 		return "", err
 	}

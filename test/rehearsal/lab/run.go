@@ -78,11 +78,15 @@ func connect(t *testing.T, spec stacks.Spec) (*localcloud.Cloud, *images.Set) {
 	return docker, set
 }
 
+// shopSpec asks for the same images as the README's app on a server.
+func shopSpec() stacks.Spec {
+	return stacks.Spec{Composed: []api.Service{{Postgres: "any"}}, Settings: map[string]any{volumebackups.Setting: new(true)}}
+}
+
 // ShopImages returns the images of a local stack with PostgreSQL, and the folder of a store of podman that has those of
 // its services. Under emulation, they would take a quarter of an hour to unpack.
 func ShopImages(t *testing.T) (refs []string, store string) {
-	spec := stacks.Spec{Composed: []api.Service{{Postgres: "any"}}, Settings: map[string]any{volumebackups.Setting: new(true)}}
-	docker, set := connect(t, spec)
+	docker, set := connect(t, shopSpec())
 	if err := docker.EnsureArtifacts(t.Context(), set, func(line string) { t.Log(line) }); err != nil {
 		t.Fatal(err)
 	}

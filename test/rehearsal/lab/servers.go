@@ -99,8 +99,8 @@ func (l *Servers) Server(c machine.ServerConfig) *machine.Server {
 }
 
 // Guest creates a server with its own kernel. It stays off until a call of Server with the same config.
-func (l *Servers) Guest(c machine.ServerConfig) *qemu.Server {
-	guest := qemu.NewServer(l.Whole, l.Net, c, l.SSHKey, func(script string) (string, error) {
+func (l *Servers) Guest(model qemu.Model, c machine.ServerConfig) *qemu.Server {
+	guest := qemu.NewServer(l.Whole, l.Net, model, c, l.SSHKey, func(script string) (string, error) {
 		return program.Output(l.Home+"/bin/ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=60",
 			"-o", "StrictHostKeyChecking=accept-new", c.HostName(), "set -e\n"+script)
 	})

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"devctl/test/program"
@@ -35,16 +36,15 @@ type Machine struct {
 // New unpacks the files of a machine. Its journal is shown if the test fails.
 func New(t *testing.T) *Machine {
 	t.Helper()
-	return unpack(t, containerfile, machine.Image, image)
+	return unpack(t, containerfile, image, "--build-arg=BASE="+machine.Image)
 }
 
-// unpack builds an image on a base, and copies its files into a new machine.
-func unpack(t *testing.T, containerfile, base, image string) *Machine {
+// unpack builds an image with these flags, and copies its files into a new machine.
+func unpack(t *testing.T, containerfile, image string, flags ...string) *Machine {
 	t.Helper()
 	m := &Machine{t: t, dir: t.TempDir()}
-	_, err := program.Feed(containerfile,
-		"docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+base, "--tag="+image, "-")
-	if err != nil {
+	build := slices.Concat([]string{"build", "--network=host", "--build-arg=http_proxy", "--tag=" + image}, flags, []string{"-"})
+	if _, err := program.Feed(containerfile, "docker", build...); err != nil {
 		t.Fatal(err)
 	}
 	container := program.Must(t, "docker", "create", "--network=none", image)

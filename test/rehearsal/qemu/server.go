@@ -14,7 +14,32 @@ import (
 	"devctl/test/rehearsal/network"
 )
 
-const serverImage = "localhost/devctl-test/virtual-server:trixie"
+// Model is the hardware and the system of a server.
+type Model struct {
+	image   string
+	build   []string // flags for its image
+	program string
+	board   []string
+	console string
+}
+
+// PC has x86-64, and Docker.
+func PC(t *testing.T) Model {
+	return Model{
+		image:   "localhost/devctl-test/virtual-server:trixie",
+		build:   []string{"--build-arg=BASE=" + program.Debian(t, machine.Debian13), "--build-arg=DOCKER=docker.io docker-cli"},
+		program: "qemu-system-x86_64", board: []string{"-cpu", "Westmere"}, console: "ttyS0",
+	}
+}
+
+// ARM has the processor of most rented servers with arm64. base is an image of Debian 13 for it.
+func ARM(base string) Model {
+	return Model{
+		image:   "localhost/devctl-test/virtual-server:trixie-arm64",
+		build:   []string{"--build-arg=BASE=" + base, "--platform=linux/arm64"},
+		program: "qemu-system-aarch64", board: []string{"-machine", "virt,gic-version=3", "-cpu", "neoverse-n1"}, console: "ttyAMA0",
+	}
+}
 
 //go:embed testdata/server.Containerfile
 var serverContainerfile string
@@ -22,6 +47,7 @@ var serverContainerfile string
 // Server is a machine on the LAN with Debian's own kernel, AppArmor and cgroup v2. It implements machine.Guest.
 type Server struct {
 	*Machine
+	model  Model
 	config machine.ServerConfig
 	lan    *network.Network
 	shell  func(script string) (string, error)
@@ -56,10 +82,11 @@ ssh-keygen -q -t ed25519 -N '' -f etc/ssh/ssh_host_ed25519_key
 tr -d - </proc/sys/kernel/random/uuid >etc/machine-id`
 
 // NewServer unpacks the files of a server whose root accepts a public SSH key. shell runs a script there over SSH.
-func NewServer(t *testing.T, n *network.Network, c machine.ServerConfig, key string, shell func(string) (string, error)) *Server {
+func NewServer(t *testing.T, n *network.Network, model Model, c machine.ServerConfig, key string,
+	shell func(string) (string, error)) *Server {
 	t.Helper()
-	m := unpack(t, serverContainerfile, program.Debian(t, machine.Debian13), serverImage)
-	s := &Server{Machine: m, config: c, lan: n, shell: shell}
+	m := unpack(t, serverContainerfile, model.image, model.build...)
+	s := &Server{Machine: m, model: model, config: c, lan: n, shell: shell}
 	ipv4, ipv6 := network.OnLAN(c.Number)
 	router, _ := network.OnLAN(network.RouterOnLAN)
 	for name, text := range map[string]string{
@@ -83,7 +110,7 @@ func NewServer(t *testing.T, n *network.Network, c machine.ServerConfig, key str
 func (s *Server) Root() string { return s.path("root") }
 
 // kernelOptions show AppArmor's denials on the console, which a loss of power does not erase.
-const kernelOptions = "root=/dev/nvme0n1 rootwait rw console=ttyS0 loglevel=6 systemd.show_status=error net.ifnames=0 " +
+const kernelOptions = "root=/dev/nvme0n1 rootwait rw loglevel=6 systemd.show_status=error net.ifnames=0 " +
 	"mitigations=off norandmaps init_on_alloc=0 maxcpus=1"
 
 // Start turns the power on.
@@ -96,13 +123,15 @@ func (s *Server) Start() error {
 			return err
 		}
 	}
-	s.cmd = program.Start(s.t, "qemu-system-x86_64", "-nodefaults", "-display", "none",
-		"-accel", "tcg,thread=multi,tb-size=2048", "-cpu", "Westmere", "-smp", "2", "-m", fmt.Sprint(s.config.MemoryMiB),
-		"-chardev", "file,id=console,append=on,path="+s.path("console"), "-serial", "chardev:console",
-		"-kernel", s.path("root/vmlinuz"), "-append", kernelOptions, "-device", "virtio-rng-pci",
-		"-drive", "if=none,id=root,format=raw,cache=unsafe,file="+s.path("disk"), "-device", "nvme,drive=root,serial=root",
-		"-netdev", "tap,id=lan,script=no,downscript=no,ifname="+s.config.HostName(),
-		"-device", "virtio-net-pci,netdev=lan,romfile=,mac="+network.HardwareAddress(s.config.Number))
+	options := []string{
+		"-nodefaults", "-display", "none", "-accel", "tcg,thread=multi,tb-size=2048", "-smp", "2", "-m", fmt.Sprint(s.config.MemoryMiB),
+		"-chardev", "file,id=console,append=on,path=" + s.path("console"), "-serial", "chardev:console",
+		"-kernel", s.path("root/vmlinuz"), "-append", kernelOptions + " console=" + s.model.console, "-device", "virtio-rng-pci",
+		"-drive", "if=none,id=root,format=raw,cache=unsafe,file=" + s.path("disk"), "-device", "nvme,drive=root,serial=root",
+		"-netdev", "tap,id=lan,script=no,downscript=no,ifname=" + s.config.HostName(),
+		"-device", "virtio-net-pci,netdev=lan,romfile=,mac=" + network.HardwareAddress(s.config.Number),
+	}
+	s.cmd = program.Start(s.t, s.model.program, append(options, s.model.board...)...)
 	return nil
 }
 
