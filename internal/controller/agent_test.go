@@ -30,6 +30,7 @@ type testAgent struct {
 	ahead   time.Duration
 	memory  atomic.Uint64
 	version string
+	system  api.System
 }
 
 // startAgents lets nodes join, and starts their agents.
@@ -94,6 +95,18 @@ func (a *testAgent) apply(assigned map[string]api.Assignment) {
 		a.runs[name] = u
 	}
 	a.mu.Unlock()
+	a.beat()
+}
+
+// report sets the state of a server's operating system.
+func (a *testAgent) report(system api.System) {
+	a.mu.Lock()
+	a.system = system
+	a.mu.Unlock()
+	a.beat()
+}
+
+func (a *testAgent) beat() {
 	select {
 	case a.wake <- struct{}{}:
 	default:
@@ -104,7 +117,7 @@ func (a *testAgent) keys(now time.Time) (map[string][]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := api.NodeRecord{Identity: a.id, ID: "machine-of-" + a.id.Name, LastHeartbeat: now.Add(a.ahead), Memory: a.memory.Load(),
-		Version: a.version, Units: []api.UnitStatus{{Name: "devctl-agent.service", Active: "active", Sub: "running"}}}
+		Version: a.version, System: a.system, Units: []api.UnitStatus{{Name: "devctl-agent.service", Active: "active", Sub: "running"}}}
 	if a.runs["haproxy.service"].Ready() {
 		r.LoadBalancer = &api.LoadBalancer{Backends: 3, Up: 3}
 	}

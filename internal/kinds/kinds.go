@@ -2,6 +2,7 @@
 package kinds
 
 import (
+	"errors"
 	"net/http"
 
 	"devctl/api"
@@ -67,7 +68,9 @@ var All = []kind.Kind{
 func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(earlier, now) }
 
 // PrepareRestore changes the keys in a snapshot of etcd that must not come back as they were.
-func PrepareRestore(s kind.Snapshot) error { return postgresservers.ResetRoles(s) }
+func PrepareRestore(s kind.Snapshot) error {
+	return errors.Join(postgresservers.ResetRoles(s), patching.EndMaintenance(s))
+}
 
 // LeasedPrimaries returns the nodes with primaries whose failover waits for a lease in etcd.
 func LeasedPrimaries(v kind.Values) []string { return postgresservers.Key.In(v).Primaries() }

@@ -7,20 +7,24 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
+	"devctl/internal/controller/status"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/plan"
 )
 
-// putDrain starts or ends the drain of a worker.
+// putDrain starts or ends the drain of a worker, or of a data node that an update replaces.
 func (h API) putDrain(w http.ResponseWriter, r *http.Request, req api.DrainRequest, s state.State) error {
 	n, live := s.Node(req.Node)
-	if !live || !n.Has(api.RoleWorker) || s.Deployment == nil {
+	drainable := n.Has(api.RoleWorker) || n.Role == api.RoleData && (req.Undo || isClaimed(s, n))
+	if !live || !drainable || s.Deployment == nil {
 		return &api.Error{Status: http.StatusNotFound, Message: "no running worker has this name", Hint: "`devctl status` shows the workers."}
 	}
 	if req.Undo {
@@ -33,6 +37,11 @@ func (h API) putDrain(w http.ResponseWriter, r *http.Request, req api.DrainReque
 		h.Record(r, "drain of %s %s", n.Name, map[bool]string{false: "started", true: "ended"}[req.Undo])
 	}
 	return server.Reply(w, left(s, n.Name))
+}
+
+// isClaimed reports whether an update is about to take the machine of a node down.
+func isClaimed(s state.State, n api.NodeRecord) bool {
+	return slices.Contains(s.ForKeepers(time.Now()).Claimed(), n.ID)
 }
 
 // drain stores which machine of a node is drained, or none if the ID is empty. It updates s.
@@ -67,11 +76,20 @@ func left(s state.State, node string) (out api.DrainResponse) {
 			out.Staying = append(out.Staying, a.Service)
 		}
 	}
-	if n, live := s.Node(node); live && len(out.Moving) == 0 && stopping(s, n) {
+	n, live := s.Node(node)
+	if live && len(out.Moving) == 0 && stopping(s, n) {
 		out.Moving = []string{"services that are stopping"}
+	}
+	if live && isClaimed(s, n) && !slices.ContainsFunc(s.Nodes, leavesPrimaries) {
+		out.Moving = append(out.Moving, kinds.Primaries(s.Target(), s.Assignments, n.Identity)...)
 	}
 	out.Moving, out.Staying = slices.Compact(out.Moving), slices.Compact(out.Staying)
 	return out
+}
+
+// leavesPrimaries reports whether a node has a controller that, as the leader, moves no primary off a drained node.
+func leavesPrimaries(n api.NodeRecord) bool {
+	return n.Role == api.RoleMain && version.Before(n.Version, "0.6.0")
 }
 
 // stopping reports whether a node still has an instance that is no longer assigned to it.
@@ -91,7 +109,30 @@ func (h API) vacate(ctx context.Context, s state.State, machines []string) error
 			return err
 		}
 	}
-	return checkVacated(s, machines)
+	if err := checkVacated(s, machines); err != nil {
+		return err
+	}
+	return checkMayEnd(s, machines)
+}
+
+// checkMayEnd returns a temporary error while the stack cannot do without the machines. Workers have no vote in etcd,
+// so its members are not asked.
+func checkMayEnd(s state.State, machines []string) error {
+	var nodes []api.Identity
+	for _, n := range s.Nodes {
+		if slices.Contains(machines, n.ID) {
+			nodes = append(nodes, n.Identity)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	objections := kinds.Objections(status.Of(s, s.Deployment.Stack, time.Now()), nodes...)
+	if len(objections) == 0 {
+		return nil
+	}
+	message := "no worker can go now: " + strings.Join(objections, "; ")
+	return &api.Error{Status: http.StatusServiceUnavailable, Message: message, Hint: "`devctl status` shows more."}
 }
 
 // checkVacated returns a temporary error while instances still move away from the machines.

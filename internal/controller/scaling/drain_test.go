@@ -1,10 +1,13 @@
 package scaling
 
 import (
+	"net/http"
 	"slices"
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/api/takeover"
+	"devctl/internal/base/version"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/plan"
@@ -72,3 +75,49 @@ func TestDrainMovesTheBalancer(t *testing.T) {
 	settles(successor, true, old, other, successor)
 	settles("", false, other, successor)
 }
+
+func TestOnlyAReplacedNodeHandsOverItsPrimaries(t *testing.T) {
+	t.Parallel()
+	const node, machine = "data-1", "machine-of-data-1"
+	for name, c := range map[string]struct {
+		claim, drained, controller string
+		moves, waits               bool
+	}{
+		"claimed and drained": {machine, machine, version.Version, true, true},
+		"only drained":        {"", machine, version.Version, false, false},
+		"only claimed":        {machine, "", version.Version, false, true},
+		"an older controller": {machine, machine, "0.5.0", true, false},
+	} {
+		s := controllertest.WholeState()
+		s.Deployment.Postgres = []api.PostgresServer{{Name: "shop", Replicas: 1, Copies: []api.PostgresCopy{
+			{Number: 1, Node: node, State: api.CopyPrimary}, {Number: 2, Node: "data-2", State: api.CopyReplica},
+		}}}
+		s.Secrets = map[string]string{takeover.Secret: c.claim}
+		s.Drains = map[string]string{node: c.drained}
+		controllertest.Record(&s, "main-1").Version = c.controller
+		if vacated := s.ForKeepers(controllertest.Noon).Vacated(); slices.Contains(vacated, node) != c.moves {
+			t.Errorf("%s: the primaries of %q move", name, vacated)
+		}
+		if moving := left(s, node).Moving; slices.Contains(moving, "PostgreSQL server shop") != c.waits {
+			t.Errorf("%s: the drain waits for %q", name, moving)
+		}
+	}
+}
+
+func TestNoWorkerEndsDuringAFault(t *testing.T) {
+	t.Parallel()
+	s := controllertest.WholeState()
+	worker := []string{"machine-of-worker-2"}
+	if err := checkMayEnd(s, worker); err != nil {
+		t.Fatal(err)
+	}
+	s.Values["fault"] = openFault{}
+	if err := checkMayEnd(s, worker); !controllertest.Refused(err, http.StatusServiceUnavailable, "has yet to heal") {
+		t.Errorf("got %v, want the client to try again", err)
+	}
+}
+
+// openFault adds a fault to a status.
+type openFault struct{}
+
+func (openFault) AddTo(st *api.Status) { st.Fault = &api.Fault{} }

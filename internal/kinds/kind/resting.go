@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/api/takeover"
 	"devctl/internal/base/lists"
 	"devctl/units"
 )
@@ -24,10 +25,24 @@ func Resting(v Values, nodes Nodes) (names []string) {
 	return names
 }
 
-// Vacated returns the resting nodes whose services have moved. Only then do their primaries follow: an instance that
-// starts during a switchover may crash, and both take longer together.
+// Claimed returns the IDs of the machines that an update takes down.
+func (s State) Claimed() []string { return takeover.Machines(s.Secrets[takeover.Secret], s.Time) }
+
+// Replaced returns the drained nodes whose machines an update has claimed. A drain alone moves no primary.
+func (s State) Replaced() (names []string) {
+	claimed := s.Claimed()
+	for _, n := range s.Nodes {
+		if slices.Contains(claimed, n.ID) && slices.Contains(s.Target().Drained, n.Name) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// Vacated returns the resting or replaced nodes whose services have moved. Only then do their primaries follow: an
+// instance that starts during a switchover may crash, and both take longer together.
 func (s State) Vacated() []string {
-	return lists.Filter(Resting(s.Values, s.Nodes), func(name string) bool {
+	return lists.Filter(lists.Union(Resting(s.Values, s.Nodes), s.Replaced()), func(name string) bool {
 		node, live := s.Node(name)
 		return live && len(s.Unmoved(node)) == 0
 	})

@@ -13,6 +13,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
+	"devctl/internal/kinds/watch/steady"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/volumes"
@@ -54,7 +55,7 @@ func WaitSpared(ctx context.Context, s ops.Stack, spec *stacks.Spec, configs map
 			return fmt.Errorf("move %s, nothing was changed: %w", node.Name, err)
 		}
 	}
-	if _, err := machines.WaitReplaceable(ctx, s, node); err != nil {
+	if _, err := machines.HandOver(ctx, s, node); err != nil {
 		return ops.WithNext(fmt.Errorf("replace %s, nothing was changed: %w", node.Name, err), "%s shows what is missing", "status")
 	}
 	return nil
@@ -73,7 +74,7 @@ func checkQuorumStays(ctx context.Context, s ops.Stack, spec *stacks.Spec, losse
 	}
 	// The replaced nodes count too.
 	names := Names(losses, func(l Loss) bool { return strings.HasPrefix(l.Name, string(api.RoleMain)) })
-	if machines.KeepsQuorum(st, names...) {
+	if (steady.Stack{Status: st}).KeepsQuorum(names...) {
 		return nil
 	}
 	return ops.WithNext(fmt.Errorf("delete %s, nothing was changed: etcd would lose its quorum, %d of %d members are healthy", strings.Join(surplus, ", "), st.Etcd.Healthy, st.Etcd.Members),

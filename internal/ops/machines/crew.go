@@ -9,8 +9,8 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/web/balancer"
-	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -116,11 +116,8 @@ func (c crew) lacks(old worker, ignored []string) (out []string) {
 	if !c.status.Healthy && !broken {
 		out = append(append(out, "the stack is not healthy"), c.status.Problems...)
 	}
-	if f := c.status.Fault; f.Open() && !broken {
-		out = append(out, fmt.Sprintf("the stack has yet to heal from the fault of %s", f.Target))
-	}
-	if takesLastBalancer(c.status, old.Name) {
-		out = append(out, old.Name+" has the only load balancer that works")
+	if old.ID != "" {
+		out = append(out, kinds.Objections(c.status, api.Identity{Name: old.Name, Role: api.RoleWorker})...)
 	}
 	for _, s := range c.status.Services {
 		if s.Ready < s.Instances && !slices.Contains(ignored, s.Name) {
@@ -128,14 +125,4 @@ func (c crew) lacks(old worker, ignored []string) (out []string) {
 		}
 	}
 	return out
-}
-
-// takesLastBalancer reports whether only this worker's load balancer works, while another worker is broken. If all others are ready,
-// the stack has only one load balancer.
-func takesLastBalancer(st api.Status, node string) bool {
-	own, _ := ops.NodeOf(st, node)
-	others := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return !n.Has(api.RoleWorker) || n.Name == node || n.Spare })
-	return own.State == api.NodeReady && balancer.RunsOn(own) &&
-		!slices.ContainsFunc(others, func(n api.NodeStatus) bool { return n.State == api.NodeReady && balancer.RunsOn(n) }) &&
-		slices.ContainsFunc(others, func(n api.NodeStatus) bool { return n.State != api.NodeReady })
 }

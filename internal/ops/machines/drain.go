@@ -33,11 +33,11 @@ func DrainWorker(ctx context.Context, s ops.Stack, node string, timeout time.Dur
 	}
 }
 
-// Vacate waits like WaitReplaceable, and then drains a worker. A service that does not move keeps no machine from being replaced.
+// Vacate is HandOver for an update.
 // If the spec no longer has a worker or a main node, the controllers forget it. Otherwise they would miss it, and other nodes could
 // not be replaced.
 func Vacate(ctx context.Context, s ops.Stack, spec *stacks.Spec, node api.Identity) (api.Status, error) {
-	st, err := vacate(ctx, s, node)
+	st, err := HandOver(ctx, s, node)
 	stays := slices.ContainsFunc(spec.AllNodes(), func(n api.Identity) bool { return n.Name == node.Name })
 	if err != nil || stays || node.Role == api.RoleData {
 		return st, err
@@ -84,18 +84,37 @@ func CheckVolumesStay(ctx context.Context, s ops.Stack, leaving []string) error 
 	return nil
 }
 
-func vacate(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+// HandOver waits like WaitReplaceable, and then until other nodes have taken the node's services and primaries.
+func HandOver(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
 	st, err := WaitReplaceable(ctx, s, node)
-	if err != nil || !node.Has(api.RoleWorker) || len(st.Services) == 0 || !ready(st, node.Name) {
+	if err != nil {
 		return st, err
 	}
-	if err := checkRoom(ctx, s, st, node); err != nil {
-		return st, err
+	return moveWork(ctx, s, st, node)
+}
+
+// moveWork drains a claimed node, and asks again whether it may go. What does not move keeps no machine from that.
+func moveWork(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) (api.Status, error) {
+	switch {
+	case !ready(st, node.Name):
+		return st, nil
+	case node.Has(api.RoleWorker) && len(st.Services) > 0:
+		if err := checkRoom(ctx, s, st, node); err != nil {
+			return st, err
+		}
+	case !mayHaveServers(ctx, s.API, node.Name):
+		return st, nil
 	}
-	if _, err := DrainWorker(ctx, s, node.Name, ops.HealTimeout); err != nil && ctx.Err() == nil {
+	_, err := DrainWorker(ctx, s, node.Name, ops.HealTimeout)
+	if err != nil && ctx.Err() == nil && !ops.Refused(err, http.StatusNotFound) { // older controllers drain no data node
 		s.Say("%s stops with its instances: %v", node.Name, err)
 	}
-	return WaitReplaceable(ctx, s, node)
+	return awaitNoObjections(ctx, s, node)
+}
+
+func isDrained(ctx context.Context, s ops.Stack, node api.Identity) bool {
+	now, _ := ops.Ask(ctx, s.API.Assignments) // without an answer, it counts as not drained
+	return slices.Contains(now.Drained, node.Name)
 }
 
 // checkRoom refuses to stop a worker while all others are drained. Its instances could not move.

@@ -14,10 +14,6 @@ import (
 // drainers are controllers whose workers have no instances left.
 type drainers struct{ opstest.Controllers }
 
-func (*drainers) Drain(context.Context, api.DrainRequest) (api.DrainResponse, error) {
-	return api.DrainResponse{}, nil
-}
-
 func (d *drainers) Deploy(context.Context, api.DeployRequest) (api.DeployResponse, error) {
 	return api.DeployResponse{}, d.Refuse
 }

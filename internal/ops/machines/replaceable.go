@@ -3,20 +3,45 @@ package machines
 
 import (
 	"context"
-	"slices"
 
 	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/ops"
 )
 
-// WaitReplaceable waits until the other nodes can do without this one. This way, devctl never takes down two members of
-// one service at once.
+// WaitReplaceable waits until the other nodes can do without this one, and claims its machine. The controllers then
+// start no reboot and no fault, and raise no alarm for the node.
 func WaitReplaceable(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+	for {
+		st, err := awaitNoObjections(ctx, s, node)
+		if err != nil {
+			return st, err
+		}
+		if !claimNode(ctx, s, st, node) {
+			return st, ctx.Err()
+		}
+		st, err = ops.Ask(ctx, s.API.Status) // a reboot or a fault may have begun just before the claim
+		if err == nil && len(kinds.Objections(st, node)) == 0 {
+			return st, nil
+		}
+		endClaim(ctx, s) // a reboot would wait for it
+	}
+}
+
+func awaitNoObjections(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+	var objections []string
 	return s.Wait(ctx, ops.Condition{
 		Who: node.Name, Until: "it can be replaced safely", Timeout: ops.HealTimeout,
-		Fits:  func(st api.Status) bool { return replaceable(st, node) },
-		Lacks: func(ctx context.Context) ([]string, error) { return serversNeeding(ctx, s.API, node) },
+		Fits: func(st api.Status) bool {
+			objections = kinds.Objections(st, node)
+			return true // Lacks also shows the reasons
+		},
+		Lacks: func(ctx context.Context) ([]string, error) {
+			if len(objections) > 0 {
+				return objections, nil
+			}
+			return serversNeeding(ctx, s.API, node)
+		},
 		Vain: func(st api.Status) error {
 			_, err := kinds.Needs(st, node)
 			return err
@@ -46,40 +71,6 @@ func WaitHealthy(ctx context.Context, s ops.Stack, node api.Identity) (api.Statu
 func healthyWith(st api.Status, node api.Identity) bool {
 	n, _ := ops.NodeOf(st, node.Name)
 	return ready(st, node.Name) && n.Starting == 0 && (st.Healthy || st.Deployed == "")
-}
-
-// replaceable reports whether the other nodes can do without this one. etcd keeps its quorum, no service needs
-// it, and another node can hold the endpoint. The node itself may be broken, because replacing it is the repair.
-func replaceable(st api.Status, node api.Identity) bool {
-	if needed, _ := kinds.Needs(st, node); needed {
-		return false
-	}
-	alone := st.Etcd.Members == 1 // the only member has its data on a disk that stays
-	if node.Has(api.RoleMain) && !alone && !KeepsQuorum(st, node.Name) {
-		return false
-	}
-	return !node.Has(api.RoleWorker) || keepsEndpoint(st, node.Name)
-}
-
-// keepsEndpoint reports whether another worker can serve the clients of this one, if the stack has another.
-func keepsEndpoint(st api.Status, worker string) bool {
-	if takesLastBalancer(st, worker) {
-		return false
-	}
-	other := func(n api.NodeStatus) bool { return n.Has(api.RoleWorker) && n.Name != worker && !n.Spare }
-	return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||
-		slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return other(n) && n.State == api.NodeReady })
-}
-
-// KeepsQuorum reports whether etcd has a quorum without these main nodes. A node may vote although its agent or its controller fails.
-func KeepsQuorum(st api.Status, without ...string) bool {
-	others := st.Etcd.Healthy
-	for _, name := range without {
-		if slices.Contains(st.Etcd.Voters, name) || st.Etcd.Voters == nil && ready(st, name) {
-			others--
-		}
-	}
-	return others > st.Etcd.Members/2
 }
 
 func ready(st api.Status, node string) bool {

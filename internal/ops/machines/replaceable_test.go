@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/kinds"
 )
 
 // healthy returns the status of a stack with three main nodes, two workers, and two data nodes with one shard.
@@ -83,8 +84,8 @@ func TestReplaceable(t *testing.T) {
 		"the only worker":                   {change(without("worker-2")), worker1, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := replaceable(test.st, test.node); got != test.want {
-				t.Errorf("replaceable = %v", got)
+			if got := kinds.Objections(test.st, test.node); (len(got) == 0) != test.want {
+				t.Errorf("the objections are %q", got)
 			}
 		})
 	}

@@ -78,9 +78,10 @@ func (r Roll) Run(ctx context.Context, nodes []api.Identity) (done int, stopped 
 // replace replaces the machine of one node and returns the ID of the new one. With an error, it returns the ID of the
 // stopped machine, if any.
 func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err error) {
+	wasDrained := r.Silent || isDrained(ctx, r.Stack, node)
 	defer func() {
 		if id == "" { // the machine stays
-			_, _ = claim(r.Hard, r.Stack, nil)
+			r.giveBack(node, wasDrained)
 		}
 		if err != nil && !errors.Is(err, context.Canceled) {
 			err = fmt.Errorf("replace %s: %w", node.Name, err)
@@ -119,6 +120,17 @@ func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err e
 	}
 	n, _ := ops.NodeOf(st, node.Name)
 	return n.ID, nil
+}
+
+// giveBack lets a node work again. If the controllers do not answer, the status names the command that ends its drain.
+func (r Roll) giveBack(node api.Identity, wasDrained bool) {
+	endClaim(r.Hard, r.Stack)
+	if wasDrained || !isDrained(r.Hard, r.Stack, node) {
+		return
+	}
+	_, _ = ops.Ask(r.Hard, func(ctx context.Context) (api.DrainResponse, error) {
+		return r.Stack.API.Drain(ctx, api.DrainRequest{Node: node.Name, Undo: true})
+	})
 }
 
 // end stops the old machine of a node. Its successor may still boot afterwards.

@@ -1,11 +1,8 @@
 package machines
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -14,55 +11,30 @@ import (
 	"devctl/stacks"
 )
 
-// awaitTurn waits until the roll may replace a node, and claims its machine. The controllers then start no fault on
-// purpose, and raise no alarm for the node.
+// claimTime is how long the claim for one node lasts. An interrupted command must not hold up reboots for ever.
+const claimTime = 30 * time.Minute
+
+// awaitTurn waits until the roll may replace a node, and the node has handed over its work. A missing node may be the
+// work of an earlier roll with a bad release, so no node that works goes before it is back.
 func (r Roll) awaitTurn(ctx context.Context, node api.Identity) (api.Status, error) {
 	if r.Silent {
 		return api.Status{}, nil
 	}
-	st, err := r.awaitCalm(ctx, node)
-	if err != nil {
-		return st, err
-	}
-	claimed, err := claim(ctx, r.Stack, machinesOf(st, []string{node.Name}))
-	if err != nil && ctx.Err() == nil { // the roll may be their repair
-		r.Stack.Say("Cannot tell the controllers that %s is replaced on purpose: %v", node.Name, err)
-	}
-	if !claimed {
-		return st, ctx.Err()
-	}
-	return r.awaitCalm(ctx, node) // a fault may have started just before
-}
-
-func (r Roll) awaitCalm(ctx context.Context, node api.Identity) (api.Status, error) {
+	complete := func(st api.Status) bool { return len(st.Missing) == 0 || !ready(st, node.Name) }
 	for {
 		st, err := WaitReplaceable(ctx, r.Stack, node)
-		if err != nil || disturbance(st, node) == "" {
+		if err != nil {
 			return st, err
 		}
-		st, err = r.Stack.Wait(ctx, ops.Condition{
-			Who: node.Name, Until: disturbance(st, node), Timeout: r.Timeout,
-			Fits: func(st api.Status) bool { return disturbance(st, node) == "" },
-		})
+		if complete(st) {
+			return moveWork(ctx, r.Stack, st, node)
+		}
+		until := st.Missing[0].Name + " is back"
+		st, err = r.Stack.Wait(ctx, ops.Condition{Who: node.Name, Until: until, Timeout: r.Timeout, Fits: complete})
 		if err != nil {
 			return st, err
 		}
 	}
-}
-
-// disturbance returns what must happen before a roll takes down a node that works, or "". A missing node may be the
-// work of an earlier roll with a bad release.
-func disturbance(st api.Status, node api.Identity) string {
-	if !ready(st, node.Name) {
-		return ""
-	}
-	if st.Fault.Open() {
-		return fmt.Sprintf("the stack has healed from the fault of %s", st.Fault.Target)
-	}
-	if len(st.Missing) > 0 {
-		return st.Missing[0].Name + " is back"
-	}
-	return ""
 }
 
 // SilentOnlyMain reports whether a node is the stack's only main node, and does not respond. No controller can then
@@ -105,7 +77,7 @@ func AwaitMissing(ctx context.Context, s ops.Stack, st api.Status, timeout time.
 func TakeOver(ctx context.Context, s ops.Stack, nodes []string) error {
 	st, err := ops.Ask(ctx, s.API.Status)
 	if ids := machinesOf(st, nodes); err == nil && len(ids) > 0 {
-		_, err = claim(ctx, s, ids)
+		_, err = claim(ctx, s, takeover.Claim{Machines: ids})
 	}
 	return err
 }
@@ -119,13 +91,27 @@ func machinesOf(st api.Status, nodes []string) (ids []string) {
 	return ids
 }
 
+// claimNode claims the machine of a node, and reports whether the controllers know. It only warns if they refuse,
+// because the update may be their repair.
+func claimNode(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) bool {
+	c := takeover.Claim{Machines: machinesOf(st, []string{node.Name}), Until: time.Now().Add(claimTime)}
+	claimed, err := claim(ctx, s, c)
+	if err != nil && ctx.Err() == nil {
+		s.Say("Cannot tell the controllers that %s goes down on purpose: %v", node.Name, err)
+	}
+	return claimed
+}
+
+// endClaim ends the claim of a machine that stays. If that fails, the claim ends after claimTime.
+func endClaim(ctx context.Context, s ops.Stack) { _, _ = claim(ctx, s, takeover.Claim{}) }
+
 // claim replaces the list of the machines that are taken over. A stack without a deployment has none.
-func claim(ctx context.Context, s ops.Stack, ids []string) (claimed bool, err error) {
+func claim(ctx context.Context, s ops.Stack, c takeover.Claim) (claimed bool, err error) {
 	now, err := ops.Ask(ctx, s.API.Assignments)
 	if err != nil || now.Deployment == nil {
 		return false, err
 	}
-	secrets := map[string]string{takeover.Secret: cmp.Or(strings.Join(ids, " "), "none")}
+	secrets := map[string]string{takeover.Secret: c.String()}
 	req := api.DeployRequest{Deployment: *now.Deployment, Base: now.Deployed, Secrets: secrets}
 	_, err = ops.Ask(ctx, func(ctx context.Context) (api.DeployResponse, error) { return s.API.Deploy(ctx, req) })
 	return err == nil, err

@@ -2,6 +2,7 @@ package machines_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -17,11 +18,18 @@ import (
 // claiming are controllers that record which machines are taken over.
 type claiming struct {
 	*opstest.Controllers
-	claims []string
+	claims  []string
+	drained []string
+}
+
+func (c *claiming) Drain(_ context.Context, req api.DrainRequest) (api.DrainResponse, error) {
+	c.drained = append(c.drained, fmt.Sprint(req.Node, " ", !req.Undo))
+	c.Assigned.Drained = []string{req.Node}
+	return api.DrainResponse{}, nil
 }
 
 func (c *claiming) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
-	c.claims = append(c.claims, req.Secrets[takeover.Secret])
+	c.claims = append(c.claims, takeover.Machines(req.Secrets[takeover.Secret], time.Now())...)
 	return api.DeployResponse{}, nil
 }
 
@@ -38,9 +46,9 @@ func TestRollWaitsForItsTurn(t *testing.T) {
 		statuses    []api.Status
 		claims, err string
 	}{
-		"a fault that ends":             {[]api.Status{fault, calm, calm, calm, with("i-new")}, "i-1", ""},
-		"a fault just before the claim": {[]api.Status{calm, fault}, "i-1 none", "has healed"},
-		"another node is away":          {[]api.Status{away}, "none", "until data-2 is back"},
+		"a fault that ends":             {[]api.Status{fault, calm, calm, with("i-new")}, "i-1", ""},
+		"a fault just before the claim": {[]api.Status{calm, fault, fault, calm, calm, with("i-new")}, "i-1 none i-1", ""},
+		"another node is away":          {[]api.Status{away}, "i-1 none", "until data-2 is back"},
 	} {
 		fake := &claiming{Controllers: &opstest.Controllers{Statuses: c.statuses, Assigned: api.Assigned{Deployment: &api.Deployment{}}}}
 		stack, _ := opstest.StackOf(fake.Controllers)
@@ -52,6 +60,21 @@ func TestRollWaitsForItsTurn(t *testing.T) {
 		if !strings.Contains(opstest.Explained(err), c.err) || ended != (c.err == "") || strings.Join(fake.claims, " ") != c.claims {
 			t.Errorf("%s: claimed %q and ended %q: %v", name, fake.claims, cloud.ended, err)
 		}
+	}
+}
+
+func TestRollDrainsANodeWithADatabase(t *testing.T) {
+	t.Parallel()
+	node := api.Identity{Name: "data-1", Role: api.RoleData}
+	st := api.Status{Nodes: []api.NodeStatus{{Name: node.Name, ID: "i-1", Role: node.Role, State: api.NodeReady}}}
+	now := api.Assigned{Deployment: &api.Deployment{}, Volumes: map[string]string{"shop_postgres-a-1": node.Name}}
+	fake := &claiming{Controllers: &opstest.Controllers{Statuses: []api.Status{st}, Assigned: now}}
+	stack, _ := opstest.StackOf(fake.Controllers)
+	stack.API = fake
+	roll := machines.Roll{Stack: stack, Machines: &slots{ids: []string{""}}, Hard: t.Context()} // the cloud lacks it
+	_, _, err := roll.Run(t.Context(), []api.Identity{node})
+	if want := []string{"data-1 true", "data-1 false"}; err == nil || !slices.Equal(fake.drained, want) {
+		t.Errorf("got the drains %q, want %q: %v", fake.drained, want, err)
 	}
 }
 

@@ -53,6 +53,11 @@ func (c *Controllers) ServersNeeding(context.Context, string) (next []api.RedisS
 	return next, nil
 }
 
+// Drain answers that nothing is left on the node.
+func (c *Controllers) Drain(context.Context, api.DrainRequest) (api.DrainResponse, error) {
+	return api.DrainResponse{}, nil
+}
+
 func (c *Controllers) UnknownField(context.Context, api.Deployment) string { return "" }
 
 func (c *Controllers) Workers(context.Context, api.WorkersRequest) (api.WorkersResponse, error) {

@@ -4,12 +4,10 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/api/facts"
-	"devctl/internal/api/takeover"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 )
@@ -151,6 +149,6 @@ func (p presence) redirected(s kind.State, d api.Deployment, work time.Time) boo
 // mayLeave reports whether a node may go without saying so. Some clouds delete machines without a shutdown, and no controller sees
 // the shutdown of the only main node.
 func (p presence) mayLeave(s kind.State, d api.Deployment) bool {
-	return slices.Contains(d.Drained, p.Name) || slices.Contains(strings.Fields(s.Secrets[takeover.Secret]), p.Machine) ||
+	return slices.Contains(d.Drained, p.Name) || slices.Contains(s.Claimed(), p.Machine) ||
 		p.Role == api.RoleMain && len(kind.Group(d.Nodes, api.RoleMain)) == 1
 }

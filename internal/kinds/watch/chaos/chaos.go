@@ -4,7 +4,6 @@ package chaos
 import (
 	"context"
 	"net/http"
-	"slices"
 	"time"
 
 	"devctl/api"
@@ -18,7 +17,7 @@ import (
 var Kind = kind.Kind{
 	Keeper: newKeeper,
 	Spec:   kind.Spec{Settings: settings},
-	Health: kind.Health{Status: status, Needs: needs},
+	Health: kind.Health{Status: status},
 }
 
 const key kind.Key[record] = api.KeyRoot + "chaos"
@@ -48,14 +47,6 @@ func set[T any](all *map[api.Role]T, group api.Role, value T) {
 		*all = map[api.Role]T{}
 	}
 	(*all)[group] = value
-}
-
-// needs lets updates wait while the status still lists a crashed machine. They would count on its copies and its vote.
-func needs(st api.Status, _ api.Identity) (bool, error) {
-	f := st.Fault
-	return f.Open() && slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool {
-		return f.Target.On(n.Name) && n.LastHeartbeat.Before(f.Started.Add(api.MinDowntime))
-	}), nil
 }
 
 // keeper starts faults on any controller.

@@ -15,28 +15,21 @@ import (
 
 // guard decides which faults a stack can take. A crashed machine returns with its disk, but the guard assumes that it is lost.
 type guard struct {
-	status      api.Status
-	deployment  api.Deployment // with all expected nodes, and what the controllers add
+	steady.Stack
 	assignments []api.Assignment
-	found       []string // problems that the status does not show
 	old         []string // nodes whose agents cannot cause faults
-	taken       []string // IDs of the machines that an update deletes
 	fleet       bool     // the controllers have a token with which they create machines
-	needs       func(api.Status, api.Identity) (bool, error)
 }
 
 // plan returns all targets, and why they must not end.
 func (g guard) plan() api.ChaosPlan {
-	p := api.ChaosPlan{Problems: slices.Concat(g.problems(), g.updates(), steady.Backups(g.status, g.deployment)), Targets: g.instances()}
-	if f := g.status.Fault; f.Open() {
-		p.Problems = []string{fmt.Sprintf("the stack has yet to heal from the fault of %s", f.Target)}
-	}
+	p := api.ChaosPlan{Problems: append(g.Objections(steady.Fault), g.oldControllers()...), Targets: g.instances()}
 	held, zones := g.holdings(), map[string][]string{}
 	add := func(t api.ChaosTarget) {
 		t.Refusals = g.refusals(t, held)
 		p.Targets = append(p.Targets, t)
 	}
-	for _, n := range g.status.Nodes {
+	for _, n := range g.Status.Nodes {
 		zones[n.Zone] = append(zones[n.Zone], n.Name)
 		add(api.ChaosTarget{Scope: api.ScopeNode, Name: n.Name, Group: string(n.Role), Nodes: []string{n.Name}})
 	}
@@ -46,19 +39,13 @@ func (g guard) plan() api.ChaosPlan {
 	return p
 }
 
-func (g guard) problems() []string { return steady.Problems(g.status, g.found) }
-
-// updates describes the changes of machines that are in progress.
-func (g guard) updates() (out []string) {
-	for _, n := range g.status.Nodes {
+func (g guard) oldControllers() (out []string) {
+	for _, n := range g.Status.Nodes {
 		if n.Role == api.RoleMain && slices.Contains(g.old, n.Name) {
 			out = append(out, n.Name+" runs an older devctl, whose controller cannot follow a fault")
 		}
 	}
-	if server := g.status.Maintenance.Server(); server != "" {
-		out = append(out, "the maintenance of "+server+" is in progress")
-	}
-	return append(out, steady.Updates(g.status, g.taken)...)
+	return out
 }
 
 // instances returns the instances of services from Compose files. A kill may damage the files that one is writing.
@@ -91,26 +78,25 @@ func (g guard) refusals(t api.ChaosTarget, held []holding) (out []string) {
 		}
 	}
 	out = slices.Concat(out, g.lastFolders(t, func(string) bool { return true }), g.tooOld(t))
-	cloud := facts.Of(g.deployment.Endpoint.Platform)
+	cloud := facts.Of(g.Deployment.Endpoint.Platform)
+	var nodes []api.Identity
 	for _, name := range t.Nodes {
-		node, found := lists.Find(g.deployment.Nodes, func(n api.Identity) bool { return n.Name == name })
-		if !found || slices.Contains(g.deployment.Drained, name) {
+		node, found := lists.Find(g.Deployment.Nodes, func(n api.Identity) bool { return n.Name == name })
+		if !found || slices.Contains(g.Deployment.Drained, name) {
 			out = append(out, name+" is drained or leaves the stack, so it may not come back")
 			continue
 		}
 		if cloud.Name != "" && !cloud.Slots && !g.fleet && node.Role != api.RoleWorker {
 			out = append(out, fmt.Sprintf("nothing replaces %s if it is lost: the controllers lack the secret %s", name, facts.FleetToken))
 		}
-		if needed, _ := g.needs(g.status, node); needed && len(out) == 0 {
-			out = append(out, "a service cannot do without "+name+" now")
-		}
+		nodes = append(nodes, node)
 	}
-	return out
+	return append(out, g.Losses(steady.Fault, nodes...)...)
 }
 
 // lastFolders returns the refusals for those replicated folders at risk that have files only on the target's nodes.
 func (g guard) lastFolders(t api.ChaosTarget, atRisk func(name string) bool) (out []string) {
-	for _, f := range g.status.Folders {
+	for _, f := range g.Status.Folders {
 		if atRisk(f.Name) && f.Needs(t.Nodes...) {
 			out = append(out, lastCopy("files in folder "+f.Name))
 		}

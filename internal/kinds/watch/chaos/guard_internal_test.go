@@ -6,25 +6,27 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/kinds/watch/steady"
 )
 
 func needsNothing(api.Status, api.Identity) (bool, error) { return false, nil }
 
 // bare returns a healthy stack without data. count returns the size of each group, and zone the zone of a node in it.
 func bare(count func() int, zone func(i int) int) guard {
-	g := guard{status: api.Status{Healthy: true, Settled: true}, deployment: api.Deployment{Volumes: map[string]string{}}, needs: needsNothing}
+	g := guard{Stack: steady.Stack{Status: api.Status{Healthy: true, Settled: true}, Needs: needsNothing}}
+	g.Deployment.Volumes = map[string]string{}
 	for _, role := range api.Roles() {
 		for i := range count() {
 			n := api.Identity{Name: fmt.Sprint(role, "-", i+1), Role: role, Zone: string(rune('a' + zone(i)))}
-			g.deployment.Nodes = append(g.deployment.Nodes, n)
-			g.status.Nodes = append(g.status.Nodes, api.NodeStatus{Name: n.Name, Role: role, Zone: n.Zone})
+			g.Deployment.Nodes = append(g.Deployment.Nodes, n)
+			g.Status.Nodes = append(g.Status.Nodes, api.NodeStatus{Name: n.Name, Role: role, Zone: n.Zone})
 			if role == api.RoleMain {
-				g.status.Etcd.Members++
-				g.status.Etcd.Voters = append(g.status.Etcd.Voters, n.Name)
+				g.Status.Etcd.Members++
+				g.Status.Etcd.Healthy++
+				g.Status.Etcd.Voters = append(g.Status.Etcd.Voters, n.Name)
 			}
 		}
 	}
@@ -48,8 +50,8 @@ type model struct {
 
 // some returns from one to most nodes of a role.
 func (m *model) some(role api.Role, most int) (out []string) {
-	for _, i := range m.random.Perm(len(m.status.Nodes)) {
-		if n := m.status.Nodes[i]; n.Role == role {
+	for _, i := range m.random.Perm(len(m.Status.Nodes)) {
+		if n := m.Status.Nodes[i]; n.Role == role {
 			out = append(out, n.Name)
 		}
 	}
@@ -72,7 +74,7 @@ func (m *model) addShard(string) (good []string) {
 			good = append(good, node)
 		}
 	}
-	m.status.Redis.Shards = append(m.status.Redis.Shards, s)
+	m.Status.Redis.Shards = append(m.Status.Redis.Shards, s)
 	return append(good, nodes[0])
 }
 
@@ -81,9 +83,9 @@ func (m *model) addServer(name string) []string {
 	nodes = append(nodes, nodes[:m.random.IntN(2)]...) // copies may share a node
 	s := api.RedisServer{Name: name, Replicas: len(nodes) - 1}
 	for i, node := range nodes {
-		m.deployment.Volumes[api.CopyVolume(s.Service(), i+1)] = node
+		m.Deployment.Volumes[api.CopyVolume(s.Service(), i+1)] = node
 	}
-	m.deployment.Servers = append(m.deployment.Servers, s)
+	m.Deployment.Servers = append(m.Deployment.Servers, s)
 	return m.assign(s.Service(), nodes)
 }
 
@@ -92,16 +94,16 @@ func (m *model) addPostgres(name string) []string {
 	s := api.PostgresServer{Name: name, Replicas: len(nodes) - 1}
 	for i, node := range nodes {
 		s.Copies = append(s.Copies, api.PostgresCopy{Number: i + 1, Node: node, State: api.CopyReplica})
-		m.deployment.Volumes[s.Volume(i+1)] = node
+		m.Deployment.Volumes[s.Volume(i+1)] = node
 	}
 	s.Copies[0].State = api.CopyPrimary
-	m.status.Postgres = append(m.status.Postgres, s)
+	m.Status.Postgres = append(m.Status.Postgres, s)
 	return nodes
 }
 
 func (m *model) addVolume(name string) []string {
 	nodes := m.some(api.RoleData, 1)
-	m.deployment.Volumes[name] = api.Location(nodes[0], "disk")
+	m.Deployment.Volumes[name] = api.Location(nodes[0], "disk")
 	return nodes
 }
 
@@ -116,28 +118,28 @@ func (m *model) addFolder(name string) []string {
 		}
 		f.Copies = append(f.Copies, api.CopyStatus{Node: node, Responds: true, Complete: true, SavedOn: slices.Delete(saved, i, i+1)})
 	}
-	m.status.Folders, m.deployment.Volumes[name] = append(m.status.Folders, f), nodes[0]
+	m.Status.Folders, m.Deployment.Volumes[name] = append(m.Status.Folders, f), nodes[0]
 	return latest
 }
 
 func newModel(seed uint64) *model {
 	random := rand.New(rand.NewPCG(seed, 0))
 	m := &model{random: random, guard: bare(func() int { return 1 + random.IntN(5) }, func(int) int { return random.IntN(4) })}
-	m.votes = [][]string{m.status.Etcd.Voters, m.assign(api.ServiceSentinel, m.some(api.RoleData, 9))}
+	m.votes = [][]string{m.Status.Etcd.Voters, m.assign(api.ServiceSentinel, m.some(api.RoleData, 9))}
 	m.copies = [][]string{m.assign(api.ServiceBalancer, m.some(api.RoleWorker, 4))}
 	adders := []func(string) []string{m.addShard, m.addShard, m.addServer, m.addPostgres, m.addVolume, m.addFolder}
 	for i := range random.IntN(10) {
 		m.copies = append(m.copies, adders[random.IntN(len(adders))](fmt.Sprint("n", i)))
 	}
 	var primaries []string
-	for _, s := range m.status.Redis.Shards {
+	for _, s := range m.Status.Redis.Shards {
 		primaries = append(primaries, s.Primary.Node)
 	}
 	if len(primaries) > 0 {
 		m.votes = append(m.votes, primaries)
 	}
-	m.deployment.Endpoint.Platform = []api.Platform{"", "aws", "digitalocean"}[random.IntN(3)]
-	m.fleet, m.status.Healthy = random.IntN(2) == 0, random.IntN(10) > 0
+	m.Deployment.Endpoint.Platform = []api.Platform{"", "aws", "digitalocean"}[random.IntN(3)]
+	m.fleet, m.Status.Healthy = random.IntN(2) == 0, random.IntN(10) > 0
 	return m
 }
 
@@ -147,9 +149,9 @@ func (m *model) survives(lost []string) bool {
 		return len(slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(lost, n) }))
 	}
 	staysAway := func(node string) bool {
-		return m.deployment.Endpoint.Platform == "digitalocean" && !m.fleet && !strings.HasPrefix(node, "worker")
+		return m.Deployment.Endpoint.Platform == "digitalocean" && !m.fleet && !strings.HasPrefix(node, "worker")
 	}
-	return m.status.Healthy && !slices.ContainsFunc(lost, staysAway) &&
+	return m.Status.Healthy && !slices.ContainsFunc(lost, staysAway) &&
 		!slices.ContainsFunc(m.copies, func(nodes []string) bool { return left(nodes) == 0 }) &&
 		!slices.ContainsFunc(m.votes, func(nodes []string) bool { return 2*left(nodes) <= len(nodes) })
 }
@@ -162,7 +164,7 @@ func TestGuardAllowsExactlyWhatAStackSurvives(t *testing.T) {
 		p := m.plan()
 		for _, target := range p.Targets {
 			var lost []string
-			for _, n := range m.status.Nodes {
+			for _, n := range m.Status.Nodes {
 				if n.Name == target.Name || n.Zone == target.Name {
 					lost = append(lost, n.Name)
 				}
@@ -188,49 +190,32 @@ func TestGuardSaysWhy(t *testing.T) {
 		return []api.FolderStatus{{Name: "wiki", Copies: []api.CopyStatus{{Node: "worker-1", Responds: true, Complete: complete}}}}
 	}
 	for want, spoil := range map[string]func(*guard){
-		"data-1 is silent":             func(g *guard) { g.status.Healthy, g.status.Problems = false, []string{"data-1 is silent"} },
-		"a change is in progress":      func(g *guard) { g.status.Settled = false },
-		"a restore is not complete":    func(g *guard) { g.deployment.Backups.Recovering = "latest" },
-		"a restore is not":             func(g *guard) { g.status.Backups.Restore = &api.BackupTask{} },
-		"a backup is in progress":      func(g *guard) { g.status.Backups.Backup = &api.BackupTask{} },
-		"an update replaces main-1":    func(g *guard) { g.status.Nodes[0].ID, g.taken = "i-1", []string{"i-1"} },
-		"some of the main nodes":       func(g *guard) { g.status.Nodes[0].Config = "new" },
+		"data-1 is silent":             func(g *guard) { g.Status.Healthy, g.Status.Problems = false, []string{"data-1 is silent"} },
+		"a change is in progress":      func(g *guard) { g.Status.Settled = false },
+		"a restore is not complete":    func(g *guard) { g.Deployment.Backups.Recovering = "latest" },
+		"a restore is not":             func(g *guard) { g.Status.Backups.Restore = &api.BackupTask{} },
+		"a backup is in progress":      func(g *guard) { g.Status.Backups.Backup = &api.BackupTask{} },
+		"an update replaces main-1":    func(g *guard) { g.Status.Nodes[0].ID, g.Claimed = "i-1", []string{"i-1"} },
+		"some of the main nodes":       func(g *guard) { g.Status.Nodes[0].Config = "new" },
 		"cannot follow a fault":        func(g *guard) { g.old = []string{"main-3"} },
-		"has yet to heal":              func(g *guard) { g.status.Fault = &api.Fault{} },
-		"0 of 1 instances of web":      func(g *guard) { g.status.Services = []api.ServiceStatus{{Name: "web", Instances: 1}} },
-		"changing to 4 shards":         func(g *guard) { g.status.Redis.Resharding = &api.Resharding{Shards: 4} },
-		"not on its disk yet":          func(g *guard) { g.status.Nodes[8].Unsaved = true },
-		"shop: it has no primary":      func(g *guard) { g.status.Postgres = []api.PostgresServer{{Name: "shop"}} },
-		"folder wiki is not complete":  func(g *guard) { g.status.Folders = folder(false) },
+		"has yet to heal":              func(g *guard) { g.Status.Fault = &api.Fault{} },
+		"0 of 1 instances of web":      func(g *guard) { g.Status.Services = []api.ServiceStatus{{Name: "web", Instances: 1}} },
+		"changing to 4 shards":         func(g *guard) { g.Status.Redis.Resharding = &api.Resharding{Shards: 4} },
+		"not on its disk yet":          func(g *guard) { g.Status.Nodes[8].Unsaved = true },
+		"shop: it has no primary":      func(g *guard) { g.Status.Postgres = []api.PostgresServer{{Name: "shop"}} },
+		"folder wiki is not complete":  func(g *guard) { g.Status.Folders = folder(false) },
 		"web-1: worker-1 runs an old":  func(g *guard) { g.old = []string{"worker-1"} },
-		"zone b: worker-2 is drained":  func(g *guard) { g.deployment.Drained = []string{"worker-2"} },
-		"data-3 is drained or leaves":  func(g *guard) { g.deployment.Nodes = g.deployment.Nodes[:8] },
-		facts.FleetToken:               func(g *guard) { g.deployment.Endpoint.Platform = "digitalocean" },
-		"cannot do without data-1":     func(g *guard) { g.needs = func(api.Status, api.Identity) (bool, error) { return true, nil } },
+		"zone b: worker-2 is drained":  func(g *guard) { g.Deployment.Drained = []string{"worker-2"} },
+		"data-3 is drained or leaves":  func(g *guard) { g.Deployment.Nodes = g.Deployment.Nodes[:8] },
+		facts.FleetToken:               func(g *guard) { g.Deployment.Endpoint.Platform = "digitalocean" },
+		"cannot do without data-1":     func(g *guard) { g.Needs = func(api.Status, api.Identity) (bool, error) { return true, nil } },
 		"web-1: " + lastCopy("volume"): func(g *guard) { g.assignments[0].Instance.Volumes = []string{"notes"} },
-		"web-1: " + lastCopy("files"):  func(g *guard) { g.assignments[0].Instance.Folders, g.status.Folders = []string{"wiki"}, folder(true) },
+		"web-1: " + lastCopy("files"):  func(g *guard) { g.assignments[0].Instance.Folders, g.Status.Folders = []string{"wiki"}, folder(true) },
 	} {
 		g := threeZones()
 		spoil(&g)
 		if got := strings.Join(g.plan().Reasons(), "\n"); !strings.Contains(got, want) {
 			t.Errorf("want %q among the reasons:\n%s", want, got)
-		}
-	}
-}
-
-func TestUpdatesWaitUntilACrashShows(t *testing.T) {
-	t.Parallel()
-	f := &api.Fault{Target: api.ChaosTarget{Nodes: []string{"data-1"}}, Started: monday}
-	for _, c := range []struct {
-		listed api.NodeStatus
-		want   bool
-	}{
-		{api.NodeStatus{Name: "data-1", LastHeartbeat: monday}, true},
-		{api.NodeStatus{Name: "data-2", LastHeartbeat: monday}, false},
-		{api.NodeStatus{Name: "data-1", LastHeartbeat: monday.Add(time.Minute)}, false},
-	} {
-		if got, _ := needs(api.Status{Fault: f, Nodes: []api.NodeStatus{c.listed}}, api.Identity{Name: "data-2"}); got != c.want {
-			t.Errorf("with %+v, an update waits: %t", c.listed, got)
 		}
 	}
 }

@@ -16,17 +16,16 @@ func (g guard) holdings() []holding {
 		}
 	}
 	out := append(g.shards(),
-		quorum("etcd's members", g.status.Etcd.Members, g.status.Etcd.Voters),
 		quorum("the Redis Sentinels", len(hosts[api.ServiceSentinel]), hosts[api.ServiceSentinel]),
 		holding{hosts[api.ServiceBalancer], 1, "it has the last load balancer"})
 	counted := map[string]bool{} // volumes
-	for _, s := range g.deployment.Servers {
+	for _, s := range g.Deployment.Servers {
 		out = append(out, copies("Redis server "+s.Name, hosts[s.Service()]...))
 		for number := range s.Copies() {
 			counted[api.CopyVolume(s.Service(), number+1)] = true
 		}
 	}
-	for _, s := range g.status.Postgres {
+	for _, s := range g.Status.Postgres {
 		var good []string
 		for _, c := range s.Copies {
 			if counted[s.Volume(c.Number)] = true; c.InSync() {
@@ -35,11 +34,11 @@ func (g guard) holdings() []holding {
 		}
 		out = append(out, copies("PostgreSQL server "+s.Name, good...))
 	}
-	for _, f := range g.status.Folders {
+	for _, f := range g.Status.Folders {
 		counted[f.Name] = true
 	}
-	for _, name := range slices.Sorted(maps.Keys(g.deployment.Volumes)) {
-		if node, _ := api.SplitLocation(g.deployment.Volumes[name]); !counted[name] {
+	for _, name := range slices.Sorted(maps.Keys(g.Deployment.Volumes)) {
+		if node, _ := api.SplitLocation(g.Deployment.Volumes[name]); !counted[name] {
 			out = append(out, copies("volume "+name, node))
 		}
 	}
@@ -49,7 +48,7 @@ func (g guard) holdings() []holding {
 // shards returns the holdings of the Redis Cluster. Only a majority of its primaries can elect a new one.
 func (g guard) shards() (out []holding) {
 	var primaries []string
-	for _, s := range g.status.Redis.Shards {
+	for _, s := range g.Status.Redis.Shards {
 		primaries = append(primaries, s.Primary.Node)
 		good := []string{s.Primary.Node}
 		for _, r := range s.Replicas {

@@ -96,7 +96,7 @@ func (l *leader) progress(ctx context.Context, s kind.State) (missed bool, probl
 	if err != nil {
 		return false, []string{err.Error()}
 	}
-	return false, g.problems()
+	return false, g.Problems()
 }
 
 // runSchedule ends a machine of the first due group that can lose one. A group that has to wait gets one note a day.

@@ -45,7 +45,7 @@ func newWorld(t *testing.T) *world {
 		all[s.Key], _ = json.Marshal(s.Default)
 	}
 	all[Setting], all[Setting+".timeZone"], all[settingDryRun] = []byte("true"), []byte(`"America/New_York"`), []byte("false")
-	w.deployment.Settings = all
+	w.Deployment.Settings = all
 	return w
 }
 
@@ -64,9 +64,9 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (w *world) state() kind.State {
-	s := kind.State{Time: w.now, Deployment: &w.deployment, Assignments: w.assignments, Values: kind.Values{}}
-	s.Target = func() api.Deployment { return w.deployment }
-	for _, n := range w.deployment.Nodes {
+	s := kind.State{Time: w.now, Deployment: &w.Deployment, Assignments: w.assignments, Values: kind.Values{}}
+	s.Target = func() api.Deployment { return w.Deployment }
+	for _, n := range w.Deployment.Nodes {
 		n.Address = n.Name
 		s.Nodes = append(s.Nodes, api.NodeRecord{Identity: n})
 	}
@@ -81,7 +81,7 @@ func (w *world) elect() *leader {
 	return &leader{keeper: keeper{kind.Controller{
 		Log: slog.New(slog.DiscardHandler), Nodes: w, Needs: needsNothing, Record: func(*http.Request, string, ...any) {},
 		Look:   func(context.Context) (kind.State, error) { return w.state(), nil },
-		Status: func(context.Context) (api.Status, error) { return kind.Complete(w.status, w.state().Values), nil },
+		Status: func(context.Context) (api.Status, error) { return kind.Complete(w.Status, w.state().Values), nil },
 		Secret: func(context.Context, string) (string, error) { return "", kind.ErrNoSecret },
 		Store: func(_ context.Context, _ string, change func([]byte) ([]byte, error)) error {
 			if w.deposed {
@@ -105,7 +105,7 @@ func (w *world) pass(minutes int) (told string) {
 		}
 		w.now = w.now.Add(time.Minute)
 	}
-	for _, line := range status(kind.View{Deployment: w.deployment, Values: w.state().Values}).Lines {
+	for _, line := range status(kind.View{Deployment: w.Deployment, Values: w.state().Values}).Lines {
 		told += line.Message + "\n"
 	}
 	return told
@@ -142,8 +142,8 @@ func TestOneMachinePerGroupAndWorkingDay(t *testing.T) {
 func TestScheduleHoldsBack(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*world){
-		"a dry run would have ended node data-":           func(w *world) { w.deployment.Settings[settingDryRun] = []byte("true") },
-		"no data node could end: a change is in progress": func(w *world) { w.status.Settled = false },
+		"a dry run would have ended node data-":           func(w *world) { w.Deployment.Settings[settingDryRun] = []byte("true") },
+		"no data node could end: a change is in progress": func(w *world) { w.Status.Settled = false },
 		"no main node could end: data-2 does not respond": func(w *world) { w.silent = "data-2" },
 		"the fault has not reached main-":                 func(w *world) { w.deaf = true },
 	} {
@@ -159,9 +159,9 @@ func TestNoMoreFaultsAfterOneThatDidNotHeal(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.pass(1)
-	w.status.Settled = false
+	w.Status.Settled = false
 	w.pass(25)
-	w.status.Settled = true
+	w.Status.Settled = true
 	if told := w.pass(30); !strings.Contains(told, "gave up waiting for node main-") || len(w.crashes) != 1 {
 		t.Errorf("got the crashes %v and\n%s", w.crashes, told)
 	}
@@ -170,7 +170,7 @@ func TestNoMoreFaultsAfterOneThatDidNotHeal(t *testing.T) {
 func TestRequests(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.deployment.Volumes["notes"] = "worker-1"
+	w.Deployment.Volumes["notes"] = "worker-1"
 	before := w.state()
 	for _, c := range []struct{ body, want string }{
 		{`{"scope": "node", "seconds": 30}`, "needs an id"},
@@ -198,6 +198,7 @@ func TestRequests(t *testing.T) {
 func TestFaultYieldsToARoll(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
+	w.Status.Nodes[0].ID = "i-1"
 	l := w.elect()
 	l.Look = func(context.Context) (kind.State, error) {
 		s := w.state()
@@ -208,7 +209,7 @@ func TestFaultYieldsToARoll(t *testing.T) {
 	}
 	f := api.Fault{ID: "1", Target: api.ChaosTarget{Scope: api.ScopeNode, Nodes: []string{"main-3"}}}
 	_, err := l.start(t.Context(), w.state(), f)
-	if !strings.Contains(fmt.Sprint(err), "an update has begun") || len(w.crashes) > 0 || string(w.stored) != "{}" {
+	if !strings.Contains(fmt.Sprint(err), "an update replaces main-1") || len(w.crashes) > 0 || string(w.stored) != "{}" {
 		t.Errorf("got the crashes %v and the record %s: %v", w.crashes, w.stored, err)
 	}
 }

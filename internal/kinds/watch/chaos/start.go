@@ -11,8 +11,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
-	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/steady"
 )
 
 const (
@@ -73,11 +73,21 @@ func choose(p api.ChaosPlan) (t api.ChaosTarget, found bool) {
 	return allowed[rand.N(len(allowed))], true
 }
 
-// yieldToRoll withdraws the stored fault if a roll has claimed a machine since the guard saw s. A roll looks for faults
-// after its claim, so at least one of the two sees the other.
-func (k keeper) yieldToRoll(ctx context.Context, s kind.State) error {
-	now, err := k.Look(ctx)
-	if err == nil && now.Secrets[takeover.Secret] == s.Secrets[takeover.Secret] {
+// conflicts returns the other turns. The stored fault is the caller's own.
+func (k keeper) conflicts(ctx context.Context) ([]string, error) {
+	s, err := k.Look(ctx)
+	if err != nil {
+		return nil, err
+	}
+	st, err := k.Status(ctx)
+	st.Fault = nil
+	return steady.Stack{Status: st, Deployment: s.Target(), Claimed: s.Claimed()}.Conflicts(steady.Fault), err
+}
+
+// yield withdraws the stored fault if an update or a reboot has begun since the guard saw s.
+func (k keeper) yield(ctx context.Context, s kind.State) error {
+	conflicts, err := k.conflicts(ctx)
+	if err == nil && len(conflicts) == 0 {
 		return nil
 	}
 	withdrawn := key.Change(ctx, k.Store, func(r *record) {
@@ -87,7 +97,7 @@ func (k keeper) yieldToRoll(ctx context.Context, s kind.State) error {
 	if err := errors.Join(err, withdrawn); err != nil {
 		return err
 	}
-	return kind.Refuse(http.StatusConflict, planHint, "nothing was ended: an update has begun to replace a machine")
+	return kind.Refuse(http.StatusConflict, planHint, "nothing was ended: %s", steady.Summarize(conflicts))
 }
 
 // start stores a fault, and sends it to the agents. It fails if another fault has started since the guard saw s.
@@ -129,7 +139,7 @@ func (k keeper) start(ctx context.Context, s kind.State, f api.Fault) (*api.Faul
 	if err != nil {
 		return nil, err
 	}
-	if err := k.yieldToRoll(ctx, s); err != nil {
+	if err := k.yield(ctx, s); err != nil {
 		return nil, err
 	}
 	var all sync.WaitGroup

@@ -10,13 +10,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
 	"sync"
 	"time"
 
 	"devctl/api"
 	"devctl/api/facts"
-	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/watch/steady"
 )
@@ -31,7 +29,7 @@ var errOld = errors.New("it runs an older devctl")
 // survey collects what the guard must know. It asks each agent, because a lost node keeps its heartbeat for some seconds.
 func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	st, err := k.Status(ctx)
-	g := guard{status: st, assignments: s.Assignments, needs: k.Needs, taken: strings.Fields(s.Secrets[takeover.Secret])}
+	g := guard{Stack: steady.Stack{Status: st, Needs: k.Needs, Claimed: s.Claimed()}, assignments: s.Assignments}
 	if err != nil || s.Deployment == nil {
 		return g, err
 	}
@@ -39,7 +37,9 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	if err != nil && !errors.Is(err, kind.ErrNoSecret) {
 		return g, err
 	}
-	if g.deployment, g.fleet = s.Target(), token != ""; !st.Healthy {
+	g.Deployment = s.Target()
+	g.fleet = token != ""
+	if !st.Healthy {
 		return g, nil
 	}
 	failures := make([]error, len(s.Nodes))
@@ -47,13 +47,13 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	for i, n := range s.Nodes {
 		all.Go(func() { _, failures[i] = k.life(ctx, n, "") })
 	}
-	g.found = steady.Copies(ctx, s)
+	g.Found = steady.Copies(ctx, s)
 	all.Wait()
 	for i, n := range s.Nodes {
 		if errors.Is(failures[i], errOld) {
 			g.old = append(g.old, n.Name)
 		} else if failures[i] != nil {
-			g.found = append(g.found, fmt.Sprintf("%s does not respond: %v", n.Name, failures[i]))
+			g.Found = append(g.Found, fmt.Sprintf("%s does not respond: %v", n.Name, failures[i]))
 		}
 	}
 	return g, nil

@@ -50,6 +50,9 @@ func attend(ctx context.Context, n kind.Node) error {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}
+	if err := thisServer.forgetShutdown(); err != nil {
+		n.Log.Warn("the server still counts as shutting down", "error", err)
+	}
 	var last api.System
 	var read, changed time.Time
 	nextCheck := time.Now().Add(firstCheck)

@@ -32,9 +32,9 @@ const (
 // leader takes the steps of a maintenance. Its writes fail once another controller leads.
 type leader struct {
 	kind.Leader
-	healthy time.Time // since when the stack is steady
-	noted   time.Time // the last write
-	aligned time.Time // the last order to change a schedule
+	stableSince time.Time
+	lastWrite   time.Time
+	aligned     time.Time // the last order to change a schedule
 }
 
 // hasWork reports whether a maintenance is due or in progress, or a server waits before its shutdown or has the wrong
@@ -42,7 +42,7 @@ type leader struct {
 func hasWork(s kind.State) bool {
 	m := kind.Maintenance.In(s.Values)
 	unaligned, _ := offSchedule(s)
-	return m.Server() != "" || isDue(s) || len(unaligned) > 0 || len(kind.Resting(s.Values, s.Nodes)) > 0
+	return m.Server() != "" || isDue(s, m) || len(unaligned) > 0 || len(kind.Resting(s.Values, s.Nodes)) > 0
 }
 
 // serve returns the leader's work. It sleeps until a pass finds something to do.
@@ -79,7 +79,7 @@ func (l *leader) releaseStopping(ctx context.Context, s kind.State) (err error) 
 // step starts the window's maintenance, or continues the one in progress.
 func (l *leader) step(ctx context.Context, s kind.State) error {
 	m := kind.Maintenance.In(s.Values)
-	if m.Server() == "" && isDue(s) {
+	if isDue(s, m) {
 		_, err := keeper{l.Controller}.start(ctx, api.Maintenance{ID: rand.Text(), Update: true, Scheduled: true, Window: opened(s)})
 		return err
 	}
@@ -91,9 +91,12 @@ func (l *leader) step(ctx context.Context, s kind.State) error {
 		return err
 	}
 	after := next(m, f)
-	if after.Step != m.Step || after.Server() != m.Server() || after.Waits != m.Waits && s.Time.Sub(l.noted).Abs() >= notePause {
-		l.noted = s.Time
+	if after.Step != m.Step || after.Server() != m.Server() || after.Waits != m.Waits && s.Time.Sub(l.lastWrite).Abs() >= notePause {
+		l.lastWrite = s.Time
 		return l.store(ctx, m, after)
+	}
+	if len(f.problems) > 0 {
+		return nil
 	}
 	return l.carryOut(ctx, m, f.server)
 }
@@ -114,8 +117,12 @@ func (l *leader) carryOut(ctx context.Context, m api.Maintenance, server api.Nod
 		return nil
 	case m.Step == api.StepInstall:
 		return l.send(ctx, server, order{Action: install, Boot: server.System.Boot, ID: m.ID})
-	case m.Step != api.StepReboot || server.System.Boot != m.Boot:
+	case !awaitsOrder(m, server):
 		return nil
+	}
+	latest, err := l.Look(ctx)
+	if err != nil || !reflect.DeepEqual(kind.Maintenance.In(latest.Values), m) { // a user may have cancelled it
+		return err
 	}
 	if err := l.Confirm(ctx); err != nil { // a leader that is cut off may not know of a lost server
 		return err
@@ -125,30 +132,36 @@ func (l *leader) carryOut(ctx context.Context, m api.Maintenance, server api.Nod
 
 // survey collects the facts for the next step.
 func (l *leader) survey(ctx context.Context, s kind.State, m api.Maintenance) (f facts, err error) {
-	d, name := s.Target(), m.Server()
+	deployment := s.Target()
+	name := m.Server()
 	f = facts{
-		now: s.Time, closed: opened(s).IsZero(), tolerant: kind.Value[bool](d, SettingDowntime),
-		timeout: cmp.Or(kind.Value[time.Duration](d, settingTimeout), defaultTimeout),
-		removed: !kind.HasNode(d.Nodes, name), downtime: downtime(d, s.Assignments, name), late: late(s, name),
+		now:             s.Time,
+		timeout:         cmp.Or(kind.Value[time.Duration](deployment, settingTimeout), defaultTimeout),
+		windowClosed:    opened(s).IsZero(),
+		downtimeAllowed: kind.Value[bool](deployment, SettingDowntime),
+		removed:         !kind.HasNode(deployment.Nodes, name),
+		downtime:        downtime(deployment, s.Assignments, name),
+		unreadyUnits:    late(s, name),
 	}
 	f.server, _ = s.Node(name)
 	if m.Step == api.StepLeave {
-		f.holds = holds(s, f.server)
+		f.pendingHandovers = holds(s, f.server)
 	}
-	if m.Step == api.StepInstall || m.Step == api.StepReboot { // the stack need not be steady for these to end
-		l.healthy = time.Time{}
+	// An installation or a reboot that has begun ends without the stack.
+	if m.Step == api.StepInstall || m.Step == api.StepReboot && !awaitsOrder(m, f.server) {
+		l.stableSince = time.Time{}
 		return f, nil
 	}
-	if f.problems, err = l.problems(ctx, s, m); len(f.problems) > 0 || err != nil {
-		l.healthy = time.Time{}
+	if f.problems, err = l.problems(ctx, s, m); len(f.problems) > 0 || err != nil || m.Step != api.StepReturn {
+		l.stableSince = time.Time{}
 		return f, err
 	}
-	l.healthy = cmp.Or(l.healthy, s.Time)
-	f.calm = s.Time.Sub(l.healthy).Abs() >= steady.Time
+	l.stableSince = cmp.Or(l.stableSince, s.Time)
+	f.stable = s.Time.Sub(l.stableSince).Abs() >= steady.Time
 	return f, nil
 }
 
-// problems says why the stack cannot do without a server now. The window also begins no turn while the stack is degraded.
+// problems says why the step cannot continue. The window also begins no turn while the stack is degraded.
 func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance) ([]string, error) {
 	if m.Scheduled && m.Step == api.StepWait {
 		st, err := l.Verdict(ctx)
@@ -163,17 +176,20 @@ func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance) 
 	st.Services = lists.Filter(st.Services, func(one api.ServiceStatus) bool {
 		return one.Environment == "" && !slices.Contains(m.Broken, one.Name)
 	})
-	out := steady.Problems(st, steady.Copies(ctx, s))
-	if !s.Live(m.Server()) && len(out) == 0 { // the status is newer than s
-		out = append(out, m.Server()+" does not respond")
+	stack := steady.Stack{
+		Status: st, Needs: l.Needs, Deployment: s.Target(), Claimed: s.Claimed(), Found: steady.Copies(ctx, s),
 	}
-	if m.Step == api.StepReturn {
-		return out, nil
+	server, live := s.Node(m.Server())
+	if !live { // the status may be newer than s
+		stack.Found = append(stack.Found, m.Server()+" does not respond")
 	}
-	if st.Fault.Open() {
-		out = append(out, "the stack has yet to heal from the fault of "+st.Fault.Target.String())
+	switch m.Step {
+	case api.StepReturn:
+		return stack.Problems(), nil
+	case api.StepWait: // the server has not begun to hand over what others need
+		return stack.Objections(steady.Reboot), nil
 	}
-	return slices.Concat(out, steady.Updates(st, nil), steady.Backups(st, s.Target())), nil
+	return stack.Objections(steady.Reboot, server.Identity), nil
 }
 
 // objections says why a stack with this status is not healthy. It returns at least the verdict.

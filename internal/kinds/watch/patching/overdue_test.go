@@ -34,13 +34,13 @@ func TestWindowStartsOnce(t *testing.T) {
 	t.Parallel()
 	s := threeServers()
 	for after, want := range map[time.Duration]bool{-time.Minute: false, 0: true, 119 * time.Minute: true, 2 * time.Hour: false, day: false, 7 * day: true} {
-		if s.Time = sunday.Add(after); isDue(s) != want {
+		if s.Time = sunday.Add(after); isDue(s, kind.Maintenance.In(s.Values)) != want {
 			t.Errorf("after %s, it is due: %v", after, !want)
 		}
 	}
 	kind.Maintenance.Set(s.Values, api.Maintenance{Window: sunday})
 	for after, want := range map[time.Duration]bool{time.Hour: false, 7 * day: true} {
-		if s.Time = sunday.Add(after); isDue(s) != want {
+		if s.Time = sunday.Add(after); isDue(s, kind.Maintenance.In(s.Values)) != want {
 			t.Errorf("%s after a maintenance, it is due: %v", after, !want)
 		}
 	}
@@ -100,7 +100,7 @@ func TestOverdue(t *testing.T) {
 		}
 	}
 	s := threeServers()
-	if kind.Maintenance.Set(s.Values, cancelled(stopped, sunday)); len(notes(s)) > 0 {
+	if kind.Maintenance.Set(s.Values, cancelled(stopped, sunday, "")); len(notes(s)) > 0 {
 		t.Errorf("a cancelled maintenance has the notes %q", notes(s))
 	}
 }
@@ -131,6 +131,28 @@ func TestDowntime(t *testing.T) {
 		})
 		if got := strings.Join(downtime(*d, current, "main-1"), "; "); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestWindowYieldsToAUser(t *testing.T) {
+	t.Parallel()
+	s := threeServers()
+	s.Time = sunday.Add(time.Hour)
+	for name, c := range map[string]struct {
+		last api.Maintenance
+		due  bool
+	}{
+		"it is in progress":                {api.Maintenance{Queue: []string{"main-1"}}, false},
+		"it has just ended":                {api.Maintenance{Ended: s.Time.Add(-time.Second)}, false},
+		"it has ended a minute ago":        {api.Maintenance{Ended: s.Time.Add(-time.Minute)}, true},
+		"it has stopped in the window":     {api.Maintenance{Ended: sunday, Problem: "why"}, false},
+		"it has stopped just before":       {api.Maintenance{Ended: sunday.Add(-time.Minute), Problem: "why"}, false},
+		"it has stopped the day before":    {api.Maintenance{Ended: sunday.Add(-day), Problem: "why"}, true},
+		"an earlier window's has just run": {api.Maintenance{Ended: s.Time, Problem: "why", Scheduled: true}, true},
+	} {
+		if got := isDue(s, c.last); got != c.due {
+			t.Errorf("%s: the window is due: %v", name, got)
 		}
 	}
 }

@@ -4,11 +4,11 @@ package patching
 
 import (
 	"net/http"
-	"slices"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/api/takeover"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/watch/window"
@@ -18,7 +18,7 @@ import (
 var Kind = kind.Kind{
 	Keeper:   newKeeper,
 	Spec:     kind.Spec{Settings: settings},
-	Health:   kind.Health{Status: status, Needs: needs},
+	Health:   kind.Health{Status: status},
 	Agent:    kind.Agent{Roles: []api.Role{api.RoleMain}, Attend: attend, Routes: agentRoutes},
 	Commands: commands,
 }
@@ -65,17 +65,34 @@ func opened(s kind.State) time.Time {
 	return time.Time{}
 }
 
-// isDue reports whether the window is open, and has not started a maintenance yet.
-func isDue(s kind.State) bool {
+const (
+	// resultTime is how long the window leaves the result of a user's maintenance, so that the command can read it.
+	resultTime = 30 * time.Second
+	// stopTime is how long before the window a user's maintenance that stops also calls off the window's.
+	stopTime = time.Hour
+)
+
+// isDue reports whether the window should start a maintenance after the last one.
+func isDue(s kind.State, last api.Maintenance) bool {
 	start := opened(s)
-	return !start.IsZero() && !start.Equal(kind.Maintenance.In(s.Values).Window)
+	switch {
+	case start.IsZero(), start.Equal(last.Window), last.Server() != "":
+		return false
+	case last.Scheduled:
+		return true
+	case last.Problem != "": // it has failed, or was cancelled
+		return last.Ended.Before(start.Add(-stopTime))
+	}
+	return s.Time.Sub(last.Ended) >= resultTime
 }
 
-// needs lets updates wait while another server has its turn. That server itself may be replaced, which ends the turn.
-func needs(st api.Status, node api.Identity) (bool, error) {
-	server := st.Maintenance.Server()
-	lost := slices.Contains(st.Lost(), server)
-	return server != "" && st.Maintenance.Step != api.StepWait && !(lost && node.Name == server), nil
+// Primaries returns the databases whose primary should leave a node before it goes down.
+func Primaries(d api.Deployment, current []api.Assignment, node api.Identity) []string {
+	d.Nodes = kind.Group(d.Nodes, node.Role)
+	if !hasStandIn(d, node.Name) {
+		return nil
+	}
+	return primaries(d, current, node.Name)
 }
 
 // keeper starts and cancels a maintenance on any controller.
@@ -84,7 +101,7 @@ type keeper struct{ kind.Controller }
 func newKeeper(c kind.Controller) kind.Keeper {
 	k, due := keeper{c}, wake.New()
 	return kind.Keeper{
-		Key: kind.Maintenance, Wakes: true,
+		Key: kind.Maintenance, Secrets: []string{takeover.Secret}, Wakes: true,
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathMaintenance, Role: api.Admin, Handle: k.WithState(k.getPlan)},
 			{Method: http.MethodPost, Path: api.PathMaintenance, Role: api.Admin, Handle: httpbody.WithJSON(k.postStart)},

@@ -81,6 +81,8 @@ func (k keeper) start(ctx context.Context, m api.Maintenance) (api.Maintenance, 
 		switch {
 		case stored.ID == m.ID:
 			m = *stored
+		case m.Scheduled && !isDue(s, *stored): // a user has come first
+			return nil
 		case stored.Server() != "" && !yields:
 			return kind.Refuse(http.StatusConflict, "`devctl status` shows its progress, and `devctl reboot --cancel` ends it.",
 				"the maintenance of %s is still in progress", stored.Server())
@@ -112,7 +114,7 @@ func (k keeper) cancel(w http.ResponseWriter, r *http.Request, s kind.State) err
 	if err := checkServers(s); err != nil {
 		return err
 	}
-	err := kind.Maintenance.Change(r.Context(), k.Store, func(m *api.Maintenance) { *m = cancelled(*m, s.Time) })
+	err := kind.Maintenance.Change(r.Context(), k.Store, func(m *api.Maintenance) { *m = cancelled(*m, s.Time, "a user has cancelled it") })
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
@@ -121,9 +123,9 @@ func (k keeper) cancel(w http.ResponseWriter, r *http.Request, s kind.State) err
 }
 
 // cancelled returns a maintenance that has ended, and for which no alarm fires.
-func cancelled(m api.Maintenance, now time.Time) api.Maintenance {
+func cancelled(m api.Maintenance, now time.Time, reason string) api.Maintenance {
 	if m.Server() != "" {
-		m = failed(m, now, "a user has cancelled it")
+		m = failed(m, now, reason)
 	}
 	m.Step = api.StepWait
 	return m

@@ -57,6 +57,11 @@ func (s server) modified(file string) time.Time {
 
 func (s server) mark(file string) error { return os.WriteFile(s.path(file), nil, 0o600) }
 
+// forgetShutdown deletes the marks of a shutdown, which outlive a soft reboot. No agent starts during a shutdown.
+func (s server) forgetShutdown() error {
+	return errors.Join(os.RemoveAll(s.path(stoppingFile)), os.RemoveAll(s.path(releasedFile)))
+}
+
 // changed returns when devctl's commands last had news for the agent.
 func (s server) changed() time.Time {
 	files := []string{stoppingFile, updatesFile, filepath.Dir(units.UpdateWindowFile)}

@@ -132,3 +132,19 @@ func TestOrdersHoldForOneBoot(t *testing.T) {
 		}
 	}
 }
+
+func TestASoftRebootEndsTheShutdown(t *testing.T) {
+	t.Parallel()
+	s, before := bootedServer(t)
+	s.write(t, stoppingFile, "", 0)
+	s.write(t, releasedFile, "", 0)
+	if err := s.forgetShutdown(); err != nil {
+		t.Fatal(err)
+	}
+	if after := s.must(t); after != before {
+		t.Errorf("the server reports %+v, want %+v", after, before)
+	}
+	if !s.modified(releasedFile).IsZero() {
+		t.Error("the next shutdown would not wait for its handover")
+	}
+}

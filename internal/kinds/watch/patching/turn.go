@@ -11,24 +11,31 @@ import (
 
 // facts are what the leader knows when it decides the next step.
 type facts struct {
-	now      time.Time
-	timeout  time.Duration
-	closed   bool // the window is
-	tolerant bool // the spec allows downtime
+	now             time.Time
+	timeout         time.Duration
+	windowClosed    bool
+	downtimeAllowed bool
 
-	server   api.NodeRecord // that has its turn; empty unless it responds
-	removed  bool           // it has left the stack
-	downtime []string       // what its reboot interrupts
-	holds    []string       // what it has yet to hand over
-	late     []string       // its own units that are not ready
+	server           api.NodeRecord // that has its turn; empty unless it responds
+	removed          bool           // it has left the stack
+	downtime         []string       // what its reboot interrupts
+	pendingHandovers []string
+	unreadyUnits     []string
 
-	problems []string // why the stack is not steady
-	calm     bool     // there have been none for steady.Time
+	problems []string // why the server may not go down, or why the stack has not recovered
+	stable   bool     // there have been none for steady.Time
+}
+
+// awaitsOrder reports whether the server should reboot, and has not begun to.
+func awaitsOrder(m api.Maintenance, server api.NodeRecord) bool {
+	stops := server.Leaving || server.System.Stopping
+	return m.Step == api.StepReboot && server.Name != "" && server.System.Boot == m.Boot && !stops
 }
 
 // next returns the maintenance after what the facts show. It takes at most one step.
 func next(m api.Maintenance, f facts) api.Maintenance {
-	name, live := m.Server(), f.server.Name != ""
+	name := m.Server()
+	live := f.server.Name != ""
 	switch {
 	case f.removed:
 		return finished(m, f.now, name+" has left the stack")
@@ -41,21 +48,27 @@ func next(m api.Maintenance, f facts) api.Maintenance {
 	case api.StepInstall:
 		return afterInstall(m, f)
 	case api.StepLeave:
-		if waits := slices.Concat(f.holds, f.problems); len(waits) > 0 {
+		if waits := slices.Concat(f.pendingHandovers, f.problems); len(waits) > 0 {
 			return waiting(m, f, name+" was not rebooted", waits...)
 		}
 		m.Boot = f.server.System.Boot
 		return stepped(m, f.now, api.StepReboot)
 	case api.StepReboot:
+		if len(f.problems) > 0 {
+			return waiting(m, f, name+" was not rebooted", f.problems...)
+		}
+		if awaitsOrder(m, f.server) {
+			return waiting(m, f, name+" was not rebooted", "it has not begun to shut down")
+		}
 		if !live || f.server.System.Boot == m.Boot {
 			return waiting(m, f, name+" has not come back", "it does not respond after its reboot")
 		}
-		if len(f.late) > 0 {
-			return waiting(m, f, name+" does not work after its reboot", f.late...)
+		if len(f.unreadyUnits) > 0 {
+			return waiting(m, f, name+" does not work after its reboot", f.unreadyUnits...)
 		}
 		return stepped(m, f.now, api.StepReturn)
 	}
-	if !f.calm {
+	if !f.stable {
 		return waiting(m, f, "the stack is not healthy after the reboot of "+name, f.problems...)
 	}
 	return finished(m, f.now, name+" has rebooted")
@@ -67,7 +80,7 @@ func afterWait(m api.Maintenance, f facts) api.Maintenance {
 		f.timeout = f.now.Sub(m.Since) + time.Hour
 	}
 	switch {
-	case m.Scheduled && f.closed:
+	case m.Scheduled && f.windowClosed:
 		return failed(m, f.now, steady.Summarize(append([]string{"the window has closed before the turn of " + m.Server()}, f.problems...)))
 	case len(f.problems) > 0:
 		f.timeout = waitLimit(m, f.timeout)
@@ -105,7 +118,7 @@ func afterInstall(m api.Maintenance, f facts) api.Maintenance {
 		return failed(m, f.now, fmt.Sprintf("%s cannot install its updates: %s", name, steady.Summarize([]string{system.Failure})))
 	case system.RebootDue.IsZero():
 		return finished(m, f.now, installed+", and needs no reboot")
-	case m.Scheduled && !f.tolerant && len(f.downtime) > 0:
+	case m.Scheduled && !f.downtimeAllowed && len(f.downtime) > 0:
 		return finished(m, f.now, installed+", but does not reboot: "+steady.Summarize(f.downtime))
 	}
 	return stepped(m, f.now, api.StepLeave)

@@ -28,7 +28,7 @@ func TestNext(t *testing.T) {
 	alone := func(_ *api.Maintenance, f *facts) { f.downtime = []string{"it is alone"} }
 	silent := func(_ *api.Maintenance, f *facts) { f.server = api.NodeRecord{} }
 	booted := func(_ *api.Maintenance, f *facts) { f.server.System.Boot = "new" }
-	holding := func(_ *api.Maintenance, f *facts) { f.holds = []string{"web has not moved"} }
+	holding := func(_ *api.Maintenance, f *facts) { f.pendingHandovers = []string{"web has not moved"} }
 	for name, c := range map[string]struct {
 		step    api.MaintenanceStep
 		changes []change
@@ -38,7 +38,7 @@ func TestNext(t *testing.T) {
 		"a plain reboot":                {api.StepWait, []change{func(m *api.Maintenance, _ *facts) { m.Update = false }}, "main-1 leave"},
 		"a window waits while degraded": {api.StepWait, []change{degraded, late}, "main-1 wait"},
 		"a user does not wait long":     {api.StepWait, []change{degraded, byUser, late}, "main-1 was not touched"},
-		"the window closes":             {api.StepWait, []change{func(_ *api.Maintenance, f *facts) { f.closed = true }}, "the window has closed"},
+		"the window closes":             {api.StepWait, []change{func(_ *api.Maintenance, f *facts) { f.windowClosed = true }}, "the window has closed"},
 		"an older agent":                {api.StepWait, []change{func(_ *api.Maintenance, f *facts) { f.server.System.Boot = "" }}, "main-1 runs an older"},
 		"apt runs":                      {api.StepInstall, []change{due}, "main-1 install"},
 		"apt hangs":                     {api.StepInstall, []change{late}, "main-1 has not installed"},
@@ -47,22 +47,23 @@ func TestNext(t *testing.T) {
 		"a source is dead":              {api.StepInstall, []change{installed, func(_ *api.Maintenance, f *facts) { f.server.System.FailedSources = "a" }}, "main-2 wait"},
 		"a reboot is due":               {api.StepInstall, []change{installed, due}, "main-1 leave"},
 		"downtime is not allowed":       {api.StepInstall, []change{installed, due, alone}, "main-2 wait"},
-		"the spec allows downtime":      {api.StepInstall, []change{installed, due, alone, func(_ *api.Maintenance, f *facts) { f.tolerant = true }}, "main-1 leave"},
+		"the spec allows downtime":      {api.StepInstall, []change{installed, due, alone, func(_ *api.Maintenance, f *facts) { f.downtimeAllowed = true }}, "main-1 leave"},
 		"the user has confirmed it":     {api.StepInstall, []change{installed, due, alone, byUser}, "main-1 leave"},
 		"a service moves":               {api.StepLeave, []change{holding}, "main-1 leave"},
 		"another server fails":          {api.StepLeave, []change{degraded}, "main-1 leave"},
 		"a service cannot move":         {api.StepLeave, []change{holding, late}, "main-1 was not rebooted"},
 		"all has moved":                 {api.StepLeave, nil, "main-1 reboot"},
 		"it still runs":                 {api.StepReboot, nil, "main-1 reboot"},
+		"another server fails first":    {api.StepReboot, []change{degraded, late}, "main-1 was not rebooted: after 20m0s, a copy"},
 		"it boots":                      {api.StepReboot, []change{silent}, "main-1 reboot"},
 		"it does not return":            {api.StepReboot, []change{silent, late}, "main-1 has not come back"},
-		"its proxy starts":              {api.StepReboot, []change{booted, func(_ *api.Maintenance, f *facts) { f.late = []string{"proxy"} }}, "main-1 reboot"},
+		"its proxy starts":              {api.StepReboot, []change{booted, func(_ *api.Maintenance, f *facts) { f.unreadyUnits = []string{"proxy"} }}, "main-1 reboot"},
 		"it is back":                    {api.StepReboot, []change{booted}, "main-1 return"},
 		"it is replaced":                {api.StepReboot, []change{func(_ *api.Maintenance, f *facts) { f.server.ID = "two" }}, "main-1 return"},
 		"it is removed":                 {api.StepReboot, []change{silent, func(_ *api.Maintenance, f *facts) { f.removed = true }}, "main-2 wait"},
 		"a copy catches up":             {api.StepReturn, []change{degraded}, "main-1 return"},
 		"a copy stays behind":           {api.StepReturn, []change{degraded, late}, "the stack is not healthy after"},
-		"all is in sync":                {api.StepReturn, []change{func(_ *api.Maintenance, f *facts) { f.calm = true }}, "main-2 wait"},
+		"all is in sync":                {api.StepReturn, []change{func(_ *api.Maintenance, f *facts) { f.stable = true }}, "main-2 wait"},
 	} {
 		m, f := turnAt(c.step)
 		for _, change := range c.changes {
@@ -75,17 +76,6 @@ func TestNext(t *testing.T) {
 		}
 		if !strings.HasPrefix(got, c.want) || m.Problem != "" && (m.Server() != "" || m.Resting() != "") {
 			t.Errorf("%s: got %q with the turn of %q, want %q", name, got, m.Server(), c.want)
-		}
-	}
-}
-
-func TestNeeds(t *testing.T) {
-	t.Parallel()
-	m, _ := turnAt(api.StepReboot)
-	st := api.Status{Maintenance: &m, Missing: []api.NodeStatus{{Name: "main-1", ID: "one"}}}
-	for node, want := range map[string]bool{"main-1": false, "main-2": true} {
-		if got, _ := needs(st, api.Identity{Name: node}); got != want {
-			t.Errorf("an update of %s waits: %v", node, got)
 		}
 	}
 }

@@ -11,13 +11,13 @@ import (
 // Copies asks for the copies that are not in sync, of which the status says nothing.
 var Copies = redisservers.Problems
 
-// Backups describes the backups and restores that a disruption would interrupt. A stack is healthy while it is filled.
-func Backups(st api.Status, d api.Deployment) (out []string) {
-	partial := slices.ContainsFunc(d.Servers, func(s api.RedisServer) bool { return s.Restoring != "" })
-	if partial || d.Backups.Recovering != "" || st.Backups.Restore.Running() {
+// backups describes the backups and restores that a disruption would interrupt. A stack is healthy while it is filled.
+func (s Stack) backups() (out []string) {
+	partial := slices.ContainsFunc(s.Deployment.Servers, func(one api.RedisServer) bool { return one.Restoring != "" })
+	if partial || s.Deployment.Backups.Recovering != "" || s.Status.Backups.Restore.Running() {
 		out = append(out, "a restore is not complete")
 	}
-	if st.Backups.Backup.Running() {
+	if s.Status.Backups.Backup.Running() {
 		out = append(out, "a backup is in progress")
 	}
 	return out

@@ -1,8 +1,8 @@
-// Package steady says why a stack should not be disturbed now, by a fault or by a reboot.
+// Package steady decides whether nodes may go down now. Reboots, faults, updates and scaling all ask it just before
+// they act.
 package steady
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,38 +17,57 @@ const Time = 5 * time.Second
 // maxReasons is how many reasons a summary lists.
 const maxReasons = 3
 
+// Cause is why nodes go down.
+type Cause int
+
+const (
+	Reboot Cause = iota // by `devctl reboot`, or in the window
+	Fault               // by `devctl chaos`, or by its schedule
+	Update              // by `devctl up`, `devctl roll`, or scaling
+)
+
+// Stack is what the check knows about a stack.
+type Stack struct {
+	Status api.Status
+	// Needs asks all kinds whether they cannot do without a node now.
+	Needs func(api.Status, api.Identity) (bool, error)
+
+	// Only the controllers know the rest. An update can do without it.
+	Deployment api.Deployment // with all expected nodes, and what the controllers add
+	Claimed    []string       // IDs of the machines that an update takes down
+	Found      []string       // problems that the status does not show
+}
+
+// Objections says why these nodes may not go down together now. Without nodes, it only judges the stack.
+// An update may be the repair of a stack, so it does not wait for a healthy one.
+func (s Stack) Objections(cause Cause, nodes ...api.Identity) []string {
+	if conflicts := s.Conflicts(cause, nodes...); len(conflicts) > 0 {
+		return conflicts
+	}
+	losses := s.Losses(cause, nodes...)
+	if cause == Update {
+		return losses
+	}
+	return slices.Concat(s.Problems(), s.backups(), losses)
+}
+
 // Problems says why the stack is not healthy. Unlike Status.Healthy, this includes its own services and all copies of
-// their data. found are the problems that the status does not show.
-func Problems(st api.Status, found []string) []string {
+// their data.
+func (s Stack) Problems() []string {
+	st := s.Status
 	if !st.Healthy && len(st.Problems) > 0 {
 		return st.Problems
 	}
-	out := slices.Concat(found, incomplete(st))
-	for _, s := range st.Services {
-		if s.Ready < s.Instances {
-			out = append(out, fmt.Sprintf("%d of %d instances of %s are ready", s.Ready, s.Instances, s.Name))
+	out := slices.Concat(s.Found, incomplete(st))
+	for _, service := range st.Services {
+		if service.Ready < service.Instances {
+			out = append(out, fmt.Sprintf("%d of %d instances of %s are ready", service.Ready, service.Instances, service.Name))
 		}
 	}
 	if len(out) == 0 && !(st.Healthy && st.Settled) {
 		return []string{"a change is in progress"}
 	}
 	return out
-}
-
-// Updates describes the signs of an update that replaces machines. The stack is healthy between its steps. taken are
-// the IDs of the machines that it deletes.
-func Updates(st api.Status, taken []string) (out []string) {
-	configs := map[api.Role]string{}
-	for _, n := range st.Nodes {
-		configs[n.Role] = cmp.Or(configs[n.Role], n.Config)
-		switch {
-		case slices.Contains(taken, n.ID):
-			out = append(out, fmt.Sprintf("an update replaces %s; if it has stopped, run `devctl up` or `devctl roll` again", n.Name))
-		case n.Config != configs[n.Role]:
-			out = append(out, fmt.Sprintf("an update has only replaced some of the %s nodes", n.Role))
-		}
-	}
-	return slices.Compact(out)
 }
 
 // Summarize joins the first reasons in one line.

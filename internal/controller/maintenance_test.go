@@ -1,0 +1,271 @@
+package controller
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/etcd/snapshot/amend"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/patching"
+	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/opstest"
+	"devctl/test/poll"
+)
+
+func (s *simStack) startReboot(servers ...string) api.Maintenance {
+	s.t.Helper()
+	m, err := s.cli.StartMaintenance(s.t.Context(), api.MaintenanceRequest{ID: rand.Text(), Servers: servers})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return m
+}
+
+func (s *simStack) cancelReboot() {
+	s.t.Helper()
+	if err := s.cli.CancelMaintenance(s.t.Context()); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *simStack) awaitMaintenance(fits func(api.Maintenance) bool) api.Maintenance {
+	s.t.Helper()
+	return *eventuallyStatus(s.t, s.cli, func(st api.Status) error {
+		if st.Maintenance == nil || !fits(*st.Maintenance) {
+			return fmt.Errorf("the maintenance is %+v", st.Maintenance)
+		}
+		return nil
+	}).Maintenance
+}
+
+func waitsFor(reason string) func(api.Maintenance) bool {
+	return func(m api.Maintenance) bool { return strings.Contains(m.Waits, reason) }
+}
+
+func hasEnded(m api.Maintenance) bool { return !m.Ended.IsZero() }
+
+// leaveAlone gives the leader time for several steps, and fails if it orders a reboot or starts another maintenance.
+func (s *simStack) leaveAlone(last api.Maintenance) {
+	s.t.Helper()
+	orders := func() (count int32) {
+		for _, server := range s.servers {
+			count += server.reboots.Load()
+		}
+		return count
+	}
+	before := orders()
+	time.Sleep(3 * time.Second) // there is no event to wait for
+	now := s.awaitMaintenance(func(api.Maintenance) bool { return true })
+	if after := orders(); after != before || now.ID != last.ID {
+		s.t.Fatalf("the leader has ordered %d reboots, and the maintenance is %+v", after-before, now)
+	}
+}
+
+// servicesOn returns the services that are assigned to a server.
+func (s *simStack) servicesOn(server string) (names []string) {
+	s.t.Helper()
+	now, err := s.cli.Assignments(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for _, a := range now.Assignments {
+		if a.Node == server && a.Instance != nil {
+			names = append(names, a.Service)
+		}
+	}
+	return names
+}
+
+// openWindow deploys a window that is always open.
+func (s *simStack) openWindow() {
+	s.deployment.Settings = map[string]json.RawMessage{
+		patching.Setting:               []byte(`true`),
+		patching.Setting + ".days":     []byte(`["mon","tue","wed","thu","fri","sat","sun"]`),
+		patching.Setting + ".hours":    []byte(`"00:00-24:00"`),
+		patching.Setting + ".timeZone": []byte(`"` + zoneAtNoon() + `"`),
+	}
+	s.deploy()
+}
+
+// zoneAtNoon returns a time zone in which no day ends during a test.
+func zoneAtNoon() string { return fmt.Sprintf("Etc/GMT%+d", time.Now().UTC().Hour()-12) }
+
+func TestThreeServersRebootInTurn(t *testing.T) {
+	s := startServers(t)
+	queue := s.startReboot().Queue
+	for turn, name := range queue {
+		server := s.servers[name]
+		server.await(&server.reboots)
+		if services := s.servicesOn(name); len(services) > 0 {
+			t.Errorf("%s reboots with %q", name, services)
+		}
+		for _, later := range queue[turn+1:] {
+			if s.servers[later].reboots.Load() > 0 {
+				t.Fatalf("%s reboots in the turn of %s", later, name)
+			}
+		}
+		if name == "main-1" {
+			s.stopLeader()
+		}
+		server.reboot()
+	}
+	m := s.awaitMaintenance(hasEnded)
+	if m.Problem != "" || len(m.Done) != 3 {
+		t.Fatalf("the maintenance ends as %+v", m)
+	}
+	s.openWindow()
+	s.leaveAlone(m) // so the command can read its result
+}
+
+func TestADelayedRebootWaitsForALostServer(t *testing.T) {
+	s := startServers(t)
+	s.startReboot("main-2")
+	delayed := s.servers["main-2"]
+	delayed.await(&delayed.reboots) // apt still runs, so it does not obey
+	s.members[2].Stop()             // the heartbeats of main-3 do not show that yet
+	s.leaveAlone(s.awaitMaintenance(waitsFor("etcd member main-3")))
+	s.members[2].Start()
+	delayed.await(&delayed.reboots)
+}
+
+func TestACancelAlsoHoldsInTheWindow(t *testing.T) {
+	s := startServers(t)
+	started := s.startReboot()
+	first := s.servers[started.Server()]
+	first.await(&first.reboots)
+	s.openWindow()
+	s.cancelReboot()
+	first.reboot()
+	eventuallyStatus(t, s.cli, settled)
+	s.leaveAlone(started)
+}
+
+func TestTheWindowStartsAMaintenance(t *testing.T) {
+	s := startServers(t)
+	s.openWindow()
+	m := s.awaitMaintenance(func(m api.Maintenance) bool { return m.Scheduled })
+	s.cancelReboot()
+	s.leaveAlone(m)
+}
+
+func TestARebootWaitsForASoftRebootOfAnotherServer(t *testing.T) {
+	s := startServers(t)
+	other := s.servers["main-3"]
+	other.setStopping(true)
+	other.await(&other.releases)
+	s.startReboot("main-2")
+	s.leaveAlone(s.awaitMaintenance(waitsFor("main-3 is shutting down")))
+	other.setStopping(false) // with the same boot
+	wanted := s.servers["main-2"]
+	wanted.await(&wanted.reboots)
+	if len(s.servicesOn("main-3")) == 0 {
+		t.Error("main-3 takes no services after its soft reboot")
+	}
+}
+
+// snapshotFile is the path of a snapshot of etcd.
+type snapshotFile string
+
+func (f snapshotFile) Value(key string) ([]byte, error) { return amend.Value(string(f), key) }
+
+func (f snapshotFile) Replace(pattern string, with map[string]string) error {
+	return amend.Replace(string(f), pattern, with)
+}
+
+func TestARestoreResumesNoReboots(t *testing.T) {
+	s := startServers(t)
+	started := s.startReboot()
+	first := s.servers[started.Server()]
+	first.await(&first.reboots)
+	file, err := os.Create(filepath.Join(t.TempDir(), "snapshot.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = s.cli.Snapshot(t.Context(), file)
+	saved := snapshotFile(file.Name())
+	if err := errors.Join(err, file.Close(), kinds.PrepareRestore(saved)); err != nil {
+		t.Fatal(err)
+	}
+	restored, err := saved.Value(kind.Maintenance.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	controllertest.PutJSON(t, s.etcd(s.load("controller")), kind.Maintenance.String(), json.RawMessage(restored))
+	if m := s.awaitMaintenance(hasEnded); m.Problem != "etcd was restored from a snapshot" {
+		t.Errorf("the maintenance ends as %+v", m)
+	}
+	first.reboot()
+	s.leaveAlone(started)
+}
+
+func (s *simStack) crash(server string) error {
+	req := api.FaultRequest{ID: rand.Text(), Scope: api.ScopeNode, Name: server, Seconds: 10}
+	_, err := s.cli.StartFault(s.t.Context(), req)
+	return err
+}
+
+func (s *simStack) refusesCrash(server, reason string) {
+	s.t.Helper()
+	if err := s.crash(server); !controllertest.Refused(err, http.StatusConflict, reason) {
+		s.t.Fatalf("a fault of %s: got %v, want a refusal with %q", server, err, reason)
+	}
+}
+
+// asCommand returns the stack as a command has it.
+func (s *simStack) asCommand() ops.Stack {
+	return ops.Stack{Name: "test", API: s.cli, After: time.After, Say: s.t.Logf, Show: &opstest.Log{}}
+}
+
+func (s *simStack) refusesRoll(server, reason string) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), 2*time.Second)
+	defer cancel()
+	st, err := machines.HandOver(ctx, s.asCommand(), s.servers[server].id)
+	if err == nil || st.Stack != "" && !strings.Contains(strings.Join(st.Problems, "\n"), reason) {
+		s.t.Fatalf("a roll of %s: got %v and %q, want it to wait with %q", server, err, st.Problems, reason)
+	}
+}
+
+func TestRollsRebootsAndFaultsTakeTurns(t *testing.T) {
+	s := startServers(t)
+	rolled := s.servers["main-1"].id
+	if _, err := machines.HandOver(t.Context(), s.asCommand(), rolled); err != nil {
+		t.Fatal(err)
+	}
+	if services := s.servicesOn(rolled.Name); len(services) > 0 {
+		t.Errorf("%s goes down with %q", rolled.Name, services)
+	}
+	s.refusesCrash("main-3", "an update replaces main-1")
+	s.startReboot("main-2")
+	s.leaveAlone(s.awaitMaintenance(waitsFor("an update replaces main-1")))
+
+	_, undone := s.cli.Drain(t.Context(), api.DrainRequest{Node: rolled.Name, Undo: true})
+	if _, err := machines.WaitJoined(t.Context(), s.asCommand(), rolled); err != nil || undone != nil {
+		t.Fatal(err, undone)
+	}
+	rebooted := s.servers["main-2"]
+	rebooted.await(&rebooted.reboots)
+	s.refusesRoll("main-3", "the maintenance of main-2 is in progress")
+	s.refusesCrash("main-3", "the maintenance of main-2 is in progress")
+	rebooted.reboot()
+	s.awaitMaintenance(hasEnded)
+
+	poll.Until(t, "a fault may start", func() error { return s.crash("main-3") })
+	s.refusesRoll("main-1", "has yet to heal")
+	s.servers["main-3"].stop()
+	s.startReboot("main-1")
+	s.leaveAlone(s.awaitMaintenance(waitsFor("has yet to heal")))
+}
