@@ -87,11 +87,12 @@ type Set struct {
 var services = []struct {
 	name     string
 	binaries []string
+	suite    string // as in Image
 }{
-	{Etcd, []string{"etcd", "etcdctl"}},
-	{Proxy, nil},
-	{"keepalived", nil},
-	{"redis", nil},
+	{name: Etcd, binaries: []string{"etcd", "etcdctl"}},
+	{name: Proxy, suite: Trixie},
+	{name: "keepalived"},
+	{name: "redis"},
 }
 
 // OfRole are the images that the machines of a role run in every stack.
@@ -121,6 +122,7 @@ func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 		if err != nil {
 			return nil, err
 		}
+		image.Suite = s.suite
 		set.Services = append(set.Services, image)
 	}
 	if bin != nil {

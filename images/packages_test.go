@@ -80,7 +80,7 @@ func TestNamesFollowPackages(t *testing.T) {
 		}
 		return all
 	}
-	for name, want := range map[string][]string{"redis": {"redis"}, "node": {"node"}, Common: {"base", "haproxy", "keepalived", "node", "redis"}} {
+	for name, want := range map[string][]string{"redis": {"redis"}, "node": {"node"}, Common: {"base", "keepalived", "node", "redis"}} {
 		packages := slices.Clone(testPackages)
 		for i := range packages {
 			if packages[i].Image == name {

@@ -23,7 +23,7 @@ func TestOtherSuiteKeepsNames(t *testing.T) {
 	t.Parallel()
 	for _, packages := range []Packages{nil, testPackages} {
 		usual := load4test(t, binaries()).With(packages)
-		set, db := onTrixie(t, append(slices.Clone(packages), Package{Image: "trixie:all", Name: "openssl", New: "3.5"}))
+		set, db := onTrixie(t, append(slices.Clone(packages), Package{Image: "trixie:db", Name: "openssl", New: "3.5"}))
 		if d := cmp.Diff(append([]Image{usual.Base, usual.Node}, usual.Services...), append([]Image{set.Base, set.Node}, set.Services[1:]...)); d != "" {
 			t.Errorf("the other images changed:\n%s", d)
 		}
@@ -35,11 +35,14 @@ func TestOtherSuiteKeepsNames(t *testing.T) {
 
 func TestNamesFollowTheirSuite(t *testing.T) {
 	t.Parallel()
-	_, before := onTrixie(t, nil)
+	usual, before := onTrixie(t, nil)
 	for image, want := range map[string][2]bool{Common: {false, false}, "trixie:db": {false, true}, "trixie:all": {true, true}} {
-		_, after := onTrixie(t, Packages{{Image: image, Name: "openssl", New: "3"}})
+		set, after := onTrixie(t, Packages{{Image: image, Name: "openssl", New: "3"}})
 		if got := [2]bool{after.Base.Ref != before.Base.Ref, after.Ref != before.Ref}; got != want {
 			t.Errorf("a package of %s: the base and the image changed: %v, want %v", image, got, want)
+		}
+		if changed := set.Ref(Proxy) != usual.Ref(Proxy); changed != want[0] {
+			t.Errorf("a package of %s: the proxy changed: %t", image, changed)
 		}
 	}
 }

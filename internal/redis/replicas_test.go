@@ -86,7 +86,7 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 	if err := os.WriteFile(proxy, []byte(strings.Replace(config, "bind :", "bind "+network+".21:", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	program.Start(t, "haproxy", "-W", "-db", "-f", proxy, "-S", proxy+".s")
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", proxy, "-S", proxy+".s")
 	go func() { // as the agent does, which also retries after errors
 		var f Follower
 		for ctx := t.Context(); ctx.Err() == nil; {

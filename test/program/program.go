@@ -45,6 +45,16 @@ func Kill(cmd *exec.Cmd) {
 	_ = cmd.Wait()
 }
 
+// HAProxy returns the path of the version that nodes run. That of this machine may be older.
+func HAProxy(t testing.TB) string {
+	t.Helper()
+	path := filepath.Join(Built(t, "."), "haproxy")
+	if _, err := os.Stat(path); err != nil {
+		t.Fatalf("%v: run `scripts/unpack-haproxy bin/haproxy` first", err)
+	}
+	return path
+}
+
 // Built returns the path of a program in the bin folder of this repository.
 func Built(t testing.TB, name string) string {
 	t.Helper()

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/test/program"
 	"devctl/units"
 )
 
@@ -163,7 +164,7 @@ func checkHAProxy(t *testing.T, dir string, proxy api.Assignment) {
 		}
 	}
 	file := filepath.Join(dir, "haproxy.cfg")
-	if out, err := exec.CommandContext(t.Context(), "haproxy", "-c", "-f", file).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), program.HAProxy(t), "-c", "-f", file).CombinedOutput(); err != nil {
 		t.Errorf("HAProxy refuses the configuration: %v\n%s", err, out)
 	}
 }

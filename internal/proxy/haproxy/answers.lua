@@ -42,6 +42,7 @@ core.register_action("unanswered", {"tcp-res"}, function(txn)
         })
     else
         await_repeat(txn, request)
+        return act.ABORT -- without an answer, the client sends it again
     end
 end)
 

@@ -44,7 +44,7 @@ func TestRareChecks(t *testing.T) {
 	}
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, strings.ReplaceAll(config, "inter 30s", "inter 1h"))
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 	expectUp := func(want bool) {
 		t.Helper()
 		for _, backend := range []string{"web-17223", "web-17224-h2"} {

@@ -10,7 +10,7 @@ const (
 )
 
 // compressText are the settings of a backend that compresses answers. It leaves out what may be a stream, because
-// HAProxy 2.6 holds back the last bytes of each part until the next one arrives. It follows the rules for
+// HAProxy holds back the last bytes of each part until the next one arrives. It follows the rules for
 // an answer that does not come.
 const compressText = `    compression algo gzip
     compression type ` + fileTypes + " " + pageTypes + `

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/test/program"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -56,7 +57,7 @@ func TestServicesFiles(t *testing.T) {
 	own, conf := filepath.Join(dir, "endpoint.pem"), filepath.Join(dir, "haproxy.cfg")
 	certify(t, own)
 	write(t, conf, strings.NewReplacer(want[0].Path, own, want[1].Path, own).Replace(files[0].Content))
-	if out, err := exec.Command("haproxy", "-c", "-f", conf).CombinedOutput(); err != nil || strings.Contains(string(out), "WARNING") {
+	if out, err := exec.Command(program.HAProxy(t), "-c", "-f", conf).CombinedOutput(); err != nil || strings.Contains(string(out), "WARNING") {
 		t.Errorf("haproxy (Debian package haproxy) refuses the configuration: %v\n%s", err, out)
 	}
 }

@@ -71,7 +71,7 @@ func runFront(t *testing.T, plain, encrypted int, f Front, listeners ...Listener
 		r.certificates[host] = own.Cert + own.Key
 	}
 	config := r.configure(t, f)
-	r.process = program.Start(t, "haproxy", "-W", "-db", "-S", r.socket, "-f", r.here.Replace(ServicesConfig))
+	r.process = program.Start(t, program.HAProxy(t), "-W", "-db", "-S", r.socket, "-f", r.here.Replace(ServicesConfig))
 	poll.Until(t, "HAProxy listens", func() error {
 		_, err := switched(t.Context(), r.socket, ConfigID(config))
 		return err
@@ -87,7 +87,7 @@ func (r *runningFront) configure(t *testing.T, f Front) string {
 	for _, file := range files {
 		write(t, r.here.Replace(file.Path), r.here.Replace(file.Content))
 	}
-	program.Must(t, "haproxy", "-c", "-dW", "-f", r.here.Replace(ServicesConfig)) // fails on warnings
+	program.Must(t, program.HAProxy(t), "-c", "-dW", "-f", r.here.Replace(ServicesConfig)) // fails on warnings
 	return files[0].Content
 }
 
@@ -182,7 +182,7 @@ func TestFrontRoutes(t *testing.T) {
 		{"GET", "https://b.test/docs/", "", "200 docs "},
 		{"GET", "https://b.test/", "", "404 No service has this address.\n"},
 		{"POST", "https://a.test/", "a.test.other", "404 "},
-		{"GET", "https://a.test/", "a.test:1,b", "400 "},
+		{"GET", "http://a.test/", "a.test:1,b", "400 "},
 		{"GET", "https://stopped.test/", "", "503 "},
 		{"GET", "https://one.w.test/", "One.W.test:443", "[tenants@one.w.test]"},
 		{"POST", "https://two.w.test/files/x", "", "200 files two.w.test/files/x "},

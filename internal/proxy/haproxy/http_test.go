@@ -38,7 +38,7 @@ func inFront(t *testing.T, app net.Addr, listeners ...Listener) *tls.Config {
 		l.Instances = append(l.Instances, Instance{Name: "web-1", Addr: "127.0.0.1", Port: app.(*net.TCPAddr).Port})
 	}
 	write(t, conf, strings.NewReplacer(CertificateFile("web"), own, "bind :", "bind 127.0.0.1:").Replace(ServicesFiles(listeners, Servers{})[0].Content))
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	poll.Until(t, "HAProxy listens", func() error {
 		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", listeners[len(listeners)-1].Port))
 		if err == nil {

@@ -231,11 +231,11 @@ func idOf(t *testing.T, spec api.BalancerSpec) string {
 func TestLive(t *testing.T) {
 	t.Parallel()
 	sock, conf, encryption := configure(t, lb)
-	if out, err := exec.Command("haproxy", "-c", "-f", conf).CombinedOutput(); err != nil || strings.Contains(string(out), "WARNING") {
+	if out, err := exec.Command(program.HAProxy(t), "-c", "-f", conf).CombinedOutput(); err != nil || strings.Contains(string(out), "WARNING") {
 		t.Fatalf("haproxy -c: %v\n%s", err, out)
 	}
 	status := startRedis(t, spec, "127.78.0")
-	haproxy := program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	haproxy := program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	poll.Until(t, "an empty balancer says 503", func() error {
 		if code, body := get(t, "/healthz", ""); code != http.StatusServiceUnavailable {
 			return fmt.Errorf("%d %s", code, body)
@@ -330,7 +330,7 @@ func TestLive(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = haproxy.Wait()
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	poll.Until(t, "HAProxy is back", func() error {
 		_, err := show(t.Context(), sock)
 		return err
@@ -377,7 +377,7 @@ func early(t *testing.T, sock string, want []netip.AddrPort) error {
 func TestManyShards(t *testing.T) {
 	balancer := api.BalancerSpec{Port: 17011, StatsPort: 17021}
 	sock, conf, _ := configure(t, balancer)
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	// Every member sends two pings to every other member in this time.
 	spec := api.RedisSpec{Shards: 22, Replicas: 2, MaxMemory: 16 << 20, NodeTimeoutMS: 5000}
 	status := startRedis(t, spec, "127.79.0")
@@ -402,7 +402,7 @@ func TestManyShards(t *testing.T) {
 func TestEverySlot(t *testing.T) {
 	t.Parallel()
 	sock, conf, _ := configure(t, api.BalancerSpec{Port: 17012, StatsPort: 17022})
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	var old, both []netip.AddrPort
 	for shard := range api.MaxShards {
 		port := uint16(api.RedisPort(shard + 1))
@@ -494,7 +494,7 @@ func TestLoaded(t *testing.T) {
 		return text
 	}
 	first := configure(Listener{Service: "web", Address: "127.0.0.1", Port: 17031})
-	proxy := program.Start(t, "haproxy", "-W", "-f", file, "-S", sock+",mode,600")
+	proxy := program.Start(t, program.HAProxy(t), "-W", "-f", file, "-S", sock+",mode,600")
 	if err := loaded(t.Context(), sock, first); err != nil {
 		t.Fatal(err)
 	}

@@ -94,7 +94,7 @@ func linked(t *testing.T, uses ...string) (far machine, links map[string][]link)
 		Servers{First: 30000, Last: 30000, Routes: map[int]Route{30000: {Copies: []netip.AddrPort{at}}}})[0].Content
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, regexp.MustCompile(`timeout connect \w+`).ReplaceAllString(config, "timeout connect 1m")) // a retry would be accepted twice
-	proxy := program.Start(t, "ip", "netns", "exec", string(worker), "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	proxy := program.Start(t, "ip", "netns", "exec", string(worker), program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 
 	links = map[string][]link{}
 	connect := func(process string) {
@@ -213,7 +213,7 @@ func TestSlowPrimary(t *testing.T) {
 	balancer, cluster := api.BalancerSpec{Port: 17018, StatsPort: 17028}, api.RedisSpec{Shards: 1, MaxMemory: 16 << 20, NodeTimeoutMS: 2000}
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "sock")
 	write(t, conf, strings.ReplaceAll(fill(Files(balancer, api.Identity{})[0].Content), Socket, sock))
-	program.Start(t, "haproxy", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-db", "-f", conf)
 	want := primaries(t, startRedis(t, cluster, "127.81.0"))
 	poll.Until(t, "a connection outlasts a pause", func() error { // a busy machine may make the pause longer
 		if _, err := Reconcile(t.Context(), sock, want); err != nil {

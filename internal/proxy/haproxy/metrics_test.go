@@ -40,7 +40,7 @@ func TestMeasureServices(t *testing.T) {
 		{Service: "web", Address: address, Port: 17461, HTTP: true},
 		{Service: "mail", Address: address, Port: 17462},
 	}, Servers{})[0].Content)
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 	for _, port := range []string{"17460", "17461"} {
 		poll.Until(t, "HAProxy answers", func() error {
 			resp, err := http.Get("http://" + address + ":" + port)

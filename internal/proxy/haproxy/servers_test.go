@@ -48,7 +48,7 @@ func TestLead(t *testing.T) {
 	}
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, config(Route{}))
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 
 	both := Route{"cache", []netip.AddrPort{one, two}}
 	var last net.Conn
@@ -99,7 +99,7 @@ func TestFailoverAfterAReload(t *testing.T) {
 	config := ServicesFiles(nil, Servers{First: port, Last: port + 1, Routes: routes})[0].Content
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, config)
-	proxy := program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	proxy := program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 	connect := func(port int) (c net.Conn) {
 		poll.Until(t, "HAProxy listens", func() (err error) {
 			c, err = net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
@@ -164,7 +164,7 @@ func TestUnreadyInstances(t *testing.T) {
 	}, Servers{})[0].Content
 	conf := filepath.Join(t.TempDir(), "haproxy.cfg")
 	write(t, conf, strings.Replace(config, "inter 1s fastinter 200ms downinter 200ms", "inter 1h", 1))
-	program.Start(t, "haproxy", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-db", "-f", conf)
 	for address, want := range map[string]netip.AddrPort{"127.0.0.1:17040": ready, "127.0.0.1:17041": starting} {
 		for range 40 {
 			var c net.Conn
@@ -190,7 +190,7 @@ func TestReloadWithOpenConnection(t *testing.T) {
 	config := ServicesFiles([]Listener{{Service: "web", Address: "127.0.0.1", Port: 17042, HTTP: true, Instances: []Instance{only}}}, Servers{})[0].Content
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, strings.Replace(config, "close-spread-time 2500ms", "close-spread-time 1h", 1)) // the machine may be busy
-	proxy := program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	proxy := program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 	var c net.Conn
 	poll.Until(t, "HAProxy listens", func() (err error) {
 		c, err = net.Dial("tcp", "127.0.0.1:17042")

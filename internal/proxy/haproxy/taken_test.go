@@ -37,7 +37,7 @@ func TestTakenPortStopsNoOthers(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	write(t, file, config)
-	program.Start(t, "haproxy", "-W", "-db", "-f", file)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", file)
 	poll.Until(t, "the other service answers", func() error {
 		resp, err := app.Client().Head(fmt.Sprintf("http://%s:17402", host)) // the connection stays open
 		if err == nil {

@@ -43,7 +43,7 @@ func certify(t *testing.T, path string) *tls.Config {
 func TestTLSRequired(t *testing.T) {
 	t.Parallel()
 	sock, conf, encryption := configure(t, api.BalancerSpec{Port: 17013, StatsPort: 17023, TLS: api.TLSRequired})
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	poll.Until(t, "HAProxy answers", func() error {
 		_, err := Reconcile(t.Context(), sock, nil)
 		return err
@@ -82,7 +82,7 @@ func TestServerTLS(t *testing.T) {
 		Servers{First: 17037, Last: 17039, TLS: api.TLSRequired, Plain: []int{17038},
 			Internal: []int{17039}, Insiders: []string{"127.0.0.3"}, Routes: map[int]Route{17037: route, 17038: route, 17039: route}})
 	write(t, conf, strings.NewReplacer(files[1].Path, own, files[2].Path, own).Replace(files[0].Content))
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	from := net.IPv4(127, 0, 0, 2)
 	ping := func(port int, config *tls.Config) error {
 		outside := &net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}
@@ -123,7 +123,7 @@ func TestFullBalancer(t *testing.T) {
 		}
 		// Clients wait for a server for ever.
 		write(t, conf, strings.NewReplacer("maxconn 8000", "maxconn 12", fmt.Sprint(" ", maxClients), " 6", "inspect-delay 2s", "inspect-delay 1h").Replace(string(text)))
-		program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+		program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 		poll.Until(t, "HAProxy answers", func() error {
 			_, err := Reconcile(t.Context(), sock, nil)
 			return err

@@ -7,9 +7,9 @@ import (
 	"devctl/api"
 )
 
-// answerAlways are the rules for an instance that closes its connection without an answer. HAProxy itself would close a
+// answerAlways are the rules for an instance that closes its connection without an answer. HAProxy itself may close a
 // client's connection in silence, or refuse its HTTP/2 stream. Both tell the client that the request has not arrived,
-// and the client sends it again. The script allows that once for a request that changes nothing, and never for others.
+// and the client sends it again. The script does that once for a request that changes nothing, and never for others.
 const answerAlways = findRepeat + awaitAnswer + "    tcp-response content lua.unanswered if !{ status gt 0 }\n"
 
 const findRepeat = `    http-request set-var(txn.repeatable) url32+src if { method GET HEAD OPTIONS }

@@ -122,10 +122,11 @@ func TestRefusedRequestsWait(t *testing.T) {
 	}
 }
 
-// TestEarlyAnswerArrives uses Node.js, which resets a connection after its answer if the request has asked for its end.
+// TestEarlyAnswerArrives uses Node.js, which resets the connection after an answer that ends it.
 func TestEarlyAnswerArrives(t *testing.T) {
 	t.Parallel()
-	const script = `require("http").createServer((_, answer) => answer.writeHead(413).end()).listen(17335, "127.0.0.1")`
+	const script = `require("http").createServer((_, answer) => answer.writeHead(413, {Connection: "close"}).end())
+		.listen(17335, "127.0.0.1")`
 	program.Start(t, "node", "-e", script)
 	address := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 17335}
 	site := Site{Site: api.Site{Host: "a.test", Port: 80}, Service: "web", Instances: instanceAt(address)}

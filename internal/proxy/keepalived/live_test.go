@@ -85,7 +85,7 @@ func (h *host) startHAProxy() {
 	if err := os.WriteFile(conf, []byte(strings.ReplaceAll(content, haproxy.Socket, filepath.Join(h.dir, "sock"))), 0o600); err != nil {
 		h.t.Fatal(err)
 	}
-	h.haproxy = h.start("haproxy", "-db", "-f", conf)
+	h.haproxy = h.start(program.HAProxy(h.t), "-db", "-f", conf)
 }
 
 // checked waits until the check of HAProxy has come to a verdict.

@@ -149,7 +149,7 @@ func (l *lab) startProxy() {
 	if l.proxy != nil {
 		program.Kill(l.proxy)
 	}
-	l.proxy = program.StartWith(t, []*os.File{l.socket}, "haproxy", "-W", "-n", "100", "-f", here.Replace(haproxy.ServicesConfig), "-S", filepath.Join(dir, "master.sock"))
+	l.proxy = program.StartWith(t, []*os.File{l.socket}, program.HAProxy(t), "-W", "-n", "100", "-f", here.Replace(haproxy.ServicesConfig), "-S", filepath.Join(dir, "master.sock"))
 	l.mu.Lock()
 	l.dir = dir
 	l.mu.Unlock()

@@ -142,7 +142,7 @@ func (s *stack) startProxy(address string) {
 		}
 		s.must(os.WriteFile(here.Replace(f.Path), []byte(here.Replace(f.Content)), 0o600))
 	}
-	program.Start(s.T, "haproxy", "-W", "-db", "-f", here.Replace(haproxy.ServicesConfig))
+	program.Start(s.T, program.HAProxy(s.T), "-W", "-db", "-f", here.Replace(haproxy.ServicesConfig))
 	poll.Until(s.T, "HAProxy listens", func() error {
 		conn, err := net.Dial("tcp", at(challengePort+1))
 		if err == nil {
