@@ -28,6 +28,9 @@ func (s *Spec) Firewall() []components.Rule {
 				if p.Role == api.RoleMain && p.First == api.ControllerPort {
 					r.CIDRs = s.APIRanges()
 				}
+			case kind.Balancers:
+				r.From = ""
+				r.CIDRs = lists.Union(s.Balancers())
 			case kind.Clients:
 				key := cmp.Or(namesOfRules[p.Name], s.clientKey(p.First, r.Protocol == components.UDP, listeners))
 				r.From = ""

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
 )
 
@@ -78,6 +79,8 @@ func keys() []key {
 		field: func(s *Spec) any { return &s.format }}
 	return slices.Concat(commonKeys(), cloudKeys(), []key{serversKey, architectureKey, format})
 }
+
+func inEndpoint(k key) bool { return strings.HasPrefix(k.path, "devctl:endpoint.") }
 
 // commonKeys returns the keys that are not specific to one provider.
 func commonKeys() []key {
@@ -204,7 +207,7 @@ func commonKeys() []key {
 			field:   func(s *Spec) any { return &s.Redis.Failover.MaxWait }},
 
 		{path: "devctl:endpoint", doc: "Where clients connect.",
-			want: "a mapping with the keys port, statsPort, tls, address, clientCidrs, portCidrs and trustedProxies"},
+			want: "a mapping with the keys port, statsPort, tls, address, clientCidrs, portCidrs, trustedProxies and balancers"},
 		{path: "devctl:endpoint.port", example: 7010, min: minPort, max: maxPort, want: wantPort,
 			doc:   "Port on which the load balancers accept Redis clients.",
 			field: func(s *Spec) any { return &s.Endpoint.Port }},
@@ -239,7 +242,7 @@ func commonKeys() []key {
 			want:    "a list of IPv4 ranges, for example [203.0.113.0/24]",
 			pattern: patternCIDR, check: CheckCIDR,
 			field: func(s *Spec) any { return &s.Endpoint.TrustedProxies }},
-
+	}, lists.Filter(kindKeys(), inEndpoint), []key{
 		{path: "devctl:backups", doc: "Backups of the stack, which the controllers create. They are kept when the stack is deleted.",
 			want: "a mapping with the keys every, keep, bucket, endpoint, region and virtualHosted"},
 		{path: "devctl:backups.every", example: "6h",
@@ -256,7 +259,7 @@ func commonKeys() []key {
 			want:    "the name of a bucket that you have created, for example example-backups",
 			pattern: patternBucket,
 			field:   func(s *Spec) any { return &s.Backups.Bucket }},
-	}, storeKeys, kindKeys(), []key{
+	}, storeKeys, slices.DeleteFunc(kindKeys(), inEndpoint), []key{
 		{path: "devctl:adminCidrs", example: []string{"192.0.2.0/24"},
 			doc: "Ranges that can reach SSH and the stats page. With the local provider, only this machine can. " +
 				"On servers, SSH is open to all by default, and the stats page is closed.",

@@ -94,7 +94,7 @@ func TestKeys(t *testing.T) {
 		if strings.HasPrefix(k.path, "devctl:dns.") {
 			base = oneServer + "  devctl:dns: {provider: rfc2136, zone: test, server: ns.test, key: other}\n"
 		}
-		if strings.HasPrefix(k.path, "devctl:updates.") {
+		if strings.HasPrefix(k.path, "devctl:updates.") || k.path == "devctl:endpoint.balancers" {
 			base = oneServer
 		}
 		if k.path == appPortsKey || k.path == appHostsKey {

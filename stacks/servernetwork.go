@@ -38,7 +38,7 @@ func (s *Spec) clientAddresses() []string {
 	if s.Endpoint.Address != "" {
 		return []string{s.Endpoint.Address}
 	}
-	return s.onServers(api.EndpointSpec{}).Public()
+	return s.ServerAddresses()
 }
 
 // orAnywhere returns the ranges without duplicates. On servers, no ranges mean all addresses.

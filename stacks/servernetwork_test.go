@@ -23,7 +23,8 @@ func TestFirewallOfServers(t *testing.T) {
 		"devctl:adminCidrs: " + ten: "ssh [ten], 9443 [ten], 7020 [ten], 80 all, 443 all, 8080 all",
 		"devctl:apiCidrs: " + ten:   "ssh all, 9443 [ten], 80 all, 443 all, 8080 all",
 
-		"devctl:endpoint: {portCidrs: {8080: []}}": "ssh all, 9443 all, 80 all, 443 all",
+		"devctl:endpoint: {balancers: " + ten + "}": "ssh all, 9443 all, 80 all, 443 all, 7030 [ten], 8080 all",
+		"devctl:endpoint: {portCidrs: {8080: []}}":  "ssh all, 9443 all, 80 all, 443 all",
 		"devctl:endpoint: {clientCidrs: " + ten + "}": "ssh all, 9443 all, 80 all, 443 [ten 192.0.2.1/32], " +
 			"30000-31999 [ten], 8080 [ten]",
 	} {
@@ -59,6 +60,14 @@ func TestEndpointOfServers(t *testing.T) {
 		"devctl:dns: {provider: cloudflare}":                     "dns.zone: is missing",
 		"devctl:dns: {provider: cloudflare, zone: test, key: a}": "for rfc2136 only",
 		"devctl:dns: {provider: rfc2136, zone: test, key: a}":    "dns.server: is missing",
+
+		"devctl:endpoint: {balancers: [10.0.0.5/32], portCidrs: {443: [10.0.0.0/24]}}":                  "192.0.2.1 outside",
+		"devctl:endpoint: {balancers: [10.0.0.5/32], clientCidrs: [192.0.2.0/24]}":                      "closes port 443 to the load balancer",
+		"devctl:endpoint: {balancers: [10.0.0.5/32], portCidrs: {80: []}}":                              "closes port 80 to the load balancer",
+		"devctl:endpoint: {balancers: [0.0.0.0/0]}":                                                     "can claim the address of any visitor",
+		"devctl:endpoint: {balancers: [10.0.0.5]}":                                                      "must be an IPv4 range",
+		"devctl:endpoint: {balancers: [198.0.0.0/8]}":                                                   "must not overlap",
+		"devctl:endpoint: {balancers: [10.0.0.5/32]}\n  devctl:dns: {provider: cloudflare, zone: test}": "remove one",
 	} {
 		spec, err := parseOneServer(line)
 		got := fmt.Sprint(err)

@@ -41,6 +41,7 @@ func (l *loader) validate() {
 	l.validateLogin()
 	l.validateFloating()
 	l.validateServerSettings()
+	l.validateBalancers()
 	l.validateAlarms()
 	l.validateApps()
 }

@@ -46,7 +46,7 @@ func HAProxy(image string) Unit {
 		Capabilities: []string{"KILL", "NET_BIND_SERVICE", "SETGID", "SETUID", "SYS_CHROOT"},
 	}.Service()
 	s.Description = "HAProxy in front of the Redis primaries"
-	s.Documentation = "https://docs.haproxy.org/2.6/management.html"
+	s.Documentation = "https://docs.haproxy.org/3.0/management.html"
 	s.Directory = sockets
 	s.Reload = Command{Podman, "kill", "--signal=USR2", "%N"}
 	return s.Unit(name)

@@ -10,6 +10,16 @@ import (
 // HandoverTime is how long a shutdown waits for other servers to take over.
 const HandoverTime = time.Minute
 
+// LeaveTime is how long a server waits until a load balancer has led its visitors away. That comes before the HandoverTime.
+const LeaveTime = 2 * time.Minute
+
+// Yielding returns the service with a Yield that takes up to this long.
+func (s Service) Yielding(c Command, limit time.Duration) Service {
+	s.Yield = c
+	s.stopTimeout = fmt.Sprintf("%.0f", (limit + 15*time.Second).Seconds())
+	return s
+}
+
 // Handover returns the unit that holds up the shutdown of a server. It starts after all others, so it stops first.
 func Handover() Unit {
 	return Service{
@@ -17,10 +27,8 @@ func Handover() Unit {
 		Documentation: "https://www.freedesktop.org/software/systemd/man/latest/systemd.special.html",
 		After:         []string{"multi-user.target"},
 		kind:          "oneshot", remainAfterExit: true,
-		Start:       Command{"/bin/true"},
-		Yield:       Command{api.Daemon, "hand-over"},
-		stopTimeout: fmt.Sprintf("%.0f", (HandoverTime + 15*time.Second).Seconds()),
-	}.Unit("devctl-handover.service")
+		Start: Command{"/bin/true"},
+	}.Yielding(Command{api.Daemon, "hand-over"}, LeaveTime+HandoverTime).Unit("devctl-handover.service")
 }
 
 // Files that override the owner's settings for unattended-upgrades. apt reads its folder in alphabetical order, and the

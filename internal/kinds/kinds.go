@@ -26,6 +26,7 @@ import (
 	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/kinds/web/dnsrecords"
+	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/front"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/kinds/web/transport"
@@ -43,6 +44,7 @@ var All = []kind.Kind{
 	routes.Databases,
 	front.Kind,
 	dnsrecords.Kind,
+	externalbalancer.Kind,
 	login.Kind,
 	redishost.Kind,
 	redisservers.Kind,

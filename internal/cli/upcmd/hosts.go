@@ -26,6 +26,7 @@ func awaitHosts(ctx context.Context, d *session.Session, spec *stacks.Spec, out 
 		Stack: stack, Network: d.Network, Now: d.Now, Endpoint: out.Endpoint.Address, CA: out.CACert,
 		Local: d.Driver(spec.Provider).Host != nil, Proxied: len(spec.Endpoint.TrustedProxies) > 0,
 		Others: out.ClientAddresses()[1:], Kept: spec.KeepsRecords(), Hosted: len(spec.Servers) > 0,
+		Balanced: len(spec.Balancers()) > 0,
 	}
 	problems, err := hosts.Await(ctx, st, urls)
 	if err != nil {

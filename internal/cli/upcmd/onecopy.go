@@ -36,12 +36,12 @@ func forFailover(spec *stacks.Spec) string {
 		needs = append(needs, "volumes with `replicated: true`")
 	}
 	if hasFixedRecords(spec) {
-		needs = append(needs, "DNS that follows (devctl:dns)")
+		needs = append(needs, "a load balancer (devctl:endpoint.balancers) or DNS that follows (devctl:dns)")
 	}
 	return strings.Join(needs, ", and ")
 }
 
 // hasFixedRecords reports whether nothing leads visitors away from a lost server.
 func hasFixedRecords(spec *stacks.Spec) bool {
-	return len(spec.Servers) > 0 && !spec.KeepsRecords() && spec.Endpoint.Address == ""
+	return len(spec.Servers) > 0 && !spec.KeepsRecords() && spec.Endpoint.Address == "" && len(spec.Balancers()) == 0
 }

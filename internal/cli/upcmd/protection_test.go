@@ -143,7 +143,7 @@ func TestStateInTheBucketForBackups(t *testing.T) {
 func TestUpNamesWhatFailoverNeeds(t *testing.T) {
 	t.Parallel()
 	for more, want := range map[string]string{
-		"": "needs three machines, and DNS that follows (devctl:dns).",
+		"": "needs three machines, and a load balancer (devctl:endpoint.balancers) or DNS that follows (devctl:dns).",
 		"  devctl:endpoint: {address: 203.0.113.9}\n": "needs three machines.",
 	} {
 		w := onServer(t, more, nil)

@@ -11,12 +11,13 @@ import (
 
 // afterLostServer says what clients notice if nothing leads them away from a lost server.
 func afterLostServer(spec *stacks.Spec, out *stacks.Outputs) []string {
-	if len(out.Addresses) < 2 || spec.KeepsRecords() {
+	if len(out.Addresses) < 2 || !hasFixedRecords(spec) {
 		return nil
 	}
 	return []string{
 		"",
 		"If a server is lost, clients that get its address wait or fail until you delete its A records.",
+		"  Put your hosting company's load balancer in front, and name it in devctl:endpoint.balancers.",
 		"  With devctl:dns in the spec, the records follow the servers that answer.",
 		"  On a shared LAN, devctl:endpoint.address moves one address between the servers.",
 	}

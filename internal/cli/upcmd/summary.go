@@ -59,7 +59,7 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	}
 	lines := append([]string{head + "."}, reach.Lines()...)
 	lines = append(lines, beforeBrowsing(d, spec, out, st)...)
-	if records := deploy.MissingRecords(out); len(records) > 0 {
+	if records := deploy.MissingRecords(out); len(records) > 0 && len(spec.Balancers()) == 0 {
 		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
 	}
 	lines = append(lines, afterLostServer(spec, out)...)

@@ -68,10 +68,11 @@ type Port struct {
 	Public bool
 }
 
-// Clients and Admins stand for the ranges of addresses in the spec, among the roles of Port.From.
+// Clients, Admins and Balancers stand for the ranges of addresses in the spec, among the roles of Port.From.
 const (
-	Clients api.Role = "clients"
-	Admins  api.Role = "admins"
+	Clients   api.Role = "clients"
+	Admins    api.Role = "admins"
+	Balancers api.Role = "balancers"
 )
 
 // Open returns a range of TCP ports.

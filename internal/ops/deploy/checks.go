@@ -226,6 +226,8 @@ func (d Deploy) warnOfNewHosts(services []api.Service, known []string) {
 		switch {
 		case slices.Contains(known, host) || host == d.Spec.EndpointName():
 		case d.Spec.KeepsRecords() && d.Spec.HasRecord(host):
+		case len(d.Spec.Balancers()) > 0:
+			d.Stack.Say("warning: the new host %s needs A and AAAA records that lead to the load balancer", host)
 		case d.Spec.EndpointName() == "":
 			for _, record := range recordsOf(host, d.Outputs) {
 				d.Stack.Say("warning: the new host %s needs this DNS record: %s", host, record)

@@ -24,10 +24,11 @@ import (
 )
 
 const (
-	attemptTimeout = 3 * time.Second
-	proxyPatience  = 10 * time.Second // until a proxy has started
-	issuerPatience = time.Minute      // until an ACME server has issued a certificate
-	pause          = 250 * time.Millisecond
+	attemptTimeout   = 3 * time.Second
+	proxyPatience    = 10 * time.Second // until a proxy has started
+	issuerPatience   = time.Minute      // until an ACME server has issued a certificate
+	balancerPatience = time.Minute      // until a load balancer has found the servers healthy
+	pause            = 250 * time.Millisecond
 )
 
 // Network is how this machine finds and reaches servers.
@@ -56,6 +57,7 @@ type Hosts struct {
 	Others   []string // more addresses of the endpoint
 	Kept     bool     // the controllers create its DNS records
 	Hosted   bool     // it runs on the user's own servers, whose hosting company may have a firewall
+	Balanced bool     // a load balancer is in front of it, whose address only DNS knows
 }
 
 // finding is why a host does not work. The zero value means that it does.
@@ -131,6 +133,9 @@ func (h Hosts) visit(ctx context.Context, st api.Status, host string) finding {
 func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) finding {
 	certificate, err := h.handshake(ctx, host)
 	switch {
+	case err != nil && h.Balanced:
+		const text = "https://%s does not answer through the load balancer: %s; `devctl verify` names a wrong setting there"
+		return finding{fmt.Sprintf(text, host, err), balancerPatience}
 	case timedOut(err) && h.Hosted:
 		const text = "this machine gets no answer from port %d of %s: open that port in the firewall of your hosting company, " +
 			"and check that devctl:endpoint does not limit its clients"
@@ -174,6 +179,9 @@ func (h Hosts) checkDNS(ctx context.Context, host string) string {
 	foreign := lists.Filter(addresses, func(address string) bool { return !leadsTo(address, own) })
 	slices.Sort(foreign)
 	switch {
+	case h.Balanced && (err != nil || len(foreign) < len(addresses)):
+		return fmt.Sprintf("%s must only lead to the load balancer: point its A and AAAA records there", host)
+	case h.Balanced:
 	case err != nil:
 		return fmt.Sprintf("this machine does not find %s in DNS yet: its record must lead to %s", host, wanted)
 	case len(foreign) == 0:
@@ -202,6 +210,9 @@ func (h Hosts) handshake(ctx context.Context, host string) (*x509.Certificate, e
 	address := h.Endpoint
 	if h.Local && gateway.IsLocalhost(host) {
 		address = gateway.Loopback.String()
+	}
+	if h.Balanced {
+		address = nameOf(host)
 	}
 	var certificate *x509.Certificate
 	config := &tls.Config{ServerName: nameOf(host), InsecureSkipVerify: true}

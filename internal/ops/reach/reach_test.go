@@ -71,6 +71,7 @@ func TestAwait(t *testing.T) {
 		before, after         string // who has signed the certificate, before and after the change
 		problem               string // in the status
 		proxied, hosted       bool
+		balanced              bool
 		want                  string
 		takes                 time.Duration
 	}{
@@ -91,6 +92,11 @@ func TestAwait(t *testing.T) {
 		},
 		"old AAAA record without the CDN": {
 			host: "a.test", record: endpoint + " 2001:db8::1", proxied: true, want: "also leads to 2001:db8::1, so",
+		},
+		"load balancer":          {host: "a.test", record: "192.0.2.9 2001:db8::9", address: "a.test", before: "public", balanced: true},
+		"past the load balancer": {host: "a.test", record: "192.0.2.9 " + endpoint, balanced: true, want: "must only lead to the load balancer"},
+		"wrong load balancer": {
+			host: "a.test", record: "192.0.2.9", address: "a.test", balanced: true, want: "devctl verify", takes: balancerPatience,
 		},
 		"NAT64": {host: "a.test", record: "64:ff9b::c000:201 " + endpoint, address: endpoint, before: "public"},
 		"order works": {
@@ -121,7 +127,7 @@ func TestAwait(t *testing.T) {
 			}
 			hosts := Hosts{
 				Stack: ops.Stack{API: w, After: time.After, Say: t.Logf}, Network: w, Now: time.Now,
-				Endpoint: endpoint, CA: ca, Local: local, Proxied: tc.proxied, Hosted: tc.hosted,
+				Endpoint: endpoint, CA: ca, Local: local, Proxied: tc.proxied, Hosted: tc.hosted, Balanced: tc.balanced,
 			}
 			problems, err := hosts.Await(t.Context(), &w.status, []string{"https://" + tc.host + "/path"})
 			got, took := strings.Join(problems, "\n"), time.Since(start)

@@ -82,12 +82,15 @@ func (t Trial) dialerOf(host string) dialer {
 	}
 }
 
+// anyName replaces the wildcard in a URL.
+func anyName(url string) string { return strings.Replace(url, "*", "devctl-verify", 1) }
+
 // request accepts each status below 500, and follows no redirect. It sends no secret, so this machine need not trust
 // the certificate's issuer.
 func request(ctx context.Context, url string, connect dialer) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.Replace(url, "*", "devctl-verify", 1), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, anyName(url), nil)
 	if err != nil {
 		return err
 	}

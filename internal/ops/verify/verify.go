@@ -59,6 +59,9 @@ func (t Trial) Run(ctx context.Context) (results []Result, err error) {
 		{"ports", t.ports}, {"firewall", t.firewall}, {"hosts", t.hosts}, {"databases", t.databases},
 		{"cluster", t.cluster}, {"server", t.server}, {"snapshot", t.snapshot}, {"backups", t.backups},
 	}
+	if len(t.Spec.Balancers()) > 0 {
+		steps = append(steps, step{"balancer", t.balancer})
+	}
 	if t.Spec.BackupFolder() != "" {
 		steps = append(steps, step{"retention", t.retention})
 	}

@@ -20,6 +20,7 @@ type Front struct {
 	Thumbprint string
 	Trusted    []string // as in a Listener
 	Gate       Gate
+	External   External
 }
 
 // Site is a site with the instances that serve it. Its Port is set.
@@ -142,6 +143,7 @@ func (f Front) sections() string {
 		challenge = "    http-request return status 200 content-type text/plain lf-file " + challengeFile +
 			" if { path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' }\n"
 	}
+	ownAnswers := f.External.probeRule() + challenge + refuseLoop + f.redirects()
 	var b strings.Builder
 	fmt.Fprintf(&b, `
 # Version of the sites: %.12[1]s
@@ -165,8 +167,8 @@ frontend _front
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
-`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge+refuseLoop+f.redirects(), f.lookup(), f.forwarded(),
-		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog)
+`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(), f.forwarded(),
+		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.External.connectionRules())
 	b.WriteString(f.versionsFrontend())
 	written := map[string]bool{}
 	for _, s := range f.served() {

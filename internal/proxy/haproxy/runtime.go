@@ -208,7 +208,11 @@ func set(ctx context.Context, sock string, c change) error {
 
 // ask sends one line and returns the answer. HAProxy closes the connection afterwards.
 func ask(ctx context.Context, sock, line string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	return askWithin(ctx, time.Second, sock, line)
+}
+
+func askWithin(ctx context.Context, timeout time.Duration, sock, line string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", sock)
 	if err != nil {

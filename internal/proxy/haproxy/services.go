@@ -228,7 +228,7 @@ defaults
 			b.WriteString(l.servers())
 		}
 	}
-	config := withID(b.String()+f.sections()+servers.listener(listeners)) + servers.slots() // the slots change without a reload
+	config := withID(b.String()+f.sections()+f.External.sections()+servers.listener(listeners)) + servers.slots() // the slots change without a reload
 	main := api.File{Path: ServicesConfig, Mode: 0o444, Content: config}
 	return slices.Concat([]api.File{main}, certificates, f.files(), authorities(config), scripts)
 }

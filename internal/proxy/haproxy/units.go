@@ -24,6 +24,9 @@ func Unit(image string) units.Unit {
 	return s.Unit(UnitName)
 }
 
+// LeaveCommand is the command of devctld that runs before the HAProxy in front of the services stops.
+const LeaveCommand = "leave-balancer"
+
 // ServicesUnit returns the unit of the HAProxy in front of the services from Compose files. It runs on every worker, and
 // makes all addresses in ServiceNetwork lead to itself, and also the endpoint's address if this is not in the stack's network.
 // Its haproxy.cfg is in api.ServicesDir. After a reload, open connections continue.
@@ -40,12 +43,14 @@ func ServicesUnit(image, endpoint string) units.Unit {
 	s.Before = []string{units.ServicesReachable}
 	// HAProxy ignores the signal while it starts. If it rejects the file, the old configuration stays, and the loop waits for a better one.
 	s.Reload = units.Command{"/bin/sh", "-c", "'until " + s.Reload.String() + " && " + api.Daemon + " loaded; do sleep 1; done'"}
+	returns := " && rm -f " + stateFile(api.ServicesProxySocket, leavingMap)
 	// While no container runs, podman's bridge and its route do not exist. Without the second route, packets for a
 	// container that has just ended would leave the node.
 	//
 	// The bridge has the hardware address of one of its containers. When this one ends, the address changes, and the others
 	// would send to the old one for half a minute. With arp_notify, the kernel tells them.
-	s.StartPre = units.Command{"/bin/sh", "-c", "'echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + units.ContainerNetwork + " metric 4096'"}
+	s.StartPre = units.Command{"/bin/sh", "-c", "'echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + units.ContainerNetwork + " metric 4096" + returns + "'"}
+	s = s.Yielding(units.Command{api.Daemon, LeaveCommand}, units.LeaveTime)
 	return s.Unit(units.ServicesProxyName)
 }
 
@@ -63,7 +68,7 @@ func container(name, image string, writes ...string) units.Service {
 		Notifies:     true,
 		Grace:        10,
 	}.Service()
-	s.Documentation = "https://docs.haproxy.org/2.6/management.html"
+	s.Documentation = "https://docs.haproxy.org/3.0/management.html"
 	s.Reload = units.Command{units.Podman, "kill", "--signal=USR2", "%N"}
 	return s
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/front"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/haproxy"
@@ -11,10 +12,12 @@ import (
 
 // frontOf returns the sites of the deployment, each with the instances of its service's listener. outdated has names of instances.
 func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool) haproxy.Front {
+	external := externalbalancer.ForProxies(d)
 	if !front.Used(d) {
-		return haproxy.Front{}
+		return haproxy.Front{External: external}
 	}
 	out := haproxy.Front{Certificates: front.Certificates(d), Thumbprint: front.Thumbprint(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
+	out.External = external
 	console := d.ConsoleHost()
 	if console != "" { // the gate leads its requests to the controllers
 		out.Sites = []haproxy.Site{{Site: api.Site{Host: console, Port: api.ConsolePort}, Service: login.ConsoleService}}

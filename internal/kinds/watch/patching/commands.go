@@ -7,6 +7,7 @@ import (
 
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/units"
 )
 
@@ -17,17 +18,22 @@ var commands = []kind.Command{
 	{Use: "hand-over", Help: "let other servers take over before this one shuts down", Run: thisServer.handOver},
 }
 
-// handOver tells the agent of a shutdown, and waits until the leader lets it continue. It does nothing if only its unit stops.
+// handOver tells the agent of a shutdown, and sends the visitors of a load balancer away. It then waits until the leader
+// lets it continue. It does nothing if only its unit stops.
 func (s server) handOver(ctx context.Context, c kind.Call) error {
 	state, err := c.Output(ctx, "systemctl", "show", "--property=SystemState", "--value")
 	if err != nil || state != "stopping" {
 		return err
 	}
+	unannounced := s.mark(stoppingFile)
+	if err := externalbalancer.Leave(ctx, c.Log); err != nil {
+		c.Log.Warn("visitors of the load balancer may notice the shutdown", "error", err)
+	}
+	if unannounced != nil {
+		return fmt.Errorf("announce the shutdown: %w", unannounced)
+	}
 	if _, err := c.Output(ctx, "systemctl", "is-active", units.AgentName); err != nil {
 		return nil // no leader would learn of it
-	}
-	if err := s.mark(stoppingFile); err != nil {
-		return fmt.Errorf("announce the shutdown: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, units.HandoverTime)
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/dnsrecords"
+	"devctl/internal/kinds/web/externalbalancer"
 )
 
 // downtime returns what a reboot of a server interrupts, one clause each. d is what should run.
@@ -19,9 +20,7 @@ func downtime(d api.Deployment, current []api.Assignment, server string) (out []
 	if len(d.Nodes) == 2 {
 		out = append(out, "one server alone has no quorum")
 	}
-	if tcp, udp := api.PublishedPorts(d.Services); d.Endpoint.Everywhere() && !dnsrecords.Used(d) && len(d.Hosts())+len(tcp)+len(udp) > 0 {
-		out = append(out, "DNS records still lead visitors to it without "+dnsrecords.Setting)
-	}
+	out = append(out, strandedClients(d)...)
 	for _, a := range current {
 		if s := d.Service(a.Service); a.Node == server && s != nil && s.OfEnvironment == "" && len(s.Volumes) > 0 && !a.Once() {
 			out = append(out, fmt.Sprintf("service %s has a volume there that is not replicated", s.Name))
@@ -38,6 +37,20 @@ func downtime(d api.Deployment, current []api.Assignment, server string) (out []
 		}
 	}
 	return slices.Compact(out)
+}
+
+// strandedClients says which clients still come to a server that reboots.
+func strandedClients(d api.Deployment) []string {
+	tcp, udp := api.PublishedPorts(d.Services)
+	balanced := externalbalancer.Used(d)
+	switch {
+	case !d.Endpoint.Everywhere(), dnsrecords.Used(d):
+	case balanced && len(udp) > 0:
+		return []string{"the load balancer does not lead the clients of UDP ports away"}
+	case !balanced && len(d.Hosts())+len(tcp)+len(udp) > 0:
+		return []string{"DNS records still lead visitors to it without " + externalbalancer.Setting + " or " + dnsrecords.Setting}
+	}
+	return nil
 }
 
 // hasStandIn reports whether another server responds and takes instances.

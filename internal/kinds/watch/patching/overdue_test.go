@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/web/externalbalancer"
 )
 
 // threeServers returns a healthy stack with a moving address, and a window on Sundays.
@@ -114,8 +115,12 @@ func TestDowntime(t *testing.T) {
 			d.Volumes = map[string]string{"unused": "main-1"}
 		},
 		"no other server can run its services": func(d *api.Deployment) { d.Drained, d.Silent = []string{"main-2"}, []string{"main-3"} },
-		"DNS records still lead visitors to it without devctl:dns": func(d *api.Deployment) {
+		"DNS records still lead visitors to it without devctl:endpoint.balancers or devctl:dns": func(d *api.Deployment) {
 			d.Endpoint.Floating, d.Services = "", []api.Service{{Name: "web", Sites: site}}
+		},
+		"the load balancer does not lead the clients of UDP ports away": func(d *api.Deployment) {
+			behindBalancer(d)
+			d.Services[0].UDP = []api.ServicePort{{Target: 53, Published: 53}}
 		},
 		"service web has a volume there that is not replicated": func(d *api.Deployment) {
 			d.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "files"}}}}
@@ -132,6 +137,21 @@ func TestDowntime(t *testing.T) {
 		if got := strings.Join(downtime(*d, current, "main-1"), "; "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func behindBalancer(d *api.Deployment) {
+	d.Endpoint.Floating = ""
+	d.Settings = map[string]json.RawMessage{externalbalancer.Setting: []byte(`["10.0.0.5/32"]`)}
+	d.Services = []api.Service{{Name: "web", Sites: []api.Site{{Host: "a.test"}}}}
+}
+
+func TestNoDowntimeBehindBalancer(t *testing.T) {
+	t.Parallel()
+	d := threeServers().Deployment
+	behindBalancer(d)
+	if got := downtime(*d, nil, "main-1"); len(got) > 0 {
+		t.Errorf("got %q", got)
 	}
 }
 
