@@ -36,6 +36,7 @@ type shop struct {
 	zone     *knot.Server
 	customer *customer
 	wiki     *wikiApp     // nil before its step
+	balancer *balancer    // nil unless visitors come through it
 	uploads  atomic.Int64 // to the bucket
 
 	nodes         map[string]*machine.Server // as in the spec

@@ -23,7 +23,7 @@ var (
 )
 
 // TestServers is the life of the tutorial's app on existing servers. With -steps, init, install and clients always run.
-// The steps from dns to chaos need grow. mistakes needs apps and grow,
+// The steps from balancer to chaos need grow. mistakes needs apps and grow,
 // reboot-dns needs dns, updates needs replace-3 and keepalived, no-return needs
 // updates, and recover needs destroy.
 func TestServers(t *testing.T) {
@@ -49,6 +49,7 @@ func TestServers(t *testing.T) {
 			s.step("closed-link", s.refuseClosedLink),
 			s.busyStep("grow", s.grow),
 			s.busyStep("mistakes", s.makeMistakes),
+			s.busyStep("balancer", s.useBalancer),
 			s.step("dns", s.manageRecords),
 			s.busyStep("reboot-dns", s.rebootOnCommand),
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),

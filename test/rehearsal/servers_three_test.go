@@ -37,6 +37,7 @@ func (s *shop) refuseClosedLink() {
 }
 
 func (s *shop) manageRecords() {
+	s.removeBalancer()
 	key := strings.Split(knot.Key, ":") // algorithm, name, secret
 	s.set("dns", map[string]string{"provider": "rfc2136", "zone": "test", "server": s.zone.Address(), "key": key[1]})
 	s.setSecret("dns-token", key[2])
@@ -95,6 +96,7 @@ func (s *shop) removeFourth() {
 
 // moveAddress changes from A records to an address that keepalived moves, and loses the server that has it.
 func (s *shop) moveAddress() {
+	s.removeBalancer()
 	address, _ := network.OnLAN(50)
 	s.managesDNS = false
 	s.set("dns", nil)

@@ -1,0 +1,161 @@
+package rehearsal
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/kinds/web/externalbalancer"
+	"devctl/test/program"
+	"devctl/test/rehearsal/lab"
+	"devctl/test/rehearsal/network"
+)
+
+const (
+	balancerNumber = 60 // on the LAN
+	mirrorHost     = "mirror.example.test"
+)
+
+// balancer is Debian's HAProxy in the place of a hosting company's load balancer.
+type balancer struct {
+	*lab.Servers
+	ipv4, ipv6 string
+	process    *exec.Cmd
+}
+
+func newBalancer(l *lab.Servers) *balancer {
+	b := &balancer{Servers: l}
+	b.ipv4, b.ipv6 = network.OnLAN(balancerNumber)
+	program.Must(l.T, "ip", "address", "replace", b.ipv4+"/32", "dev", "lan")
+	program.Must(l.T, "ip", "address", "replace", b.ipv6+"/128", "dev", "lan", "nodad")
+	return b
+}
+
+// balancerDefaults try no other server after a failed connection, so that a server that leaves too early shows.
+const balancerDefaults = `defaults
+    mode tcp
+    timeout connect 5s
+    timeout client 5m
+    timeout server 5m
+    timeout check 2s
+    retries 0
+    balance roundrobin
+    option httpchk GET /
+`
+
+// restart gives the balancer the settings of the guide. Its targets are all servers that the stack may get.
+func (b *balancer) restart(proxyProtocol bool) {
+	b.stop()
+	options := fmt.Sprintf("source %s check port %d inter 3s fall 2 rise 1", b.ipv4, externalbalancer.HealthPort)
+	if proxyProtocol {
+		options += " send-proxy-v2"
+	}
+	config := balancerDefaults
+	for _, port := range []int{api.HTTPPort, api.HTTPSPort} {
+		config += fmt.Sprintf("listen port-%[1]d\n    bind %[2]s:%[1]d\n    bind [%[3]s]:%[1]d\n", port, b.ipv4, b.ipv6)
+		for number := firstServer.Number; number <= extraServer.Number; number++ {
+			target, _ := network.OnLAN(number)
+			config += fmt.Sprintf("    server server-%d %s:%d %s\n", number, target, port, options)
+		}
+	}
+	file := filepath.Join(b.Whole.TempDir(), "haproxy.cfg")
+	b.Check(os.WriteFile(file, []byte(config), 0o600))
+	b.process = program.Start(b.Whole, program.HAProxy(b.T), "-db", "-n", "2000", "-f", file)
+}
+
+func (b *balancer) stop() {
+	if b.process != nil {
+		program.Kill(b.process)
+	}
+}
+
+// useBalancer puts the stack behind a load balancer, and leaves it there.
+func (s *shop) useBalancer() {
+	s.startBalancer()
+	s.checkVisitorAddresses()
+	if report := s.must("verify"); !strings.Contains(report, s.balancer.ipv4+" leads to each server") {
+		s.T.Error("verify has not tried the balancer")
+	}
+
+	s.balancer.restart(false)
+	said, err := s.run("verify")
+	s.wantRefusal(said, err, "turn on the PROXY protocol")
+	s.balancer.restart(true)
+	s.awaitBalancer()
+}
+
+// startBalancer changes the spec first and DNS afterwards, as the guide says.
+func (s *shop) startBalancer() {
+	if s.balancer == nil {
+		s.balancer = newBalancer(s.Servers)
+	}
+	s.balancer.restart(true)
+	s.set("endpoint", map[string]any{"balancers": []string{s.balancer.ipv4 + "/32"}})
+	s.must("up")
+	s.resolveHosts(s.balancer.ipv4)
+	s.awaitBalancer()
+}
+
+// awaitBalancer waits until the balancer uses exactly the stack's servers. At its start, it takes all targets for healthy.
+func (s *shop) awaitBalancer() {
+	trial := externalbalancer.Trial{
+		Address: net.JoinHostPort(s.balancer.ipv4, "443"), TLS: true, Host: shopHost,
+		Servers: slices.Collect(maps.Keys(s.nodes)), Patience: 10 * time.Second,
+	}
+	s.Until("the balancer", func() error { return trial.Run(s.T.Context()) })
+	s.checkOrders(s.balancer.ipv4)
+}
+
+// removeBalancer changes the spec for the next `up`, and leads visitors to the first server again.
+func (s *shop) removeBalancer() {
+	if s.balancer == nil {
+		return
+	}
+	s.set("endpoint", nil)
+	s.resolveHosts(s.nodes["main-1"].IPv4)
+	s.balancer.stop()
+	s.balancer = nil
+}
+
+func (s *shop) resolveHosts(address string) {
+	for _, host := range []string{shopHost, appHost, mirrorHost} {
+		s.Net.Resolve(host, address)
+	}
+	s.issuer.Resolve(s.T, address)
+}
+
+// checkVisitorAddresses adds a service for a while. Its host gets a certificate through the balancer.
+func (s *shop) checkVisitorAddresses() {
+	before, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
+	s.Check(err)
+	program.Build(s.T, filepath.Join(s.Dir, "mirror", "mirror"), "./testdata/mirror")
+	s.Write("mirror/Dockerfile", "FROM scratch\nCOPY mirror /\nENTRYPOINT [\"/mirror\"]\n")
+	const service = "services:\n  mirror: {build: mirror, expose: [8080], x-devctl: {host: " + mirrorHost + "}}\n"
+	s.Write("compose.yaml", strings.Replace(string(before), "services:\n", service, 1))
+	s.must("deploy")
+
+	_, clientIPv6 := network.OnLAN(network.RouterOnLAN)
+	for _, way := range []struct{ from, to string }{
+		{network.Client, s.balancer.ipv4},
+		{clientIPv6, s.balancer.ipv6},
+		{network.Client, s.nodes["main-2"].IPv4},
+	} {
+		visitor := newCustomerOf(mirrorHost, s.issuer.Roots)
+		visitor.client.Transport.(*http.Transport).DialContext = dialer(way.from).DialContext
+		s.Until("the visitor's address at "+way.to, func() error {
+			got, err := visitor.request(s.T.Context(), http.MethodGet, "https://"+net.JoinHostPort(way.to, "443"))
+			return wantText(got, err, way.from)
+		})
+	}
+
+	s.Write("compose.yaml", string(before))
+	s.must("deploy")
+}
