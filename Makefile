@@ -13,7 +13,7 @@ PLATFORMS := linux/amd64 linux/arm64 darwin/arm64 darwin/amd64
 PULUMI_FROM ?= installed download source
 
 # Tests ask no public registry, and download neither Pulumi nor its plugins.
-test test-all soak bench: export DEVCTL_NO_DOWNLOADS := 1
+test test-changed test-all soak bench: export DEVCTL_NO_DOWNLOADS := 1
 
 # The names and packages of the pinned tools. tools/go.mod defines their versions.
 ETCD            := etcd etcdctl etcdutl
@@ -46,10 +46,10 @@ GO_BUILD := go build -buildvcs=false -ldflags '-s -w'
 STEP     := @scripts/step
 
 .DEFAULT_GOAL := help
-.PHONY: help build devctl client daemons cloud arm64 early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
+.PHONY: help build devctl client daemons cloud arm64 early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-changed test-all soak lint bench docs clean
 
 help: ## Show this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: devctl tools ## Build devctl, its daemons and the pinned tools into bin/
 
@@ -190,6 +190,11 @@ test: ## Install missing packages, and run the quick tests and one short end-to-
 	@scripts/prerequisites test
 	@$(MAKE) --silent build test-tools
 	@scripts/test quick
+
+test-changed: ## Run the quick tests, and the slow ones that own your changes; BASE=main is what it compares with
+	@scripts/prerequisites test
+	@$(MAKE) --silent build test-tools
+	@BASE='$(BASE)' scripts/test changed $(RUN)
 
 test-all: ## Test each behaviour and fault once; RUN=redis picks an area, and RUN=TestDrain a test
 	@scripts/prerequisites $(if $(filter kernel TestKernel%,$(RUN)),soak,test)

@@ -67,14 +67,16 @@ func startServers(t *testing.T) *simStack {
 
 func (s *simStack) deploy() {
 	s.t.Helper()
-	if _, err := s.cli.Deploy(s.t.Context(), api.DeployRequest{Deployment: s.deployment, Secrets: testSecrets}); err != nil {
+	req := api.DeployRequest{Deployment: s.deployment, Secrets: testSecrets}
+	if _, err := s.cli.Deploy(s.t.Context(), req); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 func (s *simServer) listen(node api.Identity) {
 	t := s.cluster.t
-	pair, err := s.cluster.ca.Issue(pki.Profile{CommonName: node.Name, Addresses: []string{node.Address}, Server: true}, time.Now())
+	profile := pki.Profile{CommonName: node.Name, Addresses: []string{node.Address}, Server: true}
+	pair, err := s.cluster.ca.Issue(profile, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

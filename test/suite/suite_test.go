@@ -46,11 +46,11 @@ const source = `package p
 import ("flag"; "os"; "syscall"; "testing")
 
 var soak, _ = flag.String("soak", "", ""), flag.Int("seed", 0, "")
-var _ = flag.Bool("qemu", false, "")
+var steps, _ = flag.String("steps", "", ""), flag.Bool("qemu", false, "")
 
 func ran(t *testing.T) {
 	file, _ := os.OpenFile(os.Getenv("RAN"), os.O_WRONLY|os.O_APPEND, 0)
-	file.WriteString(t.Name() + *soak + " ")
+	file.WriteString(t.Name() + *soak + *steps + " ")
 	switch t.Name() {
 	case os.Getenv("FAIL"):
 		t.Error("the reason")
@@ -74,10 +74,10 @@ func newProject(t *testing.T) project {
 	size.Long(t, "it links tests many times")
 	p := project{t: t, dir: t.TempDir(), ran: filepath.Join(t.TempDir(), "ran")}
 	for folder, tests := range map[string][]string{
-		"other":          {"Other"},
-		"controller":     {"Controller"},
-		"test/e2e":       {"Upgrade", "New", "Services", "Chaos", "Trouble", "Login", "PlainStackGetsTLS", "Dist"},
-		"test/rehearsal": {"AWS", "SmallAWS", "KernelServer"},
+		"other":               {"Other"},
+		"internal/controller": {"Controller"},
+		"test/e2e":            {"Upgrade", "New", "Services", "Chaos", "Trouble", "Login", "PlainStackGetsTLS", "Dist", "Tutorial"},
+		"test/rehearsal":      {"AWS", "SmallAWS", "KernelServer", "Servers"},
 	} {
 		text := source
 		for _, name := range tests {
@@ -88,12 +88,27 @@ func newProject(t *testing.T) project {
 	text, err := os.ReadFile(script)
 	check(t, err)
 	p.write("scripts/test", longest.ReplaceAllString(string(text), "longest=(Test{Trouble,Services,Chaos})"))
-	p.write("go.mod", "module devctl\n")
+	p.write("go.mod", "module devctl\n\ngo 1.26\n")
+	p.write("docs/start.md", "")
+	p.copyOwners()
 	p.write(".gitignore", "/bin/\n")
 	p.write("bin/devctl", "first")
 	check(t, os.Symlink(program.Built(t, "gotestsum"), filepath.Join(p.dir, "bin/gotestsum")))
-	program.Must(t, "git", "init", p.dir)
+	program.Must(t, "git", "init", "--initial-branch=main", p.dir)
 	return p
+}
+
+// copyOwners copies the program that the script builds, without its tests.
+func (p project) copyOwners() {
+	files, err := filepath.Glob("../owners/*.go")
+	check(p.t, err)
+	for _, file := range files {
+		if !strings.HasSuffix(file, "_test.go") {
+			text, err := os.ReadFile(file)
+			check(p.t, err)
+			p.write("test/owners/"+filepath.Base(file), string(text))
+		}
+	}
 }
 
 func (p project) write(name, text string) {
@@ -107,7 +122,7 @@ func (p project) wantRun(args, fault, want string) string {
 	p.t.Helper()
 	check(p.t, os.WriteFile(p.ran, nil, 0o600))
 	cmd := exec.Command("bash", append([]string{filepath.Join(p.dir, "scripts/test")}, strings.Fields(args)...)...)
-	cmd.Env = append(cmd.Environ(), "OMP_NUM_THREADS=1", "FOR=", "SEED=", "RAN="+p.ran, fault)
+	cmd.Env = append(cmd.Environ(), "OMP_NUM_THREADS=1", "FOR=", "SEED=", "BASE=", "RAN="+p.ran, fault)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out, failure := cmd.CombinedOutput()
 	names, err := os.ReadFile(p.ran)
@@ -123,7 +138,7 @@ func TestRunsContinue(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	out := p.wantRun("faults", "FAIL=TestChaos", "Controller Trouble Chaos")
-	for _, want := range []string{"the reason", "The slowest parts:", "s  devctl/controller", "Failed:\n  TestChaos"} {
+	for _, want := range []string{"the reason", "The slowest parts:", "s  devctl/internal/controller", "Failed:\n  TestChaos"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the output lacks %q:\n%s", want, out)
 		}
@@ -131,19 +146,51 @@ func TestRunsContinue(t *testing.T) {
 	p.wantRun("faults", "", "Chaos")
 	p.wantRun("faults", "", "")
 	p.wantRun("all", "INTERRUPT=TestNew", "Services New")
-	p.wantRun("all", "", "New Login Dist Upgrade Other AWS")
+	p.wantRun("all", "", "New Login Dist Tutorial Upgrade Other AWS Servers")
 	p.wantRun("kernel", "", "KernelServer")
 	p.wantRun("TestLogin", "", "Login")
+	p.write("docs/architecture.md", "")
+	p.write("README.md", "")
+	p.wantRun("all", "", "")
+	p.write("docs/start.md", "changed")
+	p.wantRun("all", "", "Tutorial")
 	p.write("changed", "")
-	p.wantRun("security", "FAIL=TestController", "Controller Login")
-	p.wantRun("security", "", "Controller")
+	p.wantRun("faults", "FAIL=TestController", "Controller Trouble Chaos")
+	p.wantRun("faults", "", "Controller")
+}
+
+func TestPackagesThatReadTheManualRunAgain(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.write("other/p_test.go", source+`func TestPage(t *testing.T) { t.Log("../docs/architecture.md"); ran(t) }`)
+	p.wantRun("packages", "", "Controller Page")
+	p.write("docs/architecture.md", "")
+	p.wantRun("packages", "", "Page")
+}
+
+func TestChangedRunsTheOwners(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.write("test/e2e/p_test.go", source+"func TestChaos(t *testing.T) { if !testing.Short() { ran(t) } }")
+	p.write("other/p_test.go", source+`func TestScript(t *testing.T) { t.Log("scripts/other"); ran(t) }`)
+	program.Must(t, "git", "-C", p.dir, "add", "--all")
+	program.Must(t, "git", "-C", p.dir, "-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "--no-gpg-sign", "-ma")
+	p.write("internal/ops/drill/notes", "")
+	p.write("internal/ops/statecopy/notes", "")
+	p.wantRun("changed clouds", "", "Serverslaptop")
+	p.wantRun("changed", "FAIL=TestScript", "Controller Script")
+	out := p.wantRun("changed", "", "Controller Script Controller Chaos") // the quick pass of a package is not its whole result
+	if want := "internal/ops/drill has changed:\n  the long tests of internal/controller\n  TestChaos\n"; !strings.Contains(out, want) {
+		t.Errorf("the output lacks %q:\n%s", want, out)
+	}
+	p.wantRun("clouds", "", "AWS Servers") // nor are some steps
 }
 
 func TestSoakAddsLongFormsAndRepeats(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.wantRun("e2e", "", "Trouble Services Chaos New Login Dist Upgrade")
-	p.wantRun("soak e2e", "", "Trouble2h Services2h Chaos2h New2h Login2h PlainStackGetsTLS2h Dist2h Upgrade2h")
+	p.wantRun("e2e", "", "Trouble Services Chaos New Login Dist Tutorial Upgrade")
+	p.wantRun("soak e2e", "", "Trouble2h Services2h Chaos2h New2h Login2h PlainStackGetsTLS2h Dist2h Tutorial2h Upgrade2h")
 	p.wantRun("soak TestChaos", "", "Chaos2h")
 }
 
@@ -151,7 +198,7 @@ func TestQuickRunsWhatMayHaveChanged(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	p.write("test/e2e/p_test.go", source+"func TestMainJob(t *testing.T) { ran(t) }")
-	p.write("controller/p_test.go", source+`func TestProgram(t *testing.T) { os.Stat("../bin/devctl"); ran(t) }`)
+	p.write("internal/controller/p_test.go", source+`func TestProgram(t *testing.T) { os.Stat("../../bin/devctl"); ran(t) }`)
 	p.write("other/p_test.go", source+`func TestScript(t *testing.T) { t.Log("scripts/other"); ran(t) }`)
 	p.wantRun("quick", "", "Program Script MainJob")
 	p.write("bin/devctl", "first")

@@ -59,9 +59,9 @@ func (s Stack) Problems() []string {
 		return st.Problems
 	}
 	out := slices.Concat(s.Found, incomplete(st))
-	for _, service := range st.Services {
-		if service.Ready < service.Instances {
-			out = append(out, fmt.Sprintf("%d of %d instances of %s are ready", service.Ready, service.Instances, service.Name))
+	for _, one := range st.Services {
+		if one.Ready < one.Instances {
+			out = append(out, fmt.Sprintf("%d of %d instances of %s are ready", one.Ready, one.Instances, one.Name))
 		}
 	}
 	if len(out) == 0 && !(st.Healthy && st.Settled) {

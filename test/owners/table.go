@@ -1,0 +1,149 @@
+package main
+
+// owner names the slow tests that cover some paths. Each field is a list of words.
+type owner struct {
+	// area is the group that `make test-all RUN=AREA` runs, and that gets its own machine on GitHub.
+	area string
+	// paths are folders, folders with all below them (folder/...), or patterns of files. The longest match wins.
+	paths string
+	// tests are in test/e2e or test/rehearsal. Their names lack the prefix Test.
+	tests string
+	// steps are those of TestServers. `make test-changed` adds the steps that they need.
+	steps string
+	// packages are other packages whose long tests cover the paths.
+	packages string
+	// repeats are tests with another engine, size, client, example or release. Only `make soak` runs them.
+	repeats string
+}
+
+const (
+	restArea   = "rest"   // also has the end-to-end tests that no owner names
+	cloudsArea = "clouds" // also has such rehearsals
+	kernelArea = "kernel" // has all TestKernel..., which emulate processors: they run by name, or in a soak
+)
+
+// The tests of one owner should take about 20 minutes at most. Code that everything uses gets a broad test, not all.
+var owners = []owner{
+	{area: restArea, tests: "FromNothingToDestroyed WorkingMains",
+		paths: ". cmd/... internal/base/... internal/api/... internal/daemon internal/kinds internal/kinds/kind"},
+	{area: restArea, tests: "FromNothingToDestroyed",
+		paths: "internal/cli internal/cli/session internal/cli/view internal/cli/commands internal/cli/statuscmd " +
+			"internal/cli/nodecmd internal/cli/configcmd internal/cli/planview internal/cli/progress internal/cli/output " +
+			"internal/cli/background internal/ops internal/ops/verify internal/ops/remote internal/ops/offline " +
+			"internal/ops/planfile internal/ops/resources internal/ops/outdated internal/ops/updates test/e2e"},
+	{area: restArea, paths: ".github/... scripts test/owners", packages: "test/suite"},
+	{area: restArea,
+		paths: ".ci tools/... test/... internal/cli/clitest internal/ops/opstest internal/controller/controllertest " +
+			"examples/pulumi/... examples/zookeeper/..."},
+
+	{area: "services", tests: "Services Containers Singleton Drain", packages: "internal/controller",
+		paths: "internal/kinds/services/containers internal/kinds/plan internal/kinds/schedule internal/ops/rollout " +
+			"internal/ops/instances internal/ops/transfer internal/cli/servicecmd internal/agent/readiness units " +
+			"internal/controller/assign internal/controller/rollout internal/controller/history internal/controller/runs " +
+			"examples/guestbook/..."},
+	{area: "services", tests: "Compose Init InitForATeam Tutorial", repeats: "Examples Team",
+		paths: "internal/ops/compose internal/ops/servicediff internal/ops/picored internal/ops/variables " +
+			"internal/ops/gitignore examples/shop/... examples/team/..."},
+	{area: "services", tests: "Services Environments Promotion", steps: "deploy apps", packages: "internal/controller",
+		paths: "internal/ops/deploy internal/controller/deploy internal/kinds/services/environments internal/api/owner"},
+	{area: "services", tests: "CI Environments",
+		paths: "internal/cli/cicmd internal/ops/workflows/... action.* test/runner"},
+	{area: "services", tests: "Compose Promotion", steps: "deploy",
+		paths: "internal/image/... internal/ops/serviceimages internal/controller/imagerelay"},
+	{area: "services", tests: "Network Ports Hosts Drain",
+		paths: "internal/proxy/... internal/kinds/services/routes internal/kinds/web/balancer"},
+	{area: "services", tests: "Hosts Tutorial", steps: "dns",
+		paths: "internal/kinds/web/... internal/ops/reach examples/dns/... test/acme test/knot"},
+	{area: "services", steps: "balancer", paths: "internal/kinds/web/externalbalancer"},
+	{area: "services", tests: "Drain SpareWorkers", packages: "internal/controller",
+		paths: "internal/controller/scaling internal/controller/autoscale internal/kinds/capacity"},
+	{area: "services", tests: "VolumeBackups",
+		paths: "internal/kinds/services/volumebackups/... internal/ops/volumes internal/controller/volumes"},
+	{area: "services", tests: "ReplicatedFolders", paths: "internal/kinds/services/folders/..."},
+
+	{area: "redis", tests: "PrimaryLost RedisServers Reshard DiskFull Valkey", repeats: "FaultsOnValkey",
+		paths: "internal/redis/... internal/kinds/redis/... internal/ops/redisops internal/cli/rediscmd"},
+	{area: "redis", tests: "Backup BackupWithoutAShard RecoverFromBackup LastBackup", repeats: "BackupOnValkey",
+		steps: "backup", packages: "internal/controller",
+		paths: "internal/backup/... internal/kinds/backups/... internal/kinds/redis/redisbackups internal/ops/backups " +
+			"internal/ops/backupcheck internal/cli/backupcmd"},
+
+	{area: "postgres", tests: "Postgres PostgresAdministration", repeats: "DatabaseClients",
+		paths: "internal/postgres/... internal/kinds/postgres/... internal/kinds/services/holds " +
+			"internal/ops/postgresops internal/cli/postgrescmd"},
+	{area: "postgres", tests: "PostgresBackups",
+		paths: "internal/postgres/pgbackrest internal/kinds/postgres/postgresbackups internal/backup/wal"},
+
+	{area: "faults", tests: "Faults Trouble WorkDuringFaults", packages: "internal/controller",
+		paths: "internal/controller/... internal/agent/... internal/proxy/keepalived"},
+	{area: "faults", tests: "Faults SmallStack", steps: "restore-etcd", packages: "internal/controller",
+		paths: "internal/etcd/... internal/ops/etcdrestore internal/controller/snapshots internal/controller/upkeep"},
+	{area: "faults", tests: "Chaos", packages: "internal/controller",
+		paths: "internal/kinds/watch/chaos internal/kinds/watch/steady internal/kinds/watch/window internal/ops/drill"},
+	{area: "faults", steps: "reboot updates", packages: "internal/controller", paths: "internal/kinds/watch/patching"},
+	{area: "faults", tests: "NoDocker DockerDiesHalfWay DockerRestarted Interrupted SmallStack",
+		paths: "internal/clouds/localcloud/... components/local internal/engine internal/engine/plugin " +
+			"internal/clouds/provider"},
+
+	{area: "monitoring", tests: "Monitoring",
+		paths: "internal/kinds/watch/monitoring/... internal/kinds/watch/alarms/... internal/cli/alarmcmd"},
+	{area: "monitoring", tests: "Console", paths: "internal/console/... internal/cli/consolecmd test/browser"},
+
+	{area: "security", tests: "Certificates CertificatesExpire SecretsStaySecret", packages: "internal/controller",
+		repeats: "PlainStackGetsTLS TLSBetweenNodes",
+		paths: "internal/pki internal/kinds/web/transport internal/ops/access internal/ops/secrets " +
+			"internal/cli/secretcmd internal/controller/access internal/controller/nodeauth " +
+			"internal/controller/passwords internal/controller/server internal/agent/sshd"},
+	{area: "security", tests: "Login", paths: "internal/kinds/web/login internal/proxy/signin/..."},
+
+	{area: "laptop", tests: "DockerInVM", paths: "internal/proxy/gateway internal/base/dial internal/ops/host"},
+
+	{area: "upgrade", tests: "Upgrade", paths: "api/... go.mod go.sum test/compat test/released"},
+	{area: "upgrade", tests: "Changes",
+		paths: "internal/cli/upcmd internal/cli/stackcmd internal/ops/provision internal/ops/guard " +
+			"internal/ops/stackstate images/..."},
+	{area: "upgrade", tests: "Changes", steps: "remove upgrade", packages: "internal/controller",
+		paths: "internal/ops/machines internal/api/takeover"},
+
+	{area: cloudsArea, tests: "AWS", repeats: "SmallAWS", packages: "test/clouds",
+		paths: "internal/clouds/aws/... components/aws internal/proxy/endpoint test/rehearsal/awssim test/rehearsal/aws*"},
+	{area: cloudsArea, tests: "DigitalOcean", repeats: "SmallDigitalOcean ManagedDroplets", packages: "test/clouds",
+		paths: "internal/clouds/digitalocean/... components/digitalocean internal/controller/fleet " +
+			"test/rehearsal/dosim test/rehearsal/digitalocean*"},
+	{area: cloudsArea, tests: "DigitalOcean", packages: "test/clouds",
+		paths: "internal/clouds internal/clouds/driver/... internal/clouds/metadata internal/clouds/program components " +
+			"ignition/... internal/ops/leftovers test/rehearsal/..."},
+	{area: cloudsArea, packages: "test/clouds",
+		paths: "stacks internal/clouds/price internal/engine/standin/... internal/ops/cloudaccount internal/cli/cloudcmd " +
+			"test/clouds/..."},
+	{area: cloudsArea, tests: "Servers",
+		paths: "internal/clouds/servers/... components/servers internal/ops/ownservers test/rehearsal/servers*"},
+	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/proxy/hostnet internal/clouds/trial"},
+	{area: cloudsArea, steps: "laptop", paths: "internal/ops/statecopy internal/clouds/servers/statestore"},
+	{area: cloudsArea, steps: "backup no-bucket",
+		paths: "internal/controller/mainfiles internal/api/mainlink internal/clouds/servers/serverstore"},
+
+	{area: "release", tests: "Dist", paths: "internal/release Makefile scripts/install scripts/deb"},
+
+	{area: kernelArea},
+}
+
+// stepNeeds names the steps of TestServers that must come before a step.
+var stepNeeds = map[string]string{
+	"balancer":     "grow",
+	"dns":          "grow",
+	"no-bucket":    "grow",
+	"restore-etcd": "grow",
+	"replace-3":    "grow",
+	"add":          "grow",
+	"remove":       "add",
+	"keepalived":   "grow",
+	"updates":      "replace-3 keepalived",
+	"upgrade":      "grow",
+}
+
+// readers names the tests that read a page of the manual. All others keep their results when the manual changes.
+var readers = map[string]string{
+	"docs/start.md":          "Tutorial",
+	"docs/guides/clients.md": "FromNothingToDestroyed",
+}
