@@ -81,8 +81,8 @@ func primaries(d api.Deployment, current []api.Assignment, server string) (out [
 	return out
 }
 
-// holds says what a resting server has yet to hand over. During a shutdown, there is no time for tasks or DNS.
-func holds(s kind.State, server api.NodeRecord) []string {
+// pendingHandovers says what a resting server has yet to hand over. During a shutdown, there is no time for tasks or DNS.
+func pendingHandovers(s kind.State, server api.NodeRecord) []string {
 	d := s.Target()
 	out := lists.Map(s.Unmoved(server), func(name string) string { return "service " + name + " has not moved" })
 	for _, name := range primaries(d, s.Assignments, server.Name) {
@@ -105,8 +105,8 @@ func holds(s kind.State, server api.NodeRecord) []string {
 	return slices.Compact(out)
 }
 
-// late names the proxies and other parts of devctl that do not work on a server. It gets no visitors until they do.
-func late(s kind.State, server string) (out []string) {
+// unreadyUnits names the proxies and other parts of devctl that do not work on a server. It gets no visitors until they do.
+func unreadyUnits(s kind.State, server string) (out []string) {
 	for _, a := range s.Assignments {
 		if a.Node == server && a.Instance == nil && !a.Auxiliary && !s.Done(a) {
 			out = append(out, strings.TrimSuffix(a.Unit, ".service")+" is not ready")

@@ -69,7 +69,7 @@ func serve(due wake.Signal) func(context.Context, kind.Leader) error {
 // releaseStopping lets the shutdown of each server continue that has handed over what it can.
 func (l *leader) releaseStopping(ctx context.Context, s kind.State) (err error) {
 	for _, n := range s.Nodes {
-		if n.System.Stopping && len(holds(s, n)) == 0 {
+		if n.System.Stopping && len(pendingHandovers(s, n)) == 0 {
 			err = errors.Join(err, l.send(ctx, n, order{Action: release, Boot: n.System.Boot}))
 		}
 	}
@@ -141,11 +141,11 @@ func (l *leader) survey(ctx context.Context, s kind.State, m api.Maintenance) (f
 		downtimeAllowed: kind.Value[bool](deployment, SettingDowntime),
 		removed:         !kind.HasNode(deployment.Nodes, name),
 		downtime:        downtime(deployment, s.Assignments, name),
-		unreadyUnits:    late(s, name),
+		unreadyUnits:    unreadyUnits(s, name),
 	}
 	f.server, _ = s.Node(name)
 	if m.Step == api.StepLeave {
-		f.pendingHandovers = holds(s, f.server)
+		f.pendingHandovers = pendingHandovers(s, f.server)
 	}
 	// An installation or a reboot that has begun ends without the stack.
 	if m.Step == api.StepInstall || m.Step == api.StepReboot && !awaitsOrder(m, f.server) {

@@ -101,7 +101,7 @@ func ofMaintenance(s kind.State) []finding {
 	}
 	name := m.Queue[0]
 	n, live := s.Node(name)
-	back := live && n.System.Boot != m.Boot && len(late(s, name)) == 0
+	back := live && n.System.Boot != m.Boot && len(unreadyUnits(s, name)) == 0
 	if back && m.Step == api.StepReboot || !kind.HasNode(s.Deployment.Nodes, name) {
 		return nil
 	}
