@@ -77,6 +77,7 @@ func (l *reader) readEnvFile(file string) {
 		return
 	}
 	text, err := textfile.HeadOf(file)
+	before := l.env.Clone()
 	for _, env := range []types.Mapping{l.env, l.portable} {
 		if more := map[string]string{}; err == nil {
 			err = dotenv.ParseWithFormat(bytes.NewReader(text), file, more, l.withAddresses(env.Resolve), dotenv.DotEnv)
@@ -85,7 +86,9 @@ func (l *reader) readEnvFile(file string) {
 	}
 	if err != nil {
 		l.add(stacks.Problem{File: file, Message: strings.TrimPrefix(withoutValues(err), "failed to read "+file+": ")})
+		return
 	}
+	l.findIndirect(text, before)
 }
 
 // refuseIncludedEnv reports includes for which Compose's library would read a .env file by itself.

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"regexp"
@@ -31,6 +32,8 @@ type references struct {
 	misplaced map[string]string
 	// marked are the values with marks in the right places, by service and variable.
 	marked map[string]map[string]string
+	// indirect are the variables of the stack's .env file that have references, with marks.
+	indirect types.Mapping
 }
 
 // markPattern matches a mark. Its groups are the index of its text, and the variable. A mark is valid in most keys.
@@ -60,25 +63,70 @@ func provides(s types.ServiceConfig, mark string) bool {
 	return keys[keyFor(markPattern.FindStringSubmatch(mark)[2])] != nil
 }
 
-// withReference returns the lookup for a part of a text. It adds a mark if the part starts with a variable of a
-// database that has neither a value nor a default.
+// withReference returns the lookup for a part of a text. It adds marks if the part starts with an indirect variable, or
+// with one of a database that has neither a value nor a default.
 func (r *references) withReference(text, part string, lookup template.Mapping) template.Mapping {
-	var name string
-	if match := required.FindStringSubmatch(part); match != nil {
-		name = match[1]
-	} else if match := plain.FindStringSubmatch(part); match != nil {
-		name = match[1] + match[2]
-	}
-	if keyFor(name) == "" || !r.marking && !r.provided[text] {
+	name, hasDefault := firstVariable(part)
+	marked, indirect := r.indirect[name]
+	if _, set := lookup(name); !indirect && (set || hasDefault || keyFor(name) == "") || !r.marks(text) {
 		return lookup
 	}
-	if _, set := lookup(name); set {
-		return lookup
+	if !indirect {
+		marked = mark(0, name)
 	}
 	if !slices.Contains(r.texts, text) {
 		r.texts = append(r.texts, text)
 	}
-	return types.Mapping{name: mark(slices.Index(r.texts, text), name)}.Resolve
+	marked = markPattern.ReplaceAllString(marked, mark(slices.Index(r.texts, text), "${2}"))
+	return func(wanted string) (string, bool) {
+		if wanted == name {
+			return marked, true
+		}
+		return lookup(wanted)
+	}
+}
+
+// marks reports whether this reading puts marks into a text.
+func (r *references) marks(text string) bool { return r.marking || r.provided[text] }
+
+// firstVariable returns the variable with which a part of a text starts, or "".
+func firstVariable(part string) (name string, hasDefault bool) {
+	if match := required.FindStringSubmatch(part); match != nil {
+		return match[1], false
+	}
+	if match := plain.FindStringSubmatch(part); match != nil {
+		return match[1] + match[2], false
+	}
+	first, _ := cutVariable(part)
+	if match := alternative.FindStringSubmatch(first); match != nil {
+		return match[1], true
+	}
+	return "", false
+}
+
+// lostIn returns a variable of a database that an indirect variable lacks in a text, or "".
+func (r *references) lostIn(text, variable string) string {
+	if match := markPattern.FindStringSubmatch(r.indirect[variable]); match != nil && !r.marks(text) {
+		return match[2]
+	}
+	return ""
+}
+
+// findIndirect reads the stack's .env file again, with marks. before are the variables that come before the file.
+func (l *reader) findIndirect(text []byte, before types.Mapping) {
+	withMarks := before.Clone()
+	for _, variable := range databaseVariables {
+		if _, set := l.env[variable]; !set {
+			withMarks[variable] = mark(0, variable)
+		}
+	}
+	values := map[string]string{}
+	_ = dotenv.ParseWithFormat(bytes.NewReader(text), "", values, l.withAddresses(withMarks.Resolve), dotenv.DotEnv) // it was read before
+	maps.DeleteFunc(values, func(name, value string) bool {
+		_, replaced := before[name]
+		return replaced || !markPattern.MatchString(value) || markPattern.ReplaceAllString(value, "") != l.env[name]
+	})
+	l.references.indirect = values
 }
 
 // findReferences does the first reading. The second one reports the mistakes in the files.
@@ -88,7 +136,7 @@ func (l *reader) findReferences(read func(...func(*loader.Options)) (*types.Proj
 			return strings.Contains(text, name)
 		})
 	}
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(l.literal)), mentions) {
+	if len(l.references.indirect) == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(l.literal)), mentions) {
 		return
 	}
 	l.references.marking = true
@@ -161,13 +209,18 @@ func (r *references) resolve(project *types.Project) (*types.Project, error) {
 		for variable, value := range r.marked[name] {
 			s.Environment[variable] = &value
 		}
+		for variable, marked := range r.indirect { // as in `environment: [NAME]`
+			if value := s.Environment[variable]; value != nil && *value == withoutOwnMarks(s, marked) {
+				s.Environment[variable] = &marked
+			}
+		}
 	}
 	resolved, err := project.WithServicesEnvironmentResolved(true)
 	if err != nil {
 		return nil, err
 	}
 	withMarks := *project
-	withMarks.Environment = project.Environment.Clone()
+	withMarks.Environment = r.indirect.Clone().Merge(project.Environment)
 	for _, variable := range databaseVariables {
 		withMarks.Environment.Merge(types.Mapping{variable: mark(0, variable)})
 	}

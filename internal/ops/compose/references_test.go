@@ -110,6 +110,40 @@ services:
 	}
 }
 
+func TestReferencesInDotEnv(t *testing.T) {
+	t.Parallel()
+	const dotEnv = "DB_URL=${DATABASE_URL}\nLONG=${DB_URL}&pool=5\nDEFAULT=${PGDATABASE:-db}\nPGUSER=own\nMIXED=$PGUSER@$PGHOST\nSHELL=$PGHOST\n"
+	for written, want := range map[string]string{
+		`environment: {DB_URL: "${DB_URL}"}`:           "${DATABASE_URL}",
+		`environment: {DB_URL: "${DB_URL:?needed}"}`:   "${DATABASE_URL}",
+		`environment: {DB_URL: "${DB_URL:-none}"}`:     "${DATABASE_URL}",
+		`environment: {DB_URL: "${OTHER:-${DB_URL}}"}`: "${DATABASE_URL}",
+		`environment: [DB_URL]`:                        "${DATABASE_URL}",
+		`env_file: .env`:                               "${DATABASE_URL}",
+		`env_file: web.env`:                            "${DATABASE_URL}<&pool=5>",
+		`environment: {DB_URL: "$LONG"}`:               "${DATABASE_URL}<&pool=5>",
+		`environment: {DB_URL: "${MIXED}:${PGPORT}"}`:  "<own@>${PGHOST}<:>${PGPORT}",
+		`environment: {DB_URL: "${DEFAULT}"}`:          "<db>",
+		`environment: {DB_URL: "${SHELL}"}`:            "<mine>",
+	} {
+		text := "services: {web: {" + withDatabases + ", " + written + "}}"
+		spec := team(files(t, map[string]string{"team.yaml": text, ".env": dotEnv, "web.env": "DB_URL=$LONG"}))
+		vault := &Vault{}
+		services, err := Load(spec, []string{"SHELL=mine"}, vault)
+		if err != nil {
+			t.Errorf("%s: %v", written, err)
+		} else if got := withHidden(vault, services[0].Environment["DB_URL"]); got != want {
+			t.Errorf("%s: got %q, want %q", written, got, want)
+		}
+	}
+
+	const withoutDatabase = `services: {job: {image: web, environment: {DB: "${DB_URL}"}}}`
+	spec := team(files(t, map[string]string{"team.yaml": withoutDatabase, ".env": dotEnv}))
+	if notes := fmt.Sprint(Notes(spec, nil)); !strings.Contains(notes, "but job lacks that key") {
+		t.Errorf("a service without the database has the notes %s", notes)
+	}
+}
+
 // TestMisplacedReferences checks that they stay unset variables: empty on a local stack, and refused on others.
 func TestMisplacedReferences(t *testing.T) {
 	t.Parallel()

@@ -100,6 +100,9 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 				l.lacks = true
 				l.unset(text, match[1]+match[2])
 			}
+			if lost := l.references.lostIn(text, match[1]+match[2]); lost != "" {
+				l.unset(text, lost)
+			}
 		}
 		first, rest := cutVariable(part) // after a variable with a default, part reaches to the last brace of the text
 		if match := alternative.FindStringSubmatch(first); match != nil {
