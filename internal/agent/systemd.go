@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
 
 	"devctl/api"
+	"devctl/internal/agent/usage"
+	"devctl/units"
 )
 
 // systemdTimeout is the time limit for one call. It is long, because systemd finishes a reload that nobody waits for.
@@ -138,7 +141,26 @@ func (s *systemd) start(ctx context.Context, unit string) error {
 }
 
 func (s *systemd) stop(ctx context.Context, unit string) error {
-	return s.job(ctx, "stop", unit, (*dbus.Conn).StopUnitContext)
+	if !units.IsRun(unit) {
+		return s.job(ctx, "stop", unit, (*dbus.Conn).StopUnitContext)
+	}
+	return s.job(ctx, "cancel", unit, cancelRun)
+}
+
+// cancelRun stops the run of a task. It kills a program that would miss the signal, such as psql, because a migration
+// would keep its locks until the time limit.
+func cancelRun(c *dbus.Conn, ctx context.Context, unit, mode string, done chan<- string) (job int, err error) {
+	property, err := c.GetUnitTypePropertyContext(ctx, unit, "Service", "KillSignal")
+	if err != nil {
+		return 0, err
+	}
+	signal, known := property.Value.Value().(int32)
+	misses := known && usage.MissesSignal(os.DirFS("/"), unit, syscall.Signal(signal))
+	job, err = c.StopUnitContext(ctx, unit, mode, done)
+	if err == nil && misses {
+		_ = c.KillUnitWithTarget(ctx, unit, dbus.All, int32(syscall.SIGKILL)) // it may have ended, and the job ends it anyway
+	}
+	return job, err
 }
 
 // tidy starts the deletion of devctl's leftovers. It needs its own unit, because the agent may not change podman's store.

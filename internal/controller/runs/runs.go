@@ -86,8 +86,7 @@ func removeEnded(r *state.Runs, s state.State, now time.Time) []api.Event {
 			return true
 		}
 		a, assigned := lists.Find(s.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
-		// Such a run may hang, and must not hold back its own correction.
-		outdated := service.Trigger.Once() && !run.Hold && !state.IsVersion(*service, run.Version)
+		outdated := s.Obsolete(run)
 		if !assigned {
 			return outdated
 		}

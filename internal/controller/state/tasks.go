@@ -65,6 +65,32 @@ func (s State) Succeeded(r Runs, task api.Service) bool {
 	return worked || s.Skipped[task.Name] == version
 }
 
+// Obsolete reports whether a run is for a task or a version that is no longer deployed. It may hang, and must not hold
+// back its own correction.
+func (s State) Obsolete(run api.Run) bool {
+	service := s.Deployment.Service(run.Service)
+	switch {
+	case service == nil:
+		return true
+	case run.Hold:
+		return false
+	}
+	return service.Trigger == nil || service.Trigger.Once() && !IsVersion(*service, run.Version)
+}
+
+// Cancels reports whether an assignment is a run that is about to be stopped.
+func (s State) Cancels(a api.Assignment) bool {
+	if !a.Once() {
+		return false
+	}
+	at := slices.IndexFunc(s.Runs.Due, func(run api.Run) bool { return run.Number == a.Instance.Run })
+	if at >= 0 {
+		return s.Obsolete(s.Runs.Due[at])
+	}
+	unit := s.Units[a.Node][a.Unit]
+	return !unit.Ready() && unit.Active != "failed"
+}
+
 // FailedRun returns the last run of a task that runs once, if this version has failed in it.
 func (s State) FailedRun(task api.Service) (last api.RunResult, failed bool) {
 	last = s.Runs.Last[task.Name]

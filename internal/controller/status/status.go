@@ -119,12 +119,12 @@ func applied(s state.State, now plan.Observed) (done bool, waiting []string) {
 	return done, slices.Compact(waiting)
 }
 
-// lingers reports whether a node still has a unit that is no longer assigned to it. It may take a moment to stop. Those
-// of other owners do not count.
+// lingers reports whether a node still has a unit that is no longer assigned to it, or a cancelled run. It may take a
+// moment to stop. Those of other owners do not count.
 func lingers(s state.State) bool {
 	assigned := map[string]bool{}
 	for _, a := range s.Assignments {
-		assigned[discovery.AssignmentKey(a.Node, a.Unit)] = true
+		assigned[discovery.AssignmentKey(a.Node, a.Unit)] = !s.Cancels(a)
 	}
 	for node, reported := range s.Units {
 		for unit, u := range reported {

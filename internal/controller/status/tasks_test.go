@@ -5,6 +5,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
 	"devctl/internal/kinds/plan"
 	"devctl/units"
@@ -43,4 +44,34 @@ func TestImageOfATask(t *testing.T) {
 	s.Apply(plan.Operation{Kind: plan.Delete, Assignment: image})
 	report("deactivating", "stop-post")
 	want("while it stops", api.VerdictHealthy)
+}
+
+// TestRollbackWaitsForMigration returns to a version that needs no other change, while the new migration still runs.
+func TestRollbackWaitsForMigration(t *testing.T) {
+	t.Parallel()
+	s := serving()
+	old := api.Service{Name: "migrate", Image: "migrate:0123456789ab", Trigger: &api.Trigger{}}
+	s.Deployment.Services = append(s.Deployment.Services, old)
+	s.Runs.Succeeded = map[string]string{old.Name: state.VersionOf(old)}
+	settle(&s)
+	want := func(when string, settled bool) {
+		t.Helper()
+		if st := status.Of(s, controllertest.Stack, controllertest.Noon); st.Settled != settled || st.Applied != settled {
+			t.Errorf("%s: settled is %t, and applied %t", when, st.Settled, st.Applied)
+		}
+	}
+	want("before", true)
+
+	s.Runs.Due = []api.Run{{Service: old.Name, Number: 1, Node: "worker-1", Version: "newer"}}
+	run := api.Assignment{Node: "worker-1", Unit: units.RunName(old.Name, "1"), Service: old.Name, Hash: "run",
+		Instance: &api.Instance{Run: 1}}
+	s.Assignments = append(s.Assignments, run)
+	s.Units[run.Node][run.Unit] = api.UnitStatus{Name: run.Unit, Active: "activating", Hash: run.Hash}
+	want("before the leader's pass", false)
+	s.Runs.Due = nil
+	want("while it is assigned", false)
+	s.Apply(plan.Operation{Kind: plan.Delete, Assignment: run})
+	want("while it stops", false)
+	delete(s.Units[run.Node], run.Unit)
+	want("after its end", true)
 }
