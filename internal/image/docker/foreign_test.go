@@ -3,12 +3,12 @@ package docker
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
@@ -39,10 +39,11 @@ func TestImagesForTwoProcessors(t *testing.T) {
 	}}
 	processors := []string{runtime.GOARCH, map[string]string{"amd64": "arm64", "arm64": "amd64"}[runtime.GOARCH]}
 	for _, e.Architecture = range processors {
-		dir, source := t.TempDir(), "localhost/lcforeign:"+e.Architecture
-		must(os.WriteFile(filepath.Join(dir, "packages"), []byte(e.Architecture), 0o644))
-		must(e.buildImage(ctx, source, images.Build{Context: dir, Inline: "FROM scratch\nCOPY packages " + packageList}))
-		must(errors.Join(e.tagBase(ctx, source, base), e.removeTag(ctx, source)))
+		dir := t.TempDir()
+		root, err := Pack([]images.File{{Name: strings.TrimPrefix(packageList, "/"), Mode: 0o644, Data: []byte(e.Architecture)}})
+		must(err)
+		must(os.WriteFile(filepath.Join(dir, rootArchive), root.(*bytes.Buffer).Bytes(), 0o644))
+		must(e.importBase(ctx, dir, base))
 		must(e.BuildImages(ctx, base, []images.Image{service}, quiet))
 	}
 	for _, e.Architecture = range processors {

@@ -134,23 +134,33 @@ func (e *Engine) bootstrapBase(ctx context.Context, base images.Image) (err erro
 	if e.Architecture != "" {
 		options = append(options, "--architectures="+e.Architecture)
 	}
-	var complaint bytes.Buffer
-	command := exec.CommandContext(ctx, tool, append(options, "--extract-hook="+filepath.Join(dir, "unpacked"), base.Release(), "-")...)
-	command.Stderr = &complaint
-	rootfs, err := command.StdoutPipe()
+	options = append(options, "--extract-hook="+filepath.Join(dir, "unpacked"), base.Release(), filepath.Join(dir, rootArchive))
+	if complaint, err := exec.CommandContext(ctx, tool, options...).CombinedOutput(); err != nil {
+		return fmt.Errorf("build the base image with mmdebstrap: %w\n%s", err, LastLines(string(complaint), 15))
+	}
+	return e.importBase(ctx, dir, base)
+}
+
+// rootArchive is the tar file with the files of a base image.
+const rootArchive = "root.tar"
+
+// importBase makes the rootArchive in a folder the base for the machines' processor.
+func (e *Engine) importBase(ctx context.Context, dir string, base images.Image) error {
+	foreign, err := e.foreign(ctx)
 	if err != nil {
-		return fmt.Errorf("run mmdebstrap: %w", err)
+		return err
 	}
-	if err := command.Start(); err != nil {
-		return fmt.Errorf("run mmdebstrap: %w", err)
+	if foreign { // an import into Docker 20.10 ignores the platform
+		return e.buildImage(ctx, e.foreignName(base.Ref), images.Build{Context: dir, Inline: "FROM scratch\nADD " + rootArchive + " /\n"})
 	}
-	// Only set the tag after mmdebstrap has succeeded, because an incomplete stream could also be a valid image.
-	id, importErr := e.importImage(ctx, rootfs)
-	if err := command.Wait(); err != nil {
-		return fmt.Errorf("build the base image with mmdebstrap: %w\n%s", err, LastLines(complaint.String(), 15))
+	rootfs, err := os.Open(filepath.Join(dir, rootArchive))
+	if err != nil {
+		return fmt.Errorf("import the base image: %w", err)
 	}
-	if importErr != nil {
-		return importErr
+	defer rootfs.Close()
+	id, err := e.importImage(ctx, rootfs)
+	if err != nil {
+		return err
 	}
 	return e.tagBase(ctx, id, base)
 }
