@@ -159,7 +159,7 @@ func (s *shop) failsNothing(event, address string, do func()) {
 // resize gives PostgreSQL another amount of memory, which restarts all of its members.
 func (s *shop) resize() {
 	memory := s.waitHealthy().Postgres[0].Memory>>20 + 64
-	s.must("postgres", "update", "shop", "--memory", fmt.Sprint(memory, "m"))
+	s.must("postgres", "update", "shop", "--memory", fmt.Sprint(memory, "MiB"))
 }
 
 // gather makes the server with the pool that of the primary, and returns its name.

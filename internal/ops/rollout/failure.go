@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/api/owner"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/ops"
 )
@@ -99,13 +100,9 @@ func failedService(st api.Status) string {
 }
 
 // serviceOf returns the service that a unit belongs to, or one without a name.
-func serviceOf(st api.Status, unit string) (found api.ServiceStatus) {
-	for _, s := range st.Services {
-		rest, matches := strings.CutPrefix(unit, api.InstancePrefix+s.Name)
-		if matches && strings.IndexAny(rest, "-_") == 0 && len(s.Name) > len(found.Name) {
-			found = s
-		}
-	}
+func serviceOf(st api.Status, unit string) api.ServiceStatus {
+	name := owner.ServiceOf(unit)
+	found, _ := lists.Find(st.Services, func(s api.ServiceStatus) bool { return s.Name == name })
 	return found
 }
 

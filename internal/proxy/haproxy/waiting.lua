@@ -1,7 +1,6 @@
 -- Lets clients wait while a database or an instance moves. Rendered by devctl.
 
 local max_wait = 30 -- seconds for one client
-local pause_ms = 20
 
 -- The holds by the port of their database. Each has a stage, and the Unix time at which it ends.
 local holds = {}
@@ -38,10 +37,13 @@ local function is_held(txn, stage, ports)
     return false
 end
 
+-- The pauses grow, because the clients of a long wait would take the processor time that the checks need.
 local function wait_while(condition)
     local ends = core.now().sec + max_wait
+    local pause_ms = 20
     while condition() and core.now().sec < ends do
         core.msleep(pause_ms)
+        pause_ms = pause_ms + 1 + pause_ms // 25
     end
     return act.CONTINUE
 end

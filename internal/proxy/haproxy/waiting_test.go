@@ -81,7 +81,7 @@ func waitsAt(prefix string) func(session) bool {
 	return func(s session) bool { return strings.HasPrefix(s.backend, prefix) && !s.hasServer() }
 }
 
-// post sends a request that nobody may repeat, and returns where its answer arrives.
+// post sends a request that must not be repeated, and returns where its answer arrives.
 func post(c *http.Client, url string) <-chan string {
 	answered := make(chan string, 1)
 	go func() { answered <- answer(c, http.MethodPost, url, "") }()
