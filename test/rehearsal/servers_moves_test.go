@@ -56,7 +56,7 @@ type request struct {
 	err          error
 }
 
-// watch sends an order to the shop and one to the pool every 100 ms during an event, and until both take orders again.
+// watch sends an order to the shop and one to the pool every 200 ms during an event, and until both take orders again.
 // No order may be stored twice, and each confirmed one must be stored.
 func (s *shop) watch(event, address string, do func()) visit {
 	s.waitHealthy()
@@ -95,14 +95,18 @@ func (s *shop) watch(event, address string, do func()) visit {
 		total.Requests += one.Requests
 	}
 	s.T.Logf("visitors: %+v", total)
+	s.Devctl("postgres", "connect", "-s", "prod", "shop", "-c", forgetOrders)
 	return total
 }
 
-// orderUntil starts an order every 100 ms, and returns when all have ended.
+// forgetOrders deletes those of watch. The shop sends all orders with each answer, so it would get slower.
+const forgetOrders = `DELETE FROM orders WHERE item ~ '^([ps][0-9]+|probe)$'`
+
+// orderUntil starts an order every 200 ms, and returns when all have ended.
 func orderUntil(ctx context.Context, c *customer, address string) (requests []*request) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	for pace := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-pace {
+	for pace := time.Tick(200 * time.Millisecond); ctx.Err() == nil; <-pace {
 		r := &request{begun: time.Now()}
 		r.item = fmt.Sprintf("%.1s%d", c.host, r.begun.UnixMilli()%1e8)
 		requests = append(requests, r)

@@ -27,7 +27,9 @@ var Databases = kind.Kind{
 const (
 	followPause = time.Second // between two looks for another primary
 	retireEvery = time.Minute
-	proxyPause  = 20 * time.Millisecond // between two questions while clients wait
+	// reportedFailure is more than a reload takes, during which the proxy does not answer.
+	reportedFailure = 10
+	proxyPause      = 20 * time.Millisecond // between two questions while clients wait
 )
 
 // watchConnections closes the connections that have lost their purpose, until ctx ends. It needs no controller.
@@ -37,7 +39,7 @@ func watchConnections(ctx context.Context, n kind.Node) error {
 	var retirement haproxy.Retirement
 	var retired time.Time
 	followed := map[int]string{} // primaries by port
-	failing := false
+	failures := 0                // in a row
 	for range backoff.Ticks(ctx, followPause) {
 		if text := runningConfig(); text != config {
 			config = text
@@ -51,10 +53,10 @@ func watchConnections(ctx context.Context, n kind.Node) error {
 			retired = time.Now()
 			err = errors.Join(err, retirement.Step(ctx, api.ServicesProxySocket, config, retired))
 		}
-		if err != nil && !failing && ctx.Err() == nil {
+		failures = (failures + 1) * kind.Bit(err != nil)
+		if failures == reportedFailure {
 			n.Log.Warn("cannot look for outdated connections of the proxy, retrying", "error", err)
 		}
-		failing = err != nil
 	}
 	return context.Cause(ctx)
 }
