@@ -25,21 +25,54 @@ const poolService = `  pool:
     x-devctl: {host: ` + poolHost + `, postgres: shop}
 `
 
-// writePool adds the service with a pool to the Compose file, and returns the file without it.
-func (s *shop) writePool() (before string) {
-	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
-	s.Check(err)
+// writePool adds the service with a pool to the Compose file.
+func (s *shop) writePool() {
 	program.Build(s.T, filepath.Join(s.Dir, "pool", "pooled"), "./testdata/pooled")
 	s.Write("pool/Dockerfile", "FROM scratch\nCOPY pooled /\nENTRYPOINT [\"/pooled\"]\n")
-	s.Write("compose.yaml", string(compose)+poolService)
+	s.Write("compose.yaml", s.composeFile()+poolService)
+}
+
+func (s *shop) composeFile() string {
+	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
+	s.Check(err)
 	return string(compose)
 }
 
-// withPool deploys that service for one step.
-func (s *shop) withPool(run func()) {
-	defer s.Write("compose.yaml", s.writePool()) // also after a failure, for the next try
+func (s *shop) hasPool() bool { return strings.Contains(s.composeFile(), poolService) }
+
+func (s *shop) deployPool() {
+	if !s.hasPool() {
+		s.writePool()
+		s.must("deploy")
+	}
+}
+
+// entry returns the address at which visitors arrive.
+func (s *shop) entry() string {
+	if s.balancer != nil {
+		return s.balancer.ipv4
+	}
+	return s.nodes["main-1"].IPv4
+}
+
+// restartOnlyPrimary gives PostgreSQL a new unit, and then a setting that needs a restart.
+func (s *shop) restartOnlyPrimary() {
+	s.deployPool()
+	s.failsNothing("a new unit", s.resize)
+	s.failsNothing("a setting", func() { s.must("postgres", "update", "shop", "--set", "max_prepared_transactions=5") })
+}
+
+// moveEverything moves the primary, the instances and the visitors in each planned way.
+func (s *shop) moveEverything() {
+	s.deployPool()
+	s.failsNothing("a new unit", s.resize)
+	s.failsNothing("a reboot of all servers", func() { s.must("reboot") })
+	s.failsNothing("a switchover and a plain reboot", func() {
+		s.Reboot(s.nodes[s.gather()])
+		s.waitHealthy()
+	})
+	s.Write("compose.yaml", strings.Replace(s.composeFile(), poolService, "", 1))
 	s.must("deploy")
-	run()
 }
 
 // visit is what the clients have noticed of an event.
@@ -56,11 +89,14 @@ type request struct {
 	err          error
 }
 
-// watch sends an order to the shop and one to the pool every 200 ms during an event, and until both take orders again.
-// No order may be stored twice, and each confirmed one must be stored.
-func (s *shop) watch(event, address string, do func()) visit {
-	s.waitHealthy()
-	clients := []*customer{newCustomer(s.issuer.Roots), newCustomerOf(poolHost, s.issuer.Roots)}
+// watch sends orders to the shop and to the pool during an event, and until both take orders again. No order may be
+// stored twice, and each confirmed one must be stored.
+func (s *shop) watch(event string, do func()) visit {
+	address := s.entry()
+	clients := []*customer{newCustomer(s.issuer.Roots)}
+	if s.hasPool() {
+		clients = append(clients, newCustomerOf(poolHost, s.issuer.Roots))
+	}
 	awaitOrders := func() {
 		for _, c := range clients {
 			c := newCustomerOf(c.host, s.issuer.Roots)
@@ -84,8 +120,7 @@ func (s *shop) watch(event, address string, do func()) visit {
 		do()
 		awaitOrders()
 	}()
-	stored, err := clients[1].request(s.T.Context(), http.MethodGet, "https://"+address)
-	s.Check(err)
+	stored := s.Devctl("postgres", "connect", "-s", "prod", "shop", "-Atc", takeOrders)
 	total := visit{Event: event}
 	for i, c := range clients {
 		s.checkStoredOnce(requests[i], stored)
@@ -95,12 +130,11 @@ func (s *shop) watch(event, address string, do func()) visit {
 		total.Requests += one.Requests
 	}
 	s.T.Logf("visitors: %+v", total)
-	s.Devctl("postgres", "connect", "-s", "prod", "shop", "-c", forgetOrders)
 	return total
 }
 
-// forgetOrders deletes those of watch. The shop sends all orders with each answer, so it would get slower.
-const forgetOrders = `DELETE FROM orders WHERE item ~ '^([ps][0-9]+|probe)$'`
+// takeOrders returns and deletes those of watch. The shop sends all orders with each answer, so it would get slower.
+const takeOrders = `DELETE FROM orders WHERE item ~ '^([ps][0-9]+|probe)$' RETURNING item`
 
 // orderUntil starts an order every 200 ms, and returns when all have ended.
 func orderUntil(ctx context.Context, c *customer, address string) (requests []*request) {
@@ -154,8 +188,8 @@ func (s *shop) summarize(host string, requests []*request) (out visit) {
 }
 
 // failsNothing is watch for a planned event.
-func (s *shop) failsNothing(event, address string, do func()) {
-	if v := s.watch(event, address, do); v.Failed > 0 {
+func (s *shop) failsNothing(event string, do func()) {
+	if v := s.watch(event, do); v.Failed > 0 {
 		s.T.Errorf("%s fails %d of %d requests", event, v.Failed, v.Requests)
 	}
 }

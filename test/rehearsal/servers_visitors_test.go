@@ -11,7 +11,6 @@ import (
 	"devctl/api"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
-	"devctl/test/rehearsal/network"
 )
 
 // slowShop is the README's Compose file. Its program boots for 15 s, and then starts the shop or crashes.
@@ -23,11 +22,10 @@ const slowShop = `services:
     x-devctl: {host: shop.localhost, postgres: shop}
 `
 
-// visitors measures events on three servers with a moving address.
+// visitors measures events on three servers behind a load balancer.
 type visitors struct {
 	*shop
-	address string
-	visits  []visit
+	visits []visit
 }
 
 // TestVisitorFigures measures for the part "visitors" of test/bench, because only a test can run a lab.
@@ -37,7 +35,6 @@ func TestVisitorFigures(t *testing.T) {
 	}
 	lab.RunServers(t, func(l *lab.Servers) {
 		v := &visitors{shop: newShop(l)}
-		v.address, _ = network.OnLAN(50)
 		l.RunSteps(pickSteps(t, "install", []lab.Step{
 			v.step("install", v.install),
 			v.step("good", func() { v.measure("good", func() { v.Check(v.release("Second", "15s", "")) }) }),
@@ -59,10 +56,7 @@ func (v *visitors) install() {
 	v.writePool()
 	v.nodes["main-2"], v.nodes["main-3"] = v.rent(secondServer), v.rent(thirdServer)
 	v.listServers()
-	v.set("endpoint", map[string]string{"address": v.address})
-	v.Net.Resolve(shopHost, v.address)
-	v.issuer.Resolve(v.T, v.address)
-	v.must("up")
+	v.startBalancer()
 }
 
 func (v *visitors) release(greeting, boot, crash string) error {
@@ -89,7 +83,8 @@ func (v *visitors) kill(name string) {
 }
 
 func (v *visitors) measure(event string, do func()) {
-	v.visits = append(v.visits, v.watch(event, v.address, do))
+	v.waitHealthy()
+	v.visits = append(v.visits, v.watch(event, do))
 	figures, err := json.Marshal(v.visits)
 	v.Check(err)
 	v.Check(os.WriteFile(*figuresFile, figures, 0o600))

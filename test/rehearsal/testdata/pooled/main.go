@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"log"
 	"net/http"
 	"os"
@@ -18,17 +17,17 @@ import (
 // pool has a place for each connection. An empty one is nil.
 type pool chan *pgx.Conn
 
-func (p pool) query(sql string, args ...any) (answer string, err error) {
+func (p pool) exec(sql, argument string) (err error) {
 	ctx := context.Background()
 	conn := <-p
 	defer func() { p <- conn }()
 	if conn == nil || isClosed(conn) {
 		if conn, err = pgx.Connect(ctx, os.Getenv("DATABASE_URL")); err != nil {
-			return "", err
+			return err
 		}
 	}
-	err = conn.QueryRow(ctx, sql, args...).Scan(&answer)
-	return answer, err
+	_, err = conn.Exec(ctx, sql, argument)
+	return err
 }
 
 // isClosed only reads what has already arrived.
@@ -44,20 +43,11 @@ func main() {
 	for range cap(connections) {
 		connections <- nil
 	}
-	answer := func(w http.ResponseWriter, sql string, args ...any) {
-		text, err := connections.query(sql, args...)
-		if err != nil {
+	http.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
+		if err := connections.exec("INSERT INTO orders (item) VALUES ($1)", r.FormValue("item")); err != nil {
 			log.Print(err)
 			http.Error(w, err.Error(), http.StatusInternalServerError)
-			return
 		}
-		fmt.Fprintln(w, text)
-	}
-	http.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, "INSERT INTO orders (item) VALUES ($1) RETURNING item", r.FormValue("item"))
-	})
-	http.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, "SELECT coalesce(string_agg(item, ' '), '') FROM orders")
 	})
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
