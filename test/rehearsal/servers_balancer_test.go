@@ -126,7 +126,7 @@ func (s *shop) removeBalancer() {
 }
 
 func (s *shop) resolveHosts(address string) {
-	for _, host := range []string{shopHost, appHost, mirrorHost} {
+	for _, host := range []string{shopHost, appHost, mirrorHost, poolHost} {
 		s.Net.Resolve(host, address)
 	}
 	s.issuer.Resolve(s.T, address)
@@ -134,12 +134,11 @@ func (s *shop) resolveHosts(address string) {
 
 // checkVisitorAddresses adds a service for a while. Its host gets a certificate through the balancer.
 func (s *shop) checkVisitorAddresses() {
-	before, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
-	s.Check(err)
+	before := s.composeFile()
 	program.Build(s.T, filepath.Join(s.Dir, "mirror", "mirror"), "./testdata/mirror")
 	s.Write("mirror/Dockerfile", "FROM scratch\nCOPY mirror /\nENTRYPOINT [\"/mirror\"]\n")
 	const service = "services:\n  mirror: {build: mirror, expose: [8080], x-devctl: {host: " + mirrorHost + "}}\n"
-	s.Write("compose.yaml", strings.Replace(string(before), "services:\n", service, 1))
+	s.Write("compose.yaml", strings.Replace(before, "services:\n", service, 1))
 	s.must("deploy")
 
 	_, clientIPv6 := network.OnLAN(network.RouterOnLAN)
@@ -156,6 +155,6 @@ func (s *shop) checkVisitorAddresses() {
 		})
 	}
 
-	s.Write("compose.yaml", string(before))
+	s.Write("compose.yaml", before)
 	s.must("deploy")
 }

@@ -42,6 +42,7 @@ func (s *shop) hasPool() bool { return strings.Contains(s.composeFile(), poolSer
 
 func (s *shop) deployPool() {
 	if !s.hasPool() {
+		s.Net.Resolve(poolHost, s.entry())
 		s.writePool()
 		s.must("deploy")
 	}

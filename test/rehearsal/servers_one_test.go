@@ -3,7 +3,6 @@ package rehearsal
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -89,9 +88,7 @@ func (s *shop) backUp() {
 // deploy releases a new image with another greeting.
 func (s *shop) deploy() {
 	s.releaseNumber++
-	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
-	s.Check(err)
-	s.Write("compose.yaml", regexp.MustCompile("GREETING: .*").ReplaceAllString(string(compose), "GREETING: "+s.greeting()))
+	s.Write("compose.yaml", regexp.MustCompile("GREETING: .*").ReplaceAllString(s.composeFile(), "GREETING: "+s.greeting()))
 	s.Write("Dockerfile", "FROM scratch\nCOPY app /\nCOPY compose.yaml /\nENTRYPOINT [\"/app\"]\n")
 	s.must("deploy")
 	s.awaitRelease()

@@ -23,7 +23,7 @@ var (
 )
 
 // TestServers is the life of the tutorial's app on existing servers. With -steps, init, install and clients always run.
-// The steps from balancer to chaos need grow. mistakes needs apps and grow,
+// The steps from balancer to chaos need grow. moves needs balancer, mistakes needs apps,
 // reboot-dns needs dns, updates needs replace-3 and keepalived, no-return needs
 // updates, and recover needs destroy.
 func TestServers(t *testing.T) {
@@ -46,10 +46,12 @@ func TestServers(t *testing.T) {
 			s.busyStep("lock-out", s.lockOut),
 			s.busyStep("reboot", s.rebootTheOnlyServer),
 			s.busyStep("ca-one", s.rotateCA),
+			s.step("restart", s.restartOnlyPrimary),
 			s.step("closed-link", s.refuseClosedLink),
-			s.busyStep("grow", s.grow),
-			s.busyStep("mistakes", s.makeMistakes),
+			s.busyStep("grow", func() { s.failsNothing("the growth", s.grow) }),
 			s.busyStep("balancer", s.useBalancer),
+			s.step("moves", s.moveEverything),
+			s.busyStep("mistakes", s.makeMistakes),
 			s.step("dns", s.manageRecords),
 			s.busyStep("reboot-dns", s.rebootOnCommand),
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),
@@ -65,7 +67,7 @@ func TestServers(t *testing.T) {
 			s.busyStep("keepalived", s.moveAddress),
 			s.busyStep("updates", s.updateInWindow),
 			s.busyStep("no-return", s.loseDuringReboot),
-			s.busyStep("upgrade", s.upgrade),
+			s.busyStep("upgrade", func() { s.failsNothing("the upgrade", s.upgrade) }),
 			s.step("verify", s.verify),
 			s.busyStep("chaos", s.chaos),
 			s.step("destroy", s.destroy),
