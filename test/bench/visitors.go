@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-const visitorsText = `The tutorial's app runs in one instance with PostgreSQL on three [servers](../guides/servers.md), with the spec from
-` + "`stack init`" + ` and an [address that moves](../guides/servers.md#lead-clients-to-a-server-that-answers). The servers are containers.
-One client starts a request every 100 ms, each with a new connection and a query. A wait lasts from the start of a request until it, or a later one, has succeeded.
-The app boots at once, except in the releases. Each figure is from one run.
+const visitorsText = `The tutorial's app and an app with a pool run with PostgreSQL on three [servers](../guides/servers.md), in one instance each.
+The spec is from ` + "`stack init`" + `. The servers are containers, and HAProxy is their [load balancer](../guides/servers.md#use-a-load-balancer). It tries no second server.
+Each app gets an order every 200 ms, as a POST on a new connection. A wait lasts from the start of a request until it, or a later one, has succeeded.
+The apps boot at once, except in the releases. Each figure is from one run.
 
-The journals show where the time goes. Before a primary hands over, PostgreSQL pads its last file of WAL to 16 MiB and sends it to both replicas.
-That takes about 3 s here, where WireGuard runs outside the kernel. Meanwhile it also refuses new connections.
-A dead server counts as lost after 8 s, and the app's only instance then [starts on another one](#a-service-leaves-a-lost-worker).
-Requests from before that fail. All three servers share two processors with the client and with Docker's builds.`
+In a switchover, Patroni sleeps for a second after the old primary has stopped. All three servers share two processors with the clients, and WireGuard runs outside the kernel.
+
+When a server dies, the load balancer sends it every third visitor until its checks fail. These requests fail, unless your load balancer tries another server.
+So does one query for each idle connection that a pool had to the lost primary. A proxy cannot know whether such a query has arrived, so it must not repeat it.`
 
 // visitorEvents has the words and the bound in seconds of each event of TestVisitorFigures. A bound of 0 is none.
 var visitorEvents = map[string]struct {
@@ -22,12 +22,13 @@ var visitorEvents = map[string]struct {
 }{
 	"good":     {"a good release of an app that boots in 15 s", 1},
 	"crash":    {"a release that crashes after 15 s", 1},
-	"reboot":   {"`devctl reboot` of the server with the app and the primary", 2},
-	"shutdown": {"a plain `reboot` on that server", 0},
-	"death":    {"that server dies", 8},
+	"resize":   {"`postgres update --memory`", 2},
+	"reboot":   {"`devctl reboot` of all three servers", 2},
+	"shutdown": {"a plain `reboot` on the server with the pool and the primary", 2},
+	"death":    {"that server dies", 6},
 }
 
-// visit is what the client has noticed of an event.
+// visit is what the clients have noticed of an event.
 type visit struct {
 	Event            string
 	Longest          time.Duration

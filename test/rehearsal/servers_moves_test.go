@@ -60,7 +60,7 @@ func (s *shop) entry() string {
 func (s *shop) restartOnlyPrimary() {
 	s.deployPool()
 	s.failsNothing("a new unit", s.resize)
-	s.failsNothing("a setting", func() { s.must("postgres", "update", "shop", "--set", "max_prepared_transactions=5") })
+	s.failsNothing("a setting", func() { s.must("postgres", "update", "shop", "--set", "track_activity_query_size=2048") })
 }
 
 // moveEverything moves the primary, the instances and the visitors in each planned way.

@@ -43,7 +43,7 @@ func (l Listener) primary() string {
 	traffic += serverLine(again, self, l.Port, "backup") + successorLine(self, l.Port)
 	asks := "\nbackend " + checks + `
     option httpchk GET /primary
-    # The status only says who has the lock. It comes last, because Patroni logs an error unless it can send its whole answer.
+    # The status only says who has the lock. It comes last, because a member logs an error unless it can send its whole answer.
     http-check expect string '"state": "running"'
     http-check expect string '"role": "primary"'
     http-check expect status 200

@@ -21,10 +21,17 @@ type Map struct {
 	Stack    netip.Prefix              `json:"stack"` // contains all nodes
 	Nodes    map[netip.Addr]netip.Addr `json:"nodes"` // their addresses in units.InstanceNetwork, by those in Stack
 	Services []Service                 `json:"services"`
-	// Endpoint is set if that address moves between the nodes. Containers then reach databases through their own node.
-	Endpoint netip.Addr `json:"endpoint,omitzero"`
+	// Local are ports of the endpoint that containers reach at their own node, so that its address may move.
+	Local []LocalPorts `json:"local,omitempty"`
 	// Egress is as in api.Deployment.
 	Egress []api.Destination `json:"egress,omitempty"`
+}
+
+// LocalPorts is a range of TCP ports at an address.
+type LocalPorts struct {
+	Address netip.Addr `json:"address"`
+	First   int        `json:"first"`
+	Last    int        `json:"last"`
 }
 
 // Service is a service in a Map.

@@ -86,9 +86,8 @@ func (m Map) rules(node netip.Addr, containers []container, down map[netip.Addr]
 	if own := m.Nodes[node]; own.IsValid() {
 		add("rule", fill("source ip saddr $bridged ip daddr $instances snat to %s"), own)
 	}
-	if m.Endpoint.IsValid() {
-		add("rule", fill("direct iifname $bridge ip daddr %s tcp dport { %d-%d, %d-%d } dnat to $gateway"),
-			m.Endpoint, api.FirstServerPort, api.LastServerPort, api.FirstPostgresPort, api.LastPostgresPort)
+	for _, ports := range m.Local {
+		add("rule", fill("direct iifname $bridge ip daddr %s tcp dport %d-%d dnat to $gateway"), ports.Address, ports.First, ports.Last)
 	}
 	if len(m.Egress) > 0 { // what this table accepts must still pass that of units.Firewall
 		for _, d := range m.Egress {

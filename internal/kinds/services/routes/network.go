@@ -62,9 +62,7 @@ func networkMap(d api.Deployment, current []api.Assignment, wanted []schedule.In
 		return nil
 	}
 	m := mesh.Map{Stack: StackNetwork(d), Egress: d.Egress}
-	if movesInside := !d.Facts().MappedEndpoint && len(d.Endpoint.Servers) == 0; movesInside && !d.HasDataDisks() {
-		m.Endpoint = address(d.Endpoint.Address)
-	}
+	m.Local = localDatabases(d)
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		m.Services = append(m.Services, *services[name])
 	}

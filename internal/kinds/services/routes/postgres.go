@@ -6,6 +6,7 @@ import (
 	"devctl/api"
 	"devctl/internal/postgres"
 	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/mesh"
 )
 
 // toPrimaries returns the ports of the PostgreSQL servers at the endpoint. Each proxy finds the primary by itself, so a failover changes
@@ -63,4 +64,17 @@ func withDatabases(d api.Deployment, all []haproxy.Listener) []haproxy.Listener 
 		all[i].Databases = ports[l.Service]
 	}
 	return all
+}
+
+// localDatabases returns the ports of all databases if the endpoint's address moves between the nodes. Other nodes each
+// have that address for their own containers.
+func localDatabases(d api.Deployment) []mesh.LocalPorts {
+	endpoint := address(d.Endpoint.Address)
+	if !endpoint.IsValid() || d.Facts().MappedEndpoint || len(d.Endpoint.Servers) > 0 || d.HasDataDisks() {
+		return nil
+	}
+	return []mesh.LocalPorts{
+		{Address: endpoint, First: api.FirstServerPort, Last: api.LastServerPort},
+		{Address: endpoint, First: api.FirstPostgresPort, Last: api.LastPostgresPort},
+	}
 }
