@@ -1,15 +1,11 @@
 package patching
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"reflect"
 	"slices"
 	"time"
@@ -204,21 +200,8 @@ func objections(st api.Status) []string {
 func (l *leader) send(ctx context.Context, n api.NodeRecord, o order) error {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	body, _ := json.Marshal(o) // it is plain data
-	url := "https://" + kind.HostPort(n.Address, api.AgentPort) + api.PathMaintenance
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Close = true // a reboot would leave a dead connection for the next request
-	resp, err := l.Nodes.RoundTrip(req)
-	if err != nil {
+	if err := kind.Tell(ctx, l.Controller, n.Address, api.PathMaintenance, o); err != nil {
 		return fmt.Errorf("tell %s to %s: %w", n.Name, o.Action, err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusNoContent {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // the status says enough
-		return fmt.Errorf("tell %s to %s: %s: %q", n.Name, o.Action, resp.Status, bytes.TrimSpace(text))
 	}
 	return nil
 }
