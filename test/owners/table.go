@@ -69,6 +69,7 @@ var owners = []owner{
 			"internal/ops/backupcheck internal/cli/backupcmd"},
 
 	{area: "postgres", tests: "Postgres PostgresAdministration", repeats: "DatabaseClients",
+		steps: "restart moves",
 		paths: "internal/postgres/... internal/kinds/postgres/... internal/kinds/services/holds " +
 			"internal/ops/postgresops internal/cli/postgrescmd"},
 	{area: "postgres", tests: "PostgresBackups",
@@ -131,6 +132,7 @@ var owners = []owner{
 // stepNeeds names the steps of TestServers that must come before a step.
 var stepNeeds = map[string]string{
 	"balancer":     "grow",
+	"moves":        "balancer",
 	"dns":          "grow",
 	"no-bucket":    "grow",
 	"restore-etcd": "grow",
