@@ -287,6 +287,12 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint, Volumes: w.Volumes,
 			Ports: w.Ports, Singleton: a.Instance != nil && a.Instance.Singleton}
 	}
+	// Only a reload orders a new unit before the boot's target. Without that, a shutdown stops it before the handover.
+	if len(installs) > 0 && r.node.Platform.Facts().Installed {
+		if err := r.systemd.reload(ctx); err != nil {
+			r.log.Warn("cannot order new units for a shutdown", "error", err)
+		}
+	}
 	r.owned = owned
 	if err := saveOwned(r.stateFile, owned); err != nil {
 		r.log.Error("cannot save the agent's state", "error", err)
