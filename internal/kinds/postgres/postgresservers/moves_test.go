@@ -1,6 +1,7 @@
 package postgresservers
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -105,6 +106,24 @@ func TestPrimaryMovesBeforeItsUnitChanges(t *testing.T) {
 		Key.Set(now.Values, List{All: []Server{s}})
 		if pinned := status(kind.View{Values: now.Values}).Pinned; (len(pinned) == 0) != c.yielded {
 			t.Errorf("%s: the planner must leave %q alone", name, pinned)
+		}
+	}
+}
+
+// TestPrimaryLeadsUntilItStops has a unit whose stop is queued. In a shutdown, that waits for the primary's move.
+func TestPrimaryLeadsUntilItStops(t *testing.T) {
+	t.Parallel()
+	patroni := kind.Controller{List: func(context.Context, string) (map[string][]byte, error) {
+		return map[string][]byte{"leader": []byte("copy1"), "members/copy1": []byte(`{"role": "primary", "state": "running"}`)}, nil
+	}}
+	for shutsDown, want := range map[bool]string{true: api.CopyPrimary, false: api.CopySyncing} {
+		s := Server{PostgresServer: api.PostgresServer{Name: "shop", Copies: []api.PostgresCopy{{Number: 1, Node: "main-1"}}}}
+		now := kind.State{
+			Nodes: kind.Nodes{{Identity: api.Identity{Name: "main-1"}, System: api.System{Stopping: shutsDown}}},
+			Units: kind.Units{"main-1": {postgres.UnitName(s.PostgresServer, 1): {Active: "deactivating", Sub: "running"}}},
+		}
+		if _, err := observe(t.Context(), patroni, now, &s); err != nil || s.Copies[0].State != want {
+			t.Errorf("shutdown: %t; got %s and %v, want %s", shutsDown, s.Copies[0].State, err, want)
 		}
 	}
 }
