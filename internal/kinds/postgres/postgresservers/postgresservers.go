@@ -154,7 +154,7 @@ func observe(ctx context.Context, c kind.Controller, now kind.State, s *Server) 
 		state, unit := cluster.State(one.Number), now.Units[one.Node][postgres.UnitName(s.PostgresServer, one.Number)]
 		node, _ := now.Node(one.Node)
 		waitsToStop := node.System.Stopping && unit.Sub == "running" // until the handover has ended
-		switch { // Patroni's last report outlives its copy by some seconds
+		switch {                                                     // Patroni's last report outlives its copy by some seconds
 		case !now.Live(one.Node), unit.Failed():
 			state = api.CopyDown
 		case !unit.Ready() && unit.Active != "reloading" && !waitsToStop && state != api.CopyDown:
