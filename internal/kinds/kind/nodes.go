@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"devctl/api"
+	"devctl/internal/api/httpbody"
 )
 
 // Tell posts an order to the agent of the node with this address, and waits until it is carried out.
@@ -33,4 +34,21 @@ func Tell[T any](ctx context.Context, c Controller, address, path string, order 
 		return fmt.Errorf("the agent answers %s: %q", resp.Status, bytes.TrimSpace(text))
 	}
 	return nil
+}
+
+// OrderRoute returns the route of an agent that answers Tell.
+func OrderRoute[T any](path string, obey func(context.Context, T) error) map[string]http.Handler {
+	handle := func(w http.ResponseWriter, r *http.Request) {
+		var order T
+		err := httpbody.ReadJSON(r, &order)
+		if err == nil {
+			err = obey(r.Context(), order)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return map[string]http.Handler{http.MethodPost + " " + path: http.HandlerFunc(handle)}
 }

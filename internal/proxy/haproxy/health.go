@@ -116,14 +116,5 @@ func (h Health) hasOldRequests(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, w := range old {
-		sessions, err := w.sessions(ctx)
-		if err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(sessions, func(s session) bool { return strings.HasPrefix(s.backend, "_front") }) {
-			return true, nil
-		}
-	}
-	return false, nil
+	return hasSession(ctx, old, func(s session) bool { return strings.HasPrefix(s.backend, "_front") })
 }

@@ -112,14 +112,5 @@ func HasRequests(ctx context.Context, sock, config string, port int, maxAge time
 	}
 	users := usersOf(config, port)
 	runs := func(s session) bool { return s.hasServer() && s.age < maxAge && slices.Contains(users, s.backend) }
-	for _, w := range all {
-		sessions, err := w.sessions(ctx)
-		if err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(sessions, runs) {
-			return true, nil
-		}
-	}
-	return false, nil
+	return hasSession(ctx, all, runs)
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,6 +81,20 @@ func (w worker) sessions(ctx context.Context) (all []session, err error) {
 		})
 	}
 	return all, err
+}
+
+// hasSession reports whether one of the processes has a matching session.
+func hasSession(ctx context.Context, all []worker, matches func(session) bool) (bool, error) {
+	for _, w := range all {
+		sessions, err := w.sessions(ctx)
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(sessions, matches) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // disconnect closes the matching sessions of some processes. Old ones refuse commands for whole servers.

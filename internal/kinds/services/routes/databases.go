@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/holds"
@@ -82,19 +81,7 @@ type holder struct {
 
 func holdRoutes(kind.Node) map[string]http.Handler {
 	h := &holder{holds: map[int]haproxy.Hold{}}
-	handle := func(w http.ResponseWriter, r *http.Request) {
-		var o holds.Order
-		err := httpbody.ReadJSON(r, &o)
-		if err == nil {
-			err = h.obey(r.Context(), o)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusConflict)
-			return
-		}
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return map[string]http.Handler{http.MethodPost + " " + holds.Path: http.HandlerFunc(handle)}
+	return kind.OrderRoute(holds.Path, h.obey)
 }
 
 func (h *holder) obey(ctx context.Context, o holds.Order) error {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 )
@@ -78,19 +77,9 @@ func attend(ctx context.Context, n kind.Node) error {
 }
 
 func agentRoutes(n kind.Node) map[string]http.Handler {
-	handle := func(w http.ResponseWriter, r *http.Request) {
-		var o order
-		err := httpbody.ReadJSON(r, &o)
-		if err == nil {
-			err = obey(r.Context(), n, thisServer, o)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusConflict)
-			return
-		}
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return map[string]http.Handler{http.MethodPost + " " + api.PathMaintenance: http.HandlerFunc(handle)}
+	return kind.OrderRoute(api.PathMaintenance, func(ctx context.Context, o order) error {
+		return obey(ctx, n, thisServer, o)
+	})
 }
 
 func obey(ctx context.Context, n kind.Node, s server, o order) error {
