@@ -39,6 +39,7 @@ func newClient(ctx context.Context, region string) (aws.Client, error) {
 type profile struct {
 	settings sdk.Config
 	mfa      bool
+	role     bool // it assumes one, with the credentials of another profile
 	// loginVariables calls serveLogin once.
 	loginVariables func() ([]string, error)
 
@@ -54,6 +55,7 @@ func profileOf(ctx context.Context, region string) (*profile, error) {
 		p := &profile{}
 		p.loginVariables = sync.OnceValues(p.serveLogin)
 		role := func(o *stscreds.AssumeRoleOptions) {
+			p.role = true
 			o.Duration = cmp.Or(o.Duration, roleDuration)
 			if device := o.SerialNumber; device != nil {
 				p.mfa = true
