@@ -259,6 +259,8 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			text := r.unitText(t.Unit)
 			// systemd finds a new unit by itself. A reload would read all others again.
 			reload = reload || (had || live[t.Unit].Known) && (o.Hash == "" || text != r.desired[t.Unit].Text)
+			// But only a reload orders it before the boot's target. Without that, a shutdown stops it before the handover.
+			reload = reload || o.Hash == "" && r.node.Platform.Facts().Installed
 			// Own the unit before its first file exists. If it is unassigned during the installation, its files must be found
 			// again.
 			begin[t.Unit], o.Renews = r.way(r.desired[t.Unit], o, text, live[t.Unit])
@@ -268,7 +270,8 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 	}
 	save := sync.OnceValue(func() error { return saveOwned(r.stateFile, owned) })
 	installs = slices.DeleteFunc(installs, func(unit string) bool {
-		return !step(unit, "save the agent's state", save()) || !step(unit, "write its files", r.write(unit, owned[unit].Files))
+		return !step(unit, "save the agent's state", save()) || !step(unit, "write its files", r.write(unit, owned[unit].Files)) ||
+			!step(unit, "enable it", r.systemd.enable(ctx, unit))
 	})
 	if reload {
 		if err := r.systemd.reload(ctx); err != nil {
@@ -279,19 +282,13 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		}
 	}
 	for _, unit := range slices.Concat(slices.DeleteFunc(slices.Clone(installs), api.IsInstance), slices.DeleteFunc(installs, isOwn)) { // instances need the others
-		if !step(unit, "enable it", r.systemd.enable(ctx, unit)) || !step(unit, "restart it", begin[unit](ctx, unit)) {
+		if !step(unit, "restart it", begin[unit](ctx, unit)) {
 			continue
 		}
 		step(unit, "reset it", r.readiness.Forget(unit))
 		a, w := r.desired[unit], r.want[unit]
 		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint, Volumes: w.Volumes,
 			Ports: w.Ports, Singleton: a.Instance != nil && a.Instance.Singleton}
-	}
-	// Only a reload orders a new unit before the boot's target. Without that, a shutdown stops it before the handover.
-	if len(installs) > 0 && r.node.Platform.Facts().Installed {
-		if err := r.systemd.reload(ctx); err != nil {
-			r.log.Warn("cannot order new units for a shutdown", "error", err)
-		}
 	}
 	r.owned = owned
 	if err := saveOwned(r.stateFile, owned); err != nil {

@@ -214,7 +214,7 @@ func TestReload(t *testing.T) {
 	b.assign(with("h2b", "[Unit]\n", "too early"))
 	b.expect("another file while it starts", "enable redis-1.service", "restart redis-1.service")
 	b.assign(with("h3", "[Service]\n", "three"))
-	b.expect("another unit file", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("another unit file", "enable redis-1.service", "reload", "restart redis-1.service")
 	if got := b.read("services", "redis-1.service", "redis.conf"); got != "three" {
 		t.Errorf("the file is %q", got)
 	}
@@ -234,7 +234,7 @@ func TestReload(t *testing.T) {
 		t.Error("systemd failed, and the pass did not")
 	}
 	b.systemd.fail = map[string]error{}
-	b.expect("an installation that did not finish", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("an installation that did not finish", "enable redis-1.service", "reload", "restart redis-1.service")
 }
 
 // TestUnitWithoutFiles changes only what a unit waits for. The first service of a stack does this to the units of its disks.
@@ -249,7 +249,7 @@ func TestUnitWithoutFiles(t *testing.T) {
 	b.assign(api.Assignment{Unit: "disk.service", Text: "[Unit]\n", Hash: "h2"})
 	b.expect("the same text", "enable disk.service", "start disk.service")
 	b.assign(api.Assignment{Unit: "disk.service", Text: "[Service]\n", Hash: "h3"})
-	b.expect("another text", "reload", "enable disk.service", "restart disk.service")
+	b.expect("another text", "enable disk.service", "reload", "restart disk.service")
 }
 
 // TestPasswordsOfRedis checks that a Redis member with new passwords only restarts if it accepts none that the agent knows.
@@ -277,7 +277,7 @@ func TestPasswordsOfRedis(t *testing.T) {
 		t.Errorf("without an answer: %v, calls %q, units %+v", err, calls, b.units)
 	}
 	answer = nil
-	b.expect("it answers again", "reload", "enable redis-1.service")
+	b.expect("it answers again", "enable redis-1.service", "reload")
 	want := []string{"maxmemory 1\nmasterauth pw2\n", "maxmemory 1\nmasterauth other\n", "maxmemory 1\nmasterauth other\n"}
 	if d := cmp.Diff(want, set); d != "" {
 		t.Errorf("files with the passwords (-want +got):\n%s", d)
@@ -321,7 +321,7 @@ func TestReconcileLife(t *testing.T) {
 	b.expect("agent restarted")
 
 	b.assign(b.redis("h2", "[Unit]\nDescription=2\n"))
-	b.expect("changed", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("changed", "enable redis-1.service", "reload", "restart redis-1.service")
 	b.secrets["redis-admin"] = "pw2"
 	b.expect("secret changed", "enable redis-1.service", "refresh redis-1.service") // systemd restarts what cannot reload
 	if got := b.read(conf...); got != "requirepass pw2\n" {
@@ -507,7 +507,7 @@ func TestReconcileFailuresOfOneUnitStayWithIt(t *testing.T) {
 		t.Errorf("tried again at once: %v, error %v", b.systemd.calls, err)
 	}
 	delete(b.systemd.fail, "restart redis-1.service")
-	b.expect("next full pass", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("next full pass", "enable redis-1.service", "reload", "restart redis-1.service")
 }
 
 func TestReconcileReloadFails(t *testing.T) {
@@ -521,7 +521,7 @@ func TestReconcileReloadFails(t *testing.T) {
 	if want := "redis-1.service: reload systemd: no answer"; err == nil || err.Error() != want {
 		t.Errorf("got error %v, want %s", err, want)
 	}
-	if !slices.Equal(calls, []string{"reload"}) {
+	if !slices.Equal(calls, []string{"enable redis-1.service", "reload"}) {
 		t.Errorf("systemd got the calls %v", calls)
 	}
 }
