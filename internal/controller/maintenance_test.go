@@ -130,6 +130,19 @@ func TestThreeServersRebootInTurn(t *testing.T) {
 	s.leaveAlone(m) // so the command can read its result
 }
 
+func TestAServerThatDoesNotReturnEndsTheMaintenance(t *testing.T) {
+	s := startServers(t)
+	s.deployment.Settings = map[string]json.RawMessage{patching.Setting + ".timeout": fmt.Append(nil, int64(10*time.Second))}
+	s.deploy()
+	queue := s.startReboot("main-2", "main-3").Queue
+	first, second := s.servers[queue[0]], s.servers[queue[1]]
+	first.await(&first.reboots)
+	first.stop()
+	if m := s.awaitMaintenance(hasEnded); !strings.HasPrefix(m.Problem, queue[0]+" has not come back") || second.reboots.Load() > 0 {
+		t.Errorf("the maintenance ends as %+v, after %d reboots of the next server", m, second.reboots.Load())
+	}
+}
+
 func TestADelayedRebootWaitsForALostServer(t *testing.T) {
 	s := startServers(t)
 	s.startReboot("main-2")
