@@ -37,6 +37,7 @@ The controllers take backups as devctl:backups says:
 
 - On local, they are in a Docker volume that outlives the stack. "destroy" prints its name, and a new stack of the
   same name finds it.
+- On your own servers, they are in your bucket. Without one, they are on the servers.
 - On clouds, they are in your own bucket.
 
 "devctl recover" creates a lost stack again from a backup.`,

@@ -115,8 +115,8 @@ func NewSSHCommand(d *session.Session) *cobra.Command {
 		Use:   "ssh NODE",
 		Short: "Open a shell on a node",
 		Long: `Opens a login shell on a node as root, and exits with its exit code. Without a terminal, the shell reads commands
-from stdin. On clouds, this uses your SSH client and your key in devctl:sshKeys, or the one that you got with
-"devctl access grant --ssh-key". With such a key, it also works with --access.`,
+from stdin. On your own servers and on clouds, this uses your SSH client. Clouds need your key in devctl:sshKeys, or
+the one that you got with "devctl access grant --ssh-key". With such a key, it also works with --access.`,
 		Example: `  devctl ssh data-1
   echo 'systemctl is-system-running' | devctl ssh main-1`,
 		Args:              session.Exactly("NODE"),

@@ -188,8 +188,9 @@ func newSwitchoverCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "switchover NAME",
 		Short: "Make a replica the primary",
-		Long: `Makes a replica the primary, and waits until the server's address leads to it. Commits pause for some seconds, and
-clients must reconnect. No commit is lost, also with --async. The old primary becomes a replica.`,
+		Long: `Makes a replica the primary, and waits until the server's address leads to it. Requests to its services and new
+connections wait for some seconds, and open connections end. No commit is lost, also with --async. The old primary
+becomes a replica.`,
 		Example: `  devctl postgres switchover shop
   devctl postgres switchover shop --to worker-2`,
 		Args:              named(false),

@@ -37,7 +37,8 @@ func newCARotateCommand(d *session.Session) *cobra.Command {
 		Use:   "rotate",
 		Short: "Replace the CA and all certificates while clients keep working",
 		Long: `Replaces the stack's certificate authority (CA) and all certificates from it. It first updates the stack, as "devctl
-up" does. Then it takes three steps. Each of them replaces all machines, one by one:
+up" does. Then it takes three steps. Each of them replaces all machines, one by one. Your own servers
+stay, and get new files:
 
 1. The nodes trust the new CA in addition to the old one.
 2. The new CA signs all certificates. Files from "devctl access grant" stop working.

@@ -24,7 +24,7 @@ var settings = []kind.Setting{
 	{Key: "devctl:acme", Want: "a mapping with the keys directory, email and ca", Doc: "Where the hosts of services get their certificates."},
 	{Key: directoryKey, Default: "", Pattern: `^(` + noDirectory + `|https://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?)$`,
 		Example: noDirectory, Want: "an https URL, or none for the stack's own CA",
-		Doc: "Directory of an ACME server, whose terms you accept, or none for the stack's own CA. Default: Let's Encrypt on clouds, none for local stacks."},
+		Doc: "Directory of an ACME server, whose terms you accept, or none for the stack's own CA. Default: Let's Encrypt on servers and clouds, none for local stacks."},
 	{Key: emailKey, Default: "", Pattern: `^[^@\s,?]+@[A-Za-z0-9.-]+$`, Example: "ops@example.com", Want: "an email address",
 		Doc: "Contact address in the account at the ACME server. Default: none."},
 	{Key: rootsKey, Default: "", Pattern: `-----BEGIN CERTIFICATE-----`, Example: "-----BEGIN CERTIFICATE-----…", Want: "a certificate as PEM",
