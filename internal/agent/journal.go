@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
+
+	"devctl/internal/base/child"
 )
 
 // The agent reports the last evidenceLines of a unit. It finds them in the last journalLines of the journal, because
@@ -20,15 +20,12 @@ const evidenceLines, journalLines = 10, 60
 func journal(ctx context.Context, unit string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, systemdTimeout)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "journalctl", "--unit="+unit, fmt.Sprintf("--lines=%d", journalLines),
-		"--output=json", "--output-fields=MESSAGE,PRIORITY,SYSLOG_IDENTIFIER", "--no-pager", "--quiet").Output()
+	out, err := child.Output(ctx, "journalctl", "--unit="+unit, fmt.Sprintf("--lines=%d", journalLines),
+		"--output=json", "--output-fields=MESSAGE,PRIORITY,SYSLOG_IDENTIFIER", "--no-pager", "--quiet")
 	if err != nil {
-		if e, ok := errors.AsType[*exec.ExitError](err); ok && len(e.Stderr) > 0 {
-			err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(e.Stderr)))
-		}
-		return "", fmt.Errorf("journalctl --unit=%s: %w", unit, err)
+		return "", fmt.Errorf("read the log of %s: %w", unit, err)
 	}
-	return telling(out, strings.TrimSuffix(unit, ".service")), nil
+	return telling([]byte(out), strings.TrimSuffix(unit, ".service")), nil
 }
 
 // noise matches messages about every failure, which never contain the reason.

@@ -8,9 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -18,6 +16,7 @@ import (
 	"devctl/internal/agent/sshd"
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/child"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
 )
@@ -58,10 +57,10 @@ func installSSHKeys(ctx context.Context, keys string) error {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(sshKeysFile), 0o700), atomicfile.Write(sshKeysFile, []byte(keys), 0o600)); err != nil {
 		return err
 	}
-	said, err := exec.CommandContext(ctx, "systemd-run", "--quiet", "--collect", "--unit=devctl-ssh-keys", "--service-type=oneshot",
-		"--property=TimeoutStartSec=1min", api.Daemon, sshd.CommandName, sshKeysFile).CombinedOutput()
+	err := child.Run(ctx, "systemd-run", "--quiet", "--collect", "--unit=devctl-ssh-keys", "--service-type=oneshot",
+		"--property=TimeoutStartSec=1min", api.Daemon, sshd.CommandName, sshKeysFile)
 	if err != nil {
-		return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(said)))
+		return fmt.Errorf("give the keys to sshd: %w", err)
 	}
 	if keys == "" {
 		return os.Remove(sshKeysFile)

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/controller/controllertest"
-	"devctl/internal/controller/relay"
 	"devctl/internal/controller/server"
 	"devctl/internal/pki"
 	"devctl/test/poll"
@@ -40,7 +40,7 @@ func TestMetrics(t *testing.T) {
 	has(own, api.PathMetrics, "\ndevctl_etcd_quorum 1\n")
 	has(own, api.PathMetrics, fmt.Sprintf("devctl_node_up{node=%q,role=%q,zone=%q} 1", worker.Name, worker.Role, worker.Zone))
 	has(own, api.PathMetrics, `devctl_node_up{node="data-1",role="data",zone="a"} 0`)
-	has(own, api.PathMetricTargets, relay.AgentAt(worker.Address))
+	has(own, api.PathMetricTargets, nodecall.AgentAt(worker.Address))
 	has(admin, api.PathMetricTargets, c.apis[0])
 	has(admin, api.PathMetrics+"?node=data-1", "sends heartbeats")
 	has(admin, api.PathPrometheus+"/api/v1/query", "the stack runs no Prometheus")

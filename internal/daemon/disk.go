@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/child"
 	"devctl/units"
 )
 
@@ -126,12 +126,8 @@ func (d disk) grow(ctx context.Context) error {
 	return err
 }
 
-// output runs a program and returns what it prints.
+// output runs a program and returns what it prints, also if it fails.
 func output(ctx context.Context, name string, args ...string) (string, error) {
-	out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
-	text := strings.TrimSpace(string(out))
-	if err != nil {
-		return "", fmt.Errorf("run %s: %w: %s", name, err, text)
-	}
-	return text, nil
+	out, err := child.Transcript(ctx, name, args...)
+	return strings.TrimSpace(out), err
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/blang/semver"
 	"github.com/pulumi/pulumi/sdk/v3"
+
+	"devctl/internal/base/child"
 )
 
 // findPulumi returns the path of the CLI in dir. It must have the SDK's version, or a later one with the same major number.
@@ -45,9 +47,9 @@ func versionOf(path string, info *buildinfo.BuildInfo) (semver.Version, error) {
 	}
 	cmd := exec.Command(path, "version")
 	cmd.Env = append(os.Environ(), "PULUMI_SKIP_UPDATE_CHECK=true")
-	out, err := cmd.Output()
+	out, err := child.OutputOf(cmd)
 	if err != nil {
 		return semver.Version{}, err
 	}
-	return semver.ParseTolerant(string(out))
+	return semver.ParseTolerant(out)
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"devctl/internal/base/filelock"
 )
 
 // holder is who works on a stack. It is the content of the locked file.
@@ -46,9 +48,9 @@ func Hold(o Options, command string) (release func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock stack %q: %w", o.Stack, err)
 	}
-	err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	err = filelock.Try(file)
 	switch {
-	case errors.Is(err, unix.EWOULDBLOCK):
+	case errors.Is(err, filelock.ErrHeld):
 		err = heldBy(o.Stack, file)
 	case err == nil:
 		if err = sign(file, command); errors.Is(err, unix.ENOSPC) {
@@ -61,10 +63,7 @@ func Hold(o Options, command string) (release func(), err error) {
 		_ = file.Close()
 		return nil, err
 	}
-	return func() {
-		_ = unix.Flock(int(file.Fd()), unix.LOCK_UN) // a child process that is just starting still has the file open
-		_ = file.Close()
-	}, nil
+	return func() { filelock.Release(file) }, nil
 }
 
 // sign writes the current process to the file.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"debug/buildinfo"
 	"encoding/hex"
@@ -12,13 +13,13 @@ import (
 	"maps"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
 
+	"devctl/internal/base/child"
 	"devctl/internal/base/version"
 	"devctl/internal/image/bundle"
 )
@@ -169,11 +170,11 @@ var (
 // licences returns the licence files of this project, of Go and of all libraries. It includes equal texts once,
 // with the names of all their files.
 func (c *contents) licences() ([]byte, error) {
-	out, err := exec.Command("go", "env", "GOROOT", "GOMODCACHE").Output()
+	out, err := child.Output(context.Background(), "go", "env", "GOROOT", "GOMODCACHE")
 	if err != nil {
 		return nil, fmt.Errorf("find the source of the linked modules: %w", err)
 	}
-	goRoot, cache, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+	goRoot, cache, _ := strings.Cut(strings.TrimSpace(out), "\n")
 	files := map[string][]string{} // names by text
 	read := func(name, path string) error {
 		text, err := os.ReadFile(path)

@@ -9,12 +9,11 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
-	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/api/execstream"
+	"devctl/internal/base/child"
 	"devctl/internal/base/duplex"
 	"devctl/internal/kinds/kind"
 )
@@ -74,10 +73,10 @@ func startUnit(ctx context.Context) (net.Conn, error) {
 		return nil, err
 	}
 	// What the command starts in the background continues, as with SSH.
-	said, err := exec.CommandContext(ctx, "systemd-run", "--quiet", "--collect", "--unit="+name, "--setenv=HOME=/root",
-		"--property=KillMode=process", "--property=TimeoutStopSec=2", api.Daemon, "exec", socket).CombinedOutput()
+	err = child.Run(ctx, "systemd-run", "--quiet", "--collect", "--unit="+name, "--setenv=HOME=/root",
+		"--property=KillMode=process", "--property=TimeoutStopSec=2", api.Daemon, "exec", socket)
 	if err != nil {
-		return nil, fmt.Errorf("start a unit: %w: %s", err, strings.TrimSpace(string(said)))
+		return nil, fmt.Errorf("start a unit: %w", err)
 	}
 	return l.Accept()
 }

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path"
 	"slices"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/child"
 	"devctl/internal/base/journald"
 )
 
@@ -24,14 +24,14 @@ func (s Store) Print(ctx context.Context, req api.LogsRequest, w io.Writer) erro
 	}
 	if req.Follow = false; req.Since.IsZero() {
 		argv := append(req.Journalctl(), "--output=json", "--output-fields=_PID")
-		newer, _ := exec.CommandContext(ctx, argv[0], argv[1:]...).Output() // it fails if no unit matches
-		if req.Lines -= bytes.Count(newer, []byte("\n")); req.Lines <= 0 {
+		newer, _ := child.Output(ctx, argv[0], argv[1:]...) // it fails if no unit matches
+		if req.Lines -= strings.Count(newer, "\n"); req.Lines <= 0 {
 			return nil
 		}
 	}
 	var first journald.Entry
-	text, err := exec.CommandContext(ctx, "/bin/sh", "-c", "journalctl --quiet --system --output=json | head -n 1").Output()
-	if err = cmp.Or(err, json.Unmarshal(text, &first)); err != nil {
+	text, err := child.Output(ctx, "/bin/sh", "-c", "journalctl --quiet --system --output=json | head -n 1")
+	if err = cmp.Or(err, json.Unmarshal([]byte(text), &first)); err != nil {
 		return fmt.Errorf("find the start of the journal: %w", err)
 	}
 	return s.print(req, first.Time, w)

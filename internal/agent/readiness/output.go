@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"devctl/internal/base/child"
 	"devctl/internal/base/excerpt"
 	"devctl/internal/base/lists"
 )
@@ -33,11 +33,11 @@ func (Machine) Output(ctx context.Context, unit string, of Attempt, lines int) (
 	if !of.Ended.IsZero() {
 		args = append(args, "--until="+timestamp(of.Ended.Add(journalLag)))
 	}
-	entries, err := exec.CommandContext(ctx, "journalctl", args...).Output()
+	entries, err := child.Output(ctx, "journalctl", args...)
 	if err != nil {
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
-	return parseOutput(entries, of.Invocation), nil
+	return parseOutput([]byte(entries), of.Invocation), nil
 }
 
 func timestamp(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.Nanosecond()/1000) }

@@ -1,4 +1,4 @@
-// Package filelock waits for the lock of a file.
+// Package filelock locks files among processes. A lock ends when its file is closed, also by the end of the process.
 package filelock
 
 import (
@@ -14,19 +14,41 @@ import (
 	"devctl/internal/base/backoff"
 )
 
-// Take waits for the only lock on a file, which it takes over. An error of busy ends the wait.
+// ErrHeld means that another process has a lock.
+var ErrHeld = errors.New("another process has its lock")
+
+// Try takes the only lock on a file, or returns ErrHeld.
+func Try(file *os.File) error {
+	err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return ErrHeld
+	}
+	return err
+}
+
+// Take waits for the only lock on a file, which it takes over. An error of busy, which may be nil, ends the wait.
 func Take(ctx context.Context, file *os.File, what string, busy func() error) (unlock func(), err error) {
-	unlock = func() { _ = file.Close() }
 	for err == nil {
-		err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err = Try(file)
 		if err == nil {
-			return unlock, nil
+			return func() { Release(file) }, nil
 		}
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			_ = backoff.Sleep(ctx, 100*time.Millisecond)
-			err = cmp.Or(ctx.Err(), busy())
+		if errors.Is(err, ErrHeld) {
+			err = backoff.Sleep(ctx, 100*time.Millisecond)
+		}
+		if err == nil && busy != nil {
+			err = busy()
 		}
 	}
-	unlock()
-	return nil, fmt.Errorf("lock %s: %w", what, err)
+	_ = file.Close() // nothing was written
+	return nil, fmt.Errorf("lock %s: %w", what, cmp.Or(ctx.Err(), err))
+}
+
+// Share waits for a lock that only keeps Try and Take out.
+func Share(file *os.File) error { return unix.Flock(int(file.Fd()), unix.LOCK_SH) }
+
+// Release ends the lock, and closes the file. A child process that is just starting may still have the file open.
+func Release(file *os.File) {
+	_ = unix.Flock(int(file.Fd()), unix.LOCK_UN) // closing ends it too
+	_ = file.Close()
 }

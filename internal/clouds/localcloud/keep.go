@@ -15,7 +15,6 @@ import (
 
 	"github.com/docker/docker/api/types/events"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
@@ -276,7 +275,7 @@ func lockExclusively(ctx context.Context, dir string) (unlock func(), err error)
 	if err != nil {
 		return nil, err
 	}
-	return filelock.Take(ctx, file, "the machines", func() error { return nil })
+	return filelock.Take(ctx, file, "the machines", nil)
 }
 
 // Hold stops the supervisor from changing machines until in is closed. It writes to out when it has the lock.
@@ -286,7 +285,7 @@ func Hold(dir string, in io.Reader, out io.Writer) error {
 		return err
 	}
 	defer file.Close()
-	if err := unix.Flock(int(file.Fd()), unix.LOCK_SH); err != nil {
+	if err := filelock.Share(file); err != nil {
 		return fmt.Errorf("lock the machines: %w", err)
 	}
 	if _, err := io.WriteString(out, held); err != nil {

@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/api/sshkeys"
+	"devctl/internal/base/version"
 	"devctl/internal/controller/nodeauth"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -210,7 +211,7 @@ func (h API) sshKeysOf(ctx context.Context, req api.AccessRequest) (string, erro
 	}
 	var old []string
 	for _, n := range s.Nodes {
-		if n.Version == api.FirstVersion { // its agent would not install a key, and its controller would not remove one
+		if version.UserSSHKeys.MissingIn(n.Version) { // its agent would not install a key, and its controller would not remove one
 			old = append(old, n.Name)
 		}
 	}

@@ -74,7 +74,7 @@ func (h API) tryEnvironment(ctx context.Context, req api.EnvironmentRequest, rol
 // checkEnvironment refuses a request after which the stack cannot run all environments.
 func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Environment) error {
 	for _, n := range s.Nodes {
-		if n.Version == api.FirstVersion || n.Role == api.RoleMain && version.Before(n.Version, "0.3.0") {
+		if version.EnvironmentUnits.MissingIn(n.Version) || n.Role == api.RoleMain && version.Environments.MissingIn(n.Version) {
 			return kind.Refuse(http.StatusConflict, "Finish the upgrade first. `devctl outdated` lists the old nodes.",
 				"%s runs devctl %s, which cannot run environments", n.Name, n.Version)
 		}

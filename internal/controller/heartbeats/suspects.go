@@ -2,24 +2,19 @@ package heartbeats
 
 import (
 	"context"
-	"errors"
 	"maps"
-	"net"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/base/backoff"
-	"devctl/internal/kinds/kind"
 )
 
 const (
 	// overdue is the age of a node's last heartbeat from which on its machine is asked.
-	overdue = 3250 * time.Millisecond
-	// knockTimeout is how long its kernel may take to answer.
-	knockTimeout = time.Second
+	overdue      = 3250 * time.Millisecond
 	suspectPause = 250 * time.Millisecond
 )
 
@@ -69,7 +64,7 @@ func (s *Suspects) Hear(name string, now time.Time) {
 // Run calls found after each new suspect, until ctx ends.
 func (s *Suspects) Run(ctx context.Context, found func()) error {
 	for range backoff.Ticks(ctx, suspectPause) {
-		if s.look(ctx, time.Now(), isSilent) {
+		if s.look(ctx, time.Now(), nodecall.IsSilent) {
 			found()
 		}
 	}
@@ -100,13 +95,4 @@ func (s *Suspects) look(ctx context.Context, now time.Time, silent func(ctx cont
 	}
 	all.Wait()
 	return news
-}
-
-// isSilent reports whether a machine neither accepts nor refuses a connection.
-func isSilent(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: knockTimeout}).DialContext(ctx, "tcp", kind.HostPort(address, api.AgentPort))
-	if err == nil {
-		_ = conn.Close() // nothing was sent
-	}
-	return err != nil && !errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil
 }

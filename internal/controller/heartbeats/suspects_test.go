@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/nodecall"
 )
 
 func TestSuspectsAreLateAndSilent(t *testing.T) {
@@ -29,7 +30,7 @@ func TestSuspectsAreLateAndSilent(t *testing.T) {
 	if news := s.look(t.Context(), now, silent); news || !slices.Equal(s.Among(live), []string{"unheard"}) {
 		t.Errorf("after a heartbeat, the suspects are %q; news: %t", s.Among(live), news)
 	}
-	if isSilent(t.Context(), "127.0.0.99") {
+	if nodecall.IsSilent(t.Context(), "127.0.0.99") {
 		t.Error("a machine without an agent counts as silent")
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"devctl/internal/api/mainlink"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/lists"
@@ -192,20 +193,13 @@ func decodeInto[T any](value *T) func(io.Reader) error {
 // fetch calls use with a file, unless the node has none.
 func (f Files) fetch(ctx context.Context, url, name string, use func(io.Reader) error) error {
 	url += "/" + name
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
+	resp, err := nodecall.Request{URL: url}.Expect(ctx, f.Transport, http.StatusOK)
+	if refusal, refused := errors.AsType[*nodecall.Refusal](err); refused && refusal.Status == http.StatusNotFound {
+		return nil
 	}
-	resp, err := f.Transport.RoundTrip(req)
 	if err != nil {
 		return fmt.Errorf("get %s: %w", url, err)
 	}
 	defer resp.Body.Close()
-	switch resp.StatusCode {
-	case http.StatusOK:
-		return use(resp.Body)
-	case http.StatusNotFound:
-		return nil
-	}
-	return fmt.Errorf("get %s: %s", url, resp.Status)
+	return use(resp.Body)
 }

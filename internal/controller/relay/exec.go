@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/execstream"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/base/duplex"
 	"devctl/internal/base/suggest"
 	"devctl/internal/controller/server"
@@ -91,12 +92,9 @@ func ownService(s state.State, node, unit string) (api.Service, error) {
 func (h Agents) dialExec(ctx context.Context, address string) (io.ReadWriteCloser, error) {
 	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+AgentAt(address)+api.PathExec, nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {api.ExecProtocol}}
-	resp, err := h.Transport.RoundTrip(req)
+	header := http.Header{"Connection": {"Upgrade"}, "Upgrade": {api.ExecProtocol}}
+	request := nodecall.Request{Method: http.MethodPost, URL: nodecall.AgentURL(address, api.PathExec), Header: header}
+	resp, err := request.Send(ctx, h.Transport)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/base/metric"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -40,26 +41,19 @@ func (h Agents) Routes() []kind.Route {
 	}
 }
 
-// AgentAt returns the host and port of the agent with this address.
-func AgentAt(address string) string { return kind.HostPort(address, api.AgentPort) }
-
 // relayTimeout leaves time to send the error.
 const relayTimeout = server.RequestTimeout - store.Timeout
 
 // get sends a request to the agent with this address.
 func (h Agents) get(ctx context.Context, address, uri string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+AgentAt(address)+uri, nil)
-	if err != nil {
-		return nil, err
-	}
-	return h.Transport.RoundTrip(req)
+	return nodecall.Request{URL: nodecall.AgentURL(address, uri)}.Send(ctx, h.Transport)
 }
 
 // proxy passes a request on to an agent with this query, and returns the answer to the client if check accepts it.
 func (h Agents) proxy(w http.ResponseWriter, r *http.Request, address, query string, check func(*http.Response) error) (failed error) {
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
-			p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery = "https", AgentAt(address), query
+			p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery = "https", nodecall.AgentAt(address), query
 		},
 		ModifyResponse: check,
 		Transport:      h.Transport,
@@ -170,7 +164,7 @@ func (h Agents) getTargets(w http.ResponseWriter, r *http.Request) error {
 func scrapeTargets(s state.State) (out []scrapeTarget) {
 	add := func(n api.Identity, l targetLabels) {
 		l.Node, l.NodeParam, l.Zone = n.Name, n.Name, n.Zone
-		out = append(out, scrapeTarget{[1]string{AgentAt(n.Address)}, l})
+		out = append(out, scrapeTarget{[1]string{nodecall.AgentAt(n.Address)}, l})
 	}
 	for _, n := range s.Nodes {
 		add(n.Identity, targetLabels{Job: api.JobNodes, Instance: n.Name, Role: n.Role})

@@ -124,7 +124,7 @@ func endsOldPages(a api.Assignment, ops []plan.Operation) bool {
 // probation returns how long an instance without a check must be ready until it counts as working.
 func (j *Judge) probation(s state.State, a api.Assignment, ops []plan.Operation) time.Duration {
 	node, _ := s.Node(a.Node)
-	reportsPorts := !version.Before(node.Version, "0.4.0")
+	reportsPorts := !version.PortReports.MissingIn(node.Version)
 	hasPorts := a.Instance != nil && len(a.Instance.Ports) > 0
 	listens := reportsPorts && hasPorts && s.Units[a.Node][a.Unit].Sub != api.SubClosed
 	stopsAnother := func(op plan.Operation) bool { return op.Assignment.Service == a.Service && !op.Creates() }

@@ -68,7 +68,7 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest,
 // olderMain returns an error if a main node would drop the run of a stopped service when it leads.
 func olderMain(nodes kind.Nodes) error {
 	return nodes.RefuseOld("runs no commands in a stopped service", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.6.0")
+		return n.Role == api.RoleMain && version.StoppedRuns.MissingIn(n.Version)
 	})
 }
 

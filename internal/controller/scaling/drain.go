@@ -89,7 +89,7 @@ func left(s state.State, node string) (out api.DrainResponse) {
 
 // leavesPrimaries reports whether a node has a controller that, as the leader, moves no primary off a drained node.
 func leavesPrimaries(n api.NodeRecord) bool {
-	return n.Role == api.RoleMain && version.Before(n.Version, "0.6.0")
+	return n.Role == api.RoleMain && version.DrainedPrimaries.MissingIn(n.Version)
 }
 
 // stopping reports whether a node still has an instance that is no longer assigned to it.

@@ -1,19 +1,19 @@
 package owndisk
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/child"
+	"devctl/internal/base/filelock"
 )
 
 // Names in the data directory, below the mount.
@@ -70,7 +70,7 @@ func openImage(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(image.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := filelock.Try(image); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s is still mounted elsewhere: %w", image.Name(), err), image.Close())
 	}
 	return image, nil
@@ -118,10 +118,10 @@ func format(ctx context.Context, image *os.File, seed string, size int64) error 
 	if err := errors.Join(image.Truncate(0), image.Truncate(size)); err != nil {
 		return err
 	}
-	mkfs := exec.CommandContext(ctx, "mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-N", "4096",
+	err := child.Run(ctx, "mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-N", "4096",
 		"-E", "lazy_itable_init=0", "-d", seed, image.Name())
-	if said, err := mkfs.CombinedOutput(); err != nil {
-		return fmt.Errorf("run mkfs.ext4: %w: %s", err, bytes.TrimSpace(said))
+	if err != nil {
+		return fmt.Errorf("format the disk: %w", err)
 	}
 	if err := allocate(image, size); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return fmt.Errorf("allocate %d MiB: %w", size>>20, err)

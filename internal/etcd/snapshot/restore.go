@@ -2,18 +2,18 @@ package snapshot
 
 import (
 	"archive/tar"
-	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"strings"
 
+	"devctl/internal/base/child"
 	"devctl/internal/base/lists"
 )
 
@@ -38,17 +38,12 @@ const revisionBump = "1000000000"
 // from the same file.
 func (r Restoration) Restore(ctx context.Context, member Member, dir string) error {
 	cluster := lists.Map(r.Members, func(m Member) string { return m.Name + "=" + m.Peer })
-	cmd := exec.CommandContext(ctx, r.Etcdutl, "snapshot", "restore", r.File,
+	err := child.Run(ctx, r.Etcdutl, "snapshot", "restore", r.File,
 		"--data-dir="+dir, "--name="+member.Name, "--initial-advertise-peer-urls="+member.Peer,
 		"--initial-cluster="+strings.Join(cluster, ","), "--initial-cluster-token="+r.Token,
 		"--bump-revision="+revisionBump, "--mark-compacted")
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
-	if err := cmd.Run(); err != nil {
-		if ctx.Err() != nil {
-			err = ctx.Err()
-		}
-		return fmt.Errorf("create the data of etcd member %s: %w\n%s", member.Name, err, strings.TrimSpace(said.String()))
+	if err != nil {
+		return fmt.Errorf("create the data of etcd member %s: %w", member.Name, cmp.Or(ctx.Err(), err))
 	}
 	return nil
 }

@@ -11,20 +11,21 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"devctl/api"
+	"devctl/internal/base/child"
+	"devctl/internal/base/filelock"
 	"devctl/internal/image/layers"
 	"devctl/units"
 )
 
 // Unpack ensures that an image of podman is unpacked on this node. It removes the folders of images that podman no longer has.
 func Unpack(ctx context.Context, image string) error {
-	lock, err := lockFolder(api.CopiesDir)
+	unlock, err := lockFolder(ctx, api.CopiesDir)
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer unlock()
 	folder := units.CopyPath(image, "")
 	if _, err := os.Stat(folder); err == nil {
 		return nil
@@ -68,11 +69,11 @@ func Merge(ctx context.Context, source, volume string, uid, gid int, log *slog.L
 		return cmp.Or(err, fmt.Errorf("copy files into volume %s: only one of the two is a folder", volume))
 	}
 	top := units.VolumeFolder(volume)
-	lock, err := lockFolder(filepath.Dir(top))
+	unlock, err := lockFolder(ctx, filepath.Dir(top))
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer unlock()
 	if found, _ := os.ReadDir(top); len(found) == 0 { // it may not exist
 		if err := cmp.Or(os.MkdirAll(top, 0o755), os.Chown(top, uid, gid)); err != nil {
 			return err
@@ -90,8 +91,8 @@ func Merge(ctx context.Context, source, volume string, uid, gid int, log *slog.L
 	return nil
 }
 
-// lockFolder creates a folder that only root can open, and locks it until the result is closed.
-func lockFolder(name string) (io.Closer, error) {
+// lockFolder creates a folder that only root can open, and locks it.
+func lockFolder(ctx context.Context, name string) (unlock func(), err error) {
 	if err := os.MkdirAll(name, 0o700); err != nil {
 		return nil, err
 	}
@@ -99,24 +100,16 @@ func lockFolder(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
-		folder.Close()
-		return nil, fmt.Errorf("lock %s: %w", name, err)
-	}
-	return folder, nil
+	return filelock.Take(ctx, folder, name, nil)
 }
 
 // flush writes a folder to its disk. This is much faster than a flush of each file.
 func flush(ctx context.Context, folder string) error {
-	return run(ctx, nil, "sync", "--file-system", folder)
+	return child.Run(ctx, "sync", "--file-system", folder)
 }
 
 func run(ctx context.Context, out io.Writer, program string, args ...string) error {
-	var complaint strings.Builder
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Stdout, cmd.Stderr = struct{ io.Writer }{cmp.Or(out, io.Discard)}, &complaint // podman opens its output again, which needs a pipe
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%s: %w: %s", cmd, err, strings.TrimSpace(complaint.String()))
-	}
-	return nil
+	cmd.Stdout = struct{ io.Writer }{cmp.Or(out, io.Discard)} // podman opens its output again, which needs a pipe
+	return child.Finish(cmd)
 }

@@ -1,7 +1,6 @@
 package depot
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"devctl/internal/api/nodecall"
 	"devctl/internal/base/lists"
 )
 
@@ -134,15 +134,9 @@ func (d Depot) askAny(ctx context.Context, method, key string) (*http.Response, 
 }
 
 func (d Depot) ask(ctx context.Context, method, url string, body io.Reader) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, url, body)
+	resp, err := nodecall.Request{Method: method, URL: url, Body: body}.Expect(ctx, d.Transport, http.StatusOK)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s %s: %w", method, url, err)
 	}
-	resp, err := d.Transport.RoundTrip(req)
-	if err != nil || resp.StatusCode == http.StatusOK {
-		return resp, err
-	}
-	defer resp.Body.Close()
-	reason, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // the status says enough
-	return nil, fmt.Errorf("%s answers %d %s", req.URL.Hostname(), resp.StatusCode, bytes.TrimSpace(reason))
+	return resp, nil
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"runtime"
 	"strings"
 	"sync"
@@ -18,6 +17,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
+
+	"devctl/internal/base/child"
 )
 
 // Socket is where an engine listens by default.
@@ -78,8 +79,8 @@ func contextHost() string {
 	if err == nil && runtime.GOOS == "linux" || os.Getenv(client.EnvOverrideHost) != "" {
 		return ""
 	}
-	out, err := exec.Command("docker", "context", "inspect", "--format={{.Endpoints.docker.Host}}").Output()
-	if host := strings.TrimSpace(string(out)); err == nil && strings.HasPrefix(host, "unix://") {
+	out, err := child.Output(context.Background(), "docker", "context", "inspect", "--format={{.Endpoints.docker.Host}}")
+	if host := strings.TrimSpace(out); err == nil && strings.HasPrefix(host, "unix://") {
 		return host
 	}
 	return ""

@@ -23,6 +23,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/base/arch"
+	"devctl/internal/base/child"
 	"devctl/internal/base/downloads"
 	"devctl/internal/base/excerpt"
 )
@@ -135,8 +136,8 @@ func (e *Engine) bootstrapBase(ctx context.Context, base images.Image) (err erro
 		options = append(options, "--architectures="+e.Architecture)
 	}
 	options = append(options, "--extract-hook="+filepath.Join(dir, "unpacked"), base.Release(), filepath.Join(dir, rootArchive))
-	if complaint, err := exec.CommandContext(ctx, tool, options...).CombinedOutput(); err != nil {
-		return fmt.Errorf("build the base image with mmdebstrap: %w\n%s", err, LastLines(string(complaint), 15))
+	if err := child.Run(ctx, tool, options...); err != nil {
+		return fmt.Errorf("build the base image: %w", err)
 	}
 	return e.importBase(ctx, dir, base)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"devctl/api"
+	"devctl/internal/base/child"
 	"devctl/internal/base/filelock"
 	"devctl/internal/base/repairs"
 	"devctl/internal/image/layers"
@@ -88,7 +89,7 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 		return fmt.Errorf("fetch %s: %w", archive, err)
 	}
 	defer func() { _ = lock.Close() }()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := filelock.Try(lock); err != nil {
 		return fmt.Errorf("fetch %s: %w: %s", archive, ErrBusy, l.ofOthers())
 	}
 	defer func() { _ = os.Remove(file) }() // if this fails, only space is lost
@@ -368,15 +369,15 @@ func (l Loader) podman(ctx context.Context, args ...string) (string, error) {
 // run is podman for a caller that needs the ID of the process.
 func (l Loader) run(ctx context.Context, started func(pid int), args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, l.Podman, args...)
-	var out, wrong bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &wrong
-	err := cmd.Start()
+	var out strings.Builder
+	cmd.Stdout = &out
+	wait, err := child.Start(cmd)
 	if err == nil {
 		started(cmd.Process.Pid)
-		err = cmd.Wait()
+		err = wait()
 	}
 	if err != nil {
-		return "", fmt.Errorf("podman %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(wrong.String()))
+		return "", fmt.Errorf("run `podman %s`: %w", strings.Join(args, " "), err)
 	}
 	return out.String(), nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"runtime"
@@ -14,6 +13,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/child"
 	"devctl/internal/image/imagestore"
 	"devctl/internal/image/layers"
 	"devctl/units"
@@ -132,7 +132,7 @@ func (l Loader) reloadOthers(ctx context.Context, image string, removed []string
 		if other == image || !slices.Contains(removed, other) {
 			continue
 		}
-		if err := exec.CommandContext(ctx, "systemctl", "try-restart", "--no-block", unit).Run(); err != nil {
+		if err := child.Run(ctx, "systemctl", "try-restart", "--no-block", unit); err != nil {
 			l.Log.Warn("cannot load another image again", "unit", unit, "error", err) // the agent does when it is needed
 		}
 	}
@@ -141,8 +141,8 @@ func (l Loader) reloadOthers(ctx context.Context, image string, removed []string
 // sync writes the store to the disk. podman only does that for its lists.
 func (l Loader) sync(ctx context.Context) error {
 	l.Log.Info("writing to the disk")
-	if out, err := exec.CommandContext(ctx, "sync", "--file-system", l.Store).CombinedOutput(); err != nil {
-		return fmt.Errorf("write the image to the disk: %w: %s", err, out)
+	if err := child.Run(ctx, "sync", "--file-system", l.Store); err != nil {
+		return fmt.Errorf("write the image to the disk: %w", err)
 	}
 	return nil
 }

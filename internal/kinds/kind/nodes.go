@@ -5,11 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 
-	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/api/nodecall"
 )
 
 // Tell posts an order to the agent of the node with this address, and waits until it is carried out.
@@ -18,22 +17,12 @@ func Tell[T any](ctx context.Context, c Controller, address, path string, order 
 	if err != nil {
 		return fmt.Errorf("encode the order: %w", err)
 	}
-	url := "https://" + HostPort(address, api.AgentPort) + path
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	request := nodecall.Request{Method: http.MethodPost, URL: nodecall.AgentURL(address, path), Body: bytes.NewReader(body), Disrupts: true}
+	resp, err := request.Expect(ctx, c.Nodes, http.StatusNoContent)
 	if err != nil {
-		return fmt.Errorf("address the agent: %w", err)
+		return fmt.Errorf("ask the agent: %w", err)
 	}
-	req.Close = true // a reboot would leave a dead connection for the next request
-	resp, err := c.Nodes.RoundTrip(req)
-	if err != nil {
-		return fmt.Errorf("reach the agent: %w", err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusNoContent {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // the status says enough
-		return fmt.Errorf("the agent answers %s: %q", resp.Status, bytes.TrimSpace(text))
-	}
-	return nil
+	return resp.Body.Close()
 }
 
 // OrderRoute returns the route of an agent that answers Tell.

@@ -1,11 +1,11 @@
 package compose
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/child"
 	"devctl/internal/image/copies"
 	"devctl/internal/kinds/services/containers"
 )
@@ -81,9 +82,9 @@ func signOfData(s *source, target string) (sign string) {
 
 // gitFiles returns what `git ls-files` lists in a folder, without placeholders. Without Git or a repository, it returns nothing.
 func gitFiles(folder string, options ...string) map[string]bool {
-	text, _ := exec.Command("git", append([]string{"-C", folder, "-c", "core.fsmonitor=", "ls-files", "-z"}, options...)...).Output()
+	text, _ := child.Output(context.Background(), "git", append([]string{"-C", folder, "-c", "core.fsmonitor=", "ls-files", "-z"}, options...)...)
 	out := map[string]bool{}
-	for name := range strings.SplitSeq(string(text), "\x00") {
+	for name := range strings.SplitSeq(text, "\x00") {
 		if name != "" && !slices.Contains(placeholders, filepath.Base(name)) {
 			out[name] = true
 		}

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/secretref"
+	"devctl/internal/base/child"
 )
 
 // Vault collects the values of services that must not appear in a preview or a log. The deployment contains placeholders
@@ -113,14 +114,13 @@ func (v *Vault) external(name string, extension any) (string, error) {
 	if known, found := printed.Load(line); found {
 		return known.(string), nil
 	}
-	var complaint strings.Builder
 	cmd := exec.Command(e.Command[0], e.Command[1:]...)
-	cmd.Stdin, cmd.Stderr = os.Stdin, &complaint // it may ask for a passphrase on the terminal
-	out, err := cmd.Output()
+	cmd.Stdin = os.Stdin // it may ask for a passphrase on the terminal
+	out, err := child.OutputOf(cmd)
 	if err != nil {
-		return "", fmt.Errorf("cannot be read: %s: %w: %s", e.Command[0], err, strings.TrimSpace(complaint.String()))
+		return "", fmt.Errorf("cannot be read: %w", err)
 	}
-	text := strings.TrimRight(string(out), "\r\n")
+	text := strings.TrimRight(out, "\r\n")
 	printed.Store(line, text)
 	return text, nil
 }

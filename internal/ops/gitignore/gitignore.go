@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"devctl/internal/base/child"
 )
 
 // Has reports whether git ignores a file.
@@ -59,6 +61,6 @@ func appendLine(file, line string) error {
 func git(ctx context.Context, file string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
 	cmd.Dir = filepath.Dir(file)
-	out, err := cmd.Output()
-	return strings.TrimSuffix(string(out), "\n"), err
+	out, err := child.OutputOf(cmd)
+	return strings.TrimSuffix(out, "\n"), err
 }

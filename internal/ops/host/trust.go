@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/base/child"
 	"devctl/internal/pki"
 	"devctl/internal/proxy/gateway"
 )
@@ -215,11 +216,8 @@ func asRoot(ctx context.Context, input string, command ...string) error {
 }
 
 func runWith(ctx context.Context, input string, command ...string) error {
-	var said strings.Builder
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &said
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%s: %w: %s", strings.Join(command, " "), err, strings.TrimSpace(said.String()))
+	if err := child.Feed(ctx, input, command[0], command[1:]...); err != nil {
+		return fmt.Errorf("run `%s`: %w", strings.Join(command, " "), err)
 	}
 	return nil
 }

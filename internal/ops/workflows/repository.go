@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -16,6 +15,7 @@ import (
 
 	"devctl/internal/api/owner"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/child"
 	"devctl/internal/base/lists"
 	"devctl/stacks"
 )
@@ -42,8 +42,8 @@ var remoteURL = regexp.MustCompile(`^(?:\w+://)?(?:[^/]*@)?(\w[\w.-]*)(?::\d+/|[
 // FindRepository returns the repository of the project in a folder.
 func FindRepository(ctx context.Context, dir string) (Repository, error) {
 	git := func(args ...string) string {
-		out, _ := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...).Output() // empty after an error
-		return strings.TrimSuffix(string(out), "\n")
+		out, _ := child.Output(ctx, "git", append([]string{"-C", dir}, args...)...) // empty after an error
+		return strings.TrimSuffix(out, "\n")
 	}
 	r := Repository{Top: git("rev-parse", "--show-toplevel"), Project: path.Clean(git("rev-parse", "--show-prefix")), Branch: "main"}
 	if r.Top == "" {

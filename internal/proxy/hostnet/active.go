@@ -6,7 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"devctl/internal/base/filelock"
 )
 
 // activeRules has the input that the firewall's script has loaded last, during a trial too.
@@ -23,7 +24,7 @@ func WithActiveRules(root string, f func(input string)) (busy bool, _ error) {
 		return false, fmt.Errorf("open the firewall's lock: %w", err)
 	}
 	defer lock.Close()
-	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+	if filelock.Try(lock) != nil {
 		return true, nil
 	}
 	input, err := os.ReadFile(filepath.Join(root, activeRules))

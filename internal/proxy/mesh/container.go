@@ -8,12 +8,12 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/child"
 	"devctl/internal/proxy/netstate"
 	"devctl/units"
 )
@@ -95,7 +95,7 @@ func (c *container) prepare(ctx context.Context) error {
 			return errors.Join(errors.New("it has no address in "+units.BridgeNetwork), err)
 		}
 		// After a redirect, the container would send past the node's rules, which does not work on a closed bridge.
-		return errors.Join(feed(ctx, fill(resolverRules), "nft", "-f", "-"), sysctl(routeLocalnet, "1"),
+		return errors.Join(child.Feed(ctx, fill(resolverRules), "nft", "-f", "-"), sysctl(routeLocalnet, "1"),
 			sysctl("ipv4/conf/all/accept_redirects", "0"), sysctl("ipv4/conf/eth0/accept_redirects", "0"))
 	})
 }
@@ -104,11 +104,11 @@ func (c *container) prepare(ctx context.Context) error {
 func (c *container) setAddress(ctx context.Context, address netip.Addr, mtu int) error {
 	return inNamespace(c.Namespace, func() error {
 		commands := fmt.Sprintf("address replace %s/32 dev eth0\nroute replace %s via %s src %[1]s mtu %[4]d\n", address, units.InstanceNetwork, units.Gateway, mtu)
-		if err := feed(ctx, commands, "ip", "-batch", "-"); err != nil {
+		if err := child.Feed(ctx, commands, "ip", "-batch", "-"); err != nil {
 			return err
 		}
 		c.Address = address // few programs need the next step, and some kernels cannot do it
-		return feed(ctx, fmt.Sprintf(ownAddressRules, c.Bridge, address), "nft", "-f", "-")
+		return child.Feed(ctx, fmt.Sprintf(ownAddressRules, c.Bridge, address), "nft", "-f", "-")
 	})
 }
 
@@ -139,13 +139,3 @@ func overwrite(path, text string) error {
 }
 
 func sysctl(name, value string) error { return os.WriteFile("/proc/sys/net/"+name, []byte(value), 0) }
-
-// feed runs a program with an input.
-func feed(ctx context.Context, input, name string, args ...string) error {
-	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Stdin = strings.NewReader(input)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %.500s", name, err, out)
-	}
-	return nil
-}

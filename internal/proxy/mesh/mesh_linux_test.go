@@ -19,6 +19,7 @@ import (
 	"github.com/miekg/dns"
 
 	"devctl/api"
+	"devctl/internal/base/child"
 	"devctl/internal/base/repairs"
 	"devctl/test/poll"
 	"devctl/units"
@@ -72,7 +73,9 @@ func newNamespace(t *testing.T) namespace {
 
 func (n namespace) sh(t *testing.T, format string, args ...any) {
 	t.Helper()
-	must(t, inNamespace(string(n), func() error { return feed(t.Context(), "ip link set lo up\n"+fmt.Sprintf(format, args...), "sh", "-e") }))
+	must(t, inNamespace(string(n), func() error {
+		return child.Feed(t.Context(), "ip link set lo up\n"+fmt.Sprintf(format, args...), "sh", "-e")
+	}))
 }
 
 // serve answers with a text, over TCP and UDP.

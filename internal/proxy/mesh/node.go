@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/child"
 	"devctl/internal/base/repairs"
 	"devctl/internal/proxy/netstate"
 	"devctl/units"
@@ -176,7 +177,7 @@ func (n *Node) forget(ctx context.Context, ended func(container) bool) bool {
 		}
 		n.warn(os.RemoveAll(c.folder(n.Dir)))
 		// The kernel would send to its hardware address for up to a minute, and only then tell UDP clients.
-		n.warn(feed(ctx, "", "ip", "neighbour", "flush", "to", c.Bridge.String()))
+		n.warn(child.Feed(ctx, "", "ip", "neighbour", "flush", "to", c.Bridge.String()))
 		return true
 	})
 	return len(n.containers) < before
@@ -227,11 +228,11 @@ func (n *Node) apply(ctx context.Context) error {
 		return err
 	}
 	if n.closed && !n.known.divided() {
-		_ = feed(ctx, openBridge, "nft", "-f", "-") // a kernel without rules for bridges has not closed it
+		_ = child.Feed(ctx, openBridge, "nft", "-f", "-") // a kernel without rules for bridges has not closed it
 	}
 	n.closed = n.known.divided()
 	if _, err := net.InterfaceByName(tunnel); err != nil {
-		n.warn(feed(ctx, fmt.Sprintf("link add %s address %s mtu %d type vxlan id 1 local %s dstport %d nolearning\n",
+		n.warn(child.Feed(ctx, fmt.Sprintf("link add %s address %s mtu %d type vxlan id 1 local %s dstport %d nolearning\n",
 			tunnel, hardwareAddress(n.Address), tunnelMTU(n.Address), n.Address, api.TunnelPort), "ip", "-batch", "-"))
 	}
 	routes, peers := n.known.commands(n.Address, n.containers)
@@ -245,7 +246,7 @@ func (n *Node) change(ctx context.Context, input, name string, args ...string) e
 		return nil
 	}
 	delete(n.applied, name)
-	err := feed(ctx, input, name, args...)
+	err := child.Feed(ctx, input, name, args...)
 	if err == nil {
 		n.applied[name] = input
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/child"
 	"devctl/internal/proxy/hostnet"
 	"devctl/internal/proxy/netstate"
 	"devctl/units"
@@ -38,7 +39,7 @@ func (n *Node) restoreRoutes(ctx context.Context) (result outcome, _ error) {
 		return result, nil
 	}
 	n.missed = nil
-	if err := feed(ctx, commands, "ip", "-force", "-batch", "-"); err != nil {
+	if err := child.Feed(ctx, commands, "ip", "-force", "-batch", "-"); err != nil {
 		return result, err
 	}
 	delete(n.applied, "ip")

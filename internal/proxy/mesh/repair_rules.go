@@ -6,12 +6,12 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
+	"devctl/internal/base/child"
 	"devctl/internal/proxy/hostnet"
 	"devctl/internal/proxy/netstate"
 	"devctl/units"
@@ -65,7 +65,7 @@ func (n *Node) restoreTables(ctx context.Context, owner, input string) ([]string
 	if err != nil || len(missing) == 0 {
 		return nil, err
 	}
-	if err := feed(ctx, input, "nft", "-f", "-"); err != nil {
+	if err := child.Feed(ctx, input, "nft", "-f", "-"); err != nil {
 		return nil, err
 	}
 	return netstate.Tables(missing), nil
@@ -129,7 +129,7 @@ func (c container) linked() bool {
 // watched reports whether podman's monitor of the container runs. A podman that was killed leaves the link behind, and
 // the next container of the unit must not meet the old rules.
 func (c container) watched(ctx context.Context) bool {
-	return exec.CommandContext(ctx, "pgrep", "--full", "conmon.* -n "+regexp.QuoteMeta(c.Name)+" ").Run() == nil
+	return child.Run(ctx, "pgrep", "--full", "conmon.* -n "+regexp.QuoteMeta(c.Name)+" ") == nil
 }
 
 // reconnect prepares the containers again whose link `podman network reload` has replaced. The new one lacks the

@@ -2,13 +2,14 @@
 package netstate
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
+
+	"devctl/internal/base/child"
 )
 
 // Rule is a line in a chain or a set, or an element of a set.
@@ -138,12 +139,7 @@ func (s *Ruleset) parseIptables(listing string) {
 
 // output runs a program with an input, and returns what it prints.
 func output(cmd *exec.Cmd, input string) (string, error) {
-	var complaints bytes.Buffer
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &complaints
+	cmd.Stdin = strings.NewReader(input)
 	cmd.Env = append(cmd.Environ(), "LC_ALL=C")
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w: %.500s", cmd.Args[0], err, bytes.TrimSpace(complaints.Bytes()))
-	}
-	return string(out), nil
+	return child.OutputOf(cmd)
 }

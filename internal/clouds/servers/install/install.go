@@ -10,13 +10,13 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/child"
 	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/lists"
 )
@@ -62,14 +62,11 @@ func run(ctx context.Context, argv ...string) error {
 }
 
 func output(ctx context.Context, argv ...string) (string, error) {
-	var stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	out, err := child.Output(ctx, argv[0], argv[1:]...)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s", strings.Join(argv, " "), err, bytes.TrimSpace(stderr.Bytes()))
+		return "", fmt.Errorf("run `%s`: %w", strings.Join(argv, " "), err)
 	}
-	return string(out), nil
+	return out, nil
 }
 
 // Install writes the files of a config, deletes those that only the last one had, and restarts the units that are

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"devctl/internal/base/child"
 )
 
 // Host is a server.
@@ -162,14 +164,14 @@ func (h Host) isStrict(ctx context.Context) (bool, error) {
 
 // setting returns a value of the user's configuration for this host. It opens no connection.
 func (h Host) setting(ctx context.Context, name string) (string, error) {
-	out, err := exec.CommandContext(ctx, "ssh", append([]string{"-G", "-T"}, h.destination()...)...).CombinedOutput()
+	out, err := child.Output(ctx, "ssh", append([]string{"-G", "-T"}, h.destination()...)...)
 	if errors.Is(err, exec.ErrNotFound) {
 		return "", errors.New("this machine has no ssh: install OpenSSH's client")
 	}
 	if err != nil {
-		return "", fmt.Errorf("read your SSH configuration: %w: %s", cmp.Or(ctx.Err(), err), bytes.TrimSpace(out))
+		return "", fmt.Errorf("read your SSH configuration: %w", cmp.Or(ctx.Err(), err))
 	}
-	_, rest, _ := strings.Cut("\n"+string(out), "\n"+name+" ")
+	_, rest, _ := strings.Cut("\n"+out, "\n"+name+" ")
 	value, _, _ := strings.Cut(rest, "\n")
 	return value, nil
 }

@@ -19,6 +19,7 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"devctl/api"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 )
@@ -70,11 +71,8 @@ func Accept(w http.ResponseWriter, r *http.Request) {
 
 // Send sends a Body to a node, and returns the answer.
 func Send(ctx context.Context, through http.RoundTripper, address string, port int, body io.Reader) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+kind.HostPort(address, port), body)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := through.RoundTrip(req)
+	request := nodecall.Request{Method: http.MethodPost, URL: "https://" + kind.HostPort(address, port), Body: body}
+	resp, err := request.Send(ctx, through)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
@@ -85,7 +86,7 @@ func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	return nodes.RefuseOld("cannot run PostgreSQL", func(n api.NodeRecord) bool {
 		hosts := kind.HasNode(Hosts(after), n.Name)
-		return On(after) && !On(before) && n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain)
+		return On(after) && !On(before) && version.Postgres.MissingIn(n.Version) && (hosts || n.Role == api.RoleMain)
 	})
 }
 

@@ -127,7 +127,7 @@ func (m moving) prepare(ctx context.Context, primary postgres.Session) error {
 	}
 	defer session.Close(ctx)
 	_, notAdopted := adopt(ctx, m.Controller, session)
-	if err := session.Checkpoint(ctx); err != nil || len(m.server.Copies) == 1 || !m.hasRoom() {
+	if err := session.Checkpoint(ctx); err != nil || len(m.server.Copies) == 1 || m.diskIsFull() {
 		return errors.Join(notAdopted, err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, fillTimeout)
@@ -135,10 +135,10 @@ func (m moving) prepare(ctx context.Context, primary postgres.Session) error {
 	return errors.Join(notAdopted, session.FillSegment(ctx))
 }
 
-func (m moving) hasRoom() bool {
+func (m moving) diskIsFull() bool {
 	primary, _ := m.server.Primary()
 	node, _ := m.now.Node(primary.Node)
-	return !node.RunsOutOfRoom()
+	return node.RunsOutOfRoom()
 }
 
 // stop makes the primary at this address stop. If no replica takes over before a new unit, the planner may go ahead.

@@ -30,7 +30,7 @@ func (s *Server) configure(change api.PostgresSettings) {
 // checkControllers fails while an older controller could store the servers without their settings and new passwords.
 func checkControllers(now kind.State) error {
 	for _, n := range now.Nodes {
-		if n.Role == api.RoleMain && version.Before(n.Version, "0.3.0") {
+		if n.Role == api.RoleMain && version.PostgresSettings.MissingIn(n.Version) {
 			return kind.Refuse(http.StatusConflict, "Finish the upgrade with `devctl up`.",
 				"%s runs devctl %s, which would lose this change", n.Name, n.Version)
 		}

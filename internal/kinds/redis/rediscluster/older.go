@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -12,7 +13,7 @@ import (
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	from, to := before.Redis.Shards, after.Redis.Shards
 	for _, n := range nodes {
-		if from > 0 && from != to && n.Version == api.FirstVersion {
+		if from > 0 && from != to && version.Resharding.MissingIn(n.Version) {
 			return fmt.Errorf("the number of Redis shards cannot change from %d to %d while %s runs devctl %s", from, to, n.Name, n.Version)
 		}
 	}

@@ -159,6 +159,6 @@ func supports(before, after api.Deployment, nodes kind.Nodes) error {
 		return nil
 	}
 	return nodes.RefuseOld("does not know x-devctl.redis", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.3.0")
+		return n.Role == api.RoleMain && version.NamedRedis.MissingIn(n.Version)
 	})
 }

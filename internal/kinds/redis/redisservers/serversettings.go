@@ -41,6 +41,6 @@ func (s state) checkSettings(one api.RedisServer, wanted api.RedisSettings) erro
 // supportSettings refuses settings during an upgrade. An old controller that becomes the leader would drop them.
 func supportSettings(nodes kind.Nodes) error {
 	return nodes.RefuseOld("does not know the settings of Redis servers", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.4.0")
+		return n.Role == api.RoleMain && version.RedisSettings.MissingIn(n.Version)
 	})
 }

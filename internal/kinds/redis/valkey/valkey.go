@@ -76,6 +76,6 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 // supports refuses Valkey during an upgrade. An old controller that becomes the leader would start Redis on its files.
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	return nodes.RefuseOld("cannot run Valkey", func(n api.NodeRecord) bool {
-		return On(after) && !On(before) && version.Before(n.Version, "0.3.0")
+		return On(after) && !On(before) && version.Valkey.MissingIn(n.Version)
 	})
 }

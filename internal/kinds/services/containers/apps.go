@@ -153,6 +153,6 @@ func needsOfApp(d api.Deployment, s api.Service) (out []string) {
 // supportsApps refuses apps while a main node would treat their services as the owner's.
 func supportsApps(after api.Deployment, nodes kind.Nodes) error {
 	return nodes.RefuseOld("knows no apps", func(n api.NodeRecord) bool {
-		return len(after.Apps.Names) > 0 && n.Role == api.RoleMain && version.Before(n.Version, "0.5.0")
+		return len(after.Apps.Names) > 0 && n.Role == api.RoleMain && version.Apps.MissingIn(n.Version)
 	})
 }

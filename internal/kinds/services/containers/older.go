@@ -13,7 +13,7 @@ import (
 // ignoringEgress returns the nodes that are too old for the deployment's egress. An old main node would leave it out when it leads.
 func ignoringEgress(d api.Deployment, nodes kind.Nodes) (names []string) {
 	for _, n := range nodes {
-		if len(d.Egress) > 0 && n.Version == api.FirstVersion && (n.Role == api.RoleMain || slices.Contains(kind.Hosts(d), n.Role)) {
+		if len(d.Egress) > 0 && version.Egress.MissingIn(n.Version) && (n.Role == api.RoleMain || slices.Contains(kind.Hosts(d), n.Role)) {
 			names = append(names, n.Name)
 		}
 	}
@@ -28,7 +28,7 @@ func supportsVisits(before, after api.Deployment, nodes kind.Nodes) error {
 	}
 	return nodes.RefuseOld("does not know x-devctl.check.path", func(n api.NodeRecord) bool {
 		involved := n.Role == api.RoleMain || slices.Contains(kind.Hosts(after), n.Role)
-		return involved && version.Before(n.Version, "0.6.0")
+		return involved && version.CheckPaths.MissingIn(n.Version)
 	})
 }
 
@@ -51,7 +51,7 @@ func supports(before, after api.Deployment, nodes kind.Nodes) error {
 		return nil
 	}
 	return nodes.RefuseOld("would ignore the time zone of a schedule", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.4.0")
+		return n.Role == api.RoleMain && version.TimeZones.MissingIn(n.Version)
 	})
 }
 

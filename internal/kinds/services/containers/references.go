@@ -30,6 +30,6 @@ func supportsReferences(before, after api.Deployment, nodes kind.Nodes) error {
 		return nil
 	}
 	return nodes.RefuseOld("would not fill in the variables of a database", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.6.0")
+		return n.Role == api.RoleMain && version.DatabaseReferences.MissingIn(n.Version)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
 )
@@ -73,6 +74,6 @@ func supports(_, after api.Deployment, nodes kind.Nodes) error {
 	}
 	return nodes.RefuseOld("has no replicated folders", func(n api.NodeRecord) bool {
 		hosts := kind.HasNode(after.FolderNodes(), n.Name)
-		return n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain)
+		return version.ReplicatedFolders.MissingIn(n.Version) && (hosts || n.Role == api.RoleMain)
 	})
 }

@@ -1,14 +1,15 @@
 package volumebackups
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
+	"devctl/internal/base/child"
 	"devctl/units"
 )
 
@@ -27,16 +28,15 @@ func (r restic) run(ctx context.Context, key, work, volume string, args ...strin
 		options = append(options, "--volume="+volume+":/volume:ro", "--workdir=/volume")
 	}
 	cmd := exec.CommandContext(ctx, units.Podman, slices.Concat(options, []string{r.image, "--repo=/work/repo", "--cache-dir=/work/cache", "--quiet"}, args)...)
-	var said bytes.Buffer
-	cmd.Env, cmd.Stderr = append(os.Environ(), "RESTIC_PASSWORD="+key), &said
+	cmd.Env = append(os.Environ(), "RESTIC_PASSWORD="+key)
 	cmd.Cancel = exec.Command(units.Podman, "rm", "--force", "--time=0", "--ignore", name).Run
 	cmd.WaitDelay = 10 * time.Second
-	out, err := cmd.Output()
+	out, err := child.OutputOf(cmd)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	if err != nil { // also if it could not read some files
-		return nil, fmt.Errorf("restic %s: %w: %.500s", args[0], err, bytes.Join(bytes.Fields(said.Bytes()), []byte(" ")))
+		return nil, fmt.Errorf("restic %s: %s", args[0], strings.Join(strings.Fields(err.Error()), " "))
 	}
-	return out, nil
+	return []byte(out), nil
 }

@@ -17,6 +17,7 @@ import (
 	"unicode"
 
 	"devctl/api"
+	"devctl/internal/api/nodecall"
 )
 
 const (
@@ -39,20 +40,14 @@ var errNoManager = errors.New("no Alertmanager responds")
 func call[T any](ctx context.Context, m managers, base, method, path string, body []byte) (answer T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, base+"/api/v2/"+path, bytes.NewReader(body))
-	if err != nil {
-		return answer, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := m.transport.RoundTrip(req)
+	header := http.Header{"Content-Type": {"application/json"}}
+	request := nodecall.Request{Method: method, URL: base + "/api/v2/" + path, Header: header, Body: bytes.NewReader(body)}
+	resp, err := request.Expect(ctx, m.transport, http.StatusOK)
 	if err != nil {
 		return answer, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	if resp.StatusCode != http.StatusOK {
-		return answer, fmt.Errorf("%s: %.200s", resp.Status, text)
-	}
 	if err == nil && len(text) > 0 {
 		err = json.Unmarshal(text, &answer)
 	}

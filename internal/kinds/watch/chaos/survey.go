@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/watch/steady"
 )
@@ -76,13 +77,8 @@ func (k keeper) ask(ctx context.Context, n api.NodeRecord, method, query string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	address := kind.HostPort(n.Address, api.AgentPort)
-	req, err := http.NewRequestWithContext(ctx, method, "https://"+address+api.PathChaos+query, bytes.NewReader(body))
-	if err != nil {
-		return "", err
-	}
-	req.Close = true // a crash would leave a dead connection for the next request
-	resp, err := k.Nodes.RoundTrip(req)
+	url := nodecall.AgentURL(n.Address, api.PathChaos+query)
+	resp, err := nodecall.Request{Method: method, URL: url, Body: bytes.NewReader(body), Disrupts: true}.Send(ctx, k.Nodes)
 	if err != nil {
 		return "", err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -94,7 +95,7 @@ func isService(name string) bool { return name == servicePrometheus || name == s
 
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	return nodes.RefuseOld("has no metrics for "+api.SettingMonitoring, func(n api.NodeRecord) bool {
-		return n.Version == api.FirstVersion && on(after) && !on(before)
+		return version.Metrics.MissingIn(n.Version) && on(after) && !on(before)
 	})
 }
 

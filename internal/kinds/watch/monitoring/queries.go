@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/nodecall"
 	"devctl/internal/kinds/kind"
 )
 
@@ -70,11 +71,7 @@ func (q queries) relay(w http.ResponseWriter, r *http.Request) error {
 func (q queries) ask(ctx context.Context, w http.ResponseWriter, address, query string) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout+time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+address+query, nil)
-	if err != nil {
-		return err
-	}
-	resp, err := q.Nodes.RoundTrip(req)
+	resp, err := nodecall.Request{URL: "https://" + address + query}.Send(ctx, q.Nodes)
 	if err != nil {
 		return err
 	}

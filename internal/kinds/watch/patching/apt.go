@@ -43,11 +43,11 @@ func (l listing) hasSecurity() bool {
 // fetchLists runs apt-get update with more variables. A dead source is not an error: the others still work.
 func fetchLists(ctx context.Context, c kind.Call, variables ...string) (*listing, error) {
 	args := slices.Concat(variables, []string{"LC_ALL=C", "apt-get", "update", "--error-on=any"})
-	_, err := c.Output(ctx, "env", args...)
+	said, err := c.Output(ctx, "env", args...)
 	if err == nil {
 		return &listing{}, nil
 	}
-	matches := failedSource.FindAllStringSubmatch(err.Error(), -1)
+	matches := failedSource.FindAllStringSubmatch(said, -1)
 	if len(matches) == 0 {
 		return nil, err
 	}

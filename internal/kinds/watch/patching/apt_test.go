@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"devctl/internal/base/child"
 	"devctl/internal/kinds/kind"
 	"devctl/test/program"
 	"devctl/test/size"
@@ -76,10 +77,7 @@ func (d debian) sh(script string, args ...string) string {
 // run runs a command of devctld.
 func (d debian) run(command func(context.Context, kind.Call) error, args ...string) {
 	d.Helper()
-	output := func(_ context.Context, name string, args ...string) (string, error) {
-		return program.Output("sh", append([]string{"-c", `"$@" >&2`, "-", name}, args...)...)
-	}
-	call := kind.Call{Args: args, Log: slog.New(slog.NewTextHandler(d.Output(), nil)), Output: output}
+	call := kind.Call{Args: args, Log: slog.New(slog.NewTextHandler(d.Output(), nil)), Output: child.Transcript}
 	if err := command(d.Context(), call); err != nil {
 		d.Fatal(err)
 	}

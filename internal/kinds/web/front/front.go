@@ -77,19 +77,19 @@ func takenHosts(d api.Deployment) (out []Problem) {
 // supports refuses sites while a main node would leave them out when it leads.
 func supports(_, after api.Deployment, nodes kind.Nodes) error {
 	lacksHosts := nodes.RefuseOld("would ignore x-devctl.host", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && n.Version == api.FirstVersion && Used(after)
+		return n.Role == api.RoleMain && version.Hosts.MissingIn(n.Version) && Used(after)
 	})
 	usesNew := len(ownCertificates(after.Services)) > 0 || slices.ContainsFunc(after.Hosts(), api.IsWildcard)
 	lacksNew := nodes.RefuseOld("knows neither wildcards nor "+CertificateKey, func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.4.0") && usesNew
+		return n.Role == api.RoleMain && version.Wildcards.MissingIn(n.Version) && usesNew
 	})
 	usesPages := slices.ContainsFunc(after.Services, func(s api.Service) bool { return s.Front != api.Front{} || len(s.RedirectURLs()) > 0 })
 	lacksPages := nodes.RefuseOld("would ignore redirect, error_page and log_requests", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.5.0") && usesPages
+		return n.Role == api.RoleMain && version.FrontPages.MissingIn(n.Version) && usesPages
 	})
 	usesCookieOrGzip := Compresses(after) || slices.ContainsFunc(after.Services, func(s api.Service) bool { return s.Front.Sticky })
 	lacksCookieAndGzip := nodes.RefuseOld("would ignore x-devctl.sticky and "+compressKey, func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Before(n.Version, "0.6.0") && usesCookieOrGzip
+		return n.Role == api.RoleMain && version.StickyAndCompress.MissingIn(n.Version) && usesCookieOrGzip
 	})
 	return cmp.Or(lacksHosts, lacksNew, lacksPages, lacksCookieAndGzip)
 }

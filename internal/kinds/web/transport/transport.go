@@ -6,9 +6,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/postgres"
@@ -91,7 +91,7 @@ func verifies(a api.Assignment) bool {
 }
 
 func isOld(n api.NodeRecord) bool {
-	return n.Version == api.FirstVersion || strings.HasPrefix(n.Version, "0.2.")
+	return version.TLSBetweenNodes.MissingIn(n.Version)
 }
 
 // upgraded reports whether all nodes are known to speak TLS. A silent one may be old.
