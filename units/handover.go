@@ -13,6 +13,9 @@ const HandoverTime = time.Minute
 // LeaveTime is how long a server waits until a load balancer has led its visitors away. That comes before the HandoverTime.
 const LeaveTime = 2 * time.Minute
 
+// PauseTime is how long clients wait for a proxy that restarts, at most.
+const PauseTime = 30 * time.Second
+
 // Yielding returns the service with a Yield that takes up to this long.
 func (s Service) Yielding(c Command, limit time.Duration) Service {
 	s.Yield = c

@@ -130,7 +130,7 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 	if s.Singleton {
 		unit = fenced(unit)
 	} else if len(reach.Ports) > 0 {
-		unit.admit, unit.Yield = admission(s, address, reach), Command{api.Daemon, "drain", "%N"}
+		unit.Admit, unit.Yield = admission(s, address, reach), Command{api.Daemon, "drain", "%N"}
 		if slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.HTTP }) {
 			unit.Environment = []string{fmt.Sprintf("%s=%ds", DrainVariable, s.StopGrace)}
 		}

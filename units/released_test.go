@@ -7,18 +7,16 @@ import (
 )
 
 // TestUpgradeKeepsUnits compares units with the hashes of their golden files in release f13d7ef7. With another text, an upgrade
-// restarts them in place, and a service with one instance fails requests. The proxy has its text from 0.6.0, whose new
-// image restarts it anyway.
+// restarts them in place, and a service with one instance fails requests.
 func TestUpgradeKeepsUnits(t *testing.T) {
 	t.Parallel()
 	all := rendered()
 	for name, want := range map[string]string{
-		"services/app-api-1.service":      "3dab9d629f8ba380",
-		"services/app-clock-1.service":    "3544defe9e9126cb",
-		"services/app-shop-1.service":     "37c4fb1bec98b7ce",
-		"services/app-web-1.service":      "bac9a5e0f0543883",
-		"services/app-worker-2.service":   "ee867b4d6cc597b5",
-		"services/services-proxy.service": "e869f0d80ee12fb9",
+		"services/app-api-1.service":    "3dab9d629f8ba380",
+		"services/app-clock-1.service":  "3544defe9e9126cb",
+		"services/app-shop-1.service":   "37c4fb1bec98b7ce",
+		"services/app-web-1.service":    "bac9a5e0f0543883",
+		"services/app-worker-2.service": "ee867b4d6cc597b5",
 	} {
 		if got := fmt.Sprintf("%.8x", sha256.Sum256([]byte(all[name].Text))); got != want {
 			t.Errorf("%s has the hash %s, but the release has %s: put the change into a drop-in of new machines", name, got, want)

@@ -43,7 +43,7 @@ type Service struct {
 	StartPre         Command
 	Start            Command
 	StartPost        Command // the unit is active when this has ended
-	admit            Command // runs after StartPost, and lets clients in; may fail
+	Admit            Command // runs after StartPost, and lets clients in; may fail
 	Reload           Command
 	Yield            Command // runs before stop; may fail
 	Mend             Command // runs after stop, to make the next start possible; may fail
@@ -129,7 +129,7 @@ func (s Service) Unit(name string) Unit {
 		setting{"ExecStartPre", s.StartPre.String()},
 		setting{"ExecStart", s.Start.String()},
 		setting{"ExecStartPost", s.StartPost.String()},
-		setting{"ExecStartPost", tolerant(s.admit)},
+		setting{"ExecStartPost", tolerant(s.Admit)},
 		setting{"ExecReload", s.Reload.String()},
 		setting{"ExecStop", tolerant(s.Yield)},
 		setting{"ExecStop", s.stop.String()},

@@ -21,6 +21,12 @@ type Call struct {
 	// Getenv returns a value of the unit's or the node's environment, or "".
 	Getenv func(key string) string
 	Node   func() (api.Identity, error)
-	// Output runs a program and returns what it prints.
+	// Output runs a program and returns what it prints, also if it fails.
 	Output func(ctx context.Context, name string, args ...string) (string, error)
+}
+
+// ShutsDown reports whether the whole node stops, and not only the command's unit.
+func (c Call) ShutsDown(ctx context.Context) (bool, error) {
+	state, err := c.Output(ctx, "systemctl", "show", "--property=SystemState", "--value")
+	return state == "stopping", err
 }

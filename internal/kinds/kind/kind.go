@@ -53,6 +53,9 @@ type Unit struct {
 	api.Assignment
 	Image  string // reference of its image; empty if it has none
 	Reason string // why it runs there
+	// Essentials are the parts of its text that justify a restart. If they are set, other changes of the text wait for one
+	// of them.
+	Essentials []string
 }
 
 // View is what the controllers know.

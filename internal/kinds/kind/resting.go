@@ -42,10 +42,18 @@ func (s State) Replaced() (names []string) {
 // Vacated returns the resting or replaced nodes whose services have moved. Only then do their primaries follow: an
 // instance that starts during a switchover may crash, and both take longer together.
 func (s State) Vacated() []string {
-	return lists.Filter(lists.Union(Resting(s.Values, s.Nodes), s.Replaced()), func(name string) bool {
+	resting := lists.Filter(Resting(s.Values, s.Nodes), s.addressHasLeft)
+	return lists.Filter(lists.Union(resting, s.Replaced()), func(name string) bool {
 		node, live := s.Node(name)
 		return live && len(s.Unmoved(node)) == 0
 	})
+}
+
+// addressHasLeft reports whether an address that moves is at another server. Its move would cut the connections of
+// visitors that wait for a primary.
+func (s State) addressHasLeft(server string) bool {
+	elsewhere := func(n api.NodeRecord) bool { return n.Name != server && n.HoldsEndpoint }
+	return s.Deployment == nil || s.Deployment.Endpoint.Floating == "" || slices.ContainsFunc(s.Nodes, elsewhere)
 }
 
 // Unmoved returns the services that have yet to leave a resting node. During a shutdown, systemd changes no unit there.

@@ -61,7 +61,7 @@ func Assignments(d api.Deployment, current []api.Assignment) []Operation {
 	}
 	var ops []Operation
 	wanted := map[ref]bool{}
-	for _, w := range desired(d, current) {
+	for _, w := range desired(d, current, have) {
 		a := w.Assignment
 		wanted[refOf(a)] = true
 		old, exists := have[refOf(a)]
@@ -119,7 +119,7 @@ type ref struct{ node, unit string }
 func refOf(a api.Assignment) ref { return ref{a.Node, a.Unit} }
 
 // desired returns all assignments that should exist, in the best order of execution. Its arguments are sorted.
-func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
+func desired(d api.Deployment, current []api.Assignment, have map[ref]api.Assignment) []kind.Unit {
 	d.Listeners = kinds.Listeners(d)
 	services := make(map[string]api.Service, len(d.Services))
 	for _, s := range d.Services {
@@ -139,6 +139,9 @@ func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
 					u.Needs = image.Unit
 				}
 			}
+			if running := have[refOf(u.Assignment)].Text; hasEssentials(running, u) {
+				u.Text = running
+			}
 			if u.Hash == "" {
 				u.Assignment = sealed(u.Assignment)
 			}
@@ -146,6 +149,12 @@ func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
 		}
 	}
 	return out
+}
+
+// hasEssentials reports whether u can keep an earlier text.
+func hasEssentials(text string, u kind.Unit) bool {
+	lacks := func(part string) bool { return !strings.Contains(text, part) }
+	return text != "" && len(u.Essentials) > 0 && !slices.ContainsFunc(u.Essentials, lacks)
 }
 
 // imagesOf returns the units that download the images of u. Each waits for the one before it.

@@ -359,3 +359,27 @@ func TestCompareNames(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestProxiesRestartOnlyForTheirImage(t *testing.T) {
+	t.Parallel()
+	d := with(deployment(1, 0, 0, 0), func(d *api.Deployment) { d.Services = []api.Service{web(1, 80)} })
+	current := apply(nil, Assignments(d, nil))
+	for i, a := range current {
+		if a.Unit == "haproxy.service" || a.Unit == "services-proxy.service" {
+			a.Text = "# of an older devctl\n" + a.Text
+			current[i] = sealed(a)
+		}
+	}
+	if ops := Assignments(d, current); len(ops) > 0 {
+		t.Errorf("another text alone leads to %q", lines(ops))
+	}
+
+	d.Images.HAProxy = "haproxy:" // the start of the former name
+	want := []string{
+		"put haproxy.service on worker-1: its unit file changed",
+		"put services-proxy.service on worker-1: its unit file changed",
+	}
+	if diff := cmp.Diff(want, lines(Assignments(d, current))); diff != "" {
+		t.Errorf("operations for another image (-want +got):\n%s", diff)
+	}
+}

@@ -3,6 +3,7 @@ package haproxy
 import (
 	"context"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -53,6 +54,14 @@ func (h Health) State(ctx context.Context) (HealthState, error) {
 // Pass lets checks pass until the next boot, except while the proxy stops.
 func (h Health) Pass(ctx context.Context, server string) error {
 	return h.fill(ctx, servingMap, server)
+}
+
+// Withdraw undoes Pass.
+func (h Health) Withdraw(ctx context.Context) error {
+	if err := os.RemoveAll(stateFile(string(h), servingMap)); err != nil {
+		return fmt.Errorf("store the state of the health port: %w", err)
+	}
+	return h.reload(ctx)
 }
 
 // Fail lets checks fail until the proxy starts again.

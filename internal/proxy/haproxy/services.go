@@ -264,6 +264,22 @@ func Neighbours(config string, own []string) (out []string) {
 	return slices.Compact(out)
 }
 
+// HTTPPorts returns the ports at an address to which a configuration from ServicesFiles sends HTTP requests.
+func HTTPPorts(config, address string) (ports []string) {
+	for section := range strings.SplitSeq(config, "\n\n") {
+		if !strings.Contains(section, "\n    mode http\n") {
+			continue
+		}
+		for _, found := range serverAddress.FindAllStringSubmatch(section, -1) {
+			if port, here := strings.CutPrefix(found[2], address+":"); here {
+				ports = append(ports, port)
+			}
+		}
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
+
 // ServicesConfig is the configuration of the HAProxy in front of the services.
 const ServicesConfig = api.ServicesDir + "/services-proxy.service/haproxy.cfg"
 

@@ -21,11 +21,15 @@ func Unit(image string) units.Unit {
 	s := container(UnitName, image, sockets)
 	s.Description = "HAProxy in front of the Redis primaries"
 	s.Directory = strings.TrimPrefix(sockets, "/run/") // on a tmpfs, so a reboot deletes it
+	s.Yield = units.Command{api.Daemon, "leave"}       // its end moves the endpoint's address
 	return s.Unit(UnitName)
 }
 
-// LeaveCommand is the command of devctld that runs before the HAProxy in front of the services stops.
-const LeaveCommand = "leave-balancer"
+// InText returns an image or an address as it stands in these units. It is no part of a longer one.
+func InText(word string) string { return " " + word + " " }
+
+// PauseTable has the rules of nftables that let clients wait while the HAProxy in front of the services restarts.
+const PauseTable = "inet devctl_pause"
 
 // ServicesUnit returns the unit of the HAProxy in front of the services from Compose files. It runs on every worker, and
 // makes all addresses in ServiceNetwork lead to itself, and also the endpoint's address if this is not in the stack's network.
@@ -50,7 +54,8 @@ func ServicesUnit(image, endpoint string) units.Unit {
 	// The bridge has the hardware address of one of its containers. When this one ends, the address changes, and the others
 	// would send to the old one for half a minute. With arp_notify, the kernel tells them.
 	s.StartPre = units.Command{"/bin/sh", "-c", "'echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + units.ContainerNetwork + " metric 4096" + returns + "'"}
-	s = s.Yielding(units.Command{api.Daemon, LeaveCommand}, units.LeaveTime)
+	s.Admit = units.Command{"/usr/sbin/nft", "'table " + PauseTable + "; delete table " + PauseTable + "'"}
+	s = s.Yielding(units.Command{api.Daemon, "pause"}, units.LeaveTime+units.PauseTime)
 	return s.Unit(units.ServicesProxyName)
 }
 

@@ -6,12 +6,14 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"path"
 	"strings"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
 )
+
+// ConfigFile exists on the nodes that can get the address.
+const ConfigFile = api.ServicesDir + "/keepalived.service/keepalived.conf"
 
 // Files returns keepalived's configuration on the balancer self. peers are the other balancers. HAProxy answers /livez
 // on statsPort.
@@ -27,7 +29,7 @@ func Files(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Id
 		ep, self, peers = onLAN(ep, self, peers)
 	}
 	return []api.File{{
-		Path:    path.Join(api.ServicesDir, "keepalived.service", "keepalived.conf"),
+		Path:    ConfigFile,
 		Mode:    0o644,
 		Content: config(ep, statsPort, self, peers),
 	}}

@@ -19,6 +19,7 @@ var commands = []kind.Command{
 	{Use: "await-port ADDRESSES", Help: "wait until a new container without a check listens (workers)", Run: awaitPort},
 	{Use: "drain NAME", Help: "let the clients of a container finish before it stops (workers)", Run: drain},
 	{Use: "leave", Help: "let clients finish before the endpoint moves away (workers)", Run: leave},
+	{Use: "pause", Help: "let clients finish or wait before the proxy of the services stops (workers)", Run: pause},
 }
 
 // loadedTimeout is the time in which a busy machine starts the proxy's new workers. After it, the proxy gets another signal.

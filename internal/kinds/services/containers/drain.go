@@ -3,12 +3,9 @@ package containers
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/netip"
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -78,39 +75,6 @@ func crashed() bool {
 }
 
 const newConnection = "tcp flags & (syn | ack) == syn"
-
-// leave runs before keepalived gives up the endpoint's address, which breaks all connections to it. Clients of the stack's own
-// services first finish their requests. New connections get no answer, so their kernels try again, and reach the next holder.
-// The node's own containers are exempt: they need their databases for those requests.
-func leave(ctx context.Context, c kind.Call) error {
-	n, err := c.Node()
-	ports := routes.PublishedPorts()
-	if err != nil || len(ports) == 0 || crashed() {
-		return err
-	}
-	rules := fmt.Sprintf("table inet devctl_leave { set ports { type inet_service; timeout %s; elements = { %s }; }; "+
-		"chain input { type filter hook input priority 0; "+
-		"iif != lo ip saddr != %s ip daddr != { %s, %s } tcp dport @ports %s drop; }; }",
-		2*drainTime, strings.Join(ports, ", "), units.ContainerNetwork, n.Address, units.ServiceNetwork, newConnection)
-	if _, err := c.Output(ctx, "nft", "table inet devctl_leave; delete table inet devctl_leave; "+rules); err != nil {
-		return err
-	}
-	// After a reload, HAProxy closes each HTTP connection when it is between two requests.
-	if _, err := c.Output(ctx, "podman", "kill", "--signal=USR2", strings.TrimSuffix(units.ServicesProxyName, ".service")); err != nil {
-		return err
-	}
-	return waitIdle(ctx, "self", drainTime, func(s sockets.Socket) bool {
-		return comesFromOutside(s, n.Address) && slices.Contains(ports, fmt.Sprint(s.Local.Port()))
-	})
-}
-
-// comesFromOutside reports whether a connection may depend on the endpoint's address.
-func comesFromOutside(s sockets.Socket, node string) bool {
-	local := s.Local.Addr()
-	toNode := local.String() == node || local.IsLoopback()
-	toService := netip.MustParsePrefix(units.ServiceNetwork).Contains(local)
-	return !toNode && !toService && !netip.MustParsePrefix(units.ContainerNetwork).Contains(s.Remote)
-}
 
 // waitIdle waits for a limited time until the network of a process has no clients that count.
 func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(sockets.Socket) bool) error {

@@ -52,7 +52,10 @@ func watchConnections(ctx context.Context, n kind.Node) error {
 			retired = time.Now()
 			err = errors.Join(err, retirement.Step(ctx, api.ServicesProxySocket, config, retired))
 		}
-		failures = (failures + 1) * kind.Bit(err != nil)
+		failures++
+		if err == nil {
+			failures = 0
+		}
 		if failures == reportedFailure {
 			n.Log.Warn("cannot look for outdated connections of the proxy, retrying", "error", err)
 		}

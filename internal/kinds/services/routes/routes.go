@@ -11,6 +11,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/kinds/web/balancer"
+	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
@@ -34,7 +35,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	front := frontOf(d, services, outdatedServers(d, current, wanted))
 	routes := slices.Concat(withoutMachinePorts(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
 	out = relays(d, reachable)
-	shared := slices.Concat(hosts(reachable), networkMap(d, current, own, routes), drainFiles(d, current))
+	shared := slices.Concat(hosts(reachable), networkMap(d, current, own, routes), drainFiles(d, current), externalbalancer.Files(d))
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(sentinels))
 	}
@@ -44,13 +45,15 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	}
 	hashes := map[api.Role]map[string]string{api.RoleWorker: api.Share(proxy[api.RoleWorker]), api.RoleData: api.Share(proxy[api.RoleData])}
 	public := ""
+	essentials := []string{haproxy.InText(d.Images.HAProxy)}
 	if d.Facts().MappedEndpoint {
 		public = d.Endpoint.Address
+		essentials = append(essentials, haproxy.InText(public))
 	}
 	unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
 	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
 		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[hostRole(w)], Shared: hashes[hostRole(w)], Service: api.ServiceProxy, Reloads: true}
-		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
+		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Essentials: essentials, Reason: "leads to the stack's own services"})
 	}
 	return out
 }

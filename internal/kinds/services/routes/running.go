@@ -13,6 +13,9 @@ func Neighbours(own []string) []string { return haproxy.Neighbours(runningConfig
 // PublishedPorts returns the ports that this node's proxy has open for clients.
 func PublishedPorts() []string { return haproxy.Published(runningConfig()) }
 
+// HTTPPorts returns the ports at a node's address to which the proxies send HTTP requests.
+func HTTPPorts(address string) []string { return haproxy.HTTPPorts(runningConfig(), address) }
+
 // AwaitLoaded waits until this node's proxy only works with its latest configuration.
 func AwaitLoaded(ctx context.Context) error { return haproxy.Loaded(ctx) }
 

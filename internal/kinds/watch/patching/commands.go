@@ -21,8 +21,8 @@ var commands = []kind.Command{
 // handOver tells the agent of a shutdown, and sends the visitors of a load balancer away. It then waits until the leader
 // lets it continue. It does nothing if only its unit stops.
 func (s server) handOver(ctx context.Context, c kind.Call) error {
-	state, err := c.Output(ctx, "systemctl", "show", "--property=SystemState", "--value")
-	if err != nil || state != "stopping" {
+	stopping, err := c.ShutsDown(ctx)
+	if !stopping {
 		return err
 	}
 	unannounced := s.mark(stoppingFile)

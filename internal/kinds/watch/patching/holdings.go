@@ -66,10 +66,13 @@ func runsOn(current []api.Assignment, service string, number int, server string)
 	})
 }
 
-// primaries returns the databases whose primary is on a server, and could be elsewhere.
+// primaries returns the databases whose primary is on a server, and could be elsewhere. One that is between two members
+// counts too: the old primary may still have to send its last commits.
 func primaries(d api.Deployment, current []api.Assignment, server string) (out []string) {
 	for _, s := range d.Postgres {
-		if primary, leads := s.Primary(); leads && primary.Node == server && len(s.Copies) > 1 && !s.Deleted {
+		primary, leads := s.Primary()
+		_, isMember := s.CopyOn(server)
+		if isMember && (!leads || primary.Node == server) && len(s.Copies) > 1 && !s.Deleted {
 			out = append(out, "PostgreSQL server "+s.Name)
 		}
 	}

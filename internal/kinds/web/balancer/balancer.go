@@ -84,7 +84,12 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		if d.Endpoint.Everywhere() {
 			a.Endpoint = d.Endpoint.Address
 		}
-		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: fmt.Sprintf("one of %d load balancers", len(balancers))})
+		out = append(out, kind.Unit{
+			Assignment: a,
+			Image:      d.Images.HAProxy,
+			Essentials: []string{haproxy.InText(d.Images.HAProxy)},
+			Reason:     fmt.Sprintf("one of %d load balancers", len(balancers)),
+		})
 	}
 	if d.Endpoint.Address == "" || d.Endpoint.Everywhere() {
 		return out

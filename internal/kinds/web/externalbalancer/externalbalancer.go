@@ -16,7 +16,6 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Supports: supports},
 	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend},
-	Commands:  []kind.Command{leaveCommand},
 }
 
 // Setting is the key in the spec.
@@ -69,6 +68,6 @@ func ports(d api.Deployment) []kind.Port {
 
 func supports(_, after api.Deployment, nodes kind.Nodes) error {
 	return nodes.RefuseOld("would ignore "+Setting, func(n api.NodeRecord) bool {
-		return Used(after) && version.Before(n.Version, "0.6.0")
+		return Used(after) && version.ExternalBalancers.MissingIn(n.Version)
 	})
 }

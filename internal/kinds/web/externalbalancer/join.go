@@ -32,14 +32,24 @@ func (p proxy) config() string {
 }
 
 func attend(ctx context.Context, n kind.Node) error {
-	if n.Platform.Facts().Installed {
+	for n.Platform.Facts().Installed && ctx.Err() == nil {
 		thisProxy.join(ctx, n)
+		awaitCutOff(ctx, n, true)
+		if ctx.Err() != nil {
+			break
+		}
+		n.Log.Warn("this server reaches no other, so its health port fails")
+		if err := thisProxy.health().Withdraw(ctx); err != nil {
+			n.Log.Warn("cannot fail the health port, retrying", "error", err)
+			continue
+		}
+		awaitCutOff(ctx, n, false)
 	}
 	<-ctx.Done()
 	return context.Cause(ctx)
 }
 
-// join lets the health port pass once the server can serve. That lasts until the next boot, also without an agent.
+// join lets the health port pass once the server can serve. That lasts without an agent, too.
 func (p proxy) join(ctx context.Context, n kind.Node) {
 	var watch startWatch
 	for range backoff.Ticks(ctx, lookPause) {

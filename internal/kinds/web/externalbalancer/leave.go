@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"devctl/internal/base/backoff"
-	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
@@ -22,12 +21,6 @@ const (
 	quietTime = 3 * time.Second // without a new visitor
 	maxNotice = 75 * time.Second
 )
-
-var leaveCommand = kind.Command{
-	Use:  haproxy.LeaveCommand,
-	Help: "let a load balancer lead the visitors to other servers",
-	Run:  func(ctx context.Context, c kind.Call) error { return Leave(ctx, c.Log) },
-}
 
 // Leave fails this server's health port. It returns when the load balancer has noticed, and the open requests have ended.
 // It returns at once if the server gets no visitors that others could take.
