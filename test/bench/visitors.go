@@ -6,14 +6,14 @@ import (
 )
 
 const visitorsText = `The tutorial's app and an app with a pool run with PostgreSQL on three [servers](../guides/servers.md), in one instance each.
-The spec is from ` + "`stack init`" + `. The servers are containers, and HAProxy is their [load balancer](../guides/servers.md#use-a-load-balancer). It tries no second server.
+The spec is from ` + "`stack init`" + `. The servers are containers, and HAProxy is their [load balancer](../guides/servers.md#use-a-load-balancer). In planned events, it tries no second server.
 Each app gets an order every 200 ms, as a POST on a new connection. A wait lasts from the start of a request until it, or a later one, has succeeded.
 The apps boot at once, except in the releases. Each figure is from one run.
 
 In a switchover, Patroni sleeps for a second after the old primary has stopped. All three servers share two processors with the clients, and WireGuard runs outside the kernel.
 
-When a server dies, the load balancer sends it every third visitor until its checks fail. These requests fail, unless your load balancer tries another server.
-So does one query for each idle connection that a pool had to the lost primary. A proxy cannot know whether such a query has arrived, so it must not repeat it.`
+When a server dies, the load balancer sends it every third visitor until its checks fail. Here it tries another server after a second. Without that setting, those requests fail.
+The requests at work on that server always fail. So does one query for each idle connection that a pool elsewhere had to the lost primary. A proxy cannot know whether they have arrived, so it must not repeat them.`
 
 // visitorEvents has the words and the bound in seconds of each event of TestVisitorFigures. A bound of 0 is none.
 var visitorEvents = map[string]struct {

@@ -9,9 +9,6 @@ import (
 	"strings"
 )
 
-// serversTest is the rehearsal whose steps can be chosen.
-const serversTest = "Servers"
-
 // choice is some slow tests, and why they run.
 type choice struct {
 	reason   string
@@ -161,7 +158,8 @@ func (p project) writePlan(w io.Writer, choices ...choice) {
 		}
 		bySort["steps"] = append(bySort["steps"], withNeeded(c.steps)...)
 	}
-	if slices.Contains(bySort["rehearsal"], serversTest) {
+	isMissing := func(chain string) bool { return !slices.Contains(bySort["rehearsal"], chain) }
+	if !slices.ContainsFunc(strings.Fields(chains), isMissing) {
 		delete(bySort, "steps")
 	}
 	for _, sort := range []string{"packages", "e2e", "rehearsal", "steps"} {

@@ -22,17 +22,17 @@ func TestChoice(t *testing.T) {
 		{"test/e2e/valkey_test.go", "e2e Valkey", "redis"},
 		{"test/e2e/a_helper_test.go", "e2e FromNothingToDestroyed", "rest"},
 		{"test/rehearsal/kernel_test.go", "", ""},
-		{"test/rehearsal/servers_a_test.go", "rehearsal Servers", "clouds"},
-		{"go.mod Makefile", "e2e Dist Upgrade", "upgrade release"},
+		{"test/rehearsal/servers_a_test.go", "rehearsal " + chains, "clouds"},
+		{"go.mod Makefile", "e2e Dist Upgrade; steps upgrade", "upgrade release"},
 		{
 			"internal/kinds/watch/patching/a.go",
 			"packages devctl/internal/controller devctl/internal/kinds/watch/patching; " +
-				"steps grow keepalived reboot replace-3 updates",
+				"steps keepalived reboot replace-3 updates",
 			"faults",
 		},
-		{ // the whole test has the steps
+		{ // the whole chains have the steps
 			"internal/ops/statecopy/a.go test/rehearsal/servers_test.go",
-			"packages devctl/internal/ops/statecopy; rehearsal Servers", "clouds",
+			"packages devctl/internal/ops/statecopy; rehearsal " + chains, "clouds",
 		},
 	} {
 		choices := p.ofChanges(strings.Fields(c.files))

@@ -8,7 +8,7 @@ type owner struct {
 	paths string
 	// tests are in test/e2e or test/rehearsal. Their names lack the prefix Test.
 	tests string
-	// steps are those of TestServers. `make test-changed` adds the steps that they need.
+	// steps are those of the TestServers... rehearsals. `make test-changed` adds the steps that they need.
 	steps string
 	// packages are other packages whose long tests cover the paths.
 	packages string
@@ -21,6 +21,9 @@ const (
 	cloudsArea = "clouds" // also has such rehearsals
 	kernelArea = "kernel" // has all TestKernel..., which emulate processors: they run by name, or in a soak
 )
+
+// chains are the rehearsals whose steps can be chosen.
+const chains = "ServersGrow ServersLost ServersMove ServersUpdate"
 
 // The tests of one owner should take about 20 minutes at most. Code that everything uses gets a broad test, not all.
 var owners = []owner{
@@ -54,7 +57,7 @@ var owners = []owner{
 		paths: "internal/proxy/... internal/kinds/services/routes internal/kinds/web/balancer"},
 	{area: "services", tests: "Hosts Tutorial", steps: "dns",
 		paths: "internal/kinds/web/... internal/ops/reach examples/dns/... test/acme test/knot"},
-	{area: "services", steps: "balancer", paths: "internal/kinds/web/externalbalancer"},
+	{area: "services", steps: "cut-off", paths: "internal/kinds/web/externalbalancer"},
 	{area: "services", tests: "Drain SpareWorkers", packages: "internal/controller",
 		paths: "internal/controller/scaling internal/controller/autoscale internal/kinds/capacity"},
 	{area: "services", tests: "VolumeBackups",
@@ -99,11 +102,11 @@ var owners = []owner{
 
 	{area: "laptop", tests: "DockerInVM", paths: "internal/proxy/gateway internal/base/dial internal/ops/host"},
 
-	{area: "upgrade", tests: "Upgrade", paths: "api/... go.mod go.sum test/compat test/released"},
+	{area: "upgrade", tests: "Upgrade", steps: "upgrade", paths: "api/... go.mod go.sum test/compat test/released"},
 	{area: "upgrade", tests: "Changes",
 		paths: "internal/cli/upcmd internal/cli/stackcmd internal/ops/provision internal/ops/guard " +
 			"internal/ops/stackstate images/..."},
-	{area: "upgrade", tests: "Changes", steps: "remove upgrade", packages: "internal/controller",
+	{area: "upgrade", tests: "Changes", steps: "remove new-build", packages: "internal/controller",
 		paths: "internal/ops/machines internal/api/takeover"},
 
 	{area: cloudsArea, tests: "AWS", repeats: "SmallAWS", packages: "test/clouds",
@@ -117,8 +120,8 @@ var owners = []owner{
 	{area: cloudsArea, packages: "test/clouds",
 		paths: "stacks internal/clouds/price internal/engine/standin/... internal/ops/cloudaccount internal/cli/cloudcmd " +
 			"test/clouds/..."},
-	{area: cloudsArea, tests: "Servers",
-		paths: "internal/clouds/servers/... components/servers internal/ops/ownservers test/rehearsal/servers*"},
+	{area: cloudsArea, tests: "ServersGrow", paths: "internal/clouds/servers/... components/servers internal/ops/ownservers"},
+	{area: cloudsArea, tests: chains, paths: "test/rehearsal/servers*"},
 	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/proxy/hostnet internal/clouds/trial"},
 	{area: cloudsArea, steps: "laptop", paths: "internal/ops/statecopy internal/clouds/servers/statestore"},
 	{area: cloudsArea, steps: "backup no-bucket",
@@ -129,19 +132,15 @@ var owners = []owner{
 	{area: kernelArea},
 }
 
-// stepNeeds names the steps of TestServers that must come before a step.
+// stepNeeds names the steps that must come before a step.
 var stepNeeds = map[string]string{
-	"balancer":     "grow",
-	"moves":        "balancer",
-	"dns":          "grow",
-	"no-bucket":    "grow",
-	"restore-etcd": "grow",
-	"replace-3":    "grow",
-	"add":          "grow",
-	"remove":       "add",
-	"keepalived":   "grow",
-	"updates":      "replace-3 keepalived",
-	"upgrade":      "grow",
+	"add":            "grow",
+	"remove":         "add",
+	"moves":          "balancer",
+	"cut-off":        "balancer",
+	"death":          "balancer",
+	"reboot-address": "keepalived",
+	"updates":        "replace-3 keepalived",
 }
 
 // readers names the tests that read a page of the manual. All others keep their results when the manual changes.

@@ -38,7 +38,7 @@ func TestTheTableNamesWhatExists(t *testing.T) {
 	t.Parallel()
 	files := must(root.files())
 	p := must(root.project())
-	servers := read(p.declared[serversTest])
+	servers := read(p.declared[strings.Fields(chains)[0]])
 	steps := slices.Collect(maps.Keys(stepNeeds))
 	var patterns []string
 	for _, o := range owners {
@@ -65,7 +65,7 @@ func TestTheTableNamesWhatExists(t *testing.T) {
 	}
 	for _, step := range withNeeded(steps) {
 		if !strings.Contains(servers, `tep("`+step+`", `) {
-			t.Errorf("TestServers has no step %s", step)
+			t.Errorf("no chain has the step %s", step)
 		}
 	}
 	if names := areas(); len(sorted(names)) != len(names) {

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/clouds/servers/install"
+	"devctl/internal/proxy/haproxy"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/machine"
@@ -44,9 +43,7 @@ type guestShop struct {
 // With -steps, init and install always run.
 func TestKernelServer(t *testing.T) {
 	requireEmulation(t)
-	if !lab.Inside() {
-		program.Must(t, "../released/build", withoutRuntime)
-	}
+	buildRelease(t, withoutRuntime)
 	lab.RunServers(t, func(l *lab.Servers) {
 		l.Patience = emulatedWait
 		s := &guestShop{shop: newShop(l)}
@@ -57,6 +54,7 @@ func TestKernelServer(t *testing.T) {
 			s.step("install", s.install),
 			s.step("lock", func() { s.Check(awaitRowLock(s.T.Context(), s.sql)) }),
 			s.step("new-host", s.addHost),
+			s.step("proxy", s.restartProxy),
 			s.step("nftables", s.reloadFirewall),
 			s.step("power-cut", s.cutPowerAfterDeploy),
 			s.step("restore", s.restoreBackup),
@@ -118,12 +116,8 @@ func (s *guestShop) refuseBrokenMachine() {
 
 // installOldRelease leaves a stack whose containers cannot send signals. The next step must repair it.
 func (s *guestShop) installOldRelease() {
-	s.Program = program.Built(s.T, filepath.Join("releases", withoutRuntime, "bin", "devctl"))
 	s.pin("0.4.0")
-	defer func() {
-		s.Program = ""
-		s.pin(version.Version)
-	}()
+	defer s.useRelease(withoutRuntime)()
 	s.shop.initStack(guestServer, "") // it refuses the newer keys of the spec
 	// It may give up on a slow machine. A PostgreSQL that has restarted there never starts, so the app need not work.
 	s.Until("a deployment of the old release", func() error {
@@ -137,13 +131,6 @@ func (s *guestShop) installOldRelease() {
 		}
 		return nil
 	})
-}
-
-// pin sets the project's devctlVersion.
-func (s *guestShop) pin(version string) {
-	text, err := os.ReadFile(filepath.Join(s.Dir, "Pulumi.yaml"))
-	s.Check(err)
-	s.Write("Pulumi.yaml", regexp.MustCompile("devctlVersion: .*").ReplaceAllString(string(text), "devctlVersion: "+version))
 }
 
 // findStacked prints the programs that have two profiles of AppArmor.
@@ -238,6 +225,14 @@ func (s *guestShop) addHost() {
 		return wantText(children, err, "")
 	})
 	s.Check(wantText(s.Sh(s.server, describeSecond), nil, fmt.Sprint(96<<20, "\n100000 100000\n/not/in/the/image")))
+}
+
+// restartProxy checks that the kernel takes the rules that let clients wait, and that the next start removes them.
+func (s *guestShop) restartProxy() {
+	s.Sh(s.server, "systemctl restart "+units.ServicesProxyName)
+	const findFaults = "nft list tables | grep -F '%s'; journalctl --quiet --unit %s | grep -F 'pause failed'; true"
+	s.Check(wantText(s.Sh(s.server, fmt.Sprintf("set +e; "+findFaults, haproxy.PauseTable, units.ServicesProxyName)), nil, ""))
+	s.checkOrders(s.server.IPv4)
 }
 
 // describeNetwork prints the names of the kernel's tables, and devctl's routes.

@@ -27,29 +27,33 @@ const (
 // balancer is Debian's HAProxy in the place of a hosting company's load balancer.
 type balancer struct {
 	*lab.Servers
-	ipv4, ipv6 string
-	process    *exec.Cmd
+	ipv4, ipv6   string
+	afterFailure string
+	process      *exec.Cmd
 }
 
 func newBalancer(l *lab.Servers) *balancer {
-	b := &balancer{Servers: l}
+	b := &balancer{Servers: l, afterFailure: giveUp}
 	b.ipv4, b.ipv6 = network.OnLAN(balancerNumber)
 	program.Must(l.T, "ip", "address", "replace", b.ipv4+"/32", "dev", "lan")
 	program.Must(l.T, "ip", "address", "replace", b.ipv6+"/128", "dev", "lan", "nodad")
 	return b
 }
 
-// balancerDefaults try no other server after a failed connection, so that a server that leaves too early shows.
 const balancerDefaults = `defaults
     mode tcp
-    timeout connect 5s
     timeout client 5m
     timeout server 5m
     timeout check 2s
-    retries 0
     balance roundrobin
     option httpchk GET /
 `
+
+// What a balancer does after a failed connection. In planned events, it must not hide a server that leaves too early.
+const (
+	giveUp     = "    timeout connect 5s\n    retries 0\n"
+	tryAnother = "    timeout connect 1s\n    retries 2\n    option redispatch 1\n"
+)
 
 // restart gives the balancer the settings of the guide. Its targets are all servers that the stack may get.
 func (b *balancer) restart(proxyProtocol bool) {
@@ -58,7 +62,7 @@ func (b *balancer) restart(proxyProtocol bool) {
 	if proxyProtocol {
 		options += " send-proxy-v2"
 	}
-	config := balancerDefaults
+	config := balancerDefaults + b.afterFailure
 	for _, port := range []int{api.HTTPPort, api.HTTPSPort} {
 		config += fmt.Sprintf("listen port-%[1]d\n    bind %[2]s:%[1]d\n    bind [%[3]s]:%[1]d\n", port, b.ipv4, b.ipv6)
 		for number := firstServer.Number; number <= extraServer.Number; number++ {
@@ -69,6 +73,16 @@ func (b *balancer) restart(proxyProtocol bool) {
 	file := filepath.Join(b.Whole.TempDir(), "haproxy.cfg")
 	b.Check(os.WriteFile(file, []byte(config), 0o600))
 	b.process = program.Start(b.Whole, program.HAProxy(b.T), "-db", "-n", "2000", "-f", file)
+}
+
+// check returns the status of a server's health port.
+func (b *balancer) check(server string) (int, error) {
+	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: dialer(b.ipv4).DialContext, DisableKeepAlives: true}}
+	answer, err := client.Get(fmt.Sprintf("http://%s:%d/", server, externalbalancer.HealthPort))
+	if err != nil {
+		return 0, err
+	}
+	return answer.StatusCode, answer.Body.Close()
 }
 
 func (b *balancer) stop() {
@@ -114,15 +128,22 @@ func (s *shop) awaitBalancer() {
 	s.checkOrders(s.balancer.ipv4)
 }
 
-// removeBalancer changes the spec for the next `up`, and leads visitors to the first server again.
-func (s *shop) removeBalancer() {
-	if s.balancer == nil {
-		return
+// cutLinks separates a server from the others. Its health port must fail until it has them back.
+func (s *shop) cutLinks() {
+	server := s.nodes["main-3"]
+	awaitHealth := func(want int) {
+		s.Until(fmt.Sprint("status ", want, " at the health port"), func() error {
+			got, err := s.balancer.check(server.IPv4)
+			return wantText(fmt.Sprint(got), err, fmt.Sprint(want))
+		})
 	}
-	s.set("endpoint", nil)
-	s.resolveHosts(s.nodes["main-1"].IPv4)
-	s.balancer.stop()
-	s.balancer = nil
+	func() {
+		defer s.closeLinks(server)()
+		awaitHealth(http.StatusServiceUnavailable)
+		s.checkOrders(s.balancer.ipv4)
+	}()
+	awaitHealth(http.StatusOK)
+	s.waitHealthy()
 }
 
 func (s *shop) resolveHosts(address string) {

@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -22,7 +23,7 @@ const poolHost = "pool.example.test"
 const poolService = `  pool:
     build: pool
     expose: [8080]
-    x-devctl: {host: ` + poolHost + `, postgres: shop}
+    x-devctl: {host: ` + poolHost + `, postgres: shop, redis: cache}
 `
 
 // writePool adds the service with a pool to the Compose file.
@@ -53,7 +54,7 @@ func (s *shop) entry() string {
 	if s.balancer != nil {
 		return s.balancer.ipv4
 	}
-	return s.nodes["main-1"].IPv4
+	return cmp.Or(s.address, s.nodes["main-1"].IPv4)
 }
 
 // restartOnlyPrimary gives PostgreSQL a new unit, and then a setting that needs a restart.
@@ -72,8 +73,26 @@ func (s *shop) moveEverything() {
 		s.Reboot(s.nodes[s.gather()])
 		s.waitHealthy()
 	})
-	s.Write("compose.yaml", strings.Replace(s.composeFile(), poolService, "", 1))
-	s.must("deploy")
+}
+
+// killPrimary cuts the power of the server with the primary and the pool. Only the requests at work there may fail.
+func (s *shop) killPrimary() visit {
+	s.balancer.afterFailure = tryAnother
+	s.balancer.restart(true)
+	s.awaitBalancer()
+	name := s.gather()
+	s.waitHealthy()
+	var died time.Time
+	v := s.watch("death", func() {
+		s.Check(s.nodes[name].Kill())
+		died = time.Now()
+		s.waitFor("the loss of "+name, func(st api.Status) bool { return slices.Contains(st.Lost(), name) })
+	})
+	if v.lastFailure.After(died) {
+		s.T.Errorf("a request has failed that has begun %s after the death", v.lastFailure.Sub(died))
+	}
+	s.Check(s.nodes[name].PowerOn())
+	return v
 }
 
 // visit is what the clients have noticed of an event.
@@ -82,6 +101,8 @@ type visit struct {
 	Longest  time.Duration `json:"longest"` // from the start of a request until it, or a later one, has succeeded
 	Failed   int           `json:"failed"`
 	Requests int           `json:"requests"`
+
+	lastFailure time.Time // when the last request that has failed has begun
 }
 
 type request struct {
@@ -129,8 +150,11 @@ func (s *shop) watch(event string, do func()) visit {
 		total.Longest = max(total.Longest, one.Longest)
 		total.Failed += one.Failed
 		total.Requests += one.Requests
+		if one.lastFailure.After(total.lastFailure) {
+			total.lastFailure = one.lastFailure
+		}
 	}
-	s.T.Logf("visitors: %+v", total)
+	s.T.Logf("visitors: %s: %d of %d requests fail, and the longest wait is %s", event, total.Failed, total.Requests, total.Longest)
 	return total
 }
 
@@ -173,6 +197,7 @@ func (s *shop) summarize(host string, requests []*request) (out visit) {
 	for _, r := range slices.Backward(requests) {
 		if r.err != nil {
 			out.Failed++
+			out.lastFailure = cmp.Or(out.lastFailure, r.begun)
 			s.T.Logf("%s, %s, after %s: %v", host, r.begun.Format(time.StampMilli), r.ended.Sub(r.begun), r.err)
 		} else if served.IsZero() || r.ended.Before(served) {
 			served = r.ended

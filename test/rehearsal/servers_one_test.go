@@ -19,6 +19,8 @@ const describeServer = `find /etc /usr /opt /root /home /tmp /var/tmp /var/lib !
 find /etc /var /run -name '*devctl*'
 ip -brief link`
 
+func (s *shop) initOne() { s.initStack(firstServer, "redis: cache") }
+
 func (s *shop) previewChangesNothing() {
 	server := s.nodes["main-1"]
 	before := s.Sh(server, describeServer)
@@ -131,9 +133,14 @@ cp --remove-destination "$0/$2" .; echo other >>"$2"; sha256sum <"$2"`
 	return program.Must(s.T, "sh", "-ec", script, program.Built(s.T, "."), dir, images.DaemonBinary)
 }
 
-func (s *shop) upgrade() {
+func (s *shop) installOtherBuild() {
 	checksum := s.writeOtherBuild()
 	s.must("up", "--new-build")
+	s.checkDaemons(checksum)
+}
+
+// checkDaemons checks that each server runs the devctld with this checksum.
+func (s *shop) checkDaemons(checksum string) {
 	for name, server := range s.nodes {
 		for _, unit := range []string{units.AgentName, units.ControllerName} {
 			if s.Sh(server, "sha256sum </proc/$(systemctl show --property=MainPID --value "+unit+")/exe") != checksum {

@@ -41,6 +41,7 @@ type shop struct {
 
 	nodes         map[string]*machine.Server // as in the spec
 	ownFiles      map[*machine.Server]string // checksums from before devctl
+	address       string                     // the one that keepalived moves, if any
 	managesDNS    bool
 	upgraded      bool
 	releaseNumber int

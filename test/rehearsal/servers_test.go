@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/internal/base/lists"
 	"devctl/test/knot"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/machine"
@@ -22,16 +23,14 @@ var (
 	recoveryServer = machine.ServerConfig{Number: 6, System: machine.Debian13, User: "admin", Port: 22}
 )
 
-// TestServers is the life of the tutorial's app on existing servers. With -steps, init, install and clients always run.
-// The steps from balancer to chaos need grow. moves needs balancer, mistakes needs apps,
-// reboot-dns needs dns, updates needs replace-3 and keepalived, no-return needs
-// updates, and recover needs destroy.
-func TestServers(t *testing.T) {
-	lab.RunServers(t, func(l *lab.Servers) {
-		s := newShop(l)
-		s.zone = knot.Start(t, network.Gateway)
-		l.RunSteps(chooseSteps(t, []lab.Step{
-			s.step("init", func() { s.initStack(firstServer, "redis: cache") }),
+// The tests in this file are the life of the tutorial's app on existing servers. Each starts with its own servers.
+// With -steps, the steps up to clients always run. test/owners/table.go says which steps need others.
+
+// TestServersGrow goes from one server to three and four, and then to none.
+func TestServersGrow(t *testing.T) {
+	runChain(t, "init,install,clients", func(s *shop) []lab.Step {
+		return []lab.Step{
+			s.step("init", s.initOne),
 			s.step("preview", s.previewChangesNothing),
 			s.step("taken-port", s.refuseTakenPort),
 			s.step("interrupt", s.loseConnection),
@@ -49,9 +48,39 @@ func TestServers(t *testing.T) {
 			s.step("restart", s.restartOnlyPrimary),
 			s.step("closed-link", s.refuseClosedLink),
 			s.busyStep("grow", func() { s.failsNothing("the growth", s.grow) }),
+			s.busyStep("mistakes", s.makeMistakes),
+			s.step("scan-three", func() { s.scan("main-2") }),
+			s.busyStep("add", s.addFourth),
+			s.busyStep("remove", s.removeFourth),
+			s.step("destroy", s.destroy),
+			s.step("recover", s.recoverElsewhere),
+		}
+	})
+}
+
+// TestServersMove begins with the latest release. Its planned events may fail no request, and a death only those at work.
+func TestServersMove(t *testing.T) {
+	runChain(t, "release,upgrade,clients", func(s *shop) []lab.Step {
+		return []lab.Step{
+			s.step("release", s.installLatestRelease),
+			s.step("upgrade", s.upgradeFromRelease),
+			s.step("clients", s.checkData),
 			s.busyStep("balancer", s.useBalancer),
 			s.step("moves", s.moveEverything),
-			s.busyStep("mistakes", s.makeMistakes),
+			s.busyStep("new-build", func() { s.failsNothing("a new devctld", s.installOtherBuild) }),
+			s.step("cut-off", s.cutLinks),
+			s.step("death", func() { s.killPrimary() }),
+			s.busyStep("chaos", s.chaos),
+		}
+	}, latestRelease)
+}
+
+// TestServersLost loses one, two and all of three servers.
+func TestServersLost(t *testing.T) {
+	runChain(t, "three,clients", func(s *shop) []lab.Step {
+		return []lab.Step{
+			s.step("three", s.installThree),
+			s.step("clients", s.writeKey),
 			s.step("dns", s.manageRecords),
 			s.busyStep("reboot-dns", s.rebootOnCommand),
 			s.busyStep("lose-1", func() { s.loseForAWhile("main-1", s.deploy) }),
@@ -60,31 +89,53 @@ func TestServers(t *testing.T) {
 			s.step("lose-two", s.loseTwo),
 			s.busyStep("restore-etcd", s.restoreWhileRunning),
 			s.busyStep("ca-three", s.rotateCA),
-			s.busyStep("replace-3", s.replaceDead),
-			s.step("scan-three", func() { s.scan("main-2") }),
-			s.busyStep("add", s.addFourth),
-			s.busyStep("remove", s.removeFourth),
-			s.busyStep("keepalived", s.moveAddress),
-			s.busyStep("updates", s.updateInWindow),
-			s.busyStep("no-return", s.loseDuringReboot),
-			s.busyStep("upgrade", func() { s.failsNothing("the upgrade", s.upgrade) }),
-			s.step("verify", s.verify),
-			s.busyStep("chaos", s.chaos),
-			s.step("destroy", s.destroy),
-			s.step("recover", s.recoverElsewhere),
 			s.step("lose-all", s.loseAll),
-		}))
+		}
 	})
 }
 
-// repeatedSteps are left to `make soak`: each has a sibling that always runs.
-var repeatedSteps = []string{"scan-one", "reboot-dns", "no-bucket", "restore-etcd", "ca-three", "lose-all"}
+// TestServersUpdate replaces a server, and lets the weekly window update three with an address that moves.
+func TestServersUpdate(t *testing.T) {
+	runChain(t, "three,clients", func(s *shop) []lab.Step {
+		return []lab.Step{
+			s.step("three", s.installThree),
+			s.step("clients", s.writeKey),
+			s.busyStep("replace-3", s.replaceDead),
+			s.step("verify", s.verify),
+			s.busyStep("keepalived", s.moveAddress),
+			s.step("reboot-address", s.rebootAddressHolder),
+			s.busyStep("updates", s.updateInWindow),
+			s.busyStep("no-return", s.loseDuringReboot),
+		}
+	})
+}
 
-func chooseSteps(t *testing.T, all []lab.Step) []lab.Step {
-	if *chosen == "" && !testsize.Soaking() {
-		return slices.DeleteFunc(all, func(step lab.Step) bool { return slices.Contains(repeatedSteps, step.Name) })
+// repeatedSteps are left to `make soak`. Each has a sibling that always runs, or tests with simulated agents.
+var repeatedSteps = []string{
+	"scan-one", "mistakes", "reboot-dns", "lose-2", "no-bucket", "restore-etcd", "ca-three", "lose-all", "no-return",
+}
+
+// runChain builds the releases, and runs the steps in a new lab. -steps may name those of other chains, too.
+func runChain(t *testing.T, always string, chain func(*shop) []lab.Step, releases ...string) {
+	wanted := strings.Split(*chosen, ",")
+	isWanted := func(step lab.Step) bool {
+		if *chosen == "" {
+			return testsize.Soaking() || !slices.Contains(repeatedSteps, step.Name)
+		}
+		return slices.Contains(wanted, step.Name)
 	}
-	return pickSteps(t, "init,install,clients", all)
+	if !slices.ContainsFunc(chain(&shop{}), isWanted) {
+		t.Skip("it has none of the steps " + *chosen)
+	}
+	for _, commit := range releases {
+		buildRelease(t, commit)
+	}
+	wanted = append(wanted, strings.Split(always, ",")...)
+	lab.RunServers(t, func(l *lab.Servers) {
+		s := newShop(l)
+		s.zone = knot.Start(t, network.Gateway)
+		l.RunSteps(lists.Filter(chain(s), isWanted))
+	})
 }
 
 // pickSteps returns the steps of -steps and those that always run, or all without that flag.

@@ -8,27 +8,41 @@ import (
 	"devctl/api"
 	"devctl/internal/proxy/hostnet"
 	"devctl/test/knot"
+	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
 )
 
-func (s *shop) grow() {
+// listThree adds two servers to the spec.
+func (s *shop) listThree() {
 	s.nodes["main-2"] = s.rent(secondServer)
 	s.nodes["main-3"] = s.rent(thirdServer)
 	s.listServers()
+}
+
+func (s *shop) installThree() {
+	s.initOne()
+	s.listThree()
+	s.install()
+}
+
+func (s *shop) grow() {
+	s.listThree()
 	if said := s.must("up"); !s.managesDNS && !strings.Contains(said, "devctl:dns") {
 		s.T.Error("up does not say how clients can avoid a lost server")
 	}
 }
 
-// refuseClosedLink drops WireGuard's packets in front of the first server, as a hoster's firewall would.
-func (s *shop) refuseClosedLink() {
+// closeLinks drops WireGuard's packets in front of a server, as a hoster's firewall would.
+func (s *shop) closeLinks(server *machine.Server) (open func()) {
 	const table = "table inet hoster { chain in { type filter hook prerouting priority -300; udp dport %d drop; }; }"
+	s.Sh(server, fmt.Sprintf("echo '"+table+"' | nft --file -", hostnet.Port))
+	return func() { s.Sh(server, "nft delete table inet hoster") }
+}
+
+func (s *shop) refuseClosedLink() {
 	first := s.nodes["main-1"]
-	s.Sh(first, fmt.Sprintf("echo '"+table+"' | nft --file -", hostnet.Port))
-	defer s.Sh(first, "nft delete table inet hoster")
-	s.nodes["main-2"] = s.rent(secondServer)
-	s.nodes["main-3"] = s.rent(thirdServer)
-	s.listServers()
+	defer s.closeLinks(first)()
+	s.listThree()
 	said, err := s.run("up")
 	s.wantRefusal(said, err, fmt.Sprint("UDP port ", hostnet.Port), "main-1 ("+first.IPv4+") and main-3")
 	if strings.Contains(said, "between main-2 (") {
@@ -37,7 +51,6 @@ func (s *shop) refuseClosedLink() {
 }
 
 func (s *shop) manageRecords() {
-	s.removeBalancer()
 	key := strings.Split(knot.Key, ":") // algorithm, name, secret
 	s.set("dns", map[string]string{"provider": "rfc2136", "zone": "test", "server": s.zone.Address(), "key": key[1]})
 	s.setSecret("dns-token", key[2])
@@ -94,12 +107,10 @@ func (s *shop) removeFourth() {
 	s.checkReturned(s.rent(extraServer))
 }
 
-// moveAddress changes from A records to an address that keepalived moves, and loses the server that has it.
+// moveAddress changes to an address that keepalived moves, and loses the server that has it.
 func (s *shop) moveAddress() {
-	s.removeBalancer()
 	address, _ := network.OnLAN(50)
-	s.managesDNS = false
-	s.set("dns", nil)
+	s.address = address
 	s.set("endpoint", map[string]any{"address": address})
 	s.Net.Resolve(shopHost, address)
 	s.must("up")
@@ -107,6 +118,16 @@ func (s *shop) moveAddress() {
 	st := s.waitFor("a server with the address", func(st api.Status) bool { return s.nodes[st.Endpoint.Holder] != nil })
 	s.Sh(s.nodes[st.Endpoint.Holder], "ip address show dev eth0 | grep -F "+address)
 	s.loseForAWhile(st.Endpoint.Holder, func() { s.checkOrders(address) })
+}
+
+// rebootAddressHolder moves the address, and the primary with it.
+func (s *shop) rebootAddressHolder() {
+	st := s.waitHealthy()
+	holder := st.Endpoint.Holder
+	if primaryNode(st) != holder {
+		s.must("postgres", "switchover", "shop", "--to", holder)
+	}
+	s.failsNothing("a reboot of the server with the address", func() { s.must("reboot", holder) })
 }
 
 func (s *shop) chaos() {

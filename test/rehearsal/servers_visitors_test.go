@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
-	"devctl/api"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
 )
@@ -42,8 +40,8 @@ func TestVisitorFigures(t *testing.T) {
 			v.step("quick", func() { v.Check(v.release("Third", "0s", "")) }),
 			v.step("resize", func() { v.measure("resize", v.resize) }),
 			v.step("reboot", func() { v.measure("reboot", func() { v.must("reboot") }) }),
-			v.step("shutdown", func() { v.disturb("shutdown", func(name string) { v.Reboot(v.nodes[name]) }) }),
-			v.step("death", func() { v.disturb("death", v.kill) }),
+			v.step("shutdown", v.shutDown),
+			v.step("death", func() { v.record(v.killPrimary()) }),
 		}))
 	})
 }
@@ -54,8 +52,7 @@ func (v *visitors) install() {
 	v.Write("Dockerfile", "FROM scratch\nCOPY app slow /\nENTRYPOINT [\"/slow\"]\n")
 	v.Write("compose.yaml", fmt.Sprintf(slowShop, "First", "0s", ""))
 	v.writePool()
-	v.nodes["main-2"], v.nodes["main-3"] = v.rent(secondServer), v.rent(thirdServer)
-	v.listServers()
+	v.listThree()
 	v.startBalancer()
 }
 
@@ -71,20 +68,19 @@ func (v *visitors) releaseCrash() {
 	}
 }
 
-// disturb measures what happens to the server with the pool, after that has also got the primary.
-func (v *visitors) disturb(event string, do func(server string)) {
-	name := v.gather()
-	v.measure(event, func() { do(name) })
-}
-
-func (v *visitors) kill(name string) {
-	v.Check(v.nodes[name].Kill())
-	v.waitFor("the loss of "+name, func(st api.Status) bool { return slices.Contains(st.Lost(), name) })
+// shutDown reboots the server with the pool, after that has also got the primary.
+func (v *visitors) shutDown() {
+	server := v.nodes[v.gather()]
+	v.measure("shutdown", func() { v.Reboot(server) })
 }
 
 func (v *visitors) measure(event string, do func()) {
 	v.waitHealthy()
-	v.visits = append(v.visits, v.watch(event, do))
+	v.record(v.watch(event, do))
+}
+
+func (v *visitors) record(one visit) {
+	v.visits = append(v.visits, one)
 	figures, err := json.Marshal(v.visits)
 	v.Check(err)
 	v.Check(os.WriteFile(*figuresFile, figures, 0o600))

@@ -77,7 +77,7 @@ func newProject(t *testing.T) project {
 		"other":               {"Other"},
 		"internal/controller": {"Controller"},
 		"test/e2e":            {"Upgrade", "New", "Services", "Chaos", "Trouble", "Login", "PlainStackGetsTLS", "Dist", "Tutorial"},
-		"test/rehearsal":      {"AWS", "SmallAWS", "KernelServer", "Servers"},
+		"test/rehearsal":      {"AWS", "SmallAWS", "KernelServer", "ServersGrow"},
 	} {
 		text := source
 		for _, name := range tests {
@@ -146,7 +146,7 @@ func TestRunsContinue(t *testing.T) {
 	p.wantRun("faults", "", "Chaos")
 	p.wantRun("faults", "", "")
 	p.wantRun("all", "INTERRUPT=TestNew", "Services New")
-	p.wantRun("all", "", "New Login Dist Tutorial Upgrade Other AWS Servers")
+	p.wantRun("all", "", "New Login Dist Tutorial Upgrade Other AWS ServersGrow")
 	p.wantRun("kernel", "", "KernelServer")
 	p.wantRun("TestLogin", "", "Login")
 	p.write("docs/architecture.md", "")
@@ -177,13 +177,13 @@ func TestChangedRunsTheOwners(t *testing.T) {
 	program.Must(t, "git", "-C", p.dir, "-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "--no-gpg-sign", "-ma")
 	p.write("internal/ops/drill/notes", "")
 	p.write("internal/ops/statecopy/notes", "")
-	p.wantRun("changed clouds", "", "Serverslaptop")
+	p.wantRun("changed clouds", "", "ServersGrowlaptop")
 	p.wantRun("changed", "FAIL=TestScript", "Controller Script")
 	out := p.wantRun("changed", "", "Controller Script Controller Chaos") // the quick pass of a package is not its whole result
 	if want := "internal/ops/drill has changed:\n  the long tests of internal/controller\n  TestChaos\n"; !strings.Contains(out, want) {
 		t.Errorf("the output lacks %q:\n%s", want, out)
 	}
-	p.wantRun("clouds", "", "AWS Servers") // nor are some steps
+	p.wantRun("clouds", "", "AWS ServersGrow") // nor are some steps
 }
 
 func TestSoakAddsLongFormsAndRepeats(t *testing.T) {

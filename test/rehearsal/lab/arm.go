@@ -56,19 +56,21 @@ func (a ARM) Debian() string {
 const loadArchives = `for file in /archives/*; do podman --root /store --runroot /run/fill --storage-opt "" load --quiet --input $file; done`
 
 // Store returns the folder of a store of podman with the images, as ShopImages does.
-func (a ARM) Store() string {
-	archives := a.t.TempDir()
+func (a ARM) Store(t *testing.T) string {
+	archives := t.TempDir()
 	for _, image := range a.set.Services {
 		file, err := os.Create(filepath.Join(archives, image.Name))
 		if err != nil {
-			a.t.Fatal(err)
+			t.Fatal(err)
 		}
-		if err := errors.Join(a.docker.SaveService(a.t.Context(), a.set, image.Ref, file, a.log), file.Close()); err != nil {
-			a.t.Fatal(err)
+		if err := errors.Join(a.docker.SaveService(t.Context(), a.set, image.Ref, file, a.log), file.Close()); err != nil {
+			t.Fatal(err)
 		}
 	}
-	store := a.t.TempDir()
-	program.Must(a.t, "docker", "run", "--rm", "--privileged", "--network=none", "--volume="+archives+":/archives",
+	store := t.TempDir()
+	program.Must(t, "docker", "run", "--rm", "--network=none",
+		"--cap-add=SYS_ADMIN", "--security-opt=seccomp=unconfined", "--security-opt=apparmor=unconfined", // podman mounts its store
+		"--volume="+archives+":/archives",
 		"--volume="+store+":/store", "--entrypoint=sh", a.node, "-ec", loadArchives)
 	return store
 }

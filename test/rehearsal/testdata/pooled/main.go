@@ -1,5 +1,5 @@
 // Program pooled takes orders through a pool of connections. Like node-postgres, it drops a connection that the server
-// has closed, but never tests one, and never repeats a query.
+// has closed, but never tests one, and never repeats a query. It counts the orders in Redis, with the defaults of go-redis.
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/redis/go-redis/v9"
 )
 
 // pool has a place for each connection. An empty one is nil.
@@ -43,8 +44,17 @@ func main() {
 	for range cap(connections) {
 		connections <- nil
 	}
+	options, err := redis.ParseURL(os.Getenv("REDIS_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	cache := redis.NewClient(options)
 	http.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
-		if err := connections.exec("INSERT INTO orders (item) VALUES ($1)", r.FormValue("item")); err != nil {
+		err := connections.exec("INSERT INTO orders (item) VALUES ($1)", r.FormValue("item"))
+		if err == nil {
+			err = cache.Incr(context.Background(), "orders").Err()
+		}
+		if err != nil {
 			log.Print(err)
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}

@@ -23,6 +23,7 @@ func TestKernelARM(t *testing.T) {
 			s.step("wrong-spec", s.refuseSpecForAMD64),
 			s.step("install", s.installOnARM),
 			s.step("release", s.release),
+			s.step("proxy", s.restartProxy),
 			s.step("restore", s.restoreBackup),
 		}))
 	})
@@ -31,7 +32,7 @@ func TestKernelARM(t *testing.T) {
 func (s *guestShop) initOnARM(built lab.ARM) {
 	compileShop(s.Lab, s.Dir, arch.ARM64)
 	s.guest = s.Guest(qemu.ARM(built.Debian()), guestServer)
-	s.initOnGuest(built.Store())
+	s.initOnGuest(built.Store(s.T))
 	s.Check(wantText(s.Sh(s.server, "uname -m"), nil, "aarch64"))
 	spec, err := os.ReadFile(filepath.Join(s.Dir, shopSpec))
 	s.Check(err)
