@@ -166,3 +166,11 @@ func successorLine(addr string, port int, options ...string) string {
 	}
 	return serverLine(successor, addr, port, append(options, "disabled")...)
 }
+
+// Worker returns the ID of the newest worker process, or "" if the master at sock does not answer.
+func Worker(ctx context.Context, sock string) string {
+	info, _ := ask(ctx, sock, "@1 show info;quit") // it is empty during a reload
+	_, rest, _ := strings.Cut(info, "\nPid: ")
+	pid, _, _ := strings.Cut(rest, "\n")
+	return pid
+}

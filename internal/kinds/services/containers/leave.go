@@ -90,9 +90,11 @@ func pauseVisitors(ctx context.Context, c kind.Call) error {
 	if err := pauseSet(ctx, c, "published", ports...); err != nil {
 		return err
 	}
+	worker := routes.Worker(ctx)
 	if err := endKeepAlives(ctx, c); err != nil {
 		return err
 	}
+	awaitNextWorker(ctx, worker)
 	return waitIdle(ctx, "self", drainTime, func(s sockets.Socket) bool {
 		fromContainer := netip.MustParsePrefix(units.ContainerNetwork).Contains(s.Remote)
 		return !fromContainer && !s.Remote.IsLoopback() && slices.Contains(ports, fmt.Sprint(s.Local.Port()))
@@ -142,4 +144,15 @@ func endKeepAlives(ctx context.Context, c kind.Call) error {
 		return fmt.Errorf("reload the proxy: %w", err)
 	}
 	return nil
+}
+
+// awaitNextWorker waits for the end of a reload. Until then, HAProxy ignores the signal to stop.
+func awaitNextWorker(ctx context.Context, before string) {
+	ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
+	defer cancel()
+	for range backoff.Ticks(ctx, 50*time.Millisecond) {
+		if now := routes.Worker(ctx); now != "" && now != before {
+			return
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 
+	"devctl/api"
 	"devctl/internal/proxy/haproxy"
 )
 
@@ -15,6 +16,9 @@ func PublishedPorts() []string { return haproxy.Published(runningConfig()) }
 
 // HTTPPorts returns the ports at a node's address to which the proxies send HTTP requests.
 func HTTPPorts(address string) []string { return haproxy.HTTPPorts(runningConfig(), address) }
+
+// Worker identifies the process of this node's proxy that accepts connections. It is "" if the proxy does not answer.
+func Worker(ctx context.Context) string { return haproxy.Worker(ctx, api.ServicesProxySocket) }
 
 // AwaitLoaded waits until this node's proxy only works with its latest configuration.
 func AwaitLoaded(ctx context.Context) error { return haproxy.Loaded(ctx) }
