@@ -22,17 +22,27 @@ const (
 	again = "_again"
 )
 
+const longWait = "    tcp-request inspect-delay 1m\n"
+
+// waitByVersion keeps HAProxy 2.6 from the script, because it can forget to wake a client there. It has this
+// configuration during an upgrade, until its node has the new image.
+const waitByVersion = `    .if version_before(3.0)
+    tcp-request inspect-delay 1s
+    tcp-request content accept if { nbsrv(%s) eq 1 } || WAIT_END
+    .else
+` + longWait + "    .endif\n"
+
 // primary returns the lines that lead a listener's port to the one instance whose PrimaryPort says that it is the primary.
 //
 // A server that goes down keeps its clients, because HAProxy would also close those that are still connecting. See
 // FollowPrimary.
 func (l Listener) primary() string {
-	wait := fmt.Sprintf("    tcp-request inspect-delay 1m\n    tcp-request content lua.hold %s %d\n", All, l.Port)
+	hold := fmt.Sprintf("    tcp-request content lua.hold %s %d\n", All, l.Port)
 	if len(l.Instances) == 1 {
-		return wait + l.single()
+		return longWait + hold + l.single()
 	}
 	checks := fmt.Sprintf("%s-%d%s", l.Service, l.Port, checksSuffix)
-	traffic := wait + fmt.Sprintf(`    # A client waits unless exactly one is the primary. After a reload, all count as one until their first check.
+	traffic := fmt.Sprintf(waitByVersion, checks) + hold + fmt.Sprintf(`    # A client waits unless exactly one is the primary. After a reload, all count as one until their first check.
     tcp-request content lua.await-primary %[1]s
     tcp-request content reject if !{ nbsrv(%[1]s) eq 1 } !{ stopping }
     use-server %[2]s if { stopping }
