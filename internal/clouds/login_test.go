@@ -50,17 +50,10 @@ func logIn(t *testing.T) {
 	must(t, os.WriteFile(file, fmt.Appendf(nil, text, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})), 0o600))
 }
 
-const assumedRole = `<R><AssumeRoleResult><Credentials><AccessKeyId>ASIAROLE</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
-<SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleResult></R>`
-
-// signInService grants keys that expire at once, each with the next number. It also lets them assume a role.
+// signInService grants keys that expire at once, each with the next number.
 func signInService(t *testing.T) string {
 	var granted atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.FormValue("Action") == "AssumeRole" {
-			_, _ = io.WriteString(w, assumedRole)
-			return
-		}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"expiresIn": 0, "refreshToken": "r", "tokenType": "aws_sigv4",
 			"accessToken": {"accessKeyId": "ASIA%d", "secretAccessKey": "s", "sessionToken": "t"}}`, granted.Add(1))
 	}))
@@ -70,10 +63,7 @@ func signInService(t *testing.T) string {
 
 // asProvider finds credentials like Pulumi's provider, whose SDK ignores the key login_session.
 func asProvider(t *testing.T, variables ...string) sdk.CredentialsProvider {
-	file := os.Getenv("AWS_CONFIG_FILE")
-	text, err := os.ReadFile(file)
-	must(t, err)
-	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "login_session", "unknown_key")), 0o600))
+	must(t, os.WriteFile(os.Getenv("AWS_CONFIG_FILE"), []byte("[profile ada]\nregion = eu-north-1\n"), 0o600))
 	for _, variable := range variables {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
@@ -105,18 +95,14 @@ func TestLoginIsRenewedForPulumi(t *testing.T) {
 	}
 }
 
-func TestARoleAfterALoginReachesPulumi(t *testing.T) {
-	const profiles = "[default]\naws_access_key_id = AKIAOTHER\naws_secret_access_key = s\n" +
-		"[profile admin]\nsource_profile = ada\nrole_arn = arn:aws:iam::123456789012:role/admin\nregion = eu-north-1\n" +
+func TestARoleAfterALoginNamesTheWay(t *testing.T) {
+	const profiles = "[profile admin]\nsource_profile = ada\nrole_arn = arn:aws:iam::123456789012:role/admin\n" +
 		"[profile ada]\nlogin_session = " + loginSession
 	awstest.Use(t, signInService(t), profiles)
 	t.Setenv("AWS_PROFILE", "admin")
-	logIn(t)
-	ctx := driver.WithSession(t.Context(), &driver.Session{})
-	variables, err := clouds.Environment(ctx, onAWS)
-	must(t, err)
-	if got, err := asProvider(t, variables...).Retrieve(ctx); err != nil || got.AccessKeyID != "ASIAROLE" {
-		t.Errorf("got the key %q, want that of the role: %v", got.AccessKeyID, err)
+	_, err := clouds.Environment(driver.WithSession(t.Context(), &driver.Session{}), onAWS)
+	if !strings.HasSuffix(fmt.Sprint(err), "export-credentials --format process --profile ada`") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -39,7 +39,6 @@ func newClient(ctx context.Context, region string) (aws.Client, error) {
 type profile struct {
 	settings sdk.Config
 	mfa      bool
-	role     bool // it assumes one, with the credentials of another profile
 	// loginVariables calls serveLogin once.
 	loginVariables func() ([]string, error)
 
@@ -48,6 +47,10 @@ type profile struct {
 	failed error // of a sign-in with MFA, which must not ask again for each call
 }
 
+// noSource explains that AWS's SDK finds no credentials in the source profile of a role.
+const noSource = "assume the role %s: its source profile %s has no credentials; if it is from `aws login`, use another one with " +
+	"`credential_process = aws configure export-credentials --format process --profile %[2]s`"
+
 // profileOf reads the user's settings once for each session. It sends no request. region is for the sign-in if they name none.
 func profileOf(ctx context.Context, region string) (*profile, error) {
 	session := driver.SessionOf(ctx)
@@ -55,7 +58,6 @@ func profileOf(ctx context.Context, region string) (*profile, error) {
 		p := &profile{}
 		p.loginVariables = sync.OnceValues(p.serveLogin)
 		role := func(o *stscreds.AssumeRoleOptions) {
-			p.role = true
 			o.Duration = cmp.Or(o.Duration, roleDuration)
 			if device := o.SerialNumber; device != nil {
 				p.mfa = true
@@ -65,6 +67,9 @@ func profileOf(ctx context.Context, region string) (*profile, error) {
 		var err error
 		p.settings, err = config.LoadDefaultConfig(ctx, config.WithDefaultRegion(cmp.Or(region, globalRegion)),
 			config.WithAssumeRoleCredentialOptions(role), config.WithLogger(logging.Nop{})) // errors contain everything
+		if role, failed := errors.AsType[config.SharedConfigAssumeRoleError](err); failed && role.Err == nil {
+			return nil, fmt.Errorf(noSource, role.RoleARN, role.Profile)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("find AWS credentials: %w", err)
 		}

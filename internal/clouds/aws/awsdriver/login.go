@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"time"
 
@@ -31,16 +30,11 @@ func (p *profile) serveLogin() ([]string, error) {
 	token := rand.Text()
 	server := &http.Server{Handler: credentialsHandler{p, token}, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(listener) }() // Pulumi reports it if this ends
-	variables := []string{
+	return []string{
 		"AWS_CONTAINER_CREDENTIALS_FULL_URI=http://" + listener.Addr().String(),
 		"AWS_CONTAINER_AUTHORIZATION_TOKEN=" + token,
 		"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI=", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=", // these would come first
-	}
-	if p.role { // the provider would try to assume it by itself, and the default profile may be of another account
-		variables = append(variables, "AWS_PROFILE=", "AWS_DEFAULT_PROFILE=", "AWS_REGION="+p.settings.Region,
-			"AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull)
-	}
-	return variables, nil
+	}, nil
 }
 
 // credentialsHandler answers those who know the token, because all users of this machine can connect.
