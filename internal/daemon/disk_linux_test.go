@@ -105,7 +105,7 @@ func TestWrongDisks(t *testing.T) {
 		"blank":   {"", false, "should contain volumes, but has no file system"},
 		"damaged": {`mkfs.ext4 -q "$1"; wipefs --all "$1"`, false, "should contain volumes, but has no file system"},
 		"empty":   {`mkfs.ext4 -q "$1"`, false, "does not contain the node's volumes"},
-		"foreign": {`mkswap "$1"`, true, "run mount"},
+		"foreign": {`mkswap "$1"`, true, "mount: exit status"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -251,7 +251,7 @@ func TestRestoreIsRefused(t *testing.T) {
 		"damaged":          {[]string{"--latest", "--yes"}, func(_ *clitest.World, f *fakeSnapshots) { f.content[3]++ }, 1, []string{"it is damaged"}},
 		"etcdutl fails": {[]string{"--latest", "--yes"}, func(w *clitest.World, _ *fakeSnapshots) {
 			_ = program.Write(filepath.Join(w.Environ["DEVCTL_BIN_DIR"], "etcdutl"), "#!/bin/sh\necho no space left >&2; exit 3\n")
-		}, 1, []string{"create the data of etcd member main-1: exit status 3\n", "no space left"}},
+		}, 1, []string{"create the data of etcd member main-1: etcdutl: exit status 3: no space left\n"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

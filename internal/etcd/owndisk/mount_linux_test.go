@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"devctl/internal/base/filelock"
 	"devctl/test/poll"
 )
 
@@ -121,7 +122,7 @@ func TestOneMountAtATime(t *testing.T) {
 	must(t, os.Mkdir(sameVolume, 0o700))
 	must(t, unix.Mount(dir, sameVolume, "", unix.MS_BIND, ""))
 	mount(t, dir)
-	if err := Mount(t.Context(), sameVolume, smallSize, slog.Default()); !errors.Is(err, unix.EWOULDBLOCK) {
+	if err := Mount(t.Context(), sameVolume, smallSize, slog.Default()); !errors.Is(err, filelock.ErrHeld) {
 		t.Errorf("the second mount returns %v", err)
 	}
 }

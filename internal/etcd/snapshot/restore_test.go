@@ -151,7 +151,7 @@ func TestRestoreOfSomethingElse(t *testing.T) {
 	}
 	r := snapshot.Restoration{Etcdutl: program.Built(t, "etcdutl"), File: file, Token: "t", Members: []snapshot.Member{{Name: "main-1", Peer: "https://198.18.0.11:2380"}}}
 	err := r.Restore(t.Context(), r.Members[0], filepath.Join(t.TempDir(), "data"))
-	if want := "create the data of etcd member main-1: exit status "; err == nil || !strings.HasPrefix(err.Error(), want) {
+	if want := "create the data of etcd member main-1: etcdutl: exit status "; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s…", err, want)
 	}
 }

@@ -325,7 +325,7 @@ func TestPodmanFails(t *testing.T) {
 	}
 	b.answer = func(http.ResponseWriter, *http.Request) { t.Error("the bucket is asked") }
 	err := b.loader.Load(t.Context(), image, b.url)
-	if want := "podman image exists " + image + ": exit status 125: cannot open the store"; err == nil || err.Error() != want {
+	if want := "run `podman image exists " + image + "`: podman: exit status 125: cannot open the store"; err == nil || err.Error() != want {
 		t.Errorf("error = %v, want %s", err, want)
 	}
 }
