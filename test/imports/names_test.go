@@ -19,7 +19,7 @@ type rule struct {
 	homes, exceptions []string
 }
 
-// products are also at home in the spec, in the list of kinds, and in the folders and files that have their names.
+// products are also at home in the spec, in the lists of kinds and features, and in the folders and files that have their names.
 var products = []rule{
 	{
 		pattern:    regexp.MustCompile(`(?i:haproxy|keepalived)`),
@@ -146,7 +146,7 @@ func TestNames(t *testing.T) {
 	}
 	for _, r := range products {
 		check(r, func(file string) bool {
-			return within(file, "stacks", "kinds") || r.pattern.MatchString(file) && !within(file, general...)
+			return within(file, "stacks", "kinds", "base/version/features.go") || r.pattern.MatchString(file) && !within(file, general...)
 		})
 	}
 	for _, r := range []rule{folders, clouds} {

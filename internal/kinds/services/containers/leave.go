@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,8 +13,6 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/routes"
 	"devctl/internal/kinds/web/externalbalancer"
-	"devctl/internal/proxy/haproxy"
-	"devctl/internal/proxy/keepalived"
 	"devctl/units"
 )
 
@@ -25,8 +22,7 @@ import (
 func leave(ctx context.Context, c kind.Call) error {
 	n, err := c.Node()
 	ports := routes.PublishedPorts()
-	_, unassigned := os.Stat(keepalived.ConfigFile)
-	if err != nil || len(ports) == 0 || crashed() || unassigned != nil {
+	if err != nil || len(ports) == 0 || crashed() || !routes.AddressMoves() {
 		return err
 	}
 	rules := portSet("ports", ports, 2*drainTime) + fmt.Sprintf("chain input { type filter hook input priority 0; "+
@@ -75,7 +71,7 @@ func pause(ctx context.Context, c kind.Call) error {
 
 // refuseOtherProxies keeps them from this node's instances, which will not reach their databases for a moment.
 func refuseOtherProxies(ctx context.Context, c kind.Call, node string) error {
-	if err := replaceTable(ctx, c, haproxy.PauseTable, pauseRules(node, routes.HTTPPorts(node))); err != nil {
+	if err := replaceTable(ctx, c, routes.PauseTable, pauseRules(node, routes.HTTPPorts(node))); err != nil {
 		return err
 	}
 	return backoff.Sleep(ctx, drainTime) // for their checks, and the requests that they have sent
@@ -103,14 +99,14 @@ func pauseVisitors(ctx context.Context, c kind.Call) error {
 
 // pauseSet fills a set of pauseRules.
 func pauseSet(ctx context.Context, c kind.Call, set string, elements ...string) error {
-	command := fmt.Sprintf("add element %s %s { %s }", haproxy.PauseTable, set, strings.Join(elements, ", "))
+	command := fmt.Sprintf("add element %s %s { %s }", routes.PauseTable, set, strings.Join(elements, ", "))
 	if _, err := c.Output(ctx, "nft", command); err != nil {
 		return fmt.Errorf("let new connections wait: %w", err)
 	}
 	return nil
 }
 
-// pauseRules returns the content of haproxy.PauseTable. The sets for visitors and for containers are still empty.
+// pauseRules returns the content of routes.PauseTable. The sets for visitors and for containers are still empty.
 func pauseRules(node string, instances []string) string {
 	return portSet("published", nil, units.PauseTime) + portSet("instances", instances, units.PauseTime) +
 		fmt.Sprintf("set containers { type ipv4_addr; flags interval, timeout; timeout %[1]s; }; "+

@@ -6,7 +6,17 @@ import (
 
 	"devctl/api"
 	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/keepalived"
 )
+
+// PauseTable has the rules that let clients wait while this node's proxy restarts.
+const PauseTable = haproxy.PauseTable
+
+// AddressMoves reports whether this node takes turns with others in having the endpoint's address.
+func AddressMoves() bool {
+	_, err := os.Stat(keepalived.ConfigFile)
+	return err == nil
+}
 
 // Neighbours returns the other addresses (host:port) that share their clients with one of these, in this node's proxy.
 func Neighbours(own []string) []string { return haproxy.Neighbours(runningConfig(), own) }
