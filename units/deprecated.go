@@ -48,6 +48,7 @@ func HAProxy(image string) Unit {
 	s.Description = "HAProxy in front of the Redis primaries"
 	s.Documentation = "https://docs.haproxy.org/3.0/management.html"
 	s.Directory = sockets
+	s.Yield = Command{api.Daemon, "leave"}
 	s.Reload = Command{Podman, "kill", "--signal=USR2", "%N"}
 	return s.Unit(name)
 }

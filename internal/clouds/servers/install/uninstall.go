@@ -78,7 +78,7 @@ func (m Machine) stopAll(ctx context.Context, r record, user io.Writer) error {
 
 // disconnect removes what the network between services leaves in the kernel until the next boot.
 const disconnect = `
-nft list tables | grep -E ' devctl(_network|_leave|_host)?$' | while read -r table; do nft delete $table; done
+nft list tables | grep -E ' devctl(_network|_leave|_pause|_host)?$' | while read -r table; do nft delete $table; done
 [ ! -e /sys/class/net/devctl0 ] || ip link delete devctl0
 ip route flush table all root ` + units.ServiceNetwork
 
