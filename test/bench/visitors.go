@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-const visitorsText = `The tutorial's app and an app with a pool run with PostgreSQL on three [servers](../guides/servers.md), in one instance each.
+const visitorsText = `The tutorial's app and an app with a pool run with PostgreSQL on three [servers](../guides/servers.md), in one instance each. The second one also uses Redis.
 The spec is from ` + "`stack init`" + `. The servers are containers, and HAProxy is their [load balancer](../guides/servers.md#use-a-load-balancer). In planned events, it tries no second server.
 Each app gets an order every 200 ms, as a POST on a new connection. A wait lasts from the start of a request until it, or a later one, has succeeded.
 The apps boot at once, except in the releases. Each figure is from one run.
