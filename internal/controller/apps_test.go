@@ -43,7 +43,7 @@ func (a simApp) history() api.History {
 	return history
 }
 
-// release gives up on an instance that is not ready after so many seconds.
+// release gives up on an instance that is not ready after patience seconds.
 func (a simApp) release(image string, patience int) {
 	a.t.Helper()
 	web := api.Service{Name: a.service, Image: image, Instances: 1, Patience: patience}

@@ -25,7 +25,7 @@ func Unit(image string) units.Unit {
 	return s.Unit(UnitName)
 }
 
-// InText returns an image or an address as it stands in these units. It is no part of a longer one.
+// InText returns an image or an address as it stands in these units, so that it matches no longer one.
 func InText(word string) string { return " " + word + " " }
 
 // PauseTable has the rules of nftables that let clients wait while the HAProxy in front of the services restarts.

@@ -16,7 +16,7 @@ import (
 	"devctl/units"
 )
 
-// leave runs before keepalived gives up the endpoint's address, which breaks all connections to it. Clients of the stack's own
+// leave runs before the endpoint's address moves away, which breaks all connections to it. Clients of the stack's own
 // services first finish their requests. New connections get no answer, so their kernels try again, and reach the next holder.
 // The node's own containers are exempt: they need their databases for those requests.
 func leave(ctx context.Context, c kind.Call) error {
