@@ -40,7 +40,10 @@ type Site struct {
 type Gate struct {
 	// Rules are http-request lines and then use_backend lines for all encrypted requests. They can use the variables txn.host, in lower
 	// case and without a port, and txn.service, which is not set if no site matches.
-	Rules    string
+	Rules string
+	// Recheck are http-request lines for the requests that pass the proxy a second time. They can use txn.service. The
+	// first pass may have been in a process from before a reload, which has chosen another service.
+	Recheck  string
 	Sections string // are added to the configuration
 	Files    []api.File
 }
@@ -162,8 +165,7 @@ frontend _front
     http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
 %[5]s    http-request redirect prefix https://%%[var(txn.host)] code 308 unless { ssl_fc }
     http-request set-var(req.path) path
-%[6]s    http-request set-var(txn.service) var(txn.site),field(2,.)
-%[7]s%[8]s%[9]s
+%[6]s%[7]s%[8]s%[9]s
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
@@ -180,7 +182,7 @@ backend _front.unknown
 	return b.String() + f.Gate.Sections
 }
 
-// lookup returns the rules that set txn.site. Wildcards get the requests that no other site takes.
+// lookup returns the rules that set txn.site and txn.service. Wildcards get the requests that no other site takes.
 func (f Front) lookup() string {
 	const start = "    http-request set-var(txn.site) var(txn.host),"
 	find := "concat(,req.path,/),map_beg(" + sitesFile + ")"
@@ -188,7 +190,7 @@ func (f Front) lookup() string {
 	if slices.ContainsFunc(f.hosts(), api.IsWildcard) {
 		rules += start + "field(2,.,0),regsub(^,*.)," + find + " unless { var(txn.site) -m found }\n"
 	}
-	return rules
+	return rules + "    http-request set-var(txn.service) var(txn.site),field(2,.)\n"
 }
 
 // forwarded is Listener.forwarded. It needs fewer rules for each request if all clients are alike.

@@ -74,7 +74,7 @@ frontend _front.versions
     http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
     http-request set-var(req.path) path
 %s%s%s`, newVersion.address(), newVersion, oldVersion.address(), oldVersion, successorSocket, successor,
-		f.lookup(), strings.Join(lists.Union(rules), ""), chooseBackend)
+		f.lookup()+f.Gate.Recheck, strings.Join(lists.Union(rules), ""), chooseBackend)
 }
 
 // Many apps answer each unknown path with their start page. For a script or a style, that counts as status 404 until

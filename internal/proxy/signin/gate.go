@@ -21,9 +21,11 @@ var (
 	SessionsFile = path.Join(path.Dir(haproxy.ServicesConfig), "login-sessions.acl")
 )
 
+const userHeader = "X-Forwarded-User"
+
 // identityHeaders tell a service who the user is, each with a claim of the pass.
 var identityHeaders = []struct{ name, claim string }{
-	{"X-Forwarded-User", "sub"}, {"X-Forwarded-Email", "email"}, {"X-Forwarded-Groups", "groups"},
+	{userHeader, "sub"}, {"X-Forwarded-Email", "email"}, {"X-Forwarded-Groups", "groups"},
 }
 
 // Gate returns what the proxy needs to check passes. handlers are the servers with a Handler. A site without guards still has
@@ -40,7 +42,7 @@ func (s Site) Gate(handlers []haproxy.Instance) haproxy.Gate {
 	}
 	callRules, files := s.callRules()
 	rules := forgeryRules() + s.checkRules() + callRules + s.forwardRules()
-	return haproxy.Gate{Rules: rules, Sections: sections, Files: append([]api.File{
+	return haproxy.Gate{Rules: rules, Recheck: s.recheckRules(), Sections: sections, Files: append([]api.File{
 		{Path: keyFile, Mode: 0o400, Content: "key ${secret-sha256:" + SecretKey + "}\n"},
 		{Path: SessionsFile, Mode: 0o400, Content: "${secret:" + SecretSessions + "}\n"},
 	}, files...)}
@@ -82,6 +84,16 @@ func (s Site) checkRules() string {
 		fmt.Fprintf(&b, "    http-request set-var(txn.admitted) bool(1) if pass_read { var(txn.service) -m str %s } "+
 			"pass_here pass_fresh pass_live { %s -m sub %s }\n", g.Service, claimOfPass("rules"), g.ruleID())
 	}
+	return b.String()
+}
+
+// recheckRules refuse a request for a guarded service that the first pass has not admitted. Only that sets the user.
+func (s Site) recheckRules() string {
+	var b strings.Builder
+	for _, g := range s.Guards {
+		fmt.Fprintf(&b, "    acl guarded var(txn.service) -m str %s\n", g.Service)
+	}
+	fmt.Fprintf(&b, "    http-request deny deny_status 503 if guarded !{ req.hdr(%s) -m found }\n", userHeader)
 	return b.String()
 }
 

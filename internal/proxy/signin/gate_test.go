@@ -1,8 +1,10 @@
 package signin
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/base64"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -43,6 +45,22 @@ func TestOneLinkOpensAllHosts(t *testing.T) {
 	l.set(func() { l.ahead = linkTime })
 	l.newUser().do("POST", late, "").want(410, "")
 }
+
+// A process from before a reload passes on what it cannot deliver. It may have taken the host for an open one.
+func TestSecondPassNeedsALogin(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, testSite())
+	toSuccessor := func(context.Context, string, string) (net.Conn, error) {
+		name := "@" + l.dir + "_successor"
+		return net.Dial("unix", name+strings.Repeat("\x00", socketNameSize-len(name))) // HAProxy pads the name
+	}
+	former := user{&http.Client{Transport: &http.Transport{DialContext: toSuccessor, DisableKeepAlives: true}}, t}
+	former.get("http://open.test/").is("GET open.test/ with 0 bytes\n")
+	former.get("http://ci.test/").want(503, "")
+	former.get("http://ci.test/", "X-Forwarded-User: bob").is("GET ci.test/ with 0 bytes\nX-Forwarded-User: bob\n")
+}
+
+const socketNameSize = 108
 
 // withHTTP1 returns the user with a client for HTTP/1.1.
 func (u user) withHTTP1() user {
