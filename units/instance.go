@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,6 +47,14 @@ func InstanceName(s api.Service, number int) string {
 	}
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
 }
+
+// AnyVersion matches the part of a name that InstanceName adds for a version, in a glob or a regular expression.
+const AnyVersion = "-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
+
+var unitEnd = regexp.MustCompile(`(` + AnyVersion + `)?\.service$`)
+
+// VersionsOf returns a glob for the units that can run beside that of an instance during a release.
+func VersionsOf(unit string) string { return unitEnd.ReplaceAllString(unit, AnyVersion+".service") }
 
 // ofInstances returns the JSON of a service without the settings that change no instance.
 func ofInstances(s api.Service) []byte {

@@ -3,6 +3,7 @@ package volumebackups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -19,19 +20,32 @@ type services struct {
 	output func(ctx context.Context, name string, args ...string) (string, error)
 }
 
-// running returns the main process of each user that has one, by unit.
+// running returns the main process of each user that has one, by unit. A new version that starts first is a user too,
+// even if the controller did not know it yet.
 func (s services) running(ctx context.Context, users []user) (map[string]string, error) {
 	out := map[string]string{}
 	for _, u := range users {
-		pid, err := s.output(ctx, "systemctl", "show", "--property=MainPID", "--value", u.Unit)
+		text, err := s.output(ctx, "systemctl", "show", "--property=Id,MainPID", u.Unit, units.VersionsOf(u.Unit))
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("find the processes of %s: %w", u.Unit, err)
 		}
-		if pid != "0" {
-			out[u.Unit] = pid
+		for unit := range strings.SplitSeq(text, "\n\n") {
+			if pid := property(unit, "MainPID"); pid != "0" {
+				out[property(unit, "Id")] = pid
+			}
 		}
 	}
 	return out, nil
+}
+
+// property returns a value from the lines that `systemctl show` prints for one unit.
+func property(lines, name string) string {
+	for line := range strings.FieldsSeq(lines) {
+		if value, found := strings.CutPrefix(line, name+"="); found {
+			return value
+		}
+	}
+	return ""
 }
 
 // prepare runs the commands of the users in their containers.
@@ -52,9 +66,15 @@ func (s services) prepare(ctx context.Context, users []user) error {
 const fences = "^" + api.Daemon + " fence "
 
 // PausedScript does in a shell what paused does, because most nodes run no server for jobs. It pauses the units in
-// the shell's arguments during a script. It fails if one of them did not wait: a health check may have given up.
+// the shell's arguments during a script. It fails if one of them did not wait, because a health check may have given up,
+// or if a new version has started beside it.
 func PausedScript(script string) string {
-	return `pids() { systemctl show --property=MainPID --value "$@"; }
+	return `pids() {
+	for unit; do
+		name=${unit%.service}
+		systemctl show --property=MainPID --value "$unit" "${name%` + units.AnyVersion + `}` + units.AnyVersion + `.service"
+	done
+}
 [ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
 pkill -CONT -f "` + fences + `" || true
 ` + script + `
@@ -93,9 +113,9 @@ func (s services) restartAfter(ctx context.Context, users []user, do func() erro
 	if err != nil {
 		return err
 	}
-	var names []string
+	names := slices.Sorted(maps.Keys(before))
 	for _, u := range users {
-		if before[u.Unit] != "" || !units.IsRun(u.Unit) { // it may be about to start
+		if before[u.Unit] == "" && !units.IsRun(u.Unit) { // it may be about to start
 			names = append(names, u.Unit)
 		}
 	}
