@@ -12,6 +12,9 @@ import (
 	"devctl/internal/redis"
 )
 
+// holdEvery keeps a handover that fails again and again from holding the clients all the time.
+const holdEvery = 2 * holds.Lifetime
+
 // handOver lets a replica take over before the primary's writes fail, because its node reboots or its disk is full. The
 // Sentinels do not replace a primary that still answers. primary is the address that they name.
 func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.RedisServer, primary string) error {
@@ -22,12 +25,19 @@ func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.R
 	if replicas[one.Primary] != primary { // a failover has just happened
 		return nil
 	}
-	if time.Since(k.held[one.Group]) < holds.Lifetime { // a handover that keeps failing must not hold the clients all the time
-		return nil
-	}
 	delete(replicas, one.Primary)
 	if err := l.Confirm(ctx); err != nil {
 		return err
+	}
+	failOver := func() error {
+		return redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
+	}
+	if time.Since(k.held[one.Group]) < holdEvery {
+		begun, err := redis.Replaced(ctx, s.sentinels(), s.manager, one.Group, primary)
+		if !begun && err == nil {
+			return nil
+		}
+		return failOver() // it renews the pause, without which the old primary would confirm writes that get lost
 	}
 	l.Log.Warn("the node of a Redis primary reboots or runs out of disk space, switching over", "server", one.Name)
 	proxies := holds.Of(l.Controller, s.State, one.Port)
@@ -36,7 +46,7 @@ func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.R
 		k.held[one.Group] = time.Now()
 		l.Hurry()
 	}
-	err := redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
+	err := failOver()
 	if _, held := k.held[one.Group]; held && err != nil {
 		proxies.Release(ctx)
 	}
