@@ -137,6 +137,8 @@ type NodeStatus struct {
 	Starting int `json:"starting,omitempty"`
 	// Unsaved is set if one of its copies of the data may not be on its disk. Older controllers do not report it.
 	Unsaved bool `json:"unsaved,omitempty"`
+	// Stopping is set while its shutdown waits until it has handed over its work.
+	Stopping bool `json:"stopping,omitempty"`
 	// Repairs are what it has repaired by itself in the last hour.
 	Repairs []Repair `json:"repairs,omitempty"`
 	// Config is the hash of the machine's Ignition config.

@@ -187,6 +187,7 @@ func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeSt
 		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust, Layers: n.Layers,
 		UnitsSeen: n.UnitsSeen,
 		Repairs:   n.Repairs,
+		Stopping:  n.System.Stopping,
 	}
 	for _, u := range observed {
 		out.Units = append(out.Units, u)

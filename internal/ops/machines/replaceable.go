@@ -17,8 +17,9 @@ func WaitReplaceable(ctx context.Context, s ops.Stack, node api.Identity) (api.S
 		if err != nil {
 			return st, err
 		}
-		if !claimNode(ctx, s, st, node) {
-			return st, ctx.Err()
+		claimed, err := claimNode(ctx, s, st, node)
+		if !claimed {
+			return st, err
 		}
 		st, err = ops.Ask(ctx, s.API.Status) // a reboot or a fault may have begun just before the claim
 		if err == nil && len(kinds.Objections(st, node)) == 0 {

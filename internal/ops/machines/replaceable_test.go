@@ -63,6 +63,11 @@ func TestReplaceable(t *testing.T) {
 		"a main of three":              {healthy(), main1, true},
 		"a main while another is away": {change(func(st *api.Status) { st.Etcd.Healthy = 2 }), main1, false},
 		"the main that is away":        {change(func(st *api.Status) { st.Etcd.Healthy = 2; without("main-1")(st) }), main1, true},
+		"a main while another shuts down": {change(func(st *api.Status) {
+			for i, n := range st.Nodes {
+				st.Nodes[i].Stopping = n.Name == "main-2"
+			}
+		}), main1, false},
 		"a main that only has its etcd": {change(func(st *api.Status) {
 			st.Etcd.Healthy, st.Etcd.Voters = 2, []string{"main-1", "main-2"}
 			without("main-1")(st)

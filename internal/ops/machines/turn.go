@@ -2,6 +2,7 @@ package machines
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -91,15 +92,20 @@ func machinesOf(st api.Status, nodes []string) (ids []string) {
 	return ids
 }
 
-// claimNode claims the machine of a node, and reports whether the controllers know. It only warns if they refuse,
-// because the update may be their repair.
-func claimNode(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) bool {
+// claimNode claims the machine of a node, and reports whether the controllers know. The update may be their repair,
+// so a refusal is only an error if they could reboot another server meanwhile.
+func claimNode(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) (claimed bool, err error) {
 	c := takeover.Claim{Machines: machinesOf(st, []string{node.Name}), Until: time.Now().Add(claimTime)}
-	claimed, err := claim(ctx, s, c)
-	if err != nil && ctx.Err() == nil {
-		s.Say("Cannot tell the controllers that %s goes down on purpose: %v", node.Name, err)
+	claimed, err = claim(ctx, s, c)
+	if err == nil || ctx.Err() != nil {
+		return claimed, ctx.Err()
 	}
-	return claimed
+	if server := st.Maintenance.Server(); st.Healthy && server != "" {
+		err = fmt.Errorf("make the maintenance of %s wait for %s: %w", server, node.Name, err)
+		return false, ops.WithNext(err, "run this command again; %s ends the maintenance", "reboot --cancel")
+	}
+	s.Say("Cannot tell the controllers that %s goes down on purpose: %v", node.Name, err)
+	return false, nil
 }
 
 // endClaim ends the claim of a machine that stays. If that fails, the claim ends after claimTime.

@@ -2,6 +2,7 @@ package machines_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,6 +30,9 @@ func (c *claiming) Drain(_ context.Context, req api.DrainRequest) (api.DrainResp
 }
 
 func (c *claiming) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
+	if c.Refuse != nil {
+		return api.DeployResponse{}, c.Refuse
+	}
 	c.claims = append(c.claims, takeover.Machines(req.Secrets[takeover.Secret], time.Now())...)
 	return api.DeployResponse{}, nil
 }
@@ -59,6 +63,29 @@ func TestRollWaitsForItsTurn(t *testing.T) {
 		ended := slices.Contains(cloud.ended, "i-1")
 		if !strings.Contains(opstest.Explained(err), c.err) || ended != (c.err == "") || strings.Join(fake.claims, " ") != c.claims {
 			t.Errorf("%s: claimed %q and ended %q: %v", name, fake.claims, cloud.ended, err)
+		}
+	}
+}
+
+func TestRefusedClaimOnlyCountsBesideAMaintenance(t *testing.T) {
+	t.Parallel()
+	waiting := &api.Maintenance{Queue: []string{"main-1"}, Step: api.StepWait}
+	for name, c := range map[string]struct {
+		st      api.Status
+		allowed bool
+	}{
+		"no maintenance":        {api.Status{Healthy: true}, true},
+		"a reboot may begin":    {api.Status{Healthy: true, Maintenance: waiting}, false},
+		"the update may repair": {api.Status{Maintenance: waiting}, true},
+	} {
+		fake := &claiming{Controllers: &opstest.Controllers{
+			Statuses: []api.Status{c.st}, Assigned: api.Assigned{Deployment: &api.Deployment{}}, Refuse: errors.New("busy"),
+		}}
+		stack, _ := opstest.StackOf(fake.Controllers)
+		stack.API = fake
+		_, err := machines.WaitReplaceable(t.Context(), stack, api.Identity{Name: "data-1", Role: api.RoleData})
+		if (err == nil) != c.allowed {
+			t.Errorf("%s: got %v", name, err)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func (k keeper) conflicts(ctx context.Context) ([]string, error) {
 	}
 	st, err := k.Status(ctx)
 	st.Fault = nil
-	return steady.Stack{Status: st, Deployment: s.Target(), Claimed: s.Claimed()}.Conflicts(steady.Fault), err
+	return steady.Stack{Status: st, Claimed: s.Claimed()}.Conflicts(steady.Fault), err
 }
 
 // yield withdraws the stored fault if an update or a reboot has begun since the guard saw s.

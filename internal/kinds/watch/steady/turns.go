@@ -55,9 +55,9 @@ func (s Stack) rebootTurns(nodes []api.Identity) (out []turn) {
 		}
 		out = append(out, t)
 	}
-	for _, name := range s.Deployment.Resting {
-		if name != server && !includes(nodes, name) {
-			out = append(out, turn{text: name + " is shutting down", holdsUp: []Cause{Reboot, Fault, Update}})
+	for _, n := range s.Status.Nodes {
+		if n.Stopping && n.Name != server && !includes(nodes, n.Name) {
+			out = append(out, turn{text: n.Name + " is shutting down", holdsUp: []Cause{Reboot, Fault, Update}})
 		}
 	}
 	return out

@@ -51,7 +51,7 @@ func TestWhoMayTakeANodeDown(t *testing.T) {
 		"a maintenance waits":           {[]change{maintenance("main-1", api.StepWait)}, []Cause{Reboot, Update}},
 		"a maintenance has begun":       {[]change{maintenance("main-1", api.StepLeave)}, []Cause{Reboot}},
 		"its reboot has lost it":        {[]change{maintenance("main-1", api.StepReboot), lost}, []Cause{Reboot, Update}},
-		"another server shuts down":     {[]change{func(s *Stack) { s.Deployment.Resting = []string{"main-2"} }}, nil},
+		"another server shuts down":     {[]change{func(s *Stack) { s.Status.Nodes[1].Stopping = true }}, nil},
 		"an update has claimed another": {[]change{func(s *Stack) { s.Claimed = []string{"id-main-2"} }}, []Cause{Update}},
 		"an update is halfway":          {[]change{func(s *Stack) { s.Status.Nodes[1].Config = "new" }}, []Cause{Update}},
 		"a fault is open":               {[]change{fault("worker-1")}, nil},
