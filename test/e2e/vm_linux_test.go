@@ -63,7 +63,7 @@ func startVM(t *testing.T) vm {
 		_ = machine.Wait()
 	})
 	v.awaitDocker(t)
-	images := builtImages(t, "base-trixie", "postgres", "restic", "syncthing")
+	images := builtImages(t, "postgres", "restic", "syncthing")
 	copyImages := []string{"-c", `docker save "$@" | docker --host="unix://$0" load`, v.path("docker.sock")}
 	program.Must(t, "sh", append(copyImages, images...)...)
 	return v
