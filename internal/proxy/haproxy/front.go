@@ -261,5 +261,5 @@ func (s Site) servers(check func(Instance) string) string {
 		b.WriteString(s.serverLine(i, check(i)))
 		b.WriteString(serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup max-reuse 0"))
 	}
-	return b.String() + successorLine(successorSocket, 0, "backup max-reuse 0")
+	return b.String() + passOn + successorLine(successorSocket, 0, "backup max-reuse 0")
 }

@@ -105,7 +105,7 @@ func (h Health) Contacts(ctx context.Context) (Contacts, error) {
 	return c, err
 }
 
-// Drain ends the connections of the front's visitors between their requests, and waits for the open requests.
+// Drain tells the front's visitors to connect again after their next answer, and waits for the open requests.
 func (h Health) Drain(ctx context.Context) error {
 	if err := h.reload(ctx); err != nil {
 		return err

@@ -82,10 +82,14 @@ func (l Listener) requests() string {
 		only = ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded()+l.holdRequests(), name, only, l.servers())
+	servers := l.servers()
+	if l.Address != "" {
+		servers += passOn
+	}
+	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded()+l.holdRequests(), name, only, servers)
 	fmt.Fprintf(&b, "\nbackend %s-h2\n    mode http\n    balance roundrobin\n    option http-no-delay\n    http-reuse never\n    default-server proto h2 max-reuse 0\n", name)
 	b.WriteString(tryTwice)
-	for line := range strings.Lines(l.servers()) {
+	for line := range strings.Lines(servers) {
 		// Both backends share frequent checks. With rare ones, each must notice its own failed connections.
 		if server, _, checked := strings.Cut(line, " check "); checked && !l.rareChecks {
 			line = fmt.Sprintf("%s track %s/%s\n", server, name, strings.Fields(server)[1])

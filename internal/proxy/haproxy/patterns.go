@@ -7,10 +7,26 @@ import (
 	"strings"
 )
 
-// SetPatterns gives a running HAProxy other patterns for the ACLs that it has read from a file. Patterns contain no spaces. sock is
-// the socket of its master process. It adds before it deletes, so a value that matches both lists always matches.
+// SetPatterns gives all processes of HAProxy other patterns for the ACLs from a file. Patterns contain no spaces. sock is
+// the socket of the master process. It adds before it deletes, so a value that matches both lists always matches.
 func SetPatterns(ctx context.Context, sock, file string, want []string) error {
-	text, err := ask(ctx, sock, "@1 show acl "+file+";quit")
+	all, err := workers(ctx, sock)
+	if err != nil {
+		return err
+	}
+	if len(all) == 0 || all[0].old {
+		return fmt.Errorf("set the patterns in %s: HAProxy is reloading", file)
+	}
+	for _, w := range all {
+		if err := w.setPatterns(ctx, file, want); err != nil && !w.old { // an old one may have ended, or lack the file
+			return err
+		}
+	}
+	return nil
+}
+
+func (w worker) setPatterns(ctx context.Context, file string, want []string) error {
+	text, err := w.ask(ctx, "show acl "+file)
 	if err != nil {
 		return err
 	}
@@ -27,7 +43,7 @@ func SetPatterns(ctx context.Context, sock, file string, want []string) error {
 			if slices.Contains(except, pattern) {
 				continue
 			}
-			answer, err := ask(ctx, sock, fmt.Sprintf("@1 %s acl %s %s;quit", verb, file, pattern))
+			answer, err := w.ask(ctx, fmt.Sprintf("%s acl %s %s", verb, file, pattern))
 			if answer = strings.TrimSpace(answer); err == nil && answer != "" {
 				err = fmt.Errorf("%s a pattern in %s: HAProxy answered %.100q", verb, file, answer)
 			}

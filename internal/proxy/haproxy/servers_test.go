@@ -189,7 +189,7 @@ func TestReloadWithOpenConnection(t *testing.T) {
 	only := Instance{Name: "web-1", Addr: "127.0.0.1", Port: web.Listener.Addr().(*net.TCPAddr).Port}
 	config := ServicesFiles([]Listener{{Service: "web", Address: "127.0.0.1", Port: 17042, HTTP: true, Instances: []Instance{only}}}, Servers{})[0].Content
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
-	write(t, conf, strings.Replace(config, "close-spread-time 2500ms", "close-spread-time 1h", 1)) // the machine may be busy
+	write(t, conf, config)
 	proxy := program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 	var c net.Conn
 	poll.Until(t, "HAProxy listens", func() (err error) {

@@ -164,9 +164,7 @@ global
     chroot /var/lib/haproxy
     maxconn 8000
     nbthread 2
-    # Open connections continue after a reload. Those of HTTP without a request end within this time.
-    close-spread-time %[3]dms
-%[4]s
+%[3]s
 defaults
     mode tcp
     timeout connect 1s
@@ -192,7 +190,7 @@ defaults
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
     default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
-`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds(), global)
+`, UID, GID, global)
 	var certificates []api.File
 	if servers.TLS != "" {
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})

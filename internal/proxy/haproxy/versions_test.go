@@ -1,13 +1,18 @@
 package haproxy
 
 import (
+	"context"
+	"crypto/tls"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/test/poll"
@@ -149,6 +154,49 @@ func TestReleaseEndsWithoutFailures(t *testing.T) {
 	front.reload(t, with(after.Instance))
 	expect("/app-v2.js", "200 script")
 	expect("/app-v1.js", "404 no such page\n")
+}
+
+// TestSlowVisitorsOutlastAReload connects before a reload, and sends the first request after it. The old process must
+// keep the connection, and use the new routes and the new patterns.
+func TestSlowVisitorsOutlastAReload(t *testing.T) {
+	t.Parallel()
+	keys := api.File{Path: path.Join(path.Dir(ServicesConfig), "keys.acl"), Content: "revoked\n"}
+	gate := Gate{Rules: "    http-request deny unless { query -m str -f " + keys.Path + " }\n", Files: []api.File{keys}}
+	with := func(app *bundledApp) Front {
+		return Front{Sites: []Site{siteOf("a.test", 1, app.Instance)}, Gate: gate}
+	}
+	before, after := startBundledApp(t, "v1-a", false), startBundledApp(t, "v2-a", false)
+	inside := Listener{Service: "a", Address: "127.0.0.1", Port: 17348, HTTP: true, Instances: []Instance{before.Instance}}
+	front := runFront(t, 17346, 17347, with(before), inside)
+	encryption := front.encryption.Clone()
+	encryption.ServerName = "a.test"
+	var conns []net.Conn
+	for _, address := range []string{front.at["443"], front.at["443"], "127.0.0.1:17348"} {
+		conn, err := net.Dial("tcp", address)
+		if err == nil && address == front.at["443"] {
+			encrypted := tls.Client(conn, encryption)
+			conn, err = encrypted, encrypted.Handshake()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		conns = append(conns, conn)
+	}
+
+	front.listeners[0].Instances = []Instance{after.Instance}
+	front.reload(t, with(after))
+	time.Sleep(drainTime) // the slow network
+	if err := SetPatterns(t.Context(), front.socket, front.here.Replace(keys.Path), []string{"granted"}); err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range []struct{ query, want string }{{"granted", "200 v2-a"}, {"revoked", "403 "}, {"", "200 v2-a"}} {
+		connected := func(context.Context, string, string) (net.Conn, error) { return conns[i], nil }
+		client := &http.Client{Transport: &http.Transport{DialContext: connected}}
+		if got := visit(client, "http://a.test/?"+c.query); !strings.HasPrefix(got, c.want) {
+			t.Errorf("connection %d got %q, want %q", i+1, got, c.want)
+		}
+	}
 }
 
 // TestReleaseCountsRequestsOnce checks the metrics, to which both passes could add.

@@ -117,6 +117,8 @@ func disconnect(ctx context.Context, all []worker, matches func(session) bool) e
 const (
 	visitorsStay  = time.Hour
 	maxOldWorkers = 20
+	// idleStay is "timeout http-keep-alive". Until then, a process may only have idle connections, and does not count.
+	idleStay = 2 * time.Minute
 )
 
 // Retirement ends the processes from before a reload. HAProxy's own limit would also close the connections of services
@@ -139,7 +141,8 @@ func (r *Retirement) Step(ctx context.Context, sock, config string, now time.Tim
 		}
 	}
 	r.since = since
-	surplus := old[min(len(old), maxOldWorkers):]
+	staying := lists.Filter(old, func(w worker) bool { return now.Sub(since[w.pid]) >= idleStay })
+	surplus := staying[min(len(staying), maxOldWorkers):]
 	if err := disconnect(ctx, surplus, func(session) bool { return true }); err != nil {
 		return err
 	}
@@ -166,6 +169,10 @@ func successorLine(addr string, port int, options ...string) string {
 	}
 	return serverLine(successor, addr, port, append(options, "disabled")...)
 }
+
+// passOn lets an old process send all further requests to the newest one. It keeps its idle connections, because it
+// cannot tell them from new ones whose first request is on its way.
+const passOn = "    use-server " + successor + " if { stopping }\n"
 
 // Worker returns the ID of the newest worker process, or "" if the master at sock does not answer.
 func Worker(ctx context.Context, sock string) string {
