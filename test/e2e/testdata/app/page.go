@@ -3,13 +3,14 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 )
 
 // At /page, the service has a page with a script and a style that no other colour has, as a bundler makes them.
 func init() {
 	colour := os.Getenv("COLOUR")
-	files := "/assets/app-" + colour
+	files := "/assets/app-" + url.PathEscape(colour)
 	serve := func(path, kind, text string) {
 		http.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", kind)
