@@ -108,8 +108,9 @@ func startGateway(t *testing.T, config Config) {
 	if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
 		t.Fatal(err)
 	}
+	haproxy := program.HAProxy(t)
 	ended := make(chan error)
-	go func(ctx context.Context) { ended <- Serve(ctx, file, slog.Default()) }(t.Context())
+	go func(ctx context.Context) { ended <- Serve(ctx, haproxy, file, slog.Default()) }(t.Context())
 	t.Cleanup(func() {
 		if err := <-ended; err != nil {
 			t.Error(err)

@@ -26,6 +26,9 @@ import (
 // SetupFile has the Setup in a gateway's container.
 const SetupFile = "/etc/gateway.json"
 
+// HAProxy is the program in a gateway's container.
+const HAProxy = "/usr/sbin/haproxy"
+
 // connectTimeout limits a connection attempt in the stack's network.
 const connectTimeout = 3 * time.Second
 
@@ -36,7 +39,7 @@ type Setup struct {
 }
 
 // Serve runs the gateway of the Setup in a file, until ctx ends or a part fails. It writes other files next to it.
-func Serve(ctx context.Context, file string, log *slog.Logger) error {
+func Serve(ctx context.Context, haproxy, file string, log *slog.Logger) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -50,7 +53,9 @@ func Serve(ctx context.Context, file string, log *slog.Logger) error {
 		return err
 	}
 	parts, running := errgroup.WithContext(ctx)
-	parts.Go(func() error { return s.serveTCP(running, filepath.Join(filepath.Dir(file), "gateway-tcp.cfg")) })
+	parts.Go(func() error {
+		return s.serveTCP(running, haproxy, filepath.Join(filepath.Dir(file), "gateway-tcp.cfg"))
+	})
 	parts.Go(func() error { return s.serveUDP(running, filepath.Join(filepath.Dir(file), "gateway-udp.json"), log) })
 	handlers := map[Protocol]handler{Tunnel: s.tunnel, Cluster: cluster.serve}
 	for _, p := range s.Ports {
@@ -64,7 +69,7 @@ func Serve(ctx context.Context, file string, log *slog.Logger) error {
 	return nil
 }
 
-func (c Config) serveTCP(ctx context.Context, file string) error {
+func (c Config) serveTCP(ctx context.Context, haproxy, file string) error {
 	config := c.proxyConfig()
 	if config == "" {
 		return nil
@@ -72,7 +77,7 @@ func (c Config) serveTCP(ctx context.Context, file string) error {
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		return err
 	}
-	proxy := exec.CommandContext(ctx, "/usr/sbin/haproxy", "-db", "-f", file)
+	proxy := exec.CommandContext(ctx, haproxy, "-db", "-f", file)
 	proxy.Stderr = os.Stderr
 	return fmt.Errorf("HAProxy has exited: %v", proxy.Run())
 }
