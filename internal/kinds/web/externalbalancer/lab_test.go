@@ -131,14 +131,15 @@ func (l *lab) listen(bind string, port int, options string, more ...string) stri
 	return text
 }
 
-// startBalancer returns when it listens at an address. It never tries another server, so each mistake shows.
-func (l *lab) startBalancer(address string, sections ...string) {
+// startBalancer returns when it listens for all sections. It never tries another server, so each mistake shows.
+func (l *lab) startBalancer(sections ...string) {
 	const defaults = "defaults\n  timeout connect 5s\n  timeout client 1m\n  timeout server 1m\n  retries 0\n"
 	file := filepath.Join(l.t.TempDir(), "balancer.cfg")
 	must(l.t, os.WriteFile(file, []byte(defaults+strings.Join(sections, "")), 0o600))
 	program.Start(l.t, program.HAProxy(l.t), "-db", "-n", "200", "-f", file)
 	poll.Until(l.t, "the load balancer listens", func() error {
-		conn, err := net.Dial("tcp", address)
+		last := strings.Fields(sections[len(sections)-1])[1] // HAProxy opens them in their order
+		conn, err := net.Dial("tcp", last)
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"devctl/internal/proxy/haproxy"
+	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
 )
@@ -23,7 +24,7 @@ func TestVisitorsKeepTheirAddresses(t *testing.T) {
 	l := newLab(t, "127.0.8", tellClient)
 	// Not every machine has IPv6 on loopback.
 	const withIPv6 = "tcp-request connection set-src ipv6(2001:db8::7)\n  tcp-request connection set-dst ipv6(2001:db8::9)"
-	l.startBalancer("127.0.8.9:17401",
+	l.startBalancer(
 		l.listen("127.0.8.9:17401", tlsPort, fromBalancer+" send-proxy"),
 		l.listen("127.0.8.9:17402", tlsPort, fromBalancer+" send-proxy-v2"),
 		l.listen("127.0.8.9:17403", tlsPort, fromBalancer+" send-proxy", withIPv6),
@@ -33,17 +34,24 @@ func TestVisitorsKeepTheirAddresses(t *testing.T) {
 	const page = "https://" + host
 	const challenge = "http://" + host + "/.well-known/acme-challenge/token"
 	for name, tc := range map[string]struct{ address, url, want string }{
-		"version 1":            {"127.0.8.9:17401", page, "200 [" + visitorSource + "]"},
-		"version 2":            {"127.0.8.9:17402", page, "200 [" + visitorSource + "]"},
-		"version 1 with IPv6":  {"127.0.8.9:17403", page, "200 [2001:db8::7]"},
-		"version 2 with IPv6":  {"127.0.8.9:17404", page, "200 [2001:db8::7]"},
-		"a direct client":      {"127.0.8.1:17443", page, "200 [" + visitorSource + "]"},
-		"a challenge":          {"127.0.8.9:17405", challenge, "200 token.print"},
-		"a header from others": {"127.0.8.9:17406", challenge, "400 "},
+		"version 1":           {"127.0.8.9:17401", page, "200 [" + visitorSource + "]"},
+		"version 2":           {"127.0.8.9:17402", page, "200 [" + visitorSource + "]"},
+		"version 1 with IPv6": {"127.0.8.9:17403", page, "200 [2001:db8::7]"},
+		"version 2 with IPv6": {"127.0.8.9:17404", page, "200 [2001:db8::7]"},
+		"a direct client":     {"127.0.8.1:17443", page, "200 [" + visitorSource + "]"},
+		"a challenge":         {"127.0.8.9:17405", challenge, "200 token.print"},
 	} {
 		if got := send(visitor(tc.address, true), tc.url); !strings.HasPrefix(got, tc.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
+	}
+
+	other, err := net.Dial("tcp", "127.0.8.9:17406") // it is refused before it has sent a request
+	must(t, err)
+	defer other.Close()
+	must(t, other.SetDeadline(time.Now().Add(poll.Limit)))
+	if got, err := io.ReadAll(other); !strings.HasPrefix(string(got), "HTTP/1.1 400 ") {
+		t.Errorf("a header from others: got %q, %v; want status 400", got, err)
 	}
 }
 
@@ -87,7 +95,7 @@ func TestLeaveFailsNoRequest(t *testing.T) {
 	})
 	l.join()
 	const address = "127.0.10.9:17401"
-	l.startBalancer(address, l.listen(address, tlsPort, right))
+	l.startBalancer(l.listen(address, tlsPort, right))
 
 	var clients sync.WaitGroup
 	stop := make(chan struct{})
@@ -139,7 +147,7 @@ func TestTrialNamesWrongSettings(t *testing.T) {
 		}
 	}
 
-	l.startBalancer("127.0.11.9:17400", l.listen("127.0.11.9:17400", tlsPort, fromBalancer+" send-proxy"))
+	l.startBalancer(l.listen("127.0.11.9:17400", tlsPort, fromBalancer+" send-proxy"))
 	wantFix("no checks", trial(17400, true), "HTTP and port 7030")
 
 	const proxyOn = fromBalancer + " send-proxy"
@@ -169,7 +177,7 @@ func TestTrialNamesWrongSettings(t *testing.T) {
 	for i, tc := range cases {
 		sections = append(sections, l.listen(fmt.Sprint("127.0.11.9:", 17401+i, tc.bind), tc.port, tc.options, tc.more))
 	}
-	l.startBalancer("127.0.11.9:17401", sections...)
+	l.startBalancer(sections...)
 	for i, tc := range cases {
 		err := trial(17401+i, tc.encrypted)
 		if tc.want != "" {
