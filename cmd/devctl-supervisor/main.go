@@ -36,7 +36,7 @@ func main() {
 	case len(args) == 3 && args[0] == "backups":
 		err = storeBackups(ctx, args[1], args[2])
 	case len(args) == 1 && args[0] == "gateway":
-		err = gateway.Serve(ctx, gateway.HAProxy, gateway.SetupFile, slog.New(slog.NewTextHandler(os.Stderr, nil)))
+		err = gateway.Serve(ctx, gateway.ProxyProgram, gateway.SetupFile, slog.New(slog.NewTextHandler(os.Stderr, nil)))
 	default:
 		fmt.Fprint(os.Stderr, usage)
 		os.Exit(2)

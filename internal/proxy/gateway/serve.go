@@ -26,8 +26,8 @@ import (
 // SetupFile has the Setup in a gateway's container.
 const SetupFile = "/etc/gateway.json"
 
-// HAProxy is the program in a gateway's container.
-const HAProxy = "/usr/sbin/haproxy"
+// ProxyProgram is HAProxy in a gateway's container.
+const ProxyProgram = "/usr/sbin/haproxy"
 
 // connectTimeout limits a connection attempt in the stack's network.
 const connectTimeout = 3 * time.Second
