@@ -21,6 +21,7 @@ import (
 	"devctl/ignition"
 	"devctl/images"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/systemctl"
 	"devctl/internal/base/version"
 	"devctl/internal/image/docker"
 )
@@ -357,14 +358,9 @@ func (e *unitError) Error() string {
 
 // firstInactive reads the output of `systemctl show --property=Id,ActiveState` and returns an inactive unit.
 func firstInactive(shown string) (unit, state string) {
-	for _, block := range strings.Split(strings.ReplaceAll(strings.TrimSpace(shown), "\r", ""), "\n\n") {
-		properties := map[string]string{}
-		for line := range strings.Lines(block) {
-			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-			properties[key] = value
-		}
-		if properties["Id"] != "" && properties["ActiveState"] != "active" {
-			return properties["Id"], properties["ActiveState"]
+	for _, u := range systemctl.ParseShow(shown) {
+		if u.ActiveState != "active" {
+			return u.ID, u.ActiveState
 		}
 	}
 	return "", ""

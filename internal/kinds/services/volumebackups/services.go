@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/systemctl"
 	"devctl/units"
 )
 
@@ -29,23 +30,13 @@ func (s services) running(ctx context.Context, users []user) (map[string]string,
 		if err != nil {
 			return nil, fmt.Errorf("find the processes of %s: %w", u.Unit, err)
 		}
-		for unit := range strings.SplitSeq(text, "\n\n") {
-			if pid := property(unit, "MainPID"); pid != "0" {
-				out[property(unit, "Id")] = pid
+		for _, unit := range systemctl.ParseShow(text) {
+			if unit.MainPID != "0" {
+				out[unit.ID] = unit.MainPID
 			}
 		}
 	}
 	return out, nil
-}
-
-// property returns a value from the lines that `systemctl show` prints for one unit.
-func property(lines, name string) string {
-	for line := range strings.FieldsSeq(lines) {
-		if value, found := strings.CutPrefix(line, name+"="); found {
-			return value
-		}
-	}
-	return ""
 }
 
 // prepare runs the commands of the users in their containers.
