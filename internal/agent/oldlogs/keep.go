@@ -21,6 +21,7 @@ import (
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/journald"
+	"devctl/units"
 )
 
 // Store is a folder with one file of JSON lines for each service.
@@ -87,7 +88,7 @@ func readJournal(ctx context.Context, args []string, read func(io.Reader) error)
 }
 
 // unitName matches the names of units. Its group is the same for all instances, versions and runs of a service.
-var unitName = regexp.MustCompile(`^([\w.@-]+?)(?:-\d+(?:-[0-9a-f]{6})?|-[0-9a-f]{32})?\.service$`)
+var unitName = regexp.MustCompile(`^([\w.@-]+?)(?:-\d+(?:` + units.AnyVersion + `)?|-[0-9a-f]{32})?\.service$`)
 
 // add adds entries of the journal to the files of their services.
 func (s Store) add(entries io.Reader) error {

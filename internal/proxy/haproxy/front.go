@@ -155,7 +155,7 @@ frontend _front
     bind :%[3]d ssl crt-list %[4]s strict-sni alpn h2,http/1.1
     mode http
     max-session-srv-conns 0
-    timeout http-keep-alive 2m
+    %[11]s
     option idle-close-on-response
     option http-ignore-probes
     option accept-invalid-http-request
@@ -170,7 +170,7 @@ backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
 `, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(), f.forwarded(),
-		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.External.connectionRules())
+		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.External.connectionRules(), idleTimeout)
 	b.WriteString(f.versionsFrontend())
 	written := map[string]bool{}
 	for _, s := range f.served() {

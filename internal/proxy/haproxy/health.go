@@ -106,6 +106,7 @@ func (h Health) Contacts(ctx context.Context) (Contacts, error) {
 }
 
 // Drain tells the front's visitors to connect again after their next answer, and waits for the open requests.
+// It takes at least drainTime, in which a visitor with an idle connection can still get such an answer.
 func (h Health) Drain(ctx context.Context) error {
 	if err := h.reload(ctx); err != nil {
 		return err

@@ -59,7 +59,7 @@ var balanceRequests = `    mode http
     option http-server-close
     option http-pretend-keepalive
     max-session-srv-conns 0
-    timeout http-keep-alive 2m
+    ` + idleTimeout + `
     option idle-close-on-response
     option http-ignore-probes
     option http-no-delay

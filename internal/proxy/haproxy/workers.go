@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"net/netip"
 	"regexp"
@@ -117,9 +118,12 @@ func disconnect(ctx context.Context, all []worker, matches func(session) bool) e
 const (
 	visitorsStay  = time.Hour
 	maxOldWorkers = 20
-	// idleStay is "timeout http-keep-alive". Until then, a process may only have idle connections, and does not count.
+	// idleStay is how long an idle connection stays open. Until then, a process may only have such, and does not count.
 	idleStay = 2 * time.Minute
 )
+
+// idleTimeout is the setting for idleStay.
+var idleTimeout = fmt.Sprintf("timeout http-keep-alive %.0fm", idleStay.Minutes())
 
 // Retirement ends the processes from before a reload. HAProxy's own limit would also close the connections of services
 // and to databases, which many programs never open again.

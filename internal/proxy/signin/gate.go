@@ -71,7 +71,7 @@ func (s Site) checkRules() string {
 		fmt.Fprintf(&b, "    acl login_host var(txn.host) -m str %s\n", host)
 	}
 	for _, g := range s.Guards {
-		fmt.Fprintf(&b, "%s    acl guarded var(txn.service) -m str %s\n", g.comment(), g.Service)
+		b.WriteString(g.comment() + g.acl())
 	}
 	b.WriteString(passRules())
 	fmt.Fprintf(&b, `    acl pass_here %s,strcmp(txn.host) -m int 0
@@ -91,11 +91,14 @@ func (s Site) checkRules() string {
 func (s Site) recheckRules() string {
 	var b strings.Builder
 	for _, g := range s.Guards {
-		fmt.Fprintf(&b, "    acl guarded var(txn.service) -m str %s\n", g.Service)
+		b.WriteString(g.acl())
 	}
 	fmt.Fprintf(&b, "    http-request deny deny_status 503 if guarded !{ req.hdr(%s) -m found }\n", userHeader)
 	return b.String()
 }
+
+// acl adds the guard's service to the ACL "guarded".
+func (g Guard) acl() string { return "    acl guarded var(txn.service) -m str " + g.Service + "\n" }
 
 // comment says whom a guard admits, so a preview shows more than a changed hash. A name cannot end the line or become a placeholder.
 func (g Guard) comment() string {

@@ -27,7 +27,7 @@ func parseDrains(text string) (all map[string]Drain) {
 }
 
 // instanceName matches the name of an instance's container, with its service. See units.InstanceName.
-var instanceName = regexp.MustCompile(`^` + api.InstancePrefix + `(.+?)-\d+(-[0-9a-f]{6})?$`)
+var instanceName = regexp.MustCompile(`^` + api.InstancePrefix + `(.+?)-\d+(` + units.AnyVersion + `)?$`)
 
 // DrainOf returns the Drain of a container in the text of a DrainFile, or the zero value.
 func DrainOf(container, text string) Drain {
