@@ -136,6 +136,7 @@ var owners = []owner{
 var stepNeeds = map[string]string{
 	"add":            "grow",
 	"remove":         "add",
+	"tidy-up":        "lose-two",
 	"moves":          "balancer",
 	"cut-off":        "balancer",
 	"death":          "balancer",

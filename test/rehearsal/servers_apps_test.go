@@ -62,17 +62,23 @@ func (w *wikiApp) expect(title string) {
 	}
 }
 
-// addWiki gives the wiki a good release, a bad one and a rollback, while no request to the shop may fail.
-func (s *shop) addWiki() {
+// newWiki writes the wiki's repository, and lets it deploy on the stack.
+func (s *shop) newWiki() *wikiApp {
 	w := &wikiApp{shop: s, dir: s.Whole.TempDir(), author: newCustomerOf(appHost, s.issuer.Roots)}
 	s.wiki = w
 	s.Net.Resolve(appHost, s.nodes["main-1"].IPv4)
 	copyShop(s.Lab, w.dir)
-	w.write("compose.yaml", strings.Replace(wikiFile, "shop/wiki", "shop", 1))
-	w.write(".env.prod", "TITLE=First\n")
 	s.set("apps", []string{"wiki"})
 	s.must("up")
 	w.grantAccess()
+	return w
+}
+
+// addWiki gives the wiki a good release, a bad one and a rollback, while no request to the shop may fail.
+func (s *shop) addWiki() {
+	w := s.newWiki()
+	w.write("compose.yaml", strings.Replace(wikiFile, "shop/wiki", "shop", 1))
+	w.write(".env.prod", "TITLE=First\n")
 
 	defer s.requireShop()()
 	said, err := w.run("deploy", "--app", "wiki")
@@ -100,11 +106,11 @@ const wikiFileWithVolume = wikiFile + `    volumes: ["data:/data"]
 volumes: {data: {}}
 `
 
-// addVolume gives the wiki a plain volume on main-1, with one file. Its new access file knows all servers.
-func (w *wikiApp) addVolume() {
-	w.grantAccess()
+// deployWithVolume starts the wiki with a plain volume on main-1, and one file in it.
+func (w *wikiApp) deployWithVolume() {
 	w.write("compose.yaml", wikiFileWithVolume)
-	w.must("deploy")
+	w.write(".env.prod", "TITLE=Second\n")
+	w.must("deploy", "--app", "wiki")
 	w.shop.must("volume", "move", wikiVolume, "main-1")
 	w.expect("Second")
 	w.write("page.txt", value)
@@ -130,7 +136,7 @@ func (w *wikiApp) restoreVolume(warning string) {
 	w.expect("Second")
 }
 
-// removeVolume undoes addVolume, so that later steps can replace main-1.
+// removeVolume lets later steps replace main-1.
 func (w *wikiApp) removeVolume() {
 	w.write("compose.yaml", wikiFile)
 	w.must("deploy")

@@ -61,11 +61,8 @@ func (s *shop) refused(args ...string) string {
 // loseTwo loses main-1 and another server of a stack without a bucket. They take PostgreSQL's primary and both copies
 // of the shop's Redis server with them, and the wiki's plain volume.
 func (s *shop) loseTwo() {
-	if s.wiki == nil {
-		s.addWiki()
-	}
-	s.wiki.addVolume()
-	undo := s.keepDataOnServers()
+	s.newWiki().deployWithVolume()
+	s.keepDataOnServers()
 	lost := s.chooseLostServers()
 	s.checkOrders(s.living()...)
 	var old []*machine.Server
@@ -88,9 +85,8 @@ func (s *shop) loseTwo() {
 	s.checkCopies()
 
 	s.bringBack(old)
+	s.moveToBucket()
 	s.checkData()
-	s.wiki.removeVolume()
-	undo()
 }
 
 const uploadsVolume = `    volumes: ["uploads:/uploads"]
@@ -99,10 +95,8 @@ volumes:
 `
 
 // keepDataOnServers takes the bucket away, and gives each server a copy of a folder and of another Redis server.
-func (s *shop) keepDataOnServers() (undo func()) {
-	compose, err := os.ReadFile(filepath.Join(s.Dir, "compose.yaml"))
-	s.Check(err)
-	s.Write("compose.yaml", string(compose)+uploadsVolume)
+func (s *shop) keepDataOnServers() {
+	s.Write("compose.yaml", s.composeFile()+uploadsVolume)
 	s.set("backups", nil)
 	s.must("up")
 	s.must("redis", "create", "queue", "--replicas", "2")
@@ -115,18 +109,21 @@ func (s *shop) keepDataOnServers() (undo func()) {
 	s.awaitOnEachServer("a backup", "ls "+api.NodeBackupsDir("prod")+"/*/shard-1.rdb")
 	s.awaitOnEachServer("the wiki's backup", "grep -rqF --include=*.json "+wikiVolume+" "+api.NodeBackupsDir("prod"))
 	s.awaitOnEachServer("a snapshot with the folder", "grep -q uploads "+api.SnapshotsDir+"/*.db")
-	return func() {
-		s.Write("compose.yaml", string(compose))
-		s.moveToBucket()
-		for _, server := range s.nodes {
-			s.deleteBackups(server)
-		}
-		s.must("redis", "delete", "queue")
-		s.Until("the end of the folder", func() error {
-			_, err := s.Try("-s", "prod", "volume", "delete", "uploads")
-			return err
-		})
+}
+
+// tidyUp removes what loseTwo has added, which only the steps after it need.
+func (s *shop) tidyUp() {
+	s.wiki.removeVolume()
+	s.Write("compose.yaml", strings.TrimSuffix(s.composeFile(), uploadsVolume))
+	s.must("deploy")
+	for _, server := range s.nodes {
+		s.deleteBackups(server)
 	}
+	s.must("redis", "delete", "queue")
+	s.Until("the end of the folder", func() error {
+		_, err := s.Try("-s", "prod", "volume", "delete", "uploads")
+		return err
+	})
 }
 
 // deleteBackups fails if a server has none. They outlive a move to a bucket, and an uninstall.

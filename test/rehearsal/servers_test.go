@@ -87,6 +87,7 @@ func TestServersLost(t *testing.T) {
 			s.busyStep("lose-2", func() { s.loseForAWhile("main-2") }),
 			s.step("no-bucket", s.backUpWithoutBucket),
 			s.step("lose-two", s.loseTwo),
+			s.step("tidy-up", s.tidyUp),
 			s.busyStep("restore-etcd", s.restoreWhileRunning),
 			s.busyStep("ca-three", s.rotateCA),
 			s.step("lose-all", s.loseAll),
@@ -112,7 +113,8 @@ func TestServersUpdate(t *testing.T) {
 
 // repeatedSteps are left to `make soak`. Each has a sibling that always runs, or tests with simulated agents.
 var repeatedSteps = []string{
-	"scan-one", "mistakes", "reboot-dns", "lose-2", "no-bucket", "restore-etcd", "ca-three", "lose-all", "no-return",
+	"scan-one", "mistakes", "reboot-dns", "lose-2", "no-bucket", "tidy-up", "restore-etcd", "ca-three", "lose-all",
+	"no-return",
 }
 
 // runChain builds the releases, and runs the steps in a new lab. -steps may name those of other chains, too.
