@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	maxCrash = 5 * time.Second  // for commits after the primary's container was killed
-	maxLoss  = 10 * time.Second // after its machine was lost
+	maxCrash = 5 * time.Second // for commits after the primary's container was killed
+	maxLoss  = 8 * time.Second // after its machine was lost
 
 	pgbenchTime = 3 // seconds of a turn
 )
@@ -77,16 +77,25 @@ func (b *bench) postgresFailover() (section, error) {
 		for _, f := range []struct {
 			name  string
 			bound time.Duration
-			cause func(node string) (string, error)
+			cause func(primary, leader string) (string, error)
 		}{
-			{"the primary's container is killed", maxCrash, func(node string) (string, error) { return b.onNode(node, "pkill -KILL -x patroni") }},
-			{"the primary's machine is lost", maxLoss, func(node string) (string, error) { return b.command("docker", "kill", container(node)) }},
+			{"the primary's container is killed", maxCrash, func(primary, _ string) (string, error) {
+				return b.onNode(primary, "pkill -KILL -x patroni")
+			}},
+			{"the primary's machine is lost", maxLoss, func(primary, _ string) (string, error) {
+				return b.command("docker", "kill", container(primary))
+			}},
+			{"it is lost together with etcd's leader", maxLoss, func(primary, leader string) (string, error) {
+				return b.command("docker", "kill", container(primary), container(leader))
+			}},
 		} {
 			var pauses []time.Duration
 			for range runs {
+				var st api.Status
 				err := b.until("all members are in sync", func() bool {
 					db, _ = b.postgres("show") // the controller that was asked may be busy
-					return db.State == "running" && client.servedSince(time.Now().Add(-time.Second))
+					st, _ = b.status()
+					return db.State == "running" && st.Healthy && client.servedSince(time.Now().Add(-time.Second))
 				})
 				if err != nil {
 					return err
@@ -95,7 +104,7 @@ func (b *bench) postgresFailover() (section, error) {
 					return err
 				}
 				client.reset()
-				if _, err := f.cause(db.Primary); err != nil {
+				if _, err := f.cause(db.Primary, st.Etcd.Leader); err != nil {
 					return err
 				}
 				caused := time.Now().Add(10 * askPause) // a commit may be on its way
