@@ -155,6 +155,7 @@ func TestRunsContinue(t *testing.T) {
 	p.write("docs/start.md", "changed")
 	p.wantRun("all", "", "Tutorial")
 	p.write("test/rehearsal/more_test.go", "package p")
+	p.write("internal/controller/testdata/golden", "")
 	p.wantRun("e2e", "", "")
 	p.wantRun("clouds", "", "AWS ServersGrow")
 	p.wantRun("faults", "", "Controller")
