@@ -70,11 +70,25 @@ frontend _front.versions
     bind %s name %s
     mode http
     option accept-invalid-http-request
-    http-request disable-l7-retry
     http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
     http-request set-var(req.path) path
 %s%s%s`, newVersion.address(), newVersion, oldVersion.address(), oldVersion, successorSocket, successor,
-		f.lookup()+f.Gate.Recheck, strings.Join(lists.Union(rules), ""), chooseBackend)
+		f.lookup()+f.retryRule()+f.Gate.Recheck, strings.Join(lists.Union(rules), ""), chooseBackend)
+}
+
+// retryRule leaves repeats to the first pass. But a process from before a release does not know the other version, so
+// the requests that it passes on may still be sent there.
+func (f Front) retryRule() string {
+	const rule = "    http-request disable-l7-retry"
+	releasing := lists.Union(lists.Map(lists.Filter(f.served(), Site.hasTwoVersions), Site.backend))
+	if len(releasing) == 0 {
+		return rule + "\n"
+	}
+	var b strings.Builder
+	for _, backend := range releasing {
+		fmt.Fprintf(&b, "    acl in_release var(txn.site) -m str %s\n", backend)
+	}
+	return b.String() + rule + " unless in_release { so_name -m str " + successor + " }\n"
 }
 
 // Many apps answer each unknown path with their start page. For a script or a style, that counts as status 404 until

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -148,12 +149,31 @@ func TestReleaseEndsWithoutFailures(t *testing.T) {
 	}
 	expect("/", "200 v1-a")
 	front.reload(t, with(before.outdated(), after.Instance))
+	front.awaitPassingOn(t)
 	expect("/app-v1.js", "200 script")
 	expect("/app-v1.js", "200 script")
 	expect("/", "200 v2-a")
 	front.reload(t, with(after.Instance))
 	expect("/app-v2.js", "200 script")
 	expect("/app-v1.js", "404 no such page\n")
+}
+
+var successorIsOff = regexp.MustCompile(`\.pool,` + successor + `,.*,MAINT,`)
+
+// awaitPassingOn waits until the process from before the last reload sends its requests to the newest one.
+func (r *runningFront) awaitPassingOn(t *testing.T) {
+	t.Helper()
+	poll.Until(t, "the old process passes requests on", func() error {
+		old, err := oldWorkers(t.Context(), r.socket)
+		if len(old) == 0 {
+			return fmt.Errorf("there is none: %v", err)
+		}
+		stats, err := old[0].ask(t.Context(), "show stat")
+		if err == nil && successorIsOff.MatchString(stats) {
+			return fmt.Errorf("its server %s is still off", successor)
+		}
+		return err
+	})
 }
 
 // TestSlowVisitorsOutlastAReload connects before a reload, and sends the first request after it. The old process must
