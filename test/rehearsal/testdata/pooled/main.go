@@ -4,7 +4,10 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -31,12 +34,31 @@ func (p pool) exec(sql, argument string) (err error) {
 	return err
 }
 
-// isClosed only reads what has already arrived.
+// isClosed only reads if something has already arrived. A short time limit would not do: on a busy machine, it can end
+// before the read begins.
 func isClosed(conn *pgx.Conn) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
-	defer cancel()
-	_, _ = conn.WaitForNotification(ctx)
+	if !conn.IsClosed() && hasInput(conn.PgConn().Conn()) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_, _ = conn.WaitForNotification(ctx)
+	}
 	return conn.IsClosed()
+}
+
+// hasInput reports whether a read would return at once, with data or with an error.
+func hasInput(conn net.Conn) bool {
+	if encrypted, ok := conn.(*tls.Conn); ok {
+		conn = encrypted.NetConn()
+	}
+	socket, err := conn.(syscall.Conn).SyscallConn()
+	if err != nil {
+		return true
+	}
+	var peeked error
+	err = socket.Control(func(fd uintptr) {
+		_, _, peeked = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	})
+	return err != nil || !errors.Is(peeked, syscall.EAGAIN)
 }
 
 func main() {
