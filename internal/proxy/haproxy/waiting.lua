@@ -53,8 +53,30 @@ core.register_action("hold", {"http-req", "tcp-req"}, function(txn, stage, ports
     return wait_while(function() return is_held(txn, stage, ports) end)
 end, 2)
 
+-- The backends that have passed is_checked, so that later clients do not pay for the statistics.
+local checked = {}
+
+-- In a new process, a server is up until its first check ends. So the last one to be checked looks like the primary.
+local function is_checked(backend)
+    if checked[backend] then
+        return true
+    end
+    for _, server in pairs(core.backends[backend].servers) do
+        local stats = server:get_stats()
+        if stats.status:find("^UP") and (stats.check_status or ""):find("INI") then
+            return false
+        end
+    end
+    checked[backend] = true
+    return true
+end
+
+local function has_primary(txn, checks)
+    return is_checked(checks) and txn.f:nbsrv(checks) == 1
+end
+
 core.register_action("await-primary", {"tcp-req"}, function(txn, checks)
-    return wait_while(function() return txn.f:nbsrv(checks) ~= 1 and txn.f:stopping() == 0 end)
+    return wait_while(function() return txn.f:stopping() == 0 and not has_primary(txn, checks) end)
 end, 1)
 
 -- After a reload, this process knows no new instances and runs no checks. So it opens the way to the next one. The

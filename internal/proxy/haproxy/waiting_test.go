@@ -195,6 +195,7 @@ const (
 	asReplica  = `503 {"state": "running", "role": "replica"}`
 	asStopping = `200 {"state": "stopping", "role": "primary"}`
 	asElected  = `200 {"state": "running", "role": "replica"}`
+	asSilent   = ""
 )
 
 func startMember(t *testing.T, name, address string, checkPort int, answer string) *member {
@@ -209,8 +210,13 @@ func startMember(t *testing.T, name, address string, checkPort int, answer strin
 		}
 	}()
 	checks := &httptest.Server{Listener: listenAt(t, fmt.Sprint(address, ":", checkPort)), Config: &http.Server{}}
-	checks.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		status, body, _ := strings.Cut(*m.answer.Load(), " ")
+	checks.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := *m.answer.Load()
+		if answer == asSilent {
+			<-r.Context().Done()
+			return
+		}
+		status, body, _ := strings.Cut(answer, " ")
 		if status != "200" {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
@@ -307,6 +313,28 @@ func TestConnectionsFollowThePrimary(t *testing.T) {
 	r.awaitSessions(t, "a hold lets a client wait", 1, waitsAt("db-"))
 	r.hold(t)
 	held.expectMember(t, "two")
+}
+
+func TestUncheckedMemberGetsNoClients(t *testing.T) {
+	t.Parallel()
+	const port, checkPort = 17626, 17627
+	one := startMember(t, "one", "127.0.0.2", checkPort, asReplica)
+	two := startMember(t, "two", "127.0.0.3", checkPort, asSilent)
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	r := runFront(t, 17624, 17625, Front{}, l)
+	poll.Until(t, "the replica has failed its check", func() error {
+		rows, err := askStats(t.Context(), r.socket, "db-17626.checks 4 -1")
+		if err != nil {
+			return err
+		}
+		if len(rows) == 0 || rows[0].text("status") != "DOWN" {
+			return fmt.Errorf("the members are %v", rows)
+		}
+		return nil
+	})
+	client := dialDatabase(t, port)
+	one.answer.Store(new(asPrimary))
+	client.expectMember(t, "one")
 }
 
 func TestPreferNeedsNoCheck(t *testing.T) {
