@@ -74,7 +74,8 @@ var owners = []owner{
 	{area: "postgres", tests: "Postgres PostgresAdministration", repeats: "DatabaseClients",
 		steps: "restart moves",
 		paths: "internal/postgres/... internal/kinds/postgres/... internal/kinds/services/holds " +
-			"internal/ops/postgresops internal/cli/postgrescmd"},
+			"internal/ops/postgresops internal/cli/postgrescmd " +
+			"internal/proxy/haproxy/primary.go internal/proxy/haproxy/holds.go internal/proxy/haproxy/waiting.lua"},
 	{area: "postgres", tests: "PostgresBackups",
 		paths: "internal/postgres/pgbackrest internal/kinds/postgres/postgresbackups internal/backup/wal"},
 
