@@ -2,7 +2,6 @@ package haproxy
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"devctl/internal/base/lists"
@@ -47,9 +46,12 @@ func (s Site) hasTwoVersions() bool {
 // backendOf has a name that the metrics leave out, because the first backend counts its requests.
 func (s Site) backendOf(v version) string { return s.backend() + ".version." + string(v) }
 
+// releasing returns the sites that serve two versions.
+func (f Front) releasing() []Site { return lists.Filter(f.served(), Site.hasTwoVersions) }
+
 // upgradeRule keeps WebSockets from passing HAProxy twice. They would hold twice the connections for hours.
 func (f Front) upgradeRule() string {
-	if !slices.ContainsFunc(f.served(), Site.hasTwoVersions) {
+	if len(f.releasing()) == 0 {
 		return ""
 	}
 	return "    use_backend %[var(txn.site)] if { req.hdr(upgrade) -m found }\n"
@@ -59,7 +61,7 @@ func (f Front) upgradeRule() string {
 // before a reload still connect to it.
 func (f Front) versionsFrontend() string {
 	var rules []string
-	for _, s := range lists.Filter(f.served(), Site.hasTwoVersions) {
+	for _, s := range f.releasing() {
 		const rule = "    use_backend %s if { var(txn.site) -m str %s } !{ so_name -m str " + successor + " }\n"
 		rules = append(rules, fmt.Sprintf(rule, s.backendOf("%[so_name]"), s.backend()))
 	}
@@ -80,12 +82,12 @@ frontend _front.versions
 // the requests that it passes on may still be sent there.
 func (f Front) retryRule() string {
 	const rule = "    http-request disable-l7-retry"
-	releasing := lists.Union(lists.Map(lists.Filter(f.served(), Site.hasTwoVersions), Site.backend))
-	if len(releasing) == 0 {
+	backends := lists.Union(lists.Map(f.releasing(), Site.backend))
+	if len(backends) == 0 {
 		return rule + "\n"
 	}
 	var b strings.Builder
-	for _, backend := range releasing {
+	for _, backend := range backends {
 		fmt.Fprintf(&b, "    acl in_release var(txn.site) -m str %s\n", backend)
 	}
 	return b.String() + rule + " unless in_release { so_name -m str " + successor + " }\n"
