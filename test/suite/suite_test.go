@@ -41,6 +41,7 @@ func TestTagNamesTheVersion(t *testing.T) {
 }
 
 // source starts a file of tests that write their names to $RAN. $FAIL fails, and $INTERRUPT acts like Ctrl-C.
+// All fail if they inherit a setting of make.
 const source = `package p
 
 import ("flag"; "os"; "syscall"; "testing")
@@ -51,6 +52,11 @@ var steps, _ = flag.String("steps", "", ""), flag.Bool("qemu", false, "")
 func ran(t *testing.T) {
 	file, _ := os.OpenFile(os.Getenv("RAN"), os.O_WRONLY|os.O_APPEND, 0)
 	file.WriteString(t.Name() + *soak + *steps + " ")
+	for _, name := range []string{"BASE", "RUN", "FOR", "SEED"} {
+		if _, inherited := os.LookupEnv(name); inherited {
+			t.Error("the test has inherited", name)
+		}
+	}
 	switch t.Name() {
 	case os.Getenv("FAIL"):
 		t.Error("the reason")
@@ -122,7 +128,7 @@ func (p project) wantRun(args, fault, want string) string {
 	p.t.Helper()
 	check(p.t, os.WriteFile(p.ran, nil, 0o600))
 	cmd := exec.Command("bash", append([]string{filepath.Join(p.dir, "scripts/test")}, strings.Fields(args)...)...)
-	cmd.Env = append(cmd.Environ(), "OMP_NUM_THREADS=1", "FOR=", "SEED=", "BASE=", "RAN="+p.ran, fault)
+	cmd.Env = append(cmd.Environ(), "OMP_NUM_THREADS=1", "FOR=", "SEED=", "BASE=", "RUN=", "RAN="+p.ran, fault)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out, failure := cmd.CombinedOutput()
 	names, err := os.ReadFile(p.ran)
