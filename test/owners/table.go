@@ -12,7 +12,7 @@ type owner struct {
 	steps string
 	// packages are other packages whose long tests cover the paths.
 	packages string
-	// repeats are tests with another engine, size, client, example or release. Only `make soak` runs them.
+	// repeats are long forms, or have another engine, size, client, example or release. Only `make soak` runs them.
 	repeats string
 }
 
@@ -79,7 +79,7 @@ var owners = []owner{
 	{area: "postgres", tests: "PostgresBackups",
 		paths: "internal/postgres/pgbackrest internal/kinds/postgres/postgresbackups internal/backup/wal"},
 
-	{area: "faults", tests: "Faults Trouble WorkDuringFaults", packages: "internal/controller",
+	{area: "faults", tests: "Faults Trouble", repeats: "WorkDuringFaults", packages: "internal/controller",
 		paths: "internal/controller/... internal/agent/... internal/proxy/keepalived"},
 	{area: "faults", tests: "Faults SmallStack", steps: "restore-etcd", packages: "internal/controller",
 		paths: "internal/etcd/... internal/ops/etcdrestore internal/controller/snapshots internal/controller/upkeep"},
@@ -94,8 +94,8 @@ var owners = []owner{
 		paths: "internal/kinds/watch/monitoring/... internal/kinds/watch/alarms/... internal/cli/alarmcmd"},
 	{area: "monitoring", tests: "Console", paths: "internal/console/... internal/cli/consolecmd test/browser"},
 
-	{area: "security", tests: "Certificates CertificatesExpire SecretsStaySecret", packages: "internal/controller",
-		repeats: "PlainStackGetsTLS TLSBetweenNodes",
+	{area: "security", tests: "Certificates SecretsStaySecret", packages: "internal/controller",
+		repeats: "CertificatesExpire PlainStackGetsTLS TLSBetweenNodes",
 		paths: "internal/pki internal/kinds/web/transport internal/ops/access internal/ops/secrets " +
 			"internal/cli/secretcmd internal/controller/access internal/controller/nodeauth " +
 			"internal/controller/passwords internal/controller/server internal/agent/sshd"},
