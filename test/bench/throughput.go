@@ -62,6 +62,13 @@ func (b *bench) throughput() (section, error) {
 		return func(l load) (rate, error) { return l.plain(b.ctx, a, address) }
 	}
 	minimal := fmt.Sprintf("%s:%d", a.Address, minimalPort)
+	answers := func() bool {
+		_, err := loads[0].plain(b.ctx, a, minimal)
+		return err == nil
+	}
+	if err := b.until("the minimal HAProxy answers", answers); err != nil {
+		return s, err
+	}
 	for _, l := range loads {
 		row, err := contest("plain", l, minRate, plain(a.endpoint()), minimalHAProxy(plain(minimal)))
 		if err != nil {
