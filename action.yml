@@ -12,7 +12,7 @@ inputs:
     description: URL of a git repository with devctl's source, instead of an archive.
   ref:
     default: ""
-    description: Tag or full commit ID to build. The default is the tag of the pinned version, such as v0.6.0.
+    description: Tag or full commit ID to build. The default is the tag of the pinned version, such as v0.7.0.
   go:
     default: ""
     description: Version of Go for the build, such as go1.26.8. Use the one that built your own devctl.

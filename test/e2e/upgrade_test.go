@@ -39,6 +39,7 @@ func TestUpgrade(t *testing.T) {
 		{commit: "c657627f", services: true, wiki: true},
 		{commit: "bbf2b97b", services: true, wiki: true},
 		{commit: "6e2a8ab4", services: true, wiki: true},
+		{commit: "96c08445", services: true, wiki: true},
 	}
 	if !soaking() {
 		releases = releases[len(releases)-1:]

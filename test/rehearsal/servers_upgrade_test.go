@@ -12,8 +12,8 @@ import (
 	"devctl/test/rehearsal/lab"
 )
 
-// latestRelease is 0.5.0.
-const latestRelease = "6e2a8ab4"
+// latestRelease is 0.6.0.
+const latestRelease = "96c08445"
 
 // buildRelease must run before the lab starts, which has no network.
 func buildRelease(t *testing.T, commit string) {

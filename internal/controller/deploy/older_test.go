@@ -22,7 +22,7 @@ func TestReleasedFields(t *testing.T) {
 	const recorded = "../../../test/compat/testdata"
 	releases := []struct{ commit, version string }{
 		{"32380fd", "0.1.0"}, {"f13d7ef7", "0.1.0"}, {"120c4956", "0.2.0"}, {"c657627f", "0.3.0"},
-		{"bbf2b97b", "0.4.0"}, {"6e2a8ab4", "0.5.0"},
+		{"bbf2b97b", "0.4.0"}, {"6e2a8ab4", "0.5.0"}, {"96c08445", "0.6.0"},
 	}
 	if all, _ := filepath.Glob(recorded + "/*/routes.txt"); len(all) != len(releases) {
 		t.Fatalf("%d releases are recorded, but this test knows %d", len(all), len(releases))
