@@ -18,7 +18,8 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/proxy/keepalived"
-	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
+	"devctl/internal/redis/sentinel"
 	. "devctl/units"
 )
 
@@ -42,11 +43,11 @@ func rendered() map[string]Unit {
 		add(filepath.Join("cloud", string(role)), Node(role, cloud)...)
 	}
 	add("services",
-		redis.MemberUnit(1, "localhost/devctl/redis:0123456789ab"),
+		cluster.MemberUnit(1, "localhost/devctl/redis:0123456789ab"),
 		haproxy.Unit("localhost/devctl/haproxy:0123456789ab"),
 		keepalived.Unit("localhost/devctl/keepalived:0123456789ab"),
-		redis.SentinelUnit("localhost/devctl/redis:0123456789ab"),
-		redis.ServerUnit(api.Service{
+		sentinel.SentinelUnit("localhost/devctl/redis:0123456789ab"),
+		sentinel.ServerUnit(api.Service{
 			Name: "cache_redis", Image: "localhost/devctl/redis:0123456789ab", StopGrace: 10, Instances: 3, Memory: 1 << 27,
 			Files: []api.File{{Path: "/etc/server.conf"}}, Volumes: []api.Volume{{Name: "cache_redis-2", Target: "/var/lib/redis"}},
 		}, 2),
@@ -215,7 +216,7 @@ func TestEveryUnitIsDocumentedAndComesBack(t *testing.T) {
 
 func TestRedisShards(t *testing.T) {
 	t.Parallel()
-	u := redis.MemberUnit(12, "localhost/devctl/redis:x")
+	u := cluster.MemberUnit(12, "localhost/devctl/redis:x")
 	if u.Name != "redis-12.service" {
 		t.Errorf("Name = %q, want redis-12.service", u.Name)
 	}

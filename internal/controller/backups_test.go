@@ -24,6 +24,7 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/redis"
+	topology "devctl/internal/redis/cluster"
 	"devctl/test/poll"
 	"devctl/test/size"
 )
@@ -109,7 +110,7 @@ func TestBackups(t *testing.T) {
 	c := newCluster(t, 1)
 	store := &brittle{Dir: backup.Dir(filepath.Join(t.TempDir(), "backups"))}
 	c.backups = store
-	c.control(1, func(context.Context, api.RedisSpec, []redis.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error) {
+	c.control(1, func(context.Context, api.RedisSpec, []topology.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error) {
 		return api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 1, Shards: []api.ShardStatus{
 			{Slots: "0-16383", Primary: api.ShardMember{Node: node.Name, Address: address, InSync: true}},
 		}}, nil, nil
@@ -407,7 +408,7 @@ func TestBackupsByMostClocks(t *testing.T) {
 	c := newCluster(t, 1)
 	c.backups = always{}
 	whole := wholeRedis()
-	c.control(1, func(ctx context.Context, spec api.RedisSpec, members []redis.Member, creds redis.Credentials, leads func(context.Context) error) (api.RedisStatus, []string, error) {
+	c.control(1, func(ctx context.Context, spec api.RedisSpec, members []topology.Member, creds redis.Credentials, leads func(context.Context) error) (api.RedisStatus, []string, error) {
 		st, done, err := whole(ctx, spec, members, creds, leads)
 		if st.State == "ok" {
 			st.Shards = make([]api.ShardStatus, spec.Shards)

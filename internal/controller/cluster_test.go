@@ -36,6 +36,7 @@ import (
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/pki"
 	"devctl/internal/redis"
+	topology "devctl/internal/redis/cluster"
 	"devctl/test/poll"
 )
 
@@ -310,7 +311,7 @@ func (c *cluster) join(id api.Identity) (pki.Pair, answer) {
 func wholeRedis() rediscluster.Reconcile {
 	var mu sync.Mutex
 	slots := 0
-	return func(_ context.Context, spec api.RedisSpec, members []redis.Member, creds redis.Credentials, _ func(context.Context) error) (api.RedisStatus, []string, error) {
+	return func(_ context.Context, spec api.RedisSpec, members []topology.Member, creds redis.Credentials, _ func(context.Context) error) (api.RedisStatus, []string, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if creds != (redis.Credentials{User: api.RedisUserAdmin, Password: "geheim"}) {

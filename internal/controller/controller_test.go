@@ -19,6 +19,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/redis"
+	topology "devctl/internal/redis/cluster"
 	"devctl/test/poll"
 	"devctl/test/size"
 )
@@ -326,7 +327,7 @@ func TestConfirm(t *testing.T) {
 	c := newCluster(t, 1)
 	root := c.etcd(c.load("controller"))
 	confirmed := make(chan [2]error, 1)
-	c.control(1, func(ctx context.Context, _ api.RedisSpec, _ []redis.Member, _ redis.Credentials, confirm func(context.Context) error) (api.RedisStatus, []string, error) {
+	c.control(1, func(ctx context.Context, _ api.RedisSpec, _ []topology.Member, _ redis.Credentials, confirm func(context.Context) error) (api.RedisStatus, []string, error) {
 		ctx = context.WithoutCancel(ctx) // the session may notice it too
 		leading := confirm(ctx)
 		resp, err := root.Get(ctx, discovery.ElectionKey+"/", clientv3.WithFirstCreate()...)

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/redis"
+	topology "devctl/internal/redis/cluster"
 	"devctl/test/poll"
 )
 
@@ -21,7 +22,7 @@ func TestPasswordsOverlap(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	whole := wholeRedis()
-	c.control(1, func(ctx context.Context, spec api.RedisSpec, members []redis.Member, creds redis.Credentials, confirm func(context.Context) error) (api.RedisStatus, []string, error) {
+	c.control(1, func(ctx context.Context, spec api.RedisSpec, members []topology.Member, creds redis.Credentials, confirm func(context.Context) error) (api.RedisStatus, []string, error) {
 		creds.Password = testSecrets[api.SecretRedisAdmin] // the real Redis accepts both
 		return whole(ctx, spec, members, creds, confirm)
 	})

@@ -16,7 +16,7 @@ import (
 // Ask sends one command to a cluster through any member, follows redirections to other shards, and waits for a failover
 // until ctx ends. encryption is nil for connections without TLS. The reply has the types of readValue.
 func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.Config, words ...string) (any, error) {
-	address, commands := entry, []command{words}
+	address, commands := entry, []Command{words}
 	retry := backoff.Backoff{Min: 2 * time.Millisecond, Max: time.Second}
 	for {
 		reply, err := askMember(ctx, address, creds, encryption, commands)
@@ -26,12 +26,12 @@ func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.C
 		_, other, _ := strings.Cut(rest, " ")
 		switch {
 		case kind == "MOVED":
-			address, commands = other, []command{words}
+			address, commands = other, []Command{words}
 		case kind == "ASK":
-			address, commands = other, []command{{"ASKING"}, words}
+			address, commands = other, []Command{{"ASKING"}, words}
 		case kind == "CLUSTERDOWN", kind == "TRYAGAIN", kind == "LOADING",
 			address != entry && errors.As(err, &unreachable) && unreachable.Op == "dial": // nothing was sent
-			address, commands = entry, []command{words}
+			address, commands = entry, []Command{words}
 		default:
 			return reply, err
 		}
@@ -42,19 +42,19 @@ func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.C
 }
 
 // askMember sends commands over a new connection and returns the reply to the last one.
-func askMember(ctx context.Context, address string, creds Credentials, encryption *tls.Config, commands []command) (reply any, err error) {
+func askMember(ctx context.Context, address string, creds Credentials, encryption *tls.Config, commands []Command) (reply any, err error) {
 	var conn net.Conn
 	if encryption != nil { // through the endpoint, so there is no other address to try
 		conn, err = dial.TLS(ctx, address, encryption)
 	} else {
-		const connectTimeout = 5 * answerTimeout // a relay takes several round trips
+		const connectTimeout = 5 * AnswerTimeout // a relay takes several round trips
 		conn, err = dial.Timeout(ctx, address, connectTimeout)
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
-	commands = append([]command{{"HELLO", "3", "AUTH", creds.User, creds.Password}}, commands...)
+	commands = append([]Command{{"HELLO", "3", "AUTH", creds.User, creds.Password}}, commands...)
 	if err := send(ctx, conn, commands...); err != nil {
 		return nil, err
 	}

@@ -18,8 +18,8 @@ import (
 	"devctl/internal/base/lists"
 )
 
-// answerTimeout is how long one member may take for any request. After that it counts as not responding.
-const answerTimeout = time.Second
+// AnswerTimeout is how long one member may take for any request. After that it counts as not responding.
+const AnswerTimeout = time.Second
 
 // maxReply is the maximum size of a string in a reply, in bytes.
 const maxReply = 16 << 20
@@ -27,39 +27,62 @@ const maxReply = 16 << 20
 // Credentials are an ACL user and its password.
 type Credentials struct{ User, Password string }
 
-// client speaks RESP 2 with one Redis over one connection, which it opens on first use. A full client library would
+// Client speaks RESP 2 with one Redis over one connection, which it opens on first use. A full client library would
 // cost the agent 2 MB of resident memory and make the daemon 8 MB larger, for a few commands.
-type client struct {
+type Client struct {
+	Timeout time.Duration // for each call of Do
+
 	address string // host:port
 	creds   Credentials
-	timeout time.Duration // for each call of do
 	conn    net.Conn
 	reader  *bufio.Reader
 }
 
-func newClient(address string, creds Credentials) *client {
-	return &client{address: address, creds: creds, timeout: answerTimeout}
+// NewClient returns a client of the Redis at address (host:port). It does not connect yet.
+func NewClient(address string, creds Credentials) *Client {
+	return &Client{address: address, creds: creds, Timeout: AnswerTimeout}
 }
 
 // Close closes the connection, if there is one.
-func (c *client) Close() {
+func (c *Client) Close() {
 	if c.conn != nil {
 		_ = c.conn.Close() // there is nothing left to write
 		c.conn = nil
 	}
 }
 
-// reuse returns c as a client of this server. It keeps the connection if that leads there, and the server has not closed it.
-func (c *client) reuse(address string, creds Credentials) *client {
+// Address returns where the client connects to (host:port).
+func (c *Client) Address() string { return c.address }
+
+// Credentials returns the user that the client logs in as.
+func (c *Client) Credentials() Credentials { return c.creds }
+
+// Connected reports whether the client has a connection.
+func (c *Client) Connected() bool { return c.conn != nil }
+
+// Subscribe calls report when it has subscribed to a channel, and for each message. It returns when the connection or ctx ends.
+func (c *Client) Subscribe(ctx context.Context, channel string, report func()) {
+	if _, err := c.Do(ctx, Command{"SUBSCRIBE", channel}); err != nil {
+		return
+	}
+	conn := c.conn
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	for err := conn.SetDeadline(time.Time{}); err == nil; _, err = readReply(c.reader) {
+		report()
+	}
+}
+
+// Reuse returns c as a client of this server. It keeps the connection if that leads there, and the server has not closed it.
+func (c *Client) Reuse(address string, creds Credentials) *Client {
 	if c.address != address || c.creds != creds || !c.idle() {
 		c.Close()
-		*c = *newClient(address, creds)
+		*c = *NewClient(address, creds)
 	}
 	return c
 }
 
 // idle reports whether the connection is open, with nothing to read.
-func (c *client) idle() (idle bool) {
+func (c *Client) idle() (idle bool) {
 	conn, open := c.conn.(syscall.Conn)
 	if !open {
 		return false
@@ -71,13 +94,13 @@ func (c *client) idle() (idle bool) {
 	}) == nil && idle
 }
 
-// command is a command and its arguments.
-type command []string
+// Command is a command and its arguments.
+type Command []string
 
-// do sends the commands together and returns the replies, integers as text. If Redis rejects commands, do returns the
+// Do sends the commands together and returns the replies, integers as text. If Redis rejects commands, Do returns the
 // first error as a ReplyError. After any other error the next call opens a new connection.
-func (c *client) do(ctx context.Context, commands ...command) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+func (c *Client) Do(ctx context.Context, commands ...Command) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	if c.conn == nil {
 		conn, err := dial.Context(ctx, "tcp", c.address)
@@ -85,7 +108,7 @@ func (c *client) do(ctx context.Context, commands ...command) ([]string, error) 
 			return nil, err
 		}
 		c.conn, c.reader = conn, bufio.NewReader(conn)
-		if _, err := c.exchange(ctx, command{"AUTH", c.creds.User, c.creds.Password}); err != nil {
+		if _, err := c.exchange(ctx, Command{"AUTH", c.creds.User, c.creds.Password}); err != nil {
 			c.Close()
 			return nil, fmt.Errorf("authenticate as %q: %w", c.creds.User, err)
 		}
@@ -97,14 +120,14 @@ func (c *client) do(ctx context.Context, commands ...command) ([]string, error) 
 	return replies, err
 }
 
-// once sends commands over a new connection, which it closes.
-func once(ctx context.Context, address string, creds Credentials, commands ...command) ([]string, error) {
-	c := newClient(address, creds)
+// Once sends commands over a new connection, which it closes.
+func Once(ctx context.Context, address string, creds Credentials, commands ...Command) ([]string, error) {
+	c := NewClient(address, creds)
 	defer c.Close()
-	return c.do(ctx, commands...)
+	return c.Do(ctx, commands...)
 }
 
-func (c *client) exchange(ctx context.Context, commands ...command) ([]string, error) {
+func (c *Client) exchange(ctx context.Context, commands ...Command) ([]string, error) {
 	if err := send(ctx, c.conn, commands...); err != nil {
 		return nil, err
 	}
@@ -125,7 +148,7 @@ func (c *client) exchange(ctx context.Context, commands ...command) ([]string, e
 }
 
 // send writes commands. Reading their replies must also end before ctx does.
-func send(ctx context.Context, conn net.Conn, commands ...command) error {
+func send(ctx context.Context, conn net.Conn, commands ...Command) error {
 	deadline, _ := ctx.Deadline()
 	if err := conn.SetDeadline(deadline); err != nil {
 		return err
@@ -155,15 +178,16 @@ func readReply(r *bufio.Reader) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return text(reply), nil
+	return Text(reply), nil
 }
 
-func text(reply any) string {
+// Text formats a reply of Ask. The elements of an array become lines.
+func Text(reply any) string {
 	elements, ok := reply.([]any)
 	if !ok {
 		return fmt.Sprint(reply)
 	}
-	lines := lists.Map(elements, text)
+	lines := lists.Map(elements, Text)
 	return strings.Join(lines, "\n")
 }
 

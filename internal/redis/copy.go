@@ -19,12 +19,12 @@ const streamTimeout = 30 * time.Second
 // Copy returns the data of the member at address (host:port) in Redis' own file format, as of one moment. The member
 // sends it as if to a new replica. The caller must read it to the end and close it.
 func Copy(ctx context.Context, address string, creds Credentials) (io.ReadCloser, error) {
-	c := newClient(address, creds)
+	c := NewClient(address, creds)
 	// With rdb-only, the member closes the connection after the data. A replica would also get every later change.
-	_, err := c.do(ctx, command{"REPLCONF", "rdb-only", "1", "capa", "eof"})
+	_, err := c.Do(ctx, Command{"REPLCONF", "rdb-only", "1", "capa", "eof"})
 	if err == nil {
 		stop := interruptible(ctx, c.conn)
-		data := &transfer{client: c, stop: stop}
+		data := &transfer{Client: c, stop: stop}
 		if err = data.begin(ctx); err == nil {
 			return data, nil
 		}
@@ -41,14 +41,14 @@ func interruptible(ctx context.Context, conn net.Conn) (stop func() bool) {
 
 // transfer is the data that a member sends.
 type transfer struct {
-	*client
+	*Client
 	stop func() bool // stops watching the context
 	data io.Reader
 }
 
 func (c *transfer) Close() error {
 	c.stop()
-	c.client.Close()
+	c.Client.Close()
 	return nil
 }
 
@@ -143,7 +143,7 @@ func (m *untilMark) Read(p []byte) (int, error) {
 func CountKeys(ctx context.Context, addresses []string, creds Credentials) (int64, error) {
 	var sum int64
 	for _, address := range addresses {
-		replies, err := once(ctx, address, creds, command{"DBSIZE"})
+		replies, err := Once(ctx, address, creds, Command{"DBSIZE"})
 		if err != nil {
 			return 0, fmt.Errorf("count the keys of Redis at %s: %w", address, err)
 		}

@@ -5,7 +5,7 @@ import "strconv"
 // KeyIn returns a key in a slot. It starts with prefix, which must have no braces.
 func KeyIn(slot int, prefix string) string {
 	for n := 0; ; n++ {
-		if tag := strconv.Itoa(n); slotOf([]byte(tag)) == slot%slotCount {
+		if tag := strconv.Itoa(n); SlotOf([]byte(tag)) == slot%SlotCount {
 			return prefix + "{" + tag + "}"
 		}
 	}

@@ -21,7 +21,7 @@ type Primary struct {
 func Primaries(ctx context.Context, entry string, creds Credentials, encryption *tls.Config) ([]Primary, error) {
 	info := func(address string) (Fields, error) {
 		reply, err := Ask(ctx, address, creds, encryption, "INFO")
-		return parseInfo(text(reply)), err
+		return ParseInfo(Text(reply)), err
 	}
 	first, err := info(entry)
 	if err != nil {
@@ -55,11 +55,11 @@ func slotOwners(reply any) (all []Primary) {
 			continue
 		}
 		owner, _ := fields[2].([]any)
-		slot, err := strconv.Atoi(text(fields[0]))
+		slot, err := strconv.Atoi(Text(fields[0]))
 		if len(owner) < 2 || err != nil {
 			continue
 		}
-		address := net.JoinHostPort(text(owner[0]), text(owner[1]))
+		address := net.JoinHostPort(Text(owner[0]), Text(owner[1]))
 		if !slices.ContainsFunc(all, func(p Primary) bool { return p.Address == address }) {
 			all = append(all, Primary{Address: address, Slot: slot})
 		}

@@ -1,39 +1,9 @@
-// Package redis manages a Redis Cluster. Files renders the configuration of one member, Attend reports its status, and
-// Keeper forms the cluster and keeps it healthy. Mover changes the number of its shards.
-//
-// A Redis server on request is not part of it: Server renders its service. If it has replicas, Sentinels watch them (Watch), and each
-// copy joins the others when it starts (Join).
-//
-// Rendering and planning never talk to Redis.
+// Package redis has what the Redis Cluster and the Redis servers share: a small client, INFO and metrics, copying and
+// restoring data, and the repair of append-only files. Packages cluster and sentinel build on it.
 package redis
 
-import (
-	"fmt"
-	"strings"
-
-	"devctl/internal/base/lists"
+// UID and GID of Redis in its container, and of its files on the node. The image sets the same numbers.
+const (
+	UID = 7100
+	GID = 7100
 )
-
-// slotCount is the number of hash slots of every Redis Cluster.
-const slotCount = 16384
-
-// slotRange is a range of hash slots, both ends included.
-type slotRange struct{ first, last int }
-
-func (r slotRange) String() string {
-	if r.first == r.last {
-		return fmt.Sprint(r.first)
-	}
-	return fmt.Sprintf("%d-%d", r.first, r.last)
-}
-
-// shardRange returns the initial slots of the given shard (1-based). All shards get nearly the same number.
-func shardRange(shard, shards int) slotRange {
-	return slotRange{(shard - 1) * slotCount / shards, shard*slotCount/shards - 1}
-}
-
-// formatSlots formats ranges as text, such as 0-5460,8000.
-func formatSlots(ranges []slotRange) string {
-	texts := lists.Map(ranges, slotRange.String)
-	return strings.Join(texts, ",")
-}

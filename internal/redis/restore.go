@@ -29,11 +29,15 @@ const (
 	waitForReplica = "2000"
 )
 
+// Owners reports for each primary, by its address (host:port), whether it owns a slot.
+type Owners map[string]func(slot int) bool
+
 // Restorer writes keys into a cluster or a server. It keeps existing keys. So a restore may run again, and never replaces what a
 // client has written since.
 type Restorer struct {
-	Members []string // addresses (host:port) of members; one that responds is enough
-	// Primary is set instead of Members for a server. It returns the current address of its primary.
+	// Owners returns the current primaries of a cluster.
+	Owners func(context.Context) (Owners, error)
+	// Primary is set instead of Owners for a server. It returns the current address of its primary.
 	Primary  func(context.Context) (string, error)
 	Creds    Credentials
 	Replicas bool // wait until a replica confirms every key
@@ -42,13 +46,13 @@ type Restorer struct {
 	// Restored is called with the number of keys that arrived since the last call.
 	Restored func(keys int)
 
-	owners  map[string][]slotRange // by address, as last reported
-	clients map[string]*client     // by address
+	owners  Owners             // as last reported
+	clients map[string]*Client // by address
 }
 
 // Restore writes the entries of one file in Redis' own format.
 func (r *Restorer) Restore(ctx context.Context, file io.Reader) error {
-	r.clients = map[string]*client{}
+	r.clients = map[string]*Client{}
 	defer func() {
 		for _, c := range r.clients {
 			c.Close()
@@ -127,7 +131,7 @@ func describe(e rdb.Entry) string {
 	if e.Key == nil {
 		return fmt.Sprintf("a library of functions of %d bytes", len(e.Payload))
 	}
-	return fmt.Sprintf("a key of %d bytes in slot %d", len(e.Payload), slotOf(e.Key))
+	return fmt.Sprintf("a key of %d bytes in slot %d", len(e.Payload), SlotOf(e.Key))
 }
 
 // try sends every entry once to its primary, and returns those that did not arrive.
@@ -145,8 +149,8 @@ func (r *Restorer) try(ctx context.Context, batch []rdb.Entry) (left []rdb.Entry
 		if e.Key == nil {
 			want[i] = len(r.owners) // every primary has all functions
 		}
-		for address, slots := range r.owners {
-			if e.Key == nil || owns(slots, slotOf(e.Key)) {
+		for address, owns := range r.owners {
+			if e.Key == nil || owns(SlotOf(e.Key)) {
 				parts[address] = append(parts[address], i)
 			}
 		}
@@ -158,7 +162,7 @@ func (r *Restorer) try(ctx context.Context, batch []rdb.Entry) (left []rdb.Entry
 		results[address] = done
 		c := r.clients[address]
 		if c == nil {
-			c = newClient(address, r.Creds)
+			c = NewClient(address, r.Creds)
 			r.clients[address] = c
 		}
 		g.Go(func() error { return r.restore(ctx, c, batch, part, done) })
@@ -182,46 +186,23 @@ func (r *Restorer) try(ctx context.Context, batch []rdb.Entry) (left []rdb.Entry
 	return left, err
 }
 
-func owns(slots []slotRange, slot int) bool {
-	return slices.ContainsFunc(slots, func(r slotRange) bool { return r.first <= slot && slot <= r.last })
-}
-
-// ask returns the primaries with their slots, as reported by the first member that responds.
-func (r *Restorer) ask(ctx context.Context) (map[string][]slotRange, error) {
+// ask returns the current primaries.
+func (r *Restorer) ask(ctx context.Context) (Owners, error) {
 	if r.Primary != nil {
 		address, err := r.Primary(ctx)
-		return map[string][]slotRange{address: {{0, slotCount - 1}}}, err
+		return Owners{address: func(int) bool { return true }}, err
 	}
-	var errs []error
-	for _, address := range r.Members {
-		replies, err := once(ctx, address, r.Creds, command{"CLUSTER", "NODES"})
-		var nodes []node
-		if err == nil {
-			nodes, err = parseNodes(replies[0])
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("ask %s for the primaries: %w", address, err))
-			continue
-		}
-		owners := map[string][]slotRange{}
-		for _, n := range nodes {
-			if n.primary && len(n.slots) > 0 { // even if it failed: a replica takes over, and must get the functions too
-				owners[n.address] = n.slots
-			}
-		}
-		return owners, nil
-	}
-	return nil, errors.Join(errs...)
+	return r.Owners(ctx)
 }
 
 // restore sends a part of the batch to one primary. It sets done for the entries that this primary has now. It returns
 // a *refused if a retry would not help.
-func (r *Restorer) restore(ctx context.Context, c *client, batch []rdb.Entry, part []int, done []bool) error {
-	var choose []command
+func (r *Restorer) restore(ctx context.Context, c *Client, batch []rdb.Entry, part []int, done []bool) error {
+	var choose []Command
 	if r.Primary != nil {
-		choose = []command{{"SELECT", fmt.Sprint(batch[0].DB)}}
+		choose = []Command{{"SELECT", fmt.Sprint(batch[0].DB)}}
 	}
-	if _, err := c.do(ctx, choose...); err != nil { // connects
+	if _, err := c.Do(ctx, choose...); err != nil { // connects
 		return fmt.Errorf("reach Redis at %s: %w", c.address, err)
 	}
 	fail := func(err error) error {

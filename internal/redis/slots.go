@@ -2,8 +2,11 @@ package redis
 
 import "bytes"
 
-// slotOf returns the slot of a key. If the key has text in braces, only that text counts.
-func slotOf(key []byte) int {
+// SlotCount is the number of hash slots of every Redis Cluster.
+const SlotCount = 16384
+
+// SlotOf returns the slot of a key. If the key has text in braces, only that text counts.
+func SlotOf(key []byte) int {
 	if _, tag, found := bytes.Cut(key, []byte("{")); found {
 		if tag, _, found = bytes.Cut(tag, []byte("}")); found && len(tag) > 0 {
 			key = tag
@@ -18,5 +21,5 @@ func slotOf(key []byte) int {
 			crc = crc<<1 ^ carry*0x1021
 		}
 	}
-	return int(crc) % slotCount
+	return int(crc) % SlotCount
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/api"
+	"devctl/internal/redis"
 	"devctl/test/poll"
 	"devctl/test/size"
 )
@@ -25,7 +26,7 @@ func TestPrimaryLost(t *testing.T) {
 	s.editSpec(t, three, four)
 	s.must(t, "up", "--yes")
 	t.Run("a node leaves the spec", func(t *testing.T) { loseWanted(t, s) })
-	s.repeat(t, "the primary hangs while its replica is far behind", "internal/redis has TestOldCopyWaits",
+	s.repeat(t, "the primary hangs while its replica is far behind", "internal/redis/cluster has TestOldCopyWaits",
 		hangBeforeReplica)
 
 	for i, fault := range []struct {

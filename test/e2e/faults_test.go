@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/api"
+	"devctl/internal/redis"
 	"devctl/test/poll"
 )
 
@@ -47,7 +48,7 @@ func injectFaults(t *testing.T, s *stack) {
 		{"etcd loses its quorum", loseQuorum, ""},
 		{"there is no control plane", loseControlPlane, "etcd loses its quorum"},
 		{"a primary restarts while etcd has no quorum", restartPrimary, ""},
-		{"the controllers hang during a failover", hangControllers, "internal/redis: TestPausedInAFailover"},
+		{"the controllers hang during a failover", hangControllers, "internal/redis/cluster: TestPausedInAFailover"},
 		{"the holder of the virtual IP is paused", pauseHolder, ""},
 		{"the node of a primary is paused", pausePrimary, ""},
 		{"a zone is killed", killZone, ""},
@@ -62,7 +63,7 @@ func injectFaults(t *testing.T, s *stack) {
 			readBack(t, s.client(t), "before")
 		})
 	}
-	s.repeat(t, "several faults at once", "internal/redis has TestVoterRestartsBesideReplacement", soakCluster)
+	s.repeat(t, "several faults at once", "internal/redis/cluster has TestVoterRestartsBesideReplacement", soakCluster)
 	readBack(t, s.client(t), "before")
 	s.unchanged(t)
 }

@@ -139,10 +139,11 @@ var pure = []struct{ place, why string }{
 	{"internal/backup/wal", "controllers, stores and devctl must read the same from the same names"},
 	{"internal/postgres/config.go", "renders configuration"},
 	{"internal/postgres/units.go", "renders units"},
-	{"internal/redis/units.go", "renders units"},
-	{"internal/redis/config.go", "renders configuration"},
-	{"internal/redis/plan.go", "decides from a picture of the cluster"},
-	{"internal/redis/placement.go", "decides from a picture of the cluster"},
+	{"internal/redis/cluster/units.go", "renders units"},
+	{"internal/redis/sentinel/units.go", "renders units"},
+	{"internal/redis/cluster/config.go", "renders configuration"},
+	{"internal/redis/cluster/plan.go", "decides from a picture of the cluster"},
+	{"internal/redis/cluster/placement.go", "decides from a picture of the cluster"},
 }
 
 // impure lists the packages that pure code must not import. clocks lists calls that it must not make.

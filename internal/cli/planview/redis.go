@@ -11,7 +11,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/ops/resources"
-	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 	"devctl/stacks"
 )
 
@@ -124,7 +124,7 @@ func (d *Deployment) addResharding(g *Group) {
 	}
 	slots := 0
 	for shard := 1; shard <= from; shard++ {
-		slots += max(0, redis.Quota(shard, from)-redis.Quota(shard, to))
+		slots += max(0, cluster.Quota(shard, from)-cluster.Quota(shard, to))
 	}
 	at := 0
 	for at < len(g.Steps) && strings.HasPrefix(g.Steps[at], "start") {
@@ -163,7 +163,7 @@ func dataNodeNotice(m Machines, replicas int) (Notice, string) {
 // restartNotice returns what clients notice if a part of a member or of a load balancer changes.
 func restartNotice(p Part, replicas int) (Notice, string) {
 	switch {
-	case p.Kind == diff.File && redis.Renews(p.Before, p.After): // it gets them while it runs
+	case p.Kind == diff.File && cluster.Renews(p.Before, p.After): // it gets them while it runs
 	case strings.Contains(p.Name, "redis") && replicas == 0:
 		return NoticeFailover, "changed Redis instances restart, and there are no replicas: their keys are unavailable meanwhile"
 	case strings.Contains(p.Name, "redis"):

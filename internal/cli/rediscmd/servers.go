@@ -20,7 +20,7 @@ import (
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/ops"
 	"devctl/internal/ops/redisops"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 	"devctl/stacks"
 )
 
@@ -220,7 +220,7 @@ runs on the server's node.`,
 					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), d.Command("redis show "+s.Name)+" shows its state")
 				}
 				enter := nodecmd.EnterContainer(d, fmt.Sprintf("%s%s-%d", api.InstancePrefix, s.Service(), max(1, s.Primary)), "--env=REDISCLI_AUTH")
-				return nodecmd.RunOnNode(cmd.Context(), d, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", redis.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
+				return nodecmd.RunOnNode(cmd.Context(), d, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", sentinel.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
 			})
 		},
 	}

@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/schedule"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // Schedule places the services and the Redis servers of a deployment.
@@ -54,7 +54,7 @@ func Servers(d api.Deployment) (out []schedule.Server) {
 	for i, s := range d.Servers {
 		if !s.Deleted {
 			out = append(out, schedule.Server{
-				Service: redis.Server(s, d.Images.Of(s.Engine)),
+				Service: sentinel.Server(s, d.Images.Of(s.Engine)),
 				Index:   i, Memory: s.Memory, PerNode: s.PerNode, Seed: s.Hash + s.Group,
 			})
 		}

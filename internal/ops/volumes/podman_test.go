@@ -10,7 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/ops/opstest"
 	"devctl/internal/ops/volumes"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
@@ -91,8 +91,8 @@ func (m machine) testOldArchives(t *testing.T) {
 func (m machine) testServer(t *testing.T) {
 	count := func(name, want string) {
 		t.Helper()
-		server := redis.Server(api.RedisServer{Name: name, Memory: 64 << 20, Open: true}, machineImage)
-		unit := redis.ServerUnit(server, 1)
+		server := sentinel.Server(api.RedisServer{Name: name, Memory: 64 << 20, Open: true}, machineImage)
+		unit := sentinel.ServerUnit(server, 1)
 		m.write(t, units.Config(unit.Name, units.InstanceFile(0)), server.Files[0].Content)
 		m.start(t, unit)
 		if got := m.sh(t, `redis-cli INCR starts; systemctl stop "$1"`, unit.Name); got != want {

@@ -27,6 +27,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -58,14 +59,14 @@ var (
 func startRedis(t *testing.T, spec api.RedisSpec, network string) api.RedisStatus {
 	t.Helper()
 	root := t.TempDir()
-	var members []redis.Member
+	var members []cluster.Member
 	for i := range spec.Shards * (1 + spec.Replicas) {
 		shard := i%spec.Shards + 1
 		node := (i+i/spec.Shards)%spec.Shards + 1
 		self := api.Identity{Name: fmt.Sprint("data-", node), Zone: string("abc"[node%3]), Address: fmt.Sprint(network, ".", node)}
 		base := filepath.Join(root, self.Name)
 		place := strings.NewReplacer(api.ServicesDir, base, api.DataDir, base, "bind "+self.Address+" 127.0.0.1", "bind "+self.Address)
-		files, dirs := redis.Files(spec, shard, self, nil)
+		files, dirs := cluster.Files(spec, shard, self, nil)
 		if err := os.MkdirAll(place.Replace(dirs[0].Path), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -73,11 +74,11 @@ func startRedis(t *testing.T, spec api.RedisSpec, network string) api.RedisStatu
 			write(t, place.Replace(f.Path), place.Replace(fill(f.Content)))
 		}
 		program.Start(t, "redis-server", place.Replace(files[0].Path))
-		members = append(members, redis.Member{
+		members = append(members, cluster.Member{
 			Node: self.Name, Zone: self.Zone, Shard: shard, Ready: true, Address: fmt.Sprintf("%s:%d", self.Address, api.RedisPort(shard)),
 		})
 	}
-	var keeper redis.Keeper
+	var keeper cluster.Keeper
 	var status api.RedisStatus
 	poll.Until(t, "the cluster is whole", func() error {
 		var err error

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 	"devctl/test/browser"
 	"devctl/test/poll"
 )
@@ -204,7 +204,7 @@ func TestPage(t *testing.T) {
 func startRedis(t *testing.T) string {
 	t.Helper()
 	hash := sha256.Sum256([]byte(server.Password))
-	config := redis.Server(api.RedisServer{Name: "test", Memory: 5 << 20, Hash: hex.EncodeToString(hash[:])}, "").Files[0].Content
+	config := sentinel.Server(api.RedisServer{Name: "test", Memory: 5 << 20, Hash: hex.EncodeToString(hash[:])}, "").Files[0].Content
 	address := fmt.Sprintf("127.90.%d.%d", os.Getpid()>>8&255, os.Getpid()&255)
 	cmd := exec.Command("redis-server", "-", "--bind", address, "--port", fmt.Sprint(server.Port), "--maxclients", "5")
 	cmd.Stdin = strings.NewReader(strings.ReplaceAll(config, "/var/lib/redis", t.TempDir()))

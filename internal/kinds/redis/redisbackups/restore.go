@@ -91,9 +91,7 @@ func notEmpty(keys int64) string {
 // restorer returns a Restorer for the stack's Redis Cluster.
 func (s state) restorer(admin redis.Credentials, restored func(keys int)) *redis.Restorer {
 	r := &redis.Restorer{Creds: admin, Replicas: s.Deployment.Redis.Replicas > 0, Restored: restored}
-	for _, m := range rediscluster.Members(s.State) {
-		r.Members = append(r.Members, m.Address)
-	}
+	r.Owners = rediscluster.Owners(s.State, admin)
 	live := func(m api.ShardMember) bool { return s.Live(m.Node) }
 	for _, shard := range s.redis.Shards {
 		if !slices.ContainsFunc(shard.Replicas, live) {

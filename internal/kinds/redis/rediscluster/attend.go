@@ -17,6 +17,7 @@ import (
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 )
 
 const (
@@ -35,8 +36,8 @@ func attend(ctx context.Context, n kind.Node) error {
 		seen     sightings
 		reported []api.RedisInstance
 		readAt   time.Time
-		local    = map[int]*redis.Local{} // by shard
-		problems = map[int]string{}       // by shard: the last problem with its copy, so that it is logged once
+		local    = map[int]*cluster.Local{} // by shard
+		problems = map[int]string{}         // by shard: the last problem with its copy, so that it is logged once
 	)
 	password, err := keptPassword()
 	if err != nil {
@@ -68,7 +69,7 @@ func attend(ctx context.Context, n kind.Node) error {
 		for _, shard := range shards {
 			if local[shard] == nil {
 				at := kind.HostPort(n.Address, api.RedisPort(shard))
-				local[shard] = &redis.Local{Address: at, Folder: redis.DataFolder(shard)}
+				local[shard] = &cluster.Local{Address: at, Folder: cluster.DataFolder(shard)}
 			}
 		}
 		for shard, member := range local {
@@ -138,7 +139,7 @@ func shardsOf(assigned []api.Assignment) []int {
 
 // attendAll calls Attend for all instances at the same time. found leaves out those that do not respond. wrong has the
 // problems with their copies. All maps are by shard.
-func attendAll(ctx context.Context, local map[int]*redis.Local, creds redis.Credentials) (found map[int]api.RedisInstance, wrong map[int]error) {
+func attendAll(ctx context.Context, local map[int]*cluster.Local, creds redis.Credentials) (found map[int]api.RedisInstance, wrong map[int]error) {
 	var (
 		wg sync.WaitGroup
 		mu sync.Mutex

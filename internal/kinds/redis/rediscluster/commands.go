@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 )
 
 var commands = []kind.Command{
@@ -39,7 +40,7 @@ func yield(ctx context.Context, c kind.Call) error {
 		return fmt.Errorf("read the password of Redis' admin: %w", err)
 	}
 	address := kind.HostPort(n.Address, api.RedisPort(shard))
-	heir, err := redis.Yield(ctx, address, redis.Credentials{User: api.RedisUserAdmin, Password: string(password)})
+	heir, err := cluster.Yield(ctx, address, redis.Credentials{User: api.RedisUserAdmin, Password: string(password)})
 	if err == nil && heir != "" {
 		c.Log.Info("handed over", "shard", shard, "to", heir)
 	}
@@ -48,9 +49,9 @@ func yield(ctx context.Context, c kind.Call) error {
 
 // shardOf reads from the environment of a Redis member which shard it belongs to.
 func shardOf(c kind.Call) (int, error) {
-	shard, err := strconv.Atoi(c.Getenv(redis.KeyShard))
+	shard, err := strconv.Atoi(c.Getenv(cluster.KeyShard))
 	if err != nil {
-		return 0, fmt.Errorf("%s is not a shard number: %w", redis.KeyShard, err)
+		return 0, fmt.Errorf("%s is not a shard number: %w", cluster.KeyShard, err)
 	}
 	return shard, nil
 }
@@ -65,9 +66,9 @@ func mend(_ context.Context, c kind.Call) error {
 	if err != nil {
 		return err
 	}
-	folder := redis.DataFolder(shard)
+	folder := cluster.DataFolder(shard)
 	redis.RemoveUnfinished(folder)
-	if err := redis.MendShardIDs(folder); err != nil {
+	if err := cluster.MendShardIDs(folder); err != nil {
 		c.Log.Warn("cannot repair the shard IDs in nodes.conf", "error", err)
 	}
 	if c.Getenv("EXIT_STATUS") != "1" {

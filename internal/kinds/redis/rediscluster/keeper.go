@@ -12,6 +12,7 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 )
 
 // stepTimeout is the time limit for one step of the Redis Cluster.
@@ -37,8 +38,8 @@ func (s Sighting) Status() api.RedisStatus {
 // AddTo implements kind.Part.
 func (s Sighting) AddTo(st *api.Status) { st.Redis = s.Status() }
 
-// Reconcile is the type of Reconcile of a redis.Keeper. Tests replace it.
-type Reconcile func(context.Context, api.RedisSpec, []redis.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error)
+// Reconcile is the type of Reconcile of a cluster.Keeper. Tests replace it.
+type Reconcile func(context.Context, api.RedisSpec, []cluster.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error)
 
 // Keeper returns the keeper that forms the cluster and keeps it healthy.
 func Keeper(reconcile Reconcile) kind.Keeper {
@@ -107,7 +108,7 @@ func Admin(ctx context.Context, c kind.Controller) (redis.Credentials, error) {
 
 // Members returns the assigned Redis members on nodes that are part of the stack, or that are live while their
 // data moves to other nodes.
-func Members(s kind.State) []redis.Member {
+func Members(s kind.State) []cluster.Member {
 	nodes := map[string]api.Identity{}
 	for _, n := range s.Nodes {
 		nodes[n.Name] = n.Identity
@@ -115,7 +116,7 @@ func Members(s kind.State) []redis.Member {
 	for _, n := range s.Deployment.Nodes {
 		nodes[n.Name] = n
 	}
-	var out []redis.Member
+	var out []cluster.Member
 	_, assignments := s.Sorted()
 	for _, a := range assignments {
 		n, known := nodes[a.Node]
@@ -123,7 +124,7 @@ func Members(s kind.State) []redis.Member {
 			continue
 		}
 		where, looked := copyOf(s, a)
-		out = append(out, redis.Member{
+		out = append(out, cluster.Member{
 			Node: n.Name, Zone: n.Zone, Shard: a.Shard,
 			Address: kind.HostPort(n.Address, api.RedisPort(a.Shard)),
 			Ready:   s.Units[a.Node][a.Unit].Ready(),
@@ -140,4 +141,10 @@ func copyOf(s kind.State, a api.Assignment) (where string, known bool) {
 	n, _ := s.Node(a.Node)
 	member, known := lists.Find(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
 	return member.Copy, known
+}
+
+// Owners returns a function that asks the members for the current primaries.
+func Owners(s kind.State, admin redis.Credentials) func(context.Context) (redis.Owners, error) {
+	addresses := lists.Map(Members(s), func(m cluster.Member) string { return m.Address })
+	return func(ctx context.Context) (redis.Owners, error) { return cluster.Owners(ctx, addresses, admin) }
 }

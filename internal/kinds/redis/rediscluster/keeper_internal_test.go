@@ -7,6 +7,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 )
 
 // The leader hurries when a shard fails, but not for as long as it stays down.
@@ -30,7 +31,7 @@ func TestHurryAfterFailure(t *testing.T) {
 		l.Secret = func(context.Context, string) (string, error) { return "password", nil }
 		l.Publish = func(context.Context, string, any) error { return nil }
 		k := Keeper(func(
-			context.Context, api.RedisSpec, []redis.Member, redis.Credentials, func(context.Context) error,
+			context.Context, api.RedisSpec, []cluster.Member, redis.Credentials, func(context.Context) error,
 		) (api.RedisStatus, []string, error) {
 			return api.RedisStatus{State: tt.now}, nil, nil
 		})

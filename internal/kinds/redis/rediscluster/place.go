@@ -10,7 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 )
 
 // place returns the unit of each member. Those of surplus shards stay as they are, until the status says that they are empty.
@@ -19,8 +19,8 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Regular(d.Nodes), api.RoleData)}
 	image := d.Images.Of(d.Redis.Engine)
 	for _, m := range p.place(current) {
-		unit := redis.MemberUnit(m.shard, image)
-		files, dirs := redis.Files(d.Redis, m.shard, p.node(m.node), d.Passwords)
+		unit := cluster.MemberUnit(m.shard, image)
+		files, dirs := cluster.Files(d.Redis, m.shard, p.node(m.node), d.Passwords)
 		a := api.Assignment{Node: m.node, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Shard: m.shard, Service: api.ServiceRedis}
 		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: m.reason})
 	}

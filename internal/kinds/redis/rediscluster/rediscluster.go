@@ -11,12 +11,13 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 )
 
 // Kind is the Redis Cluster.
 var Kind = kind.Kind{
 	Units:  place,
-	Keeper: func(kind.Controller) kind.Keeper { return Keeper(new(redis.Keeper).Reconcile) },
+	Keeper: func(kind.Controller) kind.Keeper { return Keeper(new(cluster.Keeper).Reconcile) },
 	Spec: kind.Spec{
 		Images: func(api.Deployment) []kind.Image { return []kind.Image{{Name: "redis", Role: api.RoleData}} },
 		Ports:  ports,
@@ -50,7 +51,7 @@ func rights(role api.Role, _ []api.Assignment) []kind.Right {
 }
 
 func renews(a api.Assignment, before string, after api.File) bool {
-	return a.Shard > 0 && redis.Renews(before, after.Content)
+	return a.Shard > 0 && cluster.Renews(before, after.Content)
 }
 
 func ports(d api.Deployment) []kind.Port {
@@ -70,7 +71,7 @@ func renew(ctx context.Context, n kind.Node, a api.Assignment, files []api.File)
 		return err
 	}
 	at := kind.HostPort(n.Address, api.RedisPort(a.Shard))
-	err = redis.Renew(ctx, at, redis.Credentials{User: api.RedisUserAdmin, Password: password}, files)
+	err = cluster.Renew(ctx, at, redis.Credentials{User: api.RedisUserAdmin, Password: password}, files)
 	if refusal := redis.ReplyError(""); errors.As(err, &refusal) { // it does not accept this password either
 		return fmt.Errorf("%w: %w", kind.ErrRefused, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/balancer"
-	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 	"devctl/units"
 )
 
@@ -26,7 +26,7 @@ func overflow(d api.Deployment) []string {
 		}
 	}
 	for shard, use := range d.ShardUses {
-		if more := int64(redis.Quota(shard, d.Redis.Shards) - use.Slots); more > 0 && slots > 0 {
+		if more := int64(cluster.Quota(shard, d.Redis.Shards) - use.Slots); more > 0 && slots > 0 {
 			fullest = max(fullest, use.Used+data*more/slots)
 		}
 	}
@@ -73,7 +73,7 @@ func move(ctx context.Context, l kind.Leader) (more bool, err error) {
 	if err != nil {
 		return true, err
 	}
-	return redis.Mover{Spec: s.Deployment.Redis, Members: Members(s), Admin: admin, Confirm: l.Confirm, Hold: !reachable(s)}.Move(ctx)
+	return cluster.Mover{Spec: s.Deployment.Redis, Members: Members(s), Admin: admin, Confirm: l.Confirm, Hold: !reachable(s)}.Move(ctx)
 }
 
 // reachable reports whether clients can follow a redirect to any shard. The proxies of services reload for a new port too.

@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/redis"
+	"devctl/internal/redis/cluster"
 )
 
 // Slots is the number of hash slots of any Redis Cluster.
@@ -71,7 +71,7 @@ func fullDisks(v kind.View) []string {
 		for _, r := range n.Redis {
 			if r.DiskFull {
 				out = append(out, fmt.Sprintf("the disk of %s on %s is full; free space for %s there, and Redis continues by itself",
-					redis.MemberUnit(r.Shard, "").Name, n.Name, redis.DataFolder(r.Shard)))
+					cluster.MemberUnit(r.Shard, "").Name, n.Name, cluster.DataFolder(r.Shard)))
 			}
 		}
 	}
@@ -84,7 +84,7 @@ func bypassing(v kind.View) []string {
 	for _, n := range v.Nodes {
 		for _, r := range n.Redis {
 			if r.Direct && v.Deployment.Redis.Endpoint != "" {
-				return []string{fmt.Sprintf("%s on %s does not send clients to the endpoint yet", redis.MemberUnit(r.Shard, "").Name, n.Name)}
+				return []string{fmt.Sprintf("%s on %s does not send clients to the endpoint yet", cluster.MemberUnit(r.Shard, "").Name, n.Name)}
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // metrics counts the units that are ready. That of a replica becomes ready when it has all data.
@@ -33,9 +34,9 @@ func measure(ctx context.Context, _ kind.Node, a api.Assignment, to metric.Subje
 	if !api.IsRedisServer(a.Service) {
 		return nil
 	}
-	self, err := redis.CopyOf(a.Unit)
+	self, err := sentinel.CopyOf(a.Unit)
 	if err != nil {
 		return err
 	}
-	return redis.Measure(ctx, self.Address, redis.Manager(self.Password), to.With("server", api.ServerOf(a.Service)))
+	return redis.Measure(ctx, self.Address, sentinel.Manager(self.Password), to.With("server", api.ServerOf(a.Service)))
 }

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // Kind is what nodes do for the servers. Package containers orders their units among those of the services.
@@ -40,14 +41,14 @@ func probe(node api.Identity, a api.Assignment) liveness.Probe {
 	case a.Service == api.ServiceSentinel:
 		return redis.Probe(node.Address, api.SentinelPort)
 	case api.IsRedisServer(a.Service) && a.Instance != nil && !a.Once():
-		return redis.Probe(node.Address, a.Instance.Ports[redis.ServerPort])
+		return redis.Probe(node.Address, a.Instance.Ports[sentinel.ServerPort])
 	}
 	return nil
 }
 
 // renews reports whether two versions of a server's file only differ in its size.
 func renews(a api.Assignment, before string, after api.File) bool {
-	return api.IsRedisServer(a.Service) && !a.Once() && redis.Resizes(before, after.Content)
+	return api.IsRedisServer(a.Service) && !a.Once() && sentinel.Resizes(before, after.Content)
 }
 
 // renew gives a server its new size.
@@ -55,7 +56,7 @@ func renew(ctx context.Context, _ kind.Node, _ api.Assignment, files []api.File)
 	if len(files) != 2 { // from an older controller
 		return kind.ErrRefused
 	}
-	err := redis.Resize(ctx, files[0], files[1])
+	err := sentinel.Resize(ctx, files[0], files[1])
 	if errors.As(err, new(redis.ReplyError)) {
 		return fmt.Errorf("%w: %w", kind.ErrRefused, err)
 	}
@@ -63,11 +64,11 @@ func renew(ctx context.Context, _ kind.Node, _ api.Assignment, files []api.File)
 }
 
 func join(ctx context.Context, c kind.Call) error {
-	self, err := redis.CopyOf(c.Args[0])
+	self, err := sentinel.CopyOf(c.Args[0])
 	if err != nil {
 		return err
 	}
-	return self.Join(ctx, redis.NodeSentinels, c.Log)
+	return self.Join(ctx, sentinel.NodeSentinels, c.Log)
 }
 
 // asideTimeout is how long a copy without data waits for a failover. This is enough for a second attempt, and less than
@@ -80,11 +81,11 @@ func stepAside(ctx context.Context, c kind.Call) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
 	defer cancel()
-	self, err := redis.CopyOf(c.Args[0])
+	self, err := sentinel.CopyOf(c.Args[0])
 	if err != nil {
 		return err
 	}
-	sentinels, err := redis.NodeSentinels()
+	sentinels, err := sentinel.NodeSentinels()
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/kinds/schedule"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 	"devctl/units"
 )
 
@@ -41,10 +41,10 @@ func Copies(d api.Deployment, current []api.Assignment, copies []schedule.Instan
 
 // copyUnit returns the unit of a copy of a Redis server.
 func copyUnit(server api.RedisServer, i schedule.Instance) kind.Unit {
-	unit, address := redis.ServerUnit(i.Service, i.Number), i.Address().String()
-	files := []api.File{redis.At(i.Service.Files[0], address)}
+	unit, address := sentinel.ServerUnit(i.Service, i.Number), i.Address().String()
+	files := []api.File{sentinel.At(i.Service.Files[0], address)}
 	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
-	files = append(files, redis.JoinFile(unit.Name, server.Group, address))
+	files = append(files, sentinel.JoinFile(unit.Name, server.Group, address))
 	return kind.Unit{Assignment: i.Assignment(unit, files), Image: i.Service.Image, Reason: fmt.Sprintf("member %d of %d", i.Number, i.Service.Instances)}
 }
 
@@ -102,9 +102,9 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 func Sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, addresses []string) {
 	image := d.Images.Of(d.Redis.Engine)
 	for _, n := range sentinelNodes(d, current) {
-		unit := redis.SentinelUnit(image)
+		unit := sentinel.SentinelUnit(image)
 		at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Copies() > 1 })
-		files, dirs := redis.SentinelFiles(d.Servers[at].Manager)
+		files, dirs := sentinel.SentinelFiles(d.Servers[at].Manager)
 		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Service: api.ServiceSentinel}
 		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: "replaces failed primaries of Redis servers"})
 		addresses = append(addresses, kind.HostPort(n.Address, api.SentinelPort))

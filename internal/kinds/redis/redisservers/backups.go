@@ -15,6 +15,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // openServer returns the data of a server.
@@ -30,7 +31,7 @@ func openServer(ctx context.Context, c kind.Controller, name string) (io.ReadClo
 	if err != nil {
 		return nil, err
 	}
-	return insist(patience, func() (io.ReadCloser, error) { return redis.Copy(ctx, address, redis.Manager(s.manager)) })
+	return insist(patience, func() (io.ReadCloser, error) { return redis.Copy(ctx, address, sentinel.Manager(s.manager)) })
 }
 
 // findServer returns the latest state, and a server in it.
@@ -177,7 +178,7 @@ func (k *keeper) fillServer(ctx context.Context, name string, file io.Reader) er
 	if err != nil {
 		return err
 	}
-	restorer := redis.Restorer{Creds: redis.Manager(s.manager), Restored: func(int) {}}
+	restorer := redis.Restorer{Creds: sentinel.Manager(s.manager), Restored: func(int) {}}
 	restorer.Primary = func(ctx context.Context) (string, error) {
 		s, now, err := findServer(ctx, k.Controller, name)
 		if err == nil && now.Hash != one.Hash {

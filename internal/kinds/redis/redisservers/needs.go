@@ -11,6 +11,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // askedAtOnce limits how many servers one request asks at the same time.
@@ -60,7 +61,7 @@ func (s state) whyNeeded(ctx context.Context, one api.RedisServer, node string) 
 		if !runs(a) {
 			return subject + " does not run"
 		}
-		info, err := redis.Info(ctx, addresses[a.Instance.Number], redis.Manager(s.manager))
+		info, err := redis.Info(ctx, addresses[a.Instance.Number], sentinel.Manager(s.manager))
 		if err != nil {
 			return subject + " does not respond"
 		}

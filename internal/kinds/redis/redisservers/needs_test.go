@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -28,7 +29,7 @@ func TestServersNeedANode(t *testing.T) {
 	send := func(number int, command ...string) {
 		t.Helper()
 		poll.Until(t, command[0], func() error {
-			_, err := redis.Ask(t.Context(), net.JoinHostPort(host, ports[number]), redis.Manager(password), nil, command...)
+			_, err := redis.Ask(t.Context(), net.JoinHostPort(host, ports[number]), sentinel.Manager(password), nil, command...)
 			return err
 		})
 	}
@@ -48,7 +49,7 @@ func TestServersNeedANode(t *testing.T) {
 		now.Nodes = append(now.Nodes, api.NodeRecord{Identity: api.Identity{Name: node, Address: host}})
 		now.Units[node] = map[string]api.UnitStatus{"copy": {Active: "active"}}
 		now.Assignments = append(now.Assignments, api.Assignment{Node: node, Unit: "copy", Service: cache.Service(),
-			Instance: &api.Instance{Number: number, Ports: map[int]int{redis.ServerPort: port}}})
+			Instance: &api.Instance{Number: number, Ports: map[int]int{sentinel.ServerPort: port}}})
 	}
 	k := keeper{Controller: kind.Controller{Look: func(context.Context) (kind.State, error) { return now, nil }}}
 	expect := func(node, want string) {

@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // keepReplicas lets the Sentinels watch the Redis servers with replicas, and stores which copies they name as primaries. A failover
@@ -29,18 +29,18 @@ func (k *keeper) keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]a
 			if copies[a.Service] == nil {
 				copies[a.Service] = map[int]string{}
 			}
-			copies[a.Service][a.Instance.Number] = kind.HostPort(addresses[a.Node], a.Instance.Ports[redis.ServerPort])
+			copies[a.Service][a.Instance.Number] = kind.HostPort(addresses[a.Node], a.Instance.Ports[sentinel.ServerPort])
 		}
 	}
-	var groups []redis.Group
+	var groups []sentinel.Group
 	for _, one := range s.servers.All {
 		if one.Copies() > 1 && !one.Deleted {
-			groups = append(groups, redis.Group{
+			groups = append(groups, sentinel.Group{
 				Name: one.Group, Primary: copies[one.Service()][max(1, one.Primary)], Replicas: one.Copies() - 1, New: one.Primary == 0,
 			})
 		}
 	}
-	primaries, err := redis.Watch(ctx, sentinels, s.manager, groups, l.Confirm)
+	primaries, err := sentinel.Watch(ctx, sentinels, s.manager, groups, l.Confirm)
 	errs := []error{err}
 	moved := map[string]int{} // numbers of the new primaries, by the hash of the server's password
 	var news []api.Event
@@ -65,7 +65,7 @@ func (k *keeper) keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]a
 			if err := l.Confirm(ctx); err != nil {
 				return nil, err
 			}
-			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving))
+			errs = append(errs, sentinel.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving))
 		} else if len(leaving) == 0 {
 			errs = append(errs, k.handOver(ctx, l, *s, one.RedisServer, primary))
 		}

@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/holds"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // holdEvery keeps a handover that fails again and again from holding the clients all the time.
@@ -30,10 +30,10 @@ func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.R
 		return err
 	}
 	failOver := func() error {
-		return redis.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
+		return sentinel.HandOver(ctx, s.sentinels(), s.manager, one.Group, primary, slices.Collect(maps.Values(replicas)), nil)
 	}
 	if time.Since(k.held[one.Group]) < holdEvery {
-		begun, err := redis.Replaced(ctx, s.sentinels(), s.manager, one.Group, primary)
+		begun, err := sentinel.Replaced(ctx, s.sentinels(), s.manager, one.Group, primary)
 		if !begun && err == nil {
 			return nil
 		}

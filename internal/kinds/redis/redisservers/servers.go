@@ -19,6 +19,7 @@ import (
 	"devctl/internal/kinds/redis/redishost"
 	"devctl/internal/redis"
 	"devctl/internal/redis/mrredis"
+	"devctl/internal/redis/sentinel"
 )
 
 // server is a Redis server on request, with its password. Only controllers can read it.
@@ -143,7 +144,7 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 			return kind.Refuse(http.StatusConflict, "Delete keys first, or ask for more memory.",
 				"Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)
 		}
-		if held := info.Number("used_memory_rss"); held > redis.ServerLimit(req.Memory) { // the kernel would kill it
+		if held := info.Number("used_memory_rss"); held > sentinel.ServerLimit(req.Memory) { // the kernel would kill it
 			return kind.Refuse(http.StatusConflict, "Try again in a minute, or ask for more memory.",
 				"Redis server %s still holds %d MiB of its node's memory, which is too much for a server of %d MiB", one.Name, held>>20+1, req.Memory>>20)
 		}
@@ -151,7 +152,7 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
 		// A primary that was replaced while it hung keeps its role for some seconds. Silent Sentinels must not keep a server from
 		// dropping lost replicas.
-		replaced, _ := redis.Replaced(ctx, s.sentinels(), s.manager, one.Group, s.copies(one.RedisServer)[one.Primary])
+		replaced, _ := sentinel.Replaced(ctx, s.sentinels(), s.manager, one.Group, s.copies(one.RedisServer)[one.Primary])
 		if info, _ := ask(); info["role"] != "master" || replaced {
 			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
 				"Redis server %s has no primary now, so only a replica may have its data", one.Name)

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 )
 
 // getServers describes one Redis server with its password, or all without, or those that need a node.
@@ -59,7 +60,7 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	if s.Deployment != nil {
 		st.TLS = one.TLSWith(s.Deployment.Balancer)
 	}
-	config := redis.Server(one, "").Files[0].Content
+	config := sentinel.Server(one, "").Files[0].Content
 	assigned := s.assigned(one)
 	copies, ready := len(assigned), 0
 	for _, a := range assigned {
@@ -110,7 +111,7 @@ func (s state) copies(one api.RedisServer) map[int]string {
 	out := map[int]string{}
 	for _, a := range s.assigned(one) {
 		if n, live := s.Node(a.Node); live {
-			out[a.Instance.Number] = kind.HostPort(n.Address, a.Instance.Ports[redis.ServerPort])
+			out[a.Instance.Number] = kind.HostPort(n.Address, a.Instance.Ports[sentinel.ServerPort])
 		}
 	}
 	return out
@@ -133,7 +134,7 @@ func (s state) info(ctx context.Context, one api.RedisServer, attempts int) (red
 	if err != nil {
 		return nil, err
 	}
-	return insist(attempts, func() (redis.Fields, error) { return redis.Info(ctx, address, redis.Manager(s.manager)) })
+	return insist(attempts, func() (redis.Fields, error) { return redis.Info(ctx, address, sentinel.Manager(s.manager)) })
 }
 
 // insist asks a server again while it is too busy to answer.

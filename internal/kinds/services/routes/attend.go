@@ -13,7 +13,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/proxy/haproxy"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 	"devctl/units"
 )
 
@@ -53,14 +53,14 @@ type router struct {
 // attend follows the Sentinels until ctx ends.
 func (r *router) attend(ctx context.Context, n kind.Node) error {
 	var primaries map[string]string
-	var follower redis.Follower
+	var follower sentinel.Follower
 	for failing := false; ctx.Err() == nil; {
 		groups, err := r.lead(ctx, primaries)
 		if err != nil && !failing && ctx.Err() == nil {
 			n.Log.Warn("cannot update the ports of Redis servers, retrying", "error", err)
 		}
 		failing = err != nil
-		sentinels, _ := redis.NodeSentinels() // without them, the ports stay as they are
+		sentinels, _ := sentinel.NodeSentinels() // without them, the ports stay as they are
 		primaries = follower.Next(ctx, sentinels, groups, leadPause)
 	}
 	return context.Cause(ctx)
@@ -76,7 +76,7 @@ func probe(_ api.Identity, a api.Assignment) liveness.Probe {
 // renews reports whether two versions of a proxy's file only differ in routes or Sentinels.
 func renews(a api.Assignment, before string, after api.File) bool {
 	id := haproxy.ConfigID(after.Content)
-	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == redis.SentinelsPath || id != "" && id == haproxy.ConfigID(before))
+	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == sentinel.SentinelsPath || id != "" && id == haproxy.ConfigID(before))
 }
 
 // renew gives the proxy its new routes.

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/haproxy"
-	"devctl/internal/redis"
+	"devctl/internal/redis/sentinel"
 	"devctl/units"
 )
 
@@ -37,7 +37,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	out = relays(d, reachable)
 	shared := slices.Concat(hosts(reachable), networkMap(d, current, own, routes), drainFiles(d, current), externalbalancer.Files(d))
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
-		shared = append(shared, redis.SentinelsFile(sentinels))
+		shared = append(shared, sentinel.SentinelsFile(sentinels))
 	}
 	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(front.ServicesFiles(routes, ports), shared)}
 	if d.HasDataDisks() {

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/redis"
+)
+
+// renewable matches comments and what Renew can change: passwords, and the address for clients. The rights of the disabled default user
+// only matter at a start.
+var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+|^user default reset off .*$|^masterauth .*$|^#.*\n|^` + announceHost + ` .*\n|^` + endpointType + ` .*\n`)
+
+// Renews reports whether a running member can get the new version of its file without a restart.
+func Renews(before, after string) bool {
+	return renewable.ReplaceAllString(before, "") == renewable.ReplaceAllString(after, "")
+}
+
+// Renew gives the member at address (host:port) the passwords and the address for clients in its files, while it runs. Its
+// connections stay open. A ReplyError means that it does not accept creds.
+func Renew(ctx context.Context, address string, creds redis.Credentials, files []api.File) error {
+	host := ""
+	var commands []redis.Command
+	for _, file := range files {
+		for line := range strings.Lines(file.Content) {
+			words := strings.Fields(line)
+			if len(words) < 2 {
+				continue
+			}
+			hashes := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word[0] != '#' })
+			switch {
+			case words[0] == "user" && len(hashes) > 0:
+				commands = append(commands, append(redis.Command{"ACL", "SETUSER", words[1], "resetpass"}, hashes...))
+			case words[0] == "masterauth":
+				commands = append(commands, redis.Command{"CONFIG", "SET", words[0], words[1]})
+			case words[0] == announceHost:
+				host = words[1]
+			}
+		}
+	}
+	commands = append(commands, redis.Command{"CONFIG", "SET", announceHost, host}) // Attend decides when clients learn it
+	if _, err := redis.Once(ctx, address, creds, commands...); err != nil {
+		return fmt.Errorf("change the settings of Redis at %s: %w", address, err)
+	}
+	return nil
+}

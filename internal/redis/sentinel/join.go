@@ -1,0 +1,266 @@
+package sentinel
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"path"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/redis"
+)
+
+// ServerCopy is one of the copies of a Redis server, as its node knows it.
+type ServerCopy struct {
+	Server   string `json:"server"`
+	Address  string `json:"address"` // host:port, for the others
+	Password string `json:"password"`
+}
+
+const (
+	// A copy checks less often the longer it waits, because many may wait for the same Sentinels.
+	joinLook, slowestLook = 50 * time.Millisecond, time.Second
+	// copyLook is the shortest pause of a replica. Redis does the work, and no client waits for it.
+	copyLook = 500 * time.Millisecond
+	// joinPatience is how long a copy may be silent before Join gives up. It answers also while it reads its data.
+	joinPatience = 10 * time.Second
+	// doubtTime is how long a primary that is back waits while the Sentinels do not trust it. If a copy can take over, it does so in this
+	// time. If none can, they would doubt the old primary for ever, because it calls itself a replica.
+	doubtTime = 5 * time.Second
+	// followTime is how long the proxies may still lead to an old primary. A client that waits there keeps its target.
+	followTime = 3 * time.Second
+)
+
+const (
+	joinFile = "join.json" // in the folder of a copy's unit
+	// SentinelsPath is the same for all copies, which do not restart if the file changes.
+	SentinelsPath = api.ServicesDir + "/services-proxy.service/sentinels.json"
+)
+
+// JoinFile returns the file from which a copy's unit learns how to join the others.
+func JoinFile(unit, server, address string) api.File {
+	text, _ := json.Marshal(ServerCopy{server, address, "${secret:" + api.SecretServers + "}"}) // it is plain data
+	return api.File{Path: path.Join(api.ServicesDir, unit, joinFile), Mode: 0o400, Content: string(text) + "\n"}
+}
+
+// SentinelsFile returns the file with the addresses of the Sentinels (host:port).
+func SentinelsFile(sentinels []string) api.File {
+	text, _ := json.Marshal(sentinels) // it is plain data
+	return api.File{Path: SentinelsPath, Mode: 0o444, Content: string(text) + "\n"}
+}
+
+// CopyOf returns the copy that a unit runs, as described in its files.
+func CopyOf(unit string) (c ServerCopy, err error) {
+	err = readJSON(path.Join(api.ServicesDir, unit, joinFile), &c)
+	return c, err
+}
+
+// NodeSentinels returns the addresses of the Sentinels, as this node knows them.
+func NodeSentinels() (sentinels []string, err error) {
+	err = readJSON(SentinelsPath, &sentinels)
+	return sentinels, err
+}
+
+func readJSON(file string, into any) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, into); err != nil {
+		return fmt.Errorf("decode %s: %w", file, err)
+	}
+	return nil
+}
+
+// Join gives a copy that has just started its place among the others. It returns when the copy is the primary, or a replica that
+// could take over.
+//
+// Each copy starts as a replica of nothing. So systemd can start a primary again at any time: if it has lost its data, its replicas
+// do not copy the emptiness.
+func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error), log *slog.Logger) error {
+	self := redis.NewClient(c.Address, Manager(c.Password))
+	defer self.Close()
+	begun, heard, told := time.Now(), time.Now(), ""
+	var ready time.Time // it has read its data
+	for {
+		pause := min(joinLook+time.Since(begun)/10, slowestLook)
+		info, err := self.Do(ctx, redis.Command{"INFO", "replication", "persistence", "keyspace"})
+		if err == nil {
+			heard = time.Now()
+			fields := redis.ParseInfo(info[0])
+			if fields["loading"] == "0" && ready.IsZero() {
+				ready = heard
+			}
+			if err = c.step(ctx, self, fields, heard.Sub(ready) > doubtTime, sentinels); err == nil {
+				return nil
+			}
+			if errors.Is(err, errCopying) {
+				pause = max(pause, copyLook)
+			}
+			if err.Error() != told {
+				told = err.Error()
+				log.Info("not in its place yet", "server", c.Server, "reason", told)
+			}
+		}
+		if time.Since(heard) > joinPatience {
+			return fmt.Errorf("the Redis at %s does not respond: %w", c.Address, err)
+		}
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// StepAside runs between a crash of a copy and its next start. folder has its data. If that is gone, StepAside waits until the
+// Sentinels name another primary. Until then, the proxies lead to this address, and clients would hear that their keys do not exist.
+// It asks for the failover at once if there is only one replica. Among several, the Sentinels' own election finds the best one.
+func (c ServerCopy) StepAside(ctx context.Context, folder string, sentinels []string) error {
+	if _, err := os.Stat(path.Join(folder, "appendonlydir")); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for begun := time.Now(); ; {
+		known, _ := askAll(ctx, sentinels, c.Password, redis.Command{"SENTINEL", "MASTER", c.Server}) // most of them are enough
+		views := viewsOf(known, c.Server)
+		late := time.Since(begun) > doubtTime // their own election has failed
+		elects := func(v view) bool {
+			return v.replacing || !late && (v.replicas > 1 || v.primary != "" && v.primary != c.Address)
+		}
+		var waits error
+		switch primary := agreed(views, len(sentinels)); {
+		case primary != "" && primary != c.Address:
+			return backoff.Sleep(ctx, followTime)
+		case primary != "" && !slices.ContainsFunc(views, elects):
+			if waits = c.makeWay(ctx, sentinels, views); waits == nil {
+				return nil
+			}
+		}
+		if err := backoff.Sleep(ctx, copyLook); err != nil {
+			return fmt.Errorf("the data of %s is gone, and no other copy has taken over: %w", c.Address, cmp.Or(waits, err))
+		}
+	}
+}
+
+// makeWay tells a Sentinel to replace this primary, whose data is gone. It returns nil only if no other copy has data.
+func (c ServerCopy) makeWay(ctx context.Context, sentinels []string, views []view) error {
+	holder, err := c.holder(ctx, sentinels)
+	if err != nil || holder == "" {
+		return err
+	}
+	at := slices.IndexFunc(views, func(v view) bool { return v.primary == c.Address })
+	err = failover(ctx, sentinels[at], Manager(c.Password), c.Server)
+	return cmp.Or(err, fmt.Errorf("it has lost its data, and %s has a copy", holder))
+}
+
+// errCopying means that a replica waits for its data.
+var errCopying = errors.New("it copies")
+
+// step does what is possible now. It returns what the copy waits for, or nil if it has its place. late means that no other copy has taken
+// over for a while.
+func (c ServerCopy) step(ctx context.Context, self *redis.Client, info redis.Fields, late bool, find func() ([]string, error)) error {
+	if info["loading"] != "0" {
+		return errors.New("it reads its data")
+	}
+	sentinels, err := find()
+	if err != nil {
+		return err
+	}
+	known, errs := askAll(ctx, sentinels, c.Password, redis.Command{"SENTINEL", "MASTER", c.Server})
+	views := viewsOf(known, c.Server)
+	primary := agreed(views, len(sentinels))
+	switch {
+	case primary == "":
+		return cmp.Or(errors.Join(errs...), errors.New("most Sentinels do not name a primary"))
+	case primary != c.Address && info["role"] == "master" && slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.primary == c.Address }):
+		return errors.New("a Sentinel lets it take over")
+	case primary != c.Address:
+		host, port, err := net.SplitHostPort(primary)
+		if err != nil {
+			return err
+		}
+		copying := fmt.Errorf("%w %s", errCopying, primary)
+		if info["master_host"] != host || info["master_port"] != port {
+			_, err := self.Do(ctx, redis.Command{"REPLICAOF", host, port})
+			return cmp.Or(err, copying)
+		}
+		if info["master_link_status"] != "up" || info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
+			return copying
+		}
+	case info["role"] == "master":
+	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late && v.replicas > 0 }):
+		return errors.New("the Sentinels may replace it")
+	case !info.HasKeys():
+		if err := c.makeWay(ctx, sentinels, views); err != nil {
+			return err
+		}
+		fallthrough
+	default:
+		if _, err := self.Do(ctx, redis.Command{"REPLICAOF", "NO", "ONE"}); err != nil {
+			return err
+		}
+	}
+	if _, err := self.Do(ctx, mayTakeOver); err != nil {
+		return err
+	}
+	if primary != c.Address && slices.ContainsFunc(views, func(v view) bool { return v.primary == primary && v.replicas == 0 }) {
+		return errors.New("a Sentinel knows no replica yet")
+	}
+	return nil
+}
+
+// holder returns the address of another copy that has data, or "" if all others are empty. Copies that have just started may not take
+// over, and an empty primary cannot complete them. If there are no others, it lets them.
+func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, error) {
+	others, unknown := replicasOf(ctx, sentinels, c.Password, c.Server)
+	var complete, started []string
+	for _, address := range slices.DeleteFunc(others, func(address string) bool { return address == c.Address }) {
+		switch info, err := redis.Info(ctx, address, Manager(c.Password)); {
+		case err != nil:
+			unknown = fmt.Errorf("it has lost its data, and %s, which may have a copy, does not respond: %w", address, err)
+		case info["loading"] != "0":
+			unknown = fmt.Errorf("it has lost its data, and %s still reads its copy", address)
+		case info.HasKeys() && info["slave_priority"] == "0":
+			started = append(started, address)
+		case info.HasKeys():
+			if err := c.relink(ctx, address, info); err != nil {
+				return "", err
+			}
+			complete = append(complete, address)
+		}
+	}
+	if len(complete) > 0 {
+		return complete[0], nil
+	}
+	if unknown != nil || len(started) == 0 {
+		return "", unknown
+	}
+	for _, address := range started {
+		if _, err := redis.Once(ctx, address, Manager(c.Password), mayTakeOver); err != nil {
+			return "", err
+		}
+	}
+	return started[0], nil
+}
+
+// staleLink is after how many seconds without its primary the Sentinels may think that a replica is too old to take over.
+const staleLink = 10
+
+// relink makes such a replica forget how long it has been alone. Its data is still better than none. info is what it says about itself.
+func (c ServerCopy) relink(ctx context.Context, address string, info redis.Fields) error {
+	if info.Number("master_link_down_since_seconds") <= staleLink {
+		return nil
+	}
+	_, err := redis.Once(ctx, address, Manager(c.Password), redis.Command{"MULTI"}, redis.Command{"REPLICAOF", "NO", "ONE"},
+		redis.Command{"REPLICAOF", info["master_host"], info["master_port"]}, redis.Command{"EXEC"})
+	return err
+}
+
+var mayTakeOver = redis.Command{"CONFIG", "SET", "replica-priority", "100"}
