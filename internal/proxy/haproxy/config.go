@@ -4,6 +4,7 @@ package haproxy
 
 import (
 	"crypto/sha256"
+	_ "embed"
 	"fmt"
 	"path"
 	"strings"
@@ -30,6 +31,11 @@ const (
 // certificate is the file with the certificate for clients and its key.
 const certificate = api.ServicesDir + "/haproxy.service/endpoint.pem"
 
+//go:embed disconnect.lua
+var disconnectText string
+
+var disconnectScript = api.File{Path: path.Join(api.ServicesDir, UnitName, "disconnect.lua"), Mode: 0o444, Content: disconnectText}
+
 // Files returns HAProxy's configuration. HAProxy starts as root, opens its ports and the runtime socket, and continues
 // as an unprivileged user. Only root can read the files, because they contain passwords and a key. Reconcile adds the
 // servers at run time.
@@ -42,7 +48,7 @@ func Files(spec api.BalancerSpec, _ api.Identity) []api.File {
 	if spec.TLS != "" {
 		files = append(files, api.File{Path: certificate, Mode: 0o400, Content: api.EndpointCertificate})
 	}
-	return files
+	return append(files, disconnectScript)
 }
 
 // Dirs returns the directory of the runtime socket.
@@ -90,12 +96,15 @@ global
     hard-stop-after 30s
     # Empty slots keep the timers of their checks. If these expire together, HAProxy sleeps in between.
     max-spread-checks 1ms
+    .if version_atleast(3.0)
+    lua-load %[16]s
+    .endif
 
 defaults
     mode tcp
     timeout connect 1s
-    # Two failed checks cut the connections of a primary. They take longer than the cluster needs to declare it failed.
-    timeout check 1500ms
+    # Two failed checks cut the connections of a primary. One that accepts connections may be busy for that long.
+    timeout check 15s
     # Redis clients keep idle connections; dead peers are found by keepalive instead.
     timeout client 24d
     timeout server 24d
@@ -121,12 +130,15 @@ backend %[5]s
     tcp-check expect string +OK
     tcp-check send INFO\ replication\r\n
     # With a least length, an answer that does not match fails at once, and not when the time for a check is over. Both
-    # of these look at one answer: a replica fails by the first.
+    # of these look at one answer: a replica fails by the first. A slow script makes a primary answer BUSY.
     tcp-check expect min-recv 40 ! string role:slave
-    tcp-check expect min-recv 40 string role:master
+    tcp-check expect min-recv 40 rstring role:master|^-BUSY
     tcp-check send CLUSTER\ INFO\r\n
-    tcp-check expect min-recv 40 string cluster_state:ok
-    default-server check inter 500ms fastinter 200ms downinter 200ms fall 2 rise 1 on-marked-down shutdown-sessions
+    tcp-check expect min-recv 40 rstring cluster_state:ok|^-BUSY
+    default-server check inter 500ms fastinter 200ms downinter 200ms fall 2 rise 1
+    .if version_before(3.0)
+    default-server on-marked-down shutdown-sessions
+    .endif
     server-template %[5]s 1-%[8]d %[9]s:%[10]d disabled
 
 frontend stats
@@ -156,7 +168,7 @@ userlist former
     user stats insecure-password ${secret:%[15]s}
 `,
 		UID, GID, Socket, frontend, backend, api.RedisUserCheck, api.SecretRedisCheck, slots, nowhere.Addr(), nowhere.Port(),
-		stats, api.SecretStats, health, shards, api.SecretFormerStats)
+		stats, api.SecretStats, health, shards, api.SecretFormerStats, disconnectScript.Path)
 }
 
 // toShards returns the rules that lead the port of each shard to its primary.

@@ -21,7 +21,10 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	files := Files(api.BalancerSpec{Instances: 2, Port: 7010, StatsPort: 7020}, api.Identity{Name: "worker-1", Address: "198.18.0.21"})
-	compare(t, "haproxy.cfg", files, api.File{Path: "/etc/devctl/services/haproxy.service/haproxy.cfg", Mode: 0o400})
+	if diff := cmp.Diff([]api.File{disconnectScript}, files[1:]); diff != "" {
+		t.Errorf("scripts (-want +got):\n%s", diff)
+	}
+	compare(t, "haproxy.cfg", files[:1], api.File{Path: "/etc/devctl/services/haproxy.service/haproxy.cfg", Mode: 0o400})
 	if diff := cmp.Diff([]api.File{{Path: "/run/devctl/haproxy", Mode: 0o755}}, Dirs()); diff != "" {
 		t.Errorf("directories (-want +got):\n%s", diff)
 	}

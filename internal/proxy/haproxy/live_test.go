@@ -96,7 +96,7 @@ func write(t *testing.T, path, content string) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, script := range []api.File{answersScript, waitingScript} {
+	for _, script := range []api.File{answersScript, waitingScript, disconnectScript} {
 		if strings.Contains(content, script.Path) { // a configuration needs its scripts
 			own := filepath.Join(filepath.Dir(path), filepath.Base(script.Path))
 			write(t, own, script.Content)
@@ -211,7 +211,6 @@ func configure(t *testing.T, spec api.BalancerSpec) (sock, conf string, encrypti
 	own := filepath.Join(dir, "endpoint.pem")
 	encryption = certify(t, own)
 	place := strings.NewReplacer(Socket, sock, certificate, own, "abns@", "abns@"+t.Name(),
-		"timeout check 1500ms", "timeout check 30s", // a Redis on a busy machine is slow, but not gone
 		"bind :7101", "bind 127.0.0.1:7101") // the data nodes use the same ports on this machine
 	write(t, conf, place.Replace(fill(Files(spec, api.Identity{})[0].Content)))
 	return sock, conf, encryption

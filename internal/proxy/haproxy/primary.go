@@ -3,6 +3,7 @@ package haproxy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -146,8 +147,20 @@ func (db Database) FollowPrimary(ctx context.Context, sock, primary string) erro
 	if err != nil {
 		return err
 	}
+	old := lists.Filter(all, func(w worker) bool { return w.old })
+	if len(old) == len(all) {
+		return errors.New("HAProxy is reloading")
+	}
+
+	former := lists.Filter(db.members, func(server string) bool { return memberOf(server) != primary })
+	if err := disconnectServers(ctx, all[0], db.backend, former); err != nil {
+		return err
+	}
+
+	// Old processes refuse commands for whole servers, and may have members that the configuration no longer has.
 	stays := []string{primary, again, successor}
-	return disconnect(ctx, all, func(s session) bool {
+	_, err = disconnect(ctx, old, func(s session) bool {
 		return s.backend == db.backend && s.connected && !slices.Contains(stays, memberOf(s.server))
 	})
+	return err
 }

@@ -156,28 +156,39 @@ func Lead(ctx context.Context, sock string, routes map[string]Route, primaries m
 		if s.server == want && s.ready == (want != nowhere) {
 			continue
 		}
-		line := fmt.Sprintf("@1 set server %[1]s addr %[2]s port %[3]d;@1 shutdown sessions server %[1]s;@1 set server %[1]s state %[4]s;quit",
-			serversBackend+"/"+s.name, want.Addr(), want.Port(), map[bool]string{true: "maint", false: "ready"}[want == nowhere])
-		if _, err := ask(ctx, sock, line); err != nil { // the next call sees whether it has worked
-			return errors.Join(err, disconnectOld(ctx, sock, changed))
+		state := "ready"
+		if want == nowhere {
+			state = "maint"
 		}
+		line := fmt.Sprintf("@1 set server %[1]s addr %[2]s port %[3]d;@1 set server %[1]s state %[4]s;quit",
+			serversBackend+"/"+s.name, want.Addr(), want.Port(), state)
 		if s.ready {
 			changed = append(changed, s.name)
 		}
+		if _, err := ask(ctx, sock, line); err != nil { // the next call sees whether it has worked
+			return errors.Join(err, disconnectSlots(ctx, sock, changed))
+		}
 	}
-	return disconnectOld(ctx, sock, changed)
+	return disconnectSlots(ctx, sock, changed)
 }
 
-// disconnectOld closes the connections to slots that processes from before a reload still have.
-func disconnectOld(ctx context.Context, sock string, slots []string) error {
+// disconnectSlots closes the connections of slots that have changed, also in processes from before a reload. It does not
+// wait for clients that are still connecting to the old address, because the next failover may be due.
+func disconnectSlots(ctx context.Context, sock string, slots []string) error {
 	if len(slots) == 0 {
 		return nil
 	}
-	old, err := oldWorkers(ctx, sock)
+	all, err := workers(ctx, sock)
 	if err != nil {
 		return err
 	}
-	return disconnect(ctx, old, func(s session) bool { return s.backend == serversBackend && slices.Contains(slots, s.server) })
+	connecting, err := disconnect(ctx, all, func(s session) bool {
+		return s.backend == serversBackend && slices.Contains(slots, s.server)
+	})
+	if len(connecting) > 0 {
+		go disconnectLater(ctx, all, connecting)
+	}
+	return err
 }
 
 // target returns where a slot must lead. It only moves between the server's own copies if the Sentinels report that.

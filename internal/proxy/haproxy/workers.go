@@ -3,10 +3,8 @@ package haproxy
 import (
 	"context"
 	"fmt"
-	"math"
 	"net/netip"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -51,69 +49,6 @@ func (w worker) ask(ctx context.Context, command string) (string, error) {
 	return ask(ctx, w.sock, "@!"+w.pid+" "+command+";quit")
 }
 
-// session is a connection, or a request.
-type session struct {
-	id              string
-	source          netip.Addr // invalid if it comes from HAProxy itself, through a socket without an address
-	backend, server string
-	age             time.Duration
-	connected       bool // to its server; until then, another one can get it
-}
-
-func (s session) hasServer() bool { return s.server != "<none>" }
-
-// sessionLine matches a line of "show sess". The last group is the state of the server's side.
-var sessionLine = regexp.MustCompile(`(?m)^(0x[0-9a-f]+): .* src=(\S+) .* be=(\S+) srv=(\S+) .* age=(\S+) .* scb=\[(\d+),`)
-
-// established is the number of that state.
-const established = "8"
-
-func (w worker) sessions(ctx context.Context) (all []session, err error) {
-	text, err := w.ask(ctx, "show sess")
-	for _, found := range sessionLine.FindAllStringSubmatch(text, -1) {
-		source, _ := netip.ParseAddrPort(found[2])
-		age, unknownUnit := time.ParseDuration(found[5])
-		if unknownUnit != nil { // days
-			age = math.MaxInt64
-		}
-		all = append(all, session{
-			id: found[1], source: source.Addr(), backend: found[3], server: found[4], age: age,
-			connected: found[6] == established,
-		})
-	}
-	return all, err
-}
-
-// hasSession reports whether one of the processes has a matching session.
-func hasSession(ctx context.Context, all []worker, matches func(session) bool) (bool, error) {
-	for _, w := range all {
-		sessions, err := w.sessions(ctx)
-		if err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(sessions, matches) {
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
-// disconnect closes the matching sessions of some processes. Old ones refuse commands for whole servers.
-func disconnect(ctx context.Context, all []worker, matches func(session) bool) error {
-	for _, w := range all {
-		sessions, err := w.sessions(ctx)
-		if err != nil {
-			return err
-		}
-		for _, s := range lists.Filter(sessions, matches) {
-			if _, err := w.ask(ctx, "shutdown session "+s.id); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // Limits for the processes from before a reload. Each takes memory.
 const (
 	visitorsStay  = time.Hour
@@ -147,7 +82,7 @@ func (r *Retirement) Step(ctx context.Context, sock, config string, now time.Tim
 	r.since = since
 	staying := lists.Filter(old, func(w worker) bool { return now.Sub(since[w.pid]) >= idleStay })
 	surplus := staying[min(len(staying), maxOldWorkers):]
-	if err := disconnect(ctx, surplus, func(session) bool { return true }); err != nil {
+	if _, err := disconnect(ctx, surplus, func(session) bool { return true }); err != nil {
 		return err
 	}
 	overdue := lists.Filter(old, func(w worker) bool { return now.Sub(since[w.pid]) >= visitorsStay })
@@ -155,7 +90,8 @@ func (r *Retirement) Step(ctx context.Context, sock, config string, now time.Tim
 	for _, db := range Databases(config) {
 		lasting[db.backend] = true
 	}
-	return disconnect(ctx, overdue, func(s session) bool { return !lasting[s.backend] && !isOfService(s.source) })
+	_, err = disconnect(ctx, overdue, func(s session) bool { return !lasting[s.backend] && !isOfService(s.source) })
+	return err
 }
 
 func isOfService(source netip.Addr) bool {

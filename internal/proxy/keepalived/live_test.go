@@ -81,9 +81,12 @@ func (h *host) signal(cmd *exec.Cmd, signal syscall.Signal) {
 
 func (h *host) startHAProxy() {
 	conf := filepath.Join(h.dir, "haproxy.cfg")
-	content := haproxy.Files(api.BalancerSpec{StatsPort: statsPort}, h.identity)[0].Content
-	if err := os.WriteFile(conf, []byte(strings.ReplaceAll(content, haproxy.Socket, filepath.Join(h.dir, "sock"))), 0o600); err != nil {
-		h.t.Fatal(err)
+	files := haproxy.Files(api.BalancerSpec{StatsPort: statsPort}, h.identity)
+	place := strings.NewReplacer(haproxy.Socket, filepath.Join(h.dir, "sock"), filepath.Dir(files[0].Path), h.dir)
+	for _, f := range files {
+		if err := os.WriteFile(place.Replace(f.Path), []byte(place.Replace(f.Content)), 0o600); err != nil {
+			h.t.Fatal(err)
+		}
 	}
 	h.haproxy = h.start(program.HAProxy(h.t), "-db", "-f", conf)
 }
