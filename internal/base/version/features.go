@@ -37,4 +37,6 @@ const (
 	ExternalBalancers  Feature = "0.6.0"
 	StickyAndCompress  Feature = "0.6.0"
 	StoppedRuns        Feature = "0.6.0" // commands in a stopped service
+
+	RedisHandover Feature = "0.7.0" // members of Redis servers hand over before they stop, and Redis limits its clients' buffers
 )
