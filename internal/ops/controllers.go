@@ -53,6 +53,7 @@ type Deployer interface {
 	Environments(ctx context.Context) ([]api.EnvironmentStatus, error)
 	DeployEnvironment(ctx context.Context, req api.EnvironmentRequest) error
 	RemoveEnvironment(ctx context.Context, name string) error
+	RetryCertificates(ctx context.Context, req api.CertificateRetry) error
 }
 
 // BackupAPI is the part of the API that saves and restores data.
