@@ -11,7 +11,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/api"
-	"devctl/internal/redis"
 	"devctl/test/poll"
 	"devctl/test/size"
 )

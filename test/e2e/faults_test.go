@@ -16,7 +16,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/api"
-	"devctl/internal/redis"
 	"devctl/test/poll"
 )
 
