@@ -131,6 +131,8 @@ type Deployment struct {
 	Environments []Environment `json:"-"`
 	// Sizes are the bytes of memory for services, on the workers and data nodes with disks that respond. The controllers add them.
 	Sizes map[string]int64 `json:"-"`
+	// Releases are the versions of devctl on the nodes that respond, by node. The controllers add them.
+	Releases map[string]string `json:"-"`
 	// Silent are those of these nodes that do not respond. The controllers add them.
 	Silent []string `json:"-"`
 	// Lost are the nodes of any role that have joined, and no longer respond. The controllers add them.
