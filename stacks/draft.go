@@ -320,6 +320,9 @@ func (d *Draft) Warnings(app App) []string {
 
 // Write writes the files, the spec last, so that a command that has failed can run again. It overwrites none.
 func (d *Draft) Write() error {
+	if err := d.project.checkRoom(filepath.Dir(d.Project)); err != nil {
+		return err
+	}
 	for _, file := range d.Overrides {
 		if err := writeNew(file, d.overrides[file]); err != nil {
 			return err

@@ -49,6 +49,9 @@ func (p *Project) Create(dir, stack, from string) (*Created, error) {
 	if message := checkStackName(stack); message != "" {
 		return nil, errors.New(message)
 	}
+	if err := p.checkRoom(dir); err != nil {
+		return nil, err
+	}
 	root, stackDir := p.Root, p.StackDir
 	if root == "" {
 		root, stackDir = dir, filepath.Join(dir, "stacks")
@@ -225,6 +228,9 @@ func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error)
 func (p *Project) Delete(stack string) (file string, err error) {
 	if p.Root == "" {
 		return "", fmt.Errorf("stack %q is built into devctl", stack)
+	}
+	if err := p.CheckOwn(stack); err != nil {
+		return "", err
 	}
 	for _, name := range []string{packagesName(stack), secretsName(stack), fileName(stack)} {
 		if err := os.Remove(filepath.Join(p.StackDir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -27,6 +27,9 @@ func (p *Project) NameAfter(dir string) error {
 	if err != nil {
 		return err
 	}
+	if err := p.checkRoom(dir); err != nil {
+		return err
+	}
 	p.Name = NameFor(dir) + "-" + strings.ToLower(rand.Text()[:6])
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,10 +27,12 @@ type Project struct {
 	Root        string // readable path of the folder with Pulumi.yaml; "" for the built-in project
 	StackDir    string // readable path of the folder with the stack files
 
-	files fs.FS // of StackDir
+	files   fs.FS  // of StackDir
+	runtime string // Pulumi's name for the language of its program
 }
 
-// FindProject looks for Pulumi.yaml in dir and its parent folders. If there is none, it returns the built-in project.
+// FindProject looks for Pulumi.yaml in dir and its parent folders. It skips the projects of other Pulumi programs. If there
+// is none, it returns the built-in project.
 func FindProject(dir string) (*Project, error) {
 	absolute, err := filepath.Abs(dir)
 	if err != nil {
@@ -45,12 +48,15 @@ func FindProject(dir string) (*Project, error) {
 	}
 	for at, root := absolute, dir; ; at, root = filepath.Dir(at), filepath.Join(root, "..") {
 		data, err := os.ReadFile(filepath.Join(at, projectFile))
-		switch {
-		case err == nil:
-			return openProject(root, data)
-		case !errors.Is(err, fs.ErrNotExist):
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("find the project of %s: %w", dir, err)
-		case at == filepath.Dir(at):
+		}
+		if err == nil {
+			if project, err := openProject(root, data); err != nil || !project.isForeign() {
+				return project, err
+			}
+		}
+		if at == filepath.Dir(at) {
 			return defaultProject()
 		}
 	}
@@ -91,10 +97,11 @@ func defaultProject() (*Project, error) {
 // parseProject reads the parts of Pulumi.yaml that devctl needs.
 func parseProject(file string, data []byte) (p *Project, stackDir string, err error) {
 	var content struct {
-		Name           string `yaml:"name"`
-		Description    string `yaml:"description"`
-		Version        string `yaml:"devctlVersion"`
-		StackConfigDir string `yaml:"stackConfigDir"`
+		Name           string    `yaml:"name"`
+		Description    string    `yaml:"description"`
+		Version        string    `yaml:"devctlVersion"`
+		StackConfigDir string    `yaml:"stackConfigDir"`
+		Runtime        yaml.Node `yaml:"runtime"`
 	}
 	if err := yaml.Unmarshal(data, &content); err != nil {
 		return nil, "", fmt.Errorf("read project file %s: %w", file, err)
@@ -102,7 +109,12 @@ func parseProject(file string, data []byte) (p *Project, stackDir string, err er
 	if content.Name == "" {
 		return nil, "", fmt.Errorf("read project file %s: it has no name; add one, for example `name: devctl`", file)
 	}
-	return &Project{Name: content.Name, Description: content.Description, Version: content.Version}, content.StackConfigDir, nil
+
+	runtime := struct{ Name string }{content.Runtime.Value}
+	if content.Runtime.Kind == yaml.MappingNode {
+		_ = content.Runtime.Decode(&runtime) // only Pulumi needs a valid one
+	}
+	return &Project{Name: content.Name, Description: content.Description, Version: content.Version, runtime: runtime.Name}, content.StackConfigDir, nil
 }
 
 // NotFoundError means that a project does not have the stack.
@@ -137,23 +149,20 @@ func fileName(stack string) string { return "Pulumi." + stack + ".yaml" }
 // file returns the readable path of a stack's file.
 func (p *Project) file(stack string) string { return filepath.Join(p.StackDir, fileName(stack)) }
 
-// Stacks returns the names of the stacks that have a file, sorted.
+// Stacks returns the names of the stacks that have a file, sorted. It leaves out those of other Pulumi programs.
 func (p *Project) Stacks() ([]string, error) {
-	entries, err := fs.ReadDir(p.files, ".")
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list the stacks in %s: %w", p.StackDir, err)
-	}
-	var names []string
-	for _, entry := range entries {
-		rest, isStack := strings.CutPrefix(entry.Name(), "Pulumi.")
-		name, isYAML := strings.CutSuffix(rest, ".yaml")
-		if isStack && isYAML && name != "" && !entry.IsDir() {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names, nil
+	names, err := p.stackFiles()
+	return slices.DeleteFunc(names, p.hasForeignStack), err
 }
+
+// MayNameBackend reports whether a spec that has mistakes may keep its state outside the data folder.
+func (p *Project) MayNameBackend(stack string) bool {
+	text, _ := p.read(stack) // Load reports an unreadable file
+	return namesBackend.Match(text)
+}
+
+// namesBackend matches the value of devctl:state.backend outside a comment, also under a mistyped key.
+var namesBackend = regexp.MustCompile(`(?m)^[^#\n]*\b(s3|file)://`)
 
 func (p *Project) read(stack string) ([]byte, error) {
 	f, err := p.files.Open(fileName(stack))
@@ -181,6 +190,7 @@ func (p *Project) Load(stack string) (*Spec, error) {
 	if err != nil {
 		return nil, err
 	}
+	spec.ProjectName, spec.ProjectVersion = p.Name, p.Version
 	spec.Packages, err = p.packages(stack)
 	return spec, err
 }

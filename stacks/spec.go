@@ -73,6 +73,9 @@ type Spec struct {
 	UsesUDP bool `json:"-"`
 	// Packages are the Debian packages in the images, if they were written down. They are in their own file.
 	Packages images.Packages `json:"-"`
+	// ProjectName and ProjectVersion are the name and the devctlVersion in Pulumi.yaml. Only Project.Load sets them.
+	ProjectName    string `json:"-"`
+	ProjectVersion string `json:"-"`
 	// Records say for the hosts that were looked up in the cloud's zone whether the stack gives them a DNS record, see HasRecord.
 	Records map[string]bool `json:"-"`
 	// Authority is not in the stack file either.

@@ -24,6 +24,20 @@ func (s *Spec) Values() Values {
 	return values
 }
 
+// The keys of Pulumi.yaml in ValuesWithProject.
+const (
+	ProjectNameKey    = "name (Pulumi.yaml)"
+	ProjectVersionKey = "devctlVersion (Pulumi.yaml)"
+)
+
+// ValuesWithProject is Values with the keys of the project's file, which decide about all of its stacks.
+func (s *Spec) ValuesWithProject() Values {
+	values := s.Values()
+	values.set(ProjectNameKey, s.ProjectName)
+	values.set(ProjectVersionKey, s.ProjectVersion)
+	return values
+}
+
 // DeployedValues returns the settings that a deployment contains. The others are in the stack's resources.
 func DeployedValues(d api.Deployment) Values {
 	values := Values(ControllerSettings(d))

@@ -36,6 +36,9 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if err != nil {
 		return err
 	}
+	if err := project.CheckOwn(stack); err != nil {
+		return err
+	}
 	hasSpec := slices.Contains(names, stack)
 	state, err := d.State(ctx, stack, false)
 	if err != nil {

@@ -1,0 +1,107 @@
+package stacks
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"devctl/internal/base/textfile"
+)
+
+// ForeignError means that a file belongs to a Pulumi program other than devctl.
+type ForeignError struct {
+	File string
+	Next string // what to do instead
+}
+
+func (e *ForeignError) Error() string {
+	return fmt.Sprintf("%s belongs to another Pulumi project, nothing was changed: %s", e.File, e.Next)
+}
+
+// isForeign reports whether another Pulumi program owns the project. One with a spec is devctl's, whatever else it has.
+func (p *Project) isForeign() bool {
+	if p.Version != "" {
+		return false
+	}
+	names, err := p.stackFiles()
+	if err != nil { // the code that needs a stack reports it
+		return false
+	}
+	if slices.ContainsFunc(names, p.hasSpec) {
+		return false
+	}
+	if slices.ContainsFunc(names, p.hasForeignStack) || p.runtime != "" && p.runtime != "go" {
+		return true
+	}
+
+	// Each project that devctl has written has a folder for its specs.
+	module, _ := os.ReadFile(filepath.Join(p.Root, "go.mod")) // most have none
+	return p.StackDir == filepath.Clean(p.Root) && bytes.Contains(module, []byte("github.com/pulumi/pulumi/sdk"))
+}
+
+// hasSpec reports whether the file of a stack has one of devctl's keys. It may still have mistakes.
+func (p *Project) hasSpec(stack string) bool {
+	text, _ := p.read(stack) // Load reports an unreadable file
+	text, _ = textfile.Decode(text)
+	return bytes.Contains(text, []byte(namespace))
+}
+
+// hasForeignStack reports whether the file of a stack has Pulumi's settings, and none of devctl's keys.
+func (p *Project) hasForeignStack(stack string) bool {
+	text, err := p.read(stack)
+	if err != nil || p.hasSpec(stack) {
+		return false
+	}
+	var file struct {
+		Config          map[string]yaml.Node `yaml:"config"`
+		Environment     yaml.Node            `yaml:"environment"`
+		Salt            string               `yaml:"encryptionsalt"`
+		SecretsProvider string               `yaml:"secretsprovider"`
+	}
+	if yaml.Unmarshal(text, &file) != nil {
+		return false
+	}
+	return len(file.Config) > 0 || !file.Environment.IsZero() || file.Salt != "" || file.SecretsProvider != ""
+}
+
+// CheckOwn refuses a stack whose file belongs to another Pulumi program.
+func (p *Project) CheckOwn(stack string) error {
+	if p.hasForeignStack(stack) {
+		return &ForeignError{File: p.file(stack), Next: "use `pulumi` for this stack"}
+	}
+	return nil
+}
+
+// checkRoom refuses a new project in the folder of another Pulumi program.
+func (p *Project) checkRoom(dir string) error {
+	file := filepath.Join(dir, projectFile)
+	if _, err := os.Stat(file); p.Root != "" || err != nil {
+		return nil
+	}
+	return &ForeignError{File: file, Next: "devctl needs its own folder, so move your Compose files into one, and run the command there"}
+}
+
+// stackFiles returns the names of all stacks that have a file, sorted.
+func (p *Project) stackFiles() ([]string, error) {
+	entries, err := fs.ReadDir(p.files, ".")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list the stacks in %s: %w", p.StackDir, err)
+	}
+	var names []string
+	for _, entry := range entries {
+		rest, isStack := strings.CutPrefix(entry.Name(), "Pulumi.")
+		name, isYAML := strings.CutSuffix(rest, ".yaml")
+		if isStack && isYAML && name != "" && !entry.IsDir() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
