@@ -189,9 +189,6 @@ func (o opening) lookAround(ctx context.Context, work backends, opened *engine.S
 	if o.spec == nil || !o.spec.HasHostsAndZone() {
 		return nil
 	}
-	if err := opened.ReopenSecrets(ctx); err != nil { // for the cloud's token
-		return err
-	}
 	return o.d.LeftoversOf(o.stack, o.spec, opened).ChooseRecords(ctx)
 }
 

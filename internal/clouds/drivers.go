@@ -29,13 +29,34 @@ var drivers = map[string]driver.Driver{
 // users of this package do not link it.
 func Driver(provider string) driver.Driver { return drivers[provider] }
 
-// ReadStateFolder implements engine.Options.ReadFolder. On all clouds, buckets for states have the protocol of S3.
-func ReadStateFolder(ctx context.Context, backend, folder string) (map[string][]byte, error) {
+// StateBucket implements engine.Bucket. On all clouds, buckets for states have the protocol of S3.
+type StateBucket struct{}
+
+// ReadFolder returns the small files in a folder of a backend, by their URLs.
+func (StateBucket) ReadFolder(ctx context.Context, backend, folder string) (map[string][]byte, error) {
 	key, err := stateKey(ctx, backend)
 	if err != nil {
 		return nil, err
 	}
 	return awsdriver.ReadStateFolder(ctx, backend, folder, key)
+}
+
+// IsEmpty reports whether a folder of a backend has no files.
+func (StateBucket) IsEmpty(ctx context.Context, backend, folder string) (bool, error) {
+	key, err := stateKey(ctx, backend)
+	if err != nil {
+		return false, err
+	}
+	return awsdriver.IsStateFolderEmpty(ctx, backend, folder, key)
+}
+
+// Delete deletes a file of a backend.
+func (StateBucket) Delete(ctx context.Context, backend, url string) error {
+	key, err := stateKey(ctx, backend)
+	if err != nil {
+		return err
+	}
+	return awsdriver.DeleteStateFile(ctx, backend, url, key)
 }
 
 // PlanState returns the steps that create the bucket and the key for the state of a spec.

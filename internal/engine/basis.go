@@ -29,18 +29,14 @@ type BasisResource struct {
 	Properties map[string]Output
 }
 
-// Basis reads the state and the secrets of the stack. It is empty if the stack does not exist. keyOutput names the
-// output for Key.
-func (s *Stack) Basis(ctx context.Context, keyOutput string) (Basis, error) {
-	basis := Basis{Secrets: map[string]string{}}
-	if !s.Exists() {
-		return basis, nil
+// Basis reads the state and the secrets of the stack. It only has the secrets if the stack does not exist. keyOutput
+// names the output for Key.
+func (s *Stack) Basis(ctx context.Context, keyOutput string) (basis Basis, err error) {
+	if basis.Secrets, err = s.imported(ctx); err != nil || !s.Exists() {
+		return basis, err
 	}
 	stack, err := s.workspace(ctx, false)
 	if err != nil {
-		return basis, err
-	}
-	if basis.Secrets, err = s.imported(ctx, stack); err != nil {
 		return basis, err
 	}
 	state, err := s.plainState(ctx, stack)

@@ -17,8 +17,12 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
 )
 
-// terminateGrace is how long pulumi has to write its state after it must stop at once.
-const terminateGrace = 3 * time.Second
+// terminateGrace is how long pulumi has to write its state after it must stop at once. GitHub kills a cancelled job 2.5 s after
+// its second signal, and the lock must be gone by then.
+const terminateGrace = time.Second
+
+// outputGrace is how long other processes may keep the output of pulumi open after it has exited.
+const outputGrace = 3 * time.Second
 
 // command runs the pulumi CLI for the Automation API. It differs from the API's own command:
 //   - The CLI runs in its own process group. Ctrl-C in a terminal therefore only reaches it once, through devctl. A
@@ -31,6 +35,8 @@ type command struct {
 	env    []string
 	kill   <-chan struct{}
 	exists func(stack string) bool
+	// stopped cleans up after a process that kill has stopped.
+	stopped func(ctx context.Context, pid int)
 }
 
 var _ auto.PulumiCommand = (*command)(nil)
@@ -58,7 +64,7 @@ func (c *command) Run(ctx context.Context, dir string, stdin io.Reader, stdouts,
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd.SysProcAttr = processAttributes()
-	cmd.WaitDelay = terminateGrace // after pulumi has exited, no other process needs its output
+	cmd.WaitDelay = outputGrace
 	if err := cmd.Start(); err != nil {
 		return "", "", -1, fmt.Errorf("start %s: %w", c.path, err)
 	}
@@ -70,6 +76,11 @@ func (c *command) Run(ctx context.Context, dir string, stdin io.Reader, stdouts,
 	err := cmd.Wait()
 	close(done)
 	<-watched
+	select {
+	case <-c.kill:
+		c.stopped(ctx, cmd.Process.Pid)
+	default:
+	}
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		fmt.Fprintf(&stderr, "\nerror: pulumi was ended by a signal (%s); run the command again", status.Signal())
 	}

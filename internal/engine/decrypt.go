@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -136,7 +137,7 @@ func stateKey(phrase string, salt []byte, cache string) ([]byte, error) {
 		return key, nil
 	}
 	key, err := pbkdf2.Key(sha256.New, phrase, salt, keyRounds, config.SymmetricCrypterKeyBytes)
-	if err == nil && generatedPhrase.MatchString(phrase) {
+	if err == nil && generatedPhrase.MatchString(phrase) && os.MkdirAll(filepath.Dir(cache), 0o700) == nil {
 		_ = atomicfile.Write(cache, box.Seal(nil, nil, key, salt), 0o600) // it only saves time
 	}
 	return key, err

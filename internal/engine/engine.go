@@ -29,11 +29,12 @@ type Options struct {
 	BinDir      string // contains pulumi
 
 	// Backend is the URL of the states: file:///folder or s3://bucket?region=… "" is the state folder in Home. If the
-	// stack's state is in another backend, Open returns a *MovedError, unless Moved is set.
+	// stack's state is in another backend, Open returns a *MovedError, and for a damaged one a *DamagedError. Set Moved to
+	// replace the state anyway.
 	Backend string
 	Moved   bool
-	// ReadFolder returns the files in a folder of a bucket, by their URLs. Without it, List finds no locks there.
-	ReadFolder func(ctx context.Context, backend, folder string) (map[string][]byte, error)
+	// Bucket reaches the files of a backend in a bucket. It may be nil.
+	Bucket Bucket
 	// SecretsProvider encrypts the secrets of a new stack: a URL such as awskms://alias/devctl, or "" for the
 	// passphrase in Home.
 	SecretsProvider string
@@ -76,6 +77,7 @@ type Stack struct {
 	home    home
 	backend backend
 	command *command
+	workDir string // of Pulumi's workspace
 }
 
 func (o Options) secretsProvider() string { return cmp.Or(o.SecretsProvider, passphraseProvider) }
@@ -109,6 +111,9 @@ func Open(ctx context.Context, o Options) (*Stack, error) {
 		return nil, err
 	}
 	if own, isFiles := s.backend.(files); isFiles { // ask checks other states
+		if damage := own.damage(o.Stack); damage != nil && !o.Moved {
+			return nil, damage
+		}
 		if err := own.checkFormat(o.Stack); err != nil {
 			return nil, err
 		}
@@ -134,9 +139,10 @@ func open(o Options) (*Stack, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find pulumi: %w; %s", err, Reinstall(o.BinDir))
 	}
-	s := &Stack{options: o, home: h}
+	s := &Stack{options: o, home: h, workDir: h.stack(o.Project, o.Stack)}
 	env := h.environment(o)
 	s.command = &command{path: path, env: env, kill: o.Kill, exists: func(stack string) bool { return s.backend.exists(stack) }}
+	s.command.stopped = s.releaseLockOf
 	if dir, isFiles := h.stateDir(o.Backend); isFiles {
 		s.backend = files{dir: dir, project: o.Project}
 	} else {
@@ -165,6 +171,9 @@ func (s *Stack) workspace(ctx context.Context, create bool) (*auto.Stack, error)
 	if err := s.checkSecretsProvider(); err != nil {
 		return nil, err
 	}
+	if err := s.removeUnusable(ctx); err != nil {
+		return nil, err
+	}
 	// Only pulumi can get a key from another secrets provider.
 	if own, isFiles := s.backend.(files); isFiles && !s.Exists() && s.options.secretsProvider() == passphraseProvider {
 		if err := own.create(s.options.Stack, w.WorkDir()); err != nil {
@@ -185,7 +194,7 @@ func (s *Stack) workspace(ctx context.Context, create bool) (*auto.Stack, error)
 
 // localWorkspace returns the Automation API with devctl's folders and command.
 func (s *Stack) localWorkspace(ctx context.Context) (auto.Workspace, error) {
-	dir := s.dir()
+	dir := s.workDir
 	if err := s.home.prepare(dir, s.options); err != nil {
 		return nil, err
 	}
@@ -201,7 +210,7 @@ func (s *Stack) localWorkspace(ctx context.Context) (auto.Workspace, error) {
 	return w, nil
 }
 
-// dir returns the folder of the stack's workspace.
+// dir returns the folder in which this machine keeps the stack's imported secrets and the location of its state.
 func (s *Stack) dir() string { return s.home.stack(s.options.Project, s.options.Stack) }
 
 // Exists reports whether the stack has a state, even an empty one.
@@ -219,6 +228,11 @@ func (s *Stack) Remove(ctx context.Context) error {
 		return fmt.Errorf("remove stack %q: %w", s.options.Stack, err)
 	}
 	s.backend.learn(false)
+	if own, isFiles := s.backend.(files); isFiles {
+		if err := own.forgetLastGood(s.options.Stack); err != nil {
+			return err
+		}
+	}
 	if kept, err := s.Secrets(); err != nil || len(kept) > 0 {
 		return err
 	}

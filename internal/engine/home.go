@@ -21,7 +21,7 @@ import (
 
 // home is devctl's data folder.
 //
-//	state/                      the default backend: checkpoints, history, locks
+//	state/                      the default backend: checkpoints, history, locks, and the last good version of each state
 //	stacks/<project>/<stack>/   Pulumi.yaml with the location of the state; Pulumi.<stack>.yaml with imported secrets and
 //	                            how they are encrypted; secrets.json with the times when they were set; format with its version
 //	passphrase                  encrypts the secrets of all stacks without their own key
@@ -148,6 +148,12 @@ func (o Options) AsBefore() (Options, error) {
 	}
 	o.SecretsProvider, err = h.secretsProvider(o.Project, o.Stack)
 	return o, err
+}
+
+// IsKnown reports whether this machine knows where the stack's state is.
+func (o Options) IsKnown() bool {
+	_, known, _ := home(o.Home).backend(o.Project, o.Stack) // AsBefore reports the error
+	return known
 }
 
 // backend returns the backend that this machine last used for a stack, as in Options.Backend. known is false if it

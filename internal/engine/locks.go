@@ -31,6 +31,10 @@ func parseLocks(stack string, contents map[string][]byte) (all []*LockedError, e
 			Username, Hostname string
 			Timestamp          time.Time
 		}
+		if len(contents[file]) == 0 { // a full disk has refused it, so its run has never started
+			all = append(all, &LockedError{Stack: stack, Lock: file, Gone: true})
+			continue
+		}
 		// An unreadable lock still counts, but it does not say who holds it.
 		if err := json.Unmarshal(contents[file], &lock); err != nil {
 			return nil, fmt.Errorf("cannot read the lock of stack %q: %w; if no process uses the stack, remove %s", stack, err, file)
@@ -77,18 +81,45 @@ func (b files) breakLocks(stack string) error {
 	return err
 }
 
-// blockingLocks returns the locks that would stop an update of a stack. Pulumi's CLI only names them if it tries one.
-func (s *Stack) blockingLocks(ctx context.Context, stack string) ([]*LockedError, error) {
+// locks returns all locks of a stack. Pulumi's CLI only names them if it tries an update.
+func (s *Stack) locks(ctx context.Context, stack string) ([]*LockedError, error) {
 	if own, isFiles := s.backend.(files); isFiles {
-		all, err := own.locks(stack)
-		return slices.DeleteFunc(all, func(held *LockedError) bool { return held.Gone }), err
+		return own.locks(stack)
 	}
-	if s.options.ReadFolder == nil {
+	if s.options.Bucket == nil {
 		return nil, nil
 	}
-	contents, err := s.options.ReadFolder(ctx, s.options.Backend, lockFolder(s.options.Project, stack))
+	contents, err := s.options.Bucket.ReadFolder(ctx, s.options.Backend, lockFolder(s.options.Project, stack))
 	if err != nil {
 		return nil, fmt.Errorf("find locks: %w", err)
 	}
 	return parseLocks(stack, contents)
+}
+
+// blockingLocks returns the locks that would stop an update of a stack.
+func (s *Stack) blockingLocks(ctx context.Context, stack string) ([]*LockedError, error) {
+	all, err := s.locks(ctx, stack)
+	if _, isFiles := s.backend.(files); isFiles {
+		all = slices.DeleteFunc(all, func(held *LockedError) bool { return held.Gone })
+	}
+	return all, err
+}
+
+// releaseLockOf removes the lock of a pulumi that this process has stopped at once. Another machine, such as the runner of the
+// next CI job, could not tell that it has exited. If this fails, the next run names the lock.
+func (s *Stack) releaseLockOf(ctx context.Context, pid int) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), bucketTimeout)
+	defer cancel()
+
+	all, _ := s.locks(ctx, s.options.Stack)
+	_, isFiles := s.backend.(files)
+	for _, held := range all {
+		switch {
+		case held.PID != pid || !held.Gone:
+		case isFiles:
+			_ = os.Remove(held.Lock)
+		default:
+			_ = s.options.Bucket.Delete(ctx, s.options.Backend, held.Lock)
+		}
+	}
 }

@@ -13,16 +13,13 @@ import (
 )
 
 // SecretValues returns all secret texts in the stack's state and in its configuration, unencrypted. Use them to remove
-// secrets from output. It returns none if the stack does not exist.
+// secrets from output.
 func (s *Stack) SecretValues(ctx context.Context) ([]string, error) {
-	if !s.Exists() {
-		return nil, nil
+	imported, err := s.imported(ctx)
+	if err != nil || !s.Exists() {
+		return slices.Collect(maps.Values(imported)), err
 	}
 	stack, err := s.workspace(ctx, false)
-	if err != nil {
-		return nil, err
-	}
-	imported, err := s.imported(ctx, stack)
 	if err != nil {
 		return nil, err
 	}

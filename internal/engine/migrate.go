@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 )
@@ -47,36 +46,6 @@ func (s *Stack) migrate(ctx context.Context) error {
 		return err
 	}
 	return s.Import(ctx, state, false)
-}
-
-// withMigratedCopy calls use with the stack as it would be after migrate. It does not write the stack's own state.
-func (s *Stack) withMigratedCopy(ctx context.Context, use func(*Stack) error) error {
-	state, err := s.migrated(ctx)
-	if err != nil {
-		return err
-	}
-	if state == nil {
-		return use(s)
-	}
-	dir, err := os.MkdirTemp("", "devctl-state-")
-	if err != nil {
-		return fmt.Errorf("copy the state of stack %q: %w", s.options.Stack, err)
-	}
-	defer os.RemoveAll(dir)
-	o := s.options
-	o.Backend = "file://" + dir
-	copied, err := open(o)
-	if err != nil {
-		return err
-	}
-	copied.options = s.options // this machine must remember the real backend
-	if err := (files{dir: dir, project: o.Project}).create(o.Stack, dir); err != nil {
-		return err
-	}
-	if err := copied.Import(ctx, state, false); err != nil {
-		return err
-	}
-	return use(copied)
 }
 
 func (m Migration) successors(r stateResource) []Successor {

@@ -19,11 +19,26 @@ const (
 	noSecrets = "none"
 )
 
+// Bucket reaches the files of a backend in a bucket, for what Pulumi's CLI cannot do.
+type Bucket interface {
+	// ReadFolder returns the small files in a folder, by their URLs.
+	ReadFolder(ctx context.Context, backend, folder string) (map[string][]byte, error)
+	// IsEmpty reports whether a folder has no files.
+	IsEmpty(ctx context.Context, backend, folder string) (bool, error)
+	// Delete deletes the file with a URL from ReadFolder.
+	Delete(ctx context.Context, backend, url string) error
+}
+
+// bucketTimeout limits the requests to a Bucket whose failure stops no command.
+const bucketTimeout = 10 * time.Second
+
 // remote is a backend that only Pulumi's CLI can read, for example an S3 bucket. It remembers whether the stack exists,
 // because each request needs a process and a connection.
 type remote struct {
 	url   string
 	found bool
+	// unusable is set if the backend has an empty state with another passphrase. It protects nothing, so it counts as missing.
+	unusable bool
 }
 
 var _ backend = (*remote)(nil)
@@ -43,7 +58,11 @@ func (s *Stack) ask(ctx context.Context, r *remote) error {
 		return err
 	}
 	if err := s.checkPassphrase(ctx, state); err != nil {
-		return err
+		if len(state.Deployment.Resources) > 0 {
+			return err
+		}
+		r.found, r.unusable = false, true
+		return nil
 	}
 	o := s.options
 	if _, known, _ := s.home.backend(o.Project, o.Stack); known && o.Moved { // the move may not happen
@@ -53,10 +72,39 @@ func (s *Stack) ask(ctx context.Context, r *remote) error {
 	return s.home.prepare(s.home.stack(o.Project, o.Stack), o)
 }
 
+// removeUnusable makes room for a new stack. Pulumi refuses this if the state has got resources in the meantime.
+func (s *Stack) removeUnusable(ctx context.Context) error {
+	r, isRemote := s.backend.(*remote)
+	if !isRemote || !r.unusable {
+		return nil
+	}
+	if _, err := s.pulumi(ctx, s.workDir, nil, "stack", "rm", "--yes", "--preserve-config", "--stack", s.options.Stack); err != nil {
+		return fmt.Errorf("replace the empty state of stack %q, which has another passphrase: %w", s.options.Stack, err)
+	}
+	r.unusable = false
+	return nil
+}
+
+// isNewBucket reports whether a bucket has no states. If it is new, any command of pulumi would write a file there. After
+// an error, pulumi gives the better message.
+func (s *Stack) isNewBucket(ctx context.Context) bool {
+	if _, isRemote := s.backend.(*remote); !isRemote || s.options.Bucket == nil {
+		return false
+	}
+	if backend, known, _ := s.home.backend(s.options.Project, s.options.Stack); known && backend == s.options.Backend {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	empty, err := s.options.Bucket.IsEmpty(ctx, s.options.Backend, ".pulumi/stacks")
+	return err == nil && empty
+}
+
 // peek reads the stack's state, and leaves no trace of the backend on this machine.
 func (s *Stack) peek(ctx context.Context) (state exportedState, found bool, err error) {
 	o := s.options
-	if own, isFiles := s.backend.(files); isFiles && !own.exists(o.Stack) {
+	if own, isFiles := s.backend.(files); isFiles && !own.exists(o.Stack) || s.isNewBucket(ctx) {
 		return state, false, nil
 	}
 	failed := func(err error) error { return fmt.Errorf("ask %s for stack %q: %w", s.place(o.Backend), o.Stack, err) }
@@ -248,5 +296,7 @@ func (h home) secretsProvider(project, stack string) (string, error) {
 }
 
 func (h home) config(project, stack string) string {
-	return filepath.Join(h.stack(project, stack), "Pulumi."+stack+".yaml")
+	return filepath.Join(h.stack(project, stack), configName(stack))
 }
+
+func configName(stack string) string { return "Pulumi." + stack + ".yaml" }

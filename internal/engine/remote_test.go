@@ -21,6 +21,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"devctl/internal/clouds"
 	"devctl/internal/engine"
 	"devctl/test/size"
 )
@@ -31,6 +32,9 @@ type bucket struct {
 	url string // as in devctl:state.backend
 	// meanwhile is called once during the next read of a state. The read returns the state before this call.
 	meanwhile *atomic.Pointer[func()]
+	// readOnly refuses all writes, as the credentials of a pull request may. refused counts them.
+	readOnly *atomic.Bool
+	refused  *atomic.Int32
 }
 
 func newBucket(t *testing.T) bucket {
@@ -44,7 +48,13 @@ func newBucket(t *testing.T) bucket {
 		t.Fatal(err)
 	}
 	objects, meanwhile := gofakes3.New(memory).Server(), new(atomic.Pointer[func()])
+	readOnly, refused := new(atomic.Bool), new(atomic.Int32)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if readOnly.Load() && r.Method != http.MethodGet && r.Method != http.MethodHead {
+			refused.Add(1)
+			http.Error(w, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>", http.StatusForbidden)
+			return
+		}
 		if r.Header.Get("X-Amz-Checksum-Crc32")+r.Header.Get("X-Amz-Trailer") != "" { // as some services with S3's protocol do
 			http.Error(w, "<Error><Code>NotImplemented</Code><Message>unknown checksum</Message></Error>", http.StatusBadRequest)
 			return
@@ -58,7 +68,7 @@ func newBucket(t *testing.T) bucket {
 	}))
 	t.Cleanup(server.Close)
 	query := url.Values{"region": {"eu-central-1"}, "endpoint": {server.URL}, "s3ForcePathStyle": {"true"}, "disableSSL": {"true"}}
-	return bucket{memory, "s3://states/team?" + query.Encode(), meanwhile}
+	return bucket{memory, "s3://states/team?" + query.Encode(), meanwhile, readOnly, refused}
 }
 
 func (b bucket) keys(t *testing.T) []string {
@@ -223,12 +233,12 @@ func TestLockInABucket(t *testing.T) {
 	run(t, s.Up)
 }
 
-// TestKilledInABucket checks that pending operations of a killed run are cleared, as with files.
+// TestKilledInABucket checks that a run that is stopped at once leaves no lock, and that its pending operations are cleared.
 func TestKilledInABucket(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
 	b := newKMSBench(t)
-	b.options.Backend = s3.url
+	b.options.Backend, b.options.Bucket = s3.url, clouds.StateBucket{}
 	release := b.block("b")
 	defer release()
 	kill := make(chan struct{})
@@ -245,18 +255,66 @@ func TestKilledInABucket(t *testing.T) {
 	}
 	release()
 	s = b.open(t, declare(thingNamed("a"), thingNamed("b")))
+	summary, events := run(t, s.Up)
+	want(t, "changes of the next up", summary.Changes, changes(engine.OpSame, 1, engine.OpCreate, 1))
+	noWarnings(t, events)
+
+	// If devctl itself is killed, the lock stays.
+	host, _ := os.Hostname()
+	lock := fmt.Sprintf(`{"pid": %d, "username": "ann", "hostname": %q, "timestamp": "2026-01-01T00:00:00Z"}`, os.Getpid(), host)
+	if _, err := s3.PutObject("states", "team/.pulumi/locks/organization/test/alpha/a.json", nil, strings.NewReader(lock), int64(len(lock)), nil); err != nil {
+		t.Fatal(err)
+	}
 	// Callers rely on this: after the first event, the run has the lock.
 	_, err := s.Up(t.Context(), func(e engine.Event) { t.Errorf("event of a run without the lock: %+v", e) })
 	var locked *engine.LockedError
 	if !errors.As(err, &locked) || !locked.Gone || !strings.Contains(err.Error(), "on this machine, which exited without unlocking it; remove the lock s3://states/team/") {
 		t.Fatalf("up after a run that was killed: %v", err)
 	}
-	if err := s.Unlock(t.Context()); err != nil {
+}
+
+// TestPreviewWritesNothing previews with credentials that can only read: in a new bucket, and with a stack that exists.
+func TestPreviewWritesNothing(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
+	s3 := newBucket(t)
+	owner := newBench(t)
+	owner.options.Backend, owner.options.Bucket = s3.url, clouds.StateBucket{}
+	owner.options.Refresh = true
+	colleague := owner.onAnotherMachine(t)
+	owner.options.Passphrase = "of the team"
+	preview := func(when string, changes map[engine.Op]int) {
+		t.Helper()
+		s3.readOnly.Store(true)
+		defer s3.readOnly.Store(false)
+		summary, _ := run(t, colleague.open(t, declare(thingNamed("a"), thingNamed("b"))).Preview)
+		delete(summary.Changes, "refresh")
+		want(t, "changes "+when, summary.Changes, changes)
+		want(t, "writes "+when, s3.refused.Load(), int32(0))
+	}
+
+	preview("in a new bucket", changes(engine.OpCreate, 2))
+	run(t, owner.open(t, declare(thingNamed("a"))).Up)
+	colleague.options.Passphrase = owner.options.Passphrase
+	preview("of a stack that exists", changes(engine.OpSame, 1, engine.OpCreate, 1))
+}
+
+// TestEmptyStateLocksNobodyOut starts with the empty state of a colleague who lacks the team's passphrase.
+func TestEmptyStateLocksNobodyOut(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
+	s3 := newBucket(t)
+	owner := newBench(t)
+	owner.options.Backend = s3.url
+	colleague := owner.onAnotherMachine(t)
+	owner.options.Passphrase = "of the team"
+	if err := colleague.open(t, nil).SetSecret(t.Context(), "digitalocean:token", "token", time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	summary, events := run(t, s.Up)
-	want(t, "changes of the next up", summary.Changes, changes(engine.OpSame, 1, engine.OpCreate, 1))
-	noWarnings(t, events)
+
+	run(t, owner.open(t, declare(thingNamed("a"))).Up)
+
+	if _, err := engine.Open(t.Context(), colleague.options); err == nil || !strings.Contains(err.Error(), "the passphrase of its creator") {
+		t.Errorf("the colleague opens the owner's stack: %v", err)
+	}
 }
 
 // TestTwoMachines starts a run on one machine while a run on another one finishes. It checks that the old state does
@@ -428,9 +486,11 @@ func TestMoveOfASharedState(t *testing.T) {
 	colleague.options.Backend = namesake.options.Backend
 	refused("a newer stack with the same name", colleague)
 
-	// A preview creates a passphrase, and an empty state in a mistyped place.
+	// A command creates a passphrase, and an empty state in a mistyped place.
 	stranger.options.Backend = strings.Replace(s3.url, "team", "taem", 1)
-	run(t, stranger.open(t, declare(thingNamed("a"))).Preview)
+	if err := stranger.open(t, nil).RemoveSecret(t.Context(), "digitalocean:token"); err != nil {
+		t.Fatal(err)
+	}
 	stranger.options.Backend = s3.url
 	if _, err := engine.Open(t.Context(), stranger.options); err == nil || !strings.Contains(err.Error(), "is another one, which your other stacks need") {
 		t.Errorf("open with another passphrase: %v", err)

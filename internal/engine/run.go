@@ -23,14 +23,14 @@ import (
 // runFunc calls one of the Automation API's methods with the options that all of them share.
 type runFunc func(ctx context.Context, stack *auto.Stack, stream chan<- events.EngineEvent, log io.Writer) error
 
-// Preview returns what Up would do. Each resource is a planned event with its differences. If the stack does not exist,
-// it creates an empty one, because the engine cannot preview anything else.
+// Preview returns what Up would do. Each resource is a planned event with its differences. It writes nothing to the
+// backend, even if the stack does not exist.
 //
 // It calls each for every event, in order and from one goroutine. All calls finish before it returns. The summary
 // counts the changes even if the run failed or was cancelled.
 func (s *Stack) Preview(ctx context.Context, each func(Event)) (Summary, error) {
 	summary := Summary{Op: "preview", Changes: map[Op]int{}}
-	err := s.withMigratedCopy(ctx, func(s *Stack) (err error) {
+	err := s.withoutWriting(ctx, func(s *Stack) (err error) {
 		summary, err = s.preview(ctx, each)
 		return err
 	})
@@ -135,12 +135,21 @@ func (s *Stack) run(ctx context.Context, op string, each func(Event), call runFu
 	defer func() { err = errors.Join(err, log.close()) }()
 	summary.Dir = log.dir
 
+	changesState := op != "preview"
+	if changesState {
+		s.keepState()
+		defer func() { err = errors.Join(err, s.protectState()) }()
+	}
+
 	t := newTranslator(op, time.Now)
 	stream, ended, drained := make(chan events.EngineEvent), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(drained)
 		drain(stream, ended, func(e events.EngineEvent) {
 			if ours, ok := t.translate(e); ok {
+				if changesState && ours.Kind == KindFinished {
+					s.keepState()
+				}
 				log.write(ours)
 				if each != nil {
 					each(ours)
@@ -169,7 +178,7 @@ func (s *Stack) ready(ctx context.Context, op string) (*auto.Stack, error) {
 			return nil, err
 		}
 	}
-	return s.workspace(ctx, op == "up" || op == "preview")
+	return s.workspace(ctx, op == "up")
 }
 
 // stopped reports whether the run should stop.

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,15 +23,8 @@ import (
 // Pulumi's configuration, such as digitalocean:token. The program and the providers read it there. If the stack does
 // not exist, it creates an empty one.
 func (s *Stack) SetSecret(ctx context.Context, key, value string, now time.Time) error {
-	if _, err := s.workspace(ctx, true); err != nil {
-		return err
-	}
 	// Use stdin, because all users of this machine can read arguments.
-	_, err := s.pulumi(ctx, s.dir(), strings.NewReader(value), "config", "set", "--secret", "--stack", s.options.Stack, "--", key)
-	if err != nil {
-		return fmt.Errorf("set secret %s: %w", key, err)
-	}
-	if err := os.Chmod(s.home.config(s.options.Project, s.options.Stack), 0o600); err != nil {
+	if err := s.configure(ctx, strings.NewReader(value), "set", "--secret", "--", key); err != nil {
 		return fmt.Errorf("set secret %s: %w", key, err)
 	}
 	return s.noteSecret(key, func(times map[string]time.Time) { times[key] = now.UTC().Truncate(time.Second) })
@@ -44,41 +39,20 @@ func (s *Stack) Secret(ctx context.Context, key string) (string, error) {
 	if _, found := set[key]; !found {
 		return "", nil
 	}
-	if _, err := s.workspace(ctx, false); err != nil {
-		return "", err
-	}
-	if values, err := s.decryptedConfig(ctx); err == nil {
-		return values[key], nil
-	}
-	value, err := s.pulumi(ctx, s.dir(), nil, "config", "get", "--stack", s.options.Stack, "--", key)
-	if err != nil {
-		return "", fmt.Errorf("read secret %s: %w", key, err)
-	}
-	return strings.TrimSuffix(string(value), "\n"), nil
-}
-
-// ReopenSecrets lets Secret and Basis read the values that a removed stack has kept. For that, it creates an empty state.
-func (s *Stack) ReopenSecrets(ctx context.Context) error {
-	kept, err := s.Secrets()
-	if err == nil && len(kept) > 0 && !s.Exists() {
-		_, err = s.workspace(ctx, true)
-	}
-	return err
+	values, err := s.imported(ctx)
+	return values[key], err
 }
 
 // RemoveSecret deletes a value saved by SetSecret, also after the stack was removed.
 func (s *Stack) RemoveSecret(ctx context.Context, key string) error {
-	if _, err := s.workspace(ctx, true); err != nil {
-		return err
-	}
-	if _, err := s.pulumi(ctx, s.dir(), nil, "config", "rm", "--stack", s.options.Stack, "--", key); err != nil {
+	if err := s.configure(ctx, nil, "rm", "--", key); err != nil {
 		return fmt.Errorf("remove secret %s: %w", key, err)
 	}
 	return s.noteSecret(key, func(times map[string]time.Time) { delete(times, key) })
 }
 
-// imported returns all values saved by SetSecret, by key.
-func (s *Stack) imported(ctx context.Context, stack *auto.Stack) (map[string]string, error) {
+// imported returns all values saved by SetSecret, by key. They outlive the stack's state.
+func (s *Stack) imported(ctx context.Context) (map[string]string, error) {
 	values := map[string]string{}
 	set, err := s.Secrets()
 	if err != nil || len(set) == 0 { // each request starts a process
@@ -87,7 +61,15 @@ func (s *Stack) imported(ctx context.Context, stack *auto.Stack) (map[string]str
 	if values, err := s.decryptedConfig(ctx); err == nil {
 		return values, nil
 	}
-	config, err := stack.GetAllConfig(ctx)
+
+	var config auto.ConfigMap
+	err = s.withoutWriting(ctx, func(s *Stack) error {
+		stack, err := s.workspace(ctx, false)
+		if err == nil {
+			config, err = stack.GetAllConfig(ctx)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read the secrets of stack %q: %w", s.options.Stack, plain(err))
 	}
@@ -97,6 +79,33 @@ func (s *Stack) imported(ctx context.Context, stack *auto.Stack) (map[string]str
 		}
 	}
 	return values, nil
+}
+
+// configure runs `pulumi config` on a copy of the file with the imported secrets. Pulumi empties that file before it writes it,
+// so a full disk would lose all of them.
+func (s *Stack) configure(ctx context.Context, stdin io.Reader, args ...string) error {
+	if _, err := s.workspace(ctx, true); err != nil {
+		return err
+	}
+	file := s.home.config(s.options.Project, s.options.Stack)
+	text, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	draft := fmt.Sprintf("%s.%d.yaml", file, os.Getpid())
+	if err := atomicfile.Write(draft, text, 0o600); err != nil {
+		return err
+	}
+	defer os.Remove(draft)
+
+	command := slices.Concat([]string{"config", "--stack", s.options.Stack, "--config-file", draft}, args)
+	if _, err := s.pulumi(ctx, s.workDir, stdin, command...); err != nil {
+		return err
+	}
+	if text, err = os.ReadFile(draft); err != nil {
+		return err
+	}
+	return atomicfile.Write(file, text, 0o600)
 }
 
 // Secrets returns the keys saved by SetSecret and when they were set. The time is zero if it is unknown. It only reads

@@ -168,7 +168,7 @@ func (info StackInfo) State() string {
 }
 
 // List returns the stacks of the project in one backend, sorted by name. It only needs the options Project, Home,
-// BinDir, Backend and ReadFolder.
+// BinDir, Backend and Bucket.
 func List(ctx context.Context, o Options) ([]StackInfo, error) {
 	s, err := open(o)
 	if err != nil {
@@ -177,6 +177,9 @@ func List(ctx context.Context, o Options) ([]StackInfo, error) {
 	if own, isFiles := s.backend.(files); isFiles {
 		if _, err := os.Stat(filepath.Join(own.dir, ".pulumi")); os.IsNotExist(err) {
 			return nil, nil
+		}
+		if damage := own.firstDamage(); damage != nil { // pulumi would list no stack at all
+			return nil, damage
 		}
 	}
 	dir := s.home.project(o.Project)

@@ -145,6 +145,16 @@ func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error)
 			}
 		}()
 	}
+	if own, isFiles := s.backend.(files); isFiles && own.damage(s.options.Stack) != nil { // pulumi would read it first
+		if err := os.Remove(own.checkpoint(s.options.Stack)); err != nil {
+			return fmt.Errorf("remove the damaged state of stack %q: %w", s.options.Stack, err)
+		}
+		defer func() {
+			if err != nil { // an empty stack must not hide the damage
+				err = errors.Join(err, atomicfile.Write(own.checkpoint(s.options.Stack), nil, 0o600))
+			}
+		}()
+	}
 	if _, err := s.workspace(ctx, true); err != nil {
 		return err
 	}
@@ -152,10 +162,11 @@ func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error)
 	if force {
 		args = append(args, "--force")
 	}
-	if _, err := s.pulumi(ctx, s.dir(), bytes.NewReader(data), args...); err != nil {
-		return fmt.Errorf("import stack %q: %w", s.options.Stack, err)
+	s.keepState()
+	if _, err := s.pulumi(ctx, s.workDir, bytes.NewReader(data), args...); err != nil {
+		return errors.Join(fmt.Errorf("import stack %q: %w", s.options.Stack, err), s.protectState())
 	}
-	return nil
+	return s.protectState()
 }
 
 // SecretFiles are the values of SetSecret as a machine stores them, encrypted. A missing file is empty.

@@ -92,6 +92,11 @@ func (s *fakeState) Unlock(context.Context) error {
 	return nil
 }
 
+func (s *fakeState) Repair() (*engine.StateVersion, error) {
+	s.note("repair")
+	return nil, nil
+}
+
 func (s *fakeState) SetSecret(_ context.Context, key, value string, now time.Time) error {
 	s.KnownSecrets[key], s.Values[key] = now, value
 	return nil

@@ -29,7 +29,7 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		{"validate", `did you mean "config check"?`},
 		{"stack new", `did you mean "init"?`},
 		{"help statsu", `did you mean "status"?`},
-		{"stack", "devctl stack needs a subcommand: delete, export, import, init, list, passphrase, select, start, stop, unlock"},
+		{"stack", "devctl stack needs a subcommand: delete, export, import, init, list, passphrase, repair, select, start, stop, unlock"},
 		{"stack lst", `unknown command "lst" for "devctl stack"; did you mean "list"?`},
 		{"render", "devctl render needs a subcommand: butane, ignition, units"},
 		{"render unit", `unknown command "unit" for "devctl render"; did you mean "units"?`},

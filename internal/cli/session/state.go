@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,7 @@ type StateStore interface {
 	Remove(ctx context.Context) error
 	Forget() error
 	Unlock(ctx context.Context) error
+	Repair() (*engine.StateVersion, error)
 }
 
 // OpenState implements States.State.
@@ -36,45 +38,63 @@ func (d *Session) TellPassphrase(path string) {
 	d.Say("The secrets of your stacks are encrypted with the passphrase in %s: keep a copy of it.", path)
 }
 
-// backendOf sets the state's backend and secrets provider in options, as the spec says. If the spec cannot be read, it
-// sets those that this machine used last.
+// backendOf sets the state's backend and secrets provider in options, as the spec says. If the spec is missing or has mistakes,
+// it sets those that this machine used last. It returns the mistakes if the state may be elsewhere, or is about to move.
 func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error) {
 	if o.Stack == "" {
 		return o, nil
 	}
-	if spec, err := project.Load(o.Stack); err == nil {
+	spec, mistakes := project.Load(o.Stack)
+	if mistakes == nil {
 		o.Backend, o.SecretsProvider = spec.State.Backend, spec.State.Secrets
 		o.Migration = stackstate.Migration(spec.Provider)
 		return o, nil
 	}
-	return o.AsBefore()
+
+	before, err := o.AsBefore()
+	if err != nil || errors.As(mistakes, new(*stacks.NotFoundError)) {
+		return before, err
+	}
+	if o.Moved || project.MayNameBackend(o.Stack) && !before.IsKnown() {
+		return o, mistakes
+	}
+	return before, nil
 }
 
 // ListStacks is States.List. It lists the stacks in the data folder and in every backend that a spec of the project
-// names. If a backend does not respond, its stacks have an unknown state.
+// names. If a backend does not respond, or a spec's mistakes hide it, its stacks have an unknown state.
 func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
-	project, names, err := d.Stacks()
+	_, names, err := d.Stacks()
 	if err != nil {
 		return nil, err
 	}
-	backends, of := []string{""}, map[string]string{}
+
+	var all []engine.StackInfo
+	backends := []string{""}
+	of := map[string]string{}
 	for _, name := range names {
-		if spec, err := project.Load(name); err == nil {
-			of[name] = spec.State.Backend
-			if !slices.Contains(backends, of[name]) {
-				backends = append(backends, of[name])
-			}
+		o, err := d.EngineOptions(engine.Options{Stack: name})
+		if errors.As(err, new(*stacks.SpecError)) {
+			all = append(all, engine.StackInfo{Name: name, Unknown: errors.New("its spec has mistakes")})
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		of[name] = o.Backend
+		if !slices.Contains(backends, o.Backend) {
+			backends = append(backends, o.Backend)
 		}
 	}
-	var all []engine.StackInfo
+
 	for _, backend := range backends {
-		o, err := d.EngineOptions(engine.Options{Backend: backend, ReadFolder: clouds.ReadStateFolder})
+		o, err := d.EngineOptions(engine.Options{Backend: backend})
 		if err != nil {
 			return nil, err
 		}
 		var infos []engine.StackInfo
 		if o.Env, err = d.signIn(ctx, o); err == nil {
-			infos, err = engine.List(ctx, o)
+			infos, err = engine.List(d.InSession(ctx), o)
 		}
 		if err != nil && backend == "" {
 			return nil, err
@@ -124,6 +144,7 @@ func (d *Session) EngineOptions(o engine.Options) (engine.Options, error) {
 	}
 	o.Project, o.Description, o.Home, o.BinDir = project.Name, project.Description, home, host.BinDir(d.Getenv)
 	o.Passphrase = d.passphrase()
+	o.Bucket = clouds.StateBucket{}
 	return backendOf(project, o)
 }
 
@@ -136,6 +157,6 @@ func (d *Session) Engine(ctx context.Context, o engine.Options) (*engine.Stack, 
 		return nil, err
 	}
 	o.SignIn = d.signIn
-	stack, err := engine.Open(ctx, o)
+	stack, err := engine.Open(d.InSession(ctx), o)
 	return stack, clouds.ExplainStateError(err)
 }

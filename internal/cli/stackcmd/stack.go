@@ -37,6 +37,7 @@ folder, or where the spec's devctl:state.backend says.`,
   devctl stack list`,
 	}, newStackInitCommand(d), newStackListCommand(d), newStackSelectCommand(d), newStackRemoveCommand(d),
 		newStackExportCommand(d), newStackImportCommand(d), newStackPassphraseCommand(d), newStackUnlockCommand(d),
+		newStackRepairCommand(d),
 		upcmd.NewStackStopCommand(d), upcmd.NewStackStartCommand(d))
 }
 

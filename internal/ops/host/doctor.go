@@ -169,6 +169,10 @@ func (d Doctor) checkCredentials(ctx context.Context) Finding {
 // checkState looks for runs that were killed or are still in progress.
 func (d Doctor) checkState(ctx context.Context) Finding {
 	infos, err := d.List(ctx)
+	if errors.As(err, new(*engine.DamagedError)) {
+		damage, fix, _ := strings.Cut(err.Error(), "; ")
+		return Fail(damage, fix)
+	}
 	if err != nil {
 		return Fail(err.Error(), "if the data folder is from another devctl, set DEVCTL_HOME to another folder")
 	}
@@ -188,7 +192,7 @@ func (d Doctor) checkState(ctx context.Context) Finding {
 			holder, fix, _ := strings.Cut(info.Locks[0].Error(), "; ")
 			return Warn(holder, fix)
 		case engine.StateUnknown:
-			return Warn(fmt.Sprintf("cannot read the locks of stack %s: %v", info.Name, info.Unknown), "")
+			return Warn(fmt.Sprintf("cannot read the state of stack %s: %v", info.Name, info.Unknown), "")
 		case engine.Created:
 			created++
 		}

@@ -124,7 +124,7 @@ func checkCompared(r deploy.Redeployment, spec *stacks.Spec, losses []guard.Loss
 
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
 func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err error) {
-	update = Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
+	update = Update{up: u, isNew: !u.Engine.Exists()}
 	if err := deploy.CheckLoginProvider(ctx, u.Previewer.Spec); err != nil {
 		return Update{}, err
 	}

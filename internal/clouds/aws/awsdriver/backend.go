@@ -53,6 +53,25 @@ func endpointOf(query url.Values) string {
 	}
 }
 
+// IsStateFolderEmpty reports whether a folder of a Pulumi backend has no files.
+func IsStateFolderEmpty(ctx context.Context, address, folder string, key sdk.CredentialsProvider) (bool, error) {
+	b, err := openBackend(ctx, address, key)
+	if err != nil {
+		return false, err
+	}
+	objects, err := b.client.List(ctx, "s3://"+path.Join(b.bucket, b.folder, folder)+"/")
+	return len(objects) == 0, err
+}
+
+// DeleteStateFile deletes a file of a Pulumi backend, which has a URL from ReadStateFolder.
+func DeleteStateFile(ctx context.Context, address, file string, key sdk.CredentialsProvider) error {
+	b, err := openBackend(ctx, address, key)
+	if err != nil {
+		return err
+	}
+	return b.client.Delete(ctx, file)
+}
+
 // ReadStateFolder returns the small files in a folder of a Pulumi backend, by their URLs.
 func ReadStateFolder(ctx context.Context, address, folder string, key sdk.CredentialsProvider) (map[string][]byte, error) {
 	b, err := openBackend(ctx, address, key)

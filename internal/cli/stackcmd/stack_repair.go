@@ -1,0 +1,53 @@
+package stackcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+)
+
+func newStackRepairCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "repair NAME",
+		Short: "Restore a damaged state from its last good version",
+		Long: `Replaces a state that is empty or cut off with its last complete version. A full disk can cause such damage, if the
+state is in a folder. The command needs no free space, and changes neither machines nor a state that is complete.`,
+		Example:           "  devctl stack repair prod",
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: firstStack(d),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runStackRepair(cmd.Context(), d, args[0]) },
+	}
+}
+
+func runStackRepair(ctx context.Context, d *session.Session, stack string) error {
+	release, err := d.States.Hold(stack, "stack repair")
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	state, err := d.State(ctx, stack, true)
+	if err != nil {
+		return err
+	}
+	if !state.Exists() {
+		return fmt.Errorf("stack %q: %w", stack, engine.ErrNoStack)
+	}
+
+	restored, err := state.Repair()
+	if err != nil {
+		return err
+	}
+	if restored == nil {
+		d.Say("The state of stack %s is not damaged.", stack)
+		return nil
+	}
+	d.Global.Stack = stack // for the command in the message
+	d.Say("Restored the state of stack %s from %s. %s finishes an interrupted update.", stack, restored.Time.Format(time.RFC3339), d.Command("up"))
+	return nil
+}
