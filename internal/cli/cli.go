@@ -20,14 +20,16 @@ func Main(args []string) int {
 // Run runs devctl with the given arguments, without the program's name. It returns the exit code: 0 done, 1 failed, 2
 // wrong usage or spec, 130 cancelled. With `--detailed-exitcode`, only changes return 2.
 //
-// The first SIGINT or SIGTERM cancels the command's context. The second one also cancels the hard context.
+// The first SIGINT or SIGTERM cancels the command's context. The second one also cancels the hard context. A closed terminal or
+// pipe acts like the first signal. After a closed pipe, the exit code is the 141 that a shell reports for SIGPIPE.
 func Run(ctx context.Context, s session.Streams, args []string) int {
 	ctx, hard, stop := interruptible(ctx)
 	defer stop()
-	ctx, interrupt := context.WithCancel(ctx)
-	defer interrupt()
-	d := realDeps(s)
-	d.Interrupt = interrupt
+	ctx, interrupt := context.WithCancelCause(ctx)
+	defer interrupt(nil)
+
+	d := realDeps(watchPipes(s, interrupt))
+	d.Interrupt = func() { interrupt(nil) }
 	signIns := d.NewSignIns(ctx)
 	d.Hard = driver.WithSession(hard, signIns)
 	return commands.Run(driver.WithSession(ctx, signIns), d, args)

@@ -94,6 +94,10 @@ func ways() []way {
 				p.end(0)
 			}
 		}},
+		{"a closed terminal", func(p *process, m moment) {
+			p.signal(syscall.SIGHUP)
+			p.end(130, "next: ")
+		}},
 	}
 }
 
@@ -122,7 +126,7 @@ func combinations(moments []moment) []combination {
 	return all
 }
 
-// TestInterrupted interrupts up, deploy and destroy in four ways. A soak combines each way with ten moments.
+// TestInterrupted interrupts up, deploy and destroy in five ways. A soak combines each way with ten moments.
 // The next up or destroy must work without any unlocking or cleanup, and must leave no unknown resources.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()

@@ -29,6 +29,12 @@ func Run(ctx context.Context, d *session.Session, args []string) int {
 	if cmd.Parent() == root && slices.Contains(repeatable, cmd.Name()) && errors.Is(err, context.Canceled) {
 		err = ops.WithNext(err, d.Command(asTyped(cmd))+" starts again")
 	}
+	if errors.Is(context.Cause(ctx), session.ErrClosedPipe) {
+		if errors.As(err, new(*ops.NextError)) { // a change is unfinished; `devctl logs | head` needs no message
+			d.Explain(err)
+		}
+		return session.ExitClosedPipe
+	}
 	d.Explain(err)
 	detailed, _ := cmd.Flags().GetBool("detailed-exitcode")
 	detailed = detailed || slices.Contains(args, "--detailed-exitcode") || slices.Contains(args, "--detailed-exitcode=true") // parsing ends at a mistake

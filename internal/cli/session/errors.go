@@ -14,12 +14,16 @@ import (
 
 // Exit codes.
 const (
-	exitDone      = 0
-	ExitFailed    = 1
-	ExitUsage     = 2 // the command line or the spec is wrong; nothing was changed
-	ExitChanges   = 2 // --detailed-exitcode: there are changes
-	ExitCancelled = 130
+	exitDone       = 0
+	ExitFailed     = 1
+	ExitUsage      = 2 // the command line or the spec is wrong; nothing was changed
+	ExitChanges    = 2 // --detailed-exitcode: there are changes
+	ExitCancelled  = 130
+	ExitClosedPipe = 141 // as a shell reports SIGPIPE
 )
+
+// ErrClosedPipe is the cause with which a command is cancelled if the reader of its output has exited.
+var ErrClosedPipe = errors.New("the reader of the output has exited")
 
 // UsageError is a wrong command line.
 type UsageError struct {

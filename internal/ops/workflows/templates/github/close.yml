@@ -6,4 +6,4 @@ permissions: {contents: read}
 jobs:
   remove:
     [[template "previewer" .]]
-      - run: devctl env delete "$NAME" --yes
+      - run: exec devctl env delete "$NAME" --yes

@@ -1,4 +1,5 @@
 # Updates [[.Staging.Stack]] after each merge. After an approval, [[.Production.Stack]] gets the same images.
+# GitHub cancels a step by signalling its shell. With exec, devctl gets the signal, stops cleanly and unlocks the stack.
 name: devctl deploy
 on:
   push:
@@ -10,8 +11,8 @@ jobs:
   staging:
     concurrency: devctl-[[.Staging.Stack]]
     [[template "admin" .]]
-      - run: devctl up -s [[.Staging.Stack]] --yes
-      - run: devctl roll -s [[.Staging.Stack]] --yes
+      - run: exec devctl up -s [[.Staging.Stack]] --yes
+      - run: exec devctl roll -s [[.Staging.Stack]] --yes
       - name: Plan the update of [[.Production.Stack]]
         run: >-
           devctl preview -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --save-plan "$RUNNER_TEMP/plan.json"
@@ -30,5 +31,5 @@ jobs:
         with:
           name: plan
           path: ${{ runner.temp }}
-      - run: devctl up -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --plan "$RUNNER_TEMP/plan.json"
-      - run: devctl roll -s [[.Production.Stack]] --yes
+      - run: exec devctl up -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --plan "$RUNNER_TEMP/plan.json"
+      - run: exec devctl roll -s [[.Production.Stack]] --yes

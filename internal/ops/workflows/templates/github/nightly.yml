@@ -15,7 +15,7 @@ jobs:
     [[template "admin" .]]
       - env:
           STACK: ${{ matrix.stack }}
-        run: devctl preview -s "$STACK" --detailed-exitcode
+        run: exec devctl preview -s "$STACK" --detailed-exitcode
   access:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
@@ -54,4 +54,4 @@ jobs:
             fi
           fi
       - name: Look for newer images of the services, which no file pins
-        run: devctl outdated -s [[.Production.Stack]] --detailed-exitcode
+        run: exec devctl outdated -s [[.Production.Stack]] --detailed-exitcode

@@ -28,7 +28,7 @@ jobs:
           (
           [[template "check-access" .]]
           ) || echo "::warning::DEVCTL_STAGING_ACCESS ends soon. The log of this step says how to replace it."
-      - run: devctl deploy --as "$NAME" --for 72h > "$RUNNER_TEMP/urls.txt"
+      - run: exec devctl deploy --as "$NAME" --for 72h > "$RUNNER_TEMP/urls.txt"
       - uses: actions/upload-artifact@v7
         with:
           name: urls

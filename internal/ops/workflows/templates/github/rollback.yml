@@ -12,4 +12,4 @@ jobs:
     [[template "admin" .]]
       - env:
           RELEASE: ${{ inputs.release }}
-        run: devctl rollback -s [[.Production.Stack]] --yes -- ${RELEASE:+"$RELEASE"}
+        run: exec devctl rollback -s [[.Production.Stack]] --yes -- ${RELEASE:+"$RELEASE"}

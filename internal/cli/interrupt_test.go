@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"devctl/internal/cli/session"
+)
+
+// TestClosedTerminal signals the process of all tests, so it does not run in parallel.
+func TestClosedTerminal(t *testing.T) {
+	soft, hard, stop := interruptible(t.Context())
+	defer stop()
+	send := func(signal syscall.Signal) {
+		if err := syscall.Kill(os.Getpid(), signal); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	send(syscall.SIGHUP)
+	<-soft.Done()
+	send(syscall.SIGHUP)
+	if hard.Err() != nil {
+		t.Error("a closed terminal stops the command at once")
+	}
+}
+
+func closedPipe(t *testing.T) *os.File {
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = writer.Close() })
+	_ = reader.Close()
+	return writer
+}
+
+func TestClosedPipeCancelsTheCommand(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	streams := watchPipes(session.Streams{Err: closedPipe(t)}, cancel)
+
+	_, err := fmt.Fprintln(streams.Err, "progress")
+
+	if err != nil || !errors.Is(context.Cause(ctx), session.ErrClosedPipe) {
+		t.Errorf("the write returns %v, and the command ends with %v", err, context.Cause(ctx))
+	}
+}
+
+func TestClosedPipeNeedsNoMessage(t *testing.T) {
+	t.Parallel()
+	var said strings.Builder
+
+	code := Run(t.Context(), session.Streams{Out: closedPipe(t), Err: &said}, []string{"config", "schema"})
+
+	if code != session.ExitClosedPipe || said.Len() > 0 {
+		t.Errorf("exit code %d: %s", code, &said)
+	}
+}
