@@ -128,16 +128,16 @@ func isSpec(context fs.FS, name string) bool {
 	})
 }
 
-// reportStart matches a preview as Markdown or JSON, and a saved plan.
-var reportStart = regexp.MustCompile(`^(<!--.*-->\s*)?### devctl preview of stack |` +
-	`^\{\s*"format": ("devctl-plan"|\d+,\s*"stack": "[^"]+",\s*"provider": )`)
+var (
+	// previewStart matches a preview as Markdown or JSON.
+	previewStart = regexp.MustCompile(`^(<!--.*-->\s*)?### devctl preview of stack |^\{\s*"format": \d+,\s*"stack": "[^"]+",\s*"provider": `)
+	// planStart matches a saved plan.
+	planStart = regexp.MustCompile(`^\{\s*"format": "devctl-plan"`)
+)
 
-// isReport reports whether a file at the top of the context is a preview or a saved plan. An empty file may become one:
-// the shell creates it before devctl starts.
+// isReport reports whether a file is a saved plan, or a preview at the top of the context. An empty file there may become a
+// preview: the shell creates it before devctl starts.
 func isReport(context fs.FS, name string) bool {
-	if strings.Contains(name, "/") || !slices.Contains([]string{".md", ".json", ".plan"}, path.Ext(name)) {
-		return false
-	}
 	if info, err := fs.Lstat(context, name); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
@@ -147,5 +147,11 @@ func isReport(context fs.FS, name string) bool {
 	}
 	defer file.Close()
 	start, err := io.ReadAll(io.LimitReader(file, 256))
-	return err == nil && (len(start) == 0 || reportStart.Match(start))
+	if err != nil {
+		return false
+	}
+
+	atTop := !strings.Contains(name, "/")
+	mayBecomePreview := len(start) == 0 && slices.Contains([]string{".md", ".json", ".plan"}, path.Ext(name))
+	return planStart.Match(start) || atTop && (mayBecomePreview || previewStart.Match(start))
 }

@@ -73,7 +73,9 @@ func TestOnlyWhatTheBuildReadsCounts(t *testing.T) {
 		}
 		change("preview.md", "")
 		change("preview.md", "### devctl preview of stack `prod` (aws)")
-		change("plan.json", "{\n  \"format\": \"devctl-plan\",")
+		for _, name := range []string{"plan.json", "tfplan", "src/prod.out"} {
+			change(name, "{\n  \"format\": \"devctl-plan\",")
+		}
 		if !slices.Equal(got, strings.Fields(want)) {
 			t.Errorf("%q: a new image comes from %q, want %q", instructions, got, want)
 		}
