@@ -27,11 +27,7 @@ func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse,
 
 // offer sends a deployment. If a controller of an older release refuses it, it sends it again in that release's form.
 func offer(req DeployRequest, send func(DeployRequest) error) error {
-	err := send(req)
-	if RefusedField(err) == originField {
-		req.Deployment.Services = WithoutOrigins(req.Deployment.Services)
-		err = send(req)
-	}
+	err := offerServices(&req.Deployment.Services, func() error { return send(req) })
 	if RefusedField(err) != firstRefusal {
 		return err
 	}

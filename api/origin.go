@@ -3,6 +3,8 @@ package api
 import (
 	"slices"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // Origin says what the image of a service was created from. Only the next deployment reads it, to choose the same images.
@@ -46,14 +48,41 @@ func (o *Origin) Pins() []Pin {
 	return o.Bases
 }
 
-// originField is refused by controllers of version 0.1. They run the same services without it.
-const originField = "origin"
+// Older controllers refuse these fields, and run the same services without them.
+const (
+	originField      = "origin"      // version 0.1
+	secretTextsField = "secretTexts" // before 0.7.0
+)
+
+// offerServices calls send again without each of these fields that a controller refuses.
+func offerServices(services *[]Service, send func() error) error {
+	err := send()
+	if RefusedField(err) == secretTextsField {
+		*services = lists.Map(*services, func(s Service) Service {
+			s.SecretTexts = nil
+			return s
+		})
+		err = send()
+	}
+	if RefusedField(err) == originField {
+		*services = WithoutOrigins(*services)
+		err = send()
+	}
+	return err
+}
 
 // WithoutOrigins returns a copy of services that only says what runs.
 func WithoutOrigins(services []Service) []Service {
 	services = slices.Clone(services)
 	for i := range services {
-		services[i].Origin = nil
+		services[i] = services[i].WithoutOrigin()
 	}
 	return services
+}
+
+// WithoutOrigin returns the service without the fields that say where its image and its texts come from.
+func (s Service) WithoutOrigin() Service {
+	s.Origin = nil
+	s.SecretTexts = nil
+	return s
 }

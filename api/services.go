@@ -36,6 +36,9 @@ type Service struct {
 	Image string `json:"image"`
 	// Origin says where Image comes from. It is not part of the service's version. It is nil if an older devctl deployed or stored it.
 	Origin *Origin `json:"origin,omitempty"`
+	// SecretTexts are the parts of its other fields that no output may show, such as a password in its command. Like Origin,
+	// they are not part of its version. They are nil, and not just empty, if a devctl before 0.7.0 deployed or stored it.
+	SecretTexts []string `json:"secretTexts,omitzero"`
 	// Archive is the URL of the image's archive, if nodes have no permission to read it without a signature. It is a
 	// placeholder for a secret.
 	Archive     string            `json:"archive,omitempty"`
@@ -221,6 +224,8 @@ type Instance struct {
 	Disk string `json:"disk,omitempty"`
 	// Singleton is that of the service.
 	Singleton bool `json:"singleton,omitempty"`
+	// SecretTexts are those of the service. Its node leaves them out of its reports.
+	SecretTexts []string `json:"secretTexts,omitempty"`
 	// Run is the number of the run, for a service that does not run all the time. Nobody connects to it.
 	Run int64 `json:"run,omitempty"`
 }
@@ -346,11 +351,7 @@ func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (Deplo
 	var out DeployResponse
 	query := url.Values{"project": {req.Project}, "repository": {req.Repository}}
 	path := PathServices + "?" + query.Encode()
-	err := c.call(ctx, http.MethodPut, path, req, &out)
-	if RefusedField(err) == originField {
-		req.Services = WithoutOrigins(req.Services)
-		err = c.call(ctx, http.MethodPut, path, req, &out)
-	}
+	err := offerServices(&req.Services, func() error { return c.call(ctx, http.MethodPut, path, req, &out) })
 	return out, wrap("deploy", err)
 }
 

@@ -58,7 +58,8 @@ func VersionsOf(unit string) string { return unitEnd.ReplaceAllString(unit, AnyV
 
 // ofInstances returns the JSON of a service without the settings that change no instance.
 func ofInstances(s api.Service) []byte {
-	s.Instances, s.DependsOn, s.Patience, s.Origin, s.Autoscale = 0, nil, 0, nil, nil
+	s = s.WithoutOrigin()
+	s.Instances, s.DependsOn, s.Patience, s.Autoscale = 0, nil, 0, nil
 	s.Sites, s.Front, s.Claims = nil, api.Front{}, api.Claims{}
 	text, _ := json.Marshal(s) // it is plain data
 	return text

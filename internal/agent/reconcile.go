@@ -68,7 +68,8 @@ type reconciler struct {
 	revision int64                     // etcd's, of desired
 	want     map[string]wanted
 	files    map[string][]api.File // of want, with the secrets filled in
-	problems map[string]string     // why a unit is not as assigned, from the last full pass
+	hidden   unitSecrets
+	problems map[string]string // why a unit is not as assigned, from the last full pass
 	evidence map[string]evidence
 	starting int // units, in the last pass
 
@@ -182,17 +183,23 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 
 // render creates the files that the assignments need on disk.
 func (r *reconciler) render(ctx context.Context) {
+	if r.hidden == nil {
+		r.hidden = unitSecrets{}
+	}
 	known := map[string]string{}
-	lookup := func(name string) (string, error) {
-		if value, ok := known[name]; ok {
-			return value, nil
-		}
-		value, err := r.secrets(ctx, name)
-		if err == nil {
+	var filled []string // in the current unit
+	lookup := func(name string) (value string, err error) {
+		value, ok := known[name]
+		if !ok {
+			if value, err = r.secrets(ctx, name); err != nil {
+				return "", err
+			}
 			known[name] = value
 		}
-		return value, err
+		filled = append(filled, value)
+		return value, nil
 	}
+
 	before, had := r.want, r.files
 	r.want, r.files = map[string]wanted{}, map[string][]api.File{}
 	for unit, a := range r.desired {
@@ -200,11 +207,15 @@ func (r *reconciler) render(ctx context.Context) {
 			r.want[unit], r.files[unit] = w, had[unit]
 			continue
 		}
+
+		filled = nil
 		a, reason := kinds.Adapt(a)
 		files, content, err := render(a, lookup, r.device)
 		if err != nil {
 			r.problems[unit] = err.Error()
 		}
+		r.hidden.note(a, filled)
+
 		w := wanted{Hash: a.Hash, Content: content, Broken: err != nil, Adapted: reason}
 		if a.Instance != nil {
 			w.Volumes, w.Task = a.Instance.Volumes, a.Instance.Run > 0

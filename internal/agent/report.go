@@ -35,6 +35,8 @@ func (r *reconciler) publish(ctx context.Context, live map[string]unitState) {
 		}
 	}
 	slices.Sort(names)
+	r.hidden.keepOnly(names)
+
 	r.starting = 0
 	for _, state := range live {
 		if state.Active == "activating" {
@@ -49,7 +51,7 @@ func (r *reconciler) publish(ctx context.Context, live map[string]unitState) {
 func (r *reconciler) statuses(ctx context.Context, names []string, live map[string]unitState) []api.UnitStatus {
 	out := make([]api.UnitStatus, len(names))
 	for i, unit := range names {
-		out[i] = r.status(ctx, unit, live[unit])
+		out[i] = r.hidden.masked(r.status(ctx, unit, live[unit]))
 	}
 	return out
 }

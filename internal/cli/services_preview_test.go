@@ -18,10 +18,12 @@ func TestOfflinePreviewOfServices(t *testing.T) {
 	w := paperWorld(t, "local", spec+"  devctl:services: [team.yaml]\n", upOnPaper(t, "local", spec))
 	other, _ := clitest.WithServices(t)
 	w.Fake.ImageStore = other.Fake.ImageStore
-	w.DeployFile("services: {web: {image: web, environment: {COLOUR: green}}}")
+	w.Fake.Environ = func() []string { return []string{"TOKEN=first-token"} }
+	w.DeployFile("services: {web: {image: web, command: [app, $TOKEN], environment: {COLOUR: green}}}")
 	w.Fake.ImageStore, w.Fake.Dial = nil, nil
-	w.Write("stacks/team.yaml", "services: {web: {image: web, environment: {COLOUR: blue}}}")
-	clitest.WantWords(t, w.Run("preview", "--offline", "--verbose").Want(t, 0).Out, "-COLOUR=green +COLOUR=blue", "since the last deployment from this machine")
+	w.Write("stacks/team.yaml", "services: {web: {image: web, command: [app], environment: {COLOUR: blue}}}")
+	clitest.WantWords(t, w.Run("preview", "--offline", "--verbose").Want(t, 0).Out,
+		"-COLOUR=green +COLOUR=blue", "command [app, [secret]] → [app]", "since the last deployment from this machine")
 
 	// Without the services, it still compares the rest.
 	base := t.TempDir()

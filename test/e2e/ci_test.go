@@ -1,15 +1,23 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"devctl/api"
+	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/runner"
 )
@@ -17,6 +25,8 @@ import (
 const ciCompose = `services:
   web:
     build: .
+    command: [serve, --mode, ci, "--token=${API_TOKEN}"]
+    environment: {TOKEN: "${STRIPE_KEY}", FAIL: "${FAIL:-}", COLOUR: }
     expose: [8080]
     secrets: [password]
     healthcheck: {test: [CMD, /app, check], interval: 1h}
@@ -49,13 +59,15 @@ func TestCI(t *testing.T) {
 	app := newAppRepository(t)
 	app.staging.step(t, "GitHub", func(t *testing.T, _ *stack) { app.onGitHub(t) })
 	app.staging.repeat(t, "GitLab", "GitHub runs the same commands", func(t *testing.T, _ *stack) { app.onGitLab(t) })
+	app.staging.step(t, "a cancelled job, a rotation and a hotfix", func(t *testing.T, _ *stack) { app.withMishaps(t) })
 }
 
 func newAppRepository(t *testing.T) *appRepository {
-	dir, state := t.TempDir(), t.TempDir()
+	dir, state := t.TempDir(), stateBucket(t)
 	a := &appRepository{tools: t.TempDir()}
 	a.staging, a.prod = newStack(t, "e2estaging", "198.18.55.0/24"), newStack(t, "e2eprod", "198.18.56.0/24")
 	a.staging.dir, a.prod.dir, a.prod.home = dir, dir, a.staging.home
+	a.staging.env, a.prod.env = bucketKey, bucketKey
 	a.git(t, "init", "--initial-branch", "main")
 	compile(t, filepath.Join(dir, "app"), "./testdata/app")
 	a.staging.write(t, "compose.yaml", ciCompose)
@@ -63,12 +75,9 @@ func newAppRepository(t *testing.T) *appRepository {
 	for _, s := range []*stack{a.staging, a.prod} {
 		s.must(t, "init", s.name)
 		s.editSpec(t, regexp.MustCompile(`198\.\S+/24`).FindString(s.read(t, s.specFile())), s.cidr)
-		s.editSpec(t, "config:\n", "config:\n  devctl:state: {backend: 'file://"+state+"'}\n")
-		set := s.command(t.Context(), "secrets", "set", "STRIPE_KEY")
-		set.Stdin = strings.NewReader("key-of-" + s.name)
-		if out, err := set.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		s.editSpec(t, "config:\n", "config:\n  devctl:state: {backend: '"+state+"'}\n")
+		s.setVariable(t, "STRIPE_KEY", "key-of-"+s.name)
+		s.setVariable(t, "API_TOKEN", "first-token")
 		s.must(t, "up", "--yes")
 	}
 	archive := filepath.Join(a.tools, "devctl.tar.gz") // with a link, because the programs are large
@@ -103,6 +112,13 @@ func (a *appRepository) commit(t *testing.T, colour string) {
 
 // event returns a run for the last commit.
 func (a *appRepository) event(t *testing.T, values map[string]string) runner.Run {
+	for _, variable := range bucketKey {
+		name, value, _ := strings.Cut(variable, "=")
+		values["secrets."+name] = value
+		if values["CI_PIPELINE_SOURCE"] == "push" { // GitLab has no step that signs in
+			values[name] = value
+		}
+	}
 	return runner.Run{
 		Repository: a.staging.dir, Commit: a.git(t, "rev-parse", "HEAD"), Artifacts: t.TempDir(), Path: a.tools, Values: values,
 	}
@@ -149,6 +165,116 @@ func (a *appRepository) onGitHub(t *testing.T) {
 	merge.GitHub(t, "devctl-nightly.yml", "check")
 	merge.GitHub(t, "devctl-rollback.yml", "rollback")
 	a.prod.shows(t, "https://shop.test", "green")
+}
+
+// withMishaps updates both stacks while things go wrong. No secret may appear, and nothing may need a repair by hand.
+func (a *appRepository) withMishaps(t *testing.T) {
+	var shown strings.Builder
+	job := func(run runner.Run, name string) runner.Result {
+		result := run.TryGitHub(t, "devctl-deploy.yml", name)
+		shown.WriteString(result.Log)
+		note(t, "the job %s has printed:\n%s", name, result.Log)
+		return result
+	}
+	merged := func() runner.Run {
+		return a.event(t, map[string]string{"secrets.DEVCTL_PASSPHRASE": a.passphrase, "needs.approval.outputs.given": "true"})
+	}
+
+	a.prod.setVariable(t, "API_TOKEN", "second-token")
+	a.staging.editSpec(t, "worker: {min: 1}", "worker: {min: 2}")
+	a.commit(t, "yellow")
+	cancelled := merged()
+	cancelled.CancelAt = "updating worker"
+	if result := job(cancelled, "staging"); result.Err == nil || !strings.Contains(result.Log, "cancelled: ") {
+		t.Fatalf("the job has not stopped cleanly: %v", result.Err)
+	}
+
+	merge := merged()
+	if result := job(merge, "staging"); result.Err != nil || !strings.Contains(result.Log, "command changed") {
+		t.Fatalf("the next job does not plan the rotation: %v", result.Err)
+	}
+
+	hotfix := *a.prod
+	hotfix.env = append(slices.Clone(bucketKey), "COLOUR=fixed")
+	a.git(t, "checkout", "HEAD^")
+	hotfix.must(t, "deploy")
+	a.git(t, "checkout", "main")
+	if result := job(merge, "production"); result.Err == nil || !strings.Contains(result.Log, "has changed service web since the plan") {
+		t.Errorf("the old plan was not refused: %v", result.Err)
+	}
+	a.prod.shows(t, "https://shop.test", "fixed")
+
+	hotfix.env = append(hotfix.env, "FAIL=settings")
+	crashed := hotfix.run(t, "deploy", "--verbose")
+	if crashed.code != 1 || !strings.Contains(crashed.stderr, "--token=[secret]] and [secret]") {
+		t.Errorf("a release that prints its secrets: exit %d:\n%s", crashed.code, crashed.stderr)
+	}
+	shown.WriteString(crashed.stderr)
+	for _, command := range []string{"status", "status -o json", "history -o json", "logs devctl-controller", "preview --verbose"} {
+		result := a.prod.run(t, strings.Fields(command)...)
+		shown.WriteString(result.stdout + result.stderr)
+	}
+	shown.WriteString(a.prod.consoleData(t))
+
+	if secret := regexp.MustCompile(`.*(first-token|second-token|key-of-).*`).FindString(shown.String()); secret != "" {
+		t.Errorf("a secret appears: %s", secret)
+	}
+}
+
+// consoleData returns what the console reads about services: their places, their releases, and the events up to a crash.
+func (s *stack) consoleData(t *testing.T) string {
+	t.Helper()
+	c, err := s.dial()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all strings.Builder
+	for _, path := range []string{api.PathInventory, api.PathHistory} {
+		answer, err := c.Relay(t.Context(), http.MethodGet, path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.Copy(&all, answer.Body)
+		answer.Body.Close()
+	}
+
+	const crash = "cannot start with"
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
+	defer cancel()
+	err = c.Events(ctx, 0, func(e api.Event) error {
+		all.WriteString(e.Message + "\n")
+		if strings.Contains(e.Message, crash) {
+			return io.EOF
+		}
+		return nil
+	})
+	if !errors.Is(err, io.EOF) {
+		t.Errorf("the events lack the crash: %v\n%s", err, &all)
+	}
+	return all.String()
+}
+
+func (s *stack) setVariable(t *testing.T, name, value string) {
+	t.Helper()
+	set := s.command(t.Context(), "secrets", "set", name)
+	set.Stdin = strings.NewReader(value)
+	if out, err := set.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
+
+// bucketKey is the key for a stateBucket.
+var bucketKey = []string{"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test"}
+
+// stateBucket starts a simulated S3, and returns the backend for states in it.
+func stateBucket(t *testing.T) string {
+	memory := s3mem.New()
+	if err := memory.CreateBucket("states"); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(gofakes3.New(memory).Server())
+	t.Cleanup(server.Close)
+	return "s3://states?region=eu-central-1&s3ForcePathStyle=true&disableSSL=true&endpoint=" + server.URL
 }
 
 func (a *appRepository) onGitLab(t *testing.T) {

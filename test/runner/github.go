@@ -17,6 +17,16 @@ type step struct {
 // GitHub runs a job of a workflow, and adds its outputs to the values. It reports whether the job's condition was true.
 func (r Run) GitHub(t *testing.T, file, name string) bool {
 	t.Helper()
+	result := r.TryGitHub(t, file, name)
+	if result.Err != nil {
+		t.Fatal(result.Err)
+	}
+	return result.Ran
+}
+
+// TryGitHub is GitHub for a job that may fail.
+func (r Run) TryGitHub(t *testing.T, file, name string) Result {
+	t.Helper()
 	var workflow struct {
 		Jobs map[string]struct {
 			If           string
@@ -30,7 +40,7 @@ func (r Run) GitHub(t *testing.T, file, name string) bool {
 		t.Fatalf("%s has no job %s", file, name)
 	}
 	if !r.holds(t, wanted.If) {
-		return false
+		return Result{}
 	}
 	j := r.newJob(t)
 	r.Values["runner.temp"] = j.temp
@@ -40,7 +50,11 @@ func (r Run) GitHub(t *testing.T, file, name string) bool {
 	for output, text := range wanted.Outputs {
 		r.Values["needs."+name+".outputs."+output] = j.expand(text)
 	}
-	return true
+
+	summary, _ := os.ReadFile(filepath.Join(j.temp, "summary")) // most jobs write none
+	j.result.Log += string(summary)
+	j.result.Ran = true
+	return j.result
 }
 
 func (j *job) steps(all []step) {

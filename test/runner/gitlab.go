@@ -63,5 +63,6 @@ func (r Run) GitLab(t *testing.T, name string) bool {
 	for _, file := range append(wanted.Artifacts.Paths, strings.Fields(wanted.Artifacts.Reports.Dotenv)...) {
 		j.upload(file)
 	}
+	j.mustSucceed()
 	return true
 }

@@ -3,9 +3,11 @@
 package runner
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,6 +24,15 @@ type Run struct {
 	Path       string // a folder with programs that come first
 	// Values are those of GitHub's expressions, such as secrets.NAME. Those without a dot are variables of each job.
 	Values map[string]string
+	// CancelAt is a text in the output of a step, after which its job is cancelled. It may be empty.
+	CancelAt string
+}
+
+// Result is how a job has ended.
+type Result struct {
+	Ran bool   // its condition was true
+	Log string // the output of its steps, and its summary
+	Err error  // of the step that has failed
 }
 
 // job is the machine on which one job runs.
@@ -32,6 +43,7 @@ type job struct {
 	temp      string
 	path      string
 	env       []string
+	result    Result
 }
 
 func (r Run) newJob(t *testing.T) *job {
@@ -58,12 +70,33 @@ func (j *job) checkOut() {
 	program.Must(j.t, "git", "-C", j.workspace, "checkout", "--quiet", j.Commit)
 }
 
+// shell runs a step, unless an earlier one has failed.
 func (j *job) shell(script string, env ...string) {
 	j.t.Helper()
-	cmd := exec.CommandContext(j.t.Context(), "bash", "-e", "-o", "pipefail", "-c", script)
-	cmd.Dir, cmd.Env = j.workspace, append(append(j.env, "PATH="+j.path), env...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		j.t.Fatalf("%s\n%v:\n%s", script, err, out)
+	if j.result.Err != nil {
+		return
+	}
+
+	file := filepath.Join(j.t.TempDir(), "step.sh") // with -c, bash would exec a single command by itself
+	if err := os.WriteFile(file, []byte(script), 0o600); err != nil {
+		j.t.Fatal(err)
+	}
+	cmd := exec.CommandContext(j.t.Context(), "bash", "-e", "-o", "pipefail", file)
+	cmd.Dir = j.workspace
+	cmd.Env = slices.Concat(j.env, []string{"PATH=" + j.path}, env)
+
+	out, err := runUntil(cmd, j.CancelAt)
+	j.result.Log += out
+	if err != nil {
+		j.result.Err = fmt.Errorf("%s\n%w:\n%s", script, err, out)
+	}
+}
+
+// mustSucceed fails the test if a step has failed.
+func (j *job) mustSucceed() {
+	j.t.Helper()
+	if j.result.Err != nil {
+		j.t.Fatal(j.result.Err)
 	}
 }
 

@@ -154,6 +154,24 @@ func (f File) Open(hash Hash) (map[string]string, error) {
 	return values, nil
 }
 
+// Seal encrypts data that is not in a file of variables. Its purpose selects the key, and must not be the name of a variable.
+func Seal(hash Hash, purpose string, data []byte) ([]byte, error) {
+	box, err := newBox(hash, purpose, "")
+	if err != nil {
+		return nil, err
+	}
+	return box.Seal(nil, nil, data, nil), nil
+}
+
+// Unseal reverses Seal.
+func Unseal(hash Hash, purpose string, sealed []byte) ([]byte, error) {
+	box, err := newBox(hash, purpose, "")
+	if err != nil {
+		return nil, err
+	}
+	return box.Open(nil, nil, sealed, nil)
+}
+
 func newBox(hash Hash, name, salt string) (cipher.AEAD, error) {
 	sum, err := hash("secret variable\x00" + name + "\x00" + salt)
 	if err != nil {

@@ -16,8 +16,10 @@ import (
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/images"
+	"devctl/internal/api/secrettext"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
+	"devctl/internal/base/redact"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds"
@@ -96,6 +98,11 @@ func newRenderKind(d *session.Session, kind, short, long, example string, render
 			files, err := render(renderer{spec, services, set, d.CloudOf(spec, set, nil).Boot(), opts})
 			if err != nil {
 				return fmt.Errorf("render %s of stack %q: %w", kind, spec.Stack, err)
+			}
+			mask := redact.Of(secrettext.Of(services...)...)
+			for i := range files {
+				files[i].name = mask.Text(files[i].name)
+				files[i].text = mask.Text(files[i].text)
 			}
 			return writeRendered(d, opts.dir, files)
 		},

@@ -15,6 +15,7 @@ import (
 	"devctl/api/facts"
 	"devctl/ignition/diff"
 	"devctl/internal/base/lists"
+	"devctl/internal/base/redact"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -23,7 +24,7 @@ import (
 const (
 	// secret and unknown are the engine's placeholders for secrets and for values that are only known during the
 	// update.
-	secret  = "[secret]"
+	secret  = redact.Replacement
 	unknown = "[unknown]"
 )
 

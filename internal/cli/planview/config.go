@@ -142,15 +142,3 @@ func relate(groups []Group) {
 		}
 	}
 }
-
-func (p *Part) mask(m masker) {
-	p.Before, p.After = "", "" // Diff contains the difference
-	for i := range p.Attributes {
-		p.Attributes[i].Old, p.Attributes[i].New = m.text(p.Attributes[i].Old), m.text(p.Attributes[i].New)
-	}
-	for i, line := range p.Diff {
-		if line[0] != '@' {
-			p.Diff[i] = line[:1] + m.text(line[1:])
-		}
-	}
-}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"devctl/ignition/diff"
 	"devctl/internal/base/lists"
@@ -12,7 +11,8 @@ import (
 	"devctl/internal/ops"
 )
 
-// maxMarkdown is the maximum number of characters in a comment. GitHub allows 65,536, GitLab a million.
+// maxMarkdown is the maximum number of bytes in a comment. GitHub allows 65,536 characters, and the generated workflow posts
+// 65,000 bytes. GitLab allows a million.
 const maxMarkdown = 64_900
 
 // section is a folded part of the Markdown, with a title and the differences.
@@ -22,7 +22,7 @@ type section struct {
 }
 
 // Markdown returns the plan as a comment for a pull request: risks, tables of services and groups, then the details in folded
-// sections. It has at most maxMarkdown characters. If something is left out, it names the command that shows
+// sections. It has at most maxMarkdown bytes. If something is left out, it names the command that shows
 // everything.
 func (p Plan) Markdown(command string) string {
 	head := p.markdownHead()
@@ -30,13 +30,13 @@ func (p Plan) Markdown(command string) string {
 	for _, g := range p.Groups {
 		all = append(all, p.sections(g)...)
 	}
-	room := maxMarkdown - utf8.RuneCountInString(head) - 400 // for the last sentence
+	room := maxMarkdown - len(head) - 400 // for the last sentence
 	var b strings.Builder
 	b.WriteString(head)
 	cutLines, cutSections := 0, 0
 	for _, s := range all {
 		text := s.markdown()
-		size := utf8.RuneCountInString(text)
+		size := len(text)
 		if cutSections == 0 && size <= room {
 			b.WriteString(text)
 			room -= size
@@ -196,9 +196,9 @@ func (s section) markdown() string {
 // cut returns the part of the section that fits. It has no lines if nothing fits.
 func (s section) cut(room int) section {
 	short := section{title: s.title + " (cut)"}
-	size := utf8.RuneCountInString(short.markdown())
+	size := len(short.markdown())
 	for _, line := range s.lines {
-		if size += utf8.RuneCountInString(line) + 1; size > room {
+		if size += len(line) + 1; size > room {
 			break
 		}
 		short.lines = append(short.lines, line)

@@ -1,27 +1,11 @@
 package planview
 
 import (
-	"encoding/base64"
-	"net/url"
-	"strings"
-
 	"devctl/api"
 	"devctl/ignition/diff"
+	"devctl/internal/base/redact"
 	"devctl/internal/clouds"
 )
-
-// window is the shortest piece of a secret that is masked.
-const window = 8
-
-// shortest is the shortest secret that is masked. Shorter ones could occur in any text by chance.
-const shortest = 4
-
-// masker removes secrets from texts. It finds whole secrets and pieces of at least window characters, also in base64
-// and in URLs.
-type masker struct {
-	pieces map[string]bool // of length window
-	short  []string        // secrets of at most that length
-}
 
 // secretParts leaves out the public values that a cloud stores together with secrets.
 func secretParts(provider string, secrets []string) (parts []string) {
@@ -35,12 +19,13 @@ func secretParts(provider string, secrets []string) (parts []string) {
 	return parts
 }
 
-func newMasker(secrets []string) masker {
-	m := masker{pieces: map[string]bool{}}
+// newMask returns a mask for the secrets in a stack's state.
+func newMask(secrets []string) redact.Mask {
+	var m redact.Mask
 	for _, s := range secrets {
 		config, err := diff.Parse(s, nil)
 		if err != nil {
-			m.secret(s)
+			m.AddKey(s)
 			continue
 		}
 		// In a configuration, the contents of files and attributes such as headers and URL queries are secret. The
@@ -48,11 +33,11 @@ func newMasker(secrets []string) masker {
 		// public.
 		for _, part := range config.Parts {
 			if part.Name != api.NodeEnvFile && part.Name != api.ClusterEnvFile {
-				m.secret(part.Text)
+				m.AddKey(part.Text)
 			}
 			for _, attribute := range part.Attributes {
 				if attribute.Secret {
-					m.secret(attribute.Value)
+					m.AddKey(attribute.Value)
 				}
 			}
 		}
@@ -60,66 +45,64 @@ func newMasker(secrets []string) masker {
 	return m
 }
 
-// secret adds a secret. It skips certificates, which may be in the same text as their keys.
-func (m *masker) secret(s string) {
-	public := false
-	for _, line := range strings.Split(s, "\n") {
-		line = strings.TrimSpace(line)
-		if strings.HasPrefix(line, "-----") { // the header and footer lines of PEM are not secret
-			public = line == "-----BEGIN CERTIFICATE-----"
-			continue
+// mask removes every secret from all texts of the plan.
+func (p *Plan) mask(m redact.Mask) {
+	maskAll(m, p.Unknowns)
+	maskAll(m, p.Refusals)
+	for i := range p.Risks {
+		p.Risks[i].Text = m.Text(p.Risks[i].Text)
+	}
+
+	maskKeys(m, p.Spec)
+	for _, s := range p.Services {
+		maskKeys(m, s.Changes)
+	}
+
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		c.extent = m.Text(c.extent)
+		for j := range c.Diff {
+			c.Diff[j].Old = m.Text(c.Diff[j].Old)
+			c.Diff[j].New = m.Text(c.Diff[j].New)
 		}
-		if public {
-			continue
-		}
-		for _, form := range []string{line, url.PathEscape(line), url.QueryEscape(line)} {
-			m.add(form)
-		}
-		if len(line) >= window {
-			// The base64 form of a text depends on its position in a group of three bytes. Only complete groups are
-			// sure to belong to the secret.
-			for shift := range 3 {
-				encoded := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("\x00", shift) + line))
-				m.add(encoded[min(len(encoded), (shift*8+5)/6) : len(encoded)/4*4-4])
+	}
+
+	for i := range p.Groups {
+		g := &p.Groups[i]
+		g.Why = m.Text(g.Why)
+		maskAll(m, g.Steps)
+		for _, c := range g.Configs {
+			for j := range c.Parts {
+				c.Parts[j].mask(m)
 			}
 		}
 	}
 }
 
-func (m *masker) add(form string) {
-	if len(form) < shortest {
-		return
-	}
-	if len(form) < window {
-		m.short = append(m.short, form)
-		return
-	}
-	for i := 0; i+window <= len(form); i++ {
-		m.pieces[form[i:i+window]] = true
+func maskAll(m redact.Mask, texts []string) {
+	for i, text := range texts {
+		texts[i] = m.Text(text)
 	}
 }
 
-// text returns the text with "[secret]" instead of each secret.
-func (m masker) text(text string) string {
-	var b strings.Builder
-	kept := 0 // the text is written up to here
-	for i := 0; i+window <= len(text); {
-		if !m.pieces[text[i:i+window]] {
-			i++
-			continue
-		}
-		end := i + window
-		for end < len(text) && m.pieces[text[end+1-window:end+1]] {
-			end++
-		}
-		b.WriteString(text[kept:i])
-		b.WriteString(secret)
-		kept, i = end, end
+func maskKeys(m redact.Mask, changes []KeyChange) {
+	for i, c := range changes {
+		changes[i] = KeyChange{Key: m.Text(c.Key), Old: m.Text(c.Old), New: m.Text(c.New)}
 	}
-	b.WriteString(text[kept:])
-	text = b.String()
-	for _, s := range m.short {
-		text = strings.ReplaceAll(text, s, secret)
+}
+
+func (p *Part) mask(m redact.Mask) {
+	p.Before, p.After = "", "" // Diff contains the difference
+	p.Name = m.Text(p.Name)
+	for i := range p.Attributes {
+		a := &p.Attributes[i]
+		a.Name = m.Text(a.Name)
+		a.Old = m.Text(a.Old)
+		a.New = m.Text(a.New)
 	}
-	return text
+	for i, line := range p.Diff {
+		if line[0] != '@' {
+			p.Diff[i] = line[:1] + m.Text(line[1:])
+		}
+	}
 }

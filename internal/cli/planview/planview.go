@@ -185,7 +185,12 @@ func New(in Input) Plan {
 		p.Unknowns, in.Secrets = append(p.Unknowns, in.Deployment.Unknowns...), slices.Concat(in.Secrets, in.Deployment.Secrets)
 	}
 	relate(p.Groups)
-	p.mask(newMasker(secretParts(in.Provider, in.Secrets)))
+
+	mask := newMask(secretParts(in.Provider, in.Secrets))
+	if in.Deployment != nil {
+		mask.Add(in.Deployment.SecretTexts...)
+	}
+	p.mask(mask)
 	return p
 }
 
@@ -257,26 +262,4 @@ func counted(byOp map[engine.Op]int) []string {
 		}
 	}
 	return parts
-}
-
-// mask removes every secret from all texts of the plan.
-func (p *Plan) mask(m masker) {
-	p.maskSummary(m)
-	for i := range p.Unknowns {
-		p.Unknowns[i] = m.text(p.Unknowns[i])
-	}
-	for i := range p.Changes {
-		c := &p.Changes[i]
-		c.extent = m.text(c.extent)
-		for j := range c.Diff {
-			c.Diff[j].Old, c.Diff[j].New = m.text(c.Diff[j].Old), m.text(c.Diff[j].New)
-		}
-	}
-	for i := range p.Groups {
-		for _, c := range p.Groups[i].Configs {
-			for j := range c.Parts {
-				c.Parts[j].mask(m)
-			}
-		}
-	}
 }

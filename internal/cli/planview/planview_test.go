@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -233,14 +232,14 @@ func FuzzUnified(f *testing.F) {
 
 func TestMarkdownIsCutHonestly(t *testing.T) {
 	t.Parallel()
-	unit := strings.Repeat("Environment=ONE=1\n", 3000)
+	unit := strings.Repeat("Environment=ONE=größe\n", 3000)
 	plan := New(Input{Stack: "s", Provider: "local", Events: []engine.Event{
 		group(engine.OpUpdate, "main", nodes("main-1"), nodes("main-1"), changed("config", config(t, "1", 1), config(t, unit, 1))),
 		group(engine.OpUpdate, "worker", nodes("worker-1"), nodes("worker-1"), changed("config", config(t, "1", 1), config(t, unit, 1))),
 	}})
 	got := plan.Markdown("devctl preview -s s")
-	if n := utf8.RuneCountInString(got); n > 65_000 || n < 60_000 {
-		t.Errorf("it has %d characters", n)
+	if n := len(got); n > 65_000 || n < 60_000 { // the workflow cuts it there
+		t.Errorf("it has %d bytes", n)
 	}
 	if strings.Count(got, "```")%2 != 0 || strings.Count(got, "<details>") != strings.Count(got, "</details>") {
 		t.Error("the cut left something open")

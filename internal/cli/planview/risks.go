@@ -12,9 +12,10 @@ import (
 	"devctl/stacks"
 )
 
-// Risk is a change after which a service lacks its data, or the stack has less protection.
+// Risk is a change after which a service lacks its data, or the stack has less protection. So is one that the
+// rest of the plan cannot show.
 type Risk struct {
-	Notice Notice `json:"notice"` // NoticeDataLoss or NoticeProtection
+	Notice Notice `json:"notice"`
 	Text   string `json:"text"`
 
 	group string
@@ -46,6 +47,7 @@ func risksOf(in Input) []Risk {
 			r.add(NoticeDataLoss, "Afterwards, %s.", loss)
 		}
 		r.ofBackups(d.values())
+		r.ofProject(d.values())
 		r.ofSpec(d.values())
 		r.ofShards(d.values())
 	}
@@ -189,5 +191,25 @@ func (r *risks) ofSpec(before, after stacks.Values) {
 	}
 	if before["endpoint.tls"] == api.TLSRequired && after["endpoint.tls"] != api.TLSRequired {
 		r.add(NoticeProtection, "The endpoint accepts connections without TLS.")
+	}
+}
+
+// ofProject compares Pulumi.yaml. The rest of the plan cannot show its effects, because one devctl has computed both sides.
+func (r *risks) ofProject(before, after stacks.Values) {
+	if old, name := before[stacks.ProjectNameKey], after[stacks.ProjectNameKey]; old != name {
+		r.add(NoticeProtection, "The project's name changes from %s to %s, which selects another state. "+
+			"The stack then looks new, and up would create it again. Keep the name while the project has stacks.", old, name)
+	}
+
+	old, pinned := before[stacks.ProjectVersionKey], after[stacks.ProjectVersionKey]
+	switch {
+	case old == pinned:
+	case pinned == "":
+		r.add(NoticeProtection, "Pulumi.yaml no longer has a devctlVersion, so up with any other devctl replaces every machine.")
+	case old == "":
+		r.add(NoticeReconnect, "Pulumi.yaml pins devctl %s. If the stack runs another version, up replaces or restarts every machine.", pinned)
+	default:
+		r.add(NoticeReconnect, "devctl changes from %s to %s, so up replaces or restarts every machine. "+
+			"This preview does not show those changes: read the upgrade guide.", old, pinned)
 	}
 }

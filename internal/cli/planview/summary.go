@@ -148,7 +148,7 @@ func (c KeyChange) words() string {
 		return c.Key + " set to " + c.New
 	case c.Old == "":
 		return c.Key + " added"
-	case shows(c.Old) && shows(c.New):
+	case shows(c.Old) && shows(c.New) && c.Old != c.New: // they may only differ in a secret
 		return c.Key + " " + c.Old + " → " + c.New
 	}
 	return c.Key + " changed"
@@ -184,23 +184,4 @@ func (d *Deployment) uncompared() []string {
 		return []string{"your services"}
 	}
 	return d.Missing
-}
-
-// maskSummary removes the secrets from the part of the plan that is not folded.
-func (p *Plan) maskSummary(m masker) {
-	mask := func(changes []KeyChange) {
-		for i, c := range changes {
-			changes[i].Old, changes[i].New = m.text(c.Old), m.text(c.New)
-		}
-	}
-	mask(p.Spec)
-	for _, s := range p.Services {
-		mask(s.Changes)
-	}
-	for i, refusal := range p.Refusals {
-		p.Refusals[i] = m.text(refusal)
-	}
-	for i := range p.Risks {
-		p.Risks[i].Text = m.text(p.Risks[i].Text)
-	}
 }

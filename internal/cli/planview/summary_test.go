@@ -239,7 +239,7 @@ func TestEveryFieldOfAServiceShows(t *testing.T) {
 	t.Parallel()
 	s := api.Service{Name: "web"}
 	// No Compose file has these. The last two are derived from fields that show.
-	internal := strings.Fields(".Name .Origin .Archive .Copies.Archive .Disk .Control .Files.Live .OfEnvironment .Order .Claims.Secrets")
+	internal := strings.Fields(".Name .Origin .SecretTexts .Archive .Copies.Archive .Disk .Control .Files.Live .OfEnvironment .Order .Claims.Secrets")
 	var visit func(path string, v reflect.Value)
 	visit = func(path string, v reflect.Value) {
 		if !v.CanSet() || slices.Contains(internal, path) {
@@ -306,4 +306,24 @@ func TestFewerBackups(t *testing.T) {
 	}
 	head := aboveTheFold(deploy.Redeployment{ValuesBefore: keeping(10), ValuesAfter: keeping(2)})
 	wantInOrder(t, head, "keeps 2 instead of 10 backups", "| **backups.keep** | 10 → 2 |")
+}
+
+func TestChangeOfTheProjectComesFirst(t *testing.T) {
+	t.Parallel()
+	project := func(lines string) *stacks.Spec {
+		return checkout(t, shop, "Pulumi.yaml", lines+"\nruntime: go\nstackConfigDir: stacks\n")
+	}
+	base := project("name: shop\ndevctlVersion: 0.5.0")
+
+	for lines, warning := range map[string]string{
+		"name: store\ndevctlVersion: 0.5.0": "The project's name changes from shop to store, which selects another state.",
+		"name: shop\ndevctlVersion: 0.6.0":  "devctl changes from 0.5.0 to 0.6.0, so up replaces or restarts every machine.",
+		"name: shop":                        "Pulumi.yaml no longer has a devctlVersion",
+	} {
+		found := compare(t, base, project(lines))
+		wantInOrder(t, aboveTheFold(found), "[!CAUTION]", warning, "(Pulumi.yaml)")
+		if planview.New(planview.Input{Provider: "aws", Deployment: (*planview.Deployment)(&found)}).Empty() {
+			t.Errorf("%q counts as no change", lines)
+		}
+	}
 }

@@ -17,11 +17,13 @@ func ReadText(d *Session, file string) ([]byte, error) {
 	return textfile.HeadOf(file)
 }
 
-// SayNotes says which keys of the stack's Compose files devctl adapts, and warns of ports that may be open by mistake.
+// SayNotes says which keys of the stack's Compose files devctl adapts, and warns of likely mistakes.
 func (d *Session) SayNotes(spec *stacks.Spec) {
-	for _, line := range stacks.Summarize(append(compose.Notes(spec, d.Environ()), spec.Notes()...)) {
+	notes, warnings := compose.Remarks(spec, d.Environ())
+	for _, line := range stacks.Summarize(append(notes, spec.Notes()...)) {
 		d.Say("%s%s", d.ErrStyle().Faint("note: "), line)
 	}
+	d.Warn(warnings)
 	d.Warn(spec.UnfitMachines())
 	d.Warn(append(spec.OpenToAll(), compose.UnusedPorts(*spec, d.Environ())...))
 	d.Warn(d.risks(spec))

@@ -403,3 +403,73 @@ func TestPreviewOfTheDeployment(t *testing.T) {
 		})
 	}
 }
+
+// TestPlanUndoesNoHotfix deploys something else between a plan and its approval. The units then change as the plan has said.
+func TestPlanUndoesNoHotfix(t *testing.T) {
+	t.Parallel()
+	const running = `services:
+  web: {image: "store:1", expose: [80], environment: {LIMIT: "1"}}
+  clean: {image: "store:1", command: [old], x-devctl: {schedule: "0 3 * * *"}}
+`
+	next := strings.Replace(running, "store:1", "store:2", 1)
+	for name, tc := range map[string]struct {
+		hotfix, spec, refusal string
+	}{
+		"a variable":    {hotfix: strings.Replace(running, `LIMIT: "1"`, `LIMIT: "2"`, 1), refusal: "has changed service web since the plan"},
+		"a task":        {hotfix: strings.Replace(running, "old", "new", 1), refusal: "has changed service clean since the plan"},
+		"a new service": {hotfix: running + `  fix: {image: "store:1"}`, refusal: "has changed service fix since the plan"},
+		"a setting":     {hotfix: running, spec: "  devctl:backups: {keep: 50}\n", refusal: "has changed backups.keep since the plan"},
+		"no change":     {hotfix: running},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, _ := clitest.WithServices(t)
+			w.Env.StateBasis = planBasis("{}", "app-secret")
+			w.DeployFile(running)
+			plan := filepath.Join(w.Dir, "plan")
+			w.Write("stacks/team.yaml", next)
+			w.Run("preview", "--save-plan", plan).Want(t, 0)
+
+			w.Write("stacks/Pulumi.local.yaml", ownerSpec+tc.spec)
+			w.DeployFile(tc.hotfix)
+			w.Write("stacks/Pulumi.local.yaml", ownerSpec)
+			w.Write("stacks/team.yaml", next)
+			deploys := len(w.Cluster.Deploys)
+
+			if tc.refusal == "" {
+				w.Run("up", "--plan", plan).Want(t, 0)
+				return
+			}
+			w.Run("up", "--plan", plan).Want(t, 1, "the plan is out of date", tc.refusal, "next: devctl history lists the releases")
+			if len(w.Cluster.Deploys) > deploys {
+				t.Error("the hotfix is gone")
+			}
+		})
+	}
+}
+
+func TestPlanNeedsTheControllers(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	w.Env.StateBasis = planBasis("{}", "app-secret")
+	w.DeployFile(shopFile)
+	plan := filepath.Join(w.Dir, "plan")
+	w.Run("preview", "--save-plan", plan).Want(t, 0)
+
+	w.Cluster.Deaf = os.ErrDeadlineExceeded
+	w.Run("up", "--plan", plan).Want(t, 1, "cannot check that the plan is up to date, nothing was changed: the controllers do not respond")
+}
+
+func TestPlanOutlivesTheDeploymentOfAnApp(t *testing.T) {
+	t.Parallel()
+	w := withApps(t)
+	w.Env.StateBasis = planBasis("{}", "app-secret")
+	w.deploy(w.folder(site("web", "wiki.test"), ""), "wiki")
+	plan := filepath.Join(w.Dir, "plan")
+	w.Write("stacks/team.yaml", site("shop", "shop.test"))
+	w.Run("preview", "--save-plan", plan).Want(t, 0)
+
+	w.deploy(w.folder(site("web", "tool.test"), ""), "tool")
+
+	w.Run("up", "--plan", plan).Want(t, 0)
+}

@@ -48,7 +48,7 @@ func NewPreviewCommand(d *session.Session) *cobra.Command {
 for each service. You also see which machines it replaces and in which order, and the effects on users. Secrets that
 change are named, but never shown. On a cloud, it also shows the monthly price, and checks the account's quotas.
 
-With -o markdown, it prints a comment for a pull request: a table, then folded details, at most 65,000 characters.
+With -o markdown, it prints a comment for a pull request: a table, then folded details, at most 65,000 bytes.
 
 With --offline, it compares with the saved state. It needs no secrets, plugins or network, and lists what it
 cannot know. With --against, it compares with the spec in another folder, for example a checkout of the main

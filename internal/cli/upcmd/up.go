@@ -80,7 +80,8 @@ With --pull, your own services get the newest images, as with "deploy --pull".
 A plan from "preview --pull" needs it too.
 
 With --plan, up does not ask. It applies the plan that "preview --save-plan" wrote to the file. It refuses if the
-spec, the program, the state or the resulting changes are different now.
+spec, the program, the state or the resulting changes are different now. It also refuses after a deployment or a
+rollback of the project's services, such as a hotfix. Apps and environments may be deployed in between.
 
 If up fails or is interrupted, run it again to continue. The first Ctrl-C finishes the running step, the second
 stops at once.`,

@@ -30,8 +30,10 @@ var firstReleases = sync.OnceValue(func() map[string]string {
 	return out
 })
 
-// originPath may be dropped: it only says where an image comes from, and the next deployment finds that out again.
-const originPath = "services[].origin"
+// droppable reports whether a field only says where a part of a service comes from. The next deployment finds that out again.
+func droppable(path string) bool {
+	return strings.HasPrefix(path, "services[].origin") || path == "services[].secretTexts"
+}
 
 // checkKeepsFields refuses a request from an older devctl that would drop settings, because it does not know them. Such
 // a devctl reads the deployment, and sends it back with a change. The services that the request removes do not count.
@@ -66,7 +68,7 @@ func droppedFields(release string, before, after api.Deployment) []string {
 		first, released := firstReleases()[path]
 		known := released && !version.Before(release, first)
 		named := slices.ContainsFunc(dropped, func(parent string) bool { return strings.HasPrefix(path, parent+".") })
-		if !known && !named && !has[path] && !strings.HasPrefix(path, originPath) {
+		if !known && !named && !has[path] && !droppable(path) {
 			dropped = append(dropped, path)
 		}
 	}

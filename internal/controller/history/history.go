@@ -200,7 +200,7 @@ func changesBetween(before, after []api.Service) (out []api.ServiceChange) {
 func differences(a, b api.Service) (out []string) {
 	for _, field := range differingKeys(fieldsOf(a), fieldsOf(b)) {
 		switch field {
-		case "origin", "control", "archive", "claims", "expanded": // no Compose file has them
+		case "origin", "secretTexts", "control", "archive", "claims", "expanded": // no Compose file has them
 		case "image":
 			if from, to := a.Outline().Image, b.Outline().Image; from != to {
 				out = append(out, fmt.Sprintf("image: %s → %s", from, to))

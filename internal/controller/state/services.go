@@ -13,8 +13,8 @@ import (
 // dependencies of all others. That makes no new version of these.
 func itself(s api.Service) api.Service {
 	s.DependsOn, s.Aliases = nil, nil
-	s.Origin, s.Claims = nil, api.Claims{} // they only describe it
-	return s
+	s.Claims = api.Claims{} // like its origin, they only describe it
+	return s.WithoutOrigin()
 }
 
 // VersionOf returns a text that differs for different versions of a service.
@@ -27,9 +27,9 @@ func IsVersion(s api.Service, stored string) bool {
 
 // HashOf is like VersionOf, and also covers the dependencies.
 func HashOf(s api.Service) string {
-	s.Archive, s.Copies.Archive, s.Origin = "", "", nil // where the image is does not matter
+	s.Archive, s.Copies.Archive = "", "" // where the image is does not matter
 	s.Claims = api.Claims{}
-	return RevisionOf([]byte(Encode(s)))
+	return RevisionOf([]byte(Encode(s.WithoutOrigin())))
 }
 
 // Changed returns the services that are new or different since all of them worked. It returns none if it does not know

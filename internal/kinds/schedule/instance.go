@@ -43,6 +43,7 @@ func (i Instance) Assignment(unit units.Unit, files []api.File) api.Assignment {
 	if i.Service.Disk != "" {
 		needs = units.DiskName(i.Service.Disk)
 	}
+	i.Reach.SecretTexts = append([]string(nil), i.Service.SecretTexts...)
 	return api.Assignment{
 		Node: i.Node.Name, Unit: unit.Name, Text: unit.Text, Files: files,
 		Dirs:  []api.File{{Path: path.Join(api.ServicesDir, unit.Name), Mode: 0o700}}, // containers may need files that everybody can read

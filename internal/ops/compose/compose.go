@@ -62,13 +62,22 @@ func Check(spec *stacks.Spec, env []string) error {
 	return nil
 }
 
-// Notes returns where devctl runs the files in another way than Compose does.
-func Notes(spec *stacks.Spec, env []string) []stacks.Problem {
-	return inOrder(readProjects(spec, env, &Vault{Offline: true, StackUnknown: true}).notes)
+// Remarks returns what users should know about valid files. Notes say where devctl runs them in another way than Compose
+// does. Warnings name variables that are probably used by mistake.
+func Remarks(spec *stacks.Spec, env []string) (notes, warnings []stacks.Problem) {
+	all := readProjects(spec, env, &Vault{Offline: true, StackUnknown: true})
+	return inOrder(all.notes), inOrder(all.warnings)
 }
 
 func newReader(env []string, vault *Vault) *reader {
-	return &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, reported: map[stacks.Problem]bool{}, vault: vault}
+	return &reader{
+		stackVariables: stackVariables{shell: types.NewMapping(env)},
+		env:            types.NewMapping(env),
+		computed:       map[string]bool{},
+		literal:        map[string]bool{},
+		reported:       map[stacks.Problem]bool{},
+		vault:          vault,
+	}
 }
 
 // implicit is what Compose files can use without declaring it.
@@ -111,7 +120,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	read := func(more ...func(*loader.Options)) (*types.Project, error) {
 		options := append(more, asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
 			func(o *loader.Options) { o.Interpolate.Substitute = l.substitute })
-		return loader.LoadWithContext(context.Background(), details, options...)
+		return loadProject(details, options...)
 	}
 	l.findReferences(read)
 	project, err := read(loader.WithSupportedAttributes(obeyed(), func(found []loader.UnsupportedAttribute) {
@@ -122,6 +131,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		l.useStackFiles(project)
 		l.replaceMissingEnvFiles(project)
 		l.written = project.Services
+		l.noteUsesOfServices()
 		l.project, err = l.references.resolve(project)
 	}
 	if err != nil {
@@ -149,7 +159,19 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
+	l.markSecrets(out)
+	l.warnOfShell(out)
 	return l.withoutLeftOut(out), l.vault.failed
+}
+
+// loadProject calls Compose's library, which panics at some values of the wrong type.
+func loadProject(details types.ConfigDetails, options ...func(*loader.Options)) (_ *types.Project, err error) {
+	defer func() {
+		if recover() != nil {
+			err = errors.New("has a value of the wrong type, such as a list instead of a text")
+		}
+	}()
+	return loader.LoadWithContext(context.Background(), details, options...)
 }
 
 // reader collects the problems of the files of one project.
@@ -174,7 +196,8 @@ type reader struct {
 	named     map[string]string        // what devctl has named volumes after
 	problems  []stacks.Problem
 	notes     []stacks.Problem        // about adapted keys
-	reported  map[stacks.Problem]bool // the problems and notes
+	warnings  []stacks.Problem        // about variables
+	reported  map[stacks.Problem]bool // the problems, notes and warnings
 	suspects  []stacks.Problem        // may have caused problems, and are only reported with them
 	releases  stacks.Releases
 	remote    bool

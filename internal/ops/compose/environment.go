@@ -25,6 +25,10 @@ type stackVariables struct {
 	envFile string            // the name that takes the place of .env
 	appFile string            // its absolute path next to the stack's first Compose file
 	secret  map[string]string // from `devctl secrets`
+
+	shell     types.Mapping   // of the command
+	inEnvFile types.Mapping   // also those that a secret or the shell replaces
+	used      map[string]bool // the names that the project's files mention
 }
 
 // environment collects the variables of the project in dir. The stack's secrets come first, so that a shell with the
@@ -78,16 +82,23 @@ func (l *reader) readEnvFile(file string) {
 	}
 	text, err := textfile.HeadOf(file)
 	before := l.env.Clone()
-	for _, env := range []types.Mapping{l.env, l.portable} {
-		if more := map[string]string{}; err == nil {
-			err = dotenv.ParseWithFormat(bytes.NewReader(text), file, more, l.withAddresses(env.Resolve), dotenv.DotEnv)
-			env.Merge(more)
-		}
+	addTo := func(env types.Mapping) (types.Mapping, error) {
+		values := map[string]string{}
+		err := dotenv.ParseWithFormat(bytes.NewReader(text), file, values, l.withAddresses(env.Resolve), dotenv.DotEnv)
+		env.Merge(values)
+		return values, err
+	}
+	if err == nil {
+		l.inEnvFile, err = addTo(l.env)
+	}
+	if err == nil {
+		_, err = addTo(l.portable)
 	}
 	if err != nil {
 		l.add(stacks.Problem{File: file, Message: strings.TrimPrefix(withoutValues(err), "failed to read "+file+": ")})
 		return
 	}
+	l.noteUses(string(text))
 	l.findIndirect(text, before)
 }
 

@@ -81,7 +81,7 @@ func TestMountedLaptopFile(t *testing.T) {
 	t.Parallel()
 	for line, noted := range map[string]bool{"": false, "devctl:envFile: .env.prod": true} {
 		spec := stackWith(t, line, map[string]string{"compose.yaml": "services: {web: {image: web, volumes: ['./.env:/.env:ro']}}"})
-		if notes := strings.Join(stacks.Summarize(Notes(spec, nil)), "\n"); strings.Contains(notes, "mounts the .env") != noted {
+		if notes := strings.Join(stacks.Summarize(onlyNotes(spec, nil)), "\n"); strings.Contains(notes, "mounts the .env") != noted {
 			t.Errorf("with %q: %s", line, notes)
 		}
 	}

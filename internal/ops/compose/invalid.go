@@ -1,14 +1,12 @@
 package compose
 
 import (
-	"context"
 	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
 
@@ -108,7 +106,7 @@ func loadAlone(details types.ConfigDetails, file string, keys []string, value an
 		return ""
 	}
 	details.ConfigFiles = []types.ConfigFile{{Filename: file, Content: content}}
-	project, err := loader.LoadWithContext(context.Background(), details, asWritten("part", "*"))
+	project, err := loadProject(details, asWritten("part", "*"))
 	if err == nil {
 		_, err = project.WithServicesEnvironmentResolved(true)
 	}

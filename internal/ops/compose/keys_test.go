@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"devctl/stacks"
 )
 
 // notesOf returns the notes about files that must be accepted, one in each line.
@@ -15,7 +17,7 @@ func notesOf(t *testing.T, content map[string]string) string {
 		t.Fatal(err)
 	}
 	var b strings.Builder
-	for _, n := range Notes(team(paths), nil) {
+	for _, n := range onlyNotes(team(paths), nil) {
 		fmt.Fprintln(&b, n)
 	}
 	return strings.ReplaceAll(b.String(), filepath.Dir(paths[0])+"/", "")
@@ -31,4 +33,9 @@ func TestNotes(t *testing.T) {
 	if want := "team.yaml:2:17: services.a.logging: has no effect: `devctl logs` shows the output of all instances\n"; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
+}
+
+func onlyNotes(spec *stacks.Spec, env []string) []stacks.Problem {
+	notes, _ := Remarks(spec, env)
+	return notes
 }

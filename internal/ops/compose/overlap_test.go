@@ -35,7 +35,7 @@ volumes: {data: {}}
 		if err != nil || !all[0].StartFirst {
 			t.Fatalf("%s does not start first: %v", mount, err)
 		}
-		notes := fmt.Sprint(Notes(spec, nil))
+		notes := fmt.Sprint(onlyNotes(spec, nil))
 		if !strings.Contains(notes, c.note) || c.note == "" && strings.Contains(notes, "start-first") {
 			t.Errorf("%s: the notes are %s, want %q", mount, notes, c.note)
 		}

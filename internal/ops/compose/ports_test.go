@@ -33,7 +33,7 @@ func TestPorts(t *testing.T) {
 		all, err := Load(spec, nil, &Vault{})
 		ports, says := "", fmt.Sprint(err)
 		if err == nil {
-			says = fmt.Sprint(Notes(spec, nil))
+			says = fmt.Sprint(onlyNotes(spec, nil))
 			for _, suffix := range []string{"", "/udp"} {
 				for _, p := range *all[0].portsFor(strings.TrimPrefix(suffix, "/")) {
 					ports += fmt.Sprintf(" %d:%d%s", p.Published, p.Target, suffix)

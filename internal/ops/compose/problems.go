@@ -79,6 +79,7 @@ func (l *reader) read(d document, content []byte) {
 	}
 	l.refuseRepeated(d.file, d.root)
 	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
+	l.noteUsesInFile(d.root)
 	for _, item := range valueAt(d.root, "include").Content {
 		if item.Kind == yaml.MappingNode {
 			item = valueAt(item, "path")
@@ -104,14 +105,7 @@ func (l *reader) follow(d document) {
 
 // unset notes a variable in a text. On a cloud it is a mistake: a colleague without the .env file would deploy empty passwords.
 func (l *reader) unset(text, name string) {
-	place := stacks.Problem{File: l.documents[0].file}
-	for _, d := range l.documents {
-		eachScalar(d.root, func(n *yaml.Node) {
-			if n.Value == text && place.Line == 0 {
-				place = stacks.Problem{File: d.file, Line: n.Line, Column: n.Column}
-			}
-		})
-	}
+	place := l.firstScalar(func(written string) bool { return written == text })
 	if !l.remote {
 		place.Message = fmt.Sprintf("the variable %s is not set, and counts as empty: write ${%[1]s:?} if it is needed", name)
 		place.Message += l.references.hint(text, name)
@@ -122,6 +116,19 @@ func (l *reader) unset(text, name string) {
 	place.Message = fmt.Sprintf("the variable %s is not set: set it with `devctl secrets set`, or write ${%s:-} for an empty text", name, name)
 	place.Message += l.references.hint(text, name)
 	l.add(place)
+}
+
+// firstScalar returns the place of the first text in the Compose files that matches, or else the first file.
+func (l *reader) firstScalar(matches func(text string) bool) stacks.Problem {
+	place := stacks.Problem{File: l.documents[0].file}
+	for _, d := range l.documents {
+		eachScalar(d.root, func(n *yaml.Node) {
+			if place.Line == 0 && matches(n.Value) {
+				place = stacks.Problem{File: d.file, Line: n.Line, Column: n.Column}
+			}
+		})
+	}
+	return place
 }
 
 // add adds a problem, unless it is known.
@@ -202,6 +209,14 @@ func (l *reader) addNote(n stacks.Problem) {
 	if !l.reported[n] {
 		l.reported[n] = true
 		l.notes = append(l.notes, n)
+	}
+}
+
+// warn adds a warning, unless it is known.
+func (l *reader) warn(w stacks.Problem) {
+	if !l.reported[w] {
+		l.reported[w] = true
+		l.warnings = append(l.warnings, w)
 	}
 }
 

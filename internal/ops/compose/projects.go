@@ -14,6 +14,7 @@ import (
 type projects struct {
 	services []Service // sorted by name
 	notes    []stacks.Problem
+	warnings []stacks.Problem
 	lacks    bool // see reader
 	err      error
 }
@@ -31,7 +32,12 @@ func readProjects(spec *stacks.Spec, env []string, vault *Vault) (all projects) 
 		l.scope, l.earlier = name, all.services
 		l.offerAddresses(spec, env)
 		services, err := l.load(spec)
-		all.services, all.notes, all.lacks = append(all.services, services...), append(all.notes, l.notes...), all.lacks || l.lacks
+		err = l.maskMessages(err)
+
+		all.services = append(all.services, services...)
+		all.notes = append(all.notes, l.notes...)
+		all.warnings = append(all.warnings, l.warnings...)
+		all.lacks = all.lacks || l.lacks
 		if more, ok := errors.AsType[*stacks.SpecError](err); ok {
 			mistakes.Notes = append(mistakes.Notes, more.Notes...)
 			mistakes.Problems, mistakes.Next = append(mistakes.Problems, more.Problems...), more.Next

@@ -59,3 +59,5 @@ func (l *reader) server(path string, s types.ServiceConfig, wanted serverSetting
 	l.refuseOwnURL(path, s, redishost.URLVariable)
 	return api.ServerLink{Server: wanted.Name, ServerEngine: wanted.Engine, ServerSettings: settings}
 }
+
+func describeServer(name string) string { return "the stack's Redis server " + name }

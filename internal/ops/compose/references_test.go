@@ -65,7 +65,7 @@ func TestReferences(t *testing.T) {
 			if refers != slices.Equal(s.Expanded, []string{"DB"}) {
 				t.Errorf("%s: %q is expanded", written, s.Expanded)
 			}
-			if notes := Notes(spec, env); len(notes) > 0 {
+			if notes := onlyNotes(spec, env); len(notes) > 0 {
 				t.Errorf("%s on %s: it has the notes %v", written, provider, notes)
 			}
 		}
@@ -139,7 +139,7 @@ func TestReferencesInDotEnv(t *testing.T) {
 
 	const withoutDatabase = `services: {job: {image: web, environment: {DB: "${DB_URL}"}}}`
 	spec := team(files(t, map[string]string{"team.yaml": withoutDatabase, ".env": dotEnv}))
-	if notes := fmt.Sprint(Notes(spec, nil)); !strings.Contains(notes, "but job lacks that key") {
+	if notes := fmt.Sprint(onlyNotes(spec, nil)); !strings.Contains(notes, "but job lacks that key") {
 		t.Errorf("a service without the database has the notes %s", notes)
 	}
 }
@@ -167,7 +167,7 @@ func TestMisplacedReferences(t *testing.T) {
 		if web.Environment["DB"] != "${PGHOST}" || len(job.Expanded) > 0 || markPattern.MatchString(fmt.Sprint(job)) {
 			t.Errorf("%s: got %+v", other, services)
 		}
-		if notes := fmt.Sprint(Notes(spec, nil)); !strings.Contains(notes, want) {
+		if notes := fmt.Sprint(onlyNotes(spec, nil)); !strings.Contains(notes, want) {
 			t.Errorf("%s: the notes are %s", other, notes)
 		}
 		spec.Provider = stacks.ProviderAWS

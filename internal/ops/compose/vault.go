@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/secretref"
 	"devctl/internal/base/child"
+	"devctl/internal/base/redact"
 )
 
 // Vault collects the values of services that must not appear in a preview or a log. The deployment contains placeholders
@@ -43,6 +44,8 @@ type Vault struct {
 	LeftOut []string
 	// Values are the secrets by name. Another value has another name, so a changed secret changes its services.
 	Values map[string]string
+	// Mask removes the values of secret variables from messages.
+	Mask redact.Mask
 
 	failed  error    // of Hash
 	skipped []string // commands that did not run

@@ -6,6 +6,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/owner"
+	"devctl/internal/api/secrettext"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
@@ -31,6 +32,7 @@ func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeploy
 	r.Obstacles = plan.ObstaclesFor(who, want, now.Assignments, now.Worked)
 	r.Operations = operationsFor(want, now)
 	r.ServicesAfter = owner.In(want).Only(who, want.Services)
+	r.SecretTexts = secrettext.Of(want.Services...)
 	if now.Deployment != nil {
 		r.compareWithRunning(want, now)
 	}
@@ -47,7 +49,9 @@ func (r *Redeployment) compareWithRunning(want api.Deployment, now api.Assigned)
 	running = asPlanned(running, now)
 	// The services of a removed app are the project's change.
 	owners := owner.Directory{Apps: want.Apps, Environments: slices.Concat(want.Environments, now.Environments)}
+	r.Shared = owners.Shared()
 	r.ServicesBefore = owners.Only(r.Owner, running.Services)
+	r.SecretTexts = secrettext.OfComparison(running.Services, want.Services, r.ServicesAfter)
 	r.RemovedApps = owner.Dropped(now.Deployment, want.Apps)
 	// With another devctl, each owner's units may change.
 	if upgrades := want.Images != running.Images; owners.Shared() && !upgrades {

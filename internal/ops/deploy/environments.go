@@ -125,7 +125,7 @@ func compareEnvironment(name string, project []api.Service, now api.Assigned) (R
 		Operations:     lists.Filter(r.Operations, func(op plan.Operation) bool { return belongs(op.Assignment) }),
 		ServicesBefore: r.ServicesBefore, ServicesAfter: r.ServicesAfter,
 		Runs:      dueTasks(nil, after.Services, now), // an unchanged task runs again if it has failed
-		Obstacles: r.Obstacles, Databases: r.Databases,
+		Obstacles: r.Obstacles, Databases: r.Databases, SecretTexts: r.SecretTexts,
 	}, nil
 }
 

@@ -25,7 +25,12 @@ import (
 // The caller closes the store when the controllers know the services. Other deployments keep the images until then.
 func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	running func(context.Context) (api.Assigned, error), vault *compose.Vault,
-	check func([]api.Service) error) ([]api.Service, []images.Service, error) {
+	check func([]api.Service) error) (_ []api.Service, _ []images.Service, err error) {
+	// A build prints its arguments.
+	say := d.Stack.Say
+	d.Stack.Say = func(format string, args ...any) { say("%s", vault.Mask.Text(fmt.Sprintf(format, args...))) }
+	defer func() { err = vault.Mask.Error(err) }()
+
 	d.Services = d.Services.withDepot(d.Spec, d.Stack)
 	own, stack, spec := d.Services, d.Stack, d.Spec
 	stack.Show.Wait("the images of the stack's own services")

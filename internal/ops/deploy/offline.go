@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +13,8 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/api/secrettext"
+	"devctl/internal/base/redact"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/planfile"
@@ -30,10 +33,14 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	if err == nil {
 		out, err = outputs()
 	}
+	vault := VaultOf(out)
+	if err == nil {
+		err = last.unseal(vault)
+	}
 	if err != nil {
 		return Redeployment{Unknown: fmt.Sprintf("cannot read the last deployment: %s", err)}
 	}
-	want, vault := spec.Deployment(refs, out), VaultOf(out)
+	want := spec.Deployment(refs, out)
 	vault.Offline, vault.Deployed = true, last.Secrets
 	services, sources, unreadable := own.render(ctx, spec, own.chooser(spec, nil, last.Deployment), vault)
 	for i := range services {
@@ -86,7 +93,7 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 	}
 	r := withinLimits(spec, after, now, nil).lacking(vault, unreadable)
 	if base != nil {
-		r.ValuesBefore, r.ValuesAfter = base.Values(), spec.Values()
+		r.ValuesBefore, r.ValuesAfter = base.ValuesWithProject(), spec.ValuesWithProject()
 	}
 	return r
 }
@@ -119,6 +126,7 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 			return nil, nil, err
 		}
 	}
+	mask := redact.Of(secrettext.Of(slices.Concat(sides[0], sides[1])...)...)
 	pairs := map[string][2]servicediff.Description{}
 	for i, services := range sides {
 		vault.AssumeUnchanged(services, sides[1-i])
@@ -133,7 +141,7 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 		l, r := pairs[name][0], pairs[name][1]
 		for _, key := range l.Differences(r) {
 			if l != nil && r != nil || slices.Contains(servicediff.MainKeys, key) {
-				all = append(all, stacks.Difference{Key: "services." + name + "." + key, Left: diffValue(l, key), Right: diffValue(r, key)})
+				all = append(all, stacks.Difference{Key: "services." + name + "." + mask.Text(key), Left: diffValue(l, key, mask), Right: diffValue(r, key, mask)})
 			}
 		}
 	}
@@ -141,14 +149,14 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 }
 
 // diffValue returns the value of a key for a stacks.Difference.
-func diffValue(d servicediff.Description, key string) any {
+func diffValue(d servicediff.Description, key string, mask redact.Mask) any {
 	switch {
 	case d[key] == "":
 		return nil
 	case d.Opaque(key):
 		return "[hidden]"
 	}
-	return d[key]
+	return mask.Text(d[key])
 }
 
 // Digests returns a digest of each service in the Compose files, or nil if this machine cannot read them. It runs no commands
@@ -163,7 +171,18 @@ func (own Services) Digests(ctx context.Context, spec *stacks.Spec, key string) 
 	}
 	digests := map[string]string{}
 	for _, s := range services {
-		digests[s.Name] = planfile.Digest(s)
+		digests[s.Name] = digestOf(s, key)
 	}
 	return digests
+}
+
+// digestOf returns a digest of a service that lets no reader of a plan test guesses of its secrets.
+func digestOf(s api.Service, key string) string {
+	mask := redact.Of(s.SecretTexts...)
+	s.SecretTexts = nil // they depend on where this machine has its variables
+	if key != "" {
+		return planfile.SecretDigest(key, s)
+	}
+	text, _ := json.Marshal(s) // it is plain data
+	return planfile.Digest(mask.Text(string(text)))
 }

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,8 +13,11 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/api/secrettext"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/jsonfile"
+	"devctl/internal/base/lists"
+	"devctl/internal/base/secretfile"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 )
@@ -24,6 +28,49 @@ type record struct {
 	Images  map[string]string `json:"images"`            // the names on the nodes, by the names in the Compose files
 	Project string            `json:"project,omitempty"` // its folder
 	Secrets []string          `json:"secrets"`           // the names of the services' secrets
+	// Sealed is the encrypted Assigned, if a service has a secret as plain text. Assigned then only has what Load needs.
+	Sealed []byte `json:"sealed,omitempty"`
+}
+
+const sealedPurpose = "the last deployment"
+
+func hashOf(vault *compose.Vault) secretfile.Hash {
+	return func(text string) (string, error) { return api.ServiceHash(vault.Key, text), nil }
+}
+
+// seal encrypts the deployment with the stack's key, if it has secrets.
+func (r *record) seal(vault *compose.Vault) (err error) {
+	all := r.Assigned.WithEnvironments().Deployment
+	if all == nil || len(secrettext.Of(all.Services...)) == 0 {
+		return nil
+	}
+	text, _ := json.Marshal(r.Assigned) // it is plain data
+	if r.Sealed, err = secretfile.Seal(hashOf(vault), sealedPurpose, text); err != nil {
+		return fmt.Errorf("encrypt the deployment: %w", err)
+	}
+
+	public := *r.Deployment
+	public.Services = lists.Map(public.Services, func(s api.Service) api.Service {
+		return api.Service{Name: s.Name, Volumes: s.Volumes, Files: s.Files}
+	})
+	r.Assigned = api.Assigned{Deployment: &public}
+	return nil
+}
+
+// unseal reverses seal.
+func (r *record) unseal(vault *compose.Vault) error {
+	if r.Sealed == nil {
+		return nil
+	}
+	text, err := secretfile.Unseal(hashOf(vault), sealedPurpose, r.Sealed)
+	if err != nil {
+		return fmt.Errorf("decrypt it: %w", err)
+	}
+
+	r.Assigned = api.Assigned{}
+	err = json.Unmarshal(text, &r.Assigned)
+	r.Unpack()
+	return err
 }
 
 // saveRecord saves what runs after a deployment.
@@ -49,6 +96,9 @@ func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault 
 		return err
 	}
 	r.Pack()
+	if err := r.seal(vault); err != nil {
+		return err
+	}
 	return jsonfile.Write(file, r)
 }
 

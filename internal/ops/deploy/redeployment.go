@@ -31,6 +31,8 @@ type Redeployment struct {
 	// Owner deploys it. The services of other owners are left out.
 	Owner         owner.Owner
 	Before, After []api.Assignment
+	// Shared is set if the stack also runs apps or environments.
+	Shared bool
 	// RemovedApps are the running apps that the spec no longer lists.
 	RemovedApps []string
 	// Running is the answer of the controllers, or nil without one.
@@ -69,6 +71,8 @@ type Redeployment struct {
 	Outdated   []string         // nodes that run an older machine configuration than the stack's, and that up keeps
 	Packages   []images.Package // those in the images that change
 	Secrets    []string         // the stack's passwords, which a service may contain; they must not be shown
+	// SecretTexts are the values of secret variables in the services of all owners, before and after. They must not be shown either.
+	SecretTexts []string
 }
 
 // Entrance is what clients must know to connect to the endpoint.
@@ -223,7 +227,7 @@ func unplanned(err error) Redeployment {
 }
 
 // planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.
-func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, _ error) {
+func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, err error) {
 	if len(spec.Services) == 0 {
 		return own.withApps(spec, nil, running), nil, nil
 	}
@@ -234,6 +238,7 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	defer store.Close()
 	chooser := own.chooser(spec, store, running)
 	vault.Partial = true
+	defer func() { err = vault.Mask.Error(err) }()
 	var promoting renamer
 	if own.From != nil && running != nil {
 		promoting = own.From.Into(spec, store, own.Buckets)

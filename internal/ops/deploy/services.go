@@ -166,6 +166,7 @@ func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins
 			return nil, nil, err
 		}
 		s.Image, s.Origin = s.Source.Ref, s.Source.Origin
+		s.SecretTexts = append([]string{}, s.SecretTexts...) // nil would mean that they are unknown
 		services, sources = append(services, s.Service), append(sources, s.Source)
 	}
 	return services, sources, nil

@@ -26,8 +26,40 @@ func Compare(plan, now File) []string {
 	}
 	out = append(out, states(plan.State, now.State)...)
 	out = append(out, operations(plan.Operations, now.Operations)...)
+	out = append(out, running(plan.Compared, now.Compared)...)
+
+	// Any other difference would explain this one.
+	if len(out) == 0 && plan.Compared != nil && plan.Compared.Result != nil && now.Compared.Result != nil {
+		out = digests("deployment", plan.Compared.Result, now.Compared.Result)
+	}
 	if plan.DeploymentKnown && now.DeploymentKnown {
 		out = append(out, deployments(plan.Deployment, now.Deployment)...)
+	}
+	return out
+}
+
+// Overtaken reports whether the stack has had another deployment since the plan was created.
+func Overtaken(plan, now File) bool { return len(running(plan.Compared, now.Compared)) > 0 }
+
+// running lists what has changed on the stack. The plan would undo that, although it never showed it.
+func running(was, is *Compared) []string {
+	if was == nil {
+		return nil
+	}
+	if is == nil {
+		return []string{"stack: cannot tell whether a deployment came after the plan"}
+	}
+
+	var out []string
+	for _, name := range lists.Keys(was.Running, is.Running) {
+		if was.Running[name] != is.Running[name] {
+			out = append(out, fmt.Sprintf("stack: a deployment or a rollback has changed service %s since the plan was created", name))
+		}
+	}
+	for _, key := range lists.Keys(was.Settings, is.Settings) {
+		if was.Settings[key] != is.Settings[key] {
+			out = append(out, fmt.Sprintf("stack: a deployment has changed %s since the plan was created", key))
+		}
 	}
 	return out
 }

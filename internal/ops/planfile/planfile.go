@@ -54,13 +54,24 @@ type File struct {
 	Operations []Operation         `json:"operations"`        // sorted by URN
 	// Services are digests of the services in the Compose files, by name. It is nil if the files could not be read.
 	Services map[string]string `json:"services,omitzero"`
+	// Compared is the deployment that the plan was compared with, and what it becomes. It is nil if that is unknown.
+	Compared *Compared `json:"compared,omitempty"`
 	// Deployment is what the controllers would change. It is nil if they did not answer or were not asked.
 	Deployment []Deployed `json:"deployment,omitempty"`
-	// DeploymentKnown is set if the controllers said what runs, even if nothing would change.
+	// DeploymentKnown is set if the controllers said what runs, even if nothing would change. It is not set on a stack with
+	// apps or environments, whose deployments change the proxies and the places of instances.
 	DeploymentKnown bool `json:"deploymentKnown"`
 
 	// Sum is the SHA-256 of the file without this field. It detects incomplete or edited files.
 	Sum string `json:"sum"`
+}
+
+// Compared has digests of what the project runs. The services of apps and environments are not part of it.
+type Compared struct {
+	Settings map[string]string `json:"settings"` // by their keys in the spec
+	Running  map[string]string `json:"running"`  // services by name
+	// Result is what the services become, with their images. It is nil if the preview could not know all of that.
+	Result map[string]string `json:"result,omitzero"`
 }
 
 // Resource is one resource of the state.

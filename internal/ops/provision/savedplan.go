@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,13 +9,16 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/images"
 	"devctl/internal/base/version"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/guard"
 	"devctl/internal/ops/planfile"
 	"devctl/internal/ops/resources"
+	"devctl/internal/ops/servicediff"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
@@ -38,11 +42,20 @@ func (p Previewer) checkSaved(ctx context.Context, found Preview, saved planfile
 	if err != nil {
 		return err
 	}
-	if differences := planfile.Compare(saved, now); len(differences) > 0 {
-		return ops.WithNext(errors.New("the plan is out of date, nothing was changed:\n  "+strings.Join(differences, "\n  ")),
-			"%s creates a new plan", "preview --save-plan FILE")
+	if saved.Compared != nil && found.Deployment.Unknown != "" {
+		err := fmt.Errorf("cannot check that the plan is up to date, nothing was changed: %s", found.Deployment.Unknown)
+		return cmp.Or(found.Deployment.Incompatible, ops.WithNext(err, "%s shows more; then run the command again", "status"))
 	}
-	return nil
+
+	differences := planfile.Compare(saved, now)
+	if len(differences) == 0 {
+		return nil
+	}
+	err = errors.New("the plan is out of date, nothing was changed:\n  " + strings.Join(differences, "\n  "))
+	if planfile.Overtaken(saved, now) {
+		return ops.WithNext(err, "%s lists the releases; commit what should stay, then %s creates a new plan", "history", "preview --save-plan FILE")
+	}
+	return ops.WithNext(err, "%s creates a new plan", "preview --save-plan FILE")
 }
 
 // plan returns the plan file of a preview, with everything that the preview depends on.
@@ -60,7 +73,8 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 		Spec: values, Program: programBasis(p.Images), Secrets: map[string]string{}, State: map[string]planfile.Resource{},
 		Operations: operations(found.Events, found.Placeholders), Services: p.Services.Digests(ctx, p.Spec, basis.Key),
 		// A new stack has no key yet, so its secrets get other names in each preview.
-		DeploymentKnown: len(found.Deployment.Before) > 0 && !found.Deployment.Recorded,
+		DeploymentKnown: len(found.Deployment.Before) > 0 && !found.Deployment.Recorded && !found.Deployment.Shared,
+		Compared:        compared(found.Deployment, basis.Key),
 	}
 	if from := p.Services.From; from != nil {
 		f.Program["--images-from"] = from.Stack
@@ -88,6 +102,31 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 		f.Deployment = append(f.Deployment, planfile.Deployed{Op: string(op.Kind), Node: a.Node, Unit: a.Unit, Hash: a.Hash})
 	}
 	return f, nil
+}
+
+// compared returns the digests of a comparison with a stack that runs, or nil. key is the stack's.
+func compared(r deploy.Redeployment, key string) *planfile.Compared {
+	if r.Unknown != "" || r.ValuesBefore == nil || key == "" {
+		return nil
+	}
+	services := func(all []api.Service) map[string]string {
+		digests := map[string]string{}
+		for _, s := range all {
+			digests[s.Name] = planfile.SecretDigest(key, servicediff.Describe(s))
+		}
+		return digests
+	}
+
+	c := &planfile.Compared{Settings: map[string]string{}, Running: services(r.ServicesBefore)}
+	for _, settings := range []map[string]string{r.ValuesBefore, r.SettingsBefore} {
+		for name, value := range settings {
+			c.Settings[name] = planfile.Digest(value)
+		}
+	}
+	if !r.Recorded && r.Unreadable == nil && len(r.Missing) == 0 {
+		c.Result = services(r.ServicesAfter)
+	}
+	return c
 }
 
 // programBasis returns the versions and images that a plan was computed with.

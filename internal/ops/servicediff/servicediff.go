@@ -42,7 +42,8 @@ const errorPageKey = "error_page"
 
 // Describe returns everything that defines a service. It starts from the service's JSON, so it cannot miss a new field.
 func Describe(s api.Service) Description {
-	s.Origin, s.Archive, s.Copies.Archive, s.Control = nil, "", "", api.Control{} // no Compose file has them
+	s = s.WithoutOrigin()
+	s.Archive, s.Copies.Archive, s.Control = "", "", api.Control{} // no Compose file has them
 	s.Claims.Secrets = nil
 	rest := s
 	rest.Sites, rest.Ports, rest.UDP, rest.Volumes, rest.Folders = nil, nil, nil, nil, nil

@@ -125,6 +125,8 @@ func failAtBoot(way string) {
 	switch way {
 	case "trace":
 		log.Fatal("KeyError: STRIPE_KEY", strings.Repeat("\n  from lib/boot.rb", 200))
+	case "settings":
+		log.Fatal("cannot start with ", os.Args, " and ", os.Getenv("TOKEN"))
 	case "memory":
 		log.Fatal(len(bytes.Repeat([]byte("x"), 512<<20)), " bytes fit")
 	}
