@@ -1,28 +1,39 @@
-// Package rdb reads the data files of Redis 7.0 and Valkey 8. It finds where each value ends but decodes few values,
-// because RESTORE accepts them as they are in the file.
+// Package rdb reads the data files of Redis up to 7.2 and of Valkey 8, and writes those of Redis 7.0. It finds where
+// each value ends but decodes few values, because RESTORE accepts them as they are in the file.
 package rdb
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc64"
 	"io"
 	"strconv"
+	"strings"
+	"time"
 )
 
-// version is the version of the format that Redis 7.0 reads and writes.
-const version = 10
+const (
+	// version is the version of the format that Redis 7.0 writes.
+	version = 10
+	// oldestVersion is the first version with a checksum.
+	oldestVersion = 5
+
+	bufferSize = 64 << 10
+)
 
 // Opcodes mark everything in a file that is not a value.
 const (
-	opFunction = 245 // a library of functions
-	opAux      = 250 // a name and a value about the file
-	opResize   = 251 // how many keys follow
-	opExpires  = 252 // when the next key expires
-	opSelect   = 254 // number of the database that follows
-	opEnd      = 255
+	opFunction  = 245 // a library of functions
+	opModule    = 247 // data of a module that belongs to no key
+	opIdle      = 248 // how long the next key was not used; only with an LRU policy
+	opFrequency = 249 // how often it was used; only with an LFU policy
+	opAux       = 250 // a name and a value about the file
+	opResize    = 251 // how many keys follow
+	opExpires   = 252 // when the next key expires
+	opSelect    = 254 // number of the database that follows
+	opEnd       = 255
 )
 
 // Types of values that Redis 7.0 writes.
@@ -31,6 +42,7 @@ const (
 	typeSet         = 2
 	typeHash        = 4
 	typeSortedSet   = 5
+	typeModule      = 7
 	typeIntSet      = 11
 	typeHashPacked  = 16
 	typeSortedSmall = 17
@@ -38,11 +50,20 @@ const (
 	typeStream      = 19
 )
 
-// table is for Redis' CRC-64, the Jones variant.
-var table = crc64.MakeTable(0x95ac9329ac4bc9b5)
+// Types of values that earlier versions write. Redis 7.0 reads them too.
+const (
+	typePlainList    = 1
+	typeListZipped   = 10
+	typeSortedZipped = 12
+	typeHashZipped   = 13
+	typeListOfZipped = 14
+	typeOldStream    = 15 // it lacks the counters of Redis 7.0
+)
 
-// sum continues a checksum. Unlike Go, Redis does not invert it.
-func sum(before uint64, p []byte) uint64 { return ^crc64.Update(^before, table, p) }
+// UnknownError means that a file has something that this package cannot read.
+type UnknownError string
+
+func (e UnknownError) Error() string { return string(e) }
 
 // Entry is one key with its value, or one library of functions.
 type Entry struct {
@@ -53,35 +74,53 @@ type Entry struct {
 	Payload []byte
 }
 
+// Expired reports whether the key no longer exists at a time.
+func (e Entry) Expired(now time.Time) bool { return e.Expires != 0 && e.Expires <= now.UnixMilli() }
+
 // Reader reads the entries of one file.
 type Reader struct {
+	file    *summedFile
 	in      *bufio.Reader
-	version int
+	version int    // 0 if this is not a file of Redis data
 	err     error  // the first error; after it, nothing is read
-	sum     uint64 // of everything read so far
 	db      uint64 // of the next keys
 	// kept is what was read while keep was set.
 	kept []byte
 	keep bool
 	// skim leaves payloads empty, so that large values take no memory.
 	skim bool
+	// foreign is set for values of any version.
+	foreign bool
 }
 
 // NewReader returns a Reader for the file that r contains.
 func NewReader(r io.Reader) *Reader {
-	d := &Reader{in: bufio.NewReaderSize(r, 64<<10)}
-	head := d.take(9)
-	found, err := strconv.Atoi(string(head[5:]))
-	d.version = found
-	if d.err == nil && (string(head[:5]) != "REDIS" || err != nil) {
+	d := &Reader{file: &summedFile{in: r}}
+	d.in = bufio.NewReaderSize(d.file, bufferSize)
+
+	head := string(d.take(9))
+	if d.err != nil {
+		return d
+	}
+	digits, found := strings.CutPrefix(head, "REDIS")
+	if !found {
+		digits, found = strings.CutPrefix(head, valkeyMagic)
+	}
+	number, err := strconv.Atoi(digits)
+	if !found || err != nil || number <= 0 {
 		d.err = errors.New("this is not a file of Redis data")
-	} else if d.err == nil && found != version && found != valkeyVersion {
-		d.err = fmt.Errorf("the file has version %d of Redis' format, and only %d and %d are supported", found, version, valkeyVersion)
+		return d
+	}
+
+	d.version = number
+	if number < oldestVersion || number > valkeyVersion {
+		const text = "the file has version %d of Redis' format, and only %d to %d are supported"
+		d.err = UnknownError(fmt.Sprintf(text, number, oldestVersion, valkeyVersion))
 	}
 	return d
 }
 
-// Count reads a whole file, checks its checksum, and returns how many keys it has.
+// Count reads a whole file, checks its checksum, and returns how many keys it has. After an error, it returns those so far.
 func Count(r io.Reader) (keys int64, err error) {
 	d := NewReader(r)
 	d.skim = true
@@ -91,15 +130,44 @@ func Count(r io.Reader) (keys int64, err error) {
 		case errors.Is(err, io.EOF):
 			return keys, nil
 		case err != nil:
-			return 0, err
+			return keys, err
 		case e.Key != nil:
 			keys++
 		}
 	}
 }
 
-// Next returns the next entry. It returns io.EOF at the end of a complete file with the right checksum.
+// explain reads the rest of a file after an error. Its checksum shows whether the file or this package is at fault.
+func (d *Reader) explain(err error) error {
+	if d.version == 0 {
+		return err
+	}
+	if _, failure := io.Copy(io.Discard, d.file); failure != nil {
+		return fmt.Errorf("read Redis data: %w", failure)
+	}
+
+	switch {
+	case errors.Is(err, errTrailing):
+		return err
+	case d.file.intact():
+		return UnknownError(err.Error())
+	case errors.As(err, new(UnknownError)):
+		return errChecksum
+	}
+	return err
+}
+
+// Next returns the next entry. It returns io.EOF at the end of a complete file with the right checksum. It only returns
+// an UnknownError if the checksum is right too.
 func (d *Reader) Next() (Entry, error) {
+	e, err := d.next()
+	if err != nil && !errors.Is(err, io.EOF) {
+		return Entry{}, d.explain(err)
+	}
+	return e, err
+}
+
+func (d *Reader) next() (Entry, error) {
 	var e Entry
 	for d.err == nil {
 		d.kept, d.keep = d.kept[:0], !d.skim
@@ -114,6 +182,12 @@ func (d *Reader) Next() (Entry, error) {
 			d.lengths(2)
 		case opExpires:
 			e.Expires = int64(binary.LittleEndian.Uint64(d.take(8)))
+		case opIdle:
+			d.lengths(1)
+		case opFrequency:
+			d.pass(1)
+		case opModule:
+			d.err = errModule
 		case opFunction:
 			d.strings(1)
 			e.Payload = d.payload()
@@ -123,47 +197,49 @@ func (d *Reader) Next() (Entry, error) {
 				break
 			}
 			e.Key, e.DB = d.text(), d.db
-			d.kept, d.keep = append(d.kept[:0], kind), !d.skim
-			d.value(kind)
-			e.Payload = d.payload()
+			e.Payload = d.value(kind)
 			return e, d.err
 		}
 	}
 	return Entry{}, d.err
 }
 
-// payload adds the version of the format and the checksum to what was kept, because RESTORE requires them.
+// payload returns what was kept, as RESTORE accepts it.
 func (d *Reader) payload() []byte {
 	if d.skim {
 		return nil
 	}
-	d.kept = binary.LittleEndian.AppendUint16(d.kept, version)
-	d.kept = binary.LittleEndian.AppendUint64(d.kept, sum(0, d.kept))
+	d.kept = seal(d.kept)
 	return d.kept
 }
 
 // end verifies the checksum, and that nothing follows it.
 func (d *Reader) end() {
-	want := d.sum
-	got := binary.LittleEndian.Uint64(d.take(8))
+	d.take(sumSize)
 	if d.err != nil {
 		return
 	}
-	if got != want {
-		d.err = errors.New("the file is damaged: its checksum is wrong")
-		return
-	}
-	if _, d.err = d.in.ReadByte(); d.err == nil {
-		d.err = errors.New("the file is damaged: data follows its end")
+
+	_, d.err = d.in.ReadByte()
+	switch {
+	case d.err == nil:
+		d.err = errTrailing
+	case errors.Is(d.err, io.EOF) && !d.file.intact() && !d.file.endsWith(0): // 0 is from "rdbchecksum no"
+		d.err = errChecksum
 	}
 }
 
-// value reads the value of one key.
-func (d *Reader) value(kind byte) {
+// value reads the value of one key, and returns its payload.
+func (d *Reader) value(kind byte) []byte {
+	d.kept = append(d.kept[:0], kind)
+	d.keep = !d.skim
+
 	switch kind {
-	case typeString, typeIntSet, typeHashPacked, typeSortedSmall:
+	case typeString, typeIntSet, typeListZipped, typeSortedZipped, typeHashZipped:
 		d.strings(1)
-	case typeSet:
+	case typeHashPacked, typeSortedSmall:
+		d.listpack()
+	case typeSet, typePlainList, typeListOfZipped:
 		d.each(func() { d.strings(1) })
 	case typeHash:
 		d.each(func() { d.strings(2) })
@@ -174,34 +250,50 @@ func (d *Reader) value(kind byte) {
 		})
 	case typeList:
 		d.each(func() {
-			d.lengths(1) // how the part is packed
-			d.strings(1)
+			const plain = 1 // a part with one large element
+			if d.length() == plain {
+				d.strings(1)
+			} else {
+				d.listpack()
+			}
 		})
-	case typeStream:
-		d.stream(false)
+	case typeStream, typeOldStream:
+		d.stream(kind)
 	case typeStreamActive:
 		d.kept[0] = typeStream
-		d.stream(true)
+		d.stream(kind)
 	case typeSetPacked:
 		d.unpackSet()
+	case typeModule:
+		d.fail(errModule)
 	default:
-		if d.err == nil {
-			d.err = fmt.Errorf("the type %d of a value is unknown: Redis 7.0 and Valkey 8 do not write it without modules", kind)
-		}
+		d.fail(UnknownError(fmt.Sprintf("the type %d of a value is unknown", kind)))
 	}
+	return d.payload()
 }
 
-// stream reads the value of a stream: its entries, its counters, and the groups with their consumers. With active,
-// it drops the second time of each consumer.
-func (d *Reader) stream(active bool) {
+// stream reads the value of a stream: its entries, its counters, and the groups with their consumers. It drops the
+// second time that each consumer of a typeStreamActive has.
+func (d *Reader) stream(kind byte) {
 	const id, milliseconds = 16, 8
-	d.each(func() { d.strings(2) })
-	// These are the number of entries, last ID, first ID, last deleted ID, and number of entries ever added. Here an ID is
-	// two numbers.
-	d.lengths(8)
+
+	// A stream has its number of entries, last ID, first ID, last deleted ID, and number of entries ever added. A group
+	// has the last ID delivered, and the number of entries read. Here an ID is two numbers.
+	streamNumbers := 8
+	groupNumbers := 3
+	if kind == typeOldStream {
+		streamNumbers = 3
+		groupNumbers = 2
+	}
+
+	d.each(func() {
+		d.strings(1)
+		d.listpack()
+	})
+	d.lengths(streamNumbers)
 	d.each(func() { // groups
 		d.strings(1)
-		d.lengths(3)    // last ID delivered, and number of entries read
+		d.lengths(groupNumbers)
 		d.each(func() { // pending entries
 			d.pass(id + milliseconds)
 			d.lengths(1) // number of deliveries
@@ -209,7 +301,7 @@ func (d *Reader) stream(active bool) {
 		d.each(func() { // consumers
 			d.strings(1)
 			d.pass(milliseconds)
-			if kept := len(d.kept); active {
+			if kept := len(d.kept); kind == typeStreamActive {
 				d.pass(milliseconds)
 				d.kept = d.kept[:kept]
 			}
@@ -231,20 +323,26 @@ func (d *Reader) lengths(n int) {
 	}
 }
 
-// damaged records that the file is damaged.
-func (d *Reader) damaged() {
+// fail records an error, unless there is an earlier one.
+func (d *Reader) fail(err error) {
 	if d.err == nil {
-		d.err = errDamaged
+		d.err = err
 	}
 }
 
-var errDamaged = errors.New("the file is damaged")
+var (
+	errDamaged  = errors.New("the file is damaged")
+	errChecksum = errors.New("the file is damaged: its checksum is wrong")
+	errTrailing = errors.New("the file is damaged: data follows its end")
+)
+
+const errModule = UnknownError("the file has data of a module")
 
 // length reads a number.
 func (d *Reader) length() uint64 {
 	n, packed := d.header()
 	if packed {
-		d.damaged()
+		d.fail(errDamaged)
 	}
 	return n
 }
@@ -264,7 +362,7 @@ func (d *Reader) header() (n uint64, packed bool) {
 	case first == 0x81:
 		return binary.BigEndian.Uint64(d.take(8)), false
 	}
-	d.damaged()
+	d.fail(errDamaged)
 	return 0, false
 }
 
@@ -274,20 +372,33 @@ const packedLZF = 3
 // strings reads strings without unpacking them.
 func (d *Reader) strings(n int) {
 	for range n {
-		size, packed := d.header()
-		switch {
-		case !packed:
-			d.pass(size)
-		case size < packedLZF:
-			d.pass(1 << size)
-		case size == packedLZF:
-			size = d.length()
-			d.lengths(1) // the unpacked size
-			d.pass(size)
-		default:
-			d.damaged()
-		}
+		d.rawString()
 	}
+}
+
+// rawString reads one of them, and returns its unpacked size. That is 0 for a number.
+func (d *Reader) rawString() (plain uint64) {
+	size, packed := d.header()
+	switch {
+	case !packed:
+		plain = size
+		d.pass(size)
+	case size < packedLZF:
+		d.pass(1 << size)
+	case size == packedLZF:
+		size = d.length()
+		plain = d.length()
+		d.pass(size)
+	default:
+		d.fail(errDamaged)
+	}
+	return plain
+}
+
+// textOf unpacks the string that p starts with.
+func textOf(p []byte) []byte {
+	d := Reader{in: bufio.NewReader(bytes.NewReader(p))}
+	return d.text()
 }
 
 // text reads one string and unpacks it.
@@ -306,11 +417,11 @@ func (d *Reader) text() []byte {
 		size, plain := d.length(), d.length()
 		key, err := decompress(d.collect(size), plain)
 		if err != nil {
-			d.damaged()
+			d.fail(errDamaged)
 		}
 		return key
 	}
-	d.damaged()
+	d.fail(errDamaged)
 	return nil
 }
 
@@ -335,7 +446,6 @@ func (d *Reader) take(n int) []byte {
 		d.err = fmt.Errorf("read Redis data: %w", err)
 		return make([]byte, n)
 	}
-	d.sum = sum(d.sum, p)
 	if d.keep {
 		d.kept = append(d.kept, p...)
 	}

@@ -2,12 +2,10 @@ package rdb_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,9 +15,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/internal/backup/rdb"
+	"devctl/test/redisdata"
 )
 
-// server starts a real redis-server that listens on a socket in its own folder.
 func server(t *testing.T, args ...string) (client *redis.Client, dir string) {
 	t.Helper()
 	return serverOf(t, "redis-server", args...)
@@ -27,79 +25,15 @@ func server(t *testing.T, args ...string) (client *redis.Client, dir string) {
 
 func serverOf(t *testing.T, program string, args ...string) (client *redis.Client, dir string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "rdb-*") // the path of a socket has at most 107 bytes
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	socket := filepath.Join(dir, "redis.sock")
-	cmd := exec.Command(program, append([]string{
-		"--port", "0", "--unixsocket", socket, "--dir", dir, "--save", "", "--enable-debug-command", "yes", "--logfile", filepath.Join(dir, "log"),
-	}, args...)...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	client = redis.NewClient(&redis.Options{Network: "unix", Addr: socket, Protocol: 2, DisableIdentity: true, ReadTimeout: time.Minute})
-	t.Cleanup(func() { _ = client.Close() })
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	for client.Ping(ctx).Err() != nil {
-		select {
-		case <-ctx.Done():
-			log, _ := os.ReadFile(filepath.Join(dir, "log"))
-			t.Fatalf("redis-server does not answer:\n%s", log)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-	return client, dir
+	s := redisdata.Start(t, program, append(args, "--enable-debug-command", "yes")...)
+	return s.Client, s.Dir
 }
 
-const library = `#!lua name=greetings
-redis.register_function('greet', function(keys, args) return 'hello ' .. args[1] end)`
-
-// fill writes keys of every type, in every encoding that Redis has for the type.
+// fill also writes a key that has expired when the file is read.
 func fill(t *testing.T, c *redis.Client) {
 	t.Helper()
-	ctx := t.Context()
-	p := c.Pipeline()
-	for _, key := range []string{"", "plain", "12", "-12", "300", "-300", "70000", "-70000", "5000000000", "binary \x00\xff\r\n", strings.Repeat("long ", 50),
-		strings.Repeat("\x01", 3000), strings.Repeat("0123456789abcdef", 5000)} {
-		p.Set(ctx, key, "value of "+key, 0)
-	}
-	for i, value := range []string{"", "7", "-700", "70000", "123456789012", strings.Repeat("a", 200), strings.Repeat("b", 3<<20)} {
-		p.Set(ctx, fmt.Sprint("string-", i), value, 0)
-	}
-	p.Set(ctx, "expires", "later", time.Hour)
-	p.Set(ctx, "expires soon", "sooner", time.Millisecond)
-	for _, size := range []int{1, 100, 1000} {
-		for i := range size {
-			member := fmt.Sprintf("member-%d", i)
-			p.RPush(ctx, fmt.Sprint("list-", size), member)
-			p.SAdd(ctx, fmt.Sprint("set-", size), member)
-			p.SAdd(ctx, fmt.Sprint("numbers-", size), i*70000)
-			p.HSet(ctx, fmt.Sprint("hash-", size), member, i)
-			p.ZAdd(ctx, fmt.Sprint("sorted-", size), redis.Z{Score: float64(i) / 3, Member: member})
-			p.XAdd(ctx, &redis.XAddArgs{Stream: fmt.Sprint("stream-", size), ID: fmt.Sprintf("%d-1", i+1), Values: []any{"field", member}})
-		}
-	}
-	p.RPush(ctx, "list-large", strings.Repeat("c", 100000), strings.Repeat("0123456789", 2000), "small")
-	p.HSet(ctx, "hash-large", "field", strings.Repeat("d", 100000))
-	p.ZAdd(ctx, "sorted-large", redis.Z{Score: 1, Member: strings.Repeat("e", 100000)})
-	p.XGroupCreate(ctx, "stream-100", "idle", "$")
-	p.XGroupCreate(ctx, "stream-100", "busy", "0")
-	p.XReadGroup(ctx, &redis.XReadGroupArgs{Group: "busy", Consumer: "one", Streams: []string{"stream-100", ">"}, Count: 30})
-	p.XReadGroup(ctx, &redis.XReadGroupArgs{Group: "busy", Consumer: "two", Streams: []string{"stream-100", ">"}, Count: 5})
-	p.XAck(ctx, "stream-100", "busy", "1-1", "2-1")
-	p.XDel(ctx, "stream-100", "3-1", "100-1")
-	p.XGroupCreateMkStream(ctx, "stream-empty", "waiting", "$")
-	p.FunctionLoad(ctx, library)
-	if _, err := p.Exec(ctx); err != nil && !errors.Is(err, redis.Nil) {
-		t.Fatal(err)
-	}
+	redisdata.Fill(t, c)
+	c.Set(t.Context(), "expires soon", "sooner", time.Millisecond)
 }
 
 // saved returns the content of the file that the server writes.
@@ -162,6 +96,9 @@ func TestRestore(t *testing.T) {
 	for name, args := range map[string][]string{
 		"as by default": nil,
 		"uncompressed":  {"--rdbcompression", "no"},
+		"with LRU":      {"--maxmemory-policy", "allkeys-lru"},
+		"with LFU":      {"--maxmemory-policy", "allkeys-lfu"},
+		"no checksum":   {"--rdbchecksum", "no"},
 		"never small":   {"--hash-max-listpack-entries", "0", "--zset-max-listpack-entries", "0", "--set-max-intset-entries", "0"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -197,8 +134,8 @@ func TestDamage(t *testing.T) {
 		}
 		changed := bytes.Clone(data)
 		changed[i] ^= 1
-		if _, err := rdb.Count(bytes.NewReader(changed)); err == nil {
-			t.Errorf("byte %d was changed, and nothing noticed", i)
+		if _, err := rdb.Count(bytes.NewReader(changed)); err == nil || errors.As(err, new(rdb.UnknownError)) {
+			t.Errorf("byte %d was changed, which gives %v", i, err)
 		}
 	}
 	for name, tc := range map[string]struct {
@@ -206,13 +143,60 @@ func TestDamage(t *testing.T) {
 		want string
 	}{
 		"another file":       {[]byte("PK\x03\x04 something else"), "this is not a file of Redis data"},
-		"a later version":    {append([]byte("REDIS0012"), data[9:]...), "the file has version 12 of Redis' format, and only 10 and 11 are supported"},
+		"a later version":    {redisdata.File("REDIS0012"), "the file has version 12 of Redis' format, and only 5 to 11 are supported"},
 		"more than one file": {append(bytes.Clone(data), data...), "the file is damaged: data follows its end"},
 	} {
 		if _, err := rdb.Count(bytes.NewReader(tc.data)); err == nil || err.Error() != tc.want {
 			t.Errorf("%s gives %v, want %s", name, err, tc.want)
 		}
 	}
+}
+
+// TestUnknown has intact files that the reader does not understand. They must not pass for damaged ones.
+func TestUnknown(t *testing.T) {
+	t.Parallel()
+	const key = "\x00\x01a\x01b"
+	for name, content := range map[string]string{
+		"a later Redis":    "REDIS0013" + key,
+		"a later Valkey":   "VALKEY080" + key,
+		"a new opcode":     "REDIS0010" + key + "\xf0\x01x" + strings.Repeat(key, 50000),
+		"a module":         "REDIS0010" + key + "\x07\x01m",
+		"a changed layout": "REDIS0010" + key + "\x02\x01s\x7f\xff",
+	} {
+		file := redisdata.File(content)
+		if _, err := rdb.Count(bytes.NewReader(file)); !errors.As(err, new(rdb.UnknownError)) {
+			t.Errorf("%s gives %v", name, err)
+		}
+		if _, err := rdb.Count(bytes.NewReader(file[:len(file)-1])); err == nil || errors.As(err, new(rdb.UnknownError)) {
+			t.Errorf("%s without its last byte gives %v", name, err)
+		}
+	}
+}
+
+// TestOldEncodings restores a file that Redis 6.2 has written for a few keys of each type.
+func TestOldEncodings(t *testing.T) {
+	t.Parallel()
+	data, err := os.ReadFile("testdata/redis-6.2.rdb")
+	if err != nil {
+		t.Fatal(err)
+	}
+	loaded, _ := server(t, "--dir", mustAbs(t, "testdata"), "--dbfilename", "redis-6.2.rdb")
+	to, _ := server(t)
+	if keys := restore(t, to, data); keys != 6 {
+		t.Errorf("the file has %d keys", keys)
+	}
+	if diff := cmp.Diff(about(t, loaded), about(t, to)); diff != "" {
+		t.Errorf("the data differs (-loaded +restored):\n%s", diff)
+	}
+}
+
+func mustAbs(t *testing.T, path string) string {
+	t.Helper()
+	whole, err := filepath.Abs(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return whole
 }
 
 // FuzzReader reads any input. The reader must stop, and must not use more memory than the input can explain.
