@@ -143,12 +143,16 @@ type BackupTask struct {
 	// Writing is set when a restore has found Redis without keys and starts to write. From then on, the restore can be
 	// repeated.
 	Writing bool `json:"writing,omitempty"`
+	// Replace is set for a restore that replaces keys with the same names.
+	Replace bool `json:"replace,omitempty"`
 	// Volumes is how many volumes a finished backup has.
 	Volumes int `json:"volumes,omitempty"`
 	// Postgres is how many PostgreSQL servers it has.
 	Postgres int `json:"postgres,omitempty"`
 	// Missing says which parts a finished backup lacks, and why.
 	Missing string `json:"missing,omitempty"`
+	// Unchecked says which parts of a finished backup devctl has stored without understanding them.
+	Unchecked string `json:"unchecked,omitempty"`
 	// Problem is why the task failed or makes no progress.
 	Problem string `json:"problem,omitempty"`
 }
@@ -167,6 +171,8 @@ func (t BackupTask) Progress() string {
 // RestoreRequest is the body of POST /v1/restore.
 type RestoreRequest struct {
 	Backup string `json:"backup"` // name of the backup
+	// Replace allows a cluster that has keys. Those of the backup replace them, and others stay.
+	Replace bool `json:"replace,omitempty"`
 }
 
 // Backup starts a backup and returns the task. The backup has all writes from before the call. Status shows the progress.
@@ -202,11 +208,16 @@ type KeysRequest struct {
 	Before int64  // number of keys in the files already sent
 	Keys   int64  // number of keys in all files
 	Last   bool   // this is the last file of the backup
+	// Replace is as in a RestoreRequest.
+	Replace bool
 }
 
 // Keys restores the keys from one file of a backup. It opens the file again for every controller that it tries.
 func (c *Client) Keys(ctx context.Context, req KeysRequest, open func() (io.ReadCloser, error)) error {
 	query := url.Values{"backup": {req.Backup}, "before": {strconv.FormatInt(req.Before, 10)}, "keys": {strconv.FormatInt(req.Keys, 10)}, "last": {strconv.FormatBool(req.Last)}}
+	if req.Replace {
+		query.Set("replace", "true")
+	}
 	return wrap("restore backup "+req.Backup, c.upload(ctx, PathKeys+"?"+query.Encode(), open))
 }
 

@@ -107,6 +107,8 @@ type File struct {
 	Size   int64  `json:"size"`            // bytes
 	SHA256 string `json:"sha256"`          // hex
 	Empty  bool   `json:"empty,omitempty"` // it is an archive without data
+	// Unchecked says why devctl could not read a Redis file that has the right checksum. Keys is then too low.
+	Unchecked string `json:"unchecked,omitempty"`
 	// EncryptedWith is the ID of the key that OpenPlain needs, if any. Size and SHA256 are those of the stored file.
 	EncryptedWith string `json:"encryptedWith,omitempty"`
 	// Try distinguishes the file from those of earlier tries, where files cannot be overwritten.
@@ -193,6 +195,10 @@ func Copy(w io.Writer, file io.Reader) (f File, err error) {
 		f.Empty, err = checkGzip(in)
 	default:
 		f.Keys, err = rdb.Count(in)
+		if unknown, ok := errors.AsType[rdb.UnknownError](err); ok { // the engine can still load it
+			f.Unchecked = unknown.Error()
+			err = nil
+		}
 	}
 	f.Size, f.SHA256 = int64(*size), hex.EncodeToString(hash.Sum(nil))
 	return f, err

@@ -48,6 +48,7 @@ func (d *Draft) WriteEncrypted(ctx context.Context, open func() (io.ReadCloser, 
 		return err
 	})
 	stored.Keys, stored.Empty, stored.EncryptedWith = plain.Keys, plain.Empty, KeyID(d.Key)
+	stored.Unchecked = plain.Unchecked
 	return stored, errors.Join(err, data.Close())
 }
 

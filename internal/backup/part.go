@@ -124,10 +124,10 @@ func (i Info) FilesOf(p Part) (numbers []int) {
 func (i Info) HasData(p Part) bool {
 	switch p.Kind {
 	case ClusterPart:
-		return i.Cluster().Keys() > 0
+		return i.Cluster().Keys() > 0 || i.WhyUnchecked(p) != ""
 	case ServerPart:
 		server, _ := i.Server(p.Name)
-		return server.Keys > 0
+		return server.Keys > 0 || server.Unchecked != ""
 	case ArchivePart:
 		return slices.ContainsFunc(i.Archives, func(a Archive) bool { return a.Name == p.Name && !a.Empty })
 	}
@@ -162,6 +162,7 @@ func (i Info) Summary() *api.Backup {
 // ReportTo notes in a task what it has saved.
 func (i Info) ReportTo(task *api.BackupTask) {
 	task.Keys, task.Volumes, task.Postgres, task.Missing = i.Keys(), len(i.Volumes), len(i.Postgres), i.Lacks()
+	task.Unchecked = i.Unchecked()
 }
 
 // Empty reports whether no part has data.

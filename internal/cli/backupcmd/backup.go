@@ -118,6 +118,9 @@ func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
 	g := output.NewGrid(header...)
 	for _, b := range all {
 		contents := view.Contents(b.Keys, len(b.Volumes), len(b.Postgres))
+		if parts := b.UncheckedParts(); len(parts) > 0 {
+			contents += "; unchecked: " + backup.JoinParts(parts)
+		}
 		row := []string{b.Name, view.Age(now.Sub(b.Time)), contents, bytesize.Rounded(b.Size), b.Where, backup.JoinParts(b.MissingParts())}
 		g.Row(row[:len(header)]...)
 	}
@@ -147,7 +150,8 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 		return err
 	}
 	show.Close()
-	if done.Keys == 0 && done.Volumes+done.Postgres == 0 && err == nil {
+	warnOfUnchecked(d, done.Unchecked)
+	if done.Keys == 0 && done.Unchecked == "" && done.Volumes+done.Postgres == 0 && err == nil {
 		d.Say("Stack %s has no data, so there is nothing to back up.", d.Global.Stack)
 		return nil
 	}
@@ -176,10 +180,18 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 		return err
 	}
 	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes), len(info.Postgres)), dir)
+	warnOfUnchecked(d, info.Unchecked())
 	if len(info.Missing) > 0 {
 		return ops.WithNext(errors.New(info.Lacks()), "%s shows the state of the stack", "status")
 	}
 	return nil
+}
+
+// warnOfUnchecked prints the description of a backup's unchecked parts, if it has any.
+func warnOfUnchecked(d *session.Session, text string) {
+	if text != "" {
+		d.Warnf("%s. %s loads it into its engine.", text, d.Command("backup check"))
+	}
 }
 
 // warnOfVolumes names the volumes that backups leave out.

@@ -27,6 +27,8 @@ func (s state) problems(now time.Time) []string {
 		return []string{"no backup is in " + spec.Place() + " yet; `devctl backup create` takes one"}
 	case every > 0 && !b.Checked.IsZero() && age > every+every/2:
 		return []string{fmt.Sprintf("the last backup is %s old, and one is due every %s", age.Round(time.Minute), every)}
+	case b.Backup != nil && b.Backup.Unchecked != "":
+		return []string{b.Backup.Unchecked + "; `devctl backup check` loads it into its engine"}
 	}
 	return nil
 }

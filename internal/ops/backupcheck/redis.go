@@ -75,11 +75,13 @@ func (b Backup) checkRDB(ctx context.Context, number int) (string, error) {
 		return err
 	})
 	contents := ops.Count(loaded, "key", "keys")
-	switch want := b.Info.Files()[number].Keys; {
+	switch file := b.Info.Files()[number]; {
 	case err != nil:
 		return "", err
-	case int64(loaded+expired) != want:
-		return "", fmt.Errorf("only %d of its %d keys load into Redis", loaded+expired, want)
+	case file.Unchecked != "":
+		return "", fmt.Errorf("its engine loads %s, but devctl can only export it: %s", contents, file.Unchecked)
+	case int64(loaded+expired) != file.Keys:
+		return "", fmt.Errorf("only %d of its %d keys load into Redis", loaded+expired, file.Keys)
 	case expired > 0:
 		contents += fmt.Sprintf(", and %d expired", expired)
 	}

@@ -196,6 +196,8 @@ func takeLastBackup(ctx context.Context, s ops.Stack, timeout time.Duration) err
 		return fmt.Errorf("the last backup was not complete after %s", timeout)
 	case err == nil && task.Missing != "":
 		return errors.New(task.Missing)
+	case err == nil && task.Unchecked != "":
+		return errors.New(task.Unchecked)
 	}
 	return err
 }

@@ -64,6 +64,9 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 	}
 	var parts []backup.Part
 	for _, from := range r.sources() {
+		if err := l.leaveOutUnchecked(from); err != nil {
+			return r, nil, err
+		}
 		parts = append(parts, from.Selected...)
 		if err := l.checkRoom(*from); err != nil {
 			return r, nil, err
@@ -83,6 +86,17 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 	r.dropUnusedCopies()
 	r.Images, err = l.Services.Recall(ctx, l.Spec, r.From.Images)
 	return r, empty, err
+}
+
+// leaveOutUnchecked takes the parts that devctl cannot read out of the plan. That needs Partial.
+func (l Lost) leaveOutUnchecked(b *Stored) error {
+	unchecked := func(p backup.Part) bool { return b.WhyUnchecked(p) != "" }
+	if slices.ContainsFunc(b.Selected, unchecked) && !l.Partial {
+		return ops.WithNext(errors.New(b.Unchecked()),
+			"name another backup that %s shows, or add --partial to start without this data", "backup list")
+	}
+	b.Selected = slices.DeleteFunc(b.Selected, unchecked)
+	return nil
 }
 
 // newest gives a backup the newest data of each part: later commits, and the last copies of what it then still lacks.
