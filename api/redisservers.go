@@ -47,6 +47,7 @@ type RedisServer struct {
 	// Connections is the maximum number of clients; 0 means Redis' own limit.
 	Connections int  `json:"connections,omitempty"`
 	Deleted     bool `json:"deleted,omitempty"` // it is gone when its data is
+	Expired     bool `json:"expired,omitempty"` // it is deleted because of Expires
 	Open        bool `json:"open,omitempty"`    // clients need no password
 	// Durable means that each confirmed write is on the disk, and that it confirms none without a replica, if it has any.
 	Durable bool   `json:"durable,omitempty"`
@@ -246,6 +247,16 @@ func (c *Client) ServerData(ctx context.Context, name string) (io.ReadCloser, er
 // RestoreServer restores the keys of a Redis server, which it creates if it does not exist. open is as for Keys. If it is nil, the
 // controllers have the backup.
 func (c *Client) RestoreServer(ctx context.Context, backup string, s SavedServer, open func() (io.ReadCloser, error)) error {
+	return c.restoreServer(ctx, url.Values{"backup": {backup}}, s, open)
+}
+
+// RestoreOverServer is RestoreServer for a server that may have keys. Those of the backup replace them, and others stay.
+func (c *Client) RestoreOverServer(ctx context.Context, backup string, s SavedServer, open func() (io.ReadCloser, error)) error {
+	return c.restoreServer(ctx, url.Values{"backup": {backup}, "replace": {"true"}}, s, open)
+}
+
+func (c *Client) restoreServer(ctx context.Context, query url.Values, s SavedServer, open func() (io.ReadCloser, error)) error {
 	text, _ := json.Marshal(s) // it is plain data
-	return wrap("restore Redis server "+s.Name, c.restoreFile(ctx, PathRedisData, url.Values{"backup": {backup}, "server": {string(text)}}, open))
+	query.Set("server", string(text))
+	return wrap("restore Redis server "+s.Name, c.restoreFile(ctx, PathRedisData, query, open))
 }

@@ -193,7 +193,7 @@ func TestBackups(t *testing.T) {
 		}
 		return st
 	}
-	restore("the stack has 20000 keys, but a backup can only be restored into an empty stack")
+	restore("the stack has 20000 keys, and the restore was not confirmed to replace them")
 
 	if err := data.FlushAll(t.Context()).Err(); err != nil {
 		t.Fatal(err)
@@ -369,6 +369,8 @@ func TestBackups(t *testing.T) {
 		t.Errorf("a restore of no backup gives %v", err)
 	}
 
+	restoreOverKeys(t, cli, data, all[0].Name, saved.Bytes())
+
 	// A backup has all earlier writes, also if another one has just copied the shard.
 	copied, proceed := make(chan struct{}), make(chan struct{})
 	store.beforeFinish.Store(new(func() {
@@ -391,6 +393,53 @@ func TestBackups(t *testing.T) {
 	close(proceed)
 	if b := taken(task.Backup); b.Backup.Keys != keys+1 || b.Last.Name != task.Backup {
 		t.Errorf("the second backup is %+v, and the last one %+v; want %d keys", b.Backup, b.Last, keys+1)
+	}
+}
+
+// restoreOverKeys changes a key, and gets it back in each way. file has the same keys as the stored backup.
+func restoreOverKeys(t *testing.T, cli *api.Client, data *goredis.Client, stored string, file []byte) {
+	t.Helper()
+	ctx := t.Context()
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(file)), nil }
+	ways := map[string]func() error{
+		"an import": func() error { return cli.ImportRedis(ctx, "", open) },
+		"a sent backup": func() error {
+			return cli.Keys(ctx, api.KeysRequest{Backup: backup.Name(controllertest.Noon), Last: true, Replace: true}, open)
+		},
+		"a stored backup": func() error {
+			task, err := cli.Restore(ctx, api.RestoreRequest{Backup: stored, Replace: true})
+			eventuallyStatus(t, cli, func(st api.Status) error {
+				if r := st.Backups.Restore; r.Running() || r.Begun.Before(task.Begun) {
+					return fmt.Errorf("the restore is %+v", r)
+				}
+				return nil
+			})
+			return err
+		},
+	}
+	for name, write := range ways {
+		data.MSet(ctx, "key-2", "changed", "{key-2}later", "stays")
+		if usage, err := cli.RedisUsage(ctx, ""); err != nil || usage.Keys != data.DBSize(ctx).Val() {
+			t.Errorf("the usage is %+v: %v", usage, err)
+		}
+		err := write()
+		if got := data.MGet(ctx, "key-2", "{key-2}later").Val(); err != nil || !cmp.Equal(got, []any{"2", "stays"}) {
+			t.Errorf("after %s, the keys are %q: %v", name, got, err)
+		}
+	}
+	data.Del(ctx, "{key-2}later")
+
+	// The keys are the users' own, so a restore that stops does not end their backups.
+	if err := cli.Keys(ctx, api.KeysRequest{Backup: stored, Replace: true}, open); err != nil {
+		t.Fatal(err)
+	}
+	shard, err := cli.Shard(ctx, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer shard.Close()
+	if _, err := backup.Copy(io.Discard, shard); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -64,6 +64,7 @@ type BackupAPI interface {
 	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
 	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
 	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
+	RestoreOverServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
 	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
 	PostgresRanges(ctx context.Context, server string) ([]api.PostgresRange, error)
 	MarkPostgres(ctx context.Context, server string) (time.Time, error)
@@ -77,6 +78,8 @@ type Servers interface {
 	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	DeleteRedis(ctx context.Context, name string) error
+	RedisUsage(ctx context.Context, server string) (api.RedisUsage, error)
+	ImportRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error
 }
 
 // Databases is the part of the controllers' API for PostgreSQL servers.

@@ -59,7 +59,7 @@ func askMember(ctx context.Context, address string, creds Credentials, encryptio
 		return nil, err
 	}
 	for r := bufio.NewReader(conn); len(commands) > 0; commands = commands[1:] {
-		if reply, err = readValue(r, maxValue, 0); err != nil {
+		if reply, err = readValue(r, MaxValue, 0); err != nil {
 			return nil, err
 		}
 	}

@@ -17,13 +17,17 @@ func (f Fields) Number(name string) int64 {
 }
 
 // HasKeys reports whether any database has keys, according to INFO.
-func (f Fields) HasKeys() bool {
-	for name := range f {
-		if strings.HasPrefix(name, "db") {
-			return true
+func (f Fields) HasKeys() bool { return f.Keys() > 0 }
+
+// Keys returns the number of keys in all databases, according to INFO.
+func (f Fields) Keys() (total int64) {
+	for name, value := range f {
+		var keys int64
+		if _, err := fmt.Sscanf(value, "keys=%d", &keys); err == nil && strings.HasPrefix(name, "db") {
+			total += keys
 		}
 	}
-	return false
+	return total
 }
 
 // ParseInfo reads the answer to INFO or CLUSTER INFO: key:value lines between comments.

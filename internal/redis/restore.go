@@ -23,8 +23,8 @@ const (
 	restoreKeys  = 5000    // keys to send before the answers are read
 	// restorePatience is how long a restore retries while no key arrives. A primary may be replaced in that time.
 	restorePatience = 2 * time.Minute
-	// maxValue is the maximum size of an argument of a command in Redis, and so of a value (proto-max-bulk-len).
-	maxValue = 512 << 20
+	// MaxValue is the maximum size of an argument of a command in Redis, and so of a value (proto-max-bulk-len).
+	MaxValue = 512 << 20
 	// waitForReplica is how many milliseconds a replica may take to confirm a batch.
 	waitForReplica = "2000"
 )
@@ -32,8 +32,8 @@ const (
 // Owners reports for each primary, by its address (host:port), whether it owns a slot.
 type Owners map[string]func(slot int) bool
 
-// Restorer writes keys into a cluster or a server. It keeps existing keys. So a restore may run again, and never replaces what a
-// client has written since.
+// Restorer writes keys into a cluster or a server. Without Replace, it keeps existing keys. So a restore may run again,
+// and never replaces what a client has written since.
 type Restorer struct {
 	// Owners returns the current primaries of a cluster.
 	Owners func(context.Context) (Owners, error)
@@ -41,6 +41,7 @@ type Restorer struct {
 	Primary  func(context.Context) (string, error)
 	Creds    Credentials
 	Replicas bool // wait until a replica confirms every key
+	Replace  bool // keys and libraries replace those with the same names
 	// Alone are the addresses of primaries whose replicas are away. These do not wait.
 	Alone []string
 	// Restored is called with the number of keys that arrived since the last call.
@@ -75,8 +76,8 @@ func (r *Restorer) Restore(ctx context.Context, file io.Reader) error {
 			batch, size = batch[:0], 0
 		}
 		switch {
-		case len(e.Payload) > maxValue:
-			return fmt.Errorf("%s is too large: Redis can restore at most %d bytes", describe(e), maxValue)
+		case len(e.Payload) > MaxValue:
+			return fmt.Errorf("%s is too large: Redis can restore at most %d bytes", describe(e), MaxValue)
 		case e.DB != 0 && r.Primary == nil:
 			return fmt.Errorf("the file has keys in database %d, and a cluster has database 0 only", e.DB)
 		}
@@ -200,7 +201,8 @@ func (r *Restorer) ask(ctx context.Context) (Owners, error) {
 func (r *Restorer) restore(ctx context.Context, c *Client, batch []rdb.Entry, part []int, done []bool) error {
 	var choose []Command
 	if r.Primary != nil {
-		choose = []Command{{"SELECT", fmt.Sprint(batch[0].DB)}}
+		// A server closes other connections that take much of its memory, as a large value does.
+		choose = []Command{{"CLIENT", "NO-EVICT", "on"}, {"SELECT", fmt.Sprint(batch[0].DB)}}
 	}
 	if _, err := c.Do(ctx, choose...); err != nil { // connects
 		return fmt.Errorf("reach Redis at %s: %w", c.address, err)
@@ -215,13 +217,9 @@ func (r *Restorer) restore(ctx context.Context, c *Client, batch []rdb.Entry, pa
 	}
 	defer interruptible(ctx, c.conn)()
 	out := bufio.NewWriterSize(c.conn, 64<<10)
+	now := time.Now()
 	for _, i := range part {
-		e := batch[i]
-		if e.Key == nil {
-			writeCommand(out, []byte("FUNCTION"), []byte("RESTORE"), e.Payload, []byte("APPEND"))
-			continue
-		}
-		writeCommand(out, []byte("RESTORE"), e.Key, strconv.AppendInt(nil, e.Expires, 10), e.Payload, []byte("ABSTTL"))
+		writeCommand(out, r.command(batch[i], now)...)
 	}
 	confirms := r.Replicas && !slices.Contains(r.Alone, c.address)
 	if confirms {
@@ -258,6 +256,23 @@ func (r *Restorer) restore(ctx context.Context, c *Client, batch []rdb.Entry, pa
 		}
 	}
 	return last
+}
+
+// command returns the one that writes an entry.
+func (r *Restorer) command(e rdb.Entry, now time.Time) [][]byte {
+	if e.Key == nil {
+		policy := "APPEND"
+		if r.Replace {
+			policy = "REPLACE"
+		}
+		return [][]byte{[]byte("FUNCTION"), []byte("RESTORE"), e.Payload, []byte(policy)}
+	}
+
+	words := [][]byte{[]byte("RESTORE"), e.Key, strconv.AppendInt(nil, e.Expires, 10), e.Payload, []byte("ABSTTL")}
+	if r.Replace && !e.Expired(now) { // an expired key would only delete the present one
+		words = append(words, []byte("REPLACE"))
+	}
+	return words
 }
 
 // passing reports whether the same command may succeed soon, on this member or another one.

@@ -114,3 +114,10 @@ func (p patientReader) Read(piece []byte) (int, error) {
 	}
 	return p.in.Read(piece)
 }
+
+// Abandon reads the rest of an upload that has failed, and returns err. A client that is still sending would otherwise
+// see a broken connection in place of the error, and try again.
+func Abandon(upload io.Reader, err error) error {
+	_, _ = io.Copy(io.Discard, upload) // the client may be gone
+	return err
+}

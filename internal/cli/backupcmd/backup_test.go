@@ -2,9 +2,7 @@ package backupcmd_test
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
-	"hash/crc64"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,6 +16,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/session"
+	"devctl/test/redisdata"
 )
 
 func testBackups() []backup.Info {
@@ -89,7 +88,7 @@ func TestBackupRestore(t *testing.T) {
 	}{
 		"complete": {api.BackupTask{Writing: true, Keys: 3}, 0, []string{"Restored backup 20261121T115900.000Z into stack local: 3 keys."}},
 		"not empty": {api.BackupTask{Problem: "the stack has 1 key"}, 1,
-			[]string{"error: backup 20261121T115900.000Z: the stack has 1 key\n", "next: devctl destroy --no-backup and devctl up empty the stack"}},
+			[]string{"error: backup 20261121T115900.000Z: the stack has 1 key\n", "--cluster tries again, devctl backup list shows other backups"}},
 		"interrupted": {api.BackupTask{Problem: "no replica confirms it", Writing: true}, 1, []string{"next: devctl backup restore 20261121T115900.000Z --cluster continues"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -125,13 +124,12 @@ func TestDestroyLeavesBackups(t *testing.T) {
 
 // redisFile returns a Redis file with the given keys. The value of each key is the key.
 func redisFile(keys ...string) string {
-	file := []byte("REDIS0010")
+	content := "REDIS0010"
 	for _, key := range keys {
 		text := string(rune(len(key))) + key
-		file = append(file, "\x00"+text+text...)
+		content += "\x00" + text + text
 	}
-	file = append(file, 0xff)
-	return string(binary.LittleEndian.AppendUint64(file, ^crc64.Update(^uint64(0), crc64.MakeTable(0x95ac9329ac4bc9b5), file)))
+	return string(redisdata.File(content))
 }
 
 // TestBackupSave saves a backup on this machine and restores it from there.
@@ -151,7 +149,7 @@ func TestBackupSave(t *testing.T) {
 		t.Errorf("the controllers were given (-want +got):\n%s", diff)
 	}
 	w.Cluster.Refuse = &api.Error{Status: http.StatusConflict, Message: "the stack has 3 keys"}
-	w.Run("backup", "restore", "--latest").Want(t, 1, "the stack has 3 keys", "next: devctl destroy --no-backup and devctl up empty the stack")
+	w.Run("backup", "restore", "--latest").Want(t, 1, "the stack has 3 keys", "--cluster tries again, devctl backup list shows other backups")
 	w.Cluster.Refuse = errors.New("the connection is lost")
 	w.Run("backup", "restore", "20261121T120000.000Z").Want(t, 1, "the connection is lost", "next: devctl backup restore 20261121T120000.000Z --cluster continues")
 	w.Run("backup", "restore", "other").Want(t, 1, `there is no backup "other" of stack "local"`, "next: devctl backup list shows the names")
@@ -212,5 +210,62 @@ func TestLatestBackupOfEmptyCluster(t *testing.T) {
 	w.Run("backup", "restore", "--latest").Want(t, 1, "has no keys of the Redis Cluster", "next: devctl backup restore "+all[1].Name)
 	if len(w.Cluster.Restored) > 0 {
 		t.Errorf("restored %q", w.Cluster.Restored)
+	}
+}
+
+func TestRestoreAsksBeforeItReplacesKeys(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
+	w.Cluster.Desired = &api.Deployment{}
+	w.Cluster.Shards = []string{redisFile("a")}
+	w.Cluster.Requested = []api.RedisServer{{Name: "cache"}}
+	w.Run("backup", "save").Want(t, 0)
+	w.Cluster.Holding = map[string]api.RedisUsage{"": {Keys: 5}, "cache": {Keys: 5}}
+	w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache"}}}
+
+	const name = "20261121T120000.000Z"
+	w.Run("backup", "restore", name, "--redis", "cache").Want(t, session.ExitUsage, "needs confirmation")
+	w.Run("backup", "restore", name, "--redis", "cache", "--yes").Want(t, 0)
+	w.Run("backup", "restore", name, "--yes").Want(t, 0) // the controllers skip the server
+	w.Cluster.Servers[0].Restoring = name
+	w.Run("backup", "restore", name, "--redis", "cache").Want(t, 0) // it continues
+
+	stored := testBackups()[0].Name
+	done := api.BackupTask{Backup: stored, Begun: clitest.Time, Ended: clitest.Time}
+	w.Session.Host.Backups = &clitest.FakeBackups{All: testBackups()}
+	w.Cluster.Task = done
+	w.Cluster.Statuses[0].Backups.Restore = &done
+	w.Terminal("no")
+	w.Run("backup", "restore", stored, "--cluster").Want(t, 130, "Replace keys in the Redis Cluster with those from 1m ago?")
+	w.Terminal("yes")
+	w.Run("backup", "restore", stored, "--cluster").Want(t, 0)
+
+	want := []string{name + " cache over keys", name + " cache", name + " cache", stored + " over keys"}
+	if diff := cmp.Diff(want, w.Cluster.Restored); diff != "" {
+		t.Errorf("restored (-want +got):\n%s", diff)
+	}
+}
+
+func TestBackupOfUnknownDump(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
+	w.Cluster.Desired = &api.Deployment{}
+	w.Cluster.Shards = []string{string(redisdata.File("REDIS0010\x63\x01k"))}
+	w.Cluster.Requested = []api.RedisServer{{Name: "cache"}}
+	w.Run("backup", "save").Want(t, 0, "warning: backup 20261121T120000.000Z has the Redis server cache unchecked")
+	if out := w.Run("backup", "list").Want(t, 0).Out; !strings.Contains(out, "unchecked: Redis server cache") {
+		t.Errorf("the list is\n%s", out)
+	}
+
+	w.Run("backup", "restore", "--latest").Want(t, 1, "the type 99 of a value is unknown", "devctl backup export")
+	if len(w.Cluster.Restored) > 0 {
+		t.Errorf("restored %q", w.Cluster.Restored)
+	}
+	folder := filepath.Join(t.TempDir(), "export")
+	w.Run("backup", "export", "--to", folder).Want(t, 0)
+	if file, err := os.ReadFile(filepath.Join(folder, "redis", "cache.rdb")); string(file) != w.Cluster.Shards[0] {
+		t.Errorf("the export has %q: %v", file, err)
 	}
 }

@@ -36,12 +36,13 @@ PostgreSQL servers are replaced too after you have confirmed it, and missing one
 "devctl postgres restore" restores one to any time.
 
 The Redis Cluster gets all keys with their expiry times, and all functions. It may have another number of shards than
-the backup. It must have no keys: a restore never replaces keys. Expired keys are counted, but not restored.
+the backup. If it has keys, the command asks first: those of the backup then replace keys with the same names, and
+other keys stay. Expired keys are counted, but not restored.
 
-Redis servers are restored unless they have keys. A missing one is created with a new password, and with its old
-port if that is free.
+A Redis server that has keys is skipped, unless --redis names it. It is then restored like the cluster. A missing one
+is created with a new password, and with its old port if that is free.
 
-If a restore fails or is interrupted, run it again with the same backup. It then keeps the keys that exist.`,
+If a restore fails or is interrupted, run it again with the same backup.`,
 		Example: `  devctl backup restore --latest
   devctl backup restore 20261121T075600.123Z
   devctl backup restore --latest --redis cache
@@ -94,19 +95,20 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 	if whole {
 		warnOfMissing(d, from)
 	}
-	if err := confirmRestore(cmd, d, from); err != nil {
-		return err
-	}
 	c, _, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	occupied := backups.Occupied(ctx, d.Stack(c), from, !whole)
+	if err := confirmRestore(cmd, d, from, occupied); err != nil {
+		return err
+	}
 	d.KeepBackupKey(ctx, spec)
 	show := d.Display()
 	defer show.Close()
 	keys := backups.KeysOf(catalog.Home, spec.Stack)
-	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Named: !whole, Now: d.Now(), Timeout: timeout}
+	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Named: !whole, Now: d.Now(), Timeout: timeout, Replace: occupied}
 	done, err := plan.Run(ctx, d.Stack(c))
 	if err != nil {
 		return err
@@ -131,20 +133,30 @@ func warnOfMissing(d *session.Session, from backups.Stored) {
 	}
 }
 
-// confirmRestore asks before a restore replaces volumes or PostgreSQL servers.
-func confirmRestore(cmd *cobra.Command, d *session.Session, from backups.Stored) error {
-	replaced := slices.DeleteFunc(slices.Clone(from.Selected), func(p backup.Part) bool {
-		return p.Kind != backup.VolumePart && p.Kind != backup.PostgresPart
+// confirmRestore asks before a restore replaces volumes, PostgreSQL servers, or keys of the occupied parts.
+func confirmRestore(cmd *cobra.Command, d *session.Session, from backups.Stored, occupied []backup.Part) error {
+	age := view.Age(d.Now().Sub(from.Time))
+	replaced := lists.Filter(from.Selected, func(p backup.Part) bool {
+		return p.Kind == backup.VolumePart || p.Kind == backup.PostgresPart
 	})
-	if len(replaced) == 0 {
+
+	var questions []string
+	if len(replaced) > 0 {
+		const question = "Replace %s with the data from %s ago, and restart the services? The present data is kept."
+		questions = append(questions, fmt.Sprintf(question, backup.JoinParts(replaced), age))
+	}
+	if len(occupied) > 0 {
+		const question = "Replace keys in the %s with those from %s ago? Their present values are lost. Keys that the backup lacks stay."
+		questions = append(questions, fmt.Sprintf(question, backup.JoinParts(occupied), age))
+	}
+	if len(questions) == 0 {
 		return nil
 	}
+
 	if err := session.MayAsk(cmd, d); err != nil {
 		return err
 	}
-	question := fmt.Sprintf("Replace %s with the data from %s ago, and restart the services? The present data is kept.",
-		backup.JoinParts(replaced), view.Age(d.Now().Sub(from.Time)))
-	return session.Confirm(cmd.Context(), d, question)
+	return session.Confirm(cmd.Context(), d, strings.Join(questions, "\n"))
 }
 
 func sayRestored(d *session.Session, name string, done backups.Restored) {

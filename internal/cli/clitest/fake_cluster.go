@@ -21,6 +21,7 @@ type fakeCluster struct {
 	fakeAlarms
 	fakeUsage
 	fakeMaintenance
+	fakeImports
 	Live      []api.Identity
 	Requested []api.RedisServer
 
@@ -84,6 +85,9 @@ func (c *fakeCluster) Backup(context.Context) (api.BackupTask, error) {
 }
 
 func (c *fakeCluster) Restore(_ context.Context, req api.RestoreRequest) (api.BackupTask, error) {
+	if req.Replace {
+		req.Backup += " over keys"
+	}
 	c.Restored = append(c.Restored, req.Backup)
 	return c.Task, c.Refuse
 }
@@ -285,6 +289,11 @@ func (c *fakeCluster) ServerData(_ context.Context, name string) (io.ReadCloser,
 func (c *fakeCluster) RestoreServer(_ context.Context, backup string, s api.SavedServer, _ func() (io.ReadCloser, error)) error {
 	c.Restored = append(c.Restored, backup+" "+s.Name)
 	return c.Refuse
+}
+
+func (c *fakeCluster) RestoreOverServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error {
+	s.Name += " over keys"
+	return c.RestoreServer(ctx, backup, s, open)
 }
 
 func (c *fakeCluster) Drain(ctx context.Context, _ api.DrainRequest) (api.DrainResponse, error) {

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/lists"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -55,20 +56,20 @@ const (
 
 // restoreStoredShards lets the controllers restore the shards, and waits until they are complete.
 func (r *restoring) restoreStoredShards(ctx context.Context) error {
-	task, err := r.stack.API.Restore(ctx, api.RestoreRequest{Backup: r.From.Name})
+	task, err := r.stack.API.Restore(ctx, api.RestoreRequest{Backup: r.From.Name, Replace: r.replaces(backup.Cluster)})
 	if err != nil {
 		return err
 	}
 	of := func(b api.BackupStatus) *api.BackupTask { return b.Restore }
 	task, err = follow(ctx, r.stack, restoringCluster, restoredCluster, r.Timeout, task, of)
-	return r.afterShards(err, task.Writing)
+	return r.afterShards(err, task.Writing || task.Replace)
 }
 
 // sendShards restores the shards from files that this machine reads.
 func (r *restoring) sendShards(ctx context.Context, open backup.Opener) error {
 	s, info := r.stack, r.From.Cluster()
 	s.Show.Start(restoringCluster)
-	req := api.KeysRequest{Backup: info.Name, Keys: info.Keys()}
+	req := api.KeysRequest{Backup: info.Name, Keys: info.Keys(), Replace: r.replaces(backup.Cluster)}
 	for shard, file := range info.Shards {
 		s.Show.Wait(api.BackupTask{Keys: req.Before, Of: req.Keys}.Progress())
 		req.Last = shard == len(info.Shards)-1
@@ -86,7 +87,7 @@ func (r *restoring) afterShards(err error, writing bool) error {
 	if writing {
 		return ops.WithNext(err, "%s continues", RestoreCommand(r.From.Name, backup.Cluster))
 	}
-	return ops.WithNext(err, "%s and %s empty the stack, %s shows other backups", "destroy --no-backup", "up", "backup list")
+	return ops.WithNext(err, "%s tries again, %s shows other backups", RestoreCommand(r.From.Name, backup.Cluster), "backup list")
 }
 
 // servers restores the Redis servers on request. One that fails does not stop the others.
@@ -97,8 +98,12 @@ func (r *restoring) servers(ctx context.Context, names []string) error {
 		part := backup.ServerPart.Named(one.Name)
 		r.stack.Show.Start("Restoring " + part.String())
 		open, err := r.checkFile(ctx, part)
+		restore := r.stack.API.RestoreServer
+		if r.replaces(part) {
+			restore = r.stack.API.RestoreOverServer
+		}
 		if err == nil {
-			err = r.stack.API.RestoreServer(ctx, r.From.Name, one.SavedServer, open)
+			err = restore(ctx, r.From.Name, one.SavedServer, open)
 		}
 		switch {
 		case err == nil:
@@ -106,7 +111,7 @@ func (r *restoring) servers(ctx context.Context, names []string) error {
 			r.done.Keys += one.Keys
 			r.done.Servers++
 		case !r.Named && ops.Refused(err, http.StatusPreconditionFailed):
-			r.stack.Show.Done("Skipped " + part.String() + ", which is not empty")
+			r.stack.Show.Done("Skipped " + part.String() + ", which is not empty (--redis " + one.Name + " replaces its keys)")
 		default:
 			errs, failed = append(errs, err), append(failed, part)
 		}
@@ -127,6 +132,48 @@ func (r *restoring) serverOrder(ctx context.Context, names []string) []backup.Se
 		}
 	}
 	return append(first, last...)
+}
+
+// Occupied returns the parts of a restore that would replace keys, so that the user has to confirm it. Servers only count
+// if the user has named them. It leaves out what it cannot ask, and the controllers refuse that part if it has keys.
+func Occupied(ctx context.Context, s ops.Stack, from Stored, named bool) []backup.Part {
+	return lists.Filter(from.Selected, func(p backup.Part) bool {
+		if p != backup.Cluster && (p.Kind != backup.ServerPart || !named) || !from.HasData(p) {
+			return false
+		}
+		usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, p.Name) })
+		return err == nil && usage.Keys > 0 && unfinishedRestore(ctx, s, p) != from.Name
+	})
+}
+
+// unfinishedRestore returns the name of the backup of which the cluster or a server only has a part, or "".
+func unfinishedRestore(ctx context.Context, s ops.Stack, p backup.Part) string {
+	if p != backup.Cluster {
+		found, err := ops.Ask(ctx, func(ctx context.Context) ([]api.RedisServerStatus, error) { return s.API.RedisServers(ctx, p.Name) })
+		if err != nil {
+			return ""
+		}
+		return found[0].Restoring
+	}
+
+	st, _ := ops.Ask(ctx, s.API.Status) // without an answer, the user is asked
+	if t := st.Backups.Restore; t.Running() || t != nil && t.Writing && t.Problem != "" {
+		return t.Backup
+	}
+	return ""
+}
+
+func (r *restoring) replaces(p backup.Part) bool { return slices.Contains(r.Replace, p) }
+
+// partsWithKeys returns the cluster and the servers that belong into a stack's backups.
+func partsWithKeys(now api.Assigned) (parts []backup.Part) {
+	if now.Deployment != nil && now.Deployment.Redis.Shards > 0 {
+		parts = append(parts, backup.Cluster)
+	}
+	for _, server := range api.Saved(now.Servers) {
+		parts = append(parts, backup.ServerPart.Named(server.Name))
+	}
+	return parts
 }
 
 // lockClientsOut replaces the clients' password with one that they do not know. Their first write would block the restore.

@@ -23,6 +23,8 @@ type Restore struct {
 	Named   bool      // a user has named the parts, so none may be skipped
 	Now     time.Time // names the replaced data
 	Timeout time.Duration
+	// Replace are the parts from Occupied that the user has confirmed.
+	Replace []backup.Part
 
 	// recovering is the deployment that a new stack gets after its data, or nil. Such a restore replaces nothing. It
 	// skips what is complete, so that it can be repeated.
@@ -108,6 +110,11 @@ func RestoreCommand(name string, parts ...backup.Part) string {
 // check checks the files of a part, and returns how this machine opens them. It returns nil if the controllers can read
 // them: they have the backup and its key.
 func (r *restoring) check(ctx context.Context, p backup.Part) (backup.Opener, error) {
+	if why := r.From.WhyUnchecked(p); why != "" {
+		return nil, ops.WithNext(fmt.Errorf("devctl cannot read the %s in backup %s: %s", p, r.From.Name, why),
+			"%s writes its RDB file; start its engine with that file, and copy the keys with %s",
+			"backup export "+r.From.Name+" --to DIRECTORY", "redis import")
+	}
 	id := r.From.KeyOf(p)
 	if r.From.files == nil {
 		if id == "" {

@@ -34,7 +34,8 @@ func (k keeper) getShard(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// postKeys writes the keys of one file of a backup. It rejects the first file if the stack has keys.
+// postKeys writes the keys of one file of a backup. It rejects the first file if the stack has keys, unless they may
+// be replaced.
 func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	name := query.Get("backup")
@@ -58,16 +59,20 @@ func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
-	if err := k.beginKeys(r.Context(), name, total, primaries(shards), admin); err != nil {
+	req := api.KeysRequest{Backup: name, Keys: total, Replace: query.Get("replace") == "true"}
+	task, err := k.beginKeys(r.Context(), req, primaries(shards), admin)
+	if err != nil {
 		return err
 	}
 	done := before
 	restorer := s.restorer(admin, func(keys int) { done += int64(keys) })
-	failed := restorer.Restore(r.Context(), httpbody.Reader(w, r.Body))
+	restorer.Replace = task.Replace
+	file := httpbody.Reader(w, r.Body)
+	failed := restorer.Restore(r.Context(), file)
 	// Record this even if the client is gone, because the written keys stay.
 	err = kind.Backups.Update(context.WithoutCancel(r.Context()), k.Store, func(b *api.BackupStatus) error {
 		if b.Restore == nil { // a backup has found no keys yet, and has taken the restore as given up
-			b.Restore = sentRestore(name, total)
+			b.Restore = &task
 		}
 		if b.Restore.Backup != name {
 			return errors.New("another restore has started")
@@ -81,40 +86,41 @@ func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	})
 	if err := errors.Join(failed, err); err != nil {
-		return err
+		return httpbody.Abandon(file, err)
 	}
 	return httpbody.OK(w, struct{}{})
 }
 
 // beginKeys records that a client restores a backup. A client may continue a restore that it has started. Otherwise the
-// stack must be empty.
-func (k keeper) beginKeys(ctx context.Context, name string, total int64, primaries []string, admin redis.Credentials) error {
+// stack must be empty, or its keys may be replaced.
+func (k keeper) beginKeys(ctx context.Context, req api.KeysRequest, primaries []string, admin redis.Credentials) (api.BackupTask, error) {
 	held, err := redis.CountKeys(ctx, primaries, admin)
 	if err != nil {
-		return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
+		return api.BackupTask{}, &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
 	}
+
+	// It counts as ended, because the leader has no work with it.
+	now := time.Now()
+	task := api.BackupTask{Backup: req.Backup, Begun: now, Ended: now, Of: req.Keys, Problem: "devctl has not sent all of its files"}
 	err = kind.Backups.Update(ctx, k.Store, func(b *api.BackupStatus) error {
 		before := b.Restore
 		if before.Running() {
 			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.",
 				"backup %s is being restored", before.Backup)
 		}
-		if halfRestored(before) && before.Backup == name {
-			return nil
+
+		inherit(&task, before, req.Replace)
+		if !task.Writing && !task.Replace {
+			if held > 0 {
+				return &api.Error{Status: http.StatusConflict, Message: notEmpty(held)}
+			}
+			task.Writing = true
 		}
-		if held > 0 {
-			return &api.Error{Status: http.StatusConflict, Message: notEmpty(held)}
+		if halfRestored(before) && before.Backup == task.Backup {
+			task.Keys = before.Keys
 		}
-		b.Restore = sentRestore(name, total)
+		b.Restore = &task
 		return nil
 	})
-	return k.Explain(ctx, err)
-}
-
-// sentRestore returns the task of a restore whose files come from a client. The leader has no work with it.
-func sentRestore(name string, total int64) *api.BackupTask {
-	now := time.Now()
-	return &api.BackupTask{
-		Backup: name, Begun: now, Ended: now, Of: total, Writing: true, Problem: "devctl has not sent all of its files",
-	}
+	return task, k.Explain(ctx, err)
 }

@@ -1,4 +1,4 @@
-// Package redisbackups copies the shards of the Redis Cluster into backups, and writes their keys back.
+// Package redisbackups copies the shards of the Redis Cluster into backups, and writes keys from backups and imports.
 package redisbackups
 
 import (
@@ -31,6 +31,8 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: httpbody.WithJSON(k.postRestore)},
 			{Method: http.MethodGet, Path: api.PathShard, Role: api.Admin, Handle: k.getShard},
 			{Method: http.MethodPost, Path: api.PathKeys, Role: api.Admin, Stream: true, Handle: k.postKeys},
+			{Method: http.MethodGet, Path: api.PathClusterUsage, Role: api.Viewer, Handle: k.getUsage},
+			{Method: http.MethodPost, Path: api.PathClusterImport, Role: api.Admin, Stream: true, Handle: k.postImport},
 		},
 	}
 }

@@ -48,11 +48,12 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request, req api.Rest
 			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.",
 				"backup %s is being restored", before.Backup)
 		}
-		if halfRestored(before) && before.Backup != info.Name && !empty {
+		if halfRestored(before) && before.Backup != info.Name && !empty && !req.Replace {
 			return onlyPart(before, "no other one can be restored")
 		}
 		if !before.Running() {
-			b.Restore = &api.BackupTask{Backup: info.Name, Begun: s.Time, Of: info.Cluster().Keys(), Writing: halfRestored(before) && before.Backup == info.Name}
+			b.Restore = &api.BackupTask{Backup: info.Name, Begun: s.Time, Of: info.Cluster().Keys()}
+			inherit(b.Restore, before, req.Replace)
 		}
 		task = *b.Restore
 		return nil

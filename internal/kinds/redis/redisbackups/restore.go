@@ -46,7 +46,7 @@ func (l *leader) note(ctx context.Context, change func(*api.BackupStatus)) error
 	return backups.Note(ctx, l.Store, change)
 }
 
-// restore writes the keys of a backup into an empty stack, or into one where the same restore has started.
+// restore writes the keys of a backup into an empty cluster, into one where the same restore has started, or over its keys.
 func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) error {
 	shards, err := s.wholeShards()
 	if err != nil {
@@ -68,7 +68,7 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 	if err != nil {
 		return final(err)
 	}
-	if !task.Writing {
+	if !task.Writing && !task.Replace {
 		keys, err := redis.CountKeys(ctx, primaries(shards), admin)
 		if err != nil {
 			return err
@@ -80,12 +80,12 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 			return err
 		}
 	}
-	return l.writeKeys(ctx, s, info.Cluster(), open, admin)
+	return l.writeKeys(ctx, s, info.Cluster(), open, admin, task.Replace)
 }
 
-// notEmpty returns why no backup can be restored into the stack.
+// notEmpty returns why a restore without Replace is refused.
 func notEmpty(keys int64) string {
-	return fmt.Sprintf("the stack has %d keys, but a backup can only be restored into an empty stack", keys)
+	return fmt.Sprintf("the stack has %d keys, and the restore was not confirmed to replace them", keys)
 }
 
 // restorer returns a Restorer for the stack's Redis Cluster.
@@ -101,7 +101,8 @@ func (s state) restorer(admin redis.Credentials, restored func(keys int)) *redis
 	return r
 }
 
-func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open backup.Opener, admin redis.Credentials) error {
+func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open backup.Opener, admin redis.Credentials,
+	replace bool) error {
 	done, noted := int64(0), time.Now()
 	progress := func() error {
 		noted = time.Now()
@@ -115,6 +116,7 @@ func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open 
 			}
 		}
 	})
+	restorer.Replace = replace
 	for i := range info.Shards {
 		file, err := open(i)
 		if err != nil {

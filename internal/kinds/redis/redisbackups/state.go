@@ -93,7 +93,7 @@ func halfRestored(t *api.BackupTask) bool {
 // the restore, or copy a part of the data.
 func onlyPart(restored *api.BackupTask, so string) error {
 	return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("backup %s is not completely restored, so %s", restored.Backup, so),
-		Hint: fmt.Sprintf("`devctl backup restore %s --cluster` continues. To give it up, delete all keys, and run `devctl backup create`.", restored.Backup)}
+		Hint: fmt.Sprintf("`devctl backup restore %s --cluster` continues. To give it up, restore another backup over its keys.", restored.Backup)}
 }
 
 // primaries returns the addresses of the shards' primaries.
@@ -112,4 +112,13 @@ func countKeys(ctx context.Context, c kind.Controller, s state) (int64, error) {
 		return 0, err
 	}
 	return redis.CountKeys(ctx, primaries(shards), admin)
+}
+
+// inherit gives a new restore what it continues of the previous one. A cluster that only has a part of a backup stays
+// marked until a restore is complete. Otherwise a restore over keys sets no mark, because they are the users' data, and
+// need their backups.
+func inherit(task, before *api.BackupTask, replace bool) {
+	continues := halfRestored(before) && before.Backup == task.Backup
+	task.Replace = replace || continues && before.Replace
+	task.Writing = continues || halfRestored(before) && replace
 }

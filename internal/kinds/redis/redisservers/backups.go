@@ -75,12 +75,13 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 		}
 		defer file.Close()
 	}
-	if err := k.beginServer(ctx, s, name, saved); err != nil {
+	replace := query.Get("replace") == "true"
+	if err := k.beginServer(ctx, s, name, saved, replace); err != nil {
 		return err
 	}
 	k.Record(r, "restore of Redis server %s requested", saved.Name)
-	if err := k.fillServer(ctx, saved.Name, httpbody.Reader(w, file)); err != nil {
-		return err
+	if err := k.fillServer(ctx, saved.Name, httpbody.Reader(w, file), replace); err != nil {
+		return httpbody.Abandon(httpbody.Reader(w, r.Body), err)
 	}
 	return httpbody.OK(w, struct{}{})
 }
@@ -95,8 +96,8 @@ func (k *keeper) openSaved(ctx context.Context, store backup.Place, name, server
 }
 
 // beginServer records that a server gets the keys of a backup. It creates a missing server. An existing one must be empty, unless
-// the same restore has started before.
-func (k *keeper) beginServer(ctx context.Context, s state, name string, saved api.SavedServer) error {
+// the same restore has started before, or its keys may be replaced. These are the user's data, so its backups continue.
+func (k *keeper) beginServer(ctx context.Context, s state, name string, saved api.SavedServer, replace bool) error {
 	one, err := s.servers.find(saved.Name)
 	switch {
 	case err != nil:
@@ -119,14 +120,14 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 			one.Instance, one.Open = saved.Instance, true
 		}
 		return k.storeServer(ctx, s, &one, req, (*List).add)
-	case one.Restoring == name:
+	case one.Restoring == name, replace:
 		return nil
 	}
 	info, err := s.info(ctx, one.RedisServer, patience)
 	if err != nil {
 		return err
 	}
-	if err := checkEmpty(one.Name, info); err != nil {
+	if err := checkEmpty(one.Name, name, info); err != nil {
 		return err
 	}
 	return k.setRestoring(ctx, one, name)
@@ -161,26 +162,38 @@ func (k *keeper) recoverPassword(ctx context.Context, one *server) error {
 }
 
 // checkEmpty refuses a server that has keys, or may have some. The restore of a whole backup only skips the former.
-func checkEmpty(name string, info redis.Fields) error {
+func checkEmpty(name, backup string, info redis.Fields) error {
 	switch {
 	case info.HasKeys():
-		return &api.Error{Status: kind.ErrNotEmpty.Status, Message: kind.ErrNotEmpty.Message,
-			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", name)}
+		hint := fmt.Sprintf("`devctl backup restore %s --redis %s` replaces its keys after a question.", backup, name)
+		return kind.Refuse(kind.ErrNotEmpty.Status, hint, "it is not empty")
 	case !serves(info):
-		return &api.Error{Status: http.StatusConflict, Message: "it is loading its data or changing its primary", Hint: "Try again in a moment."}
+		return errNotServing
 	}
 	return nil
 }
 
+var errNotServing = &api.Error{
+	Status: http.StatusConflict, Message: "it is loading its data or changing its primary", Hint: "Try again in a moment.",
+}
+
 // fillServer writes the keys of a file into a server, and ends its restore.
-func (k *keeper) fillServer(ctx context.Context, name string, file io.Reader) error {
+func (k *keeper) fillServer(ctx context.Context, name string, file io.Reader, replace bool) error {
 	s, one, err := findServer(ctx, k.Controller, name)
 	if err != nil {
 		return err
 	}
-	restorer := redis.Restorer{Creds: sentinel.Manager(s.manager), Restored: func(int) {}}
+	if err := k.restorer(s, one, replace).Restore(ctx, file); err != nil {
+		return err
+	}
+	return k.setRestoring(ctx, one, "")
+}
+
+// restorer returns a Restorer that follows the primary of a server.
+func (k *keeper) restorer(s state, one server, replace bool) *redis.Restorer {
+	restorer := &redis.Restorer{Creds: sentinel.Manager(s.manager), Replace: replace, Restored: func(int) {}}
 	restorer.Primary = func(ctx context.Context) (string, error) {
-		s, now, err := findServer(ctx, k.Controller, name)
+		s, now, err := findServer(ctx, k.Controller, one.Name)
 		if err == nil && now.Hash != one.Hash {
 			err = errors.New("another server has its name now")
 		}
@@ -191,10 +204,7 @@ func (k *keeper) fillServer(ctx context.Context, name string, file io.Reader) er
 		restorer.Replicas = one.Replicas > 0 && !alone
 		return s.primary(now.RedisServer)
 	}
-	if err := restorer.Restore(ctx, file); err != nil {
-		return err
-	}
-	return k.setRestoring(ctx, one, "")
+	return restorer
 }
 
 func (k *keeper) setRestoring(ctx context.Context, one server, name string) error {

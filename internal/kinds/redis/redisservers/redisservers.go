@@ -50,8 +50,10 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodGet, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.getServers)},
 			{Method: http.MethodGet, Path: api.PathRedisList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.deleteServer)},
-			{Method: http.MethodGet, Path: api.PathRedisData, Role: api.Admin, Handle: k.getServerData},
+			{Method: http.MethodGet, Path: api.PathRedisData, Role: api.Operator, Handle: k.getServerData},
 			{Method: http.MethodPost, Path: api.PathRedisData, Role: api.Admin, Stream: true, Handle: k.postServerData},
+			{Method: http.MethodGet, Path: api.PathRedisUsage, Role: api.Viewer, Handle: k.getUsage},
+			{Method: http.MethodPost, Path: api.PathRedisImport, Role: api.Operator, Stream: true, Handle: k.postImport},
 		},
 	}
 }

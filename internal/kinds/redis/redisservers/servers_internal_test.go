@@ -136,7 +136,7 @@ func TestCheckEmpty(t *testing.T) {
 		{map[string]string{"loading": "0", "role": "slave"}, http.StatusConflict},
 	} {
 		refusal := &api.Error{}
-		if err := checkEmpty("cache", tc.info); err != nil && !errors.As(err, &refusal) || refusal.Status != tc.want {
+		if err := checkEmpty("cache", "backup", tc.info); err != nil && !errors.As(err, &refusal) || refusal.Status != tc.want {
 			t.Errorf("%v: status %d, want %d: %v", tc.info, refusal.Status, tc.want, err)
 		}
 	}

@@ -1,0 +1,43 @@
+package api
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+)
+
+// Paths of the controller's API for the data of a Redis server, and of the Redis Cluster.
+const (
+	PathRedisUsage    = "/v1/redis/usage"    // GET ?name=NAME → RedisUsage
+	PathRedisImport   = "/v1/redis/import"   // POST ?name=NAME a Redis file → nothing
+	PathClusterUsage  = "/v1/cluster/usage"  // GET → RedisUsage
+	PathClusterImport = "/v1/cluster/import" // POST a Redis file → nothing
+)
+
+// RedisUsage describes the present data of a Redis server, or of the Redis Cluster.
+type RedisUsage struct {
+	Keys   int64 `json:"keys"`
+	Memory int64 `json:"memory"`         // maximum size of the data, in bytes
+	Used   int64 `json:"used,omitempty"` // bytes of Memory; only for a server
+}
+
+// RedisUsage asks a Redis server, or the Redis Cluster if server is empty.
+func (c *Client) RedisUsage(ctx context.Context, server string) (RedisUsage, error) {
+	path := redisPath(server, PathRedisUsage, PathClusterUsage)
+	return ask[RedisUsage](ctx, c, "count the keys", http.MethodGet, path, nil)
+}
+
+// ImportRedis writes the keys and functions of a Redis file into a server, or into the Redis Cluster if server is empty.
+// They replace those with the same names. open is as for Keys.
+func (c *Client) ImportRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error {
+	path := redisPath(server, PathRedisImport, PathClusterImport)
+	return wrap("write the keys", c.upload(ctx, path, open))
+}
+
+func redisPath(server, ofServer, ofCluster string) string {
+	if server == "" {
+		return ofCluster
+	}
+	return ofServer + "?name=" + url.QueryEscape(server)
+}

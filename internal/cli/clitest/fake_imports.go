@@ -1,0 +1,39 @@
+package clitest
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"devctl/api"
+)
+
+// fakeImports keeps the files of imports. In its maps, the name of the Redis Cluster is empty.
+type fakeImports struct {
+	Holding      map[string]api.RedisUsage
+	Imported     map[string][]byte
+	RefuseImport error
+}
+
+func (c *fakeImports) RedisUsage(_ context.Context, server string) (api.RedisUsage, error) {
+	usage, found := c.Holding[server]
+	if !found {
+		return usage, &api.Error{Status: http.StatusNotFound, Message: "not found"}
+	}
+	return usage, nil
+}
+
+func (c *fakeImports) ImportRedis(_ context.Context, server string, open func() (io.ReadCloser, error)) error {
+	if c.RefuseImport != nil {
+		return c.RefuseImport
+	}
+	file, err := open()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+
+	data, err := io.ReadAll(file)
+	c.Imported = map[string][]byte{server: data}
+	return err
+}

@@ -1,0 +1,156 @@
+package redisops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/bits"
+	"net/http"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/bytesize"
+	"devctl/internal/base/lists"
+	"devctl/internal/ops"
+)
+
+// Target is the name of a Redis server, or empty for the Redis Cluster.
+type Target string
+
+func (t Target) String() string {
+	if t == "" {
+		return "the Redis Cluster"
+	}
+	return "Redis server " + string(t)
+}
+
+// databases returns how many the target has.
+func (t Target) databases() uint64 {
+	if t == "" {
+		return 1
+	}
+	return 16 // Redis' default
+}
+
+// Usage asks a target what it holds.
+func Usage(ctx context.Context, s ops.Stack, t Target) (api.RedisUsage, error) {
+	usage, err := s.API.RedisUsage(ctx, string(t))
+	if !ops.Refused(err, http.StatusNotFound) {
+		return usage, err
+	}
+
+	if t != "" {
+		if _, unknown := s.API.RedisServers(ctx, string(t)); unknown != nil {
+			return usage, unknown
+		}
+	}
+	return usage, ops.WithNext(errors.New("the stack's controllers are too old for imports"), "%s upgrades them", "up")
+}
+
+// Import copies data into a target. Keys and libraries replace those with the same names, and all others stay.
+type Import struct {
+	From    Source
+	To      Target
+	Memory  int64  // of the target
+	TempDir string // needs room for the data
+	Partial bool   // what the target cannot store may be left out
+}
+
+// Run reads the whole source first. So it only changes the target if the source is complete, and nothing is lost.
+func (im Import) Run(ctx context.Context, s ops.Stack) (Result, error) {
+	staged, err := newStaging(im.TempDir)
+	if err != nil {
+		return Result{}, err
+	}
+	defer staged.file.Close()
+	staged.show = s.Show
+	staged.databases = im.To.databases()
+	staged.oneDatabase = im.From.OneDatabase()
+
+	size, err := im.read(ctx, s, staged)
+	if err == nil {
+		err = im.check(staged.Result, size)
+	}
+	if err != nil {
+		return staged.Result, fmt.Errorf("nothing was imported: %w", err)
+	}
+
+	s.Show.Start("Importing into " + im.To.String())
+	err = s.API.ImportRedis(ctx, string(im.To), func() (io.ReadCloser, error) {
+		return io.NopCloser(&upload{file: io.NewSectionReader(staged.file, 0, size), size: size, show: s.Show}), nil
+	})
+	if err != nil {
+		return staged.Result, im.explain(fmt.Errorf("%s may only have a part of the data: %w", im.To, err))
+	}
+	s.Show.Done("Imported into " + im.To.String())
+	return staged.Result, nil
+}
+
+// read fills the temporary file, and returns its size.
+func (im Import) read(ctx context.Context, s ops.Stack, staged *staging) (int64, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.Show.Start("Reading the source")
+	if err := im.From.Read(ctx, staged); err != nil {
+		return 0, err
+	}
+	size, err := staged.finish()
+	if err == nil {
+		s.Show.Done("Read " + ops.Count(staged.Keys, "key", "keys"))
+	}
+	return size, err
+}
+
+// keyOverhead is the least memory that a key takes in addition to its size in a file, in bytes.
+const keyOverhead = 32
+
+// check refuses data that the target cannot store.
+func (im Import) check(found Result, size int64) error {
+	if len(found.Losses) > 0 && !im.Partial {
+		err := fmt.Errorf("%s cannot store:\n  %s", im.To, strings.Join(lists.Map(found.Losses, Loss.String), "\n  "))
+		return ops.WithNext(err, "add --partial to import everything else")
+	}
+	if least := size + keyOverhead*int64(found.Keys); least > im.Memory {
+		err := fmt.Errorf("the data needs at least %s of memory, but %s has %s",
+			bytesize.Rounded(least), im.To, bytesize.Rounded(im.Memory))
+		return im.needsMemory(err, least)
+	}
+	return nil
+}
+
+// explain adds the next step to an error of the upload.
+func (im Import) explain(err error) error {
+	if ops.Refused(err, http.StatusInsufficientStorage) || strings.Contains(err.Error(), "OOM command not allowed") {
+		return im.needsMemory(err, im.Memory)
+	}
+	return ops.WithNext(err, "run the import again; %s shows the state of the stack", "status")
+}
+
+// needsMemory suggests at least twice the memory that is too little.
+func (im Import) needsMemory(err error, tooLittle int64) error {
+	if im.To == "" {
+		return ops.WithNext(err, "raise devctl:redis.maxmemory in the spec, run %s, and import again", "up")
+	}
+	mib := 1 << bits.Len64(uint64(2*tooLittle-1)>>20)
+	return ops.WithNext(err, "run %s, and import again", fmt.Sprintf("redis update %s --memory %dMiB", string(im.To), mib))
+}
+
+// upload shows how much of a file was sent.
+type upload struct {
+	file       io.Reader
+	size, sent int64
+	show       ops.Progress
+	shown      time.Time
+}
+
+func (u *upload) Read(p []byte) (int, error) {
+	n, err := u.file.Read(p)
+	u.sent += int64(n)
+	if time.Since(u.shown) > progressEvery {
+		u.shown = time.Now()
+		u.show.Wait(fmt.Sprintf("the keys to be written: %d%%", 100*u.sent/u.size))
+	}
+	return n, err
+}
