@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"devctl/internal/backup"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
@@ -55,24 +56,48 @@ func warnAboutBackups(d *session.Session, text string) {
 	fmt.Fprintf(d.Streams.Err, "%s%s.\n", d.ErrStyle().Warn("warning: "), text)
 }
 
-// takeLastBackup returns an error if destroy must stop. After a failure, it asks again.
+// takeLastBackup returns an error if destroy must stop. After a failure, it asks again, and returns what is in no backup.
 func takeLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, plan backups.LastBackup,
-	opts destroyOptions) error {
+	opts destroyOptions) (unsaved []backup.Part, err error) {
 	stack := spec.Stack
 	show := d.Display()
-	err := d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
+	err = d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
 	show.Close()
 	switch {
 	case ctx.Err() != nil:
-		return ops.WithNext(ctx.Err(), "nothing was removed; %s skips the backup", "destroy --no-backup")
+		return nil, ops.WithNext(ctx.Err(), "nothing was removed; %s skips the backup", "destroy --no-backup")
 	case err == nil:
-		return nil
+		return nil, nil
 	case d.Global.Yes && spec.Destroy.NeedsBackup() && !opts.noBackup:
-		return ops.WithNext(fmt.Errorf("nothing was removed, because the backups may lack the latest data: %w", err),
+		return nil, ops.WithNext(fmt.Errorf("nothing was removed, because the backups may lack the latest data: %w", err),
 			"%s shows more; %s deletes the data anyway", "status", "destroy --no-backup")
 	}
+
 	warnAboutBackups(d, "the backups may lack the latest data: "+err.Error())
-	return session.Confirm(ctx, d, fmt.Sprintf("Destroy stack %s anyway?", stack))
+	if plan.Obstacle == nil { // otherwise the user already knows
+		unsaved = warnOfUnsaved(ctx, d, spec)
+	}
+	return unsaved, session.Confirm(ctx, d, fmt.Sprintf("Destroy stack %s anyway?", stack))
+}
+
+// warnOfUnsaved names the data that is in no backup, as far as the stack and its backups can be read.
+func warnOfUnsaved(ctx context.Context, d *session.Session, spec *stacks.Spec) []backup.Part {
+	catalog, err := d.Backups()
+	if err != nil {
+		return nil
+	}
+
+	var holdings backups.Holdings
+	_ = d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) (err error) { // it may be broken
+		holdings, err = backups.HoldingsOf(ctx, s)
+		return err
+	})
+
+	unsaved, _ := catalog.Unsaved(ctx, holdings) // destroy also works without access to the backups
+	if len(unsaved) > 0 {
+		warnAboutBackups(d, "this data is in no backup: "+backup.JoinParts(unsaved))
+	}
+	return unsaved
 }
 
 // warnOfBucketRule warns if the bucket would delete backups too early. It stops no update, which may be a repair.

@@ -88,3 +88,42 @@ func TestDestroyStopsAfterAFailedBackup(t *testing.T) {
 	}
 	w.Run("destroy", "--yes", "--no-backup").Want(t, 0, "Removed stack local")
 }
+
+func TestDestroyNamesWhatIsInNoBackup(t *testing.T) {
+	t.Parallel()
+	server := func(name string, keys int64) backup.Server {
+		return backup.Server{SavedServer: api.SavedServer{Name: name}, File: backup.File{Keys: keys}}
+	}
+	own := &api.SealedSecrets{KeyID: backup.KeyID("simulated")}
+	stored := []backup.Info{
+		{Name: "3", Time: clitest.Time, Secrets: own, Servers: []backup.Server{server("saved", 1)},
+			Missing: map[string]string{"failing": "it is busy", "older": "it is busy", "volume files": "the disk is full"}},
+		{Name: "2", Time: clitest.Time, Secrets: own, Servers: []backup.Server{server("older", 1), server("failing", 0)}},
+		{Name: "1", Time: clitest.Time, Secrets: &api.SealedSecrets{KeyID: "earlier"}, Servers: []backup.Server{server("new", 1)}},
+	}
+	const all = "Redis server failing, Redis server new, volume files.\n"
+
+	for name, c := range map[string]struct {
+		flags, want string
+		silent      bool
+	}{
+		"the last backup fails": {want: all},
+		"no last backup":        {flags: "--no-backup", want: all},
+		"no controller":         {silent: true, want: "Redis server failing, volume files.\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := backingUp(t)
+			w.Session.Host.Backups = &clitest.FakeBackups{All: stored}
+			w.Cluster.Requested = []api.RedisServer{{Name: "saved"}, {Name: "older"}, {Name: "failing"}, {Name: "new"}}
+			w.Cluster.Statuses[0].Backups.Backup.Missing = "it lacks some parts"
+			if c.silent {
+				w.Cluster.Statuses = nil
+			}
+
+			w.Run(strings.Fields("destroy --yes "+c.flags)...).Want(t, 0,
+				"warning: this data is in no backup: "+c.want,
+				"No backup has the data of: "+c.want+"Other data is in 3 backups")
+		})
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/backup"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
@@ -87,6 +88,10 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume export") + " saves one"
 	}
 	lastBackup := planLastBackup(ctx, d, spec, opts)
+	var unsaved []backup.Part
+	if spec != nil && (lastBackup == nil || lastBackup.Obstacle != nil) {
+		unsaved = warnOfUnsaved(ctx, d, spec)
+	}
 	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ", stack, what)
 	if err := session.ConfirmName(ctx, d, question, stack); err != nil {
 		return err
@@ -97,9 +102,11 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 	defer release()
 	if lastBackup != nil {
-		if err := takeLastBackup(ctx, d, spec, *lastBackup, opts); err != nil {
+		failed, err := takeLastBackup(ctx, d, spec, *lastBackup, opts)
+		if err != nil {
 			return err
 		}
+		unsaved = append(unsaved, failed...)
 	}
 	removeRecords := planRecordRemoval(ctx, d, spec)
 	env, err := d.Open(ctx, stack, nil, nil)
@@ -127,7 +134,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 	switch {
 	case len(left.Backups) > 0:
-		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups))
+		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups, unsaved))
 	case left.Archives:
 		d.Say("Removed stack %s. Its PostgreSQL servers are in %s.\n  %s and %s restore one.\n  docker volume rm %s removes all backups.",
 			stack, d.Host.Backups.Where(stack), d.Command("up"), d.Command("postgres restore NAME --to latest"), d.Host.BackupVolume(stack))

@@ -186,10 +186,13 @@ func openURL(out *stacks.Outputs, port int) string {
 	return "http://" + ClientAddress(out.Endpoint.Address, port)
 }
 
-// BackupsLeft says where the backups of a destroyed stack are, and what to do with them.
-func BackupsLeft(d *session.Session, stack string, all []backup.Info) string {
+// BackupsLeft says where the backups of a destroyed stack are, and what to do with them. unsaved is in none of them.
+func BackupsLeft(d *session.Session, stack string, all []backup.Info, unsaved []backup.Part) string {
 	what := "Its Redis data"
-	if len(all[0].Volumes)+len(all[0].Postgres) > 0 {
+	switch {
+	case len(unsaved) > 0:
+		what = "No backup has the data of: " + backup.JoinParts(unsaved) + ".\nOther data"
+	case len(all[0].Volumes)+len(all[0].Postgres) > 0:
 		what = "Its data"
 	}
 	return what + fmt.Sprintf(" is in %s in %s, the latest %s old with %s.\n"+
