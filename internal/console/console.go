@@ -31,7 +31,8 @@ const policy = "default-src 'none'; script-src 'self' " + reloadScript + "; " +
 var allowed = map[string][]string{
 	http.MethodGet: {
 		api.PathStatus, api.PathInventory, api.PathHistory, api.PathEvents, api.PathJournal, api.PathBackupList,
-		api.PathRedisList, api.PathRedis, api.PathAlarms, api.PathUsage, api.PathPrometheus + "/api/v1/query_range",
+		api.PathRedisList, api.PathRedis, api.PathRedisUsage, api.PathAlarms, api.PathUsage,
+		api.PathPrometheus + "/api/v1/query_range",
 	},
 	http.MethodPost:   {api.PathControl, api.PathRollback, api.PathBackup, api.PathRedis},
 	http.MethodPut:    {api.PathDrain, api.PathRedis, api.PathSilences},

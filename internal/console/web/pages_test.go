@@ -68,6 +68,8 @@ func TestPages(t *testing.T) {
 		"sign-in": needsLink, "actions": sendsActions, "refusal": keepsDialog, "focus": keepsPlace, "logs": followsLogs,
 		"environments": listsEnvironments,
 		"lost file":    loadsAgain,
+		"server":       describesServer, "crashing server": showsCrashingServer, "lost member": showsLostMember,
+		"other page": closesDialog,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, b) })
 	}

@@ -1,5 +1,5 @@
 // What the console reads from the controllers. The Go package api describes the fields.
-import { get, lines } from "./api.js";
+import { get, lines, withQuery } from "./api.js";
 import { Feed } from "./store.js";
 
 const eventsKept = 500;
@@ -10,6 +10,7 @@ export const inventory = new Feed(2000, () => get("v1/inventory"));
 export const releases = new Feed(2000, () => get("v1/history"));
 export const alarms = new Feed(5000, () => get("v1/alarms"));
 export const redisServers = new Feed(1000, () => getList("v1/redis/list"));
+export const redisUsage = (name) => new Feed(2000, () => get(withQuery("v1/redis/usage", { name })));
 export const backups = new Feed(5000, () => getList("v1/backups"));
 
 // events has the latest one first. It leaves the stream after the stored events, because all tabs share six connections.

@@ -41,6 +41,27 @@ export function ownerOf(service) {
   return { page, name };
 }
 
+export const membersOfServer = (stack, name) => unitsOfService(stack, `${name}_redis`);
+
+// redisState judges a Redis server. One that does not run has the state of its worst member, as on the other pages.
+export function redisState(stack, { name, state, problem }) {
+  if (state === "deleting") return idle(state);
+  if (state === "running") return problem ? warn("degraded") : ok(state);
+  const [worst] = worstFirst(membersOfServer(stack, name));
+  return worst?.state.tone === "bad" ? worst.state : warn(state);
+}
+
+// clusterState judges the Redis Cluster. Its own state is "ok" as long as each shard has a primary.
+export function clusterState({ redis: { state, shards, problems }, nodes, units }) {
+  if (state !== "ok") return (state === "fail" ? bad : warn)(state);
+  const lacksMember = nodes.some((node) => node.role === "data" && node.missing)
+    || units.some((unit) => shardOf(unit) && unit.state.tone !== "ok")
+    || shards?.some((shard) => shard.replicas?.some((replica) => !replica.inSync));
+  return lacksMember || problems?.length > 0 ? warn("degraded") : ok(state);
+}
+
+export const hasCluster = (stack) => Boolean(stack.redis?.state) && stack.redis.state !== "none";
+
 export function alarmState(alarm) {
   if (alarm.silenced) return idle("silenced");
   return (alarm.severity === "critical" ? bad : warn)(alarm.severity);

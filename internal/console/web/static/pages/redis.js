@@ -1,19 +1,33 @@
 import { change, get, may, withQuery } from "../data/api.js";
-import { redisServers } from "../data/feeds.js";
+import { redisServers, redisUsage } from "../data/feeds.js";
 import { clusterQueries, redisQueries } from "../data/prometheus.js";
-import { bad, idle, ok, shardOf, warn, worstFirst } from "../data/stack.js";
+import { clusterState, hasCluster, membersOfServer, ok, redisState, shardOf, warn, worstFirst } from "../data/stack.js";
+import { useStore } from "../data/store.js";
 import { bytes, count, dateAndTime, MiB } from "../format.js";
-import { html, useState } from "../html.js";
-import { Action, Field } from "../parts/actions.js";
-import { ago, Badge, Card, code, Facts, Failure, Heading, link, Loaded, nodeChip, NotFound, Problem, several } from "../parts/basics.js";
+import { html, useMemo, useState } from "../html.js";
+import { Action, Choice, Field } from "../parts/actions.js";
+import {
+  ago, Badge, Card, code, Facts, Failure, Heading, isLog, link, Loaded, Log, nodeChip, NotFound, Problem, several,
+} from "../parts/basics.js";
 import { Charts } from "../parts/charts.js";
+import { shareMeter } from "../parts/meters.js";
 import { stateCell, Table } from "../parts/table.js";
 import { Workload } from "../parts/units.js";
 import { href } from "../route.js";
 
-function serverState({ state, problem }) {
-  if (state === "running") return problem ? warn("degraded") : ok(state);
-  return state === "deleting" ? idle(state) : warn(state);
+// The first policy is the default.
+const policies = [
+  "noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
+];
+const eviction = "maxmemory-policy";
+
+const policyOf = (server) => server.serviceSettings?.[eviction] ?? server.settings?.[eviction] ?? policies[0];
+
+// problemLine sums up a problem that is the log of a member.
+function problemLine(stack, { name, problem }) {
+  if (!isLog(problem)) return problem;
+  const [worst] = worstFirst(membersOfServer(stack, name));
+  return worst ? `Its member on ${worst.node} does not start.` : "A member does not start.";
 }
 
 const sizeOf = (fields) => ({ memory: Math.round(fields.memory * MiB), replicas: Number(fields.replicas) });
@@ -26,13 +40,17 @@ function SizeFields({ memory = 64 * MiB, replicas = 0 }) {
 
 function Create() {
   async function run(fields, request) {
-    await change("POST", withQuery("v1/redis", { request }), { name: fields.name, ...sizeOf(fields), durable: "durable" in fields });
+    const server = { name: fields.name, ...sizeOf(fields), durable: "durable" in fields };
+    if (fields.policy !== policies[0]) server.settings = { [eviction]: fields.policy };
+    await change("POST", withQuery("v1/redis", { request }), server);
     return `Creating ${fields.name}.`;
   }
   return html`
     <${Action} role="operator" label="Create server" title="Create server" look="primary" run=${run}>
       <${Field} label="Name" name="name" required autocapitalize="none" help="Lowercase letters, digits and hyphens." />
       <${SizeFields} />
+      <${Choice} label="Eviction policy" name="policy" values=${policies}
+        help="With noeviction, a full server refuses writes. A cache needs allkeys-lru." />
       <label><input type="checkbox" name="durable" /> Write to the disk before a write is confirmed (slower)</label>
     <//>`;
 }
@@ -62,18 +80,39 @@ function ServerActions({ server: { name, memory, replicas = 0, deleted } }) {
     <//>`;
 }
 
-// Password only reads the secret when the user asks for it.
-function Password({ name }) {
+// ServerURL only reads the password when the user asks for it.
+function ServerURL({ stack, server: { name, port, tls, open } }) {
   const [{ password, error }, setAnswer] = useState({});
   const show = () => get(withQuery("v1/redis", { name })).then(([server]) => setAnswer({ ...server }), (error) => setAnswer({ error }));
+  const login = open ? "" : `default:${password ?? "xxxxx"}@`;
+  const url = `${tls === "required" ? "rediss" : "redis"}://${login}${stack.endpoint.address}:${port}`;
+  const toggle = html`<button onClick=${password ? () => setAnswer({}) : show}>${password ? "Hide password" : "Show password"}</button>`;
   return html`
-    ${password && html`<p>${code(password)}</p>`}
-    <button onClick=${password ? () => setAnswer({}) : show}>${password ? "Hide password" : "Show password"}</button>
+    ${several([code(url), !open && may("operator") && toggle])}
     ${error && html`<${Failure} error=${error} />`}`;
 }
 
+function ServerFacts({ stack, server }) {
+  const { data, error } = useStore(useMemo(() => redisUsage(server.name), [server.name]));
+  const usage = error ? undefined : data; // a server that does not respond has no known usage
+  const facts = {
+    Memory: usage ? shareMeter(usage.used, server.memory) : bytes(server.memory),
+    Keys: usage?.keys.toLocaleString("en"),
+    "Eviction policy": policyOf(server),
+    Engine: server.engine === "valkey" ? "Valkey" : "Redis",
+    Primary: link("nodes", server.node),
+    Replicas: server.replicas ?? 0,
+    Durable: server.durable ? "yes" : "no",
+    TLS: server.tls,
+    Created: ago(server.created),
+    Expires: server.expires && dateAndTime(server.expires),
+    URL: html`<${ServerURL} stack=${stack} server=${server} />`,
+  };
+  return html`<${Facts} of=${facts} />`;
+}
+
 function Cluster({ stack }) {
-  const { state, shards, slotsAssigned, resharding, problems = [] } = stack.redis;
+  const { shards, slotsAssigned, resharding, problems = [] } = stack.redis;
   const facts = {
     Address: code(`${stack.endpoint.address}:${stack.endpoint.port}`),
     Slots: `${slotsAssigned} of 16384`,
@@ -86,7 +125,7 @@ function Cluster({ stack }) {
   };
   const members = stack.units.filter(shardOf);
   return html`
-    <${Card} title="Cluster" tools=${html`<${Badge} state=${({ ok, fail: bad }[state] ?? warn)(state)} />`}>
+    <${Card} title="Cluster" tools=${html`<${Badge} state=${clusterState(stack)} />`}>
       ${problems.map((text) => html`<${Problem} text=${text} />`)}
       <${Facts} of=${facts} />
       <${Table} rows=${shards} columns=${columns} id=${(shard) => shard.slots || shard.primary.address} empty="No shards yet" />
@@ -96,41 +135,37 @@ function Cluster({ stack }) {
 
 export function Redis({ stack }) {
   const columns = {
-    Name: (server) => html`${link("redis", server.name)}<p><small>${server.problem}</small></p>`,
+    Name: (server) => html`
+      ${link("redis", server.name)}
+      <p><small>${problemLine(stack, server)}</small></p>
+      ${isLog(server.problem) && html`<${Log} text=${server.problem} />`}`,
     State: stateCell,
-    Address: (server) => code(`${stack.endpoint.address}:${server.port}`),
+    Address: (server) => html`<code class="unbroken">${stack.endpoint.address}:${server.port}</code>`,
     Memory: (server) => bytes(server.memory),
     Node: (server) => link("nodes", server.node),
     Replicas: (server) => server.replicas ?? 0,
     Actions: may("operator") && ((server) => html`<${ServerActions} server=${server} />`),
   };
   const table = (servers) => html`
-    <${Table} rows=${worstFirst(servers.map((server) => ({ ...server, state: serverState(server) })))} columns=${columns}
+    <${Table} rows=${worstFirst(servers.map((server) => ({ ...server, state: redisState(stack, server) })))} columns=${columns}
       empty="No Redis servers" hint="Each server has its own address, password and memory." />`;
   return html`
     <${Heading} title="Redis"><${Create} /><//>
     <${Card} title="Servers"><${Loaded} feed=${redisServers}>${table}<//><//>
-    ${stack.redis.state && stack.redis.state !== "none" && html`<${Cluster} stack=${stack} />`}`;
+    ${hasCluster(stack) && html`<${Cluster} stack=${stack} />`}`;
 }
 
 export function RedisServer({ stack, name }) {
   function show(servers) {
     const server = servers.find((server) => server.name === name);
     if (!server) return html`<${NotFound} name=${name} />`;
-    const facts = {
-      Address: code(`${stack.endpoint.address}:${server.port}`),
-      Memory: bytes(server.memory),
-      Primary: link("nodes", server.node),
-      Replicas: server.replicas ?? 0,
-      Durable: server.durable ? "yes" : "no",
-      TLS: server.tls,
-      Created: ago(server.created),
-      Expires: server.expires && dateAndTime(server.expires),
-      Password: server.open ? "not needed" : may("operator") && html`<${Password} name=${name} />`,
-    };
     return html`
-      <${Heading} title=${name} state=${serverState(server)}><${ServerActions} server=${server} /><//>
-      <${Card}><${Problem} text=${server.problem} /><${Facts} of=${facts} /><//>
+      <${Heading} title=${name} state=${redisState(stack, server)}><${ServerActions} server=${server} /><//>
+      <${Card}>
+        <${Problem} text=${problemLine(stack, server)} />
+        ${isLog(server.problem) && html`<${Log} text=${server.problem} />`}
+        <${ServerFacts} stack=${stack} server=${server} />
+      <//>
       <${Workload} stack=${stack} service="${name}_redis" queries=${redisQueries(name)} />`;
   }
   return html`<${Loaded} feed=${redisServers}>${show}<//>`;

@@ -2,11 +2,13 @@
 import { may } from "../data/api.js";
 import { refresh, Store, useStore } from "../data/store.js";
 import { html, useEffect, useLayoutEffect, useRef, useState } from "../html.js";
+import { route } from "../route.js";
 import { Failure } from "./basics.js";
 
 const toastTime = 8000;
 const question = new Store(null);
 const toast = new Store(null);
+route.listen(() => question.set(null)); // a question is about the page that has asked it
 
 // Action is a button for the users with a role. Its dialog keeps the children and the function run from the time of the click, so a live
 // update cannot change what the user confirms. run gets the values of the fields and an ID of this dialog, and returns a message.
@@ -19,6 +21,15 @@ export function Action(props) {
 export function Field({ label, help, ...input }) {
   return html`
     <label class="field"><span>${label}</span><input autocomplete="off" ...${input} />${help && html`<small>${help}</small>`}</label>`;
+}
+
+export function Choice({ label, help, name, values }) {
+  return html`
+    <label class="field">
+      <span>${label}</span>
+      <select name=${name}>${values.map((value) => html`<option>${value}</option>`)}</select>
+      <small>${help}</small>
+    </label>`;
 }
 
 export function Dialog() {

@@ -75,6 +75,11 @@ export function Failure({ title, error }) {
 
 export const Problem = ({ title, text }) => text && html`<${Failure} title=${title} error=${{ message: text }} />`;
 
+export const isLog = (text) => text?.includes("\n") ?? false;
+
+// Log shows its lines when the user asks for them.
+export const Log = ({ text }) => html`<details class="log"><summary>Log</summary><pre>${text}</pre></details>`;
+
 // Loaded calls its child with the data of a feed, and says if that data is missing or old.
 export function Loaded({ feed, children }) {
   const { data, time, error } = useStore(feed);

@@ -1,7 +1,7 @@
 // What surrounds each page.
 import { session } from "../data/api.js";
 import { status } from "../data/feeds.js";
-import { idle } from "../data/stack.js";
+import { clusterState, hasCluster, idle, ownerOf } from "../data/stack.js";
 import { clock, useStore } from "../data/store.js";
 import { duration } from "../format.js";
 import { html, useState } from "../html.js";
@@ -28,7 +28,10 @@ const icons = {
 function troubleByPage(stack) {
   const troubled = (items) => items.filter(({ state }) => state.tone === "bad").length;
   const alarms = stack.problems.filter((problem) => problem.alarm).length;
-  return { nodes: troubled(stack.nodes), services: troubled(stack.services), postgres: troubled(stack.postgres), alarms };
+  const failed = stack.units.filter(({ service, state }) => service && ownerOf(service).page === "redis" && state.tone === "bad");
+  const cluster = hasCluster(stack) && clusterState(stack).tone !== "ok";
+  const redis = new Set(failed.map((unit) => unit.service)).size + Number(cluster);
+  return { nodes: troubled(stack.nodes), services: troubled(stack.services), redis, postgres: troubled(stack.postgres), alarms };
 }
 
 export function Sidebar({ pages, current, stack }) {

@@ -1,4 +1,4 @@
-// Bars for what a node uses.
+// Bars for what a node or a server uses.
 import { bytes, percent } from "../format.js";
 import { html } from "../html.js";
 
@@ -20,3 +20,5 @@ export function diskMeter({ disks = [] }) {
   const { used, size } = disks.toSorted((a, b) => b.used / b.size - a.used / a.size)[0] ?? {};
   return meter("Disk", bytes(used), used / size, size && bytes(size));
 }
+
+export const shareMeter = (used, size) => meter(`${bytes(used)} of ${bytes(size)}`, percent(used / size), used / size);

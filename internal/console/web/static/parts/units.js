@@ -4,17 +4,18 @@ import { useUsage } from "../data/usage.js";
 import { bytes, compare, percent } from "../format.js";
 import { html, useRef } from "../html.js";
 import { href } from "../route.js";
-import { Card, link } from "./basics.js";
+import { Card, isLog, link, Log } from "./basics.js";
 import { Charts } from "./charts.js";
 import { Journal } from "./journal.js";
 import { stateCell, Table } from "./table.js";
 
 const placeOf = (unit) => `${unit.node}/${unit.name}`;
+const message = ({ message }) => (isLog(message) ? html`<${Log} text=${message} />` : message && html`<pre>${message}</pre>`);
 
 export function Units({ title, units, oneNode }) {
   const used = useUsage();
   const columns = {
-    Name: (unit) => html`<a href=${href("logs", `unit/${unit.name}`)}>${unit.label}</a>${unit.message && html`<pre>${unit.message}</pre>`}`,
+    Name: (unit) => html`<a href=${href("logs", `unit/${unit.name}`)}>${unit.label}</a>${message(unit)}`,
     State: stateCell,
     Node: !oneNode && ((unit) => link("nodes", unit.node)),
     CPU: (unit) => percent(used.ofUnits([unit]).cpu),

@@ -1,0 +1,94 @@
+package web_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/test/browser"
+)
+
+const redisBadge = "nav [href='#/redis'] b"
+
+func describesServer(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	s.redis[0].Engine = api.EngineValkey
+	s.redis[0].TLS = api.TLSRequired
+	s.redis[0].Settings.Eviction = "volatile-ttl"
+	s.redis[0].ServiceSettings.Eviction = "allkeys-lru"
+	v := open(t, b, s, api.Operator, desktop)
+	v.page("redis?name=cache", "16 MiB of 64 MiB", "25%", "12,345", "allkeys-lru", "Valkey", "rediss://default:xxxxx@198.18.0.10:30000")
+	v.Until("!" + browser.Exists(redisBadge))
+
+	v.page("redis")
+	v.Activate("[aria-label='Create server']")
+	v.Fill("dialog input", "pages")
+	offered := v.Eval("[...document.querySelectorAll('dialog option')].map((option) => option.value).join(', ')")
+	if err := new(api.RedisSettings).Set(api.RedisEviction, "?"); !strings.HasSuffix(err.Error(), fmt.Sprint("one of ", offered)) {
+		t.Errorf("the dialog offers %v, but: %v", offered, err)
+	}
+	v.Eval("document.querySelector('dialog select').value = 'allkeys-lfu'")
+	v.Picture("create-server")
+	v.confirm(`"settings":{"maxmemory-policy":"allkeys-lfu"}}`)
+}
+
+func showsCrashingServer(t *testing.T, b *browser.Browser) {
+	for name, width := range map[string]int{"desktop": desktop, "phone": phone} {
+		t.Run(name, func(t *testing.T) {
+			s := healthyStack()
+			log := strings.Repeat("1:M 04 Jan 10:00:00.000 * Reading RDB base file on AOF loading...\n", 15) + "Bad file format"
+			units := s.node("worker-1").Units
+			member := &units[slices.IndexFunc(units, func(u api.UnitStatus) bool { return strings.Contains(u.Name, "cache") })]
+			*member = api.UnitStatus{Name: member.Name, Active: "activating", Sub: "auto-restart", Message: log}
+			s.redis[0].State = api.ServerStarting
+			s.redis[0].Problem = log
+			v := open(t, b, s, api.Admin, width)
+			v.locked(func() {
+				v.refusals[api.PathRedisUsage] = &api.Error{Status: http.StatusConflict, Message: "it does not run"}
+			})
+
+			v.Until(browser.Exists(redisBadge) + "?.textContent == '1'")
+			for _, address := range []string{"redis", "redis?name=cache"} {
+				v.page(address)
+				if text := v.Shows("Its member on worker-1 does not start.", "failed"); strings.Contains(text, "Bad file") || strings.Contains(text, "starting") {
+					t.Errorf("%s shows:\n%s", address, text)
+				}
+				v.picture("crashing-"+name, address)
+
+				v.Click(".log summary")
+				v.Shows("Bad file format")
+				v.picture("log-"+name, address)
+			}
+		})
+	}
+}
+
+func showsLostMember(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	v := open(t, b, s, api.Viewer, desktop)
+	v.page("redis", "0-16383")
+	v.Has(".card header .badge.ok")
+
+	v.locked(func() {
+		lost := *s.node("data-2")
+		lost.State = api.NodeMissing
+		lost.Units = nil
+		s.status.Nodes = slices.DeleteFunc(s.status.Nodes, func(n api.NodeStatus) bool { return n.Name == lost.Name })
+		s.status.Missing = []api.NodeStatus{lost}
+		s.status.Redis.Shards[0].Replicas = nil
+	})
+	v.Shows("degraded")
+	v.Has(redisBadge)
+}
+
+func closesDialog(t *testing.T, b *browser.Browser) {
+	v := open(t, b, healthyStack(), api.Operator, desktop)
+	v.page("redis")
+	v.Activate("[aria-label='Delete cache']")
+	v.Has("dialog")
+	v.page("nodes", "4 GiB")
+	v.Until("!" + browser.Exists("dialog"))
+}
