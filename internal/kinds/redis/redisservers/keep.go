@@ -52,7 +52,12 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 			return slices.Contains(s.servers.All, one) && gone(one)
 		})
 		for i := range all.All {
-			all.All[i].Deleted, all.All[i].Manager = all.All[i].Deleted || expired(all.All[i]), hash
+			one := &all.All[i]
+			one.Manager = hash
+			if expired(*one) {
+				one.Deleted = true
+				one.Expired = true
+			}
 		}
 		s.servers = *all
 	})

@@ -20,7 +20,9 @@ func (g guard) holdings() []holding {
 		holding{hosts[api.ServiceBalancer], 1, "it has the last load balancer"})
 	counted := map[string]bool{} // volumes
 	for _, s := range g.Deployment.Servers {
-		out = append(out, copies("Redis server "+s.Name, hosts[s.Service()]...))
+		if !s.Deleted {
+			out = append(out, copies("Redis server "+s.Name, hosts[s.Service()]...))
+		}
 		for number := range s.Copies() {
 			counted[api.CopyVolume(s.Service(), number+1)] = true
 		}

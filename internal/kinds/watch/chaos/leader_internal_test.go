@@ -230,3 +230,26 @@ func TestHoursAndZones(t *testing.T) {
 		}
 	}
 }
+
+// TestFaultWaitsForAnExpiry requests a fault while the node deletes a Redis server.
+func TestFaultWaitsForAnExpiry(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	expired := api.RedisServer{Name: "page-1", Deleted: true}
+	w.Deployment.Servers = append(w.Deployment.Servers, expired)
+	w.assignments = append(w.assignments, api.Assignment{Node: "worker-1", Service: expired.Service(), Instance: &api.Instance{Number: 1}})
+
+	k := w.elect().keeper
+	asked := 0
+	k.Status = func(context.Context) (api.Status, error) {
+		asked++
+		st := w.Status
+		st.Settled = asked > 2
+		return st, nil
+	}
+	request := api.FaultRequest{ID: "1", Scope: api.ScopeNode, Name: "worker-1", Seconds: 60}
+	_, err := k.request(httptest.NewRequest(http.MethodPost, api.PathChaos, nil), request)
+	if err != nil || len(w.crashes["worker-1"]) != 1 {
+		t.Errorf("the crashes are %v: %v", w.crashes, err)
+	}
+}

@@ -21,7 +21,7 @@ const (
 )
 
 func (k keeper) getPlan(w http.ResponseWriter, r *http.Request, s kind.State) error {
-	g, err := k.survey(r.Context(), s)
+	_, g, err := k.surveySettled(r.Context(), s)
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
@@ -46,7 +46,7 @@ func (k keeper) request(r *http.Request, req api.FaultRequest) (*api.Fault, erro
 	if last := key.In(s.Values).Fault; err != nil || last != nil && last.ID == req.ID {
 		return last, err
 	}
-	g, err := k.survey(r.Context(), s)
+	s, g, err := k.surveySettled(r.Context(), s)
 	if err != nil {
 		return nil, err
 	}

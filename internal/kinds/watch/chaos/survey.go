@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/api/nodecall"
+	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/watch/steady"
 )
@@ -23,6 +24,9 @@ import (
 const (
 	agentTimeout = 4 * time.Second
 	maxAnswer    = 1024 // bytes from an agent
+
+	settleTimeout = 5 * time.Second // it must leave time for the rest of a request
+	settlePause   = 250 * time.Millisecond
 )
 
 var errOld = errors.New("it runs an older devctl")
@@ -58,6 +62,22 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 		}
 	}
 	return g, nil
+}
+
+// surveySettled is survey for a user. It waits for a short change in a healthy stack, as when a Redis server expires.
+// It also returns the state that the guard has seen.
+func (k keeper) surveySettled(ctx context.Context, s kind.State) (kind.State, guard, error) {
+	patient, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	for {
+		g, err := k.survey(ctx, s)
+		if err != nil || g.Status.Settled || !g.Status.Healthy || backoff.Sleep(patient, settlePause) != nil {
+			return s, g, err
+		}
+		if s, err = k.Look(ctx); err != nil {
+			return s, g, err
+		}
+	}
 }
 
 // life asks a node for the life of an instance. Without a unit, it asks for that of the agent.
