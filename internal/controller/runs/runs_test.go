@@ -384,3 +384,34 @@ func TestTaskSurvivesRollback(t *testing.T) {
 		s.Expect("when it is deployed again", s.Step(time.Second), step.want...)
 	}
 }
+
+// TestWatchQuickReboot has a machine that is back before its heartbeat expires.
+func TestWatchQuickReboot(t *testing.T) {
+	t.Parallel()
+	s := controllertest.NewStory(t,
+		api.Service{Name: "alert", Image: "image", Trigger: &api.Trigger{Watches: []string{"web"}, Attempts: 1}},
+		api.Service{Name: "web", Image: "image", Instances: 1})
+	restartAgents := func() {
+		for i := range s.State.Nodes {
+			s.State.Nodes[i].Started = s.State.Nodes[i].Started.Add(time.Hour)
+		}
+	}
+	s.Step(0)
+	s.Report("web", "active", "running", "")
+	s.Step(time.Second)
+	s.Report("alert", "active", "exited", "")
+	s.Step(time.Second)
+
+	restartAgents()
+	s.Expect("when only the agent restarts", s.Step(time.Second))
+	s.Report("web", "inactive", "dead", "")
+	s.Expect("when the instance is stopped after that", s.Step(time.Second))
+	s.Report("web", "active", "running", "")
+	s.Step(time.Second)
+
+	restartAgents()
+	s.Report("web", "inactive", "dead", "")
+	s.Expect("when the machine has crashed", s.Step(time.Second), "alert web 198.18.0.21 down")
+	s.Report("web", "active", "running", "")
+	s.Expect("when the instance is back", s.Step(time.Second), "alert web 198.18.0.21 down", "alert web 198.18.0.21 up")
+}

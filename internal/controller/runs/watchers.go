@@ -128,7 +128,7 @@ func look(w state.Sight, s state.State, a api.Assignment, now time.Time) (after 
 			w.Up = false // this machine has replaced a lost one before anybody noticed
 			return w, a.Node + " was lost"
 		}
-		return state.Sight{Hash: a.Hash, Machine: n.ID, Up: true}, ""
+		return state.Sight{Hash: a.Hash, Machine: n.ID, Agent: n.Started.UnixMilli(), Up: true}, ""
 	case !w.Up:
 		return w, ""
 	case w.Planned || w.Hash != a.Hash:
@@ -143,6 +143,9 @@ func look(w state.Sight, s state.State, a api.Assignment, now time.Time) (after 
 	case n.ID != w.Machine:
 		w.Up = false
 		return w, a.Node + " was lost"
+	case !n.Leaving && u.Active == "inactive" && w.Agent != 0 && w.Agent != n.Started.UnixMilli():
+		w.Up = false // the machine is back before its heartbeat has expired
+		return w, a.Node + " has crashed"
 	case n.Leaving, u.Active == "inactive":
 		w.Planned = true
 		return w, ""

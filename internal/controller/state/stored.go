@@ -79,8 +79,9 @@ type Tick struct {
 
 // Sight is an instance with watchers, in the state that they know.
 type Sight struct {
-	Hash    string    `json:"hash"`    // of the version that was up
-	Machine string    `json:"machine"` // where it was up
+	Hash    string    `json:"hash"`            // of the version that was up
+	Machine string    `json:"machine"`         // where it was up
+	Agent   int64     `json:"agent,omitempty"` // when the agent there had started, as Unix time in milliseconds
 	Up      bool      `json:"up,omitempty"`
 	Planned bool      `json:"planned,omitempty"` // somebody stopped it, or its machine, in order
 	Moved   bool      `json:"moved,omitempty"`   // it was up on another node, and has not been on this one yet
