@@ -26,9 +26,9 @@ type Server struct {
 	CA        string         // of its own HTTPS certificate, as PEM
 	Roots     *x509.CertPool // of the certificates that it issues
 	RootPEM   string         // the same
+	DNS       *knot.Server
 
 	dir    string
-	dns    *knot.Server
 	manage string // URL
 	client *http.Client
 }
@@ -45,11 +45,11 @@ func Start(t *testing.T, address string, challengePort int, lifetime time.Durati
 		t.Fatal(err)
 	}
 	listen, manage := program.FreeAddress(t, address), program.FreeAddress(t, "127.0.0.1")
-	s := &Server{Directory: "https://" + listen + "/dir", CA: ca.Cert, Roots: x509.NewCertPool(), dir: t.TempDir(), dns: knot.Start(t, "127.0.0.1")}
+	s := &Server{Directory: "https://" + listen + "/dir", CA: ca.Cert, Roots: x509.NewCertPool(), dir: t.TempDir(), DNS: knot.Start(t, "127.0.0.1")}
 	pair := s.write(t, "pebble.pem", own.Cert+own.Key)
 	config := s.write(t, "pebble.json", fmt.Sprintf(`{"pebble": {"listenAddress": %q, "managementListenAddress": %q, "certificate": %q, "privateKey": %[3]q,
 		"httpPort": %d, "keyAlgorithm": "ecdsa", "profiles": {"default": {"validityPeriod": %.0f}}}}`, listen, manage, pair, challengePort, lifetime.Seconds()))
-	program.Start(t, "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", program.Built(t, "pebble"), "-config", config, "-dnsserver", s.dns.Address())
+	program.Start(t, "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", program.Built(t, "pebble"), "-config", config, "-dnsserver", s.DNS.Address())
 
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM([]byte(ca.Cert))
@@ -95,7 +95,7 @@ func (s *Server) Resolve(t *testing.T, address string) {
 	if address != "" {
 		records = "*.example A " + address + "\n"
 	}
-	s.dns.Load(t, records)
+	s.DNS.Load(t, records)
 }
 
 func (s *Server) write(t *testing.T, name, text string) string {

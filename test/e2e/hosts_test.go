@@ -94,6 +94,8 @@ func TestHosts(t *testing.T) {
 	s.step(t, "a second app deploys from its own folder", secondApp)
 	pebble := acme.Start(t, s.address(1), api.HTTPPort, 24*time.Hour)
 	pebble.Resolve(t, s.endpoint())
+	// The leader looks up the hosts whose orders fail. No name server answers here, so it only knows /etc/hosts.
+	docker(t, "exec", node(t, s.status(t), "main-1").ID, "sh", "-c", "echo nameserver 127.0.0.1 >/etc/resolv.conf")
 
 	s.step(t, "no request fails while certificates and instances change", func(t *testing.T, s *stack) {
 		both := pebble.Roots.Clone()
@@ -112,6 +114,7 @@ func TestHosts(t *testing.T) {
 		certified(t, www, pebble.Roots, workers...)
 	})
 	first := certified(t, www, pebble.Roots, s.endpoint())
+	s.step(t, "a site moves here without a warning", func(t *testing.T, s *stack) { siteMoves(t, s, pebble) })
 
 	const late = "late.example.test"
 	pebble.Resolve(t, "")
@@ -125,7 +128,7 @@ func TestHosts(t *testing.T) {
 	})
 	t.Log(s.must(t, "status").stdout)
 	remove(t, node(t, st, st.Endpoint.Holder).ID) // the next order finds the address on its way, or at the other worker
-	pebble.Resolve(t, s.endpoint())
+	leadHere(t, s, pebble, late)
 	certified(t, late, pebble.Roots, workers...)
 	s.healthy(t, 3)
 
@@ -135,6 +138,49 @@ func TestHosts(t *testing.T) {
 	t.Log(s.must(t, "recover", "--yes").stderr)
 	if got := certified(t, www, pebble.Roots, workers...); got != first {
 		t.Errorf("the recovered stack has certificate %s, want %s", got, first)
+	}
+}
+
+// leadHere changes the address of a host to the endpoint, for the issuer and for the leader.
+func leadHere(t *testing.T, s *stack, pebble *acme.Server, host string) {
+	t.Helper()
+	pebble.Resolve(t, s.endpoint())
+	docker(t, "exec", node(t, s.status(t), "main-1").ID, "sh", "-c", fmt.Sprintf("echo %s %s >>/etc/hosts", s.endpoint(), host))
+}
+
+// siteMoves follows the guide. Its user removes the old server's certificate before DNS has changed.
+func siteMoves(t *testing.T, s *stack, pebble *acme.Server) {
+	const host = "moved.example.test"
+	vendor, err := pki.NewAuthority("vendor", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, err := vendor.Issue(pki.Profile{CommonName: host, Addresses: []string{host}, Server: true}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	deploy := func(moreKeys string) string {
+		const service = "  moved: {build: ./web, x-devctl: {port: 8080, host: %s%s}}\nsecrets: {old: {file: old.pem}}\n"
+		s.write(t, "stacks/team.yaml", strings.Replace(withHosts, "green", "blue", 1)+fmt.Sprintf(service, host, moreKeys))
+		return s.must(t, "deploy", "--yes").stderr
+	}
+
+	pebble.Resolve(t, "")
+	s.write(t, "stacks/old.pem", old.Cert+vendor.Cert+old.Key)
+	deploy(", host_certificate: old")
+	both := pebble.Roots.Clone()
+	both.AppendCertsFromPEM([]byte(vendor.Cert))
+	defer loadWith(t, "https://"+host, visitor(s.address(21), both, false))()
+	if said := deploy(""); !strings.Contains(said, host+" still has its previous certificate") {
+		t.Errorf("deploy does not warn of the failed order:\n%s", said)
+	}
+
+	leadHere(t, s, pebble, host)
+	certified(t, host, pebble.Roots, s.address(21), s.address(22))
+
+	const challenge = "http://" + host + "/.well-known/acme-challenge/of-the-app"
+	if got, err := fetch(visitor(s.endpoint(), pebble.Roots, false), challenge); !strings.HasPrefix(got, "moved-1") {
+		t.Errorf("the app does not get its challenge: %q, %v", got, err)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestFailing(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			later := api.Status{Services: []api.ServiceStatus{tc.later}}
-			stack := ops.Stack{API: world{status: later}, After: time.After}
+			stack := ops.Stack{API: world{status: func() api.Status { return later }}, After: time.After}
 			begun := time.Now()
 			got := Failing(t.Context(), stack, api.Status{Services: []api.ServiceStatus{tc.first}}, "")
 			if waited := time.Since(begun); strings.Join(got, "\n") != tc.want || waited != tc.waits {

@@ -2,6 +2,7 @@
 package reach
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -28,6 +29,7 @@ const (
 	proxyPatience    = 10 * time.Second // until a proxy has started
 	issuerPatience   = time.Minute      // until an ACME server has issued a certificate
 	balancerPatience = time.Minute      // until a load balancer has found the servers healthy
+	reloadPatience   = 3 * time.Second  // until the proxies serve a certificate that the status has
 	pause            = 250 * time.Millisecond
 )
 
@@ -50,34 +52,48 @@ type Hosts struct {
 	Stack    ops.Stack
 	Network  Network
 	Now      func() time.Time
-	Endpoint string   // its address
-	CA       string   // the stack's, as PEM
-	Local    bool     // the stack is on this machine, so its names are not in DNS
-	Proxied  bool     // its names may lead to a CDN
-	Others   []string // more addresses of the endpoint
-	Kept     bool     // the controllers create its DNS records
-	Hosted   bool     // it runs on the user's own servers, whose hosting company may have a firewall
-	Balanced bool     // a load balancer is in front of it, whose address only DNS knows
+	Roots    *x509.CertPool // nil for those of this machine
+	Endpoint string         // its address
+	CA       string         // the stack's, as PEM
+	Local    bool           // the stack is on this machine, so its names are not in DNS
+	Proxied  bool           // its names may lead to a CDN
+	Others   []string       // more addresses of the endpoint
+	Kept     bool           // the controllers create its DNS records
+	Hosted   bool           // it runs on the user's own servers, whose hosting company may have a firewall
+	Balanced bool           // a load balancer is in front of it, whose address only DNS knows
 }
 
 // finding is why a host does not work. The zero value means that it does.
 type finding struct {
 	problem  string
 	patience time.Duration // how long waiting may help
+	lagging  bool          // the proxies may not have the latest certificate yet
+	failed   bool          // the problem is the issuer's, from an earlier order
 }
 
 // Await waits while that can help one of the URLs. It returns the problems that are left. st is the latest status,
 // and Await keeps its rows and problems up to date.
 func (h Hosts) Await(ctx context.Context, st *api.Status, urls []string) (problems []string, _ error) {
 	start, told := h.Now(), false
-	for hosts := hostsOf(urls); len(hosts) > 0; {
+	lastChange := start
+	hosts := hostsOf(urls)
+	found := h.visitAll(ctx, *st, hosts)
+	if h.retry(ctx, hosts, found) {
+		h.refresh(ctx, st)
+		found = h.visitAll(ctx, *st, hosts)
+	}
+
+	for {
 		var waiting []string
-		for i, found := range h.visitAll(ctx, *st, hosts) {
+		for i, one := range found {
 			switch {
-			case h.Now().Sub(start) < found.patience:
+			case h.Now().Sub(start) < one.patience:
 				waiting = append(waiting, hosts[i])
-			case found.problem != "" && !slices.Contains(problems, found.problem):
-				problems = append(problems, found.problem)
+				lastChange = h.Now()
+			case one.lagging && h.Now().Sub(lastChange) < reloadPatience:
+				waiting = append(waiting, hosts[i])
+			case one.problem != "" && !slices.Contains(problems, one.problem):
+				problems = append(problems, one.problem)
 			}
 		}
 		hosts = waiting
@@ -88,11 +104,39 @@ func (h Hosts) Await(ctx context.Context, st *api.Status, urls []string) (proble
 			told = true
 			h.Stack.Say("Waiting for HTTPS at %s.", strings.Join(hosts, ", "))
 		}
-		if latest, err := h.Stack.Status(ctx); err == nil { // the hosts may answer without the controllers
-			st.Kinds, st.Problems = latest.Kinds, latest.Problems
+		h.refresh(ctx, st)
+		found = h.visitAll(ctx, *st, hosts)
+	}
+	return append(problems, incomplete(*st, hostsOf(urls))...), ctx.Err()
+}
+
+func (h Hosts) refresh(ctx context.Context, st *api.Status) {
+	if latest, err := h.Stack.Status(ctx); err == nil { // the hosts may answer without the controllers
+		st.Kinds = latest.Kinds
+		st.Problems = latest.Problems
+	}
+}
+
+// retry asks for new orders of the hosts that lead to the stack, but whose last order has failed. It reports whether
+// the controllers have agreed. Older ones do not, nor do they for a previewer; they then retry by themselves.
+func (h Hosts) retry(ctx context.Context, hosts []string, found []finding) bool {
+	var req api.CertificateRetry
+	for i, one := range found {
+		if one.failed {
+			req.Hosts = append(req.Hosts, hosts[i])
 		}
 	}
-	return problems, ctx.Err()
+	return len(req.Hosts) > 0 && h.Stack.API.RetryCertificates(ctx, req) == nil
+}
+
+// incomplete returns what the user's certificates lack. That is known before their hosts lead to the stack.
+func incomplete(st api.Status, hosts []string) (problems []string) {
+	for _, host := range hosts {
+		if problem, found := front.WhyIncomplete(st, host); found {
+			problems = append(problems, problem)
+		}
+	}
+	return problems
 }
 
 func hostsOf(urls []string) (hosts []string) {
@@ -123,7 +167,7 @@ func (h Hosts) visit(ctx context.Context, st api.Status, host string) finding {
 	}
 	switch problem := h.checkDNS(ctx, host); {
 	case h.Kept && problem != "":
-		return finding{problem, proxyPatience}
+		return finding{problem: problem, patience: proxyPatience}
 	case h.Kept || problem != "":
 		return finding{problem: problem}
 	}
@@ -131,11 +175,11 @@ func (h Hosts) visit(ctx context.Context, st api.Status, host string) finding {
 }
 
 func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) finding {
-	certificate, err := h.handshake(ctx, host)
+	chain, err := h.handshake(ctx, host)
 	switch {
 	case err != nil && h.Balanced:
 		const text = "https://%s does not answer through the load balancer: %s; `devctl verify` names a wrong setting there"
-		return finding{fmt.Sprintf(text, host, err), balancerPatience}
+		return finding{problem: fmt.Sprintf(text, host, err), patience: balancerPatience}
 	case timedOut(err) && h.Hosted:
 		const text = "this machine gets no answer from port %d of %s: open that port in the firewall of your hosting company, " +
 			"and check that devctl:endpoint does not limit its clients"
@@ -144,18 +188,39 @@ func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) findi
 		const text = "this machine gets no answer from port %d of %s: if it should, add it to devctl:endpoint.portCidrs"
 		return finding{problem: fmt.Sprintf(text, api.HTTPSPort, h.Endpoint)}
 	case err != nil:
-		return finding{fmt.Sprintf("https://%s does not answer on this machine: %s", host, err), proxyPatience}
-	case certificate.VerifyHostname(nameOf(host)) != nil:
+		return finding{problem: fmt.Sprintf("https://%s does not answer on this machine: %s", host, err), patience: proxyPatience}
+	case chain[0].VerifyHostname(nameOf(host)) != nil:
 		return finding{problem: fmt.Sprintf("another server answers at https://%s", host)}
-	case h.Now().After(certificate.NotAfter):
-		return finding{problem: fmt.Sprintf("the certificate of %s has expired", host)}
-	case !front.Ordered(st) || !h.fromStack(certificate):
+	}
+	return h.checkCertificate(st, host, chain)
+}
+
+// checkCertificate judges what the proxies serve for a host, and what the status says about it.
+func (h Hosts) checkCertificate(st api.Status, host string, chain []*x509.Certificate) finding {
+	expired := h.Now().After(chain[0].NotAfter)
+	missing, isMissing := front.WhyMissing(st, host)
+	_, isIncomplete := front.WhyIncomplete(st, host)
+	fromStack := h.verify(chain, h.stackRoots()) == nil
+
+	switch {
+	case front.Ordering(st, host):
+		return finding{problem: cmp.Or(missing, host+" still waits for its certificate"), patience: issuerPatience}
+	case expired && !isMissing:
+		return finding{problem: fmt.Sprintf("the certificate of %s has expired", host), lagging: true, failed: true}
+	case isMissing:
+		return finding{problem: missing, failed: true}
+	case fromStack && front.Ordered(st):
+		return finding{problem: host + " still waits for a certificate that browsers trust", patience: issuerPatience}
+	case fromStack, isIncomplete, h.Proxied, front.IsOriginCertificate(chain[0]):
 		return finding{}
 	}
-	if problem, found := front.WhyUntrusted(st, host); found {
-		return finding{problem: problem}
+
+	err := h.verify(chain, h.Roots)
+	if _, noRoots := errors.AsType[x509.SystemRootsError](err); err == nil || noRoots {
+		return finding{}
 	}
-	return finding{host + " still waits for a certificate that browsers trust", issuerPatience}
+	const text = "this machine does not trust the certificate of %s from %.80q, so browsers may not either"
+	return finding{problem: fmt.Sprintf(text, host, chain[0].Issuer.CommonName), lagging: true}
 }
 
 func timedOut(err error) bool {
@@ -205,8 +270,8 @@ func leadsTo(address string, own []string) bool {
 	return slices.Contains(own, netip.AddrFrom4([4]byte(bytes[12:])).String())
 }
 
-// handshake returns the certificate that clients get. This machine need not trust it.
-func (h Hosts) handshake(ctx context.Context, host string) (*x509.Certificate, error) {
+// handshake returns the certificates that clients get, the host's first. This machine need not trust them.
+func (h Hosts) handshake(ctx context.Context, host string) ([]*x509.Certificate, error) {
 	address := h.Endpoint
 	if h.Local && gateway.IsLocalhost(host) {
 		address = gateway.Loopback.String()
@@ -214,10 +279,10 @@ func (h Hosts) handshake(ctx context.Context, host string) (*x509.Certificate, e
 	if h.Balanced {
 		address = nameOf(host)
 	}
-	var certificate *x509.Certificate
+	var chain []*x509.Certificate
 	config := &tls.Config{ServerName: nameOf(host), InsecureSkipVerify: true}
 	config.VerifyConnection = func(state tls.ConnectionState) error {
-		certificate = state.PeerCertificates[0]
+		chain = state.PeerCertificates
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
@@ -227,13 +292,21 @@ func (h Hosts) handshake(ctx context.Context, host string) (*x509.Certificate, e
 		return nil, err
 	}
 	_ = conn.Close() // nothing was sent
-	return certificate, nil
+	return chain, nil
 }
 
-// fromStack reports whether the stack's CA has signed a certificate.
-func (h Hosts) fromStack(certificate *x509.Certificate) bool {
+func (h Hosts) stackRoots() *x509.CertPool {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(h.CA))
-	_, err := certificate.Verify(x509.VerifyOptions{Roots: roots})
-	return err == nil
+	return roots
+}
+
+// verify returns why a client with these roots refuses a chain.
+func (h Hosts) verify(chain []*x509.Certificate, roots *x509.CertPool) error {
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), CurrentTime: h.Now()}
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+	_, err := chain[0].Verify(options)
+	return err
 }

@@ -1,8 +1,10 @@
 package reach
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"strings"
@@ -21,13 +23,19 @@ const endpoint = "192.0.2.1"
 // world is a stack with one TLS server, at an address in a network in memory.
 type world struct {
 	ops.Controllers
-	status      api.Status
+	status      func() api.Status
+	retry       func()
 	record      string // the addresses of all names
 	address     string
 	certificate func() *tls.Certificate // nil fails the handshake
 }
 
-func (w world) Status(context.Context) (api.Status, error) { return w.status, nil }
+func (w world) Status(context.Context) (api.Status, error) { return w.status(), nil }
+
+func (w world) RetryCertificates(context.Context, api.CertificateRetry) error {
+	w.retry()
+	return nil
+}
 
 func (w world) LookupHost(context.Context, string) ([]string, error) {
 	if w.record == "" {
@@ -66,10 +74,14 @@ func TestAwait(t *testing.T) {
 	t.Parallel()
 	const change, loopback = 5 * time.Second, "127.0.0.1"
 	const refusal = "a.test has no certificate that browsers trust yet: rate limit"
+	const ordering = "a.test waits for a certificate from Let's Encrypt"
+	const previous = "a.test still has its previous certificate, which expires on 2027-03-01"
+	const lacking = "clients cannot verify your certificate of a.test, because it lacks"
 	for name, tc := range map[string]struct {
 		host, record, address string
 		before, after         string // who has signed the certificate, before and after the change
 		problem               string // in the status
+		retried               string // in the status from a retry until the change
 		proxied, hosted       bool
 		balanced              bool
 		want                  string
@@ -105,6 +117,23 @@ func TestAwait(t *testing.T) {
 		"order fails": {
 			host: "a.test", record: endpoint, address: endpoint, before: "stack", problem: refusal, want: refusal,
 		},
+		"DNS is right now": {
+			host: "a.test", record: endpoint, address: endpoint, before: "stack", after: "public",
+			problem: refusal, retried: ordering, takes: change,
+		},
+		"own certificate is removed": {
+			host: "a.test", record: endpoint, address: endpoint, before: "public", after: "public",
+			problem: previous, retried: ordering, takes: change,
+		},
+		"switch from staging fails": {
+			host: "a.test", record: endpoint, address: endpoint, before: "unknown", problem: refusal, want: refusal,
+		},
+		"unknown CA": {
+			host: "a.test", record: endpoint, address: endpoint, before: "unknown", want: "does not trust", takes: reloadPatience,
+		},
+		"origin certificate":              {host: "a.test", record: "192.0.2.9", address: endpoint, before: "unknown", proxied: true},
+		"no intermediate":                 {host: "a.test", record: endpoint, address: endpoint, before: "unknown", problem: lacking, want: lacking},
+		"no intermediate before the move": {host: "a.test", record: "192.0.2.9", problem: lacking, want: lacking},
 		"order hangs": {
 			host: "a.test", record: endpoint, address: endpoint, before: "stack", after: "stack",
 			want: "still waits", takes: issuerPatience,
@@ -113,23 +142,34 @@ func TestAwait(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start, local := time.Now(), tc.address == loopback
 			own, ca := issue(t)
-			public, _ := issue(t)
-			certificates := map[string]*tls.Certificate{"stack": own, "public": public}
+			public, root := issue(t)
+			unknown, _ := issue(t)
+			certificates := map[string]*tls.Certificate{"stack": own, "public": public, "unknown": unknown}
 			w := world{record: tc.record, address: tc.address, certificate: func() *tls.Certificate {
 				if time.Since(start) < change {
 					return certificates[tc.before]
 				}
 				return certificates[tc.after]
 			}}
-			if !local {
-				w.status.Kinds = []api.KindStatus{{Name: front.Row, Text: "0/1 certificates from Let's Encrypt"}}
-				w.status.Problems = []string{tc.problem}
+			problem := tc.problem
+			w.retry = func() { problem = cmp.Or(tc.retried, problem) }
+			w.status = func() (st api.Status) {
+				if !local {
+					st.Kinds = []api.KindStatus{{Name: front.Row, Text: "0/1 certificates from Let's Encrypt"}}
+				}
+				if problem != tc.retried || time.Since(start) < change {
+					st.Problems = []string{problem}
+				}
+				return st
 			}
 			hosts := Hosts{
 				Stack: ops.Stack{API: w, After: time.After, Say: t.Logf}, Network: w, Now: time.Now,
 				Endpoint: endpoint, CA: ca, Local: local, Proxied: tc.proxied, Hosted: tc.hosted, Balanced: tc.balanced,
 			}
-			problems, err := hosts.Await(t.Context(), &w.status, []string{"https://" + tc.host + "/path"})
+			hosts.Roots = x509.NewCertPool()
+			hosts.Roots.AppendCertsFromPEM([]byte(root))
+			st := w.status()
+			problems, err := hosts.Await(t.Context(), &st, []string{"https://" + tc.host + "/path"})
 			got, took := strings.Join(problems, "\n"), time.Since(start)
 			if err != nil || !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") || took != tc.takes {
 				t.Errorf("%s: got %q, %v after %s; want %q after %s", name, got, err, took, tc.want, tc.takes)

@@ -16,11 +16,10 @@ type Front struct {
 	Sites []Site
 	// Certificates are the placeholders of a certificate and its key, for each host.
 	Certificates map[string]string
-	// Thumbprint is the placeholder of the ACME account's thumbprint. Without it, the front answers no challenges.
-	Thumbprint string
-	Trusted    []string // as in a Listener
-	Gate       Gate
-	External   External
+	Challenges   Challenges
+	Trusted      []string // as in a Listener
+	Gate         Gate
+	External     External
 }
 
 // Site is a site with the instances that serve it. Its Port is set.
@@ -51,7 +50,6 @@ type Gate struct {
 var (
 	sitesFile        = path.Join(path.Dir(ServicesConfig), "sites.map")
 	certificatesFile = path.Join(path.Dir(ServicesConfig), "hosts.list")
-	challengeFile    = path.Join(path.Dir(ServicesConfig), "challenge.txt")
 )
 
 // hostFile returns the file with the certificate of a host, and its key.
@@ -60,12 +58,12 @@ func hostFile(host string) string {
 }
 
 // serverNames returns for which names clients get the certificate of a host. A wildcard excludes the other hosts,
-// because HAProxy prefers a better type of key to a better match.
+// because HAProxy prefers a better type of key to a better match. Chromium also sends a name's final dot.
 func serverNames(host string, all []string) string {
-	names := []string{host}
+	names := []string{host, host + "."}
 	for _, other := range all {
 		if other != host && api.WildcardOf(other) == host {
-			names = append(names, "!"+other)
+			names = append(names, "!"+other, "!"+other+".")
 		}
 	}
 	return strings.Join(names, " ")
@@ -87,10 +85,7 @@ func (f Front) files() []api.File {
 		fmt.Fprintf(&list, "%s %s\n", hostFile(host), serverNames(host, hosts))
 	}
 	out = append(out, api.File{Path: certificatesFile, Mode: 0o444, Content: list.String()}, api.File{Path: sitesFile, Mode: 0o444, Content: f.routes()})
-	if f.Thumbprint != "" { // RFC 8555, section 8.3
-		out = append(out, api.File{Path: challengeFile, Mode: 0o444, Content: "%[path,field(4,/)]." + f.Thumbprint})
-	}
-	return slices.Concat(out, f.errorPages(), f.Gate.Files)
+	return slices.Concat(out, f.Challenges.files(), f.errorPages(), f.Gate.Files)
 }
 
 func (f Front) hosts() (out []string) {
@@ -128,6 +123,9 @@ const refuseLoop = `    http-request return status 400 content-type text/plain s
 	`"The proxy in front of this site must use HTTPS and port 443. At Cloudflare, choose the mode Full (strict).\n"` +
 	" if !{ ssl_fc } { req.hdr(X-Forwarded-Proto) -i https }\n"
 
+// setHost sets txn.host, in lower case and without a port or a final dot.
+const setHost = "    http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.)\n"
+
 // chooseBackend ends a frontend that has set txn.site.
 const chooseBackend = `    use_backend %[var(txn.site)].pool if { method GET HEAD OPTIONS }
     use_backend %[var(txn.site)].h2 if ` + isGRPC + `
@@ -140,13 +138,7 @@ func (f Front) sections() string {
 	if len(f.Sites) == 0 {
 		return ""
 	}
-	challenge := ""
-	// Every worker knows the answer to every challenge, so the address may move at any time. A CDN may redirect it to HTTPS.
-	if f.Thumbprint != "" {
-		challenge = "    http-request return status 200 content-type text/plain lf-file " + challengeFile +
-			" if { path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' }\n"
-	}
-	ownAnswers := f.External.probeRule() + challenge + refuseLoop + f.redirects()
+	ownAnswers := f.External.probeRule() + f.Challenges.rule() + refuseLoop + f.redirects()
 	var b strings.Builder
 	fmt.Fprintf(&b, `
 # Version of the sites: %.12[1]s
@@ -162,15 +154,14 @@ frontend _front
     option h1-case-adjust-bogus-client
 %[10]s    http-after-response set-header Connection close if { stopping } !{ status 101 }
     http-request deny deny_status 400 if { req.hdr_names -m reg [^!-~] } || !{ req.fhdr(host) -m reg '^[A-Za-z0-9.-]+(:[0-9]+)?$' }
-    http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
-%[5]s    http-request redirect prefix https://%%[var(txn.host)] code 308 unless { ssl_fc }
+%[12]s%[5]s    http-request redirect prefix https://%%[var(txn.host)] code 308 unless { ssl_fc }
     http-request set-var(req.path) path
 %[6]s%[7]s%[8]s%[9]s
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
 `, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(), f.forwarded(),
-		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.External.connectionRules(), idleTimeout)
+		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.External.connectionRules(), idleTimeout, setHost)
 	b.WriteString(f.versionsFrontend())
 	written := map[string]bool{}
 	for _, s := range f.served() {

@@ -169,7 +169,7 @@ func TestFrontRoutes(t *testing.T) {
 			site("admin", "admin.w.test", ""), site("help", "www.w.test", "/help"),
 			{Site: api.Site{Host: "stopped.test", Port: 80}, Service: "stopped"},
 		},
-		Thumbprint: "print",
+		Challenges: Challenges{Thumbprint: "print", Tokens: "to-ken_1\ntoken"},
 		Gate:       Gate{Rules: "    http-request set-header Gate %[var(txn.service)]@%[var(txn.host)]\n"},
 	})
 	const challenge = "/.well-known/acme-challenge/"
@@ -198,6 +198,11 @@ func TestFrontRoutes(t *testing.T) {
 		{"GET", "http://a.test" + challenge + "a.html", "", "308 "},
 		{"GET", "https://a.test" + challenge + "token", "", "200 token.print"},
 		{"GET", "https://a.test" + challenge + "a.html", "", "200 web "},
+		{"GET", "http://a.test" + challenge + "of-the-app", "", "308 https://a.test" + challenge + "of-the-app"},
+		{"GET", "https://a.test" + challenge + "of-the-app", "", "200 web "},
+		{"GET", "https://a.test./api", "", "200 api a.test./api [127.0.0.1] [https] [] [api@a.test]"},
+		{"GET", "https://one.w.test/", "one.w.test.:443", "[tenants@one.w.test]"},
+		{"GET", "http://a.test./x", "", "308 https://a.test/x"},
 	} {
 		if got := answer(client, tc.method, tc.url, tc.host); !strings.Contains(got, tc.want) {
 			t.Errorf("%s %s %s: got %q, want %q", tc.method, tc.url, tc.host, got, tc.want)
@@ -220,7 +225,7 @@ func TestFrontDoesNotLoop(t *testing.T) {
 	t.Parallel()
 	sites := []Site{siteWith(t, "web", "a.test", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "web") })}
 	for port, trusted := range map[int][]string{17308: nil, 17312: {"127.0.0.0/8"}} {
-		client, _ := startFront(t, port, port+1, Front{Trusted: trusted, Sites: sites, Thumbprint: "print"})
+		client, _ := startFront(t, port, port+1, Front{Trusted: trusted, Sites: sites, Challenges: Challenges{Thumbprint: "print", Tokens: "token"}})
 		for _, tc := range []struct{ url, proto, want string }{
 			{"http://a.test/", "https", "400 The proxy in front of this site must use HTTPS and port 443."},
 			{"http://a.test/", "http", "308 "},

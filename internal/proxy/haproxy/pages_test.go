@@ -15,7 +15,7 @@ func TestRedirectsAndErrorPages(t *testing.T) {
 	}
 	busy := siteWith(t, "busy", "busy.test", "", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "mine", http.StatusServiceUnavailable) })
 	large := strings.Repeat("100% ü\n", 4<<10)
-	client, _ := startFront(t, 17390, 17391, Front{Thumbprint: "print", Sites: []Site{
+	client, _ := startFront(t, 17390, 17391, Front{Challenges: Challenges{Thumbprint: "print", Tokens: "token"}, Sites: []Site{
 		stopped("plain", ""), stopped("own", large), busy,
 		{Site: api.Site{Host: "www.own.test", Redirect: "own.test"}, Service: "own"},
 	}})

@@ -72,10 +72,9 @@ frontend _front.versions
     bind %s name %s
     mode http
     option accept-invalid-http-request
-    http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
-    http-request set-var(req.path) path
+%s    http-request set-var(req.path) path
 %s%s%s`, newVersion.address(), newVersion, oldVersion.address(), oldVersion, successorSocket, successor,
-		f.lookup()+f.retryRule()+f.Gate.Recheck, strings.Join(lists.Union(rules), ""), chooseBackend)
+		setHost, f.lookup()+f.retryRule()+f.Gate.Recheck, strings.Join(lists.Union(rules), ""), chooseBackend)
 }
 
 // retryRule leaves repeats to the first pass. But a process from before a release does not know the other version, so

@@ -16,7 +16,7 @@ func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool)
 	if !front.Used(d) {
 		return haproxy.Front{External: external}
 	}
-	out := haproxy.Front{Certificates: front.Certificates(d), Thumbprint: front.Thumbprint(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
+	out := haproxy.Front{Certificates: front.Certificates(d), Challenges: front.Challenges(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
 	out.External = external
 	console := d.ConsoleHost()
 	if console != "" { // the gate leads its requests to the controllers

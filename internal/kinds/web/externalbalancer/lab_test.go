@@ -65,7 +65,7 @@ func newLab(t *testing.T, network string, app http.HandlerFunc) *lab {
 			Instances: []haproxy.Instance{{Name: "web-1", Addr: "127.0.0.1", Port: instance.Listener.Addr().(*net.TCPAddr).Port}},
 		}},
 		Certificates: map[string]string{host: pair.Cert + pair.Key},
-		Thumbprint:   "print",
+		Challenges:   haproxy.Challenges{Thumbprint: "print", Tokens: "token"},
 		External:     haproxy.External{Ranges: []string{"192.0.2.0/24", balancerSource + "/32"}},
 	}
 	l := &lab{t: t, certificate: filepath.Join(t.TempDir(), "host.pem")}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -72,27 +73,67 @@ func publishThumbprint(ctx context.Context, c kind.Controller) error {
 	return c.Store.Put(ctx, api.SecretsPrefix+thumbprintSecret, []byte(thumbprint))
 }
 
-// proxies solve HTTP-01 challenges without being told of them.
-type proxies struct{}
-
-func (proxies) Present(context.Context, acme.Challenge) error { return nil }
-func (proxies) CleanUp(context.Context, acme.Challenge) error { return nil }
-
-func (i issuer) client() *acme.Client {
-	roots, _ := i.pool() // the deployment was checked
-	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}
-	return &acme.Client{
-		Directory: i.directory, UserAgent: "devctl/" + version.Version,
-		HTTPClient: &http.Client{Transport: transport, Timeout: orderTimeout / 4},
-	}
+// refusal is an answer of the issuer with an error status.
+type refusal struct {
+	status     int
+	retryAfter time.Duration
 }
 
-// order gets a certificate with a new key. The server creates the account, or finds it by its key.
-func (i issuer) order(ctx context.Context, account *ecdsa.PrivateKey, host string) (certificate, record, error) {
+// maxRetryAfter is the longest period of Let's Encrypt's limits. A wrong header must not stop all renewals.
+const maxRetryAfter = 7 * 24 * time.Hour
+
+// refusalWatcher remembers the issuer's last refusal, because the library's errors have no headers.
+type refusalWatcher struct {
+	*http.Transport
+	last refusal
+}
+
+func (w *refusalWatcher) RoundTrip(req *http.Request) (*http.Response, error) {
+	w.last = refusal{}
+	resp, err := w.Transport.RoundTrip(req)
+	if err == nil && resp.StatusCode >= http.StatusBadRequest {
+		w.last = refusal{status: resp.StatusCode, retryAfter: parseRetryAfter(resp.Header.Get("Retry-After"))}
+	}
+	return resp, err
+}
+
+// parseRetryAfter reads seconds or a date. It returns 0 for anything else.
+func parseRetryAfter(header string) time.Duration {
+	var wait time.Duration
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+		wait = time.Duration(seconds) * time.Second
+	} else if at, err := http.ParseTime(header); err == nil {
+		wait = time.Until(at)
+	}
+	return min(max(wait, 0), maxRetryAfter)
+}
+
+func (i issuer) client() (*acme.Client, *refusalWatcher) {
+	roots, _ := i.pool() // the deployment was checked
+	watcher := &refusalWatcher{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}}
+	return &acme.Client{
+		Directory: i.directory, UserAgent: "devctl/" + version.Version,
+		HTTPClient: &http.Client{Transport: watcher, Timeout: orderTimeout / 4},
+	}, watcher
+}
+
+// order gets a certificate with a new key.
+func (i issuer) order(ctx context.Context, account *ecdsa.PrivateKey, host string, with solver) (certificate, record, *orderError) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	client := acmez.Client{Client: i.client(), ChallengeSolvers: map[string]acmez.Solver{acme.ChallengeTypeHTTP01: proxies{}}}
-	defer client.HTTPClient.CloseIdleConnections()
+	client, watcher := i.client()
+	defer watcher.CloseIdleConnections()
+
+	solvers := map[string]acmez.Solver{acme.ChallengeTypeHTTP01: with}
+	issued, r, err := i.obtain(ctx, acmez.Client{Client: client, ChallengeSolvers: solvers}, account, host)
+	if err != nil {
+		return "", record{}, &orderError{error: err, cause: causeOf(err, watcher.last), retryAfter: watcher.last.retryAfter}
+	}
+	return issued, r, nil
+}
+
+// obtain sends the requests of an order. The server creates the account, or finds it by its key.
+func (i issuer) obtain(ctx context.Context, client acmez.Client, account *ecdsa.PrivateKey, host string) (certificate, record, error) {
 	wanted := acme.Account{PrivateKey: account, TermsOfServiceAgreed: true}
 	if i.email != "" {
 		wanted.Contact = []string{"mailto:" + i.email}

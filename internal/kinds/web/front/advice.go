@@ -70,7 +70,7 @@ func (i issuer) advice(ctx context.Context, c certificate) (acme.RenewalInfo, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout/4)
 	defer cancel()
-	client := i.client()
-	defer client.HTTPClient.CloseIdleConnections()
+	client, watcher := i.client()
+	defer watcher.CloseIdleConnections()
 	return client.GetRenewalInfo(ctx, pair.Leaf)
 }

@@ -70,7 +70,7 @@ func restore(ctx context.Context, c kind.Controller, file io.Reader) error {
 		if now := known[host]; err != nil || !s.Time.Before(r.Expires) || now.Directory != "" && !now.Expires.Before(r.Expires) {
 			continue
 		}
-		if err := keep(ctx, c.Store, host, certificate(text), r); err != nil {
+		if err := keep(ctx, c, host, certificate(text), r); err != nil {
 			return c.Unavailable(ctx, err)
 		}
 		restored = true

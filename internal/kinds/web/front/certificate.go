@@ -18,7 +18,7 @@ const key kind.Key[records] = api.KeyRoot + "hosts"
 type records map[string]record
 
 type record struct {
-	Directory string    `json:"directory,omitempty"` // of the ACME server that issued it; "" for the stack's CA
+	Directory string    `json:"directory,omitempty"` // of the ACME server that issued it, if any
 	Authority string    `json:"authority,omitempty"` // fingerprint of the stack's CA, if that issued it
 	Issued    time.Time `json:"issued,omitzero"`     // missing in records of devctl 0.2.0
 	Advised   time.Time `json:"advised,omitzero"`    // when the ACME server was last asked about it
@@ -26,44 +26,27 @@ type record struct {
 	Renew     time.Time `json:"renew"`
 	Expires   time.Time `json:"expires"`
 	Failure   failure   `json:"failure,omitzero"`
-	// Own is the user's certificate. The other fields stay, in case the host returns to the stack's.
-	Own ownRecord `json:"own,omitzero"`
+	Spare     spare     `json:"spare,omitzero"`
+	Own       ownRecord `json:"own,omitzero"` // the user's certificate
+	// Supplied is set if the host's secret is a copy of the user's certificate. Clients get that copy from when the user
+	// removes the certificate until an order has worked.
+	Supplied bool `json:"supplied,omitempty"`
 }
 
-// failure is about the orders since the last one that worked.
-type failure struct {
-	Issuer  string    `json:"issuer"` // hash of the settings; others are tried at once
-	Count   int       `json:"count"`
-	Next    time.Time `json:"next"`
-	Problem string    `json:"problem"`
+// trusted reports whether clients accept the certificate, as far as the stack can tell.
+func (r record) trusted(now time.Time) bool {
+	return now.Before(r.Expires) && (r.Supplied || r.Directory != "" && !isStaging(r.Directory))
 }
 
-func (i issuer) hash() string { return api.HashOf(i.directory + "\n" + i.email + "\n" + i.roots)[:12] }
-
-// failed returns the record's failure if it is one of this issuer.
-func (r record) failed(i issuer) failure {
-	if r.Failure.Issuer != i.hash() {
-		return failure{}
-	}
-	return r.Failure
+// outranks reports whether a certificate from an issuer would be worse for visitors than this one.
+func (r record) outranks(i issuer, now time.Time) bool {
+	return isStaging(i.directory) && r.trusted(now)
 }
 
 // due reports whether it is time for an order.
 func (r record) due(i issuer, now time.Time) bool {
-	return i.directory != "" && (r.Directory != i.directory || !now.Before(r.Renew)) && !now.Before(r.failed(i).Next)
-}
-
-// pauseAfter returns the time between a failure and the next order. The first ones are short, because the endpoint's address may just have
-// moved. Let's Encrypt allows five failures per hour, and blocks a name after about a thousand.
-func pauseAfter(failures int) time.Duration {
-	first := []time.Duration{10 * time.Second, time.Minute, 5 * time.Minute}
-	switch {
-	case failures <= len(first):
-		return first[failures-1]
-	case failures < 100: // a day
-		return 15 * time.Minute
-	}
-	return 6 * time.Hour
+	wanted := r.Directory != i.directory || !now.Before(r.Renew)
+	return i.directory != "" && wanted && !r.outranks(i, now) && !now.Before(r.failed(i).Next)
 }
 
 // certificate is the secret of a host: its chain and its key as PEM. If it is from an ACME server, the first line names the directory.

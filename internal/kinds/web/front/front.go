@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
 )
 
 // Kind has no units: the proxies of the workers serve the sites.
@@ -20,12 +21,12 @@ var Kind = kind.Kind{
 	Keeper:    newKeeper,
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
-	Health:    kind.Health{Status: status, Metrics: metrics},
-	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend},
+	Health:    kind.Health{Status: status, Notes: notes, Metrics: metrics},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend, Renews: renews, Renew: renew},
 	Archives:  archives,
 }
 
-// attend gives the node's proxy each new certificate at once.
+// attend gives the node's proxy each new certificate and token at once.
 func attend(ctx context.Context, n kind.Node) error { return n.FollowSecrets(ctx, hostSecrets) }
 
 // Used reports whether a service or the console has a host.
@@ -98,6 +99,7 @@ func supports(_, after api.Deployment, nodes kind.Nodes) error {
 const (
 	thumbprintSecret = api.InstancePrefix + "_acme"
 	hostSecrets      = api.InstancePrefix + "_host_"
+	tokensSecret     = hostSecrets + "tokens" // of challenges; no host has this name, which lacks a dot
 )
 
 // secretOf returns the secret with a host's certificate.
@@ -115,10 +117,10 @@ func Certificates(d api.Deployment) map[string]string {
 	return out
 }
 
-// Thumbprint returns the placeholder of what the proxies need to answer an ACME server, or "" if the stack uses none.
-func Thumbprint(d api.Deployment) string {
+// Challenges returns the placeholders of what the proxies need to answer an ACME server, if the stack uses one.
+func Challenges(d api.Deployment) haproxy.Challenges {
 	if issuerOf(d).directory == "" {
-		return ""
+		return haproxy.Challenges{}
 	}
-	return placeholder(thumbprintSecret)
+	return haproxy.Challenges{Thumbprint: placeholder(thumbprintSecret), Tokens: placeholder(tokensSecret)}
 }

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"path"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"devctl/internal/pki"
 	"devctl/internal/proxy/haproxy"
 	"devctl/test/acme"
+	"devctl/test/knot"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
@@ -35,13 +37,16 @@ const (
 type stack struct {
 	*testing.T
 	kind.Leader
-	keys  map[string][]byte
-	ahead time.Duration
-	d     api.Deployment
+	keeper  keeper
+	sockets map[string]string // of the running proxies, by their directory
+	holder  string            // the address of the last one
+	keys    map[string][]byte
+	ahead   time.Duration
+	d       api.Deployment
 }
 
 func newStack(t *testing.T, hosts ...string) *stack {
-	s := &stack{T: t, keys: map[string][]byte{}}
+	s := &stack{T: t, keys: map[string][]byte{}, sockets: map[string]string{}}
 	s.serve(hosts...)
 	s.newAuthority()
 	s.Leader.Log, s.Now = slog.New(slog.DiscardHandler), func() time.Time { return time.Now().Add(s.ahead) }
@@ -54,9 +59,22 @@ func newStack(t *testing.T, hosts ...string) *stack {
 		if err == nil {
 			s.keys[key] = text
 		}
+		if key == api.SecretsPrefix+tokensSecret {
+			s.giveTokens()
+		}
 		return err
 	}
 	return s
+}
+
+// giveTokens does what agents do.
+func (s *stack) giveTokens() {
+	for dir, socket := range s.sockets {
+		file := path.Join(dir, path.Base(haproxy.TokensFile))
+		poll.Until(s.T, "HAProxy has the tokens", func() error {
+			return haproxy.SetPatterns(s.Context(), socket, file, strings.Fields(s.secret(tokensSecret)))
+		})
+	}
 }
 
 func (s *stack) must(err error) {
@@ -78,17 +96,28 @@ func (s *stack) serve(hosts ...string) {
 	}
 }
 
+// use makes a server the issuer, and its DNS server the leader's.
 func (s *stack) use(server *acme.Server) {
 	s.d.Settings = map[string]json.RawMessage{}
 	for key, value := range map[string]string{directoryKey: server.Directory, rootsKey: server.CA, emailKey: "ops@example.test"} {
 		s.d.Settings[key], _ = json.Marshal(value)
 	}
+	s.keeper.network = networkOf(server.DNS, server.DNS)
+}
+
+// networkOf returns a network with a resolver, and the name server of the zone "test".
+func networkOf(resolver, zone *knot.Server) network {
+	dial := func(ctx context.Context, protocol, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, protocol, resolver.Address())
+	}
+	port, _ := strconv.Atoi(zone.Port)
+	return network{resolver: &net.Resolver{PreferGo: true, Dial: dial}, dnsPort: port, httpPort: challengePort}
 }
 
 func (s *stack) secret(name string) string { return string(s.keys[api.SecretsPrefix+name]) }
 
 func (s *stack) files() []api.File {
-	f := haproxy.Front{Certificates: Certificates(s.d), Thumbprint: Thumbprint(s.d)}
+	f := haproxy.Front{Certificates: Certificates(s.d), Challenges: Challenges(s.d)}
 	for _, site := range s.d.Services[0].Sites {
 		f.Sites = append(f.Sites, haproxy.Site{Site: site, Service: "web"})
 	}
@@ -99,8 +128,9 @@ func (s *stack) state() kind.State {
 	values := kind.Values{}
 	s.must(key.Decode(values, s.keys[key.String()]))
 	return kind.State{
-		Time: s.Now(), Deployment: &s.d, Values: values, Secrets: map[string]string{thumbprintSecret: s.secret(thumbprintSecret)},
-		Nodes:       kind.Nodes{{Identity: api.Identity{Name: "worker-1"}, HoldsEndpoint: true}},
+		Time: s.Now(), Deployment: &s.d, Values: values,
+		Secrets:     map[string]string{thumbprintSecret: s.secret(thumbprintSecret), tokensSecret: s.secret(tokensSecret)},
+		Nodes:       kind.Nodes{{Identity: api.Identity{Name: "worker-1", Address: s.holder}, HoldsEndpoint: true}},
 		Assignments: []api.Assignment{{Node: "worker-1", Unit: "proxy", Service: api.ServiceProxy, Files: s.files()}},
 		Units:       kind.Units{"worker-1": {"proxy": {Active: "active"}}},
 	}
@@ -108,7 +138,7 @@ func (s *stack) state() kind.State {
 
 func (s *stack) pass() {
 	s.Helper()
-	_, err := keeper{}.pass(s.Context(), s.Leader, s.state())
+	_, err := s.keeper.pass(s.Context(), s.Leader, s.state())
 	s.must(err)
 }
 
@@ -117,7 +147,7 @@ func (s *stack) after(wait time.Duration) string {
 	s.Helper()
 	s.ahead += wait
 	s.pass()
-	s.must(orderDue(s.Context(), s.Leader))
+	s.must(s.keeper.round(s.Context(), s.Leader))
 	return s.secret(secretOf(wiki))
 }
 
@@ -134,7 +164,10 @@ func (s *stack) says(row, warning string) {
 // startProxy starts HAProxy with the current files. It answers challenges at the address, on challengePort.
 func (s *stack) startProxy(address string) {
 	at := func(port int) string { return fmt.Sprint(address, ":", port) }
-	here := strings.NewReplacer(path.Dir(haproxy.ServicesConfig), s.TempDir(), haproxy.VersionSockets, "abns@"+at(challengePort),
+	dir, err := os.MkdirTemp("", "front") // the path of a socket must be short
+	s.must(err)
+	s.Cleanup(func() { _ = os.RemoveAll(dir) })
+	here := strings.NewReplacer(path.Dir(haproxy.ServicesConfig), dir, haproxy.VersionSockets, "abns@"+at(challengePort),
 		"bind :80", "bind "+at(challengePort), "bind :443", "bind "+at(challengePort+1))
 	for _, f := range s.files() {
 		for key, value := range s.keys {
@@ -142,9 +175,14 @@ func (s *stack) startProxy(address string) {
 		}
 		s.must(os.WriteFile(here.Replace(f.Path), []byte(here.Replace(f.Content)), 0o600))
 	}
-	program.Start(s.T, program.HAProxy(s.T), "-W", "-db", "-f", here.Replace(haproxy.ServicesConfig))
-	poll.Until(s.T, "HAProxy listens", func() error {
-		conn, err := net.Dial("tcp", at(challengePort+1))
+	socket := path.Join(dir, "master")
+	program.Start(s.T, program.HAProxy(s.T), "-W", "-db", "-S", socket, "-f", here.Replace(haproxy.ServicesConfig))
+	if Challenges(s.d).Tokens != "" {
+		s.sockets[dir] = socket
+	}
+	s.holder = address
+	poll.Until(s.T, "HAProxy answers", func() error {
+		conn, err := tls.Dial("tcp", at(challengePort+1), &tls.Config{ServerName: wiki, InsecureSkipVerify: true})
 		if err == nil {
 			conn.Close()
 		}
@@ -187,6 +225,8 @@ func TestACME(t *testing.T) {
 		t.Fatal("a name without a DNS record has a new certificate")
 	}
 	s.says("0/1 certificates", wiki+" has no certificate that browsers trust yet")
+	blind := knot.Start(t, "127.0.0.1")
+	s.keeper.network = networkOf(blind, blind) // so only the pauses lead to orders
 	server.Resolve(t, "127.0.0.2")
 	if s.after(-time.Minute) != own { // the test itself takes time
 		t.Fatal("the order was repeated without a pause")

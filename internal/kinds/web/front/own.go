@@ -23,6 +23,7 @@ type ownRecord struct {
 	Placeholder string    `json:"placeholder"` // another certificate has another one
 	Issued      time.Time `json:"issued"`
 	Expires     time.Time `json:"expires"`
+	Incomplete  bool      `json:"incomplete,omitempty"` // it lacks its intermediate
 }
 
 // ownCertificates returns the placeholders of the user's certificates by host. An environment has none, but it uses
@@ -73,12 +74,11 @@ func Uncertified(d api.Deployment) (out []Problem) {
 	return out
 }
 
-// noteOwn records the dates of the user's new certificates.
-func noteOwn(ctx context.Context, l kind.Leader, s kind.State) error {
+// copyOwn makes each new certificate of the user that of its host. So clients keep it after the user has removed it.
+func copyOwn(ctx context.Context, l kind.Leader, s kind.State) error {
 	known, news := key.In(s.Values), records{}
 	for host, placeholder := range ownCertificates(s.Deployment.Services) {
-		r := known[host]
-		if r.Own.Placeholder == placeholder {
+		if known[host].Supplied && known[host].Own.Placeholder == placeholder {
 			continue
 		}
 		name, _ := secretref.Name(placeholder) // the deployment was checked
@@ -86,15 +86,18 @@ func noteOwn(ctx context.Context, l kind.Leader, s kind.State) error {
 		if err != nil {
 			return fmt.Errorf("read the certificate of %s: %w", host, err)
 		}
-		dates, err := certificate(text).describe(host)
+
+		own := certificate(TidyCertificate(text))
+		r, err := own.describe(host)
 		if err != nil {
 			return err
 		}
-		r.Own = ownRecord{Placeholder: placeholder, Issued: dates.Issued, Expires: dates.Expires}
+		if err := install(ctx, l.Controller, host, own); err != nil {
+			return err
+		}
+		r.Supplied = true
+		r.Own = ownRecord{Placeholder: placeholder, Issued: r.Issued, Expires: r.Expires, Incomplete: lacksIntermediate(text)}
 		news[host] = r
-	}
-	if len(news) == 0 {
-		return nil
 	}
 	return note(ctx, l.Store, news)
 }
@@ -124,12 +127,17 @@ func (all records) ownSummary(d api.Deployment) string {
 	return hosts + " with your own certificate, valid until " + first.Expires.UTC().Format(time.DateOnly)
 }
 
-// ownWarnings names the user's certificates that are not valid, or soon will not be.
+// ownWarnings names the user's certificates that are incomplete or not valid, or soon will not be.
 func (all records) ownWarnings(d api.Deployment, now time.Time) (out []string) {
 	d.Services = d.OwnServices() // environments only share them
 	own := all.own(d)
 	for _, host := range slices.Sorted(maps.Keys(own)) {
 		r := own[host]
+		if r.Incomplete && len(d.Endpoint.TrustedProxies) == 0 { // a CDN knows the CA of its origin certificates
+			out = append(out, incomplete(host)+" because it lacks the certificate of its issuer: "+
+				"put fullchain.pem and the key into its secret, and run `devctl deploy`")
+		}
+
 		var state string
 		switch left := r.Expires.Sub(now); {
 		case now.Before(r.Issued):

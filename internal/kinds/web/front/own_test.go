@@ -56,8 +56,8 @@ func TestCheckCertificate(t *testing.T) {
 		"domain":           {good.Cert + good.Key, "example.test", `for "*.example.test", and not for example.test`},
 		"one of all names": {single.Cert + single.Key, wildcard, "and not for *.example.test"},
 		"other key":        {good.Cert + single.Key, wiki, "must have the key of its first certificate"},
-		"no key":           {good.Cert, wiki, "cat cert.pem key.pem"},
-		"empty":            {"", wiki, "cat cert.pem key.pem"},
+		"no key":           {good.Cert, wiki, "cat fullchain.pem privkey.pem"},
+		"empty":            {"", wiki, "cat fullchain.pem privkey.pem"},
 		"no line break":    {strings.TrimSpace(good.Cert) + good.Key, wiki, "on their own lines"},
 		"cut chain":        {good.Key + good.Cert + single.Cert[:200], wiki, "must be complete"},
 		"passphrase":       {good.Cert + strings.ReplaceAll(good.Key, " RSA ", " ENCRYPTED "), wiki, "passphrase"},
@@ -88,10 +88,15 @@ func TestOwnCertificateExpires(t *testing.T) {
 
 	s.serve(wiki)
 	s.pass()
-	s.must(pki.Pair{Cert: s.secret(secretOf(wiki))}.IssuedBy(s.Authority.Cert))
+	if s.secret(secretOf(wiki)) != second.Cert+second.Key {
+		t.Error("the user's certificate is gone before its successor exists")
+	}
 	if due := orders(s.state()); !slices.Equal(due, []string{wiki}) {
 		t.Errorf("without the user's certificate, the stack orders those of %q", due)
 	}
+	s.ahead = 801 * day
+	s.pass()
+	s.must(pki.Pair{Cert: s.secret(secretOf(wiki))}.IssuedBy(s.Authority.Cert))
 }
 
 // TestOwnCertificateInProxy pastes a certificate badly, and puts it next to a wildcard with a better type of key.

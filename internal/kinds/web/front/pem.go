@@ -58,9 +58,27 @@ func readChain(text string) (chain []*x509.Certificate, _ error) {
 	case blocks != strings.Count(text, "-----BEGIN"): // Go skips such a block, but OpenSSL fails
 		return nil, errors.New("has a damaged PEM block: each must be complete, with BEGIN and END on their own lines")
 	case len(chain) == 0 || keys != 1:
-		return nil, errors.New("must contain a certificate and one key as PEM, as from `cat cert.pem key.pem`")
+		return nil, errors.New("must contain a certificate and one key as PEM, as from `cat fullchain.pem privkey.pem`")
 	}
 	return chain, nil
+}
+
+// lacksIntermediate reports whether a checked text lacks the certificate that has signed its first one. Public CAs
+// never sign with the roots that clients have.
+func lacksIntermediate(text string) bool {
+	chain, err := readChain(text)
+	if err != nil || IsOriginCertificate(chain[0]) {
+		return false
+	}
+	leaf := chain[0]
+	return !slices.ContainsFunc(chain, func(c *x509.Certificate) bool {
+		return c.CheckSignature(leaf.SignatureAlgorithm, leaf.RawTBSCertificate, leaf.Signature) == nil
+	})
+}
+
+// IsOriginCertificate reports whether a certificate is only meant for the connections from Cloudflare.
+func IsOriginCertificate(c *x509.Certificate) bool {
+	return strings.Contains(strings.ToLower(c.Issuer.String()), "cloudflare origin")
 }
 
 // unsupported reports whether OpenSSL or browsers refuse a certificate for its algorithms.

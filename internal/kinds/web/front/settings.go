@@ -3,6 +3,7 @@ package front
 import (
 	"crypto/x509"
 	"net/url"
+	"strings"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -72,6 +73,12 @@ func (i issuer) problem(platform api.Platform) string {
 		return directoryKey + " must have port 443, because the firewall blocks the controllers' connections to other ports"
 	}
 	return ""
+}
+
+// isStaging reports whether a directory is for trials, so that browsers do not trust its certificates. ACME has no
+// field for this, and a company's own CA is not among the public ones either. The second name is Google's.
+func isStaging(directory string) bool {
+	return strings.Contains(directory, "staging") || strings.Contains(directory, ".test-api.")
 }
 
 // nameOf returns an issuer as users know it.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 )
@@ -59,13 +58,6 @@ func Ordered(st api.Status) bool {
 	})
 }
 
-// WhyUntrusted returns the problem in a status that says why a host has no certificate from the ACME server.
-func WhyUntrusted(st api.Status, host string) (problem string, found bool) {
-	return lists.Find(st.Problems, func(p string) bool { return strings.HasPrefix(p, untrusted(host)) })
-}
-
-func untrusted(host string) string { return host + " has no certificate that browsers trust yet" }
-
 func metrics(s kind.State, _ api.Status, to metric.Subject) {
 	own := key.In(s.Values).own(*s.Deployment)
 	for _, host := range s.Deployment.Hosts() {
@@ -78,32 +70,4 @@ func metrics(s kind.State, _ api.Status, to metric.Subject) {
 			of.Add("devctl_certificate_lifetime_seconds", "Time for which the certificate was issued.", r.Expires.Sub(r.Issued).Seconds())
 		}
 	}
-}
-
-// warnings returns the failed orders, with what clients get meanwhile.
-func warnings(s kind.State) (out []string) {
-	if s.Deployment == nil {
-		return nil
-	}
-	from, known := issuerOf(*s.Deployment), key.In(s.Values)
-	for _, host := range managedHosts(*s.Deployment) {
-		if api.IsWildcard(host) && from.directory != "" { // of an environment
-			out = append(out, untrusted(host)+": devctl cannot order one for a wildcard")
-		}
-		r := known[host]
-		f := r.failed(from)
-		if f.Count == 0 {
-			continue
-		}
-		state := fmt.Sprintf("the certificate of %s was not renewed, and expires on %s", host, r.Expires.UTC().Format(time.DateOnly))
-		switch {
-		case r.Directory == "":
-			state = untrusted(host)
-		case !s.Time.Before(r.Expires):
-			state = "the certificate of " + host + " has expired"
-		}
-		out = append(out, fmt.Sprintf("%s: %s; %s must reach it at %s, port %d; the next try is at %s UTC",
-			state, f.Problem, nameOf(from.directory), strings.Join(s.Deployment.Endpoint.Public(), " or "), api.HTTPPort, f.Next.UTC().Format(time.TimeOnly)))
-	}
-	return slices.Concat(out, known.overBudget(*s.Deployment, s.Time), known.ownWarnings(*s.Deployment, s.Time))
 }
