@@ -22,7 +22,7 @@ const AnyCertificate = "--ignore-certificate-errors"
 // Start starts a Chromium that ends with the test. It finds all names that end in .test at an address, which may have a port.
 func Start(t *testing.T, address string, flags ...string) *Browser {
 	t.Helper()
-	b, err := Launch(append([]string{"--host-resolver-rules=MAP *.test " + address}, flags...)...)
+	b, err := Launch(append([]string{"--host-resolver-rules=MAP *.test " + address + ", MAP *.test. " + address}, flags...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

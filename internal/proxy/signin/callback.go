@@ -16,7 +16,7 @@ func (v visit) toProvider(to place, a attempt) error {
 		return nil
 	}
 	next := place{v.r.Host, pathCallback}
-	s := step{To: to, Flow: v.startFlow(), Expires: v.Now.Add(loginTime), Secrets: newSecrets(), Attempt: a}
+	s := step{To: to, Flow: v.startProviderFlow(), Expires: v.Now.Add(loginTime), Secrets: newSecrets(), Attempt: a}
 	state, err := v.Key.seal(next, s)
 	if err == nil {
 		v.redirect(c.loginURL(next.url(), state, s.Secrets, a))
@@ -42,7 +42,7 @@ func (v visit) callback() error {
 		return v.toProvider(s.To, s.Attempt)
 	case refusal != "":
 		reason := fmt.Sprintf("the provider answered %.40s: %.300s", refusal, query.Get("error_description"))
-		v.refuse(declined(s.To, refusal), "", reason)
+		v.refuse(declined(refusal, v.viaChoice(s.To)), "", reason)
 	default:
 		return v.useCode(query.Get("code"), s)
 	}
@@ -60,18 +60,23 @@ func (v visit) useCode(code string, s step) error {
 	}
 	switch {
 	case errors.Is(err, errUnverified):
-		v.refuse(unverified(s.To), session.Name, err.Error())
+		v.refuse(unverified(v.viaChoice(s.To)), session.Name, err.Error())
 	case err != nil:
 		v.providerFailed(s.To, err)
 	case len(v.OpenTo(session.Person)) == 0: // strangers must not use up the room for sessions
-		v.refuse(stranger(session.Person, s.To), session.Name, session.whyRefused())
+		v.refuse(stranger(session.Person, s.To.Host, v.viaChoice(s.To)), session.Name, session.whyRefused())
 	case c.needsConsent(session.Grant, s.Attempt):
 		s.Attempt.Consent = true
+		s.Attempt.Choose = false // the user has just chosen
 		return v.toProvider(s.To, s.Attempt)
 	default:
+		session.Flows = v.flowIDs()
 		return v.start(s.To, func(all *Sessions) (Session, bool) {
 			if c.dex { // elsewhere, this would keep a session that the provider has revoked
 				all.share(session.Grant)
+			}
+			if first, found := all.ofOtherTab(session, v.Now); found {
+				return first, true
 			}
 			return all.add(session, v.Now), true
 		})

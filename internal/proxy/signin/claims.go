@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -19,7 +20,7 @@ type claims map[string]json.RawMessage
 
 // claims returns those of an ID token, which may be nil. It asks for the missing ones, because some providers leave them out there.
 func (c client) claims(ctx context.Context, id *oidc.IDToken, token *oauth2.Token, subject string) (claims, error) {
-	signed, all := claims{}, claims{}
+	signed := claims{}
 	if id != nil {
 		if err := id.Claims(&signed); err != nil {
 			return nil, err
@@ -28,21 +29,39 @@ func (c client) claims(ctx context.Context, id *oidc.IDToken, token *oauth2.Toke
 	if signed["email"] != nil && signed["email_verified"] != nil && signed[c.GroupsClaim] != nil || id != nil && c.remote.UserInfoEndpoint() == "" {
 		return signed, nil
 	}
-	info, err := c.remote.UserInfo(ctx, oauth2.StaticTokenSource(token))
-	if err == nil {
-		err = info.Claims(&all)
-	}
-	if err == nil && info.Subject != subject {
-		err = errors.New("the answer is about another user")
-	}
+	all, err := c.userInfo(ctx, token, subject)
 	if err != nil {
-		return nil, fmt.Errorf("ask %s about a user: %w", c.Issuer, brief(err))
+		return nil, fmt.Errorf("ask %s about a user: %w", c.Issuer, err)
 	}
 	if signed.email() != "" && signed.email() != all.email() {
 		delete(all, "email_verified") // it is about another address
 	}
 	delete(all, "xms_edov") // Entra ID only sends it in tokens
 	maps.Copy(all, signed)
+	return all, nil
+}
+
+// userInfo asks the provider about the user of an access token.
+func (c client) userInfo(ctx context.Context, token *oauth2.Token, subject string) (claims, error) {
+	if c.remote.UserInfoEndpoint() == "" {
+		return nil, fmt.Errorf("%w: it has no endpoint for that", errNoUserInfo)
+	}
+
+	ctx = oidc.ClientContext(ctx, &http.Client{Transport: userInfoTransport{}})
+	info, err := c.remote.UserInfo(ctx, oauth2.StaticTokenSource(token))
+	switch {
+	case errors.Is(err, errNoUserInfo):
+		return nil, errNoUserInfo
+	case err != nil:
+		return nil, brief(err)
+	case info.Subject != subject:
+		return nil, fmt.Errorf("%w: the answer is about another user", errNoUserInfo)
+	}
+
+	all := claims{}
+	if err := info.Claims(&all); err != nil {
+		return nil, brief(err)
+	}
 	return all, nil
 }
 

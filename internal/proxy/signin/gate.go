@@ -64,12 +64,17 @@ func forgeryRules() string {
 	return b.String() + "    http-request deny deny_status 400 if was_forged forged\n"
 }
 
+// withoutFinalDot leads a browser to the name that has its cookies.
+const withoutFinalDot = "    http-request redirect prefix https://%[var(txn.host)] code 308" +
+	" if login_host { req.fhdr(host),field(1,:) -m end . }\n"
+
 // checkRules set txn.admitted if a request for a guarded service has a pass for it.
 func (s Site) checkRules() string {
 	var b strings.Builder
 	for _, host := range s.Hosts() {
 		fmt.Fprintf(&b, "    acl login_host var(txn.host) -m str %s\n", host)
 	}
+	b.WriteString(withoutFinalDot)
 	for _, g := range s.Guards {
 		b.WriteString(g.comment() + g.acl())
 	}

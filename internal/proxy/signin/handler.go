@@ -3,7 +3,6 @@ package signin
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -13,8 +12,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"devctl/api"
 )
 
 // The pages of the login. The proxy leads all paths below pathPrefix to the Handler, and each request that it does not let through.
@@ -22,6 +19,7 @@ const (
 	pathPrefix   = "/.devctl/"
 	pathLogin    = pathPrefix + "login"    // at the home: sends a browser to pathEnter, or to the provider
 	pathCallback = pathPrefix + "callback" // at the home: the provider sends browsers here
+	pathChoose   = pathPrefix + "choose"   // at the home: lets a user choose another account at the provider
 	pathLink     = pathPrefix + "link"     // at the home
 	pathEnter    = pathPrefix + "enter"    // at each host: sets its cookie
 	pathLogout   = pathPrefix + "logout"   // at each host
@@ -94,6 +92,7 @@ func Handler(stack Stack, log *slog.Logger) http.Handler {
 		"GET " + pathLink: visit.showLink, "POST " + pathLink: visit.useLink,
 		"GET " + pathLogout: visit.showLogout, "POST " + pathLogout: visit.logout,
 		"GET " + pathCallees: visit.listCallees, "GET " + pathJoin: visit.join,
+		"GET " + pathChoose: visit.chooseAccount,
 	}
 	var forgeries http.CrossOriginProtection
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -132,7 +131,7 @@ func (v visit) refused() error {
 	session, signedIn := v.Session(v.r)
 	called := v.allowCaller()
 	if !signedIn {
-		if called { // after a redirect to another host, the browser would not name the caller
+		if called || fromScript(v.r) {
 			v.show(needsLogin(here))
 			return nil
 		}
@@ -158,6 +157,17 @@ func (v visit) refused() error {
 		http.Redirect(v.w, v.r, "https://"+v.r.Host+v.r.URL.RequestURI(), http.StatusTemporaryRedirect) // the browser sends its data again
 	}
 	return nil
+}
+
+// fromScript reports whether a request cannot follow a redirect to another host. A picture can.
+func fromScript(r *http.Request) bool {
+	switch r.Header.Get("Sec-Fetch-Mode") {
+	case "cors":
+		return true
+	case "same-origin": // a service worker may pass a page on with this mode
+		return !strings.HasPrefix(r.Header.Get("Accept"), "text/html")
+	}
+	return strings.EqualFold(r.Header.Get("Upgrade"), "websocket")
 }
 
 // askForPass sends the browser to a host that may know its session, and from there back to a page of this host.
@@ -201,6 +211,32 @@ func (v visit) login() error {
 		return nil
 	}
 	return v.toProvider(to, attempt{})
+}
+
+// chooseAccount sends a browser without a session to the provider, which must ask for the account again.
+func (v visit) chooseAccount() error {
+	query := v.r.URL.Query()
+	to := placeOf(query.Get("host"), query.Get("path"))
+	_, signedIn := v.Session(v.r)
+	switch {
+	case v.r.Host != v.home() || !slices.Contains(v.Hosts(), to.Host):
+		v.show(notFound)
+	case signedIn || v.Provider.Issuer == "":
+		v.redirect(to.url())
+	default:
+		return v.toProvider(to, attempt{Choose: true})
+	}
+	return nil
+}
+
+// viaChoice returns a URL that leads to a page after the user has chosen an account. Without it, the provider would
+// silently sign in the last one.
+func (v View) viaChoice(to place) string {
+	if v.Provider.Issuer == "" {
+		return to.url()
+	}
+	query := url.Values{"host": {to.Host}, "path": {to.Path}}
+	return place{v.home(), pathChoose + "?" + query.Encode()}.url()
 }
 
 // showLink asks before it uses a link up, because chat and mail programs open links by themselves.
@@ -275,7 +311,7 @@ func (v visit) showLogout() error {
 	case v.r.Host != v.home(): // the browser may only have the passes of other hosts
 		v.redirect(place{v.home(), pathLogout}.url())
 	default:
-		v.show(signedOut(v.r.Host))
+		v.show(signedOut(v.viaChoice(place{v.r.Host, "/"})))
 	}
 	return nil
 }
@@ -292,7 +328,7 @@ func (v visit) logout() error {
 		v.log.Info("signed out", "user", session.Name)
 	}
 	v.setCookie(passCookie, "", -time.Second)
-	v.show(signedOut(v.r.Host))
+	v.show(signedOut(v.viaChoice(place{v.r.Host, "/"})))
 	return nil
 }
 
@@ -302,27 +338,6 @@ func (v visit) givePass(session Session) error {
 		v.setCookie(passCookie, text, session.Expires.Sub(v.Now))
 	}
 	return err
-}
-
-// flow returns the browser's flowCookie, or "".
-func (v visit) flow() string {
-	cookie, err := v.r.Cookie(flowCookie)
-	if err != nil {
-		return ""
-	}
-	return cookie.Value
-}
-
-// startFlow sets the flowCookie and returns its hash. All tabs share one.
-func (v visit) startFlow() string {
-	flow := cmp.Or(v.flow(), rand.Text())
-	v.setCookie(flowCookie, flow, 2*loginTime)
-	return api.HashOf(flow)
-}
-
-// continues reports whether a step is the next one of this browser.
-func (v visit) continues(s step) bool {
-	return v.flow() != "" && s.Flow == api.HashOf(v.flow()) && v.Now.Before(s.Expires)
 }
 
 func (v visit) setCookie(name, value string, lasts time.Duration) {

@@ -51,6 +51,8 @@ var (
 
 func tryAgain(to place) button { return button{Label: "Try again", URL: to.url()} }
 
+func signInAgain(url string) button { return button{Label: "Sign in again", URL: url} }
+
 func needsLink(to place) page {
 	return page{status: http.StatusUnauthorized, Title: "Sign in with a link", Command: "devctl access link NAME", Button: tryAgain(to),
 		Text: to.Host + " needs a login. Open your one-time link in this browser. An admin creates it with:"}
@@ -75,12 +77,13 @@ func interrupted(to place) page {
 		Text: "It took too long, started in another browser, or this browser blocks cookies."}
 }
 
-func declined(to place, reason string) page {
-	return page{status: http.StatusForbidden, Title: "The provider did not sign you in", Text: fmt.Sprintf("Its reason is %.40q.", reason), Button: tryAgain(to)}
+func declined(reason, again string) page {
+	return page{status: http.StatusForbidden, Title: "The provider did not sign you in", Button: signInAgain(again),
+		Text: fmt.Sprintf("Its reason is %.40q.", reason)}
 }
 
-func unverified(to place) page {
-	return page{status: http.StatusForbidden, Title: "Your address is not verified", Button: tryAgain(to),
+func unverified(again string) page {
+	return page{status: http.StatusForbidden, Title: "Your address is not verified", Button: signInAgain(again),
 		Text:    "Verify the email address of your account at the provider. If that does not help, an admin can see why with:",
 		Command: "devctl logs devctl-controller"}
 }
@@ -90,9 +93,9 @@ func providerDown(to place) page {
 		Text: "The login provider does not respond, or has refused this login. An admin can see why with:"}
 }
 
-func stranger(p Person, to place) page {
-	return page{status: http.StatusForbidden, Title: "You have no access", Button: tryAgain(to),
-		Text: p.Name + " may not use " + to.Host + ". Ask an admin for access, or use another account at the provider."}
+func stranger(p Person, host, again string) page {
+	return page{status: http.StatusForbidden, Title: "You have no access", Button: signInAgain(again),
+		Text: p.Name + " may not use " + host + ". Ask an admin for access, or sign in with another account."}
 }
 
 func forbidden(p Person, host string) page {
@@ -104,6 +107,6 @@ func confirmLogout(p Person) page {
 	return page{status: http.StatusOK, Title: "Sign out", Text: "This signs " + p.Name + " out of all hosts, in this browser.", Button: signOut}
 }
 
-func signedOut(host string) page {
-	return page{status: http.StatusOK, Title: "You are signed out", Text: "Your session in this browser has ended.", Button: button{Label: "Sign in again", URL: place{host, "/"}.url()}}
+func signedOut(again string) page {
+	return page{status: http.StatusOK, Title: "You are signed out", Text: "Your session in this browser has ended.", Button: signInAgain(again)}
 }

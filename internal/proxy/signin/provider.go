@@ -41,10 +41,15 @@ type Grant struct {
 
 func (g Grant) token() string { return cmp.Or(g.RefreshToken, g.AccessToken) }
 
-// attempt says how a login differs from the first one, after a provider has not given what devctl asked for.
+func (g Grant) sameAccount(other Grant) bool {
+	return g.Issuer == other.Issuer && g.ClientID == other.ClientID && g.Subject == other.Subject
+}
+
+// attempt says how a login differs from the first one.
 type attempt struct {
 	Refusals int  `json:"refusals,omitempty"` // of scopes; an index of scopeFallbacks
 	Consent  bool `json:"consent,omitempty"`
+	Choose   bool `json:"choose,omitempty"` // the provider must ask for the account
 }
 
 // scopeFallbacks are the scopes that one attempt after another leaves out. Keycloak offers those of its whole realm,
@@ -65,8 +70,9 @@ const (
 	// providerTimeout limits what one page or one check asks of the provider.
 	providerTimeout = 10 * time.Second
 	google          = "https://accounts.google.com"
+	microsoft       = "https://login.microsoftonline.com/"
 	// personalMicrosoft is the tenant of all private accounts.
-	personalMicrosoft = "https://login.microsoftonline.com/9188040d-6c67-4c5b-b112-36a304b66dad/v2.0"
+	personalMicrosoft = microsoft + "9188040d-6c67-4c5b-b112-36a304b66dad/v2.0"
 	maxEmailBytes     = 254
 	// maxGrantBytes limits the groups and the token of a session.
 	maxGrantBytes = 32 << 10
@@ -92,6 +98,7 @@ type client struct {
 	Provider
 	remote  *oidc.Provider
 	offered []string // scopes
+	prompts []string // few providers list them
 	// dex is set for Dex, which does not name itself but has its own layout of endpoints.
 	dex bool
 }
@@ -100,8 +107,9 @@ type client struct {
 func (p Provider) connect(ctx context.Context) (client, error) {
 	remote, err := oidc.NewProvider(oidc.ClientContext(ctx, &http.Client{Timeout: providerTimeout}), p.Issuer)
 	var offers struct {
-		Scopes []string `json:"scopes_supported"`
-		Keys   string   `json:"jwks_uri"`
+		Scopes  []string `json:"scopes_supported"`
+		Prompts []string `json:"prompt_values_supported"`
+		Keys    string   `json:"jwks_uri"`
 	}
 	if err == nil {
 		err = remote.Claims(&offers)
@@ -114,7 +122,7 @@ func (p Provider) connect(ctx context.Context) (client, error) {
 	}
 	base := strings.TrimSuffix(p.Issuer, "/")
 	dex := remote.Endpoint().AuthURL == base+"/auth" && offers.Keys == base+"/keys"
-	return client{Provider: p, remote: remote, offered: offers.Scopes, dex: dex}, nil
+	return client{Provider: p, remote: remote, offered: offers.Scopes, prompts: offers.Prompts, dex: dex}, nil
 }
 
 // scopes returns what a login asks for.
@@ -160,14 +168,32 @@ func (c client) config(callback string, style oauth2.AuthStyle) *oauth2.Config {
 func (c client) loginURL(callback, state string, s secrets, a attempt) string {
 	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(s.Verifier), oidc.Nonce(s.Nonce)}
 	if c.Issuer == google { // its way to ask for a refresh token
-		options = append(options, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
+		options = append(options, oauth2.AccessTypeOffline)
 	}
-	if a.Consent {
-		options = append(options, oauth2.ApprovalForce)
+	if prompt := c.prompt(a); prompt != "" {
+		options = append(options, oauth2.SetAuthURLParam("prompt", prompt))
 	}
 	config := c.config(callback, oauth2.AuthStyleAutoDetect)
 	config.Scopes = c.scopes(a)
 	return config.AuthCodeURL(state, options...)
+}
+
+// prompt returns the pages that the provider must show even to a user whom it knows, or "".
+func (c client) prompt(a attempt) string {
+	const selectAccount = "select_account"
+	hasPicker := c.Issuer == google || strings.HasPrefix(c.Issuer, microsoft) || slices.Contains(c.prompts, selectAccount)
+
+	var pages []string
+	switch {
+	case a.Choose && hasPicker:
+		pages = append(pages, selectAccount)
+	case a.Choose: // other providers ignore or refuse select_account
+		pages = append(pages, "login")
+	}
+	if a.Consent || c.Issuer == google { // Google only sends a refresh token after that page
+		pages = append(pages, "consent")
+	}
+	return strings.Join(pages, " ")
 }
 
 // exchange returns the session for the code that a browser has brought from the provider.

@@ -62,6 +62,67 @@ func TestOnlyPagesGoToTheProvider(t *testing.T) {
 	u.get("https://wiki.test/plan.png", "Sec-Fetch-Mode: no-cors").want(200, "X-Forwarded-User: jane.doe@example.com")
 }
 
+func TestScriptsGetNoRedirect(t *testing.T) {
+	t.Parallel()
+	withProvider, _ := newProviderLab(t, testSite())
+	for _, l := range []*lab{withProvider, newLab(t, testSite())} {
+		u := l.newUser().withHTTP1().staying()
+		for _, page := range []string{"https://ci.test/api", "https://wiki.test/api"} {
+			u.get(page, "Sec-Fetch-Mode: cors", "Accept: text/html").want(401, "Sign in first")
+			u.get(page, "Sec-Fetch-Mode: same-origin").want(401, "Sign in first")
+			u.get(page, "Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Key: MDEyMzQ1Njc4OWFiY2RlZg==").want(401, "Sign in first")
+			u.get(page, "Sec-Fetch-Mode: same-origin", "Accept: text/html").want(303, "")
+		}
+	}
+}
+
+// TestTabsThatStartTogether lets each tab set its cookies without those of the others, and return before any is signed in.
+func TestTabsThatStartTogether(t *testing.T) {
+	t.Parallel()
+	l, _ := newProviderLab(t, testSite())
+	home := &url.URL{Scheme: "https", Host: "open.test"}
+	var callbacks []string
+	var cookies []*http.Cookie
+	for _, page := range []string{"https://wiki.test/1", "https://ci.test/2", "https://wiki.test/3"} {
+		tab := l.newUser()
+		callbacks = append(callbacks, tab.next(tab.next(tab.next(page))))
+		cookies = append(cookies, tab.Jar.Cookies(home)...)
+	}
+	for _, cookie := range cookies {
+		cookie.Path = "/"
+	}
+
+	for i, callback := range callbacks {
+		tab := l.newUser()
+		tab.Jar.SetCookies(home, cookies)
+		tab.get(callback).want(200, fmt.Sprintf(".test/%d with 0 bytes", i+1))
+	}
+	if all := l.view().Sessions.All; len(all) != 1 {
+		t.Errorf("one browser has %d sessions, and a logout would end one", len(all))
+	}
+}
+
+func TestPrompt(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		issuer  string
+		listed  []string
+		attempt attempt
+		want    string
+	}{
+		{issuer: "https://id.test"},
+		{issuer: "https://id.test", attempt: attempt{Choose: true}, want: "login"},
+		{issuer: "https://id.test", listed: []string{"select_account"}, attempt: attempt{Choose: true}, want: "select_account"},
+		{issuer: microsoft + "tenant/v2.0", attempt: attempt{Choose: true}, want: "select_account"},
+		{issuer: google, want: "consent"},
+		{issuer: google, attempt: attempt{Choose: true}, want: "select_account consent"},
+	} {
+		if got := (client{Provider: Provider{Issuer: c.issuer}, prompts: c.listed}).prompt(c.attempt); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
 func TestAnswerIsForOneLogin(t *testing.T) {
 	t.Parallel()
 	l, p := newProviderLab(t, testSite())
@@ -101,6 +162,21 @@ func outage(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 	http.Error(w, "<html>\n"+strings.Repeat("down ", 1000), http.StatusBadGateway)
 }
 
+// blocking answers for one endpoint of the provider, as a firewall or a gateway in front of it does.
+func blocking(path string, status int, contentType, body string) func(*lab, *provider, *mockoidc.MockUser) {
+	return func(_ *lab, p *provider, _ *mockoidc.MockUser) {
+		p.disturb = func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.URL.Path != path {
+				next.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", contentType)
+			w.WriteHeader(status)
+			fmt.Fprint(w, body)
+		}
+	}
+}
+
 // withoutRefreshTokens removes them from the provider's answers.
 func withoutRefreshTokens(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	if r.URL.Path != mockoidc.TokenEndpoint {
@@ -119,6 +195,8 @@ func withoutRefreshTokens(w http.ResponseWriter, r *http.Request, next http.Hand
 func TestRecheck(t *testing.T) {
 	t.Parallel()
 	revoke := func(_ *lab, p *provider, _ *mockoidc.MockUser) { clear(p.SessionStore.Store) }
+	const token, userInfo = mockoidc.TokenEndpoint, mockoidc.UserinfoEndpoint
+	const html, blocked = "text/html", "<html>Your request was blocked.</html>"
 	for _, c := range []struct {
 		name      string
 		noRefresh bool
@@ -127,11 +205,18 @@ func TestRecheck(t *testing.T) {
 		problem   string
 	}{
 		{name: "revoked", change: revoke, ends: true},
-		{name: "revoked, without refresh tokens", noRefresh: true, change: revoke, ends: true},
+		{name: "revoked, without refresh tokens", noRefresh: true, change: blocking(userInfo, 401, "application/json", `{"error": "invalid_token"}`), ends: true},
 		{name: "left a group", change: func(_ *lab, _ *provider, u *mockoidc.MockUser) { u.Groups = nil }, ends: true},
 		{name: "left a group, without refresh tokens", noRefresh: true, change: func(_ *lab, _ *provider, u *mockoidc.MockUser) { u.Groups = nil }, ends: true},
 		{name: "another address", change: func(_ *lab, _ *provider, u *mockoidc.MockUser) { u.Email = "a@example.org" }, ends: true},
 		{name: "outage", change: func(_ *lab, p *provider, _ *mockoidc.MockUser) { p.disturb = outage }, problem: "502 Bad Gateway"},
+		{name: "firewall", change: blocking(token, 403, html, blocked), problem: "status 403"},
+		{name: "gateway", change: blocking(token, 401, "application/json", `{"error": "Unauthorized"}`), problem: "status 401"},
+		{name: "busy", change: blocking(token, 400, "application/json", `{"error": "temporarily_unavailable"}`), problem: "temporarily"},
+		{name: "blocked user", change: blocking(token, 403, "application/json", `{"error": "access_denied"}`), ends: true},
+		{name: "firewall, without refresh tokens", noRefresh: true, change: blocking(userInfo, 403, html, blocked), problem: "403 Forbidden"},
+		{name: "outage, without refresh tokens", noRefresh: true, change: blocking(userInfo, 503, html, blocked), problem: "503"},
+		{name: "maintenance, without refresh tokens", noRefresh: true, change: blocking(userInfo, 200, html, blocked), problem: "about a user"},
 		{name: "wrong client secret", change: func(_ *lab, p *provider, _ *mockoidc.MockUser) { p.ClientSecret = "new" }, problem: "invalid_client"},
 		{name: "long outage", ends: true, problem: "502 Bad Gateway", change: func(l *lab, p *provider, _ *mockoidc.MockUser) {
 			p.disturb = outage

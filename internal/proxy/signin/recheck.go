@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
@@ -151,7 +150,7 @@ func (c client) confirm(ctx context.Context, grant *Grant, now time.Time) (Perso
 	}
 	found, err := c.claims(ctx, id, token, grant.Subject)
 	switch {
-	case err != nil && grant.RefreshToken == "":
+	case errors.Is(err, errNoUserInfo) && grant.RefreshToken == "":
 		return Person{}, fmt.Errorf("%w: the access token has ended, and there is no refresh token", errRevoked)
 	case err != nil:
 		return Person{}, err
@@ -162,20 +161,4 @@ func (c client) confirm(ctx context.Context, grant *Grant, now time.Time) (Perso
 	}
 	grant.Confirmed = now
 	return c.person(found), nil
-}
-
-// refusesUser reports whether the provider has refused a token, and not the stack's own account.
-func refusesUser(err error) bool {
-	refusal, is := errors.AsType[*oauth2.RetrieveError](err)
-	if !is {
-		return false
-	}
-	switch refusal.ErrorCode {
-	case "invalid_client", "unauthorized_client":
-		return false
-	case "invalid_grant", "invalid_request": // Dex sends the second one with status 500 for a removed user
-		return true
-	}
-	refusals := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}
-	return slices.Contains(refusals, refusal.Response.StatusCode)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 const (
@@ -36,6 +37,7 @@ type Session struct {
 	Expires time.Time  `json:"expires"`
 	Access  api.Access `json:"access,omitzero"`
 	Grant   Grant      `json:"grant,omitzero"`
+	Flows   []string   `json:"flows,omitempty"` // that its browser had when it returned from the provider
 }
 
 // Link is a link that has not been used yet.
@@ -79,10 +81,20 @@ func (s *Sessions) add(one Session, now time.Time) Session {
 	return one
 }
 
+// ofOtherTab returns the session that another tab of the same browser has started for the same user. With one for
+// each tab, the hosts would get different sessions, and a logout would only end one of them.
+func (s Sessions) ofOtherTab(next Session, now time.Time) (Session, bool) {
+	return lists.Find(s.All, func(one Session) bool {
+		sameBrowser := slices.ContainsFunc(one.Flows, func(id string) bool { return slices.Contains(next.Flows, id) })
+		sameUser := one.Grant.sameAccount(next.Grant) && one.Email == next.Email && slices.Equal(one.Groups, next.Groups)
+		return sameBrowser && sameUser && now.Before(one.Expires)
+	})
+}
+
 // share gives a new grant to all sessions of its user. Dex has one refresh token for each user and client.
 func (s *Sessions) share(g Grant) {
 	for i, one := range s.All {
-		if one.Grant.Issuer == g.Issuer && one.Grant.ClientID == g.ClientID && one.Grant.Subject == g.Subject {
+		if one.Grant.sameAccount(g) {
 			s.All[i].Grant = g
 		}
 	}
