@@ -199,12 +199,7 @@ func (r *Restorer) ask(ctx context.Context) (Owners, error) {
 // restore sends a part of the batch to one primary. It sets done for the entries that this primary has now. It returns
 // a *refused if a retry would not help.
 func (r *Restorer) restore(ctx context.Context, c *Client, batch []rdb.Entry, part []int, done []bool) error {
-	var choose []Command
-	if r.Primary != nil {
-		// A server closes other connections that take much of its memory, as a large value does.
-		choose = []Command{{"CLIENT", "NO-EVICT", "on"}, {"SELECT", fmt.Sprint(batch[0].DB)}}
-	}
-	if _, err := c.Do(ctx, choose...); err != nil { // connects
+	if _, err := c.Do(ctx, r.preparation(batch)...); err != nil { // connects
 		return fmt.Errorf("reach Redis at %s: %w", c.address, err)
 	}
 	fail := func(err error) error {
@@ -256,6 +251,21 @@ func (r *Restorer) restore(ctx context.Context, c *Client, batch []rdb.Entry, pa
 		}
 	}
 	return last
+}
+
+// preparation returns the commands that a connection needs before a batch.
+func (r *Restorer) preparation(batch []rdb.Entry) []Command {
+	if r.Primary != nil {
+		// A server closes other connections that take much of its memory, as a large value does.
+		return []Command{{"CLIENT", "NO-EVICT", "on"}, {"SELECT", fmt.Sprint(batch[0].DB)}}
+	}
+
+	// The pattern in the cluster's rule %W~* does not match an empty name, which clients may use. Another rule in the
+	// members' files would restart them all.
+	if slices.ContainsFunc(batch, func(e rdb.Entry) bool { return e.Key != nil && len(e.Key) == 0 }) {
+		return []Command{{"ACL", "SETUSER", r.Creds.User, "%W~"}}
+	}
+	return nil
 }
 
 // command returns the one that writes an entry.

@@ -70,6 +70,7 @@ func TestRestore(t *testing.T) {
 	for i := range keys {
 		p.Set(t.Context(), fmt.Sprint("key-", i), i, 0)
 	}
+	p.Set(t.Context(), "", "it has no name", 0)
 	p.HSet(t.Context(), "{tag}hash", "field", strings.Repeat("v", 9<<20)) // more than a batch
 	p.PExpireAt(t.Context(), "{tag}hash", expiry)
 	if _, err := p.Exec(t.Context()); err != nil {
@@ -149,8 +150,8 @@ func TestRestore(t *testing.T) {
 	}
 	lost.start()
 	to.settle()
-	if err := <-ended; err != nil || restored.Load() != keys+3 {
-		t.Fatalf("%d keys were restored, want %d: %v", restored.Load(), keys+3, err)
+	if err := <-ended; err != nil || restored.Load() != keys+4 {
+		t.Fatalf("%d keys were restored, want %d: %v", restored.Load(), keys+4, err)
 	}
 	app = to.app()
 	var got []goredis.Cmder
@@ -170,6 +171,9 @@ func TestRestore(t *testing.T) {
 	}
 	if one, other := app.Get(t.Context(), "{pair}one").Val(), app.Get(t.Context(), "{pair}other").Val(); one == "" || one != other {
 		t.Errorf("of two keys that change together, one is %q and the other %q", one, other)
+	}
+	if value, err := app.Get(t.Context(), "").Result(); value != "it has no name" {
+		t.Errorf("the key with the empty name is %q: %v", value, err)
 	}
 	if size := app.HStrLen(t.Context(), "{tag}hash", "field").Val(); size != 9<<20 {
 		t.Errorf("the large value has %d bytes", size)
