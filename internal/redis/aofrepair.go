@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -18,38 +19,59 @@ import (
 // it writes the whole command, but behind the place where it had stopped (flushAppendOnlyFile in aof.c). It cannot load
 // such a log when it starts. No data is missing: without the zeros in between, the log is correct.
 
-// hole is a part of a log that has only zeros, between two commands.
+// After a power cut, a log can also end in zeros: its size has reached the disk, but not its last blocks. They may
+// start in the middle of a command, which is then lost.
+
+// hole is a part of a log that Redis cannot read: zeros between two commands, or the torn end.
 type hole struct{ from, to int64 }
+
+// RepairAfterExit prepares the next start of a Redis that has failed. status is its exit status. Redis exits with 1 if
+// it cannot read its log. After a crash, reading the whole log would only delay the restart.
+func RepairAfterExit(folder, status string, log *slog.Logger) error {
+	removeUnfinished(folder)
+	if status != "1" {
+		return nil
+	}
+	holes, err := MendLog(folder)
+	if holes > 0 {
+		log.Info("removed zeros from the append-only file, left by a power cut or a full disk", "places", holes)
+	}
+	return err
+}
 
 // MendLog removes the holes from the log in a member's folder, and returns how many there were. The member must not
 // run.
 func MendLog(folder string) (int, error) {
 	files, err := ReadManifest(folder)
-	log := files.Log
-	if err != nil || log == "" {
+	if err != nil || files.Log == "" {
 		return 0, err
 	}
-	f, err := os.Open(log)
+	f, err := os.Open(files.Log)
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close()
-	holes, err := findHoles(f)
+	info, err := f.Stat()
 	if err != nil {
-		return 0, fmt.Errorf("read %s: %w", log, err)
+		return 0, err
+	}
+
+	holes, err := findHoles(f, info.Size())
+	if err != nil {
+		return 0, fmt.Errorf("read %s: %w", files.Log, err)
 	}
 	if len(holes) == 0 {
 		return 0, nil
 	}
-	if err := copyWithout(f, holes, log); err != nil {
-		return 0, fmt.Errorf("mend %s: %w", log, err)
+	if err := copyWithout(f, holes, files.Log); err != nil {
+		return 0, fmt.Errorf("mend %s: %w", files.Log, err)
 	}
 	return len(holes), nil
 }
 
-// RemoveUnfinished removes the files that a killed Redis was writing: a copy of its primary, or a shorter log. Each may be as large
+// removeUnfinished removes the files that a killed Redis was writing: a copy of its primary, or a shorter log. Each may be as large
 // as the data, and Redis never uses them again. Call it only while Redis is stopped.
-func RemoveUnfinished(folder string) {
+func removeUnfinished(folder string) {
 	for _, pattern := range []string{"temp-*.rdb", "temp-rewriteaof-*.aof"} {
 		files, _ := filepath.Glob(filepath.Join(folder, pattern)) // only a wrong pattern fails
 		for _, file := range files {
@@ -58,26 +80,51 @@ func RemoveUnfinished(folder string) {
 	}
 }
 
-// findHoles reads a log. Its last command may be cut off, which Redis can handle.
-func findHoles(log io.Reader) ([]hole, error) {
-	r := &logReader{Reader: bufio.NewReaderSize(log, 1<<16)}
+// findHoles reads a log of this size. Without zeros behind it, its last command may be cut off, which Redis can handle.
+func findHoles(log io.ReaderAt, size int64) ([]hole, error) {
+	written, err := withoutTrailingZeros(log, size)
+	if err != nil {
+		return nil, err
+	}
+
+	r := &logReader{Reader: bufio.NewReaderSize(io.NewSectionReader(log, 0, written), 1<<16)}
 	var holes []hole
 	for {
 		from := r.at
 		first, err := r.skipZeros()
-		if r.at > from {
-			holes = append(holes, hole{from, r.at})
+		start := r.at
+		if start > from {
+			holes = append(holes, hole{from, start})
 		}
 		if err == nil {
 			err = r.skipCommand(first)
 		}
+		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 		switch {
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		case ended && written < size:
+			return append(holes, hole{start, size}), nil
+		case ended:
 			return holes, nil
 		case err != nil:
 			return nil, fmt.Errorf("at byte %d: %w", r.at, err)
 		}
 	}
+}
+
+// withoutTrailingZeros returns the size of a log without the zeros at its end. No command ends in one.
+func withoutTrailingZeros(log io.ReaderAt, size int64) (int64, error) {
+	buffer := make([]byte, 1<<16)
+	for size > 0 {
+		block := buffer[:min(size, int64(len(buffer)))]
+		size -= int64(len(block))
+		if _, err := log.ReadAt(block, size); err != nil {
+			return 0, err
+		}
+		if rest := bytes.TrimRight(block, "\x00"); len(rest) > 0 {
+			return size + int64(len(rest)), nil
+		}
+	}
+	return 0, nil
 }
 
 // logReader counts the bytes that it reads.

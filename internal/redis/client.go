@@ -74,16 +74,16 @@ func (c *Client) Subscribe(ctx context.Context, channel string, report func()) {
 
 // Reuse returns c as a client of this server. It keeps the connection if that leads there, and the server has not closed it.
 func (c *Client) Reuse(address string, creds Credentials) *Client {
-	if c.address != address || c.creds != creds || !c.idle() {
+	if c.address != address || c.creds != creds || !isIdle(c.conn) {
 		c.Close()
 		*c = *NewClient(address, creds)
 	}
 	return c
 }
 
-// idle reports whether the connection is open, with nothing to read.
-func (c *Client) idle() (idle bool) {
-	conn, open := c.conn.(syscall.Conn)
+// isIdle reports whether a connection is open, with nothing to read.
+func isIdle(c net.Conn) (idle bool) {
+	conn, open := c.(syscall.Conn)
 	if !open {
 		return false
 	}

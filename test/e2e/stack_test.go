@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -315,12 +316,17 @@ func (s *stack) isCaused(problem string) bool {
 	return s.caused != "" && strings.Contains(problem, s.caused)
 }
 
+// redisIncident matches the notes that stay for ten minutes after repeated faults, or after a busy machine has held up a command.
+var redisIncident = regexp.MustCompile(`has changed its primary \d+ times|was blocked for .* by the command`)
+
 // unwell returns an error that lists what a stack with this number of nodes lacks to be healthy.
 func unwell(st api.Status, nodes int) error {
 	var lacks []error
 	lack := func(format string, args ...any) { lacks = append(lacks, fmt.Errorf(format, args...)) }
 	// The warning about moves lasts for ten minutes, and soaks force them all the time.
-	unexpected := func(problem string) bool { return !soaking() || !strings.HasPrefix(problem, "the endpoint has moved") }
+	unexpected := func(problem string) bool {
+		return !redisIncident.MatchString(problem) && (!soaking() || !strings.HasPrefix(problem, "the endpoint has moved"))
+	}
 	if !st.Healthy || !st.Settled || slices.ContainsFunc(st.Problems, unexpected) {
 		lack("healthy %v, settled %v, problems %q", st.Healthy, st.Settled, st.Problems)
 	}

@@ -33,6 +33,10 @@ func (s State) Target() api.Deployment {
 			d.Sizes[n.Name] = s.memoryForServices(*record)
 		}
 	}
+	d.Releases = map[string]string{}
+	for _, n := range s.Nodes {
+		d.Releases[n.Name] = n.Version
+	}
 	d.Lost = s.lost()
 	d.Suspects = s.Suspects
 	d.Replacing = s.replacing()

@@ -30,3 +30,9 @@ func (c Call) ShutsDown(ctx context.Context) (bool, error) {
 	state, err := c.Output(ctx, "systemctl", "show", "--property=SystemState", "--value")
 	return state == "stopping", err
 }
+
+// UnitFailed reports whether the command runs after its unit has failed, and not after it was asked to stop.
+func (c Call) UnitFailed() bool {
+	result := c.Getenv("SERVICE_RESULT")
+	return result != "" && result != "success"
+}

@@ -8,9 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os/exec"
-	"syscall"
 	"testing"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/redis"
@@ -55,16 +53,7 @@ func TestPrimaryGoesSilent(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// Once the queue of a stopped process is full, its port is as silent as that of a lost machine.
-	if err := process.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	for err := error(nil); err == nil; {
-		var c net.Conn
-		if c, err = net.DialTimeout("tcp", primary.String(), 100*time.Millisecond); err == nil {
-			defer c.Close()
-		}
-	}
+	program.Silence(t, process, primary.String())
 
 	clients := []net.Conn{idle}
 	poll.Until(t, "the primary is down", func() error {

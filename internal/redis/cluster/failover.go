@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -20,6 +21,7 @@ import (
 //   - The primary came back with less data than before. Its own node detects this from its files (Attend).
 //   - No replica was in sync, because each one has just restarted or was cut off. A replica that is far behind waits
 //     for the primary.
+//   - The primary runs a script that does not end. It still answers the other members.
 //   - Half of the primaries are gone for good (takeoverObstacle).
 //
 // Only a member with a complete copy takes over. Such members are open: they may serve copies.
@@ -77,8 +79,12 @@ func (p *picture) successor(shard int, from primary) (s successor, ok bool) {
 		return s, from.member.Reduced && (isRecent || !known && p.seen[s.Address].keys > own.keys && own.uptime <= seconds(p.spec.MaxWait))
 	case p.vanished(from.id):
 		s.reason = "was replaced by an empty member"
-	case !p.missedByAll(from.id):
+	case !p.missedByAll(from.id) && !redis.RunsScript(p.silent[from.address]): // a script lets it answer the members
 		return successor{}, false
+	case isRecent && p.isBusy(from):
+		s.reason = fmt.Sprintf("has been busy for over %v", redis.BusyLimit)
+		s.wait = redis.BusyLimit + 3*p.nodeTimeout() - missed
+		return s, true
 	case isRecent:
 		s.reason, s.wait = "does not answer", 3*p.nodeTimeout()-missed // Redis itself is faster if it can elect one
 		return s, true
@@ -96,6 +102,9 @@ func (p *picture) successor(shard int, from primary) (s successor, ok bool) {
 	}
 	return s, true
 }
+
+// isBusy reports whether a primary only runs a slow command, or its process is frozen.
+func (p *picture) isBusy(owner primary) bool { return errors.Is(p.silent[owner.address], errBusy) }
 
 // copies returns the answering replicas of the ID that have a complete copy and could be elected, the best one first.
 func (p *picture) copies(id string) []Member {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"devctl/internal/redis"
 )
 
 // Keeper keeps a Redis Cluster healthy. It remembers when members were primaries, and which replicas were in sync with
@@ -17,6 +19,8 @@ type Keeper struct {
 	looked time.Time                // time of the last observation
 	asked  map[string]time.Time     // by address: when a member was last asked to take over from one that serves
 	places map[string]Member        // by address: the member that had it last
+
+	suspects redis.Suspects // the members that do not respond
 }
 
 // reign is when a member last owned slots.
@@ -108,7 +112,7 @@ func (k *Keeper) recall(p *picture, now time.Time) past {
 // servesUnseen reports whether other primaries still reach one that has long been silent for the controller. They would have noticed
 // a failure by now, so it may take writes.
 func (k *Keeper) servesUnseen(p *picture, id string, now time.Time) bool {
-	if _, answers := p.byID[id]; answers || p.vanished(id) || p.missedByAll(id) {
+	if _, answers := p.byID[id]; answers || p.vanished(id) || p.missedByAll(id) || redis.RunsScript(p.silent[p.addressOf(id)]) {
 		delete(k.hidden, id)
 		return false
 	}

@@ -100,6 +100,8 @@ type Local struct {
 	own, primary redis.Client
 
 	copy    progress
+	watch   primaryWatch
+	fit     setting // its copy was complete and recent when the other members last reached its primary
 	elects  setting // it may take over by itself
 	hosts   setting // it sends clients to the hosts that members announce
 	admits  setting // replicas can log in
@@ -138,7 +140,7 @@ func (s *setting) change(ctx context.Context, c *redis.Client, o observation, on
 const recent = 5 * time.Second
 
 // Attend returns the member's current status, without its shard. It lets the member serve copies once it has a complete
-// one. While that copy is also recent, it lets the member take over from its primary.
+// one. While that copy is also recent, it lets the member take over from a primary that has failed.
 //
 // Attend fails after one second without an answer. If it returns both an instance and an
 // error, the error is only about the copy.
@@ -205,25 +207,29 @@ func (l *Local) admit(ctx context.Context, c *redis.Client, o observation, serve
 	return l.admits.change(ctx, c, o, on, redis.Command{"ACL", "SETUSER", api.RedisUserReplication, map[bool]string{true: "on", false: "off"}[on]})
 }
 
-// judge lets a replica take over by itself while its copy is complete and recent. Redis is not strict enough: it takes
-// any data from the primary for a recent copy, even the first piece of what the replica missed.
+// judge lets a replica take over by itself if its copy is complete and recent, and its primary is not just busy. Redis
+// is not strict enough: it takes any data from the primary for a recent copy, even the first piece of what the replica
+// missed.
 func (l *Local) judge(ctx context.Context, c *redis.Client, o observation, whole bool, now time.Time) error {
-	age := now.Sub(l.copy.synced)
-	switch {
-	case o.alone(): // cut off: the state of the primary is unknown
+	if o.alone() { // cut off: the state of the primary is unknown
+		l.fit = setting{}
 		return l.permit(ctx, c, o, false)
-	case o.misses(o.self.primaryID): // decide by how recent its copy was before
-		return l.permit(ctx, c, o, whole && l.elects == (setting{o.run, true}) && age < 2*recent)
-	case age >= recent: // perhaps this machine hung: forbid it before the primary answers, and even if it does not
-		if err := l.permit(ctx, c, o, false); err != nil {
-			return err
-		}
 	}
+
 	// Other members only tell what they last heard from the primary. After this machine hung, that may be old.
-	if primary, err := offsetOf(ctx, l.primary.Reuse(o.primary(), c.Credentials())); err == nil && o.linkUp {
-		l.copy.look(now, primary, o.offset)
+	missed := o.misses(o.self.primaryID)
+	offset, responds := l.watch.ask(ctx, l.primary.Reuse(o.primary(), c.Credentials()), now)
+	if responds && o.linkUp && !missed {
+		l.copy.look(now, offset, o.offset)
 	}
-	return l.permit(ctx, c, o, whole && now.Sub(l.copy.synced) < recent)
+
+	age := now.Sub(l.copy.synced) - l.watch.idle // a busy primary takes no writes
+	fit := age < recent
+	if missed { // decide by how recent its copy was before
+		fit = l.fit == (setting{o.run, true}) && age < 2*recent
+	}
+	l.fit = setting{o.run, whole && fit}
+	return l.permit(ctx, c, o, l.fit.on && l.watch.mayBeReplaced(missed, now))
 }
 
 // permit allows or forbids the replica to take over by itself.
@@ -248,15 +254,6 @@ func (o observation) alone() bool {
 // primary returns the address of a replica's primary.
 func (o observation) primary() string {
 	return o.node(o.self.primaryID).address
-}
-
-// offsetOf asks a member for its replication offset.
-func offsetOf(ctx context.Context, c *redis.Client) (int64, error) {
-	replies, err := c.Do(ctx, redis.Command{"INFO", "replication"})
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(redis.ParseInfo(replies[0])["master_repl_offset"], 10, 64)
 }
 
 // attend lets the member serve copies if it has a complete one, and notes which files hold it. It returns where the

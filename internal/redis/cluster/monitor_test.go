@@ -150,7 +150,7 @@ func TestHalfACopy(t *testing.T) {
 		}
 		return nil
 	})
-	primary.signal("STOP")
+	primary.freezeNode()
 	hung := time.Now()
 	var problems []string
 	for time.Since(hung) < 5*time.Second { // the fault lasts ten node timeouts, and longer than MaxWait
@@ -181,7 +181,7 @@ func TestRestartedReplicaTakesOver(t *testing.T) {
 	replica.copyOf(api.CopyDisk)
 	c.settle() // the keeper has seen both in sync
 	replica.kill()
-	primary.signal("STOP")
+	primary.freezeNode()
 	replica.start()
 	poll.Until(t, "the replica takes over", func() error {
 		if status, _ := c.reconcile(); status.State != "ok" || status.Shards[2].Primary.Address != replica.address {
@@ -212,7 +212,7 @@ func TestOldCopyWaits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	primary.signal("STOP")
+	primary.freezeNode()
 	lost := time.Now()
 	replica.signal("CONT")
 	var problems, done []string

@@ -52,7 +52,7 @@ func (k *Keeper) Reconcile(
 	started := time.Now()
 	for round := range rounds {
 		looked := time.Now()
-		seen, silent := observeAll(ctx, clients)
+		seen, silent := k.observeAll(ctx, clients)
 		if err := ctx.Err(); err != nil {
 			return api.RedisStatus{}, done, fmt.Errorf("observe the Redis Cluster: %w", err)
 		}
@@ -82,7 +82,7 @@ func (k *Keeper) Reconcile(
 			return p.status(), done, err
 		}
 	}
-	seen, silent := observeAll(ctx, clients)
+	seen, silent := k.observeAll(ctx, clients)
 	return k.look(spec, members, seen, silent, time.Now()).status(), done, nil
 }
 
@@ -93,6 +93,20 @@ func (k *Keeper) look(spec api.RedisSpec, members []Member, seen map[string]obse
 	p.moved = k.trackMoves(p, now)
 	p.past = k.recall(p, now)
 	return p
+}
+
+// errBusy marks a member that does not respond, although its process and its node work.
+var errBusy = errors.New("it is busy with a slow command, or frozen")
+
+// observeAll also finds out which of the silent members are only busy.
+func (k *Keeper) observeAll(ctx context.Context, clients map[string]*redis.Client) (seen map[string]observation, silent map[string]error) {
+	seen, silent = observeAll(ctx, clients)
+	for address, err := range silent {
+		if redis.RunsScript(err) || slow(err) && k.suspects.Presence(address) == redis.Busy {
+			silent[address] = fmt.Errorf("%w: %w", errBusy, err)
+		}
+	}
+	return seen, silent
 }
 
 // observeAll asks all members at the same time. Each member is in exactly one of the results.

@@ -175,3 +175,10 @@ func (s *server) signal(name string) {
 		s.t.Fatal(err)
 	}
 }
+
+// freezeNode stops the server, and gives its node an agent that does not respond either.
+func (s *server) freezeNode() {
+	s.t.Helper()
+	program.SilentAgent(s.t, s.address)
+	s.signal("STOP")
+}

@@ -196,6 +196,12 @@ func (p *picture) outage(shard int, owner primary) string {
 	if p.vanished(owner.id) {
 		what = fmt.Sprintf("shard %d (slots %s): its primary %.8s was replaced by an empty member", shard, formatSlots(owner.slots), owner.id)
 	}
+	if p.isBusy(owner) {
+		what = fmt.Sprintf("shard %d (slots %s): its primary %s is busy", shard, formatSlots(owner.slots), p.at(owner.address))
+		if p.past.missed[owner.id] < redis.BusyLimit {
+			return what + fmt.Sprintf(", and keeps its role for %v", redis.BusyLimit)
+		}
+	}
 	silent := p.silentMembers(shard)
 	copies := p.copies(owner.id)
 	if len(copies) == 0 {

@@ -84,9 +84,7 @@ func TestNoHandOverToAnOldPrimary(t *testing.T) {
 	r := newReplicated(t, program.Loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
 	r.join()
 	old, client := r.whole(), r.client()
-	if err := old.process.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	old.freezeNode(t)
 	poll.Until(t, "the replica takes keys", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
 	poll.Until(t, "it takes one that the old primary never sees", func() error { return client.Set(t.Context(), "later", "value", 0).Err() })
 	if err := old.process.Process.Signal(syscall.SIGCONT); err != nil {

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strings"
+	"syscall"
 	"time"
 
 	"devctl/api"
@@ -24,6 +26,8 @@ type ServerCopy struct {
 	Server   string `json:"server"`
 	Address  string `json:"address"` // host:port, for the others
 	Password string `json:"password"`
+
+	loopback string // replaces the constant in tests, whose members share a machine
 }
 
 const (
@@ -36,6 +40,8 @@ const (
 	// doubtTime is how long a primary that is back waits while the Sentinels do not trust it. If a copy can take over, it does so in this
 	// time. If none can, they would doubt the old primary for ever, because it calls itself a replica.
 	doubtTime = 5 * time.Second
+	// returnMargin is how long the Sentinels need to see that a primary is back.
+	returnMargin = 250 * time.Millisecond
 	// followTime is how long the proxies may still lead to an old primary. A client that waits there keeps its target.
 	followTime = 3 * time.Second
 )
@@ -48,7 +54,7 @@ const (
 
 // JoinFile returns the file from which a copy's unit learns how to join the others.
 func JoinFile(unit, server, address string) api.File {
-	text, _ := json.Marshal(ServerCopy{server, address, "${secret:" + api.SecretServers + "}"}) // it is plain data
+	text, _ := json.Marshal(ServerCopy{Server: server, Address: address, Password: "${secret:" + api.SecretServers + "}"}) // it is plain data
 	return api.File{Path: path.Join(api.ServicesDir, unit, joinFile), Mode: 0o400, Content: string(text) + "\n"}
 }
 
@@ -81,38 +87,53 @@ func readJSON(file string, into any) error {
 	return nil
 }
 
+// connect returns a client of the member and what it says about itself. Until the member has joined, it may only listen on
+// the loopback.
+func (c ServerCopy) connect(ctx context.Context) (self *redis.Client, info redis.Fields, err error) {
+	_, port, _ := strings.Cut(c.Address, ":")
+	var replies []string
+	for _, address := range []string{c.Address, net.JoinHostPort(cmp.Or(c.loopback, loopback), port)} {
+		self = redis.NewClient(address, Manager(c.Password))
+		if replies, err = self.Do(ctx, redis.Command{"INFO"}); !errors.Is(err, syscall.ECONNREFUSED) {
+			break
+		}
+	}
+	if err != nil {
+		self.Close()
+		return nil, nil, fmt.Errorf("ask Redis at %s about itself: %w", c.Address, err)
+	}
+	return self, redis.ParseInfo(replies[0]), nil
+}
+
 // Join gives a copy that has just started its place among the others. It returns when the copy is the primary, or a replica that
 // could take over.
 //
 // Each copy starts as a replica of nothing. So systemd can start a primary again at any time: if it has lost its data, its replicas
 // do not copy the emptiness.
 func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error), log *slog.Logger) error {
-	self := redis.NewClient(c.Address, Manager(c.Password))
-	defer self.Close()
-	begun, heard, told := time.Now(), time.Now(), ""
-	var ready time.Time // it has read its data
+	j := joining{ServerCopy: c, sentinels: sentinels}
+	begun := time.Now()
+	heard := begun
+	told := ""
 	for {
-		pause := min(joinLook+time.Since(begun)/10, slowestLook)
-		info, err := self.Do(ctx, redis.Command{"INFO", "replication", "persistence", "keyspace"})
+		responded, err := j.attempt(ctx)
 		if err == nil {
+			return nil
+		}
+		if responded {
 			heard = time.Now()
-			fields := redis.ParseInfo(info[0])
-			if fields["loading"] == "0" && ready.IsZero() {
-				ready = heard
-			}
-			if err = c.step(ctx, self, fields, heard.Sub(ready) > doubtTime, sentinels); err == nil {
-				return nil
-			}
-			if errors.Is(err, errCopying) {
-				pause = max(pause, copyLook)
-			}
-			if err.Error() != told {
-				told = err.Error()
-				log.Info("not in its place yet", "server", c.Server, "reason", told)
-			}
+		}
+		if responded && err.Error() != told {
+			told = err.Error()
+			log.Info("not in its place yet", "server", c.Server, "reason", told)
 		}
 		if time.Since(heard) > joinPatience {
 			return fmt.Errorf("the Redis at %s does not respond: %w", c.Address, err)
+		}
+
+		pause := min(joinLook+time.Since(begun)/10, slowestLook)
+		if errors.Is(err, errCopying) {
+			pause = max(pause, copyLook)
 		}
 		if err := backoff.Sleep(ctx, pause); err != nil {
 			return err
@@ -163,55 +184,133 @@ func (c ServerCopy) makeWay(ctx context.Context, sentinels []string, views []vie
 // errCopying means that a replica waits for its data.
 var errCopying = errors.New("it copies")
 
-// step does what is possible now. It returns what the copy waits for, or nil if it has its place. late means that no other copy has taken
-// over for a while.
-func (c ServerCopy) step(ctx context.Context, self *redis.Client, info redis.Fields, late bool, find func() ([]string, error)) error {
-	if info["loading"] != "0" {
-		return errors.New("it reads its data")
+// joining is the progress of a Join.
+type joining struct {
+	ServerCopy
+	sentinels func() ([]string, error)
+
+	self     *redis.Client // during an attempt
+	loaded   time.Time     // when it had read its data
+	replaced time.Time     // when the Sentinels first named another primary
+}
+
+// attempt does what is possible now. It returns what the copy waits for, or nil if it has its place.
+func (j *joining) attempt(ctx context.Context) (responded bool, err error) {
+	self, info, err := j.connect(ctx)
+	if err != nil {
+		return false, err
 	}
-	sentinels, err := find()
+	defer self.Close()
+	if info["loading"] != "0" {
+		return true, errors.New("it reads its data")
+	}
+	j.self = self
+	j.loaded = cmp.Or(j.loaded, time.Now())
+	return true, j.takePlace(ctx, info)
+}
+
+func (j *joining) takePlace(ctx context.Context, info redis.Fields) error {
+	sentinels, err := j.sentinels()
 	if err != nil {
 		return err
 	}
-	known, errs := askAll(ctx, sentinels, c.Password, redis.Command{"SENTINEL", "MASTER", c.Server})
-	views := viewsOf(known, c.Server)
-	primary := agreed(views, len(sentinels))
-	switch {
-	case primary == "":
+	known, errs := askAll(ctx, sentinels, j.Password, redis.Command{"SENTINEL", "MASTER", j.Server})
+	views := viewsOf(known, j.Server)
+	switch primary := agreed(views, len(sentinels)); primary {
+	case "":
 		return cmp.Or(errors.Join(errs...), errors.New("most Sentinels do not name a primary"))
-	case primary != c.Address && info["role"] == "master" && slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.primary == c.Address }):
-		return errors.New("a Sentinel lets it take over")
-	case primary != c.Address:
-		host, port, err := net.SplitHostPort(primary)
-		if err != nil {
-			return err
-		}
-		copying := fmt.Errorf("%w %s", errCopying, primary)
-		if info["master_host"] != host || info["master_port"] != port {
-			_, err := self.Do(ctx, redis.Command{"REPLICAOF", host, port})
-			return cmp.Or(err, copying)
-		}
-		if info["master_link_status"] != "up" || info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
-			return copying
-		}
-	case info["role"] == "master":
-	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late && v.replicas > 0 }):
-		return errors.New("the Sentinels may replace it")
-	case !info.HasKeys():
-		if err := c.makeWay(ctx, sentinels, views); err != nil {
-			return err
-		}
-		fallthrough
+	case j.Address:
+		return j.lead(ctx, info, sentinels, views)
 	default:
-		if _, err := self.Do(ctx, redis.Command{"REPLICAOF", "NO", "ONE"}); err != nil {
+		return j.follow(ctx, info, primary, views)
+	}
+}
+
+// lead makes the copy the primary that the Sentinels name, unless another one is better.
+func (j *joining) lead(ctx context.Context, info redis.Fields, sentinels []string, views []view) error {
+	if info["role"] != "master" {
+		if err := j.awaitTrust(ctx, info, sentinels, views); err != nil {
+			return err
+		}
+		if _, err := j.self.Do(ctx, redis.Command{"REPLICAOF", "NO", "ONE"}); err != nil {
 			return err
 		}
 	}
-	if _, err := self.Do(ctx, mayTakeOver); err != nil {
+	if err := j.open(ctx); err != nil {
 		return err
 	}
-	if primary != c.Address && slices.ContainsFunc(views, func(v view) bool { return v.primary == primary && v.replicas == 0 }) {
+	_, err := j.self.Do(ctx, mayTakeOver)
+	return err
+}
+
+// awaitTrust returns why the named primary must not take writes yet.
+func (j *joining) awaitTrust(ctx context.Context, info redis.Fields, sentinels []string, views []view) error {
+	late := time.Since(j.loaded) > doubtTime // no other copy has taken over for a while
+	mayReplace := func(v view) bool {
+		doubts := v.failed || v.silence() > downAfter-returnMargin
+		return v.replacing || doubts && !late && v.replicas > 0
+	}
+	if slices.ContainsFunc(views, mayReplace) {
+		return errors.New("the Sentinels may replace it")
+	}
+	if info.HasKeys() {
+		return nil
+	}
+
+	err := j.makeWay(ctx, sentinels, views)
+	if err != nil && !slices.ContainsFunc(views, view.isUsed) { // the controllers may have to start it, see needsStart
+		return errors.Join(err, j.open(ctx))
+	}
+	return err
+}
+
+// follow makes the copy a replica of the primary.
+func (j *joining) follow(ctx context.Context, info redis.Fields, primary string, views []view) error {
+	chosen := func(v view) bool { return v.replacing || v.primary == j.Address }
+	if info["role"] == "master" && slices.ContainsFunc(views, chosen) {
+		return errors.New("a Sentinel lets it take over")
+	}
+	host, port, err := net.SplitHostPort(primary)
+	if err != nil {
+		return err
+	}
+	copying := fmt.Errorf("%w %s", errCopying, primary)
+	follows := info["master_host"] == host && info["master_port"] == port
+	if !follows {
+		if _, err := j.self.Do(ctx, redis.Command{"REPLICAOF", host, port}); err != nil {
+			return err
+		}
+	}
+
+	// It may have been the primary a moment ago.
+	j.replaced = cmp.Or(j.replaced, time.Now())
+	if slices.ContainsFunc(views, func(v view) bool { return v.epoch > 0 }) && time.Since(j.replaced) < followTime {
+		return errors.New("clients may still come to it")
+	}
+	if err := j.open(ctx); err != nil {
+		return err
+	}
+
+	if !follows || info["master_link_status"] != "up" || info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
+		return copying
+	}
+	if _, err := j.self.Do(ctx, mayTakeOver); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(views, func(v view) bool { return v.primary == primary && v.replicas == 0 }) {
 		return errors.New("a Sentinel knows no replica yet")
+	}
+	return nil
+}
+
+// open lets clients and the other members reach the copy.
+func (j *joining) open(ctx context.Context) error {
+	if j.self.Address() == j.Address {
+		return nil
+	}
+	host, _, _ := strings.Cut(j.Address, ":")
+	if _, err := j.self.Do(ctx, redis.Command{"CONFIG", "SET", "bind", host}); err != nil {
+		return fmt.Errorf("listen at %s: %w", j.Address, err)
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"devctl/api"
+	"devctl/internal/base/backoff"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
 	"devctl/test/poll"
@@ -31,6 +32,7 @@ import (
 // replicated is a Redis server with two replicas and three Sentinels, behind a load balancer.
 type replicated struct {
 	watchers  []*exec.Cmd // the processes of the Sentinels
+	stateDirs []string    // theirs, also with their logs
 	t         *testing.T
 	spec      api.RedisServer
 	copies    []*serverCopy // as numbered in the service, from 0
@@ -67,16 +69,19 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 			t.Fatal(err)
 		}
 		r.watchers = append(r.watchers, program.Start(t, program.RedisServer(t), filepath.Join(dir, "sentinel.conf"), "--sentinel",
-			"--port", fmt.Sprint(api.SentinelPort), "--bind", address, "--aclfile", users, "--dir", dir))
+			"--port", fmt.Sprint(api.SentinelPort), "--bind", address, "--aclfile", users, "--dir", dir, "--logfile", filepath.Join(dir, "log")))
+		r.stateDirs = append(r.stateDirs, dir)
 		r.sentinels = append(r.sentinels, fmt.Sprintf("%s:%d", address, api.SentinelPort))
+		go adjustTimeouts(t.Context(), r.sentinels[i])
 	}
 	route := haproxy.Route{Group: spec.Name}
 	for i := range 1 + spec.Replicas {
 		c := &serverCopy{ServerCopy: ServerCopy{Server: spec.Name, Address: fmt.Sprintf("%s.%d:%d", network, 1+i, ServerPort), Password: managerPassword}, dir: t.TempDir(), sentinels: r.sentinels}
 		r.copies = append(r.copies, c)
 		route.Copies = append(route.Copies, netip.MustParseAddrPort(c.Address))
-		text := At(Server(spec, "redis:1").Files[0], c.Address).Content
-		text = strings.NewReplacer(serverData, c.dir, "${secret:"+api.SecretServers+"}", managerPassword).Replace(text)
+		c.loopback = fmt.Sprintf("%s.%d", network, 31+i)
+		text := MemberConfig(spec, c.Address).Content
+		text = strings.NewReplacer(serverData, c.dir, "bind "+loopback+"\n", "bind "+c.loopback+"\n", "${secret:"+api.SecretServers+"}", managerPassword).Replace(text)
 		if err := os.WriteFile(filepath.Join(c.dir, "server.conf"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -96,6 +101,15 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 	}()
 	r.balancer = fmt.Sprintf("%s.21:%d", network, ServerPort)
 	return r
+}
+
+// adjustTimeouts does what the agent of a Sentinel's node does.
+func adjustTimeouts(ctx context.Context, sentinel string) {
+	timeouts := Timeouts{Sentinel: sentinel}
+	defer timeouts.Close()
+	for pause := time.Duration(0); backoff.Sleep(ctx, pause) == nil; {
+		pause, _ = timeouts.Adjust(ctx, managerPassword) // the agent also tries again
+	}
 }
 
 func (r *replicated) join() {
@@ -153,7 +167,7 @@ func (r *replicated) whole() *serverCopy {
 		}
 		known, _ := askAll(r.t.Context(), r.sentinels, managerPassword, redis.Command{"SENTINEL", "MASTERS"})
 		for _, v := range viewsOf(known, r.spec.Name) {
-			if v.replicas != r.spec.Replicas || v.sentinels != len(r.sentinels)-1 || v.down {
+			if v.replicas != r.spec.Replicas || v.sentinels != len(r.sentinels)-1 || v.down || v.timeout != redis.BusyLimit {
 				return fmt.Errorf("one sees %+v", v)
 			}
 		}

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/base/backoff"
 	"devctl/internal/base/lists"
 	"devctl/internal/redis"
 )
@@ -31,16 +30,37 @@ type view struct {
 	primary   string // host:port
 	epoch     int    // grows with each failover
 	down      bool   // it does not trust the primary
+	failed    bool   // the primary has been silent for longer than its timeout
+	unlinked  bool   // it has no connection to the primary
+	demoted   bool   // the primary calls itself a replica
 	replacing bool   // it lets another copy take over
 	quorum    int
 	replicas  int
 	sentinels int // others
+	priority  int // of a replica
+
+	timeout    time.Duration // after which a silent primary has failed
+	unanswered time.Duration // age of the oldest ping without a reply, or 0
+	lastReply  time.Duration // age of the last reply
+}
+
+// replaces reports whether the Sentinel names another primary than this one, or is about to.
+func (v view) replaces(primary string) bool {
+	return v.replacing || v.primary != "" && v.primary != primary
+}
+
+// silence returns for how long the Sentinel has missed the primary.
+func (v view) silence() time.Duration {
+	if v.unanswered == 0 && v.unlinked {
+		return v.lastReply
+	}
+	return v.unanswered
 }
 
 const (
-	// downAfter is how many milliseconds a primary may be silent. In this time systemd starts one again whose process has ended, and
+	// downAfter is how long a primary may be gone. In this time systemd starts one again whose process has ended, and
 	// it loses nothing. With less than the second between two pings, Sentinels take each new primary for a silent one.
-	downAfter = "1500"
+	downAfter = 1500 * time.Millisecond
 	// failoverTimeout is how many milliseconds pass until a failed failover is tried again. Half of it is the limit for a new primary.
 	failoverTimeout = "10000"
 	// tiltPeriod is how many milliseconds a Sentinel only watches after it was held up. Later, it only accepts replicas that were
@@ -52,9 +72,16 @@ const (
 // server could not fail over for ten seconds. With many servers, the same periods would keep a processor busy, so they grow.
 func hurry(servers int) redis.Command {
 	period := func(least, each, most int) string { return strconv.Itoa(min(max(least, each*servers), most)) } // in milliseconds
-	return redis.Command{"SENTINEL", "DEBUG", "TILT-PERIOD", tiltPeriod, "PING-PERIOD", period(500, 10, 1000), "INFO-PERIOD", period(1000, 50, 10000),
+	return redis.Command{"SENTINEL", "DEBUG", "TILT-PERIOD", tiltPeriod, "PING-PERIOD", milliseconds(pingPeriod(servers)), "INFO-PERIOD", period(1000, 50, 10000),
 		"PUBLISH-PERIOD", period(1000, 40, 4000)} // an old primary stays one for four of these periods
 }
+
+// pingPeriod returns how often a Sentinel with this many servers pings each of them.
+func pingPeriod(servers int) time.Duration {
+	return min(max(500*time.Millisecond, time.Duration(servers)*10*time.Millisecond), time.Second)
+}
+
+func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
 // Watch makes the Sentinels (host:port) watch these servers and no others. It returns the primary of each server on which most
 // Sentinels agree. Without an answer from most of them, the server is missing. An empty address stands for a Sentinel that does not
@@ -130,15 +157,17 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 // Sentinel knows a replica with data. Only the controllers know that the server has never had one.
 func needsStart(g Group, primary string, known []map[string]view) bool {
 	lost := func(masters map[string]view) bool { return masters == nil }
-	used := func(v view) bool { return v.replicas > 0 || v.epoch > 0 }
-	return g.New && primary != "" && slices.ContainsFunc(known, lost) && !slices.ContainsFunc(viewsOf(known, g.Name), used)
+	return g.New && primary != "" && slices.ContainsFunc(known, lost) && !slices.ContainsFunc(viewsOf(known, g.Name), view.isUsed)
 }
+
+// isUsed reports whether the server has ever had a replica or a failover.
+func (v view) isUsed() bool { return v.replicas > 0 || v.epoch > 0 }
 
 // Replaced reports whether a Sentinel names another primary of a server than this one (host:port), or is about to. The error
 // names those that do not answer.
 func Replaced(ctx context.Context, sentinels []string, password, name, primary string) (bool, error) {
 	known, errs := askAll(ctx, sentinels, password, redis.Command{"SENTINEL", "MASTERS"})
-	other := func(v view) bool { return v.replacing || v.primary != "" && v.primary != primary }
+	other := func(v view) bool { return v.replaces(primary) }
 	return slices.ContainsFunc(viewsOf(known, name), other), errors.Join(errs...)
 }
 
@@ -168,7 +197,7 @@ func watch(name, primary, password string, quorum int) ([]redis.Command, error) 
 	}
 	return []redis.Command{
 		{"SENTINEL", "MONITOR", name, host, port, strconv.Itoa(quorum)},
-		{"SENTINEL", "SET", name, "auth-user", managerUser, "auth-pass", password, "down-after-milliseconds", downAfter, "failover-timeout", failoverTimeout},
+		{"SENTINEL", "SET", name, "auth-user", managerUser, "auth-pass", password, timeoutSetting, milliseconds(downAfter), "failover-timeout", failoverTimeout},
 	}, nil
 }
 
@@ -232,7 +261,20 @@ func parseMasters(text string) map[string]view {
 		case "port":
 			v.primary = net.JoinHostPort(host, value)
 		case "flags":
-			v.down, v.replacing = value != "master", strings.Contains(value, "failover_in_progress")
+			v.down = value != "master"
+			v.failed = strings.Contains(value, "_down")
+			v.unlinked = strings.Contains(value, "disconnected")
+			v.replacing = strings.Contains(value, "failover_in_progress")
+		case "role-reported":
+			v.demoted = value != "master"
+		case timeoutSetting:
+			v.timeout = time.Duration(number) * time.Millisecond
+		case "last-ping-sent":
+			v.unanswered = time.Duration(number) * time.Millisecond
+		case "last-ok-ping-reply":
+			v.lastReply = time.Duration(number) * time.Millisecond
+		case "slave-priority":
+			v.priority = number
 		case "config-epoch":
 			v.epoch = number
 		case "quorum":
@@ -264,94 +306,4 @@ func replicasOf(ctx context.Context, sentinels []string, password, name string) 
 		}
 	}
 	return out, failed
-}
-
-// HandOver lets another copy of a server take over from its primary, and none of those that leave. Clients can write again when it
-// has done so, and no write is lost. It may take more than one call, because the Sentinels have to notice who leaves.
-func HandOver(ctx context.Context, sentinels []string, password, name, primary string, staying, leaving []string) error {
-	creds := Manager(password)
-	// The Sentinels would also choose an old primary that has just returned, although it lacks the latest writes.
-	staying, err := caughtUp(ctx, creds, primary, staying)
-	if err != nil {
-		return fmt.Errorf("let another member of %s take over: %w", name, err)
-	}
-	for _, address := range leaving {
-		if _, err := redis.Once(ctx, address, creds, redis.Command{"CONFIG", "SET", "replica-priority", "0"}); err != nil {
-			return fmt.Errorf("keep %s from taking over: %w", address, err)
-		}
-	}
-	return pauseAndFailOver(ctx, sentinels, password, name, primary, staying)
-}
-
-// pauseAndFailOver pauses the writes of a primary, and asks for a failover when the copies that stay have them all. If that fails,
-// clients may only write again while the Sentinels keep this primary.
-func pauseAndFailOver(ctx context.Context, sentinels []string, password, name, primary string, staying []string) error {
-	creds := Manager(password)
-	if _, err := redis.Once(ctx, primary, creds, redis.Command{"CLIENT", "PAUSE", "5000", "WRITE"}); err != nil {
-		return fmt.Errorf("pause the writes of %s: %w", name, err)
-	}
-	_, err := caughtUp(ctx, creds, primary, staying)
-	if err == nil {
-		for _, address := range sentinels {
-			if address == "" {
-				continue
-			}
-			if err = failover(ctx, address, creds, name); err == nil {
-				return nil
-			}
-		}
-	}
-	// The failover of an earlier call may have begun meanwhile. The old primary would confirm writes that the new one never gets.
-	replaced, unpause := Replaced(ctx, sentinels, password, name, primary)
-	if !replaced && unpause == nil {
-		_, unpause = redis.Once(ctx, primary, creds, redis.Command{"CLIENT", "UNPAUSE"})
-	}
-	return errors.Join(fmt.Errorf("let another member of %s take over: %w", name, err), unpause)
-}
-
-// catchUp is how long a replica has to get the latest writes of its primary.
-const catchUp = time.Second
-
-// caughtUp waits until the copies that respond have all writes that the primary has now, and returns them. It fails if one of them
-// does not follow the primary, or if none responds.
-func caughtUp(ctx context.Context, creds redis.Credentials, primary string, copies []string) (ready []string, err error) {
-	replication := func(address string) (redis.Fields, error) {
-		replies, err := redis.Once(ctx, address, creds, redis.Command{"INFO", "replication"})
-		if err != nil {
-			return nil, err
-		}
-		return redis.ParseInfo(replies[0]), nil
-	}
-	want, err := replication(primary)
-	if err != nil {
-		return nil, err
-	}
-	for _, address := range copies {
-		for begun := time.Now(); ; _ = backoff.Sleep(ctx, catchUp/50) {
-			has, err := replication(address)
-			if err != nil {
-				break
-			}
-			if has["master_link_status"] != "up" || has["master_replid"] != want["master_replid"] || time.Since(begun) > catchUp {
-				return nil, fmt.Errorf("%s is not in sync yet", address)
-			}
-			if has.Number("master_repl_offset") >= want.Number("master_repl_offset") {
-				ready = append(ready, address)
-				break
-			}
-		}
-	}
-	if len(ready) == 0 {
-		return nil, errors.New("no member that stays responds")
-	}
-	return ready, nil
-}
-
-// failover asks a Sentinel for another primary. It also returns nil if the Sentinels replace it already.
-func failover(ctx context.Context, sentinel string, creds redis.Credentials, name string) error {
-	_, err := redis.Once(ctx, sentinel, creds, redis.Command{"SENTINEL", "FAILOVER", name})
-	if refused := redis.ReplyError(""); errors.As(err, &refused) && strings.HasPrefix(string(refused), "INPROG") {
-		return nil
-	}
-	return err
 }

@@ -102,7 +102,8 @@ user default reset on %s
 // resizable matches what depends on a server's memory, settings and replicas: in its configuration, its JoinFile and its unit. It also
 // matches podman's own settings, which can wait for the next start.
 var resizable = regexp.MustCompile(`(?m)^((#|hz |maxmemory |maxmemory-policy |notify-keyspace-events |masterauth |` +
-	`min-replicas-to-write |proto-max-bulk-len |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=|.* step-aside ).*)?\n` +
+	`min-replicas-to-write |proto-max-bulk-len |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=|` +
+	`bind |maxmemory-clients |client-output-buffer-limit |.* (step-aside|switch-over|repair-log) ).*)?\n` +
 	`| \+config\|get|"server":"[^"]*"`)
 
 // Resizes reports whether a running copy of a server can get the new version of its file without a restart.
@@ -117,7 +118,10 @@ func Resize(ctx context.Context, config, join api.File) error {
 	if err := json.Unmarshal([]byte(join.Content), &c); err != nil {
 		return fmt.Errorf("decode %s: %w", join.Path, err)
 	}
-	settings := map[string]string{"hz": "10", "min-replicas-to-write": "0", "proto-max-bulk-len": "512mb"}
+	settings := map[string]string{
+		"hz": "10", "min-replicas-to-write": "0", "proto-max-bulk-len": "512mb",
+		clientsLimit: "0", redis.OutputLimit: "pubsub 32mb 8mb 60",
+	}
 	for line := range strings.Lines(config.Content) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		settings[name] = value
@@ -125,6 +129,7 @@ func Resize(ctx context.Context, config, join api.File) error {
 	set := redis.Command{"CONFIG", "SET"}
 	for _, name := range []string{
 		"hz", "maxmemory", api.RedisEviction, api.RedisEvents, "masterauth", "min-replicas-to-write", "proto-max-bulk-len",
+		clientsLimit, redis.OutputLimit,
 	} {
 		set = append(set, name, settings[name])
 	}
@@ -132,15 +137,17 @@ func Resize(ctx context.Context, config, join api.File) error {
 	if alone {
 		steps = []redis.Command{set, {"ACL", "SETUSER", "default", "+" + readConfig}}
 	}
-	self := redis.NewClient(c.Address, Manager(c.Password))
+	self, info, err := c.connect(ctx)
+	if err != nil {
+		return err
+	}
 	defer self.Close()
-	info, err := redis.Info(ctx, c.Address, Manager(c.Password))
-	if err == nil && alone && info["role"] != "master" {
+	if alone && info["role"] != "master" {
 		err = redis.ReplyError("it is the only copy, but not a primary")
 	}
 	if err == nil && redis.Fields(settings).Number("maxmemory") < info.Number("maxmemory") {
 		// Its log still has the keys that were deleted to make it fit. With them, the next start would run out of memory.
-		_, _ = redis.Once(ctx, c.Address, Manager(c.Password), redis.Command{"BGREWRITEAOF"}) // it refuses if it rewrites already
+		_, _ = self.Do(ctx, redis.Command{"BGREWRITEAOF"}) // it refuses if it rewrites already
 	}
 	for ; err == nil && len(steps) > 0; steps = steps[1:] {
 		_, err = self.Do(ctx, steps[0])
@@ -154,11 +161,41 @@ func Resize(ctx context.Context, config, join api.File) error {
 // ServerLimit returns the memory that the process of a server of this size may take.
 func ServerLimit(memory int64) int64 { return 2*memory + 64<<20 }
 
-// At returns the configuration of a copy that listens at the given address (host:port).
-func At(file api.File, address string) api.File {
+// clientsLimit is the setting that disconnects the largest clients when all of them together take too much memory.
+const clientsLimit = "maxmemory-clients"
+
+// loopback is where a member listens until it has joined.
+const loopback = "127.0.0.1"
+
+// MemberConfig returns the configuration of the member that listens at an address (host:port).
+func MemberConfig(s api.RedisServer, address string) api.File {
+	file := Server(s, "").Files[0]
 	host, port, _ := strings.Cut(address, ":")
-	file.Content += fmt.Sprintf("\nbind %[1]s\nport %[2]s\nreplica-announce-ip %[1]s\n", host, port)
+	file.Content += fmt.Sprintf(`
+# Clients that do not read are disconnected before their buffers take the memory of the data.
+%s %s
+%s %d
+`, redis.OutputLimit, redis.SubscriberLimit(s.Memory), clientsLimit, max(s.Memory/2, 8<<20))
+
+	bind := host
+	if s.Copies() > 1 {
+		bind = loopback
+		file.Content += "\n# Until it has its place, it would tell clients READONLY. `devctld join` then opens its address."
+	}
+	file.Content += listening(bind, host, port)
 	return file
+}
+
+// OldMemberConfig is MemberConfig for a node without version.RedisHandover.
+func OldMemberConfig(s api.RedisServer, address string) api.File {
+	file := Server(s, "").Files[0]
+	host, port, _ := strings.Cut(address, ":")
+	file.Content += listening(host, host, port)
+	return file
+}
+
+func listening(bind, host, port string) string {
+	return fmt.Sprintf("\nbind %s\nport %s\nreplica-announce-ip %s\n", bind, port, host)
 }
 
 // SentinelFiles returns the users of a Sentinel, and the folder with its state. manager is the SHA-256 of the manager's password.

@@ -21,10 +21,10 @@ import (
 func TestServer(t *testing.T) {
 	t.Parallel()
 	hash := sha256.Sum256([]byte("geheim"))
-	service := Server(api.RedisServer{Name: "cache", Port: 30000, Memory: 4 << 20, Hash: hex.EncodeToString(hash[:])}, "redis:1")
+	spec := api.RedisServer{Name: "cache", Port: 30000, Memory: 4 << 20, Hash: hex.EncodeToString(hash[:])}
 	dir, address := t.TempDir(), program.Loopback()+".1"
 	conf := filepath.Join(dir, "server.conf")
-	text := strings.Replace(At(service.Files[0], address+":6379").Content, serverData, dir, 1)
+	text := strings.Replace(MemberConfig(spec, address+":6379").Content, serverData, dir, 1)
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func TestServerSettings(t *testing.T) {
 	config := func(settings api.RedisSettings) api.File {
 		hash := api.HashOf("geheim")
 		server := api.RedisServer{Name: "cache", Memory: 8 << 20, Hash: hash, Manager: hash, Settings: settings}
-		return At(Server(server, "").Files[0], address)
+		return MemberConfig(server, address)
 	}
 	first, file := config(api.RedisSettings{Events: "Ex"}), filepath.Join(dir, "server.conf")
 	must(os.WriteFile(file, []byte(strings.Replace(first.Content, serverData, dir, 1)), 0o600))

@@ -14,7 +14,14 @@ const ServerSocket = "/tmp/redis.sock"
 
 // ServerUnit returns the unit of one copy of a Redis server on request. It uses the node's network: a separate network would take
 // longer to create than the container.
-func ServerUnit(server api.Service, number int) units.Unit {
+func ServerUnit(server api.Service, number int) units.Unit { return serverUnit(server, number, true) }
+
+// OldServerUnit is ServerUnit for a node without version.RedisHandover.
+func OldServerUnit(server api.Service, number int) units.Unit {
+	return serverUnit(server, number, false)
+}
+
+func serverUnit(server api.Service, number int, handsOver bool) units.Unit {
 	name := units.InstanceName(server, number)
 	file, volume := server.Files[0].Path, server.Volumes[0]
 	// With U, podman gives the volume to Redis' user at each start. On a new machine, it would belong to root.
@@ -38,18 +45,29 @@ func ServerUnit(server api.Service, number int) units.Unit {
 		s.StartPost = units.Command{api.Daemon, "join", "%n"}
 		s.Mend = units.Command{api.Daemon, "step-aside", "%n", volume.Name}
 	}
+	if handsOver && server.Instances > 1 {
+		s.Yield = units.Command{api.Daemon, "switch-over", "%n"}
+	} else if handsOver {
+		s.Mend = units.Command{api.Daemon, "repair-log", volume.Name}
+	}
 	return s.Unit(name)
 }
+
+// UnitName is the unit of a Sentinel.
+const UnitName = "sentinel.service"
+
+// stateFile is where a Sentinel writes what it knows.
+var stateFile = path.Join(units.Data(UnitName), "sentinel.conf")
 
 // SentinelUnit returns the unit of a Redis Sentinel, which replaces the primaries of Redis servers on request. It writes what it knows
 // to a file with its data. Its users.acl is in api.ServicesDir.
 func SentinelUnit(image string) units.Unit {
-	const name = "sentinel.service"
+	const name = UnitName
 	s := units.Container{
 		Image:      image,
 		Entrypoint: "/bin/sh",
 		// It rewrites this file, which must exist.
-		Args: []string{"-c", `'touch "$$0" && exec redis-server "$$0" --sentinel "$$@"'`, path.Join(units.Data(name), "sentinel.conf"),
+		Args: []string{"-c", `'touch "$$0" && exec redis-server "$$0" --sentinel "$$@"'`, stateFile,
 			"--port", strconv.Itoa(api.SentinelPort), "--aclfile", units.Config(name, "users.acl"), "--dir", units.Data(name), "--supervised", "systemd", "--daemonize", "no"},
 		Reads:    []string{units.Config(name)},
 		Writes:   []string{units.Data(name)},

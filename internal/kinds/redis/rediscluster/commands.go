@@ -56,10 +56,9 @@ func shardOf(c kind.Call) (int, error) {
 	return shard, nil
 }
 
-// mend cleans up after a Redis member of this node has failed. Redis exits with 1 if it cannot read its log, and the next start
-// would fail as well. After a crash there is no need to read the whole log, which would only delay the restart.
+// mend prepares the next start of a member of this node that has failed.
 func mend(_ context.Context, c kind.Call) error {
-	if result := c.Getenv("SERVICE_RESULT"); result == "" || result == "success" {
+	if !c.UnitFailed() {
 		return nil
 	}
 	shard, err := shardOf(c)
@@ -67,16 +66,8 @@ func mend(_ context.Context, c kind.Call) error {
 		return err
 	}
 	folder := cluster.DataFolder(shard)
-	redis.RemoveUnfinished(folder)
 	if err := cluster.MendShardIDs(folder); err != nil {
 		c.Log.Warn("cannot repair the shard IDs in nodes.conf", "error", err)
 	}
-	if c.Getenv("EXIT_STATUS") != "1" {
-		return nil
-	}
-	holes, err := redis.MendLog(folder)
-	if holes > 0 && err == nil {
-		c.Log.Info("repaired Redis' log, which had holes from a full disk", "holes", holes)
-	}
-	return err
+	return redis.RepairAfterExit(folder, c.Getenv("EXIT_STATUS"), c.Log)
 }

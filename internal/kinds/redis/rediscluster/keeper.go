@@ -27,6 +27,8 @@ type Sighting struct {
 	// Machines are the IDs of the machines that were live when the check started, by node. It leaves out machines that
 	// came later, even if they replace another one.
 	Machines map[string]string `json:"machines,omitempty"`
+	// Incidents are by shard, from 1.
+	Incidents map[int]redis.Incidents `json:"incidents,omitempty"`
 }
 
 // Status returns the status of the cluster, also if the leader has seen none.
@@ -43,17 +45,18 @@ type Reconcile func(context.Context, api.RedisSpec, []cluster.Member, redis.Cred
 
 // Keeper returns the keeper that forms the cluster and keeps it healthy.
 func Keeper(reconcile Reconcile) kind.Keeper {
-	k := keeper{reconcile, wake.New()}
+	k := &keeper{reconcile: reconcile, due: wake.New()}
 	return kind.Keeper{Key: Key, Pass: k.pass, Work: k.work}
 }
 
 type keeper struct {
 	reconcile Reconcile
 	due       wake.Signal // slots have to move
+	incidents incidentLog // only for passes
 }
 
 // pass takes the next step, and stores the new status for all controllers.
-func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
+func (k *keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
 	members := Members(s)
 	if len(members) == 0 {
 		Key.Set(s.Values, Sighting{})
@@ -90,6 +93,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 		l.Hurry() // if the primary comes back empty before an election, clients wait for the next pass
 	}
 	seen.RedisStatus = status
+	seen.Incidents = k.incidents.update(ctx, status, admin, s.Time)
 	Key.Set(s.Values, seen)
 	if writeErr := l.Publish(ctx, Key.String(), seen); writeErr != nil {
 		err = errors.Join(err, fmt.Errorf("store the Redis status: %w", writeErr))

@@ -41,7 +41,7 @@ func overflow(d api.Deployment) []string {
 const movePause = 200 * time.Millisecond
 
 // work moves slots whenever a pass has found that the number of shards changes, until ctx ends.
-func (k keeper) work(ctx context.Context, l kind.Leader) error {
+func (k *keeper) work(ctx context.Context, l kind.Leader) error {
 	return k.due.Serve(ctx, func() {
 		for more, logged := true, ""; more; {
 			var err error

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/base/liveness"
@@ -21,11 +19,10 @@ var Kind = kind.Kind{
 	Admission: kind.Admission{Obstacles: portObstacles},
 	Access:    kind.Access{Rights: rights},
 	Health:    kind.Health{Metrics: metrics},
-	Agent:     kind.Agent{Probe: probe, Measure: measure, Renews: renews, Renew: renew},
-	Commands: []kind.Command{
-		{Use: "join UNIT", Help: "make a member of a Redis server on request its primary or a replica (workers)", Run: join},
-		{Use: "step-aside UNIT VOLUME", Help: "let another member take over from one that has crashed and lost its data (workers)", Run: stepAside},
+	Agent: kind.Agent{
+		Roles: api.Roles(), Attend: adjustTimeouts, Probe: probe, Measure: measure, Renews: renews, Renew: renew,
 	},
+	Commands: commands,
 }
 
 // ports keeps the Sentinels' port free. On clouds, they do not run on workers.
@@ -61,37 +58,4 @@ func renew(ctx context.Context, _ kind.Node, _ api.Assignment, files []api.File)
 		return fmt.Errorf("%w: %w", kind.ErrRefused, err)
 	}
 	return err
-}
-
-func join(ctx context.Context, c kind.Call) error {
-	self, err := sentinel.CopyOf(c.Args[0])
-	if err != nil {
-		return err
-	}
-	return self.Join(ctx, sentinel.NodeSentinels, c.Log)
-}
-
-// asideTimeout is how long a copy without data waits for a failover. This is enough for a second attempt, and less than
-// systemd allows.
-const asideTimeout = 22 * time.Second
-
-func stepAside(ctx context.Context, c kind.Call) error {
-	if os.Getenv("SERVICE_RESULT") == "success" { // it was asked to stop
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
-	defer cancel()
-	self, err := sentinel.CopyOf(c.Args[0])
-	if err != nil {
-		return err
-	}
-	sentinels, err := sentinel.NodeSentinels()
-	if err != nil {
-		return err
-	}
-	folder, err := c.Output(ctx, "podman", "--log-level=error", "volume", "inspect", "--format={{.Mountpoint}}", c.Args[1])
-	if err != nil {
-		return err
-	}
-	return self.StepAside(ctx, folder, sentinels)
 }
