@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // TestFromNothingToDestroyed creates, uses, inspects, changes and destroys a stack.
@@ -95,39 +95,16 @@ func TestFromNothingToDestroyed(t *testing.T) {
 	}
 }
 
-// runExamples runs examples from docs/guides/clients.md. The first one writes the value that the others read.
+// runExamples runs the examples from docs/guides/clients.md.
 func (s *stack) runExamples(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guides/clients.md")
-	if err != nil {
-		t.Fatal(err)
+	o := s.outputs(t).Redis
+	cmd := exec.Command("sh", "-c", strings.ReplaceAll(program.ManualCode(t, "sh", "redis-cli"), "198.18.0.10", o.Address))
+	cmd.Env = append(os.Environ(), "REDISCLI_AUTH="+o.Password)
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "OK") {
+		t.Errorf("redis-cli prints %q: %v", out, err)
 	}
-	for _, example := range []struct {
-		begins, file string
-		command      []string
-		want         string
-	}{
-		{"```sh\nredis-cli", "set.sh", []string{"sh"}, "OK"},
-		{"```go\n", "main.go", []string{"go", "run"}, "hello"},
-		{"```python\n", "get.py", []string{"/usr/bin/python3"}, "hello"},
-		{"```js\nconst { createCluster }", "get.js", []string{"env", "NODE_PATH=/usr/share/nodejs", "node"}, "hello"},
-		{"```js\nconst { Cluster }", "ioredis.js", []string{"env", "NODE_PATH=../../tools/node_modules", "node"}, "hello"},
-	} {
-		_, code, found := strings.Cut(string(page), example.begins)
-		if !found {
-			t.Fatalf("docs/guides/clients.md has no %q", example.begins)
-		}
-		code, _, _ = strings.Cut(code, "```")
-		code = strings.ReplaceAll(code, "198.18.0.10", s.outputs(t).Redis.Address)
-		_, first, _ := strings.Cut(example.begins, "\n")
-		file := filepath.Join(t.TempDir(), example.file)
-		if err := os.WriteFile(file, []byte(first+code), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		cmd := exec.Command(example.command[0], append(example.command[1:], file)...)
-		cmd.Env = append(os.Environ(), "REDIS_URL="+s.outputs(t).Redis.URL, "REDISCLI_AUTH="+s.outputs(t).Redis.Password)
-		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), example.want) {
-			t.Errorf("%s: %v, got %q, want %q", example.file, err, out, example.want)
-		}
+	for _, example := range program.StartExamples(t, o.URL) {
+		example.Await(t)
 	}
 }
 

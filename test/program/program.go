@@ -55,8 +55,8 @@ func HAProxy(t testing.TB) string {
 	return path
 }
 
-// Built returns the path of a program in the bin folder of this repository.
-func Built(t testing.TB, name string) string {
+// root returns the top folder of this repository.
+func root(t testing.TB) string {
 	t.Helper()
 	dir, err := os.Getwd()
 	if err != nil {
@@ -72,7 +72,13 @@ func Built(t testing.TB, name string) string {
 		}
 		dir = parent
 	}
-	path := filepath.Join(dir, "bin", name)
+	return dir
+}
+
+// Built returns the path of a program in the bin folder of this repository.
+func Built(t testing.TB, name string) string {
+	t.Helper()
+	path := filepath.Join(root(t), "bin", name)
 	if _, err := os.Stat(path); err != nil {
 		t.Fatalf("%v: run `make build test-tools` first", err)
 	}
