@@ -77,6 +77,7 @@ type Servers interface {
 	ServersNeeding(ctx context.Context, node string) ([]api.RedisServerStatus, error)
 	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
+	SwitchoverRedis(ctx context.Context, req api.SwitchoverRequest) error
 	DeleteRedis(ctx context.Context, name string) error
 	RedisUsage(ctx context.Context, server string) (api.RedisUsage, error)
 	ImportRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error

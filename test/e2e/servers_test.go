@@ -41,6 +41,7 @@ func TestRedisServers(t *testing.T) {
 	s.step(t, "clients of mr-redis", oldInstance)
 	s.step(t, "one server", singleServer)
 	s.step(t, "replicas", replicatedServer)
+	s.step(t, "client libraries", clientLibraries)
 	s.step(t, "a restore of etcd", restoredServers)
 }
 
@@ -78,8 +79,8 @@ func singleServer(t *testing.T, s *stack) {
 
 	const unit = "app-cache_redis-1.service"
 	worker := home(t, s.healthy(t, nodes), unit)
-	docker(t, "exec", worker.ID, "podman", "kill", "--signal=KILL", strings.TrimSuffix(unit, ".service"))
-	poll.Until(t, "the data is there after a kill", kept)
+	docker(t, "exec", worker.ID, "sh", "-c", tearLogs("cache_redis")+killCopies("cache_redis"))
+	poll.Until(t, "the data is there after a kill that leaves zeros in its log", kept)
 	remove(t, worker.ID)
 	s.healthy(t, nodes, time.Now())
 	poll.Until(t, "the data is there on the next machine", kept)
@@ -218,7 +219,7 @@ func replicatedServer(t *testing.T, s *stack) {
 	machine := func(name string) string { return node(t, s.healthy(t, nodes), name).ID }
 
 	kill := killCopies("queue_redis")
-	docker(t, "exec", machine(first.Node), "sh", "-c", kill)
+	docker(t, "exec", machine(first.Node), "sh", "-c", tearLogs("queue_redis")+kill)
 	poll.Until(t, "the key is there after a kill", kept)
 	// The other worker has the only copy now.
 	lose := loseData("queue_redis")
@@ -373,6 +374,12 @@ func loseOldPrimary(t *testing.T, s *stack, c *redis.Client) {
 // killCopies returns a script that kills the copies of a Redis server on a node.
 func killCopies(service string) string {
 	return "podman kill --signal=KILL $(podman ps --quiet --filter name=" + service + ")"
+}
+
+// tearLogs returns the start of a script that imitates a power cut: the logs of these copies end in zeros.
+func tearLogs(service string) string {
+	return "for v in $(podman volume ls --quiet | grep ^" + service + "); do " +
+		"head -c 4096 /dev/zero >>$(ls -t $(podman volume inspect --format {{.Mountpoint}} $v)/appendonlydir/*.incr.aof | head -n 1); done; "
 }
 
 // loseData returns the start of a script that deletes the data of these copies.

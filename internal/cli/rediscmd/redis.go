@@ -40,7 +40,8 @@ Redis client can use it. It keeps its data if its process or its machine is repl
   devctl redis list
   devctl redis send GET greeting`,
 	}, newRedisCreateCommand(d), newRedisListCommand(d), newRedisShowCommand(d), newRedisUpdateCommand(d), newRedisDeleteCommand(d),
-		newRedisConnectCommand(d), newRedisImportCommand(d), newRedisExportCommand(d), newRedisBenchCommand(d), send)
+		newRedisSwitchoverCommand(d), newRedisConnectCommand(d), newRedisImportCommand(d), newRedisExportCommand(d),
+		newRedisBenchCommand(d), send)
 	cmd.Flags().SetInterspersed(false)
 	cmd.Flags().AddFlagSet(send.Flags())
 	missing := cmd.RunE

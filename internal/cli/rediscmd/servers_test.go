@@ -81,6 +81,8 @@ func TestRedisServers(t *testing.T) {
 		return 0, nil
 	}
 	w.Run("redis", "connect", "cache", "--bigkeys").Want(t, 0)
+	has(w.Run("redis", "switchover", "cache").Want(t, 0, "The primary of cache is on worker-2"), "worker-1, worker-3", "default:xxxxx@")
+	w.Run("redis", "switchover", "cache", "--to", "worker-3").Want(t, 0, "The primary of cache is on worker-3")
 	w.Run("redis", "send", "PING").Want(t, 1, `stack "local" has no Redis Cluster`, "--to NAME")
 	w.Run("redis", "create", "x", "--memory", "64").Want(t, session.ExitUsage, `--memory does not take "64"`)
 	w.Run("redis", "delete", "cache").Want(t, session.ExitUsage, "needs confirmation")
@@ -92,6 +94,7 @@ func TestRedisServers(t *testing.T) {
 	has(w.Run("redis", "delete", "cache", "--yes").Want(t, 0, "Deleted Redis server cache"))
 	w.Run("redis", "show", "cache").Want(t, 1, "there is no Redis server cache")
 	w.Run("redis", "create", "brief").Want(t, 0)
+	w.Run("redis", "switchover", "brief").Want(t, 1, "it has no replica", "redis update brief --replicas 1")
 	has(w.Run("redis", "delete", "brief", "--yes", "-o", "json").Want(t, 0), `"name": "brief"`, `"state": "deleted"`, "default:xxxxx@")
 	w.Cluster.Refuse = &api.Error{Message: "no worker has 2048 MiB of memory"}
 	w.Run("redis", "create", "large", "--memory", "2GiB").Want(t, 1, "no worker has 2048 MiB of memory")

@@ -222,7 +222,8 @@ func rollable(spec *stacks.Spec, names []string) error {
 		switch {
 		case slices.Contains(known, name):
 		case strings.HasPrefix(name, string(api.RoleWorker)+"-"):
-			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("%s is a worker: up replaces it when its configuration changes", name)}
+			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("%s is a worker: up replaces it when its configuration changes; "+
+				"to move its work away, use drain, and the switchover command of each database", name)}
 		default:
 			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, suggest.Hint(name, known), strings.Join(known, ", "))}
 		}

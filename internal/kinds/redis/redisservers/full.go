@@ -20,7 +20,7 @@ func (one server) watched() bool { return !one.Deleted && !one.FromPage() }
 
 func hasWatched(s kind.State) bool { return slices.ContainsFunc(Key.In(s.Values).All, server.watched) }
 
-// watchMemory stores which servers are full. It rests while there are no servers.
+// watchMemory stores which servers are full, and their slow commands. It rests while there are no servers.
 func (k *keeper) watchMemory(ctx context.Context, l kind.Leader) error {
 	return k.present.Serve(ctx, func() {
 		for backoff.Sleep(ctx, memoryPause) == nil {
@@ -30,6 +30,9 @@ func (k *keeper) watchMemory(ctx context.Context, l kind.Leader) error {
 			}
 			if err := markFull(ctx, l, s); err != nil {
 				l.Log.Warn("cannot store which Redis servers are full, retrying", "error", err)
+			}
+			if err := recordSlowCommands(ctx, l, s); err != nil {
+				l.Log.Warn("cannot store the slow commands of Redis servers, retrying", "error", err)
 			}
 		}
 	})

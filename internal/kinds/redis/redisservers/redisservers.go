@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
@@ -18,7 +19,7 @@ import (
 var Kind = kind.Kind{
 	Keeper:    newKeeper,
 	Spec:      kind.Spec{Settings: settings, Ports: ports, Listeners: listeners},
-	Health:    kind.Health{Status: outages},
+	Health:    kind.Health{Status: outages, Notes: notes},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	// A durable primary refuses writes if its last replica goes before it knows.
 	Rollout: kind.Rollout{Independent: api.IsRedisServer, DeletesLast: api.IsRedisServer},
@@ -50,6 +51,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodGet, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.getServers)},
 			{Method: http.MethodGet, Path: api.PathRedisList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.deleteServer)},
+			{Method: http.MethodPut, Path: api.PathRedisPrimary, Role: api.Operator, Handle: httpbody.WithJSON(k.switchover)},
 			{Method: http.MethodGet, Path: api.PathRedisData, Role: api.Operator, Handle: k.getServerData},
 			{Method: http.MethodPost, Path: api.PathRedisData, Role: api.Admin, Stream: true, Handle: k.postServerData},
 			{Method: http.MethodGet, Path: api.PathRedisUsage, Role: api.Viewer, Handle: k.getUsage},

@@ -75,7 +75,15 @@ func (k *keeper) keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]a
 	}
 	err = Key.Change(ctx, l.Store, func(all *List) {
 		for i := range all.All {
-			all.All[i].Primary = cmp.Or(moved[all.All[i].Hash], all.All[i].Primary)
+			one := &all.All[i]
+			primary, found := moved[one.Hash]
+			if !found {
+				continue
+			}
+			if one.Primary > 0 {
+				one.Incidents.AddFailover(s.Time)
+			}
+			one.Primary = primary
 		}
 		s.servers = *all
 	})

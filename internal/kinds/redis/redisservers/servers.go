@@ -28,6 +28,8 @@ type server struct {
 	Password string `json:"password"`
 	Caller   string `json:"caller,omitempty"`  // address of the page's visitor who got it
 	Request  string `json:"request,omitempty"` // ID of the request that has created it
+
+	Incidents redis.Incidents `json:"incidents,omitzero"`
 }
 
 // List contains all Redis servers on request, as stored in etcd.

@@ -1,0 +1,45 @@
+package rediscmd
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/redisops"
+	"devctl/stacks"
+)
+
+func newRedisSwitchoverCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	var node string
+	cmd := &cobra.Command{
+		Use:   "switchover NAME",
+		Short: "Make a replica of a Redis server the primary",
+		Long: `Makes a replica the primary, and waits until the old primary has become a replica. Writes wait for about a second,
+and open connections end. No acknowledged write is lost. A --durable server with one replica refuses writes for some
+seconds, until the old primary follows the new one.`,
+		Example: `  devctl redis switchover cache
+  devctl redis switchover cache --to worker-2`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
+				server, err := redisops.Switchover(cmd.Context(), s, args[0], node, timeout)
+				if err != nil {
+					return err
+				}
+				server.Password = ""
+				return writeServer(d, format, out, server)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&node, "to", "", "`node` of the new primary; without it, any replica")
+	session.MustRegister(cmd, "to", session.CompleteSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
+	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait for the new primary")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
