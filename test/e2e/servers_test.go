@@ -121,7 +121,7 @@ func singleServer(t *testing.T, s *stack) {
 	}
 	s.must(t, "redis", "connect", "cache", "-n", "3", "SET", "third", "database")
 	s.must(t, "backup", "create")
-	if r := s.run(t, "backup", "restore", "--latest", "--server", "cache"); r.code != 1 || !strings.Contains(r.stderr, "never replaces data") {
+	if r := s.run(t, "backup", "restore", "--latest", "--server", "cache"); r.code != 2 || !strings.Contains(r.stderr, "needs confirmation") {
 		t.Errorf("a restore into a server with keys: exit %d\n%s", r.code, r.stderr)
 	}
 	// A worker that is killed during the deletion leaves such a container.

@@ -151,7 +151,10 @@ func Discards(d api.Deployment, current []api.Assignment) []kind.Unit {
 			node, _ := api.SplitLocation(d.Volumes[volume]) // if its disk is lost, the unit finds nothing on the new one
 			unit := units.Discard(volume, units.InstanceName(api.Service{Name: s.Service()}, number), d.Disks[node].ID)
 			reason := "somebody has deleted " + s.Name
-			if !s.Deleted {
+			switch {
+			case s.Expired:
+				reason = s.Name + " has expired"
+			case !s.Deleted:
 				reason = s.Name + " has fewer replicas"
 			}
 			out = append(out, kind.Once(node, s.Service(), unit, reason))
