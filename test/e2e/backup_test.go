@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,13 +14,15 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/api"
+	"devctl/test/program"
+	"devctl/test/redisdata"
 )
 
 // portion is the number of keys that one pipeline writes or reads.
 const portion = 10_000
 
 // TestBackup backs up keys of all types and destroys the stack. It restores them into a new stack with another number
-// of shards. With soaking there are a million keys.
+// of shards, and then imports and exports keys there. With soaking there are a million keys.
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	backUpAndRestore(t, newStack(t, "e2ebackup", "198.18.79.0/24"))
@@ -82,9 +85,63 @@ func backUpAndRestore(t *testing.T, s *stack) {
 	if held := s.keys(t, c); held != int64(total) {
 		t.Errorf("the new stack has %d keys, want %d", held, total)
 	}
-	refused := fmt.Sprintf("the stack has %d keys, but a backup can only be restored into an empty stack", total)
-	if r := s.run(t, "backup", "restore", "--latest"); r.code != 1 || !strings.Contains(r.stderr, refused) {
-		t.Errorf("a restore over keys: exit %d, want %q:\n%s", r.code, refused, r.stderr)
+
+	s.step(t, "restore over keys", func(t *testing.T, s *stack) { restoreOverKeys(t, s, c, before) })
+	s.step(t, "import and export", func(t *testing.T, s *stack) { importAndExport(t, s, c, total) })
+}
+
+// restoreOverKeys gets changed keys back. before are the digests of the backup's keys.
+func restoreOverKeys(t *testing.T, s *stack, c *redis.ClusterClient, before []string) {
+	inPortions(t, c, 100, func(ctx context.Context, p redis.Pipeliner, i int) { p.Set(ctx, fmt.Sprint("key-", i), "changed", 0) })
+	c.Set(t.Context(), "newer", "stays", 0)
+	if r := s.run(t, "backup", "restore", "--latest"); r.code != 2 || !strings.Contains(r.stderr, "needs confirmation") {
+		t.Errorf("a restore over keys without --yes: exit %d:\n%s", r.code, r.stderr)
+	}
+
+	s.must(t, "backup", "restore", "--latest", "--yes")
+	if after := digests(t, c, portion); after[0] != before[0] {
+		t.Error("the changed keys are not as in the backup")
+	}
+	if newer, err := c.GetDel(t.Context(), "newer").Result(); newer != "stays" {
+		t.Errorf("the newer key is %q: %v", newer, err)
+	}
+}
+
+// importAndExport takes data from Redis 8 into a cache, through a backup, and on into the cluster, which has total keys.
+func importAndExport(t *testing.T, s *stack, c *redis.ClusterClient, total int) {
+	old := redisdata.Start(t, program.Redis8(t))
+	redisdata.Fill(t, old)
+	want := redisdata.Describe(t, old.Client)
+	cache := func() redisdata.Contents {
+		dir := t.TempDir()
+		s.must(t, "redis", "export", "cache", filepath.Join(dir, "dump.rdb"))
+		return redisdata.Describe(t, redisdata.Start(t, "redis-server", "--dir", dir).Client)
+	}
+
+	s.must(t, "redis", "create", "cache", "--set", "maxmemory-policy=allkeys-lru")
+	s.must(t, "redis", "import", "cache", "redis://"+old.Address)
+	s.must(t, "backup", "create")
+	s.must(t, "backup", "check")
+	s.must(t, "redis", "send", "--to", "cache", "SET", "list-100", "changed")
+	s.must(t, "backup", "restore", "--latest", "--redis", "cache", "--yes")
+	want.Equal(t, cache())
+
+	file := filepath.Join(t.TempDir(), "keys.rdb.gz")
+	s.must(t, "redis", "export", "cache", file)
+	s.must(t, "redis", "import", "--cluster", file, "--yes")
+	all := int64(total + len(want) - 1) // one is a library
+	if held, greeting := s.keys(t, c), c.FCall(t.Context(), "greet", nil, "you").Val(); held != all || greeting != "hello you" {
+		t.Errorf("the cluster has %d keys, want %d; its function returns %q", held, all, greeting)
+	}
+	if r := s.must(t, "redis", "export", "--cluster", file); !strings.Contains(r.stderr, fmt.Sprintf("Wrote %d keys and 1 library", all)) {
+		t.Errorf("the export of the cluster says:\n%s", r.stderr)
+	}
+
+	// The file of these keys is small, so only the server finds that they do not fit.
+	old.FlushAll(t.Context())
+	old.Eval(t.Context(), "for i = 1, 100 do redis.call('SET', i, string.rep('x', 1e6)) end", nil)
+	if r := s.run(t, "redis", "import", "cache", "redis://"+old.Address, "--yes"); r.code != 1 || !strings.Contains(r.stderr, "has evicted") {
+		t.Errorf("an import into a cache that is too small: exit %d:\n%s", r.code, r.stderr)
 	}
 }
 
