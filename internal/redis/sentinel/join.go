@@ -282,6 +282,12 @@ func (j *joining) follow(ctx context.Context, info redis.Fields, primary string,
 		}
 	}
 
+	if follows && info["master_link_status"] != "up" && !slices.ContainsFunc(views, chosen) {
+		if err := j.breakCycle(ctx, info, primary); err != nil {
+			return err
+		}
+	}
+
 	// It may have been the primary a moment ago.
 	j.replaced = cmp.Or(j.replaced, time.Now())
 	if slices.ContainsFunc(views, func(v view) bool { return v.epoch > 0 }) && time.Since(j.replaced) < followTime {
@@ -299,6 +305,19 @@ func (j *joining) follow(ctx context.Context, info redis.Fields, primary string,
 	}
 	if slices.ContainsFunc(views, func(v view) bool { return v.primary == primary && v.replicas == 0 }) {
 		return errors.New("a Sentinel knows no replica yet")
+	}
+	return nil
+}
+
+// breakCycle promotes the named primary if that follows this copy. Two failovers in a row can leave it so, and the
+// Sentinels would wait for ever for a replica in sync.
+func (j *joining) breakCycle(ctx context.Context, own redis.Fields, primary string) error {
+	info, _ := redis.Info(ctx, primary, Manager(j.Password)) // one that does not respond follows no copy
+	if net.JoinHostPort(info["master_host"], info["master_port"]) != j.Address || own.HasKeys() && !info.HasKeys() {
+		return nil
+	}
+	if _, err := redis.Once(ctx, primary, Manager(j.Password), redis.Command{"REPLICAOF", "NO", "ONE"}); err != nil {
+		return fmt.Errorf("promote %s, which follows this member: %w", primary, err)
 	}
 	return nil
 }

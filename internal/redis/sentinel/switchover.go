@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"syscall"
@@ -57,6 +58,43 @@ func (s Switchover) Run(ctx context.Context) (primary string, err error) {
 			return "", cmp.Or(err, errors.New("most Sentinels still name the old primary"))
 		}
 	}
+}
+
+// leastFollowTime is how long an old primary without clients stays paused. A proxy without connections may still lead there.
+const leastFollowTime = time.Second
+
+// Demote makes the old primary a replica of the new one, once its clients have left. The Sentinels could only do that
+// after the pause, and it would then need a full copy.
+func (s Switchover) Demote(ctx context.Context, primary string) error {
+	host, port, err := net.SplitHostPort(primary)
+	if err != nil {
+		return fmt.Errorf("address of the new primary: %w", err)
+	}
+	old := redis.NewClient(s.From, Manager(s.Password))
+	defer old.Close()
+
+	for begun := time.Now(); time.Since(begun) < followTime; {
+		clients, err := old.Do(ctx, redis.Command{"CLIENT", "LIST", "TYPE", "normal"})
+		if err == nil && !strings.Contains(clients[0], " user=default ") && time.Since(begun) > leastFollowTime {
+			break
+		}
+		if err := backoff.Sleep(ctx, switchoverPause); err != nil {
+			return err
+		}
+	}
+
+	if replaced, _ := Replaced(ctx, s.Sentinels, s.Password, s.Group, primary); replaced {
+		return nil // the Sentinels have moved on, and give it its place
+	}
+	_, err = old.Do(ctx,
+		redis.Command{"CLIENT", "KILL", "USER", "default"},
+		redis.Command{"REPLICAOF", host, port},
+		redis.Command{"CLIENT", "UNPAUSE"},
+	)
+	if err != nil {
+		return fmt.Errorf("make %s a replica: %w", s.From, err)
+	}
+	return nil
 }
 
 // step asks for the failover, or keeps the primary paused while one runs.
@@ -135,12 +173,29 @@ func HandOver(ctx context.Context, sentinels []string, password, name, primary s
 	if err != nil {
 		return fmt.Errorf("let another member of %s take over: %w", name, err)
 	}
+	if err := checkSeenAsReplicas(ctx, sentinels, password, name, staying); err != nil {
+		return fmt.Errorf("let another member of %s take over: %w", name, err)
+	}
 	for _, address := range leaving {
 		if _, err := redis.Once(ctx, address, creds, redis.Command{"CONFIG", "SET", "replica-priority", "0"}); err != nil {
 			return fmt.Errorf("keep %s from taking over: %w", address, err)
 		}
 	}
 	return pauseAndFailOver(ctx, sentinels, password, name, primary, staying)
+}
+
+// checkSeenAsReplicas fails while a Sentinel still takes one of these members for a second primary, as after a recent
+// failover. It would make that member a replica again, right after its promotion.
+func checkSeenAsReplicas(ctx context.Context, sentinels []string, password, name string, members []string) error {
+	known, _ := askAll(ctx, sentinels, password, redis.Command{"SENTINEL", "REPLICAS", name}) // a silent one changes nothing
+	for i, replicas := range known {
+		for _, address := range members {
+			if v, found := replicas[address]; found && !v.demoted {
+				return fmt.Errorf("the Sentinel at %s does not know yet that %s is a replica", sentinels[i], address)
+			}
+		}
+	}
+	return nil
 }
 
 // pauseAndFailOver pauses the writes of a primary, and asks for a failover when the copies that stay have them all. If that fails,

@@ -3,7 +3,10 @@ package sentinel
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -144,5 +147,63 @@ func TestUpgradeNeedsNoRestart(t *testing.T) {
 		if Resizes(MemberConfig(spec, "10.0.0.1:1").Content, MemberConfig(spec, "10.0.0.2:1").Content) {
 			t.Errorf("with %d replicas, another address needs no restart", replicas)
 		}
+	}
+}
+
+// TestSwitchoversInARow gives the role back as soon as the old primary follows. A Sentinel that still takes that one for a
+// second primary would undo its promotion.
+func TestSwitchoversInARow(t *testing.T) {
+	size.Long(t, "the primary changes several times")
+	t.Parallel()
+	r, primary := serving(t, 1)
+	w := r.startWriter()
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
+	defer cancel()
+	for range 4 {
+		next := r.copies[1-slices.Index(r.copies, primary)]
+		move := Switchover{Sentinels: r.sentinels, Password: managerPassword, Group: r.spec.Name, From: primary.Address, To: next.Address}
+		if _, err := move.Run(ctx); err != nil {
+			t.Fatal(err)
+		}
+		poll.Until(t, "the old primary follows", func() error { return move.Demote(ctx, next.Address) })
+		primary = next
+	}
+	w.awaitWrites(t)
+	r.expectAllWrites(w)
+}
+
+// TestNoSwitchoverBehindASentinel checks that a handover waits while a Sentinel sees two primaries.
+func TestNoSwitchoverBehindASentinel(t *testing.T) {
+	t.Parallel()
+	r, _ := serving(t, 1)
+	replica := r.copies[1].Address
+	poll.Until(t, "the Sentinels accept the replica", func() error {
+		return checkSeenAsReplicas(t.Context(), r.sentinels, managerPassword, r.spec.Name, []string{replica})
+	})
+	poll.Until(t, "they refuse it as a second primary", func() error {
+		_, err := redis.Once(t.Context(), replica, Manager(managerPassword), redis.Command{"REPLICAOF", "NO", "ONE"})
+		if checkSeenAsReplicas(t.Context(), r.sentinels, managerPassword, r.spec.Name, []string{replica}) == nil {
+			return fmt.Errorf("they do not: %v", err)
+		}
+		return nil
+	})
+}
+
+// TestMembersFollowEachOther restarts the only replica while the named primary follows it. No Sentinel can end that.
+func TestMembersFollowEachOther(t *testing.T) {
+	t.Parallel()
+	r, primary := serving(t, 1)
+	replica := r.copies[1]
+	replica.kill(t)
+	host, port, _ := net.SplitHostPort(replica.Address)
+	poll.Until(t, "the primary follows its replica", func() error {
+		_, err := redis.Once(t.Context(), primary.Address, Manager(managerPassword), redis.Command{"REPLICAOF", host, port})
+		return err
+	})
+	replica.start(t)
+	client := r.client()
+	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
+	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
+		t.Errorf("the key has %q: %v", got, err)
 	}
 }

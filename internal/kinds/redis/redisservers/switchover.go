@@ -60,6 +60,11 @@ func (k *keeper) switchover(w http.ResponseWriter, r *http.Request, req api.Swit
 		return kind.Refuse(http.StatusConflict, membersHint(one.Name), "%v", err)
 	}
 
+	go func() {
+		if err := move.Demote(ctx, primary); err != nil {
+			k.Log.Warn("cannot demote the old primary of a Redis server, leaving that to the Sentinels", "server", one.Name, "error", err)
+		}
+	}()
 	k.Record(r, "primary of Redis server %s switched to %s", one.Name, req.Node)
 	return httpbody.OK(w, struct{}{})
 }
