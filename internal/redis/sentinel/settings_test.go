@@ -60,7 +60,7 @@ func TestServerSettings(t *testing.T) {
 			t.Errorf("%+v needs a restart", c)
 		}
 		poll.Until(t, "the new settings", func() error { return Resize(ctx, next, api.File{Content: string(join)}) })
-		must(client.FlushAll(ctx).Err())
+		must(client.Do(ctx, "FLUSHALL", "SYNC").Err()) // by default, Valkey frees the memory later
 		var refused error
 		for key := 0; key < 600 && refused == nil; key++ {
 			refused = client.Set(ctx, fmt.Sprint(key), strings.Repeat("x", 16<<10), c.expiry).Err()
