@@ -86,8 +86,12 @@ func (r *repair) description(ctx context.Context, name string) (info Info, reada
 	if unread == nil && !r.suspect(path) {
 		return own, true
 	}
-	agreed, err := append(Replicas{dirReplica{r.Dir}}, r.Peers...).Find(ctx, name)
+	all := append(Replicas{dirReplica{r.Dir}}, r.Peers...)
+	agreed, err := all.Find(ctx, name)
 	if unread == nil && (err != nil || sameData(own, agreed)) {
+		return own, true
+	}
+	if unread == nil && !all.hasFiles(ctx, agreed) { // most copies may have the same damage
 		return own, true
 	}
 	r.replace(ctx, path, path, func() error {

@@ -163,7 +163,7 @@ func TestDamagedCopyReplacesNothing(t *testing.T) {
 		if _, err := m.work(0).Repair(t.Context(), time.Time{}); err == nil {
 			t.Errorf("%s: a repair without an intact copy succeeds", sort)
 		}
-		if sort != "description" && !bytes.Equal(m.content(0, sort), before) {
+		if !bytes.Equal(m.content(0, sort), before) {
 			t.Errorf("%s: one damaged copy has replaced another", sort)
 		}
 		if err := m.restore(m.machines[0].mirror(m.machines[1:]...)); !errors.Is(err, backup.ErrDamaged) {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -30,7 +31,7 @@ type Replica interface {
 type Replicas []Replica
 
 // List describes the backups on all machines that answer, newest first. It only fails for the others if it finds none,
-// because "there is no backup" must be true.
+// because "there is no backup" must be true. With the error Unreadable, it has all other backups.
 func (all Replicas) List(ctx context.Context) ([]Info, error) {
 	listed, failures := all.list(ctx)
 	for _, err := range failures {
@@ -41,7 +42,10 @@ func (all Replicas) List(ctx context.Context) ([]Info, error) {
 	if len(listed) == 0 {
 		return nil, errors.Join(failures...)
 	}
-	return listed, ctx.Err()
+	readable := func(name string) bool {
+		return slices.ContainsFunc(listed, func(i Info) bool { return i.Name == name })
+	}
+	return listed, cmp.Or(ctx.Err(), UnreadableOnAll(failures, readable))
 }
 
 func (all Replicas) list(ctx context.Context) (listed []Info, failures []error) {

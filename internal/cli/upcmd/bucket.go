@@ -3,6 +3,7 @@ package upcmd
 import (
 	"context"
 
+	"devctl/internal/backup"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops/backups"
@@ -29,7 +30,8 @@ func tellOfBucket(ctx context.Context, d *session.Session, spec *stacks.Spec) {
 func countBackups(ctx context.Context, d *session.Session, spec *stacks.Spec) (count int, known bool) {
 	if stored := d.Driver(spec.Provider).Stored; stored != nil {
 		all, err := stored.Backups(ctx, spec)
-		return len(all), err == nil
+		unreadable, err := backup.SplitUnreadable(err)
+		return len(all) + len(unreadable), err == nil
 	}
 	opened, err := d.Account(ctx, spec, "")
 	account, inspects := opened.(driver.Inspector)

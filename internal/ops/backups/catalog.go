@@ -82,12 +82,18 @@ func (c Catalog) KeptIn() string {
 
 // List returns the backups from all places, the latest first.
 func (c Catalog) List(ctx context.Context) ([]Stored, error) {
+	all, _, err := c.Survey(ctx)
+	return all, err
+}
+
+// Survey is like List, and also names the backups that it lacks.
+func (c Catalog) Survey(ctx context.Context) ([]Stored, backup.Unreadable, error) {
 	if c.only != nil {
-		return c.only, nil
+		return c.only, nil, nil
 	}
 	saved, err := c.Dir().List()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var kept []backup.Info
 	if list := c.Cloud.Backups; list != nil {
@@ -95,7 +101,8 @@ func (c Catalog) List(ctx context.Context) ([]Stored, error) {
 	}
 	all := append(storedIn(string(c.Dir()), c.Dir(), saved), storedIn(c.KeptIn(), nil, kept)...)
 	slices.SortStableFunc(all, func(a, b Stored) int { return strings.Compare(b.Name, a.Name) })
-	return all, err
+	unreadable, err := backup.SplitUnreadable(err)
+	return all, unreadable, err
 }
 
 // Reader returns what reads a backup on this machine.
@@ -111,7 +118,7 @@ func (c Catalog) Reader(ctx context.Context, b Stored) (backup.Reader, error) {
 
 // Choose returns the named backup, or else the latest one with data of the parts. Without parts, it selects all.
 func (c Catalog) Choose(ctx context.Context, name string, parts []backup.Part) (none Stored, err error) {
-	all, err := c.List(ctx)
+	all, unreadable, err := c.Survey(ctx)
 	if err != nil {
 		return none, err
 	}
@@ -134,6 +141,9 @@ func (c Catalog) Choose(ctx context.Context, name string, parts []backup.Part) (
 	b.LastCopies = lastCopies(b.Info, all[i+1:])
 	if name != "" {
 		return b, nil
+	}
+	if err := CheckNoneNewer(unreadable, b.Name); err != nil {
+		return none, err
 	}
 	filled := slices.IndexFunc(all, func(b Stored) bool { return b.HasData(backup.Cluster) })
 	if len(parts) == 0 && filled > 0 && len(b.Shards) > 0 { // the older one has older data of the other parts
@@ -159,6 +169,16 @@ func lastCopies(b backup.Info, older []Stored) (out []Stored) {
 		}
 	}
 	return out
+}
+
+// CheckNoneNewer refuses to take a backup or a snapshot for the latest, if a newer one has a damaged description.
+func CheckNoneNewer(unreadable backup.Unreadable, chosen string) error {
+	newer := unreadable.NewerThan(chosen)
+	if len(newer) == 0 {
+		return nil
+	}
+	err := fmt.Errorf("nothing was restored: %s is not the latest, but %w", chosen, newer)
+	return ops.WithNext(err, "to accept the older data, run the command again with the argument "+chosen)
 }
 
 // CheckDate refuses to take something from the future for the latest. group has the commands list and restore.

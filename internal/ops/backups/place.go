@@ -22,7 +22,11 @@ type PlaceReport struct {
 // InspectPlace tells the backups of a running stack from those of others by their key.
 func (c Catalog) InspectPlace(ctx context.Context, s ops.Stack) (PlaceReport, error) {
 	key, noKey := ops.Ask(ctx, s.API.BackupKey)
-	kept, noList := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) { return c.Cloud.Backups(ctx, c.Spec) })
+	kept, noList := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) {
+		kept, err := c.Cloud.Backups(ctx, c.Spec)
+		_, err = backup.SplitUnreadable(err)
+		return kept, err
+	})
 	if isRefusal(noList) {
 		return PlaceReport{}, fmt.Errorf("%w: %w", ErrBucketRefuses, noList)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/internal/backup"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/ops"
@@ -41,9 +42,15 @@ func (s Snapshots) Dir() snapshot.Dir {
 
 // List returns the snapshots from all places, the latest first.
 func (s Snapshots) List(ctx context.Context) ([]Snapshot, error) {
+	all, _, err := s.survey(ctx)
+	return all, err
+}
+
+// survey is like List, and also names the snapshots that it lacks.
+func (s Snapshots) survey(ctx context.Context) ([]Snapshot, backup.Unreadable, error) {
 	saved, err := s.Dir().List()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	all := []Snapshot{}
 	for _, info := range saved {
@@ -58,7 +65,8 @@ func (s Snapshots) List(ctx context.Context) ([]Snapshot, error) {
 		all = append(all, Snapshot{Info: info, Where: s.place(info)})
 	}
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return strings.Compare(b.Name, a.Name) })
-	return all, err
+	unreadable, err := backup.SplitUnreadable(err)
+	return all, unreadable, err
 }
 
 // place returns where the controllers have stored a snapshot.
@@ -71,7 +79,7 @@ func (s Snapshots) place(info snapshot.Info) string {
 
 // Choose finds the snapshot with the given name or file. Without either, it returns the latest one.
 func (s Snapshots) Choose(ctx context.Context, wanted string) (Snapshot, error) {
-	all, err := s.List(ctx)
+	all, unreadable, err := s.survey(ctx)
 	if err != nil {
 		return Snapshot{}, err
 	}
@@ -79,6 +87,9 @@ func (s Snapshots) Choose(ctx context.Context, wanted string) (Snapshot, error) 
 		if len(all) == 0 {
 			return Snapshot{}, ops.WithNext(fmt.Errorf("there is no snapshot of stack %q", s.Spec.Stack),
 				"use a snapshot file if you have one; otherwise %s and %s create the stack again from a backup", "destroy", "recover")
+		}
+		if err := backups.CheckNoneNewer(unreadable, all[0].Name); err != nil {
+			return Snapshot{}, err
 		}
 		return all[0], backups.CheckDate("snapshot "+all[0].Name, all[0].Time, "etcd snapshot")
 	}

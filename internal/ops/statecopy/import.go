@@ -74,6 +74,12 @@ type Imported struct{ State, Secrets bool }
 // Import gives this machine the state, the imported secrets and the backups' keys. Without Force, it loses no change
 // that only this machine has.
 func (c Copies) Import(ctx context.Context, f *Fetched, o ImportOptions) (Imported, error) {
+	if o.KeepSecrets && f.Version.Secrets != "" {
+		if err := c.checkHasSecrets(); err != nil {
+			return Imported{}, err
+		}
+	}
+
 	replace := Imported{State: true, Secrets: !o.KeepSecrets}
 	if !o.Force {
 		var err error
@@ -93,6 +99,17 @@ func (c Copies) Import(ctx context.Context, f *Fetched, o ImportOptions) (Import
 		return Imported{}, err
 	}
 	return replace, c.accept(f.contents)
+}
+
+// checkHasSecrets refuses to keep an empty set of secrets. Its next copy would delete those of all colleagues.
+func (c Copies) checkHasSecrets() error {
+	own, err := c.State.Secrets()
+	if err != nil || len(own) > 0 {
+		return err
+	}
+	const text = "import into stack %q: this machine has no imported secrets, so --keep-secrets would delete " +
+		"those of your colleagues; nothing was changed"
+	return ops.WithNext(fmt.Errorf(text, c.Stack), "%s takes theirs", ImportCommand)
 }
 
 // planImport returns what the copy must replace, or refuses to lose a change.

@@ -111,3 +111,14 @@ func TestSecretsThatDifferNeedAChoice(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineWithoutSecretsCannotKeepThem(t *testing.T) {
+	w := newTeam(t)
+	ann, bob := w.owner(), w.colleague()
+	bob.secret = ""
+	for _, force := range []bool{false, true} {
+		wantRefusal(t, bob.fetchWith(ImportOptions{KeepSecrets: true, Force: force}), "no imported secrets")
+	}
+	must(t, bob.fetch(true))
+	wantSecret(t, "first-token", bob, ann)
+}

@@ -32,6 +32,7 @@ type State interface {
 	Export(ctx context.Context) ([]byte, error)
 	IsNewer(ctx context.Context, data []byte) (bool, error)
 	Import(ctx context.Context, data []byte, force bool) error
+	Secrets() (map[string]time.Time, error)
 	ExportSecrets() (engine.SecretFiles, error)
 	ImportSecrets(engine.SecretFiles) error
 }

@@ -66,6 +66,13 @@ func (s *memoryState) IsNewer(_ context.Context, data []byte) (bool, error) {
 	return s.Change > other.Change, err
 }
 
+func (s *memoryState) Secrets() (map[string]time.Time, error) {
+	if s.secret == "" {
+		return nil, nil
+	}
+	return map[string]time.Time{"token": {}}, nil
+}
+
 func (s *memoryState) ExportSecrets() (engine.SecretFiles, error) {
 	return engine.SecretFiles{Config: []byte(s.secret)}, nil
 }

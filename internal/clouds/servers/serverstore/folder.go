@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -69,11 +70,11 @@ func (o output) Close() error {
 }
 
 // start runs a script. Its output ends with an error if it fails.
-func (f folder) start(ctx context.Context, script, path string, stdin io.Reader) io.ReadCloser {
+func (f folder) start(ctx context.Context, script, below string, stdin io.Reader) io.ReadCloser {
 	ctx, stop := context.WithCancel(ctx)
 	r, w := io.Pipe()
 	go func() {
-		err := f.run(ctx, stdin, w, "sh", "-euc", script, "read", f.path, path)
+		err := f.run(ctx, stdin, w, "sh", "-euc", script, "read", f.path, below)
 		if err != nil {
 			err = fmt.Errorf("read %s on %s: %w", f.path, f.server, err)
 		}
@@ -112,11 +113,13 @@ func parseAll[T any](ctx context.Context, f folder, pattern string, parse func([
 	out := f.start(ctx, packMatching, pattern, nil)
 	defer out.Close()
 	var unparsed error
+	var names backup.Unreadable
 	for archive := tar.NewReader(out); ; {
-		if _, err := archive.Next(); errors.Is(err, io.EOF) {
-			_, err = io.Copy(io.Discard, out) // tar may have skipped a file
-			return all, errors.Join(unparsed, err)
-		} else if err != nil {
+		file, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
 			return nil, err
 		}
 		text, err := io.ReadAll(archive)
@@ -127,6 +130,13 @@ func parseAll[T any](ctx context.Context, f folder, pattern string, parse func([
 			all = append(all, one)
 		} else {
 			unparsed = errors.Join(unparsed, fmt.Errorf("read %s on %s: %w", f.path, f.server, err))
+			names = append(names, strings.TrimSuffix(path.Base(file.Name), ".json"))
 		}
 	}
+
+	if unparsed != nil {
+		unparsed = fmt.Errorf("%w: %w", names, unparsed)
+	}
+	_, err = io.Copy(io.Discard, out) // tar may have skipped a file
+	return all, errors.Join(unparsed, err)
 }

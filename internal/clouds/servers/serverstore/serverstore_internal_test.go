@@ -185,6 +185,29 @@ func TestDamagedBackupHidesNoCopy(t *testing.T) {
 	}
 }
 
+func TestAListNamesWhatNoServerCanRead(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	servers := []folder{here(t), here(t)}
+	latest := backup.Name(noon.Add(time.Hour))
+	for _, f := range servers {
+		for _, taken := range []time.Time{noon, noon.Add(time.Hour)} {
+			must(t, backup.Dir(f.path).Finish(ctx, backup.Info{Name: backup.Name(taken), Time: taken}))
+		}
+	}
+	servers[0].damage(t, backup.InfoObject(".", latest))
+	if all, err := mirrorOf(servers...).List(ctx); err != nil || len(all) != 2 {
+		t.Errorf("with one intact copy: got %v, %v", all, err)
+	}
+
+	servers[1].damage(t, backup.InfoObject(".", latest))
+	all, err := mirrorOf(servers...).List(ctx)
+	unreadable, err := backup.SplitUnreadable(err)
+	if err != nil || len(all) != 1 || !slices.Equal(unreadable, backup.Unreadable{latest}) {
+		t.Errorf("without an intact copy: got %v, %q, %v", all, unreadable, err)
+	}
+}
+
 func TestDamagedSnapshotHidesNoCopy(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

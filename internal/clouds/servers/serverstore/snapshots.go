@@ -1,6 +1,7 @@
 package serverstore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,7 +46,8 @@ func (s snapshots) locate(ctx context.Context) (all []snapshot.Info, homes map[s
 		return nil, nil, errors.Join(failures...)
 	}
 	snapshot.Sort(all)
-	return all, homes, ctx.Err()
+	readable := func(name string) bool { return homes[name] != nil }
+	return all, homes, cmp.Or(ctx.Err(), backup.UnreadableOnAll(failures, readable))
 }
 
 // Open takes the first intact copy.
@@ -63,7 +65,7 @@ func (s snapshots) Open(ctx context.Context, info snapshot.Info, _ findKeyByID) 
 // Latest returns the newest keys next to the latest snapshot. A copy of them may be some seconds behind the leader's.
 func (s snapshots) Latest(ctx context.Context, _ findKeyByID) (*snapshot.Latest, error) {
 	all, homes, err := s.locate(ctx)
-	if err != nil || len(all) == 0 {
+	if _, err = backup.SplitUnreadable(err); err != nil || len(all) == 0 {
 		return nil, err
 	}
 	found, failures := backup.AskAll(homes[all[0].Name], func(f folder) ([]*snapshot.Latest, error) {
