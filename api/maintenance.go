@@ -67,8 +67,10 @@ type Maintenance struct {
 	Update    bool      `json:"update,omitempty"`    // as in a request
 	Scheduled bool      `json:"scheduled,omitempty"` // the spec's window has started it
 	Window    time.Time `json:"window,omitzero"`     // the start of the last window that has started one
-	// Broken are the services that were not ready at its start. It does not wait for them.
+	// Broken are the services that were not ready before its first turn. It does not wait for them.
 	Broken []string `json:"broken,omitempty"`
+	// Unpatched are the servers that got no list of security updates. The others still have their turns.
+	Unpatched []string `json:"unpatched,omitempty"`
 
 	Queue   []string        `json:"queue,omitempty"` // the servers that are left; the first one has its turn
 	Step    MaintenanceStep `json:"step,omitempty"`
@@ -79,7 +81,7 @@ type Maintenance struct {
 
 	Done    []string  `json:"done,omitempty"` // a sentence for each finished turn
 	Ended   time.Time `json:"ended,omitzero"`
-	Problem string    `json:"problem,omitempty"` // why it has ended before its last turn did
+	Problem string    `json:"problem,omitempty"` // why it has ended before its last turn did, or has left servers unpatched
 }
 
 // Server returns the one that has its turn, or "" unless the maintenance is in progress. m may be nil.

@@ -98,6 +98,17 @@ func (a *testAgent) apply(assigned map[string]api.Assignment) {
 	a.beat()
 }
 
+// crash lets a unit fail now, and whenever it starts.
+func (a *testAgent) crash(unit string) {
+	a.mu.Lock()
+	a.broken[unit] = "exit status 1"
+	if u, runs := a.runs[unit]; runs {
+		a.runs[unit] = api.UnitStatus{Name: unit, Active: "failed", Sub: "failed", Hash: u.Hash, Message: a.broken[unit]}
+	}
+	a.mu.Unlock()
+	a.beat()
+}
+
 // report sets the state of a server's operating system.
 func (a *testAgent) report(system api.System) {
 	a.mu.Lock()

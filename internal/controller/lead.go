@@ -123,7 +123,6 @@ func (c *controller) forKeepers() kind.Controller {
 			_, st, err := status.Latest(ctx, c.Store)
 			return st, err
 		},
-		Verdict: func(ctx context.Context) (api.Status, error) { return status.Judged(ctx, c.Store) },
 		List: func(ctx context.Context, prefix string) (map[string][]byte, error) {
 			found, err := discovery.List(ctx, c.Etcd, prefix)
 			return found.Values, err

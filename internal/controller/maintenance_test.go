@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,6 +93,7 @@ func (s *simStack) servicesOn(server string) (names []string) {
 // openWindow deploys a window that is always open.
 func (s *simStack) openWindow() {
 	s.deployment.Settings = map[string]json.RawMessage{
+		patching.SettingDowntime:       []byte(`true`),
 		patching.Setting:               []byte(`true`),
 		patching.Setting + ".days":     []byte(`["mon","tue","wed","thu","fri","sat","sun"]`),
 		patching.Setting + ".hours":    []byte(`"00:00-24:00"`),
@@ -172,6 +174,38 @@ func TestTheWindowStartsAMaintenance(t *testing.T) {
 	m := s.awaitMaintenance(func(m api.Maintenance) bool { return m.Scheduled })
 	s.cancelReboot()
 	s.leaveAlone(m)
+}
+
+func TestBrokenServicesDoNotStopTheWindow(t *testing.T) {
+	s := startServers(t)
+	wiki := s.addApp("wiki")
+	wiki.release("image:1", 60)
+	wiki.await("image:1", 1)
+	for _, server := range s.servers {
+		server.crash("app-wiki-web-1.service")
+		server.crash("app-web-1.service") // web-2 still works on main-2
+	}
+	eventuallyStatus(t, s.cli, func(st api.Status) error {
+		if slices.ContainsFunc(st.Services, func(one api.ServiceStatus) bool { return one.Ready == one.Instances }) {
+			return fmt.Errorf("the services are %+v", st.Services)
+		}
+		return nil
+	})
+
+	s.openWindow()
+	for _, name := range []string{"main-1", "main-3"} {
+		server := s.servers[name]
+		server.await(&server.reboots)
+		server.reboot()
+	}
+	want := []string{
+		"main-1 has rebooted",
+		"main-2 has installed its updates, but does not reboot: service web is partly broken, and has a working instance there",
+		"main-3 has rebooted",
+	}
+	if m := s.awaitMaintenance(hasEnded); m.Problem != "" || !slices.Equal(m.Done, want) {
+		t.Errorf("the maintenance ends as %+v", m)
+	}
 }
 
 func TestARebootWaitsForASoftRebootOfAnotherServer(t *testing.T) {

@@ -103,11 +103,14 @@ func (s *simServer) listen(node api.Identity) {
 }
 
 func (s *simServer) takeOrder(w http.ResponseWriter, r *http.Request) {
-	var order struct{ Action string }
+	var order struct{ Action, Boot, ID string }
 	if err := json.NewDecoder(r.Body).Decode(&order); err != nil {
 		s.cluster.t.Error(err)
 	}
 	switch order.Action {
+	case "install updates":
+		installed := api.SystemUpdates{Installed: order.ID}
+		s.report(api.System{Boot: order.Boot, RebootDue: time.Now(), SystemUpdates: installed})
 	case "reboot":
 		s.reboots.Add(1)
 	case "continue its shutdown":
@@ -128,7 +131,11 @@ func (s *simServer) setStopping(stopping bool) {
 
 func (s *simServer) reboot() {
 	s.stop()
+	broken := s.broken
 	s.boot(s.id)
+	for unit := range broken {
+		s.crash(unit)
+	}
 }
 
 // await waits until a count of orders has grown.

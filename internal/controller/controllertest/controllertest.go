@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
@@ -85,6 +86,7 @@ func WholeState() state.State {
 	}
 	for _, n := range d.Nodes {
 		r := api.NodeRecord{Identity: n, ID: "machine-of-" + n.Name, LastHeartbeat: Noon, HoldsEndpoint: n.Name == "worker-1"}
+		r.Version = version.Version
 		if n.Role == api.RoleWorker {
 			r.LoadBalancer = &api.LoadBalancer{Backends: 3, Up: 3}
 		}

@@ -56,16 +56,6 @@ func withEtcd(ctx context.Context, db *store.Store, s state.State) (api.Status, 
 	return st, err
 }
 
-// Judged returns the latest status with its verdict. It does not cover certificates.
-func Judged(ctx context.Context, db *store.Store) (api.Status, error) {
-	s, st, err := Latest(ctx, db)
-	if err != nil {
-		return st, err
-	}
-	now := s.Now(db.Self.Name, time.Now())
-	return WithVerdict(st, s, now, warnings(db.Keepers, s, now)), nil
-}
-
 func (h API) getStatus(w http.ResponseWriter, r *http.Request) error {
 	s, err := h.Read(r.Context())
 	if err != nil {

@@ -103,8 +103,6 @@ type Controller struct {
 	Secret func(ctx context.Context, name string) (string, error)
 	// Status returns the stack's status, without its certificates and warnings.
 	Status func(ctx context.Context) (api.Status, error)
-	// Verdict returns that status with the warnings, and so with its verdict.
-	Verdict func(ctx context.Context) (api.Status, error)
 	// Needs asks all kinds whether they cannot do without a node now.
 	Needs func(st api.Status, node api.Identity) (bool, error)
 	// List returns the values of the keys with a prefix, by the rest of their keys.

@@ -55,6 +55,9 @@ func Reboot(ctx context.Context, s ops.Stack, req api.MaintenanceRequest, patien
 			m, answered = *st.Maintenance, time.Now()
 		}
 	}
+	if len(m.Queue) == 0 && len(m.Unpatched) > 0 {
+		return ops.WithNext(errors.New(m.Problem), "%s names the sources; once they respond, run the command again", "status")
+	}
 	if m.Problem != "" {
 		return ops.WithNext(fmt.Errorf("the maintenance has stopped, and touches no other server: %s", m.Problem),
 			"%s shows what is wrong; after the repair, run the command again", "status")

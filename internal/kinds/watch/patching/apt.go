@@ -36,8 +36,15 @@ var (
 type listing struct{ failed []string }
 
 // hasSecurity reports whether apt now knows the newest security updates.
-func (l listing) hasSecurity() bool {
-	return !slices.ContainsFunc(l.failed, func(source string) bool { return strings.Contains(source, "-security") })
+func (l listing) hasSecurity() bool { return !slices.ContainsFunc(l.failed, namesSecurity) }
+
+// namesSecurity reports whether a text has a source of security updates.
+func namesSecurity(sources string) bool { return strings.Contains(sources, "-security") }
+
+// summary names the failed sources. Those of security updates come first, so that a short list never lacks them.
+func (l listing) summary() string {
+	securityFirst := func(a, b string) int { return kind.Bit(namesSecurity(b)) - kind.Bit(namesSecurity(a)) }
+	return steady.Summarize(slices.SortedStableFunc(slices.Values(l.failed), securityFirst))
 }
 
 // fetchLists runs apt-get update with more variables. A dead source is not an error: the others still work.
@@ -121,7 +128,7 @@ func (s server) record(ctx context.Context, c kind.Call, lists *listing, change 
 	u, _ := s.updates() // a damaged file is replaced
 	now := time.Now().UTC()
 	if lists != nil {
-		u.FailedSources = steady.Summarize(lists.failed)
+		u.FailedSources = lists.summary()
 	}
 	if lists != nil && lists.hasSecurity() || u.Checked.IsZero() {
 		u.Checked = now

@@ -108,6 +108,21 @@ func pendingHandovers(s kind.State, server api.NodeRecord) []string {
 	return slices.Compact(out)
 }
 
+// stuckServices describes the broken services with a working instance on a server. That one only moves while all
+// others are ready.
+func stuckServices(s kind.State, st api.Status, broken []string, server string) (out []string) {
+	for _, service := range st.Services {
+		works := func(a api.Assignment) bool {
+			return a.Service == service.Name && a.Node == server && a.Instance != nil && !a.Once() && s.Done(a)
+		}
+		partial := service.Ready > 0 && service.Ready < service.Instances
+		if partial && slices.Contains(broken, service.Name) && slices.ContainsFunc(s.Assignments, works) {
+			out = append(out, "service "+service.Name+" is partly broken, and has a working instance there")
+		}
+	}
+	return out
+}
+
 // unreadyUnits names the proxies and other parts of devctl that do not work on a server. It gets no visitors until they do.
 func unreadyUnits(s kind.State, server string) (out []string) {
 	for _, a := range s.Assignments {

@@ -144,34 +144,52 @@ func (l *leader) survey(ctx context.Context, s kind.State, m api.Maintenance) (f
 		f.pendingHandovers = pendingHandovers(s, f.server)
 	}
 	// An installation or a reboot that has begun ends without the stack.
-	if m.Step == api.StepInstall || m.Step == api.StepReboot && !awaitsOrder(m, f.server) {
+	if m.Step == api.StepInstall && f.server.System.Installed != m.ID || m.Step == api.StepReboot && !awaitsOrder(m, f.server) {
 		l.stableSince = time.Time{}
 		return f, nil
 	}
-	if f.problems, err = l.problems(ctx, s, m); len(f.problems) > 0 || err != nil || m.Step != api.StepReturn {
+	st, err := l.Status(ctx)
+	if err != nil {
 		l.stableSince = time.Time{}
 		return f, err
+	}
+	f.broken = brokenBefore(m, st)
+	f.stuck = stuckServices(s, st, f.broken, name)
+	if m.Step != api.StepInstall {
+		f.problems = l.problems(ctx, s, m, without(st, f.broken))
+	}
+	if len(f.problems) > 0 || m.Step != api.StepReturn {
+		l.stableSince = time.Time{}
+		return f, nil
 	}
 	l.stableSince = cmp.Or(l.stableSince, s.Time)
 	f.stable = s.Time.Sub(l.stableSince).Abs() >= steady.Time
 	return f, nil
 }
 
-// problems says why the step cannot continue. The window also begins no turn while the stack is degraded.
-func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance) ([]string, error) {
-	if m.Scheduled && m.Step == api.StepWait {
-		st, err := l.Verdict(ctx)
-		if err != nil || st.Verdict != api.VerdictHealthy {
-			return objections(st), err
+// brokenBefore returns the services that were broken before the first turn. One that crashes may seem ready for a moment.
+func brokenBefore(m api.Maintenance, st api.Status) (names []string) {
+	if m.Step != api.StepWait || len(m.Done) > 0 {
+		return m.Broken
+	}
+	for _, service := range st.Services {
+		if service.Ready < service.Instances || service.Pending != nil {
+			names = append(names, service.Name)
 		}
 	}
-	st, err := l.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
+	return names
+}
+
+// without returns the status without these services, and without those of environments.
+func without(st api.Status, services []string) api.Status {
 	st.Services = lists.Filter(st.Services, func(one api.ServiceStatus) bool {
-		return one.Environment == "" && !slices.Contains(m.Broken, one.Name)
+		return one.Environment == "" && !slices.Contains(services, one.Name)
 	})
+	return st
+}
+
+// problems says why the step cannot continue. It only judges what a reboot could harm, so warnings do not count.
+func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance, st api.Status) []string {
 	stack := steady.Stack{
 		Status: st, Needs: l.Needs, Deployment: s.Target(), Claimed: s.Claimed(), Found: steady.Copies(ctx, s),
 	}
@@ -181,19 +199,11 @@ func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance) 
 	}
 	switch m.Step {
 	case api.StepReturn:
-		return stack.Problems(), nil
+		return stack.Problems()
 	case api.StepWait: // the server has not begun to hand over what others need
-		return stack.Objections(steady.Reboot), nil
+		return stack.Objections(steady.Reboot)
 	}
-	return stack.Objections(steady.Reboot, server.Identity), nil
-}
-
-// objections says why a stack with this status is not healthy. It returns at least the verdict.
-func objections(st api.Status) []string {
-	if problems := lists.Without(st.Problems, st.Notes); len(problems) > 0 {
-		return problems
-	}
-	return []string{"the stack is " + string(st.Verdict)}
+	return stack.Objections(steady.Reboot, server.Identity)
 }
 
 // send gives the agent of a server an order.

@@ -7,19 +7,6 @@ import (
 	"devctl/api"
 )
 
-func TestADegradedStackAlwaysHasAnObjection(t *testing.T) {
-	t.Parallel()
-	for want, problems := range map[string][]string{
-		"a disk is nearly full": {"a disk is nearly full", "a note"},
-		"the stack is degraded": {"a note"},
-	} {
-		st := api.Status{Verdict: api.VerdictDegraded, Problems: problems, Notes: []string{"a note"}}
-		if got := objections(st); !slices.Equal(got, []string{want}) {
-			t.Errorf("%q: got %q, want %q", problems, got, want)
-		}
-	}
-}
-
 func TestTheServerOfAPrimaryComesLast(t *testing.T) {
 	t.Parallel()
 	cache := api.RedisServer{Name: "cache", Replicas: 1, Primary: 1}
@@ -27,5 +14,23 @@ func TestTheServerOfAPrimaryComesLast(t *testing.T) {
 	current := []api.Assignment{{Node: "main-1", Service: cache.Service(), Instance: &api.Instance{Number: 1}}}
 	if got, err := queue(d, current, nil); err != nil || !slices.Equal(got, []string{"main-2", "main-1"}) {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestOnlyServicesThatBrokeBeforeTheFirstTurnAreIgnored(t *testing.T) {
+	t.Parallel()
+	st := api.Status{Services: []api.ServiceStatus{
+		{Name: "works", Instances: 2, Ready: 2},
+		{Name: "down", Instances: 1},
+		{Name: "between-crashes", Instances: 1, Ready: 1, Pending: &api.UnitStatus{Cause: "it has crashed"}},
+	}}
+	m := api.Maintenance{Step: api.StepWait}
+	if got := brokenBefore(m, st); !slices.Equal(got, []string{"down", "between-crashes"}) {
+		t.Errorf("before the first turn: %q", got)
+	}
+
+	m.Done = []string{"main-1 has rebooted"}
+	if got := brokenBefore(m, st); len(got) > 0 {
+		t.Errorf("after the first turn: %q", got)
 	}
 }

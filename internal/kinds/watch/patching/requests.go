@@ -66,15 +66,6 @@ func (k keeper) start(ctx context.Context, m api.Maintenance) (api.Maintenance, 
 	if m.Queue, err = queue(s.Target(), s.Assignments, m.Queue); err != nil {
 		return m, err
 	}
-	st, err := k.Status(ctx)
-	if err != nil {
-		return m, err
-	}
-	for _, service := range st.Services {
-		if service.Ready < service.Instances && !m.Scheduled {
-			m.Broken = append(m.Broken, service.Name)
-		}
-	}
 	m.Step, m.Since = api.StepWait, s.Time.UTC()
 	err = kind.Maintenance.Update(ctx, k.Store, func(stored *api.Maintenance) error {
 		yields := stored.Scheduled && stored.Step == api.StepWait && !m.Scheduled

@@ -3,6 +3,7 @@ package patching
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -22,6 +23,8 @@ type facts struct {
 	pendingHandovers []string
 	unreadyUnits     []string
 
+	broken   []string // the services that no turn has broken
+	stuck    []string // why some of these cannot leave the server
 	problems []string // why the server may not go down, or why the stack has not recovered
 	stable   bool     // there have been none for steady.Time
 }
@@ -48,6 +51,9 @@ func next(m api.Maintenance, f facts) api.Maintenance {
 	case api.StepInstall:
 		return afterInstall(m, f)
 	case api.StepLeave:
+		if m.Scheduled && len(f.stuck) > 0 {
+			return finished(m, f.now, name+" does not reboot: "+steady.Summarize(f.stuck))
+		}
 		if waits := slices.Concat(f.pendingHandovers, f.problems); len(waits) > 0 {
 			return waiting(m, f, name+" was not rebooted", waits...)
 		}
@@ -89,6 +95,7 @@ func afterWait(m api.Maintenance, f facts) api.Maintenance {
 		return failed(m, f.now, m.Server()+" runs an older devctl: run `devctl up` first")
 	}
 	m.Machine, m.Boot = f.server.ID, f.server.System.Boot
+	m.Broken = f.broken
 	if m.Update {
 		return stepped(m, f.now, api.StepInstall)
 	}
@@ -111,15 +118,22 @@ func afterInstall(m api.Maintenance, f facts) api.Maintenance {
 	if system.FailedSources != "" {
 		installed += " except those from " + system.FailedSources
 	}
-	switch {
-	case system.Installed != m.ID:
+	if system.Installed != m.ID {
 		return waiting(m, f, name+" has not installed its updates", "apt has not ended")
+	}
+	if namesSecurity(system.FailedSources) {
+		m.Unpatched = append(slices.Clip(m.Unpatched), name)
+	}
+
+	switch {
 	case system.Failure != "":
 		return failed(m, f.now, fmt.Sprintf("%s cannot install its updates: %s", name, steady.Summarize([]string{system.Failure})))
 	case system.RebootDue.IsZero():
 		return finished(m, f.now, installed+", and needs no reboot")
 	case m.Scheduled && !f.downtimeAllowed && len(f.downtime) > 0:
 		return finished(m, f.now, installed+", but does not reboot: "+steady.Summarize(f.downtime))
+	case m.Scheduled && len(f.stuck) > 0:
+		return finished(m, f.now, installed+", but does not reboot: "+steady.Summarize(f.stuck))
 	}
 	return stepped(m, f.now, api.StepLeave)
 }
@@ -144,6 +158,9 @@ func finished(m api.Maintenance, now time.Time, result string) api.Maintenance {
 	m.Machine, m.Boot = "", ""
 	if len(m.Queue) == 0 {
 		m.Ended = now.UTC()
+	}
+	if len(m.Queue) == 0 && len(m.Unpatched) > 0 {
+		m.Problem = "no source of security updates has responded to " + strings.Join(m.Unpatched, ", ")
 	}
 	return stepped(m, now, api.StepWait)
 }

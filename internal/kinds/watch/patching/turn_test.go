@@ -79,3 +79,20 @@ func TestNext(t *testing.T) {
 		}
 	}
 }
+
+func TestADeadSecuritySourceFailsAfterTheLastTurn(t *testing.T) {
+	t.Parallel()
+	m, f := turnAt(api.StepInstall)
+	dead := listing{failed: []string{"a b", "c d", "e f", "http://z.test trixie-security"}}
+	f.server.System.SystemUpdates = api.SystemUpdates{Installed: "m", FailedSources: dead.summary()}
+	m = next(m, f)
+	if m.Server() != "main-2" || m.Problem != "" {
+		t.Fatalf("after the first turn: %+v", m)
+	}
+
+	f.server.System.FailedSources = ""
+	m = next(next(m, f), f)
+	if want := "no source of security updates has responded to main-1"; m.Server() != "" || m.Problem != want {
+		t.Errorf("the maintenance ends as %+v, want the problem %q", m, want)
+	}
+}
