@@ -159,7 +159,7 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	defer db.Close()
 	con := connect(c, db, authority)
 	db.Keepers = keepers(con.forKeepers())
-	router := &server.Router{Routes: con.routes(caExpires), Access: con.users.RoleOf, Log: c.Log}
+	router := &server.Router{Routes: con.routes(caExpires), Access: con.users.RoleOf, Guard: con.checkOwner, Log: c.Log}
 	pages := map[net.Listener]http.Handler{}
 	all, secure := con.pages(router)
 	for port, page := range all {

@@ -23,6 +23,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
 	"devctl/internal/controller/volumes"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
 
@@ -45,6 +46,27 @@ func (c *controller) routes(caExpires time.Time) []kind.Route {
 		all = append(all, k.Routes...)
 	}
 	return all
+}
+
+// checkOwner refuses an app's request that would change the data of another owner.
+func (c *controller) checkOwner(r *http.Request) error {
+	app := r.Header.Get(api.AppHeader)
+	if app == "" {
+		return nil
+	}
+	data, changes := kinds.ChangedData(r)
+	if !changes {
+		return nil
+	}
+
+	s, err := c.Read(r.Context())
+	if err != nil {
+		return c.Unavailable(r.Context(), err)
+	}
+	if s.Deployment == nil {
+		return nil
+	}
+	return data.CheckChange(*s.Deployment, app)
 }
 
 // pages returns what a controller serves to the workers' proxies, by port: all pages, and those with TLS.

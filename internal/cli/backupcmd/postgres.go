@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/session"
+	"devctl/internal/kinds"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 )
@@ -128,12 +129,17 @@ func confirmReplace(cmd *cobra.Command, d *session.Session, plan backups.Postgre
 	if plan.Replace == "" {
 		return nil
 	}
+	users, err := d.MayChange(cmd.Context(), kinds.Data{Kind: kinds.PostgresServer, Name: plan.Name})
+	if err != nil {
+		return err
+	}
 	if err := session.MayAsk(cmd, d); err != nil {
 		return err
 	}
 	if plan.Unsaved != nil {
 		d.Warnf("the backups may lack the last commits of the present data: %s.", plan.Unsaved)
 	}
-	return session.Confirm(cmd.Context(), d, fmt.Sprintf("Replace all databases of PostgreSQL server %s with the data of %s, and restart it? The present data stays in the backups.",
-		plan.Name, api.ExactTime(plan.From.Time)))
+	const question = "Replace all databases of PostgreSQL server %s with the data of %s, and restart it?%s " +
+		"The present data stays in the backups."
+	return session.Confirm(cmd.Context(), d, fmt.Sprintf(question, plan.Name, api.ExactTime(plan.From.Time), users))
 }

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/session"
+	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/postgres"
 	"devctl/internal/postgres/dump"
@@ -76,10 +77,15 @@ func importFile(cmd *cobra.Command, d *session.Session, name, path string) error
 // runImport gets the size of the source, or 0.
 func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.Source, size int64) error {
 	ctx := cmd.Context()
+	users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.Database, Name: name})
+	if err != nil {
+		return err
+	}
 	db, err := openDatabase(ctx, d, name)
 	if err != nil {
 		return err
 	}
+
 	tables, err := db.Tables(ctx)
 	if err != nil {
 		return fmt.Errorf("read database %s: %w", name, err)
@@ -89,7 +95,7 @@ func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.So
 			return err
 		}
 		question := fmt.Sprintf("Replace database %s, with all data in its %s?", name, ops.Count(tables, "table", "tables"))
-		if err := session.Confirm(ctx, d, question); err != nil {
+		if err := session.Confirm(ctx, d, question+users); err != nil {
 			return err
 		}
 	}
@@ -157,6 +163,7 @@ func runDump(ctx context.Context, d *session.Session, name, path string) error {
 	if stat, err := os.Lstat(path); err == nil && !stat.Mode().IsRegular() && path != "-" {
 		return fmt.Errorf("%s is not a regular file; without FILE, the dump goes to the standard output", path)
 	}
+	d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
 	db, err := openDatabase(ctx, d, name)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/postgresops"
@@ -165,6 +166,7 @@ func runConnect(ctx context.Context, d *session.Session, name string, superuser 
 		return ops.WithNext(fmt.Errorf("you have the role %s, but --superuser needs the role %s", d.Access.Role, api.Admin),
 			"leave it out to log in as the database's owner, or ask an admin")
 	}
+	d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
 	server, primary, err := findPrimary(ctx, d, name)
 	if err != nil {
 		return err
@@ -243,9 +245,13 @@ func runDelete(ctx context.Context, d *session.Session, name string, timeout tim
 	if err != nil {
 		return err
 	}
+	users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.PostgresServer, Name: name})
+	if err != nil {
+		return err
+	}
 	gone := newServerView(out.Endpoint.Address, server, false)
 	question := fmt.Sprintf("Delete PostgreSQL server %s, with all data in %s?", name, strings.Join(gone.Databases, ", "))
-	if err := session.Confirm(ctx, d, question); err != nil {
+	if err := session.Confirm(ctx, d, question+users); err != nil {
 		return err
 	}
 	show := d.Display()

@@ -7,6 +7,7 @@ import (
 
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/postgresops"
 	"devctl/stacks"
@@ -27,8 +28,12 @@ connections stay. Services that name the database then restart with the new URL,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), args[0]
+			users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.Database, Name: name})
+			if err != nil {
+				return err
+			}
 			question := "Replace the password of " + name + "? Its services restart, and other clients need the new URL."
-			if err := session.Confirm(ctx, d, question); err != nil {
+			if err := session.Confirm(ctx, d, question+users); err != nil {
 				return err
 			}
 			return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {

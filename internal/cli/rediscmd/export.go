@@ -43,6 +43,9 @@ cluster one after the other.`,
 				return err
 			}
 
+			if target != "" { // all apps may use the cluster
+				d.WarnOfOwner(cmd.Context(), dataOf(target))
+			}
 			if len(rest) == 0 || rest[0] == "-" {
 				err = exportToOutput(cmd, d, target)
 			} else {

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/redisops"
@@ -84,6 +85,14 @@ func splitTarget(cmd *cobra.Command, args []string, cluster bool) (redisops.Targ
 	return redisops.Target(args[0]), args[1:], nil
 }
 
+// dataOf returns a target as something that has an owner.
+func dataOf(target redisops.Target) kinds.Data {
+	if target == "" {
+		return kinds.Data{Kind: kinds.RedisCluster}
+	}
+	return kinds.Data{Kind: kinds.RedisServer, Name: string(target)}
+}
+
 func openSource(cmd *cobra.Command, d *session.Session, from string) (source redisops.Source, release func(), err error) {
 	switch {
 	case from == "-":
@@ -113,13 +122,18 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import) (er
 		return err
 	}
 
+	users, err := d.MayChange(ctx, dataOf(work.To))
+	if err != nil {
+		return err
+	}
+
 	var done redisops.Result
 	err = d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
 		usage, err := redisops.Usage(ctx, d.Stack(c), work.To)
 		if err != nil {
 			return fmt.Errorf("import into %s: %w", work.To, err)
 		}
-		if err := confirmImport(cmd, d, work.To, usage.Keys); err != nil {
+		if err := confirmImport(cmd, d, work.To, usage.Keys, users); err != nil {
 			return err
 		}
 
@@ -143,7 +157,7 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import) (er
 	return nil
 }
 
-func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, keys int64) error {
+func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, keys int64, users string) error {
 	if keys == 0 {
 		return nil
 	}
@@ -152,7 +166,7 @@ func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, k
 	}
 	question := fmt.Sprintf("Import into %s, which has %s? Keys with the same names are replaced, and the others stay.",
 		to, view.KeyCount(keys))
-	return session.Confirm(cmd.Context(), d, question)
+	return session.Confirm(cmd.Context(), d, question+users)
 }
 
 func describeContents(r redisops.Result) string {

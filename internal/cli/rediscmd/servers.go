@@ -17,6 +17,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/ops"
 	"devctl/internal/ops/redisops"
@@ -215,6 +216,7 @@ runs on the server's node.`,
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			d.WarnOfOwner(cmd.Context(), kinds.Data{Kind: kinds.RedisServer, Name: args[0]})
 			return withServer(cmd.Context(), d, args[0], func(_ *stacks.Outputs, s api.RedisServerStatus) error {
 				if s.State != api.ServerRunning {
 					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), d.Command("redis show "+s.Name)+" shows its state")
@@ -334,7 +336,11 @@ func runRedisDelete(ctx context.Context, d *session.Session, name string, timeou
 		if err != nil {
 			return err
 		}
-		if err := session.Confirm(ctx, d, fmt.Sprintf("Delete Redis server %s, with all its data?", name)); err != nil {
+		users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.RedisServer, Name: name})
+		if err != nil {
+			return err
+		}
+		if err := session.Confirm(ctx, d, fmt.Sprintf("Delete Redis server %s, with all its data?%s", name, users)); err != nil {
 			return err
 		}
 		show := d.Display()

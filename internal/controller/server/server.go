@@ -71,7 +71,9 @@ type Router struct {
 	Routes []kind.Route
 	// Access returns the role that the user who sends a request has now.
 	Access func(*http.Request) (api.AccessRole, error)
-	Log    *slog.Logger
+	// Guard may refuse a request that the role allows. It may be nil.
+	Guard func(*http.Request) error
+	Log   *slog.Logger
 }
 
 func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -134,6 +136,11 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 	}
 	if org == OrgAdmin || org == OrgUser {
 		r = r.WithContext(context.WithValue(r.Context(), roleKey{}, role))
+	}
+	if m.Guard != nil {
+		if err := m.Guard(r); err != nil {
+			return err
+		}
 	}
 	return rt.Handle(w, r)
 }

@@ -24,10 +24,8 @@ func claimsOf(s api.Service) (out []claim) {
 	}
 	add("host", api.Hosts([]api.Service{s})...)
 	add("generated secret", s.Claims.Secrets...)
-	if server, database := api.SplitPostgres(s.Postgres); s.Postgres != "" && server == database {
-		add("database", server)
-	} else if s.Postgres != "" {
-		add("database", s.Postgres)
+	if s.Postgres != "" {
+		add("database", DatabaseName(s.Postgres))
 	}
 	if s.Server != "" {
 		add("Redis server", s.Server)
@@ -39,6 +37,14 @@ func claimsOf(s api.Service) (out []claim) {
 		out = append(out, claim{what: "port", name: ports.String(), exclusive: true})
 	}
 	return out
+}
+
+// DatabaseName returns the shortest name of a database, in which SERVER stands for SERVER/SERVER.
+func DatabaseName(name string) string {
+	if server, database := api.SplitPostgres(name); server == database {
+		return server
+	}
+	return name
 }
 
 func publishedBy(s api.Service) (out []api.PortRange) {
