@@ -123,8 +123,8 @@ type EnvironmentFailure struct {
 	Service  string `json:"service"`
 	Log      string `json:"log"`      // its last lines
 	Patience int    `json:"patience"` // that of the service; 0 for a task, which does not start again
-	// Crashes is as in a UnitStatus, or 0 while the service may be waiting for another one. Only controllers before
-	// 0.6.0 set it.
+	// Crashes is as in a UnitStatus, or 0 while the service may be waiting for another one. Controllers of 0.6.0
+	// leave it out.
 	Crashes int `json:"crashes,omitempty"`
 }
 

@@ -21,6 +21,7 @@ const module = "devctl"
 // source is the code of a checkout, without tests and examples.
 type source struct {
 	packages  []*types.Package
+	files     []*ast.File
 	functions map[types.Object]*ast.FuncDecl
 	info      types.Info
 }
@@ -65,6 +66,7 @@ func parseSource(t *testing.T, checkout string) *source {
 			continue
 		}
 		s.packages = append(s.packages, p.Types)
+		s.files = append(s.files, p.Syntax...)
 		maps.Copy(s.info.Types, p.TypesInfo.Types)
 		maps.Copy(s.info.Uses, p.TypesInfo.Uses)
 		for _, file := range p.Syntax {

@@ -61,6 +61,17 @@ func TestEnvironmentsHaveTheSameJudge(t *testing.T) {
 	if pending, failure := after(time.Minute, "failed", "failed"); !pending || failure != "" {
 		t.Errorf("the next deployment has no time of its own: %v, %q", pending, failure)
 	}
+	for _, reported := range s.Units {
+		for name, u := range reported {
+			if u.Failed() {
+				u.Crashes = 2
+				reported[name] = u
+			}
+		}
+	}
+	if got := status.OfEnvironment(*s, e).Failure; got == nil || got.Crashes != 2 {
+		t.Errorf("after two crashes, the failure is %+v", got)
+	}
 	if pending, _ := after(plan.Probation/2, "active", "running"); !pending || !TriesEnvironments(*s) {
 		t.Error("it has no probation")
 	}

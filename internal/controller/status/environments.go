@@ -68,13 +68,21 @@ func failureOf(s state.State, e api.Environment, service api.Service, ops []plan
 	if last, failed := s.FailedRun(service); failed {
 		return &api.EnvironmentFailure{Service: service.Name, Log: last.Error}
 	}
-	if trial, latest := s.TrialOf(e); latest && trial.Failure != nil && trial.Failure.Service == service.Name {
-		return &api.EnvironmentFailure{Service: service.Name, Log: trial.Failure.Log}
-	}
+
+	var failure *api.EnvironmentFailure
+	crashes := 0
 	for _, a := range s.OnTrial(ops, plan.Observed{Changed: []string{service.Name}}) {
-		if u := s.Units[a.Node][a.Unit]; u.Failed() {
-			return &api.EnvironmentFailure{Service: service.Name, Log: u.Message, Patience: max(1, service.Patience)}
+		u := s.Units[a.Node][a.Unit]
+		crashes = max(crashes, s.OwnCrashes(service, u))
+		if failure == nil && u.Failed() {
+			failure = &api.EnvironmentFailure{Service: service.Name, Log: u.Message, Patience: max(1, service.Patience)}
 		}
 	}
-	return nil
+	if trial, latest := s.TrialOf(e); latest && trial.Failure != nil && trial.Failure.Service == service.Name {
+		failure = &api.EnvironmentFailure{Service: service.Name, Log: trial.Failure.Log}
+	}
+	if failure != nil {
+		failure.Crashes = crashes
+	}
+	return failure
 }
