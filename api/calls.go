@@ -18,7 +18,10 @@ import (
 // wait for that, follow Events after the Seq of the response, or poll Status until it is settled.
 func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse, error) {
 	var out DeployResponse
-	query := url.Values{"base": {req.Base}, "project": {req.Project}, "removeApp": req.RemovedApps}
+	query := url.Values{"base": {req.Base}, "project": {req.Project}, "removeApp": req.RemovedApps, "commit": {req.Commit}}
+	for ref, built := range req.Built {
+		query.Add("built", fmt.Sprint(ref, "@", built.Unix()))
+	}
 	err := offer(req, func(req DeployRequest) error {
 		return c.call(ctx, http.MethodPut, PathDeployment+"?"+query.Encode(), req, &out)
 	})

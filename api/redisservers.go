@@ -49,6 +49,9 @@ type RedisServer struct {
 	Deleted     bool `json:"deleted,omitempty"` // it is gone when its data is
 	Expired     bool `json:"expired,omitempty"` // it is deleted because of Expires
 	Open        bool `json:"open,omitempty"`    // clients need no password
+	// NoScripts means that clients can use neither Lua nor RESTORE. It never changes, because Redis replays its log
+	// with their rights.
+	NoScripts bool `json:"noScripts,omitempty"`
 	// Durable means that each confirmed write is on the disk, and that it confirms none without a replica, if it has any.
 	Durable bool   `json:"durable,omitempty"`
 	Manager string `json:"manager,omitempty"` // SHA-256 of SecretServers

@@ -373,6 +373,8 @@ type Assigned struct {
 	Project string `json:"project,omitempty"`
 	// Repository identifies the one that has last deployed the app of the request. It is empty if that is unknown.
 	Repository string `json:"repository,omitempty"`
+	// Commit is the one from which the project has last deployed, as in a DeployRequest.
+	Commit string `json:"commit,omitempty"`
 	// Contents is only set between Pack and Unpack.
 	Contents Contents `json:"contents,omitempty"`
 }
@@ -398,6 +400,10 @@ type DeployRequest struct {
 	Project string `json:"-"`
 	// RemovedApps are those that the deployment may stop, by no longer listing them. They are in the URL too.
 	RemovedApps []string `json:"-"`
+	// Commit is the sender's commit in git, as HASH@SECONDS. Empty keeps the stack's. It is in the URL too.
+	Commit string `json:"-"`
+	// Built says when devctl's own images were built, by their references. It is in the URL too, as REF@SECONDS.
+	Built map[string]time.Time `json:"-"`
 }
 
 // EtcdMaxChanges is how many keys a stack's etcd changes in one transaction. etcd's own default is 128.

@@ -23,6 +23,11 @@ var dnsSecret = Secret{
 // KeepsRecords reports whether the controllers keep DNS records at the servers that answer.
 func (s *Spec) KeepsRecords() bool { return s.Settings[dnsrecords.Setting] != nil }
 
+// HasFixedRecords reports whether nothing leads visitors away from a lost server.
+func (s *Spec) HasFixedRecords() bool {
+	return len(s.Servers) > 0 && !s.KeepsRecords() && s.Endpoint.Address == "" && len(s.Balancers()) == 0
+}
+
 // onServers returns an endpoint with the addresses of the user's own servers.
 func (s *Spec) onServers(e api.EndpointSpec) api.EndpointSpec {
 	e.Address, e.Floating = s.plan().at(endpointOffset), s.Endpoint.Address

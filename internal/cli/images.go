@@ -1,16 +1,25 @@
 package cli
 
 import (
+	"context"
 	"fmt"
+	"io/fs"
+	"maps"
 	"os"
+	"path/filepath"
+	"slices"
 	"sync"
+	"time"
 
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud"
+	"devctl/internal/image/bundle"
 	"devctl/internal/image/registry"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/serviceimages"
+	"devctl/stacks"
 )
 
 // imageSource implements session.ImageSource with devctl's installation, Docker and registries.
@@ -52,6 +61,35 @@ func (s *imageSource) DeployImages() (*images.Set, error) {
 		return nil, err
 	}
 	return s.d.Services().ForImages(spec).LoadImages(nil)
+}
+
+func (s *imageSource) ImageDates(ctx context.Context) map[string]time.Time {
+	_, spec, err := s.d.Files()
+	if err != nil || spec == nil || !spec.Facts().Remote {
+		return nil
+	}
+	set, err := s.DeployImages()
+	if err != nil {
+		return nil
+	}
+	dates := bundle.ShippedDates(shippedFolder(s.d, spec), set.Refs())
+	docker, err := localcloud.Connect()
+	if err != nil { // shipped images need no Docker
+		return dates
+	}
+	defer docker.Close()
+
+	for _, ref := range lists.Without(set.Refs(), slices.Collect(maps.Keys(dates))) {
+		if created, err := docker.For(spec.NodeArchitecture()).ImageCreated(ctx, ref); err == nil {
+			dates[ref] = created
+		}
+	}
+	return dates
+}
+
+// shippedFolder returns the images that devctl was installed with.
+func shippedFolder(d *session.Session, spec *stacks.Spec) fs.FS {
+	return os.DirFS(filepath.Join(host.NodeDir(host.BinDir(d.Getenv), spec), "images"))
 }
 
 func (s *imageSource) ImageStore(architecture string) (serviceimages.Store, error) {

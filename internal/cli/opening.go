@@ -3,8 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -20,7 +18,6 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/etcdrestore"
-	"devctl/internal/ops/host"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/ownservers"
 	"devctl/internal/ops/provision"
@@ -160,7 +157,7 @@ func (o opening) prepare(ctx context.Context, cloud *localcloud.Cloud) (work bac
 func (o opening) addImages(work backends) {
 	own := ownImages{
 		set: work.Images, architecture: o.spec.NodeArchitecture(), docker: work.Cloud.Engine,
-		shipped: os.DirFS(filepath.Join(host.NodeDir(host.BinDir(o.d.Getenv), o.spec), "images")),
+		shipped: shippedFolder(o.d, o.spec),
 	}
 	work.Bundles.Images = work.Images.Refs()
 	work.Bundles.Save = own.saveOne

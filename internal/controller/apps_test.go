@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/controllertest"
 	"devctl/test/poll"
@@ -86,6 +88,16 @@ func TestABadReleaseOnlyRollsItsAppBack(t *testing.T) {
 	shop.release("image:3", 60)
 	wiki.await("image:1", 1)
 	shop.await("image:3", 1)
+
+	eventuallyStatus(t, wiki.client, func(st api.Status) error {
+		if st.Rollback == nil || st.Rollback.Service != wiki.service {
+			return fmt.Errorf("the wiki's rollback is %+v", st.Rollback)
+		}
+		return nil
+	})
+	if st, err := shop.client.Status(t.Context()); err != nil || st.Rollback != nil {
+		t.Errorf("the shop has the rollback %+v (%v)", st.Rollback, err)
+	}
 }
 
 func TestNoAppWaitsForAnother(t *testing.T) {
@@ -106,6 +118,46 @@ func TestNoAppWaitsForAnother(t *testing.T) {
 		return nil
 	})
 	wiki.await("image:1", 0)
+}
+
+func TestADeploymentWithoutGitErasesNoRecord(t *testing.T) {
+	s := startServers(t)
+	wiki := s.addApp("wiki")
+	known, commit := owner.NewRepository("c1", "git.test/team/wiki", "."), strings.Repeat("a", 40)+"@1"
+	for _, from := range []owner.Repository{known, owner.NewRepository("", "", ".")} {
+		request := api.ServicesRequest{Base: wiki.history().Deployed, Repository: string(from)}
+		wiki.must(wiki.client.DeployServices(t.Context(), request))
+	}
+	for _, from := range []string{commit, ""} {
+		wiki.must(s.cli.Deploy(t.Context(), api.DeployRequest{Deployment: s.deployment, Secrets: testSecrets, Commit: from}))
+	}
+
+	if now, err := wiki.client.Services(t.Context()); err != nil || now.Repository != string(known) {
+		t.Errorf("the repository is %q (%v)", now.Repository, err)
+	}
+	if now, err := s.cli.Services(t.Context()); err != nil || now.Commit != commit {
+		t.Errorf("the commit is %q (%v)", now.Commit, err)
+	}
+}
+
+func TestAnAppCannotChangeAnothersData(t *testing.T) {
+	s := startServers(t)
+	s.deployment.Services[0].Server = "cache"
+	wiki := s.addApp("wiki")
+	for _, request := range []string{
+		http.MethodDelete + " " + api.PathRedis + "?name=cache",
+		http.MethodPost + " " + api.PathRedisImport + "?name=cache",
+		http.MethodPost + " " + api.PathClusterImport,
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		answer, err := wiki.client.Relay(t.Context(), method, path, []byte("{}"))
+		if err == nil {
+			answer.Body.Close()
+		}
+		if !controllertest.Refused(err, http.StatusConflict, "has data of the stack's owner") {
+			t.Errorf("%s: got %v", request, err)
+		}
+	}
 }
 
 func TestARemovedAppCanRollBack(t *testing.T) {

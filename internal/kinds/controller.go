@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,11 +12,14 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/execstream"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresservers"
+	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/environments"
 	"devctl/internal/kinds/watch/alarms"
+	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/balancer"
 )
 
@@ -102,6 +106,16 @@ func CheckDeployer(d api.Deployment, role api.AccessRole) error {
 
 // Remains says what the removal of an environment waits for, or returns "".
 func Remains(e api.Environment, s kind.State) string { return environments.Remains(e, s) }
+
+// Init gives a new stack the defaults that older ones do not get, before its first deployment.
+func Init(ctx context.Context, store kind.Store) error {
+	return errors.Join(backups.Init(ctx, store), redisservers.Init(ctx, store))
+}
+
+// NoteBuilds stores when a client has built the images of its deployment.
+func NoteBuilds(ctx context.Context, store kind.Store, d api.Deployment, built map[string]time.Time) error {
+	return patching.NoteBuilds(ctx, store, d, built, time.Now())
+}
 
 // IsDatabaseAction reports whether a request for a command is about a database.
 func IsDatabaseAction(action api.ExecAction) bool {

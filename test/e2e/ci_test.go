@@ -184,7 +184,7 @@ func (a *appRepository) withMishaps(t *testing.T) {
 	a.staging.editSpec(t, "worker: {min: 1}", "worker: {min: 2}")
 	a.commit(t, "yellow")
 	cancelled := merged()
-	cancelled.CancelAt = "updating worker"
+	cancelled.CancelAt = "Bringing up stack"
 	if result := job(cancelled, "staging"); result.Err == nil || !strings.Contains(result.Log, "cancelled: ") {
 		t.Fatalf("the job has not stopped cleanly: %v", result.Err)
 	}

@@ -507,6 +507,9 @@ func pageServers(t *testing.T, s *stack) {
 	if !redis.HasErrorPrefix(err, "string exceeds maximum allowed size") {
 		t.Errorf("a key of 50 MB gets %v, want a refusal", err)
 	}
+	if err := full.Eval(t.Context(), "return 1", nil).Err(); !redis.HasErrorPrefix(err, "NOPERM") {
+		t.Errorf("a visitor's script gets %v, want a refusal", err)
+	}
 	err = nil
 	for i := 0; i < 60 && err == nil; i++ {
 		err = full.Set(t.Context(), fmt.Sprint(i), make([]byte, 100<<10), 0).Err()

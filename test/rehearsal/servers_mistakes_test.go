@@ -1,11 +1,13 @@
 package rehearsal
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/child"
 )
 
 // makeMistakes is what a team does wrong with several apps. No request to the shop may fail, and the wiki keeps its
@@ -19,11 +21,11 @@ func (s *shop) makeMistakes() {
 	said, err := tool.run("deploy", "--app", "wiki")
 	s.wantRefusal(said, err, "app wiki already runs", "--take-over")
 
-	s.set("apps", []string{"tool"}) // a branch that lacks the wiki
-	said, err = s.run("deploy")
-	s.wantRefusal(said, err, "runs wiki from another repository")
-	s.wiki.expect("First")
+	s.useOthersData()
+	s.useOlderCommit()
 
+	s.set("apps", []string{"tool"})
+	s.commit("Remove the wiki")
 	s.must("up")
 	s.set("apps", []string{"tool", "wiki"})
 	s.must("up")
@@ -32,7 +34,53 @@ func (s *shop) makeMistakes() {
 
 	s.workBesideBadRelease(tool)
 	s.set("apps", []string{"wiki"})
-	s.must("up")
+	s.must("up") // an edit of the deployed commit
+	s.Check(os.RemoveAll(filepath.Join(s.Dir, ".git")))
+}
+
+// useOthersData names the shop's database in the wiki's folder.
+func (s *shop) useOthersData() {
+	dump := filepath.Join(s.T.TempDir(), "wiki.sql")
+	if said := s.wiki.must("postgres", "export", "shop/wiki", dump); strings.Contains(said, "has data of") {
+		s.T.Errorf("the wiki is warned of its own database:\n%s", said)
+	}
+	for _, args := range [][]string{{"postgres", "import", "shop", dump}, {"postgres", "rotate", "shop"}} {
+		said, err := s.wiki.run(args...)
+		s.wantRefusal(said, err, "has data of the stack's owner (service web)", "own database is shop/wiki")
+	}
+	if said := s.wiki.must("postgres", "export", "shop", dump); !strings.Contains(said, "has data of the stack's owner") {
+		s.T.Errorf("the export has no warning:\n%s", said)
+	}
+	s.checkOrders(s.living()...)
+}
+
+// useOlderCommit deploys a commit from before the wiki, as an old run of CI does. It leaves the project in a repository.
+func (s *shop) useOlderCommit() {
+	s.git("init")
+	s.set("apps", nil)
+	s.commit("Run the shop")
+	s.set("apps", []string{"wiki"})
+	s.commit("Add the wiki")
+	s.must("deploy")
+
+	s.git("checkout", "HEAD^")
+	for _, command := range []string{"deploy", "up"} {
+		said, err := s.run(command)
+		s.wantRefusal(said, err, "runs wiki from another repository")
+	}
+	s.git("checkout", "-")
+	s.wiki.expect("First")
+}
+
+func (s *shop) git(args ...string) {
+	identity := []string{"-C", s.Dir, "-c", "user.name=test", "-c", "user.email=test@shop.test"}
+	_, err := child.Output(s.T.Context(), "git", append(identity, args...)...)
+	s.Check(err)
+}
+
+func (s *shop) commit(message string) {
+	s.git("add", shopSpec)
+	s.git("commit", "-m", message)
 }
 
 // workBesideBadRelease starts and stops the tool while a release of the wiki does not get ready.

@@ -113,7 +113,7 @@ func TestServersUpdate(t *testing.T) {
 
 // repeatedSteps are left to `make soak`. Each has a sibling that always runs, or tests with simulated agents.
 var repeatedSteps = []string{
-	"scan-one", "mistakes", "reboot-dns", "lose-2", "no-bucket", "tidy-up", "restore-etcd", "ca-three", "lose-all",
+	"scan-one", "reboot-dns", "lose-2", "no-bucket", "tidy-up", "restore-etcd", "ca-three", "lose-all",
 	"no-return",
 }
 

@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"strings"
 
 	"devctl/api"
@@ -33,10 +34,33 @@ func (r Repository) Differs(other Repository) bool {
 	return equal == 0 && unequal > 0
 }
 
+// Remotes compares only the remotes. Neither result is true if one is unknown.
+func (r Repository) Remotes(other Repository) (same, differ bool) {
+	_, remote := r.parts()
+	_, otherRemote := other.parts()
+	known := remote != "" && otherRemote != ""
+	return known && remote == otherRemote, known && remote != otherRemote
+}
+
+// After returns the record for a deployment from r. A hash that r does not know stays, unless r is another repository.
+func (r Repository) After(last Repository) Repository {
+	if r.Differs(last) {
+		return r
+	}
+	root, remote := r.parts()
+	lastRoot, lastRemote := last.parts()
+	return Repository(cmp.Or(root, lastRoot) + "." + cmp.Or(remote, lastRemote))
+}
+
+func (r Repository) parts() (root, remote string) {
+	root, remote, _ = strings.Cut(string(r), ".")
+	return root, remote
+}
+
 // compare counts the hashes that both have.
 func (r Repository) compare(other Repository) (equal, unequal int) {
-	root, remote, _ := strings.Cut(string(r), ".")
-	otherRoot, otherRemote, _ := strings.Cut(string(other), ".")
+	root, remote := r.parts()
+	otherRoot, otherRemote := other.parts()
 	for _, pair := range [][2]string{{root, otherRoot}, {remote, otherRemote}} {
 		switch {
 		case pair[0] == "", pair[1] == "":

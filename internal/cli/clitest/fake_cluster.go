@@ -1,6 +1,7 @@
 package clitest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,7 @@ type fakeCluster struct {
 	OnStatus     func(asked int)
 	Assigned     []api.Assignment
 	Project      string // that has deployed last
+	Commit       string // of the last deployment
 	Repository   string // of the app that asks
 	Desired      *api.Deployment
 	Volumes      map[string]string
@@ -207,7 +209,7 @@ func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	defer c.Mu.Unlock()
 	return api.Assigned{
 		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Volumes: c.Volumes, Servers: c.Requested,
-		Live: c.Live, Project: c.Project, Repository: c.Repository,
+		Live: c.Live, Project: c.Project, Repository: c.Repository, Commit: c.Commit,
 	}, c.Deaf
 }
 
@@ -221,6 +223,7 @@ func (c *fakeCluster) Deploy(_ context.Context, req api.DeployRequest) (api.Depl
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.Deploys, c.Project = append(c.Deploys, req), req.Project
+	c.Commit = cmp.Or(req.Commit, c.Commit)
 	if c.OnDeploy != nil {
 		c.OnDeploy()
 	}

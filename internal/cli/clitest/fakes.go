@@ -41,6 +41,7 @@ type Fakes struct {
 	Buckets     serviceimages.Buckets // for any keys
 
 	Images     func() (*images.Set, error)
+	ImageDates map[string]time.Time
 	ImageStore func(architecture string) (serviceimages.Store, error)
 
 	Dial func(out *stacks.Outputs) (session.Cluster, error)

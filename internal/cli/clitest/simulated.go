@@ -95,6 +95,8 @@ func (s simulated) Sweeper(cloud, token string) driver.Sweeper { return s.w.Fake
 
 func (s simulated) Images() (*images.Set, error) { return s.w.Fake.Images() }
 
+func (s simulated) ImageDates(context.Context) map[string]time.Time { return s.w.Fake.ImageDates }
+
 func (s simulated) ImageStore(architecture string) (serviceimages.Store, error) {
 	return s.w.Fake.ImageStore(architecture)
 }

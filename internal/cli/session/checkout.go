@@ -3,7 +3,9 @@ package session
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"devctl/internal/api/owner"
 	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/workflows"
@@ -11,6 +13,20 @@ import (
 
 // removingApps are the commands that may remove an app, or show that. All others refuse a spec that lacks one.
 var removingApps = []string{"up", "preview"}
+
+// removal says which apps the command may remove.
+func (d *Session) removal() deploy.Removal {
+	r := deploy.Removal{Possible: slices.Contains(removingApps, d.Arguments()), Named: d.RemovedApps}
+	folder := workflows.Folder(d.projectFolder())
+	if folder == "" {
+		return r
+	}
+	r.Commit = func() owner.Commit { return folder.Head(d.Hard) }
+	if d.Unasked {
+		r.Predates = func(last owner.Commit) bool { return folder.Predates(d.Hard, last) }
+	}
+	return r
+}
 
 // checkout describes the folder of the command's app, if it has one.
 func (d *Session) checkout() deploy.Checkout {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"fmt"
 
 	"devctl/internal/base/textfile"
@@ -38,6 +39,13 @@ func (d *Session) WarnOfOldCoreOS(spec *stacks.Spec) {
 		const text = "the spec's release of Fedora CoreOS is %d days old, and lacks security updates. " +
 			"Run `%s` before you create the machines: later, it replaces them all."
 		d.Warnf(text, days, on.Command("outdated --update"))
+	}
+}
+
+// WarnOfOldImages is for a stack without machines. Later, its status names them.
+func (d *Session) WarnOfOldImages(ctx context.Context) {
+	if old := patching.OldImages(d.ImageDates(ctx), d.Now()); old != "" {
+		d.Warnf("%s, and may lack security updates. `%s` chooses the newest packages.", old, d.Command("outdated --update"))
 	}
 }
 

@@ -85,6 +85,9 @@ type ImageSource interface {
 	Images() (*images.Set, error)
 	// DeployImages is Images for a deployment, which sends no programs to nodes. It has no etcd, daemon or store.
 	DeployImages() (*images.Set, error)
+	// ImageDates returns when the images for the stack's machines were built. It lacks those that do not exist yet, and
+	// all of a local stack.
+	ImageDates(context.Context) map[string]time.Time
 	// ImageStore opens this machine's store, with images for nodes of an architecture.
 	ImageStore(architecture string) (serviceimages.Store, error)
 }

@@ -68,6 +68,10 @@ type Session struct {
 	ForgetLost bool
 	// TakeOver lets a deployment replace the services of another project or repository.
 	TakeOver bool
+	// RemovedApps are the apps that the user has named for removal.
+	RemovedApps []string
+	// Unasked is set if an update asks no question: with --yes or a saved plan.
+	Unasked bool
 	// PublishLater is set by commands that call PublishAll at their end, so that the gateway restarts only once.
 	PublishLater bool
 }
@@ -166,7 +170,7 @@ func (d *Session) Services() deploy.Services {
 	return deploy.Services{
 		Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record,
 		Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only, Saved: d.Saved, ProjectName: d.projectName(), TakeOver: d.TakeOver,
-		Checkout: d.checkout(), RemovesApps: slices.Contains(removingApps, d.Arguments()),
+		Checkout: d.checkout(), Removal: d.removal(),
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)
 		},

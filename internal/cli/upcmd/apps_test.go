@@ -44,14 +44,25 @@ func (w appsWorld) folder(compose, remote string) string {
 	if remote == "" {
 		return dir
 	}
-	const script = `git init && git remote add origin "$1" &&
-		git -c user.name=test -c user.email=test@shop.test commit --allow-empty -m "$PWD"`
-	git := exec.Command("sh", "-c", script, "sh", remote)
+	w.git(dir, "init")
+	w.git(dir, "remote", "add", "origin", remote)
+	w.git(dir, "commit", "--allow-empty", "-m", dir)
+	return dir
+}
+
+func (w appsWorld) git(dir string, args ...string) {
+	git := exec.Command("git", append([]string{"-c", "user.name=test", "-c", "user.email=test@shop.test"}, args...)...)
 	git.Dir = dir
 	if out, err := git.CombinedOutput(); err != nil {
-		w.T.Fatalf("create a repository: %v\n%s", err, out)
+		w.T.Fatalf("git %q: %v\n%s", args, err, out)
 	}
-	return dir
+}
+
+// commitApps commits a list of apps in the project.
+func (w appsWorld) commitApps(list string) {
+	w.Write("stacks/Pulumi.local.yaml", ownerSpec+"  devctl:apps: "+list+"\n")
+	w.git(w.Dir, "add", ".")
+	w.git(w.Dir, "commit", "-m", list)
 }
 
 func (w appsWorld) in(dir, app string, args ...string) clitest.Result {
@@ -93,6 +104,66 @@ func TestOnlyUpRemovesAnApp(t *testing.T) {
 	if last := w.Cluster.Deploys[len(w.Cluster.Deploys)-1]; strings.Join(last.RemovedApps, " ") != "wiki" {
 		t.Errorf("up allows the removal of %v", last.RemovedApps)
 	}
+}
+
+func TestOnlyANewerCommitRemovesAnAppUnasked(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		change  func(w appsWorld)
+		flags   []string
+		refused bool
+	}{
+		"an older commit": {change: func(w appsWorld) { w.git(w.Dir, "checkout", "HEAD^") }, refused: true},
+		"a new commit on an old branch": {refused: true, change: func(w appsWorld) {
+			w.git(w.Dir, "checkout", "HEAD^")
+			w.commitApps("[other]")
+		}},
+		"the app's name":        {change: func(w appsWorld) { w.git(w.Dir, "checkout", "HEAD^") }, flags: []string{"--remove-app", "wiki"}},
+		"a new commit":          {change: func(w appsWorld) { w.commitApps("[tool]") }},
+		"an edit of the latest": {change: func(w appsWorld) { w.Write("stacks/Pulumi.local.yaml", ownerSpec) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := withApps(t)
+			w.git(w.Dir, "init")
+			w.commitApps("[tool]")
+			w.commitApps("[tool, wiki]")
+			w.Run("deploy").Want(t, 0)
+			w.deploy(w.folder(site("web", "wiki.test"), ""), "wiki")
+
+			tc.change(w)
+			r := w.Run(append([]string{"up", "--yes"}, tc.flags...)...)
+			if tc.refused {
+				r.Want(t, 1, "does not follow the deployed", "up --remove-app wiki")
+			} else {
+				r.Want(t, 0, "Removing service wiki-web")
+			}
+		})
+	}
+}
+
+func TestAPlanOnlyRemovesTheAppsThatItShowed(t *testing.T) {
+	t.Parallel()
+	w := withApps(t)
+	file := filepath.Join(t.TempDir(), "plan.json")
+	w.Write("stacks/Pulumi.local.yaml", ownerSpec+"  devctl:apps: [tool]\n")
+	w.Run("preview", "--save-plan", file).Want(t, 0)
+	w.deploy(w.folder(site("web", "wiki.test"), ""), "wiki")
+	w.Run("up", "--plan", file).Want(t, 1, "would remove wiki, which the preview has not shown")
+
+	w.Run("preview", "--save-plan", file).Want(t, 0)
+	w.Run("up", "--plan", file).Want(t, 0, "Removing service wiki-web")
+}
+
+func TestTwoAppsFromOneStarterAreNotTheSame(t *testing.T) {
+	t.Parallel()
+	w := withApps(t)
+	wiki, tool := w.folder(site("web", "wiki.test"), "git@git.test:team/wiki.git"), w.folder(site("web", "tool.test"), "")
+	w.git(tool, "init")
+	w.git(tool, "pull", wiki)
+	w.git(tool, "remote", "add", "origin", "git@git.test:team/tool.git")
+	w.deploy(wiki, "wiki")
+	w.in(tool, "wiki", "deploy").Want(t, 1, "app wiki already runs")
 }
 
 func TestAnotherRepositoryNeedsTakeOver(t *testing.T) {

@@ -35,13 +35,8 @@ func forFailover(spec *stacks.Spec) string {
 	if slices.ContainsFunc(spec.Composed, func(s api.Service) bool { return len(s.Volumes) > 0 }) {
 		needs = append(needs, "volumes with `replicated: true`")
 	}
-	if hasFixedRecords(spec) {
+	if spec.HasFixedRecords() {
 		needs = append(needs, "a load balancer (devctl:endpoint.balancers) or DNS that follows (devctl:dns)")
 	}
 	return strings.Join(needs, ", and ")
-}
-
-// hasFixedRecords reports whether nothing leads visitors away from a lost server.
-func hasFixedRecords(spec *stacks.Spec) bool {
-	return len(spec.Servers) > 0 && !spec.KeepsRecords() && spec.Endpoint.Address == "" && len(spec.Balancers()) == 0
 }

@@ -134,8 +134,9 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	}
 	d.SayNotes(spec)
 	warnOfBuild(ctx, d, spec.Stack)
-	if _, release := spec.CoreOS(); release != "" && !isUp(ctx, d, spec.Stack) {
+	if spec.Facts().Remote && !isUp(ctx, d, spec.Stack) {
 		d.WarnOfOldCoreOS(spec)
+		d.WarnOfOldImages(ctx)
 	}
 	env, err := d.Open(ctx, spec.Stack, spec, opts.allowReplace)
 	if err != nil {

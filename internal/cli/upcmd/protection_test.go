@@ -9,9 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/view"
 	"devctl/internal/clouds/aws/s3store"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
@@ -80,6 +83,31 @@ func TestFirstUpSaysWhatIsUnprotected(t *testing.T) {
 	second := w.Run("up", "--yes").Want(t, 0, "only on the disk of main-1").Err
 	if strings.Contains(first, "only on the disk") || strings.Contains(second, "Not protected") {
 		t.Errorf("it says something twice:\n%s\n%s", first, second)
+	}
+}
+
+func TestANewStackIsWarnedOfOldImages(t *testing.T) {
+	t.Parallel()
+	w := onServer(t, "", nil)
+	beforeFirstUp(w)
+	w.Fake.ImageDates = map[string]time.Time{"devctl/redis:1": clitest.Time.AddDate(0, 0, -70), "devctl/haproxy:1": clitest.Time}
+	for _, args := range [][]string{{"preview"}, {"up", "--yes"}} {
+		w.Run(args...).Want(t, 0, "images of redis are up to 70 days old", "outdated --update")
+	}
+	if sent := w.Cluster.Deploys[len(w.Cluster.Deploys)-1].Built; len(sent) != 2 {
+		t.Errorf("the controllers get the dates %v", sent)
+	}
+}
+
+func TestFixedRecordsAreUnprotected(t *testing.T) {
+	t.Parallel()
+	three := stacks.Spec{Servers: stacks.Servers{"main-1": {}, "main-2": {}, "main-3": {}}}
+	for address, listed := range map[string]bool{"": true, "203.0.113.9": false} {
+		three.Endpoint.Address = address
+		said := strings.Join(view.Unprotected(output.Style{}, &three), "\n")
+		if strings.Contains(said, "add a load balancer or DNS failover") != listed {
+			t.Errorf("with the address %q:\n%s", address, said)
+		}
 	}
 }
 

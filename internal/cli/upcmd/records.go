@@ -11,7 +11,7 @@ import (
 
 // afterLostServer says what clients notice if nothing leads them away from a lost server.
 func afterLostServer(spec *stacks.Spec, out *stacks.Outputs) []string {
-	if len(out.Addresses) < 2 || !hasFixedRecords(spec) {
+	if len(out.Addresses) < 2 || !spec.HasFixedRecords() {
 		return nil
 	}
 	return []string{

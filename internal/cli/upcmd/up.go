@@ -83,6 +83,9 @@ With --plan, up does not ask. It applies the plan that "preview --save-plan" wro
 spec, the program, the state or the resulting changes are different now. It also refuses after a deployment or a
 rollback of the project's services, such as a hotfix. Apps and environments may be deployed in between.
 
+An app is removed if devctl:apps no longer lists it. With --yes or --plan, up refuses that from a commit that lacks
+the last deployed one, unless --remove-app names the app.
+
 If up fails or is interrupted, run it again to continue. The first Ctrl-C finishes the running step, the second
 stops at once.`,
 		Example: `  devctl up
@@ -98,6 +101,7 @@ stops at once.`,
 				}
 			}
 			opts.Confirmed, opts.brief = d.Global.Yes, !verbose
+			d.Unasked = opts.Confirmed || opts.plan != ""
 			return runUp(cmd.Context(), d, opts)
 		},
 	}
@@ -105,6 +109,7 @@ stops at once.`,
 	cmd.Flags().StringVar(&opts.plan, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the units and files of changed services, and each event")
 	cmd.Flags().BoolVar(&opts.newBuild, "new-build", false, "replace machines that run another build of this version of devctl")
+	cmd.Flags().StringSliceVar(&d.RemovedApps, "remove-app", nil, "allow removing the app `NAME`, also from an older commit; repeatable")
 	addPull(d, cmd)
 	addTakeOver(d, cmd)
 	addAllowReplace(d, cmd, &opts.AllowReplace)
@@ -145,6 +150,7 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 	}
 	if isNew {
 		d.WarnOfOldCoreOS(spec)
+		d.WarnOfOldImages(ctx)
 	} else {
 		warnOfBackupsOnServer(d, spec)
 	}
@@ -220,6 +226,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	if err != nil {
 		return now, err
 	}
+	work.Built = d.ImageDates
 	if opts.rebuild != nil {
 		work.Recovery = opts.rebuild
 		if err := work.Services.NoteRebuild(spec.Stack, opts.rebuild.From.Name); err != nil {

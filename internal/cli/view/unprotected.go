@@ -24,6 +24,9 @@ func Unprotected(style output.Style, spec *stacks.Spec) []string {
 	if !spec.HasReceiver(stacks.ReceiverPing) {
 		g.Row("  Ping", "a dead stack cannot send an alarm: add a ping, see docs/guides/alarms.md")
 	}
+	if len(spec.Servers) > 1 && spec.HasFixedRecords() {
+		g.Row("  Failover", "visitors still go to a dead server: add a load balancer or DNS failover, see docs/guides/servers.md")
+	}
 	rows := g.Lines()
 	if len(rows) == 0 {
 		return nil

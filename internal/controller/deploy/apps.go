@@ -61,13 +61,24 @@ func filesOf(s state.State) string {
 // maxRepository limits what a client can store about its repository.
 const maxRepository = 64
 
-// noteRepository stores where the request's app was deployed from. An older devctl does not say that.
-func (h API) noteRepository(r *http.Request, s state.State) error {
-	sent := owner.Repository(r.URL.Query().Get("repository"))
-	if s.App() == "" || sent == "" || len(sent) > maxRepository || sent.Same(s.AppRecords[s.App()].Repository) {
+// noteCheckout stores where a request was sent from: an app's repository, or the project's commit. An older devctl
+// does not say that, and nor does one without git.
+func (h API) noteCheckout(r *http.Request, s state.State) error {
+	last := s.AppRecords[s.App()]
+	now := last
+	if sent := owner.Repository(r.URL.Query().Get("repository")); s.App() != "" && sent != "" && len(sent) <= maxRepository {
+		now.Repository = sent.After(last.Repository)
+	}
+	if sent := owner.ParseCommit(r.URL.Query().Get("commit")); s.App() == "" && sent != "" {
+		now.Commit = sent
+	}
+	if now == last {
 		return nil
 	}
-	return h.changeApp(r.Context(), s.App(), func(record *state.AppRecord) { record.Repository = sent })
+	return h.changeApp(r.Context(), s.App(), func(record *state.AppRecord) {
+		record.Repository = now.Repository
+		record.Commit = now.Commit
+	})
 }
 
 // changeApp changes the record of an app. An empty one is deleted.

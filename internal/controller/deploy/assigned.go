@@ -72,7 +72,7 @@ func (h API) assigned(ctx context.Context, s state.State) (api.Assigned, error) 
 		Deployed: s.Base(), Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
 		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes,
 		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(), Succeeded: s.Runs.Succeeded,
-		Project: s.Project, Repository: string(s.AppRecords[s.App()].Repository),
+		Project: s.Project, Repository: string(s.AppRecords[s.App()].Repository), Commit: string(s.AppRecords[s.App()].Commit),
 	}
 	target := kind.Complete(api.Deployment{}, s.Values)
 	if s.Deployment != nil {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,7 +28,6 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 )
@@ -134,7 +134,7 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 		return h.Unavailable(r.Context(), err)
 	}
 	if s.Deployment == nil {
-		if err := backups.Init(r.Context(), h.Keys()); err != nil {
+		if err := kinds.Init(r.Context(), h.Keys()); err != nil {
 			return h.Unavailable(r.Context(), err)
 		}
 	}
@@ -168,12 +168,25 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 			h.Log.Warn("cannot delete old secrets or releases, trying again after the next deployment", "error", err)
 		}
 	}
-	if err := h.noteRepository(r, s); err != nil {
+	err = kinds.NoteBuilds(r.Context(), h.Keys(), req.Deployment, buildsOf(r))
+	if err := errors.Join(err, h.noteCheckout(r, s)); err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
 	answer := api.DeployResponse{Revision: revision, Changed: changed, Seq: s.Told.Seq}
 	answer.Degraded = changesOnlyServices(s, req.Deployment) && !status.Of(s, h.Self.Stack, time.Now()).Healthy
 	return server.Reply(w, answer)
+}
+
+// buildsOf returns when the sender has built devctl's images. An older devctl does not say that.
+func buildsOf(r *http.Request) map[string]time.Time {
+	built := map[string]time.Time{}
+	for _, text := range r.URL.Query()["built"] {
+		ref, number, _ := strings.Cut(text, "@")
+		if seconds, err := strconv.ParseInt(number, 10, 64); err == nil && seconds > 0 {
+			built[ref] = time.Unix(seconds, 0)
+		}
+	}
+	return built
 }
 
 // obstaclesFor returns why the state's owner cannot have a deployment.

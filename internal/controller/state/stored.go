@@ -116,12 +116,13 @@ func (w Worked) Proven() map[string]api.Service {
 	return out
 }
 
-// AppRecords has an entry for each app, by its name. It stays as long as the app's history.
+// AppRecords has an entry for each app, by its name. It stays as long as the app's history. The project's has no name.
 type AppRecords map[string]AppRecord
 
 // AppRecord is what no deployment says about an app.
 type AppRecord struct {
 	Repository owner.Repository `json:"repository,omitempty"` // that has deployed it last
+	Commit     owner.Commit     `json:"commit,omitempty"`     // of the last list of apps; only the project has it
 	Removed    time.Time        `json:"removed,omitzero"`     // when the stack stopped listing it
 }
 

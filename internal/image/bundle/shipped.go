@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"time"
 
 	"devctl/internal/image/layers"
 )
@@ -27,6 +28,25 @@ func Shipped(folder fs.FS) ([]layers.Manifest, error) {
 		return nil, fmt.Errorf("read the list of shipped images: %w", err)
 	}
 	return all, nil
+}
+
+// ShippedDates returns when the shipped ones of some images were built. It leaves out what it cannot read.
+func ShippedDates(folder fs.FS, images []string) map[string]time.Time {
+	dates := map[string]time.Time{}
+	all, _ := Shipped(folder) // whatever uses the images reports this
+	for _, image := range all {
+		var config struct{ Created time.Time }
+		text, err := fs.ReadFile(folder, image.Config)
+		if err != nil || json.Unmarshal(text, &config) != nil || config.Created.IsZero() {
+			continue
+		}
+		for _, ref := range image.RepoTags {
+			if slices.Contains(images, ref) {
+				dates[ref] = config.Created
+			}
+		}
+	}
+	return dates
 }
 
 // CopyShipped writes the archive of a shipped image. It reports whether the folder has the image.

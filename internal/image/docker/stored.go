@@ -107,6 +107,19 @@ func declaredVolumes(found image.InspectResponse) []string {
 	return slices.Sorted(maps.Keys(found.Config.Volumes))
 }
 
+// ImageCreated returns when an image on this machine was built. It fails if there is none.
+func (e *Engine) ImageCreated(ctx context.Context, ref string) (time.Time, error) {
+	name, err := e.NameInDocker(ctx, ref)
+	if err != nil {
+		return time.Time{}, err
+	}
+	found, err := e.inspect(ctx, name)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return time.Parse(time.RFC3339Nano, found.Created)
+}
+
 // ImageEntrypoint returns the entrypoint of an image on this machine.
 func (e *Engine) ImageEntrypoint(ctx context.Context, ref string) ([]string, error) {
 	found, err := e.inspect(ctx, ref)

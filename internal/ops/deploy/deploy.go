@@ -27,6 +27,9 @@ type Deploy struct {
 	Services  Services
 	Recovery  Recovery      // nil unless the stack was lost
 	Previewed *api.Assigned // what ran before an update of the machines, if that is known
+	Shown     *Shown        // nil if the update was confirmed without a preview
+	// Built returns when this machine has built devctl's images. It is nil for a deployment that ships none.
+	Built func(context.Context) map[string]time.Time
 }
 
 // Recovery gives a new stack the data of a lost one, before its services start.
@@ -57,6 +60,15 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	}
 	req.Project = d.Services.ProjectName
 	req.RemovedApps = d.Services.droppedApps(d.Spec, now)
+	if err := d.Services.Removal.checkShown(d.Spec.Stack, req.RemovedApps, d.Shown); err != nil {
+		return last, false, err
+	}
+	if commit := d.Services.Removal.Commit; commit != nil && len(d.Services.Only) == 0 {
+		req.Commit = string(commit())
+	}
+	if d.Built != nil {
+		req.Built = d.Built(ctx)
+	}
 	if len(d.Spec.Services) > 0 {
 		store, err := d.Services.Images(d.Spec.NodeArchitecture())
 		if err != nil {

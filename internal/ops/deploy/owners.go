@@ -31,14 +31,7 @@ func (own Services) checkOwner(spec *stacks.Spec, now api.Assigned) error {
 	if err := own.checkProject(spec.Stack, now); err != nil {
 		return err
 	}
-	dropped := own.droppedApps(spec, now)
-	if len(dropped) == 0 || own.RemovesApps {
-		return nil
-	}
-	names := strings.Join(dropped, ", ")
-	err := fmt.Errorf("stack %q runs %s from another repository, but %s here does not list that, so nothing was changed",
-		spec.Stack, names, stacks.AppsKey)
-	return ops.WithNext(err, "if this is an older branch, merge the latest spec; to remove "+names+", run %s", "up")
+	return own.Removal.check(spec.Stack, own.droppedApps(spec, now), owner.ParseCommit(now.Commit))
 }
 
 // droppedApps returns the running apps that a deployment of the spec would remove.
@@ -88,14 +81,18 @@ func (own Services) checkCheckout(spec *stacks.Spec, now api.Assigned, wanted []
 // takesOver reports whether the checkout seems to be of another app than the running one. A job of CI may lack both
 // the AppFile and git, so it is only refused if something else differs too.
 func (c Checkout) takesOver(last owner.Repository, running, wanted []api.Service) bool {
-	if len(running) == 0 || c.Repository.Same(last) {
+	sameRemote, otherRemote := c.Repository.Remotes(last)
+	if len(running) == 0 || sameRemote {
 		return false
 	}
 	keepsNone := func(before, after []string) bool {
 		return len(before) > 0 && len(lists.Without(before, after)) == len(before)
 	}
 	unlike := keepsNone(api.Hosts(running), api.Hosts(wanted)) || keepsNone(namesOf(running), namesOf(wanted))
-	if c.Named {
+	switch {
+	case c.Repository.Same(last): // two apps from one starter have the same first commit
+		return unlike && (otherRemote || !c.Named)
+	case c.Named:
 		return unlike && c.Repository.Differs(last)
 	}
 	return unlike || c.Repository.Differs(last) || c.Attended

@@ -39,8 +39,8 @@ type Services struct {
 	Checkout Checkout
 	// TakeOver allows replacing the services of another project, or those that another repository has deployed as the app.
 	TakeOver bool
-	// RemovesApps allows removing the apps that the spec no longer lists. Only up does that, because it asks.
-	RemovesApps bool
+	// Removal says which of the apps that the spec no longer lists may be removed.
+	Removal Removal
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.

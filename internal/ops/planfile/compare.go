@@ -47,7 +47,7 @@ func running(was, is *Compared) []string {
 		return nil
 	}
 	if is == nil {
-		return []string{"stack: cannot tell whether a deployment came after the plan"}
+		return []string{"stack: a deployment may have come after the plan"}
 	}
 
 	var out []string

@@ -56,6 +56,8 @@ type File struct {
 	Services map[string]string `json:"services,omitzero"`
 	// Compared is the deployment that the plan was compared with, and what it becomes. It is nil if that is unknown.
 	Compared *Compared `json:"compared,omitempty"`
+	// RemovedApps are the running apps whose removal the plan has shown. It removes no others.
+	RemovedApps []string `json:"removedApps,omitempty"`
 	// Deployment is what the controllers would change. It is nil if they did not answer or were not asked.
 	Deployment []Deployed `json:"deployment,omitempty"`
 	// DeploymentKnown is set if the controllers said what runs, even if nothing would change. It is not set on a stack with

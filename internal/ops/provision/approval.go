@@ -81,6 +81,17 @@ func (a Approval) check(ctx context.Context, p Previewer, isNew bool) (found Pre
 	return found, a.Ask(ctx)
 }
 
+// shown returns what the user has seen of a preview, or nil if the update was confirmed without one.
+func (a Approval) shown(found Preview) *deploy.Shown {
+	switch {
+	case a.Saved != nil:
+		return &deploy.Shown{RemovedApps: a.Saved.RemovedApps}
+	case a.Confirmed:
+		return nil
+	}
+	return &deploy.Shown{RemovedApps: found.Deployment.RemovedApps}
+}
+
 // checkConfirmed is check for an update whose changes nobody sees. It only compares what it has to.
 func (a Approval) checkConfirmed(ctx context.Context, p Previewer, isNew bool) (found Preview, err error) {
 	if isNew && p.Spec.Facts().Remote { // its images may not fit its processors
@@ -163,6 +174,7 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 	}
 	update.op, update.losses, update.idle = op, guard.Losses(found.Events), found.Idle && !strays
 	update.events, update.ran, update.cloud = found.Events, found.Deployment.Running, found.cloud
+	update.shown = approval.shown(found)
 	return update, update.makeWay(ctx, func(s ops.Stack, last *stacks.Outputs) error {
 		if len(update.losses) == 1 && machines.SilentOnlyMain(ctx, s.API, last, update.losses[0].Name) {
 			return nil

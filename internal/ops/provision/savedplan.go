@@ -75,6 +75,7 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 		// A new stack has no key yet, so its secrets get other names in each preview.
 		DeploymentKnown: len(found.Deployment.Before) > 0 && !found.Deployment.Recorded && !found.Deployment.Shared,
 		Compared:        compared(found.Deployment, basis.Key),
+		RemovedApps:     found.Deployment.RemovedApps,
 	}
 	if from := p.Services.From; from != nil {
 		f.Program["--images-from"] = from.Stack

@@ -59,6 +59,7 @@ type Update struct {
 	cloud  cloudaccount.Update // zero for a local stack
 	basis  engine.Basis        // the state that the approval is for
 	ran    *api.Assigned       // the deployment that the approval is for, if it is known
+	shown  *deploy.Shown       // nil without a preview
 	isNew  bool                // the stack has no machines
 	idle   bool                // the machines are as the spec says
 }
@@ -137,6 +138,7 @@ func (u Update) deploy(ctx context.Context, d deploy.Deploy, now *Running, start
 	}
 	defer d.Stack.API.Close()
 	d.Outputs, d.Started, d.Previewed = now.Outputs, started, u.ran
+	d.Shown = u.shown
 	d.Whole = u.changesMachines() && len(d.Spec.Away) == 0
 	workers, err := u.up.Leftovers.Workers(ctx)
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 
 	"devctl/internal/api/owner"
 	"devctl/internal/base/atomicfile"
-	"devctl/internal/base/child"
 	"devctl/internal/base/lists"
 	"devctl/stacks"
 )
@@ -41,10 +40,7 @@ var remoteURL = regexp.MustCompile(`^(?:\w+://)?(?:[^/]*@)?(\w[\w.-]*)(?::\d+/|[
 
 // FindRepository returns the repository of the project in a folder.
 func FindRepository(ctx context.Context, dir string) (Repository, error) {
-	git := func(args ...string) string {
-		out, _ := child.Output(ctx, "git", append([]string{"-C", dir}, args...)...) // empty after an error
-		return strings.TrimSuffix(out, "\n")
-	}
+	git := func(args ...string) string { return Folder(dir).git(ctx, args...) }
 	r := Repository{Top: git("rev-parse", "--show-toplevel"), Project: path.Clean(git("rev-parse", "--show-prefix")), Branch: "main"}
 	if r.Top == "" {
 		return r, fmt.Errorf("git finds no repository in %s: run `git init` first", dir)

@@ -64,6 +64,9 @@ func serverText(s api.RedisServer) string {
 	if s.Open {
 		rules = "nopass " + serverRules
 	}
+	if s.NoScripts {
+		rules += " -@scripting -restore -restore-asking"
+	}
 	if s.Copies() == 1 {
 		rules += " +" + readConfig
 	}

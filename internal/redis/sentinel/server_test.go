@@ -21,7 +21,7 @@ import (
 func TestServer(t *testing.T) {
 	t.Parallel()
 	hash := sha256.Sum256([]byte("geheim"))
-	spec := api.RedisServer{Name: "cache", Port: 30000, Memory: 4 << 20, Hash: hex.EncodeToString(hash[:])}
+	spec := api.RedisServer{Name: "cache", Port: 30000, Memory: 4 << 20, Hash: hex.EncodeToString(hash[:]), NoScripts: true}
 	dir, address := t.TempDir(), program.Loopback()+".1"
 	conf := filepath.Join(dir, "server.conf")
 	text := strings.Replace(MemberConfig(spec, address+":6379").Content, serverData, dir, 1)
@@ -66,6 +66,7 @@ func TestServer(t *testing.T) {
 	for _, refused := range []string{
 		"CONFIG SET maxmemory 0", "CONFIG REWRITE", "REPLICAOF 127.0.0.1 1", "SLAVEOF 127.0.0.1 1", "MIGRATE 127.0.0.1 1 key 0 1", "MODULE LIST",
 		"DEBUG SLEEP 0", "SHUTDOWN NOSAVE", "ACL LIST", "ACL WHOAMI", "ACL SETUSER x", "SAVE", "BGREWRITEAOF", "SYNC", "PSYNC ? -1", "FAILOVER",
+		"EVAL return 0", "EVAL_RO return 0", "FUNCTION LOAD x", "FUNCTION RESTORE x", "SCRIPT LOAD x", "RESTORE key 0 x",
 	} {
 		if err := client.Do(t.Context(), words(refused)...).Err(); err == nil || !strings.HasPrefix(err.Error(), "NOPERM ") && !strings.HasPrefix(err.Error(), "ERR DEBUG command not allowed") {
 			t.Errorf("%s is not refused: %v", refused, err)

@@ -10,10 +10,12 @@ import (
 const (
 	maxServers  = api.LastServerPort - api.FirstServerPort + 1
 	wantServers = "a number from 1 to 2000"
+
+	settingScripts = "devctl:page.scripts"
 )
 
 var settings = []kind.Setting{
-	{Key: "devctl:page", Want: "a mapping with the keys port, memory, connections, time, perCaller and total",
+	{Key: "devctl:page", Want: "a mapping with the keys port, memory, connections, time, perCaller, total and scripts",
 		Doc: "Web page on which anybody who reaches the endpoint can get a small Redis server for some hours. Default: none."},
 	kind.PortSetting("devctl:page.port", "the page", 8080),
 	{Key: "devctl:page.memory", Default: kind.Bytes(5 << 20), Min: 3 << 20, Want: "a size of 3MiB or more in KiB, MiB or GiB, for example 5MiB",
@@ -26,6 +28,9 @@ var settings = []kind.Setting{
 		Doc: "Maximum number of servers that one address can have at the same time. Default: 6."},
 	{Key: "devctl:page.total", Default: 40, Min: 1, Max: maxServers, Want: wantServers,
 		Doc: "Maximum number of servers from the page at the same time. Default: 40."},
+	{Key: settingScripts, Default: false, Optional: true, Want: "true or false",
+		Doc: "Whether visitors can use Lua and RESTORE, whose flaws have let clients run code. " +
+			"Default: false, but true for a stack from before 0.7.0."},
 	{Key: "devctl:mrRedis", Want: "a mapping with the key port",
 		Doc: "HTTP interface of the older project mr-redis, for its clients. It needs no login. Default: none."},
 	kind.PortSetting("devctl:mrRedis.port", "the interface", 5656),

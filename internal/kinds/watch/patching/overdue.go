@@ -1,11 +1,8 @@
 package patching
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"regexp"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -36,28 +33,6 @@ const (
 // endsOfSupport are the last days with free security updates.
 var endsOfSupport = map[string]string{
 	"debian 12": "2028-06-30", "debian 13": "2030-06-30", "ubuntu 24.04": "2029-05-31", "ubuntu 26.04": "2031-05-31",
-}
-
-// imagesKey contains since when the stack runs the same images of devctl.
-const imagesKey kind.Key[imageAge] = api.KeyRoot + "image-age"
-
-type imageAge struct {
-	Images string    `json:"images"` // a hash of their references
-	Since  time.Time `json:"since"`
-}
-
-func noteImages(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
-	images := s.Deployment.Images
-	images.Others = "" // a further product updates nothing
-	now := imageAge{Images: api.HashOf(strings.Join(images.Refs(), " ")), Since: s.Time.UTC()}
-	if !s.Deployment.Facts().Remote || imagesKey.In(s.Values).Images == now.Images {
-		return nil, nil
-	}
-	if err := imagesKey.Change(ctx, l.Store, func(stored *imageAge) { *stored = now }); err != nil {
-		return nil, fmt.Errorf("note the age of the images: %w", err)
-	}
-	imagesKey.Set(s.Values, now)
-	return nil, nil
 }
 
 // finding is something that is overdue.
@@ -179,21 +154,4 @@ func ofCoreOS(nodes []api.NodeRecord, now time.Time) []finding {
 	const text = "Fedora CoreOS is up to %d days old on %d of %d nodes; for security updates, run " +
 		"`devctl outdated --update`, `devctl up` and `devctl roll`"
 	return []finding{{"Fedora CoreOS", "lacks security updates", fmt.Sprintf(text, oldest, old, len(nodes))}}
-}
-
-// ofImages finds old proxies and databases. Updates of a server do not reach its containers.
-func ofImages(s kind.State) (out []finding) {
-	const name = "devctl's own software"
-	if !s.Deployment.Facts().Remote {
-		return nil
-	}
-	if since := cmp.Or(imagesKey.In(s.Values).Since, s.Time); s.Time.Sub(since) > maxReleaseAge {
-		const text = "the images of the proxies and databases are %d days old; for security updates, run `devctl outdated --update` and `devctl up`"
-		out = append(out, finding{name, "lacks security updates", fmt.Sprintf(text, days(since, s.Time))})
-	}
-	if end, near := endOfSupport(imageSystem, s.Time); near {
-		const text = "the images of this devctl are built on %s, whose security updates end on %s; upgrade devctl"
-		out = append(out, finding{name, "is near its end of support", fmt.Sprintf(text, imageSystem, end)})
-	}
-	return out
 }

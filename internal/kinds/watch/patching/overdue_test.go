@@ -3,6 +3,7 @@ package patching
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -89,9 +90,13 @@ func TestOverdue(t *testing.T) {
 		"ubuntu 24.04, whose security updates end on 2029-05-31": func(s *kind.State) {
 			s.Nodes[0].System.Release, s.Time = "ubuntu 24.04", sunday.AddDate(2, 0, 0)
 		},
-		"built on debian 12":                                func(s *kind.State) { s.Time = sunday.AddDate(1, 1, 0) },
-		"Fedora CoreOS is up to 63 days old on 1 of 3":      func(s *kind.State) { s.Nodes[0].OS = "44.20261101.3.0" },
-		"the proxies and databases are 61 days old":         func(s *kind.State) { imagesKey.Set(s.Values, imageAge{Since: sunday.Add(-61 * day)}) },
+		"built on debian 12":                           func(s *kind.State) { s.Time = sunday.AddDate(1, 1, 0) },
+		"Fedora CoreOS is up to 63 days old on 1 of 3": func(s *kind.State) { s.Nodes[0].OS = "44.20261101.3.0" },
+		"devctl's images of postgres are up to 61 days old": func(s *kind.State) {
+			s.Deployment.Images = api.ServiceImages{HAProxy: "devctl/haproxy:2", Others: "devctl/postgres:1"}
+			old := sunday.Add(-61 * day)
+			imagesKey.Set(s.Values, imageAges{Built: map[string]time.Time{"devctl/haproxy:1": old, "devctl/postgres:1": old}})
+		},
 		"touches no other server: main-2 has not come back": func(s *kind.State) { kind.Maintenance.Set(s.Values, stopped) },
 	} {
 		s := threeServers()
@@ -103,6 +108,23 @@ func TestOverdue(t *testing.T) {
 	s := threeServers()
 	if kind.Maintenance.Set(s.Values, cancelled(stopped, sunday, "")); len(notes(s)) > 0 {
 		t.Errorf("a cancelled maintenance has the notes %q", notes(s))
+	}
+}
+
+func TestEachImageHasItsEarliestTime(t *testing.T) {
+	t.Parallel()
+	images := api.ServiceImages{Redis: "redis:1", HAProxy: "haproxy:1", Keepalived: "keepalived:1", Others: "postgres:1 valkey:1"}
+	used, built := sunday.Add(-10*day), sunday.Add(-70*day)
+	var stored imageAges
+	earlier := fmt.Sprintf(`{"images": %q, "since": %q}`, api.HashOf("redis:1 haproxy:1 keepalived:1"), used.Format(time.RFC3339))
+	if err := json.Unmarshal([]byte(earlier), &stored); err != nil {
+		t.Fatal(err)
+	}
+
+	got := stored.of(images, map[string]time.Time{"postgres:1": built, "redis:1": sunday, "other:1": built}, sunday).Built
+	want := map[string]time.Time{"redis:1": used, "haproxy:1": used, "keepalived:1": used, "postgres:1": built, "valkey:1": sunday}
+	if !maps.EqualFunc(got, want, time.Time.Equal) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
