@@ -65,11 +65,12 @@ var owners = []owner{
 	{area: "services", tests: "ReplicatedFolders", paths: "internal/kinds/services/folders/..."},
 
 	{area: "redis", tests: "PrimaryLost RedisServers Reshard DiskFull Valkey", repeats: "FaultsOnValkey",
-		paths: "internal/redis/... internal/kinds/redis/... internal/ops/redisops internal/cli/rediscmd"},
+		paths: "internal/redis/... internal/kinds/redis/..."},
 	{area: "redis", tests: "Backup BackupWithoutAShard RecoverFromBackup LastBackup", repeats: "BackupOnValkey",
 		steps: "backup", packages: "internal/controller",
 		paths: "internal/backup/... internal/kinds/backups/... internal/kinds/redis/redisbackups internal/ops/backups " +
 			"internal/ops/backupcheck internal/cli/backupcmd"},
+	{area: "redis", tests: "Backup RedisServers Reshard", paths: "internal/redis/scan internal/ops/redisops internal/cli/rediscmd"},
 
 	{area: "postgres", tests: "Postgres PostgresAdministration", repeats: "DatabaseClients",
 		steps: "restart moves",
@@ -136,6 +137,7 @@ var owners = []owner{
 // stepNeeds names the steps that must come before a step.
 var stepNeeds = map[string]string{
 	"add":            "grow",
+	"mistakes":       "apps grow",
 	"remove":         "add",
 	"tidy-up":        "lose-two",
 	"moves":          "balancer",

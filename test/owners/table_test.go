@@ -87,14 +87,15 @@ func TestTheAreasHaveEachTestOnce(t *testing.T) {
 	}
 }
 
-var readPage = regexp.MustCompile(`\.\./(docs/[\w/.-]+|\w+\.md)`)
+var readPage = regexp.MustCompile(`(?:\.\./|root\(t\), ")(docs/[\w/.-]+|\w+\.md)`)
 
 func TestEachPageThatAStackReadsIsKnown(t *testing.T) {
 	t.Parallel()
 	p := must(root.project())
 	var pages []string
 	for _, file := range must(root.files()) {
-		if !strings.HasPrefix(file, e2eFolder) && !strings.HasPrefix(file, rehearsalFolder) || path.Ext(file) != ".go" {
+		inFolder := func(folder string) bool { return strings.HasPrefix(file, folder) }
+		if !slices.ContainsFunc([]string{e2eFolder, rehearsalFolder, "test/program/"}, inFolder) || path.Ext(file) != ".go" {
 			continue
 		}
 		for _, match := range readPage.FindAllStringSubmatch(read(file), -1) {
