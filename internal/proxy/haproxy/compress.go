@@ -7,11 +7,14 @@ const (
 	// pageTypes may be streams, if an answer does not give its length.
 	pageTypes = "text/html text/plain text/xml text/csv application/json application/xml application/rss+xml " +
 		"application/atom+xml application/manifest+json"
+	// dataTypes are those of the pageTypes that clients also write.
+	dataTypes = "application/json application/xml text/xml text/plain text/csv"
 )
 
 // compressText are the settings of a backend that compresses answers. It leaves out what may be a stream, because
 // HAProxy holds back the last bytes of each part until the next one arrives. It follows the rules for
-// an answer that does not come.
+// an answer that does not come. It also leaves out data with a strong ETag, which HAProxy would make weak. A client
+// that returned that one in If-Match would get status 412.
 const compressText = `    compression algo gzip
     compression type ` + fileTypes + " " + pageTypes + `
     acl has_length res.hdr(content-length) -m found
@@ -19,6 +22,8 @@ const compressText = `    compression algo gzip
     acl is_page res.hdr(content-type) -i -m beg ` + pageTypes + `
     tcp-response content lua.await-answer if { var(txn.tries) -m int 1 }
     tcp-response content lua.keep-plain if !has_length !has_encoding is_page
+    acl is_data res.hdr(content-type) -i -m beg ` + dataTypes + `
+    tcp-response content lua.keep-plain if !has_encoding is_data { res.fhdr(etag) -m beg '"' }
     http-response del-header content-encoding if { var(txn.plain) -m found }
 `
 

@@ -11,6 +11,36 @@ import (
 	"devctl/test/poll"
 )
 
+func TestCompressionKeepsStrongETagsOfData(t *testing.T) {
+	t.Parallel()
+	site := siteWith(t, "web", "a.test", "", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", r.FormValue("type"))
+		w.Header().Set("ETag", r.FormValue("tag"))
+		fmt.Fprint(w, strings.Repeat("some text, ", 100))
+	})
+	site.Compress = true
+	front := runFront(t, 17362, 17363, Front{Sites: []Site{site}})
+
+	for _, tc := range []struct {
+		kind, tag, want string
+		compressed      bool
+	}{
+		{"application/json", `"1"`, `"1"`, false},
+		{"application/xml", `"1"`, `"1"`, false},
+		{"application/json", `W/"1"`, `W/"1"`, true},
+		{"text/css", `"1"`, `W/"1"`, true},
+	} {
+		resp, err := front.client().Get("https://a.test/?" + url.Values{"type": {tc.kind}, "tag": {tc.tag}}.Encode())
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		if got := resp.Header.Get("ETag"); got != tc.want || resp.Uncompressed != tc.compressed {
+			t.Errorf("%+v: got %s, compressed: %v", tc, got, resp.Uncompressed)
+		}
+	}
+}
+
 func TestCompression(t *testing.T) {
 	t.Parallel()
 	text := strings.Repeat("some text, ", 100)

@@ -73,9 +73,9 @@ func SetHolds(ctx context.Context, sock, file string, holds []Hold) error {
 	if err := atomicfile.Write(file, []byte(text), 0o444); err != nil {
 		return fmt.Errorf("store the holds: %w", err)
 	}
-	all, err := workers(ctx, sock)
+	all, err := allWorkers(ctx, sock)
 	if err != nil {
-		return err
+		return fmt.Errorf("set the holds: %w", err)
 	}
 	for _, w := range all {
 		answer, err := w.ask(ctx, "set holds "+text)

@@ -20,6 +20,10 @@ var usualCase = []string{
 	"Set-Cookie", "Transfer-Encoding", "Upgrade", "User-Agent", "WWW-Authenticate", "X-Forwarded-For", "X-Forwarded-Proto",
 }
 
+// bufferReserve is the free space in a full buffer. HAProxy's compressor can enlarge data by 2.3%, and does not check
+// that there is room. Its authors advise 1/32 of the buffer.
+const bufferReserve = 4 << 10
+
 // httpLimits returns the global settings for HTTP. Each busy connection pays for large buffers, so only services get them.
 func httpLimits(listeners []Listener, f Front) string {
 	if len(f.Sites) == 0 && !slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP && l.Address != "" }) {
@@ -28,6 +32,7 @@ func httpLimits(listeners []Listener, f Front) string {
 	// A buffer also holds 8 bytes for each header, and the headers that HAProxy adds.
 	text := fmt.Sprintf("    tune.bufsize %d\n    tune.http.maxhdr %d\n    tune.h2.max-concurrent-streams %d\n    h1-accept-payload-with-any-method\n",
 		maxHeaderBytes+16<<10, maxHeaders+24, maxStreams)
+	text += fmt.Sprintf("    tune.maxrewrite %d\n", bufferReserve)
 	for _, name := range usualCase {
 		text += fmt.Sprintf("    h1-case-adjust %s %s\n", strings.ToLower(name), name)
 	}

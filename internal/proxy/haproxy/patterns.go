@@ -10,12 +10,9 @@ import (
 // SetPatterns gives all processes of HAProxy other patterns for the ACLs from a file. Patterns contain no spaces. sock is
 // the socket of the master process. It adds before it deletes, so a value that matches both lists always matches.
 func SetPatterns(ctx context.Context, sock, file string, want []string) error {
-	all, err := workers(ctx, sock)
+	all, err := allWorkers(ctx, sock)
 	if err != nil {
-		return err
-	}
-	if len(all) == 0 || all[0].old {
-		return fmt.Errorf("set the patterns in %s: HAProxy is reloading", file)
+		return fmt.Errorf("set the patterns in %s: %w", file, err)
 	}
 	for _, w := range all {
 		if err := w.setPatterns(ctx, file, want); err != nil && !w.old { // an old one may have ended, or lack the file

@@ -21,8 +21,20 @@ func (s Site) stickiness() string {
 	if !s.Front.Sticky {
 		return ""
 	}
-	return "    cookie " + s.cookieName() + " insert indirect nocache httponly secure attr SameSite=None\n"
+	return fmt.Sprintf(`    cookie %[1]s insert indirect nocache httponly secure attr SameSite=None
+    http-request set-header %[2]s %[1]s=%%[req.cook(%[1]s)] if { stopping } { req.cook(%[1]s) -m found }
+`, s.cookieName(), carriedCookie)
 }
+
+// carriedCookie is the header in which a process from before a reload passes the cookie on. HAProxy removes the cookie
+// itself from each request that it sends.
+const carriedCookie = "devctl-sticky"
+
+// restoreCookie are the rules with which the newest process takes it back.
+const restoreCookie = `    http-request add-header cookie %[req.fhdr(` + carriedCookie + `)] if { so_name -m str ` + successor +
+	` } { req.fhdr(` + carriedCookie + `) -m beg devctl-instance- }
+    http-request del-header ` + carriedCookie + `
+`
 
 // serverLine returns the line of an instance that only gets requests while it is ready.
 func (s Site) serverLine(i Instance, check string) string {

@@ -48,6 +48,28 @@ func TestVisitorsStayThroughAnyProxy(t *testing.T) {
 	staysAt(t, visitors["200 v1-a"], "200 v1-b")
 }
 
+func TestVisitorsStayThroughAReload(t *testing.T) {
+	t.Parallel()
+	a, b := startBundledApp(t, "v1-a", false), startBundledApp(t, "v1-b", false)
+	config := stickyFront(2, a.Instance, b.Instance)
+	front := runFront(t, 17356, 17357, config)
+	first := withCookies(front.oldClient())
+	want := visit(first, "https://a.test/")
+	var connections []*http.Client
+	for range 10 {
+		c := front.oldClient()
+		c.Jar = first.Jar
+		staysAt(t, c, want)
+		connections = append(connections, c)
+	}
+
+	front.reload(t, config)
+	front.awaitPassingOn(t)
+	for _, c := range connections {
+		staysAt(t, c, want)
+	}
+}
+
 func TestVisitorsStayDuringRelease(t *testing.T) {
 	t.Parallel()
 	before, after := startBundledApp(t, "v1-a", false), startBundledApp(t, "v2-a", false)

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"errors"
 	"context"
 	"fmt"
 	"net/netip"
@@ -37,6 +38,15 @@ func workers(ctx context.Context, sock string) (all []worker, err error) {
 		all = append(all, worker{sock: sock, pid: found[1], old: true})
 	}
 	return all, nil
+}
+
+// allWorkers is workers for an order that each process must get. During a reload, the master may not list the newest.
+func allWorkers(ctx context.Context, sock string) ([]worker, error) {
+	all, err := workers(ctx, sock)
+	if err == nil && (len(all) == 0 || all[0].old) {
+		return nil, errors.New("HAProxy is reloading")
+	}
+	return all, err
 }
 
 func oldWorkers(ctx context.Context, sock string) ([]worker, error) {

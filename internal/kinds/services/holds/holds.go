@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"devctl/internal/base/backoff"
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 )
@@ -102,8 +103,22 @@ func (p Proxies) tellAll(ctx context.Context, o Order) {
 	all.Wait()
 }
 
+// releaseTries is how often a release is sent. Without it, visitors wait until the hold ends by itself.
+const releaseTries = 3
+
 // tell only logs a failure: the primary must move also if an agent is silent, or too old.
 func (p Proxies) tell(ctx context.Context, n api.NodeRecord, o Order) {
+	err := p.send(ctx, n, o)
+	pause := backoff.Backoff{Min: 100 * time.Millisecond, Max: 400 * time.Millisecond}
+	for try := 1; err != nil && o.Step == Release && try < releaseTries && pause.Wait(ctx) == nil; try++ {
+		err = p.send(ctx, n, o)
+	}
+	if err != nil {
+		p.Log.Warn("a proxy misses a step of a hold", "node", n.Name, "port", p.port, "step", o.Step, "error", err)
+	}
+}
+
+func (p Proxies) send(ctx context.Context, n api.NodeRecord, o Order) error {
 	limit := agentTimeout
 	if o.Step == Drain {
 		limit += DrainTime
@@ -111,7 +126,5 @@ func (p Proxies) tell(ctx context.Context, n api.NodeRecord, o Order) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	o.Port = p.port
-	if err := kind.Tell(ctx, p.Controller, n.Address, Path, o); err != nil {
-		p.Log.Warn("a proxy misses a step of a hold", "node", n.Name, "port", p.port, "step", o.Step, "error", err)
-	}
+	return kind.Tell(ctx, p.Controller, n.Address, Path, o)
 }
