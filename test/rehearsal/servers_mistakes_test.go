@@ -33,6 +33,7 @@ func (s *shop) makeMistakes() {
 	s.wiki.expect("First")
 
 	s.workBesideBadRelease(tool)
+	s.updateBesideCrashes()
 	s.set("apps", []string{"wiki"})
 	s.must("up") // an edit of the deployed commit
 	s.Check(os.RemoveAll(filepath.Join(s.Dir, ".git")))
@@ -106,4 +107,32 @@ func (s *shop) workBesideBadRelease(tool *wikiApp) {
 	w.write("compose.yaml", wikiFile)
 	w.must("rollback")
 	w.expect("First")
+}
+
+// updateBesideCrashes lets the wiki crash through a window. Without a load balancer, the servers do not reboot.
+func (s *shop) updateBesideCrashes() {
+	const setting = "default_transaction_read_only"
+	s.publish(1, 2)
+	s.wiki.must("postgres", "connect", "shop/wiki", "-c", "ALTER DATABASE wiki SET "+setting+" = on") // its start fails
+	for _, server := range s.nodes {
+		s.Sh(server, "podman ps --quiet --filter name=app-wiki-web | xargs -r podman kill")
+	}
+	s.waitFor("the wiki's outage", func(st api.Status) bool { return st.Verdict == api.VerdictDown })
+
+	s.set("updates", map[string]any{"days": strings.Fields("mon tue wed thu fri sat sun"), "hours": "00:00-24:00"})
+	s.must("deploy")
+	m := s.awaitMaintenance("the end of the window's turns", api.Maintenance{}, func(m api.Maintenance) bool {
+		return m.Scheduled && hasEnded(m)
+	})
+	if m.Problem != "" || !slices.Contains(m.Broken, "wiki-web") {
+		s.T.Errorf("the maintenance ends as %+v", m)
+	}
+	for name, server := range s.nodes {
+		s.Check(wantText(s.patched(name), nil, "2"))
+		s.Sh(server, removePatch+"; rm -f /run/reboot-required*")
+	}
+
+	s.set("updates", nil)
+	s.wiki.must("postgres", "connect", "shop/wiki", "-c", "SET "+setting+" = off", "-c", "ALTER DATABASE wiki RESET "+setting)
+	s.wiki.expect("First")
 }
