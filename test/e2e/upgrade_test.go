@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -58,8 +59,10 @@ func (r release) upgrade(t *testing.T) {
 		old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
 	}
 	var users *wikiUsers
+	checkServer := func(*stack) {}
 	if r.wiki {
 		users = useWiki(t, old)
+		checkServer = useRedisServer(t, old)
 	}
 	s.healthy(t, 8)
 	writeAndReadBack(t, s.client(t), "before")
@@ -91,6 +94,7 @@ func (r release) upgrade(t *testing.T) {
 	readBack(t, s.client(t), "before")
 	writeAndReadBack(t, s.client(t), "after")
 	users.check(t, s)
+	checkServer(s)
 	if r.services {
 		waitForPage(t, endpoint+":8082/note", "kept")
 	}
@@ -101,6 +105,36 @@ func (r release) upgrade(t *testing.T) {
 	old.must(t, "status") // the new controllers accept the older devctl
 	if r.services && !r.wiki {
 		s.step(t, "a zone stays away", deployWithoutZone)
+	}
+}
+
+// useRedisServer writes to a new server with a replica. check expects all acknowledged writes, and a primary that hands
+// over when it restarts.
+func useRedisServer(t *testing.T, old *stack) (check func(upgraded *stack)) {
+	client := old.newServerClient(t, "queue", "--replicas", "1")
+	var acknowledged []any
+	writer := startTraffic(t, "a client of a Redis server", func(ctx context.Context, i int) error {
+		err := client.SAdd(ctx, "set", i).Err()
+		if err == nil {
+			acknowledged = append(acknowledged, i)
+		}
+		return err
+	})
+
+	return func(s *stack) {
+		for _, worker := range []string{"worker-1", "worker-2"} {
+			s.must(t, "redis", "switchover", "queue", "--to", worker)
+		}
+		const restart = "systemctl restart 'app-queue_redis-*' && journalctl --unit 'app-queue_redis-*' --since=-1min"
+		if log := s.must(t, "exec", "worker-2", "--", "sh", "-c", restart).stdout; !strings.Contains(log, "handed over") {
+			t.Errorf("the primary has restarted without a handover:\n%s", log)
+		}
+		writer.more(t, 20)
+		writer.stop(t)
+		if missing, err := client.SAdd(t.Context(), "set", acknowledged...).Result(); missing > 0 || err != nil {
+			t.Errorf("%d of %d writes are lost: %v", missing, len(acknowledged), err)
+		}
+		s.healthy(t, 8)
 	}
 }
 
