@@ -1,8 +1,8 @@
 package haproxy
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/base/backoff"
 	"devctl/api"
+	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 )
 
