@@ -53,6 +53,7 @@ func TestUpgrade(t *testing.T) {
 func (r release) upgrade(t *testing.T) {
 	s := newStack(t, "e2eupgrade", "198.18.64.0/24")
 	endpoint := "http://" + s.endpoint()
+	s.caused = "set devctl:page.scripts" // the release's spec has the page
 	old := r.prepare(t, s)
 	old.must(t, "up", "--yes")
 	if r.services {
@@ -97,6 +98,9 @@ func (r release) upgrade(t *testing.T) {
 	checkServer(s)
 	if r.services {
 		waitForPage(t, endpoint+":8082/note", "kept")
+		if !slices.ContainsFunc(s.healthy(t, 8).Notes, s.isCaused) {
+			t.Error("the status has no note about the scripts of the page's visitors")
+		}
 	}
 	if state := s.must(t, "stack", "export", "-").stdout; !strings.Contains(state, fmt.Sprintf("%q: %d", version.StateOutput, version.StateFormat)) {
 		t.Error("the state does not say its format")
