@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
@@ -140,6 +141,8 @@ func TestDigitalOceanAccount(t *testing.T) {
 	other, things := s.namesake(), len(s.world.Things())
 	other.refuses(v, "owns the DigitalOcean project", "has 25 of at most 25 droplets, and the stack needs 11 more",
 		"has 75 of at most 75 reserved IPs, and the stack needs 1 more")
+	// The refused update has created no state, but a secret does.
+	check(t, other.open(v).SetSecret(t.Context(), stacks.SecretNamespace+":note", "a secret", time.Now()))
 	other.adopts(v)
 	_, _, err := other.run(other.sweeping(destroy, v), v)
 	if err != nil || len(s.world.Things()) != things {
