@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -129,9 +130,27 @@ func TestBothVersionsKeepTheirFiles(t *testing.T) {
 		}
 	}
 	oldA.server.Close()
+	front.awaitNoIdleConnections(t, cases[0].site.backendOf(oldVersion)+"/"+oldA.Name)
 	if got := visit(c, "https://one.test/missing"); got != "404 no such page\n" {
 		t.Errorf("after the old version has stopped, a missing page got %q", got)
 	}
+}
+
+// awaitNoIdleConnections waits until HAProxy has seen the end of its connections to BACKEND/SERVER. Before that, a
+// request may still be sent on one.
+func (r *runningFront) awaitNoIdleConnections(t *testing.T, server string) {
+	t.Helper()
+	poll.Until(t, "the connections to "+server+" have ended", func() error {
+		table, err := ask(t.Context(), r.socket, "@1 show servers conn;quit")
+		header, _, _ := strings.Cut(strings.TrimPrefix(table, "# "), "\n")
+		column := slices.Index(strings.Fields(header), "idle_cur")
+		for line := range strings.Lines(table) {
+			if row := strings.Fields(line); column > 0 && len(row) > column && row[0] == server && row[column] == "0" {
+				return nil
+			}
+		}
+		return fmt.Errorf("got %q, %v", table, err)
+	})
 }
 
 // TestReleaseEndsWithoutFailures uses connections from before each reload.
