@@ -171,7 +171,11 @@ func (p consoleTab) changeData(s *stack) {
 	p.Shows("96 MiB", "Ready to accept connections")
 	p.Activate(".facts button")
 	p.Shows("Hide password")
-	password := fmt.Sprint(p.Eval(browser.Exists(".facts p code") + ".innerText"))
+	_, rest, _ := strings.Cut(fmt.Sprint(p.Eval(browser.Exists(".facts")+".innerText")), "://default:")
+	password, _, _ := strings.Cut(rest, "@")
+	if password == "" {
+		p.t.Fatal("the server's URL has no password")
+	}
 	s.awaitOutput(p.t, password, "redis", "show", "cache", "--show-secrets")
 	p.showsHistory("redis?name=cache")
 	p.act("redis?name=cache", "Delete cache", "cache")
