@@ -96,7 +96,7 @@ func (c *Cloud) mark(name string) pulumi.StringOutput {
 	return c.id.ToStringOutput().ApplyT(func(id string) string { return components.Made(id, name) }).(pulumi.StringOutput)
 }
 
-// ProviderVersion is the version of the provider's SDK and plugin. Package internal/engine/standin has a part of its schema.
+// ProviderVersion is the version of the provider's SDK and plugin. Package internal/engine/fakeprovider has a part of its schema.
 const ProviderVersion = "6.83.2"
 
 // openProvider registers the provider. It uses the same credentials as the AWS CLI.

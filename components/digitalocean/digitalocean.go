@@ -67,7 +67,7 @@ func (c *Cloud) Boot() components.Boot {
 	return components.BucketBoot(facts.DigitalOcean, c.bucketURL(), c.options.CIDR, c.options.Daemon)
 }
 
-// ProviderVersion is the version of the provider's SDK and plugin. Package internal/engine/standin has a part of its schema.
+// ProviderVersion is the version of the provider's SDK and plugin. Package internal/engine/fakeprovider has a part of its schema.
 const ProviderVersion = "4.57.0"
 
 // afterID delays a resource that cannot contain the stack's ID until the project exists, which does. devctl only looks for

@@ -22,7 +22,7 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
-	"devctl/internal/image/imagestore"
+	"devctl/internal/image/integrity"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
@@ -146,7 +146,7 @@ func Run(outer context.Context, c Config) error {
 	})
 	if c.Platform.Facts().ImageArchives {
 		images := &imageKeeper{
-			unitDir: units.Dir, store: imagestore.OfNode, restart: sd.restart, log: c.Log, checked: map[string]time.Time{},
+			unitDir: units.Dir, store: integrity.OfNode, restart: sd.restart, log: c.Log, checked: map[string]time.Time{},
 		}
 		g.Go(func() error { return images.run(ctx, board.statuses) })
 	}

@@ -12,7 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/image/imageload"
-	"devctl/internal/image/imagestore"
+	"devctl/internal/image/integrity"
 	"devctl/units"
 )
 
@@ -75,7 +75,7 @@ func (k *imageKeeper) look(ctx context.Context, all []api.UnitStatus, now time.T
 
 // fault returns why an image cannot run, or "".
 func (k *imageKeeper) fault(image string) string {
-	store, err := imagestore.Open(k.store)
+	store, err := integrity.Open(k.store)
 	if err != nil {
 		k.log.Warn("cannot check an image", "image", image, "error", err)
 		return ""

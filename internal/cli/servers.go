@@ -12,7 +12,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/servers"
 	"devctl/internal/image/bundle"
-	"devctl/internal/image/depot"
+	"devctl/internal/image/bundlestore"
 	"devctl/internal/image/docker"
 	"devctl/internal/image/layers"
 )
@@ -66,7 +66,7 @@ func (o ownImages) offerTo(own *servers.Cloud, dir string) {
 	if o.architecture != arch.AMD64 { // images have the same names for all processors
 		cache += "-" + o.architecture
 	}
-	sender := &depot.Sender{Cache: depot.Dir(cache), To: api.DepotDir, Save: o.saveAll}
+	sender := &bundlestore.Sender{Cache: bundlestore.Dir(cache), To: api.DepotDir, Save: o.saveAll}
 	own.Daemon = o.set.Daemon
 	own.PackImages = sender.Pack
 	own.CheckImages = func(ctx context.Context, refs []string) error { return o.check(ctx, sender.Uncached(ctx, refs)) }

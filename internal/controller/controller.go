@@ -22,6 +22,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/controller/access"
 	"devctl/internal/controller/deploy"
+	"devctl/internal/controller/etcdmaintenance"
 	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/imagerelay"
 	"devctl/internal/controller/mainfiles"
@@ -31,7 +32,6 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/snapshots"
 	"devctl/internal/controller/store"
-	"devctl/internal/controller/upkeep"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/leased"
 	"devctl/internal/kinds"
@@ -182,7 +182,7 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	g.Go(func() error { return con.campaign(gctx) })
 	g.Go(func() error { return con.nodes.Enroll(gctx) })
 	g.Go(func() error { return discovery.Reap(gctx, etcd, c.Log) })
-	g.Go(func() error { return upkeep.KeepSpace(db).Run(gctx, c.Log) })
+	g.Go(func() error { return etcdmaintenance.KeepSpace(db).Run(gctx, c.Log) })
 	for _, k := range db.Keepers {
 		if k.Guard != nil {
 			g.Go(func() error {

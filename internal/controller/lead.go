@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/wake"
+	"devctl/internal/controller/etcdmaintenance"
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/heartbeats"
@@ -19,7 +20,6 @@ import (
 	"devctl/internal/controller/snapshots"
 	"devctl/internal/controller/status"
 	"devctl/internal/controller/store"
-	"devctl/internal/controller/upkeep"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/leased"
 	"devctl/internal/kinds"
@@ -95,7 +95,7 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	g.Go(func() error { return l.snapshots.Run(ctx) })
 	g.Go(func() error { return l.scaler.Run(ctx, c.config.scaleInterval) })
 	g.Go(func() error { return c.nodes.KeepUsers().Run(ctx, c.Log) })
-	g.Go(func() error { return upkeep.ReapMembers(c.Store).Run(ctx, c.Log) })
+	g.Go(func() error { return etcdmaintenance.ReapMembers(c.Store).Run(ctx, c.Log) })
 	for _, k := range l.Keepers {
 		if k.Work != nil {
 			g.Go(func() error { return k.Work(ctx, l.forKeepers()) })

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"devctl/internal/image/copies"
+	"devctl/internal/image/bindmounts"
 	"devctl/internal/kinds/kind"
 )
 
@@ -14,12 +14,12 @@ var copyCommands = []kind.Command{
 	{Use: "merge-copy PATH VOLUME OWNER", Help: "bring unpacked files into a volume, and keep what services wrote there (workers)", Run: mergeCopy},
 }
 
-func unpackCopies(ctx context.Context, c kind.Call) error { return copies.Unpack(ctx, c.Args[0]) }
+func unpackCopies(ctx context.Context, c kind.Call) error { return bindmounts.Unpack(ctx, c.Args[0]) }
 
 func mergeCopy(ctx context.Context, c kind.Call) error {
 	var uid, gid int
 	if _, err := fmt.Sscanf(c.Args[2], "%d:%d", &uid, &gid); err != nil {
 		return fmt.Errorf("read the owner %q: %w", c.Args[2], err)
 	}
-	return copies.Merge(ctx, c.Args[0], c.Args[1], uid, gid, c.Log)
+	return bindmounts.Merge(ctx, c.Args[0], c.Args[1], uid, gid, c.Log)
 }

@@ -12,20 +12,20 @@ import (
 	"devctl/internal/controller"
 	"devctl/internal/controller/mainfiles"
 	"devctl/internal/controller/snapshots"
-	"devctl/internal/image/depot"
+	"devctl/internal/image/bundlestore"
 )
 
 // openDepot returns the images on this node and on the other main nodes.
-func openDepot(get getter) (depot.Depot, error) {
+func openDepot(get getter) (bundlestore.Depot, error) {
 	mains, err := parseMains(get(keyMains))
 	if err != nil {
-		return depot.Depot{}, err
+		return bundlestore.Depot{}, err
 	}
 	bootstrap, err := clientTLS(api.PKIDir, "bootstrap")
 	if err != nil {
-		return depot.Depot{}, err
+		return bundlestore.Depot{}, err
 	}
-	d := depot.Depot{Own: api.DepotDir, Transport: mainlink.Transport(bootstrap)}
+	d := bundlestore.Depot{Own: api.DepotDir, Transport: mainlink.Transport(bootstrap)}
 	for _, main := range mains {
 		if main.Name != get(keyNode) {
 			d.Peers = append(d.Peers, mainlink.URL(main.Address, mainlink.Images))

@@ -8,12 +8,12 @@ import (
 	"path"
 	"time"
 
-	"devctl/internal/etcd/bridge"
+	"devctl/internal/etcd/jsongateway"
 	"devctl/units"
 )
 
 // Account returns how a copy on this node logs in to the bridge. It implements bridge.Accounts.
-func Account(unit string) (a bridge.Account, found bool) {
+func Account(unit string) (a jsongateway.Account, found bool) {
 	text, err := os.ReadFile(units.Config(path.Base(unit), accountFile))
 	return a, err == nil && json.Unmarshal(text, &a) == nil && a.Name == unit
 }
@@ -23,7 +23,7 @@ const releaseTimeout = 2 * time.Second
 
 // Release gives up the lock of a primary whose container has ended. A replica can then take over before the lease runs out. bridges are
 // addresses (host:port), and name is the copy's name for Patroni.
-func Release(ctx context.Context, a bridge.Account, bridges []string, name string) error {
+func Release(ctx context.Context, a jsongateway.Account, bridges []string, name string) error {
 	var errs []error
 	for _, address := range bridges {
 		limited, cancel := context.WithTimeout(ctx, releaseTimeout)

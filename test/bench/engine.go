@@ -17,7 +17,7 @@ import (
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/program"
 	"devctl/internal/clouds/provider"
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/stacks"
 )
 
@@ -108,7 +108,7 @@ func runBareEngine(ctx context.Context, bin, stack string) (err error) {
 
 // servePaper serves the stand-ins for AWS and Docker. It returns their ports in the format of PULUMI_DEBUG_PROVIDERS.
 func servePaper(ctx context.Context, set *images.Set) (string, error) {
-	served, err := standin.Serve(ctx, standin.Options{Packages: []string{"aws"}})
+	served, err := fakeprovider.Serve(ctx, fakeprovider.Options{Packages: []string{"aws"}})
 	if err != nil {
 		return "", err
 	}

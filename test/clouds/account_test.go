@@ -13,7 +13,7 @@ import (
 	"devctl/internal/cli/planview"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/provision"
@@ -85,7 +85,7 @@ func (s *stack) namesake() *stack {
 // fills adds resources of the user until the account has as many as its quota allows.
 func (s *stack) fills(token string, inputs map[string]property.Value) {
 	for n := s.counts()[shortType(token)]; n < account.Limit; n++ {
-		s.world.Add(standin.Thing{Type: token, ID: fmt.Sprint(100 + n), Inputs: property.NewMap(inputs)})
+		s.world.Add(fakeprovider.Thing{Type: token, ID: fmt.Sprint(100 + n), Inputs: property.NewMap(inputs)})
 	}
 }
 

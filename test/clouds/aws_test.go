@@ -13,7 +13,7 @@ import (
 
 	"devctl/components"
 	"devctl/components/aws"
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/stacks"
 	"devctl/test/size"
 )
@@ -126,7 +126,7 @@ func (s *stack) previewsWithoutCloud(v setting) {
 	if !ok || images[awsImage] != ami {
 		s.t.Fatalf("the outputs know the images %v", outputs["images"].Value)
 	}
-	served, err := standin.Serve(s.t.Context(), standin.Options{Packages: []string{"aws"}, Known: map[string]string{awsImage: ami}})
+	served, err := fakeprovider.Serve(s.t.Context(), fakeprovider.Options{Packages: []string{"aws"}, Known: map[string]string{awsImage: ami}})
 	if err != nil {
 		s.t.Fatal(err)
 	}

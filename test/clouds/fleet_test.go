@@ -19,7 +19,7 @@ import (
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/ops/leftovers"
+	"devctl/internal/ops/orphans"
 	"devctl/internal/ops/provision"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
@@ -96,7 +96,7 @@ func (s *sea) serve(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func (s *sea) left(v setting) leftovers.Finder {
+func (s *sea) left(v setting) orphans.Finder {
 	left := s.leftovers(v)
 	opened, _ := left.Account(s.t.Context(), left.Spec, "")
 	extended := opened.(dodriver.Account)

@@ -24,7 +24,7 @@ import (
 	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
@@ -75,9 +75,9 @@ func (s setting) edit(t *testing.T, oldnew ...string) setting {
 type stack struct {
 	t       *testing.T
 	cloud   func(*testing.T, *stacks.Spec, []string) components.Cloud
-	world   *standin.World
+	world   *fakeprovider.World
 	bundles *shelf
-	served  *standin.Served
+	served  *fakeprovider.Served
 	options engine.Options
 }
 
@@ -88,13 +88,13 @@ func newStack(t *testing.T, pkg string, known map[string]string, cloud func(*tes
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &stack{t: t, cloud: cloud, world: standin.NewWorld(), bundles: &shelf{held: map[bundle.Location]bool{}}}
+	s := &stack{t: t, cloud: cloud, world: fakeprovider.NewWorld(), bundles: &shelf{held: map[bundle.Location]bool{}}}
 	ctx, cancel := context.WithCancel(context.Background())
 	port, done, err := provider.Serve(ctx, provider.Options{Bundles: s.bundles})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.served, err = standin.Serve(ctx, standin.Options{Packages: []string{pkg}, World: s.world, Known: known})
+	s.served, err = fakeprovider.Serve(ctx, fakeprovider.Options{Packages: []string{pkg}, World: s.world, Known: known})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -264,7 +264,7 @@ func (s *stack) createsInTwoGoes(v setting, token, refusal string, want map[stri
 // knowsNothingElse checks that the stack uses every type of resource that the stand-in knows.
 func (s *stack) knowsNothingElse(pkg string) {
 	s.t.Helper()
-	known, err := standin.Types(pkg)
+	known, err := fakeprovider.Types(pkg)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -281,7 +281,7 @@ func (s *stack) knowsNothingElse(pkg string) {
 func TestProviderVersions(t *testing.T) {
 	t.Parallel()
 	for pkg, used := range map[string]string{"aws": aws.ProviderVersion, "digitalocean": digitalocean.ProviderVersion} {
-		if known, err := standin.Version(pkg); err != nil || used != known {
+		if known, err := fakeprovider.Version(pkg); err != nil || used != known {
 			t.Errorf("the program uses version %s of %s, the stand-in %s (%v)", used, pkg, known, err)
 		}
 	}

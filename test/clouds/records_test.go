@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/internal/ops/deploy"
 	"devctl/stacks"
 	"devctl/test/size"
@@ -86,7 +86,7 @@ func (z zone) followsHosts(v setting) {
 	for id, r := range map[string][3]string{
 		"1": {"shop", "A", "192.0.2.1"}, "2": {"blog", "CNAME", "cdn.example.net."}, "3": {"team", "NS", "ns.example.net."}, "4": {"wiki", "TXT", "text"},
 	} {
-		z.world.Add(standin.Thing{Type: z.token, Name: r[0], ID: id, Inputs: property.NewMap(z.inputs(r[0], r[1], r[2]))})
+		z.world.Add(fakeprovider.Thing{Type: z.token, Name: r[0], ID: id, Inputs: property.NewMap(z.inputs(r[0], r[1], r[2]))})
 	}
 	foreign := z.records()
 	v = v.edit(t, "# hostedZone", "hostedZone")

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/engine"
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/test/size"
 )
 
@@ -123,7 +123,7 @@ func TestDigitalOceanFirewallsAfterARefresh(t *testing.T) {
 	s.shows(one, each("% delete "+office, ports...)...)
 	s.does("refresh", refresh, two)
 
-	offline, err := standin.Serve(t.Context(), standin.Options{Packages: []string{"digitalocean"}})
+	offline, err := fakeprovider.Serve(t.Context(), fakeprovider.Options{Packages: []string{"digitalocean"}})
 	check(t, err)
 	s.options.Refresh, s.options.Providers["digitalocean"] = false, offline.Ports["digitalocean"]
 	s.plans("nothing, offline", two)

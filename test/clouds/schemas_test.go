@@ -108,7 +108,7 @@ func (f field) inputs(into map[string]string, path string) {
 func TestSchemas(t *testing.T) {
 	t.Parallel()
 	for pkg, types := range arguments {
-		data, err := os.ReadFile("../../internal/engine/standin/schemas/" + pkg + ".json")
+		data, err := os.ReadFile("../../internal/engine/fakeprovider/schemas/" + pkg + ".json")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,15 +24,15 @@ import (
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/engine/standin"
-	"devctl/internal/ops/leftovers"
+	"devctl/internal/engine/fakeprovider"
+	"devctl/internal/ops/orphans"
 	"devctl/stacks"
 	"devctl/test/clouds/account"
 	"devctl/test/size"
 )
 
 // leftovers returns what devctl uses for resources that are in no state.
-func (s *stack) leftovers(v setting) leftovers.Finder {
+func (s *stack) leftovers(v setting) orphans.Finder {
 	server := httptest.NewServer(account.New(s.world))
 	s.t.Cleanup(server.Close)
 	s3 := amazonapi.Client{
@@ -43,7 +43,7 @@ func (s *stack) leftovers(v setting) leftovers.Finder {
 	}
 	sea := digitalocean.Client{API: server.URL}
 	accounts := map[string]driver.Account{facts.AWS: awsdriver.Account{Client: s3}, facts.DigitalOcean: dodriver.Account{API: sea, Spaces: s3}}
-	return leftovers.Finder{
+	return orphans.Finder{
 		Stack: s.options.Stack, Spec: s.spec(v), State: checkedState{s.open(v), s}, Say: s.t.Logf,
 		Account: func(_ context.Context, spec *stacks.Spec, _ string) (driver.Account, error) {
 			return accounts[spec.Provider], nil
@@ -75,7 +75,7 @@ func (s *stack) adopts(v setting) {
 		s.t.Fatal(err)
 	}
 	for _, name := range names {
-		if !slices.ContainsFunc(s.world.Things(), func(t standin.Thing) bool { return t.Type == typeAddress && strings.HasSuffix(name, " "+t.ID) }) {
+		if !slices.ContainsFunc(s.world.Things(), func(t fakeprovider.Thing) bool { return t.Type == typeAddress && strings.HasSuffix(name, " "+t.ID) }) {
 			s.t.Errorf("%s is only named", name)
 		}
 	}

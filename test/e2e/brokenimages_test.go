@@ -20,7 +20,7 @@ import (
 
 	"devctl/internal/base/repairs"
 	"devctl/internal/image/imageload"
-	"devctl/internal/image/imagestore"
+	"devctl/internal/image/integrity"
 	"devctl/internal/image/layers"
 	"devctl/test/poll"
 	"devctl/test/program"
@@ -67,7 +67,7 @@ func brokenImages(t *testing.T, s *stack) {
 		Open: func(_ context.Context, ref string) (*http.Response, error) {
 			return &http.Response{Body: io.NopCloser(imageWithFiles(t, ref, "base", filepath.Base(ref)))}, nil
 		},
-		Podman: filepath.Join(s.dir, "worker-podman"), Store: root + imagestore.OfNode, Repairs: repairs.Book(t.TempDir()),
+		Podman: filepath.Join(s.dir, "worker-podman"), Store: root + integrity.OfNode, Repairs: repairs.Book(t.TempDir()),
 		Dir: filepath.Join(t.TempDir(), "archives"), Stall: poll.Limit, NoSums: true, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
 	writePodmanOf(t, worker, loader.Podman)
@@ -81,7 +81,7 @@ func brokenImages(t *testing.T, s *stack) {
 	}
 	sh := func(script string) string {
 		t.Helper()
-		return strings.TrimSpace(docker(t, "exec", "--workdir="+imagestore.OfNode, worker, "sh", "-ec", script))
+		return strings.TrimSpace(docker(t, "exec", "--workdir="+integrity.OfNode, worker, "sh", "-ec", script))
 	}
 	load(old)
 	sh("echo [] >overlay-images/images.json") // the power failed before podman had listed the image

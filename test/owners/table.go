@@ -83,9 +83,9 @@ var owners = []owner{
 	{area: "faults", tests: "Faults Trouble", repeats: "WorkDuringFaults", packages: "internal/controller",
 		paths: "internal/controller/... internal/agent/... internal/proxy/keepalived"},
 	{area: "faults", tests: "Faults SmallStack", steps: "restore-etcd", packages: "internal/controller",
-		paths: "internal/etcd/... internal/ops/etcdrestore internal/controller/snapshots internal/controller/upkeep"},
+		paths: "internal/etcd/... internal/ops/etcdrestore internal/controller/snapshots internal/controller/etcdmaintenance"},
 	{area: "faults", tests: "Chaos", packages: "internal/controller",
-		paths: "internal/kinds/watch/chaos internal/kinds/watch/steady internal/kinds/watch/window internal/ops/drill"},
+		paths: "internal/kinds/watch/chaos internal/kinds/watch/steady internal/kinds/watch/window internal/ops/chaosprobe"},
 	{area: "faults", steps: "reboot updates", packages: "internal/controller", paths: "internal/kinds/watch/patching"},
 	{area: "faults", tests: "NoDocker DockerDiesHalfWay DockerRestarted Interrupted SmallStack",
 		paths: "internal/clouds/localcloud/... components/local internal/engine internal/engine/plugin " +
@@ -118,13 +118,13 @@ var owners = []owner{
 			"test/rehearsal/dosim test/rehearsal/digitalocean*"},
 	{area: cloudsArea, tests: "DigitalOcean", packages: "test/clouds",
 		paths: "internal/clouds internal/clouds/driver/... internal/clouds/metadata internal/clouds/program components " +
-			"ignition/... internal/ops/leftovers test/rehearsal/..."},
+			"ignition/... internal/ops/orphans test/rehearsal/..."},
 	{area: cloudsArea, packages: "test/clouds",
-		paths: "stacks internal/clouds/price internal/engine/standin/... internal/ops/cloudaccount internal/cli/cloudcmd " +
+		paths: "stacks internal/clouds/price internal/engine/fakeprovider/... internal/ops/cloudaccount internal/cli/cloudcmd " +
 			"test/clouds/..."},
 	{area: cloudsArea, tests: "ServersGrow", paths: "internal/clouds/servers/... components/servers internal/ops/ownservers"},
 	{area: cloudsArea, tests: chains, paths: "test/rehearsal/servers*"},
-	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/proxy/hostnet internal/clouds/trial"},
+	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/proxy/hostnet internal/clouds/preflight"},
 	{area: cloudsArea, steps: "laptop", paths: "internal/ops/statecopy internal/clouds/servers/statestore"},
 	{area: cloudsArea, steps: "backup no-bucket",
 		paths: "internal/controller/mainfiles internal/api/mainlink internal/clouds/servers/serverstore"},

@@ -189,12 +189,12 @@ func TestChangedRunsTheOwners(t *testing.T) {
 	p.write("other/p_test.go", source+`func TestScript(t *testing.T) { t.Log("scripts/other"); ran(t) }`)
 	program.Must(t, "git", "-C", p.dir, "add", "--all")
 	program.Must(t, "git", "-C", p.dir, "-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "--no-gpg-sign", "-ma")
-	p.write("internal/ops/drill/notes", "")
+	p.write("internal/ops/chaosprobe/notes", "")
 	p.write("internal/ops/statecopy/notes", "")
 	p.wantRun("changed clouds", "", "ServersGrowlaptop")
 	p.wantRun("changed", "FAIL=TestScript", "Controller Script")
 	out := p.wantRun("changed", "", "Controller Script Controller Chaos") // the quick pass of a package is not its whole result
-	if want := "internal/ops/drill has changed:\n  the long tests of internal/controller\n  TestChaos\n"; !strings.Contains(out, want) {
+	if want := "internal/ops/chaosprobe has changed:\n  the long tests of internal/controller\n  TestChaos\n"; !strings.Contains(out, want) {
 		t.Errorf("the output lacks %q:\n%s", want, out)
 	}
 	p.wantRun("clouds", "", "AWS ServersGrow") // nor are some steps

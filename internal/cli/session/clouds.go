@@ -17,7 +17,7 @@ import (
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
-	"devctl/internal/ops/leftovers"
+	"devctl/internal/ops/orphans"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
@@ -29,8 +29,8 @@ func (d *Session) CloudOf(spec *stacks.Spec, set *images.Set, allowed []string) 
 }
 
 // LeftoversOf returns what handles the resources of a cloud stack that are not in its state.
-func (d *Session) LeftoversOf(stack string, spec *stacks.Spec, state stackstate.State) leftovers.Finder {
-	left := leftovers.Finder{Stack: stack, Spec: spec, State: state, Account: d.Account, Sweeper: d.Sweeper, Say: d.Say}
+func (d *Session) LeftoversOf(stack string, spec *stacks.Spec, state stackstate.State) orphans.Finder {
+	left := orphans.Finder{Stack: stack, Spec: spec, State: state, Account: d.Account, Sweeper: d.Sweeper, Say: d.Say}
 	if spec != nil {
 		left.Token = d.Getenv(clouds.Driver(spec.Provider).Token.Env)
 	}

@@ -15,7 +15,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
-	"devctl/internal/ops/drill"
+	"devctl/internal/ops/chaosprobe"
 )
 
 var chaosScopes = []string{string(api.ScopeInstance), string(api.ScopeNode), string(api.ScopeZone)}
@@ -84,7 +84,7 @@ func runChaos(ctx context.Context, d *session.Session, o chaosOptions) error {
 		return err
 	}
 	defer c.Close()
-	plan, err := drill.Plan(ctx, d.Stack(c), o.scope, o.name)
+	plan, err := chaosprobe.Plan(ctx, d.Stack(c), o.scope, o.name)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func runChaos(ctx context.Context, d *session.Session, o chaosOptions) error {
 		return err
 	}
 	show := d.Display()
-	r, err := drill.Drill{Stack: d.Stack(c), Outputs: out, Target: target, Down: o.down, Timeout: o.timeout, Hard: d.Hard}.Run(ctx)
+	r, err := chaosprobe.Drill{Stack: d.Stack(c), Outputs: out, Target: target, Down: o.down, Timeout: o.timeout, Hard: d.Hard}.Run(ctx)
 	if err == nil {
 		show.Done("Removed the probes' data")
 	}
@@ -117,7 +117,7 @@ func showChaosPlan(d *session.Session, o chaosOptions, plan api.ChaosPlan) error
 			grid.Row(string(t.Scope), t.Name, strings.Join(t.Nodes, ","), mayEnd(t))
 		}
 	}
-	if err := output.Write(d.Streams.Out, o.format, drill.Report{DryRun: !o.run, ChaosPlan: plan}, grid.Write); err != nil {
+	if err := output.Write(d.Streams.Out, o.format, chaosprobe.Report{DryRun: !o.run, ChaosPlan: plan}, grid.Write); err != nil {
 		return err
 	}
 	allowed := plan.Allowed()
@@ -142,7 +142,7 @@ func mayEnd(t api.ChaosTarget) string {
 	return "no: " + strings.Join(t.Refusals, "; ")
 }
 
-func drillLines(r drill.Report) []string {
+func drillLines(r chaosprobe.Report) []string {
 	grid, notes := output.NewGrid("PROBE", "REQUESTS", "FAILED", "DOWNTIME", "LOST WRITES"), []string{""}
 	for _, p := range r.Probes {
 		if p.Skipped != "" {

@@ -15,7 +15,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/clouds/servers/install"
 	"devctl/internal/clouds/servers/shell"
-	"devctl/internal/image/depot"
+	"devctl/internal/image/bundlestore"
 	"devctl/units"
 )
 
@@ -147,7 +147,7 @@ cat "$1"`
 // because the next deployment may be their repair.
 func (u *update) awaitImages(ctx context.Context, s Server) error {
 	u.log(s.Name + ": copying the images of your services")
-	failures, err := s.Host().Script(ctx, nil, awaitImagesScript, depot.Dir(api.DepotDir).ResultFile())
+	failures, err := s.Host().Script(ctx, nil, awaitImagesScript, bundlestore.Dir(api.DepotDir).ResultFile())
 	if err == nil && failures != "" {
 		u.Warn("%s still lacks images, and tries again: %s.", s.Name, failures)
 	}

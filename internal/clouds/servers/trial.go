@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"devctl/internal/base/lists"
-	"devctl/internal/clouds/trial"
+	"devctl/internal/clouds/preflight"
 	"devctl/internal/proxy/hostnet"
 )
 
@@ -20,7 +20,7 @@ func (s Server) script(ctx context.Context, script string, args ...string) (stri
 // tryMachine refuses a new server on which containers do not work.
 func (u *update) tryMachine(ctx context.Context, s Server) error {
 	u.log(s.Name + ": trying a container")
-	if _, err := trial.Container(ctx, s.script); err != nil {
+	if _, err := preflight.Container(ctx, s.script); err != nil {
 		return fmt.Errorf("it cannot run the stack, and got none of its data: %w", err)
 	}
 	return nil
@@ -35,7 +35,7 @@ func (u *update) tryLinks(ctx context.Context, added, present []Server) error {
 		peers := lists.Filter(present, func(peer Server) bool {
 			return peer.Name < s.Name || !slices.ContainsFunc(added, peer.is)
 		})
-		silent, err := trial.Silent(ctx, s.script, lists.Map(peers, func(peer Server) string { return peer.Address }))
+		silent, err := preflight.Silent(ctx, s.script, lists.Map(peers, func(peer Server) string { return peer.Address }))
 		mu.Lock()
 		defer mu.Unlock()
 		for _, peer := range peers {

@@ -17,13 +17,13 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/snapshots"
 	"devctl/internal/image/bundle"
-	"devctl/internal/image/depot"
+	"devctl/internal/image/bundlestore"
 	"devctl/internal/kinds/kind"
 )
 
 // Disk has the folders of one main node.
 type Disk struct {
-	Images    depot.Dir
+	Images    bundlestore.Dir
 	Backups   backup.Dir
 	Snapshots *Snapshots
 	// Damaged asks KeepBackups to check all files.
@@ -79,8 +79,8 @@ func (f Files) OpenImages(ctx context.Context, _ snapshots.Secrets) (imagerelay.
 	return imagerelay.Bucket{Client: f.depot(live)}, nil
 }
 
-func (f Files) depot(live []api.Identity) depot.Depot {
-	return depot.Depot{Own: f.Images, Transport: f.Transport, Peers: f.peers(live, mainlink.Images)}
+func (f Files) depot(live []api.Identity) bundlestore.Depot {
+	return bundlestore.Depot{Own: f.Images, Transport: f.Transport, Peers: f.peers(live, mainlink.Images)}
 }
 
 // peers returns the URLs of a path on the other main nodes.

@@ -26,7 +26,7 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/snapshot"
-	"devctl/internal/image/depot"
+	"devctl/internal/image/bundlestore"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )
@@ -88,10 +88,10 @@ func (a authority) transport(role api.Role) http.RoundTripper {
 
 func TestFilesOfMainNodes(t *testing.T) {
 	t.Parallel()
-	ctx, disk := t.Context(), mainfiles.Disk{Images: depot.Dir(t.TempDir()), Backups: backup.Dir(t.TempDir() + "/devctl/test")}
+	ctx, disk := t.Context(), mainfiles.Disk{Images: bundlestore.Dir(t.TempDir()), Backups: backup.Dir(t.TempDir() + "/devctl/test")}
 	url, as := serve(t, disk, new(atomic.Bool))
-	node := func(role api.Role) depot.Depot {
-		return depot.Depot{Own: depot.Dir(t.TempDir()), Peers: []string{url + mainlink.Images}, Transport: as(role)}
+	node := func(role api.Role) bundlestore.Depot {
+		return bundlestore.Depot{Own: bundlestore.Dir(t.TempDir()), Peers: []string{url + mainlink.Images}, Transport: as(role)}
 	}
 	const object = api.DepotImages + "/web-1.tar.gz"
 	must(t, node(api.RoleMain).Put(ctx, object, nil, strings.NewReader("image"), 5, api.HashOf("image")))
@@ -172,7 +172,7 @@ func TestCopyingSnapshots(t *testing.T) {
 func TestCopyingImagesLeavesAResult(t *testing.T) {
 	t.Parallel()
 	for _, deployment := range []*api.Deployment{nil, new(controllertest.Deployment(1, 0))} {
-		files := mainfiles.Files{Disk: mainfiles.Disk{Images: depot.Dir(t.TempDir())}}
+		files := mainfiles.Files{Disk: mainfiles.Disk{Images: bundlestore.Dir(t.TempDir())}}
 		files.Store = &store.Store{Log: slog.New(slog.DiscardHandler)}
 		assigned := func(context.Context) (api.Assigned, error) { return api.Assigned{Deployment: deployment}, nil }
 		ended := make(chan error)

@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/image/copies"
+	"devctl/internal/image/bindmounts"
 	"devctl/internal/image/layers"
 )
 
@@ -21,7 +21,7 @@ func (e *Engine) importCopies(ctx context.Context, s images.Service, log func(st
 		return err
 	}
 	defer file.Close()
-	content, err := copies.Pack(ctx, file, *s.Copies)
+	content, err := bindmounts.Pack(ctx, file, *s.Copies)
 	if err != nil {
 		return err
 	}

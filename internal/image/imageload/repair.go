@@ -14,7 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/child"
-	"devctl/internal/image/imagestore"
+	"devctl/internal/image/integrity"
 	"devctl/internal/image/layers"
 	"devctl/units"
 )
@@ -36,8 +36,8 @@ func Named(pattern string) map[string]string {
 }
 
 // openStore returns an empty store if podman's lists are unreadable. podman then reports that itself.
-func (l Loader) openStore() imagestore.Store {
-	store, err := imagestore.Open(l.Store)
+func (l Loader) openStore() integrity.Store {
+	store, err := integrity.Open(l.Store)
 	if err != nil {
 		l.Log.Warn("cannot check the stored images", "error", err)
 	}

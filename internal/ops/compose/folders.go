@@ -15,7 +15,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/base/child"
-	"devctl/internal/image/copies"
+	"devctl/internal/image/bindmounts"
 	"devctl/internal/kinds/services/containers"
 )
 
@@ -37,7 +37,7 @@ var (
 
 // hasFiles reports whether a source has content, or may have some that cannot be read. An empty file of a database is none.
 func hasFiles(c images.Copy) bool {
-	err := copies.Walk(c, func(name string, info fs.FileInfo) error {
+	err := bindmounts.Walk(c, func(name string, info fs.FileInfo) error {
 		if info.IsDir() || name != "." && slices.Contains(placeholders, info.Name()) || info.Size() == 0 && databaseFile.MatchString(info.Name()) {
 			return nil
 		}
@@ -58,7 +58,7 @@ func signOfData(s *source, target string) (sign string) {
 	}
 	tracked, named := gitFiles(s.Source), dataFolder.MatchString(s.written) || dataFolder.MatchString(filepath.Clean(target))
 	var code bool
-	err := copies.Walk(s.Copy, func(name string, info fs.FileInfo) error {
+	err := bindmounts.Walk(s.Copy, func(name string, info fs.FileInfo) error {
 		switch {
 		case info.IsDir() && name == "node_modules":
 			return fs.SkipDir
@@ -95,7 +95,7 @@ func gitFiles(folder string, options ...string) map[string]bool {
 // checkCopy reports whether a source can be copied. It reads no file.
 func (l *reader) checkCopy(key string, c images.Copy) bool {
 	var size, count int64
-	err := copies.Walk(c, func(_ string, info fs.FileInfo) error {
+	err := bindmounts.Walk(c, func(_ string, info fs.FileInfo) error {
 		if size, count = size+info.Size(), count+1; size > maxCopySize || count > maxCopyFiles {
 			return fmt.Errorf("a copy has at most %d GiB and %d files; mount a named volume, and fill it with `devctl volume import`", maxCopySize>>30, maxCopyFiles)
 		}

@@ -20,7 +20,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/provision"
@@ -62,7 +62,7 @@ type Stack struct {
 	provider string
 	unknown  []string // before the preview runs
 	shown    []string // the questions whose placeholders are in the preview
-	served   *standin.Served
+	served   *fakeprovider.Served
 	own      bool // the data folder is only for this preview
 	keep     bool // keep the data folder, because it contains a useful log
 	// deployment compares with the other spec's deployment, the last one from this machine, or nothing. No controller is asked.
@@ -162,9 +162,9 @@ func (s *Stack) Compare(ctx context.Context, p provision.Previewer) (provision.P
 	found, err := p.Run(ctx)
 	s.keep = err != nil // the error names the log
 	found.Offline = true
-	found.Placeholders = lists.Map(s.served.Unknown(), standin.Placeholder)
+	found.Placeholders = lists.Map(s.served.Unknown(), fakeprovider.Placeholder)
 	s.shown = slices.DeleteFunc(slices.Clone(s.served.Unknown()), func(question string) bool {
-		return !changesTo(found.Events, standin.Placeholder(question))
+		return !changesTo(found.Events, fakeprovider.Placeholder(question))
 	})
 	return found, err
 }
@@ -184,14 +184,14 @@ func (s *Stack) serve(ctx, serving context.Context, o engine.Options, set *image
 	if err != nil {
 		return nil, err
 	}
-	options := standin.Options{Known: answers[string](outputs["images"])} // what the cloud told the last update
+	options := fakeprovider.Options{Known: answers[string](outputs["images"])} // what the cloud told the last update
 	if api.Platform(s.provider).Facts().Rented {
 		options.Packages = []string{s.provider}
 	}
 	if world {
-		options.World = standin.NewWorld()
+		options.World = fakeprovider.NewWorld()
 	}
-	if s.served, err = standin.Serve(serving, options); err != nil {
+	if s.served, err = fakeprovider.Serve(serving, options); err != nil {
 		return nil, err
 	}
 	port, _, err := provider.Serve(serving, provider.Options{
@@ -284,7 +284,7 @@ func unknownOf(name, missing string) string {
 func (s *Stack) Unknowns() []string {
 	all := slices.Clone(s.unknown)
 	for _, question := range s.shown {
-		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerTitle(s.provider), standin.Placeholder(question)))
+		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerTitle(s.provider), fakeprovider.Placeholder(question)))
 	}
 	if clouds.Driver(s.provider).Account != nil {
 		all = append(all, fmt.Sprintf("Errors that only %s can find: quotas, permissions, names that are taken.", providerTitle(s.provider)))

@@ -20,8 +20,8 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/guard"
-	"devctl/internal/ops/leftovers"
 	"devctl/internal/ops/machines"
+	"devctl/internal/ops/orphans"
 	"devctl/internal/ops/planfile"
 	"devctl/internal/ops/resources"
 	"devctl/internal/ops/stackstate"
@@ -166,7 +166,7 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 			if len(strays) == 1 && machines.SilentOnlyMain(ctx, s.API, last, node) {
 				return nil
 			}
-			return leftovers.CheckUnused(ctx, s.API, strays)
+			return orphans.CheckUnused(ctx, s.API, strays)
 		})
 	})
 	if err != nil {

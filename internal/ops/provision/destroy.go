@@ -13,7 +13,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
-	"devctl/internal/ops/leftovers"
+	"devctl/internal/ops/orphans"
 	"devctl/internal/ops/stackstate"
 )
 
@@ -59,7 +59,7 @@ func (x Destroy) Check(ctx context.Context) error {
 }
 
 // Run removes a stack that the caller has locked. It keeps the backups, and can be repeated after an error.
-func (x Destroy) Run(ctx context.Context, state Destroyable, left leftovers.Finder, operate stackstate.Operate) (done Destroyed, err error) {
+func (x Destroy) Run(ctx context.Context, state Destroyable, left orphans.Finder, operate stackstate.Operate) (done Destroyed, err error) {
 	exists := state.Exists()
 	if exists {
 		if done, err = x.resources(ctx, state, left, operate); err != nil {
@@ -95,7 +95,7 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left leftovers.Find
 }
 
 // resources destroys the resources in the stack's state, and those on a cloud that are missing there.
-func (x Destroy) resources(ctx context.Context, state Destroyable, left leftovers.Finder, operate stackstate.Operate) (done Destroyed, err error) {
+func (x Destroy) resources(ctx context.Context, state Destroyable, left orphans.Finder, operate stackstate.Operate) (done Destroyed, err error) {
 	done.Found, done.Unsearched = true, left.Unsearchable(ctx)
 	if err := left.MarkBackups(ctx); err != nil {
 		return done, err

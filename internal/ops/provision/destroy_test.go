@@ -12,8 +12,8 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/deploy"
-	"devctl/internal/ops/leftovers"
 	"devctl/internal/ops/opstest"
+	"devctl/internal/ops/orphans"
 	"devctl/internal/ops/provision"
 	"devctl/internal/ops/stackstate"
 )
@@ -52,7 +52,7 @@ func (s state) Destroy(context.Context, func(engine.Event)) (engine.Summary, err
 // destroy runs x on the state.
 func destroy(t *testing.T, x provision.Destroy, s state) (provision.Destroyed, error) {
 	x.Forget = deploy.Services{Record: func(string) (string, error) { return filepath.Join(t.TempDir(), "record"), nil }}.Forget
-	return x.Run(t.Context(), s, leftovers.Finder{State: s}, func(ctx context.Context, op stackstate.Operation, _, _ string) (engine.Summary, error) {
+	return x.Run(t.Context(), s, orphans.Finder{State: s}, func(ctx context.Context, op stackstate.Operation, _, _ string) (engine.Summary, error) {
 		return op(ctx, nil)
 	})
 }

@@ -20,8 +20,8 @@ import (
 	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/guard"
-	"devctl/internal/ops/leftovers"
 	"devctl/internal/ops/machines"
+	"devctl/internal/ops/orphans"
 	"devctl/internal/ops/resources"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
@@ -31,7 +31,7 @@ import (
 type Up struct {
 	Engine    Updatable
 	Previewer Previewer
-	Leftovers leftovers.Finder
+	Leftovers orphans.Finder
 	Last      ops.Last
 	Hard      context.Context // ends what continues after an interrupt
 	// WorkerTimeout limits the replacement of each worker on a cloud, and the wait for replicas on working main nodes.

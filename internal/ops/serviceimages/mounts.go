@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/image/copies"
+	"devctl/internal/image/bindmounts"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 )
@@ -21,7 +21,7 @@ func NameCopies(ctx context.Context, s *compose.Service) error {
 	if len(s.Parts) == 0 {
 		return nil
 	}
-	content, err := copies.Pack(ctx, io.Discard, s.Parts)
+	content, err := bindmounts.Pack(ctx, io.Discard, s.Parts)
 	if err != nil {
 		return fmt.Errorf("read the files that service %s mounts: %w", s.Name, err)
 	}

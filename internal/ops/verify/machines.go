@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/clouds/trial"
+	"devctl/internal/clouds/preflight"
 	"devctl/internal/ops"
 )
 
@@ -31,7 +31,7 @@ func (t Trial) machines(ctx context.Context) (string, error) {
 	for i, n := range nodes {
 		trials.Go(func() error {
 			var err error
-			if seeLimits[i], err = trial.Container(ctx, t.shellOn(n.Name)); err != nil {
+			if seeLimits[i], err = preflight.Container(ctx, t.shellOn(n.Name)); err != nil {
 				errs[i] = fmt.Errorf("%s: %w", n.Name, err)
 			}
 			if err = t.tryLinks(ctx, n); err != nil {
@@ -56,7 +56,7 @@ func (t Trial) machines(ctx context.Context) (string, error) {
 // tryLinks checks that a node exchanges packets with the other main nodes.
 func (t Trial) tryLinks(ctx context.Context, from api.NodeStatus) error {
 	mains := lists.Filter(t.status.Nodes, func(n api.NodeStatus) bool { return n.Role == api.RoleMain && n.Name != from.Name })
-	silent, err := trial.Silent(ctx, t.shellOn(from.Name), lists.Map(mains, func(n api.NodeStatus) string { return n.Address }))
+	silent, err := preflight.Silent(ctx, t.shellOn(from.Name), lists.Map(mains, func(n api.NodeStatus) string { return n.Address }))
 	if err != nil || len(silent) == 0 {
 		return err
 	}
@@ -66,7 +66,7 @@ func (t Trial) tryLinks(ctx context.Context, from api.NodeStatus) error {
 }
 
 // shellOn runs the scripts of a trial on a node.
-func (t Trial) shellOn(node string) trial.Shell {
+func (t Trial) shellOn(node string) preflight.Shell {
 	return func(ctx context.Context, script string, args ...string) (string, error) {
 		var out, said strings.Builder
 		code, err := t.Exec(ctx, node, append([]string{"/bin/sh", "-euc", script, "devctl"}, args...), nil, &out, &said)

@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 )
 
 // New returns the API for the resources in a world.
-func New(world *standin.World) http.Handler { return account{world} }
+func New(world *fakeprovider.World) http.Handler { return account{world} }
 
-type account struct{ world *standin.World }
+type account struct{ world *fakeprovider.World }
 
 // shortType returns the last part of a type token, such as Vpc.
 func shortType(token string) string { return token[strings.LastIndex(token, ":")+1:] }
@@ -25,7 +25,7 @@ func shortType(token string) string { return token[strings.LastIndex(token, ":")
 type tag struct{ Key, Value string }
 
 // tags returns the tags of a resource. A group has them as a list.
-func tags(t standin.Thing) []tag {
+func tags(t fakeprovider.Thing) []tag {
 	var all []tag
 	switch v := t.Inputs.Get("tags"); {
 	case v.IsMap():
@@ -91,7 +91,7 @@ func (a account) serveTag(w http.ResponseWriter, r *http.Request, name string) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	tagged := slices.DeleteFunc(a.world.Things(), func(t standin.Thing) bool {
+	tagged := slices.DeleteFunc(a.world.Things(), func(t fakeprovider.Thing) bool {
 		return shortType(t.Type) != "Droplet" || t.Inputs.Get("tags").AsArray().Get(0).AsString() != name
 	})
 	_, _ = fmt.Fprintf(w, `{"tag": {"resources": {"count": %d}}}`, len(tagged))
@@ -198,7 +198,7 @@ func (a account) tagsOf(list, item, kind, id string) any {
 }
 
 // input returns an input of a resource, or "" if it is not a string.
-func input(t standin.Thing, name string) string {
+func input(t fakeprovider.Thing, name string) string {
 	if v := t.Inputs.Get(name); v.IsString() {
 		return v.AsString()
 	}
@@ -245,7 +245,7 @@ func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind 
 // parts answers requests for what has no tags on AWS, and for the objects in Spaces.
 func (a account) parts(r *http.Request) (answer string, found bool) {
 	// items lists the resources of a type that have an input with this value.
-	items := func(list, kind, name, value string, item func(standin.Thing) string) string {
+	items := func(list, kind, name, value string, item func(fakeprovider.Thing) string) string {
 		text := ""
 		for _, t := range a.world.Things() {
 			if shortType(t.Type) == kind && input(t, name) == value {
@@ -254,8 +254,8 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 		}
 		return Element(list, text)
 	}
-	only := func(name string) func(standin.Thing) string {
-		return func(t standin.Thing) string { return Element("item>"+name, input(t, name)) }
+	only := func(name string) func(fakeprovider.Thing) string {
+		return func(t fakeprovider.Thing) string { return Element("item>"+name, input(t, name)) }
 	}
 	switch id := r.Form.Get("Filter.1.Value.1"); r.Form.Get("Action") {
 	case "DescribeSecurityGroupRules":
@@ -266,7 +266,7 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 		return Element("routeTableSet>item", items("routeSet", "Route", "routeTableId", id, only("destinationCidrBlock"))+
 			items("associationSet", "RouteTableAssociation", "routeTableId", id, only("subnetId"))), true
 	case "GetSubnetCidrReservations":
-		return items("subnetIpv4CidrReservationSet", "SubnetCidrReservation", "subnetId", r.Form.Get("SubnetId"), func(t standin.Thing) string {
+		return items("subnetIpv4CidrReservationSet", "SubnetCidrReservation", "subnetId", r.Form.Get("SubnetId"), func(t fakeprovider.Thing) string {
 			return Element("item", Element("subnetCidrReservationId", t.ID)+Element("description", input(t, "description")))
 		}), true
 	}
@@ -288,7 +288,7 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 const Zone = "example.com"
 
 // Address returns the address in the A record of a name, on either cloud, or "".
-func Address(world *standin.World, name string) string {
+func Address(world *fakeprovider.World, name string) string {
 	for _, t := range world.Things() {
 		switch {
 		case input(t, "type") != "A":
@@ -302,7 +302,7 @@ func Address(world *standin.World, name string) string {
 }
 
 // fullName returns the name of a record on DigitalOcean.
-func fullName(t standin.Thing) string {
+func fullName(t fakeprovider.Thing) string {
 	return strings.TrimPrefix(input(t, "name")+"."+input(t, "domain"), "@.")
 }
 
@@ -332,7 +332,7 @@ func (a account) recordSets(query url.Values) string {
 }
 
 // describeRule returns an item for each source of a rule, in another order than the program's.
-func describeRule(t standin.Thing) (text string) {
+func describeRule(t fakeprovider.Thing) (text string) {
 	first, last := t.Inputs.Get("fromPort").AsNumber(), t.Inputs.Get("toPort").AsNumber()
 	if protocol := input(t, "protocol"); protocol != "tcp" && protocol != "udp" {
 		first, last = -1, -1

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 )
 
 // signedRegion finds the region in the signature of a request to EC2.
@@ -39,7 +39,7 @@ func (a account) capacity(r *http.Request) (answer string, found bool) {
 func (a account) instances() string {
 	all := Element("item>instanceType", "inf2.xlarge") +
 		Element("item", Element("instanceType", "t3.small")+Element("instanceLifecycle", "spot"))
-	templates := map[string]standin.Thing{}
+	templates := map[string]fakeprovider.Thing{}
 	for _, t := range a.world.Things() {
 		if shortType(t.Type) == "LaunchTemplate" {
 			templates[t.ID] = t

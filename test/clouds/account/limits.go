@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 )
 
 // Limit is the account's quota of droplets, and of Elastic IPs.
@@ -75,11 +75,11 @@ type SSHKey struct {
 // sshKeys are not among a world's things, because no stack creates or deletes them.
 var sshKeys = struct {
 	sync.Mutex
-	of map[*standin.World][]SSHKey
-}{of: map[*standin.World][]SSHKey{}}
+	of map[*fakeprovider.World][]SSHKey
+}{of: map[*fakeprovider.World][]SSHKey{}}
 
 // SSHKeys returns the keys that were uploaded.
-func SSHKeys(world *standin.World) []SSHKey {
+func SSHKeys(world *fakeprovider.World) []SSHKey {
 	sshKeys.Lock()
 	defer sshKeys.Unlock()
 	return slices.Clone(sshKeys.of[world])
@@ -104,11 +104,11 @@ func (a account) addKey(r *http.Request) error {
 	return nil
 }
 
-func describeAddress(t standin.Thing) string {
+func describeAddress(t fakeprovider.Thing) string {
 	return Element("item", Element("publicIpv4Pool", "amazon")+tagSet(t))
 }
 
-func tagSet(t standin.Thing) string {
+func tagSet(t fakeprovider.Thing) string {
 	var all string
 	for _, one := range tags(t) {
 		all += Element("item", Element("key", one.Key)+Element("value", one.Value))

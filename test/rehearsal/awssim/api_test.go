@@ -8,7 +8,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/store"
 )
@@ -16,7 +16,7 @@ import (
 // TestRefusals shows that a rehearsal would notice a missing permission.
 func TestRefusals(t *testing.T) {
 	t.Parallel()
-	l := &lab.Lab{T: t, World: standin.NewWorld(), Store: store.New()}
+	l := &lab.Lab{T: t, World: fakeprovider.NewWorld(), Store: store.New()}
 	l.Check(l.Store.Create("b"))
 	l.Check(l.Store.Put("b", "own/file", nil))
 	add := func(kind string, pairs ...string) {
@@ -24,7 +24,7 @@ func TestRefusals(t *testing.T) {
 		for i := 0; i < len(pairs); i += 2 {
 			outputs = outputs.Set(pairs[i], property.New(pairs[i+1]))
 		}
-		l.World.Add(standin.Thing{Type: kind, ID: kind, Outputs: outputs})
+		l.World.Add(fakeprovider.Thing{Type: kind, ID: kind, Outputs: outputs})
 	}
 	add("Eip")
 	add("Volume")

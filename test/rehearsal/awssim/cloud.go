@@ -11,7 +11,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
@@ -76,7 +76,7 @@ func (c *Cloud) run() {
 }
 
 // watch acts on a call of the provider.
-func (c *Cloud) watch(verb string, t *standin.Thing) (err error) {
+func (c *Cloud) watch(verb string, t *fakeprovider.Thing) (err error) {
 	r := resourceOf(*t)
 	if verb == "delete" && r.kind == "Group" {
 		c.deleteGroup(r.id)

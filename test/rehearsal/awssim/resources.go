@@ -6,7 +6,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 )
 
 // inputs are the settings of a resource, or of a part of it. Those that are missing have the zero value.
@@ -71,7 +71,7 @@ type resource struct {
 	kind, name, id string
 }
 
-func resourceOf(t standin.Thing) resource {
+func resourceOf(t fakeprovider.Thing) resource {
 	return resource{inputs{t.Outputs}, t.Type[strings.LastIndex(t.Type, ":")+1:], t.Name, t.ID}
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
@@ -87,7 +87,7 @@ func (c *Cloud) run() {
 }
 
 // watch acts on a call of the provider.
-func (c *Cloud) watch(verb string, t *standin.Thing) error {
+func (c *Cloud) watch(verb string, t *fakeprovider.Thing) error {
 	r, store := resourceOf(*t), c.lab.Store
 	switch verb + " " + r.kind {
 	case "create SpacesBucket":
@@ -124,7 +124,7 @@ func (c *Cloud) watch(verb string, t *standin.Thing) error {
 }
 
 // watchAttachable is watch for volumes and reserved IPs.
-func (c *Cloud) watchAttachable(verb string, r resource, t *standin.Thing) (err error) {
+func (c *Cloud) watchAttachable(verb string, r resource, t *fakeprovider.Thing) (err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch verb + " " + r.kind {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
 )
@@ -75,7 +75,7 @@ func (c *Cloud) register(d *droplet) (machine.Config, error) {
 	if d.id == "" {
 		d.id = strconv.Itoa(500_000_000 + c.addresses)
 		d.Name = cmp.Or(d.Name, c.get("DropletAutoscale", d.pool).Name+"-"+d.id)
-		c.lab.World.Add(standin.Thing{Type: typeDroplet, Name: d.Name, ID: d.id, Inputs: d.inputs(), Outputs: d.outputs(d.inputs())})
+		c.lab.World.Add(fakeprovider.Thing{Type: typeDroplet, Name: d.Name, ID: d.id, Inputs: d.inputs(), Outputs: d.outputs(d.inputs())})
 	}
 	c.droplets = append(c.droplets, d)
 	return machine.Config{ID: d.id, Name: d.Name, UserData: []byte(d.UserData), Addresses: []string{d.public.String(), d.private.String()}, Disks: disks}, nil

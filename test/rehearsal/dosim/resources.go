@@ -6,7 +6,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 )
 
 const (
@@ -58,7 +58,7 @@ func (t template) inputs() property.Map {
 	return property.NewMap(all)
 }
 
-func resourceOf(t standin.Thing) resource {
+func resourceOf(t fakeprovider.Thing) resource {
 	r := resource{kind: t.Type[strings.LastIndex(t.Type, ":")+1:], id: t.ID}
 	text, err := json.Marshal(plain(property.New(t.Inputs)))
 	if err == nil {

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/engine/standin"
+	"devctl/internal/engine/fakeprovider"
 	"devctl/test/clouds/account"
 	"devctl/test/poll"
 	"devctl/test/program"
@@ -36,7 +36,7 @@ type Lab struct {
 	Whole *testing.T // for what outlives a step
 	Net   *network.Network
 	Store *store.Store
-	World *standin.World // the resources of the cloud's provider
+	World *fakeprovider.World // the resources of the cloud's provider
 
 	Dir       string   // of the project
 	Env       []string // all variables of devctl
@@ -56,7 +56,7 @@ type Lab struct {
 }
 
 func newLab(t *testing.T, provider string) *Lab {
-	world := standin.NewWorld()
+	world := fakeprovider.NewWorld()
 	zone := func(name string) string { return account.Address(world, name) }
 	l := &Lab{
 		T: t, Whole: t, Net: network.New(t, zone), Store: store.New(), World: world,
@@ -73,9 +73,9 @@ func newLab(t *testing.T, provider string) *Lab {
 
 // installProvider installs a stand-in as the provider's plugin. To Pulumi, a plugin is a program that prints a port.
 func (l *Lab) installProvider(home, name string) {
-	served, err := standin.Serve(l.T.Context(), standin.Options{Packages: []string{name}, World: l.World})
+	served, err := fakeprovider.Serve(l.T.Context(), fakeprovider.Options{Packages: []string{name}, World: l.World})
 	l.Check(err)
-	version, err := standin.Version(name)
+	version, err := fakeprovider.Version(name)
 	l.Check(err)
 	l.write(filepath.Join(home, "pulumi", "plugins", "resource-"+name+"-v"+version, "pulumi-resource-"+name),
 		fmt.Sprintf("#!/bin/sh\necho %d\nexec tail --follow --pid=$PPID /dev/null\n", served.Ports[name]), 0o755)

@@ -17,8 +17,8 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/liveness"
-	"devctl/internal/etcd/bridge"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/jsongateway"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 	"devctl/internal/postgres"
@@ -54,7 +54,7 @@ func runBridge(ctx context.Context, c kind.Call) error {
 	if _, err := sd.SdNotify(false, sd.SdNotifyReady); err != nil {
 		return err
 	}
-	return bridge.Serve(ctx, listeners, discovery.Endpoints(mains), config, postgres.Account)
+	return jsongateway.Serve(ctx, listeners, discovery.Endpoints(mains), config, postgres.Account)
 }
 
 // growthPause is the time between two measurements of a copy that starts.
