@@ -11,7 +11,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 )
 
 // Firewall returns all connections that the firewall of a cloud must allow, always in the same order.

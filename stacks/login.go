@@ -7,7 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/web/login"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 // loginSecret is only needed by stacks with a provider for logins.
@@ -64,7 +64,7 @@ func (l *loader) validateLogin() {
 		l.invalid(login.SettingIssuer, issuer, "must start with https, because the controllers send the client secret there")
 	case login.IssuerPort(issuer) == 0:
 		l.invalid(login.SettingIssuer, issuer, "must have a port from 1 to 65535, or none")
-	case signin.Provider{Issuer: issuer}.Public() && l.spec.source.has(login.SettingTrusted):
+	case sso.Provider{Issuer: issuer}.Public() && l.spec.source.has(login.SettingTrusted):
 		l.invalid(login.SettingIssuer, issuer, "must be your own provider if you set trustedDomains")
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/dnsrecords"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 )
 
 var dnsSecret = Secret{

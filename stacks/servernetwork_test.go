@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 )
 
 func parseOneServer(line string) (*Spec, error) {

@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/duplex"
-	"devctl/internal/proxy/mesh"
+	"devctl/internal/network/mesh"
 	"devctl/units"
 )
 

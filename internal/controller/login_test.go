@@ -10,7 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 	"devctl/test/poll"
 )
 
@@ -41,7 +41,7 @@ func TestLogin(t *testing.T) {
 	published := func(sessions int) {
 		t.Helper()
 		poll.Until(t, "the workers can read the sessions", func() error {
-			if lines := strings.Fields(secret(signin.SecretSessions)); len(lines) != sessions+1 {
+			if lines := strings.Fields(secret(sso.SecretSessions)); len(lines) != sessions+1 {
 				return fmt.Errorf("they are %q, want %d and the future ones", lines, sessions)
 			}
 			return nil
@@ -95,8 +95,8 @@ func TestLogin(t *testing.T) {
 		t.Errorf("an operator signs all users out: %v", err)
 	}
 	for _, req := range []api.LogoutRequest{{Name: "Bob"}, {All: true}} {
-		key := secret(signin.SecretKey)
-		if ended, err := admin.Logout(ctx, req); err != nil || ended.Sessions != 1 || (secret(signin.SecretKey) != key) != req.All {
+		key := secret(sso.SecretKey)
+		if ended, err := admin.Logout(ctx, req); err != nil || ended.Sessions != 1 || (secret(sso.SecretKey) != key) != req.All {
 			t.Errorf("%+v: %+v, %v; only a logout of all users must replace the key", req, ended, err)
 		}
 		published(0)

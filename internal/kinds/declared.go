@@ -12,7 +12,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/routes"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 )
 
 // gather returns what all kinds declare for a deployment in one of their fields.

@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/proxy/mesh"
+	"devctl/internal/network/mesh"
 	"devctl/test/poll"
 )
 

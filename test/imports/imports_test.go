@@ -126,7 +126,7 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/services/containers/sizes.go", "the same state is the same plan"},
 	{"internal/kinds/services/routes/routes.go", "the same state is the same plan"},
 	{"internal/kinds/services/routes/network.go", "the same state is the same plan"},
-	{"internal/proxy/mesh/map.go", "the same state is the same plan"},
+	{"internal/network/mesh/map.go", "the same state is the same plan"},
 	{"internal/kinds/services/routes/hosts.go", "the same state is the same plan"},
 	{"internal/kinds/redis/rediscluster/place.go", "the same state is the same plan"},
 	{"internal/kinds/redis/rediscluster/status.go", "the same state is the same status"},

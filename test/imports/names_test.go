@@ -23,7 +23,7 @@ type rule struct {
 var products = []rule{
 	{
 		pattern:    regexp.MustCompile(`(?i:haproxy|keepalived)`),
-		homes:      []string{"proxy/...", "kinds/web/...", "kinds/services/routes", "images", "daemon/endpoint.go", "cli/nodecmd/requests.go"},
+		homes:      []string{"proxy/...", "sso", "kinds/web/...", "kinds/services/routes", "images", "daemon/endpoint.go", "cli/nodecmd/requests.go"},
 		exceptions: []string{"api/types.go", "cli/planview/redis.go"},
 	},
 	{ // not RequireDisk
@@ -84,7 +84,7 @@ var products = []rule{
 		exceptions: []string{"console/console.go", "ops/access/access.go", "proxy/haproxy/config.go"},
 	},
 	{
-		pattern: regexp.MustCompile(`web/login|proxy/signin|(?i:oidc|openid)`),
+		pattern: regexp.MustCompile(`web/login|\bsso/|internal/sso|(?i:oidc|openid)`),
 		homes: []string{
 			"kinds/web/transport", "kinds/services/routes", "ops/compose/auth.go", "ops/deploy/checks.go",
 			"clouds/aws/awsdriver/cirole.go",
@@ -158,7 +158,7 @@ func TestNames(t *testing.T) {
 func TestGeneralCodeImportsNoProduct(t *testing.T) {
 	t.Parallel()
 	ofProduct := regexp.MustCompile(
-		`^devctl/internal/(redis|postgres|proxy/(haproxy|keepalived|signin)|kinds/(redis|postgres|services|web|watch))\b`)
+		`^devctl/internal/(redis|postgres|sso|proxy/(haproxy|keepalived)|kinds/(redis|postgres|services|web|watch))\b`)
 	for name, p := range packages(t) {
 		isGeneral := slices.ContainsFunc(general, func(place string) bool { return matches("internal/"+place, name) })
 		for _, imported := range p.Imports {

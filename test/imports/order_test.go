@@ -9,7 +9,8 @@ import (
 // order lists the folders of the product, at the top level and in internal. Each may only import those after it.
 var order = []string{
 	"cmd", "cli", "release", "ops", "daemon", "clouds", "controller", "console", "agent", "image", "engine",
-	"stacks", "components", "ignition", "kinds", "postgres", "redis", "proxy", "etcd", "backup", "units", "images", "pki", "api", "base",
+	"stacks", "components", "ignition", "kinds", "postgres", "redis", "sso", "proxy", "network",
+	"etcd", "backup", "units", "images", "pki", "api", "base",
 }
 
 func rank(name string) int {

@@ -54,7 +54,7 @@ var owners = []owner{
 	{area: "services", tests: "Compose Promotion", steps: "deploy",
 		paths: "internal/image/... internal/ops/serviceimages internal/controller/imagerelay"},
 	{area: "services", tests: "Network Ports Hosts Drain",
-		paths: "internal/proxy/... internal/kinds/services/routes internal/kinds/web/balancer"},
+		paths: "internal/proxy/... internal/network/... internal/kinds/services/routes internal/kinds/web/balancer"},
 	{area: "services", tests: "Hosts Tutorial", steps: "dns",
 		paths: "internal/kinds/web/... internal/ops/reach examples/dns/... test/acme test/knot"},
 	{area: "services", steps: "cut-off", paths: "internal/kinds/web/externalbalancer"},
@@ -100,7 +100,7 @@ var owners = []owner{
 		paths: "internal/pki internal/kinds/web/transport internal/ops/access internal/ops/secrets " +
 			"internal/cli/secretcmd internal/controller/access internal/controller/nodeauth " +
 			"internal/controller/passwords internal/controller/server internal/agent/sshd"},
-	{area: "security", tests: "Login", paths: "internal/kinds/web/login internal/proxy/signin/..."},
+	{area: "security", tests: "Login", paths: "internal/kinds/web/login internal/sso/..."},
 
 	{area: "laptop", tests: "DockerInVM", paths: "internal/proxy/gateway internal/base/dial internal/ops/host"},
 
@@ -124,7 +124,7 @@ var owners = []owner{
 			"test/clouds/..."},
 	{area: cloudsArea, tests: "ServersGrow", paths: "internal/clouds/servers/... components/servers internal/ops/ownservers"},
 	{area: cloudsArea, tests: chains, paths: "test/rehearsal/servers*"},
-	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/proxy/hostnet internal/clouds/preflight"},
+	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/network/hostnet internal/clouds/preflight"},
 	{area: cloudsArea, steps: "laptop", paths: "internal/ops/statecopy internal/clouds/servers/statestore"},
 	{area: cloudsArea, steps: "backup no-bucket",
 		paths: "internal/controller/mainfiles internal/api/mainlink internal/clouds/servers/serverstore"},

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 	"devctl/test/knot"
 	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"

@@ -9,8 +9,8 @@ import (
 
 	"devctl/internal/base/lists"
 	"devctl/internal/engine"
+	"devctl/internal/network/hostnet"
 	"devctl/internal/ops/resources"
-	"devctl/internal/proxy/hostnet"
 )
 
 // The inputs of the user's own servers whose changes restart parts of devctl, and those that interrupt nothing.

@@ -15,7 +15,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/clouds/servers/install"
 	"devctl/internal/clouds/servers/shell"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 )
 
 // networkScript waits for both units. It prints the port of its login, which NAT may hide from the client.

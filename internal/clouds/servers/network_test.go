@@ -11,7 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/clouds/servers/install"
 	"devctl/internal/clouds/servers/shell"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 )
 
 func TestNewPeerOnlyReloadsWireGuard(t *testing.T) {

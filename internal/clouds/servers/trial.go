@@ -9,7 +9,7 @@ import (
 
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds/preflight"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 )
 
 // script runs the scripts of a trial on the server.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/proxy/mesh"
+	"devctl/internal/network/mesh"
 )
 
 // mapOf returns the map that all nodes have.

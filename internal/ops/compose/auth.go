@@ -8,7 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/web/login"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 	"devctl/stacks"
 )
 
@@ -55,7 +55,7 @@ func (l *reader) auth(path string, a authSetting) *api.Auth {
 func (l *reader) refuseAuths(services []Service, spec *stacks.Spec) {
 	all := lists.Map(services, func(s Service) api.Service { return s.Service })
 	for _, s := range all {
-		problems := login.Problems(s, signin.Provider{Issuer: spec.LoginIssuer()})
+		problems := login.Problems(s, sso.Provider{Issuer: spec.LoginIssuer()})
 		for _, problem := range append(problems, login.CallerProblems(s, all)...) {
 			l.report("services."+s.Name+"."+extensionKey+".auth", "%s", problem)
 		}

@@ -19,7 +19,7 @@ import (
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 	"devctl/stacks"
 )
 
@@ -81,7 +81,7 @@ func CheckLoginProvider(ctx context.Context, spec *stacks.Spec) error {
 	if issuer == "" || spec.Recovered != nil {
 		return nil
 	}
-	if err := (signin.Provider{Issuer: issuer}).Check(ctx); err != nil {
+	if err := (sso.Provider{Issuer: issuer}).Check(ctx); err != nil {
 		return ops.WithNext(fmt.Errorf("update stack %q, nothing was changed: %w", spec.Stack, err),
 			"correct devctl:login.issuer, or wait for the provider; %s works without it", "deploy SERVICE")
 	}

@@ -10,7 +10,7 @@ import (
 
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
-	"devctl/internal/proxy/hostnet"
+	"devctl/internal/network/hostnet"
 	"devctl/units"
 )
 

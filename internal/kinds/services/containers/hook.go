@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/mesh"
+	"devctl/internal/network/mesh"
 	"devctl/units"
 )
 

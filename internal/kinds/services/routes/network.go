@@ -10,8 +10,8 @@ import (
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
+	"devctl/internal/network/mesh"
 	"devctl/internal/proxy/haproxy"
-	"devctl/internal/proxy/mesh"
 )
 
 // StackNetwork returns the range with the addresses of all nodes.

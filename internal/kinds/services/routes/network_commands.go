@@ -10,7 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/repairs"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/mesh"
+	"devctl/internal/network/mesh"
 	"devctl/units"
 )
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/network/mesh"
 	"devctl/internal/postgres"
 	"devctl/internal/proxy/haproxy"
-	"devctl/internal/proxy/mesh"
 )
 
 // toPrimaries returns the ports of the PostgreSQL servers at the endpoint. Each proxy finds the primary by itself, so a failover changes

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 // followPause is the time between two reads of the sessions. Agents only rewrite files twice a minute, which is too slow for a logout.
@@ -30,21 +30,21 @@ func attend(ctx context.Context, n kind.Node) error {
 }
 
 func follow(ctx context.Context, n kind.Node) error {
-	if _, err := os.Stat(signin.SessionsFile); err != nil {
+	if _, err := os.Stat(sso.SessionsFile); err != nil {
 		return nil // no service needs a login
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*followPause)
 	defer cancel()
-	valid, err := n.Secret(ctx, signin.SecretSessions)
+	valid, err := n.Secret(ctx, sso.SecretSessions)
 	if err != nil {
 		return err
 	}
-	return haproxy.SetPatterns(ctx, api.ServicesProxySocket, signin.SessionsFile, strings.Fields(valid))
+	return haproxy.SetPatterns(ctx, api.ServicesProxySocket, sso.SessionsFile, strings.Fields(valid))
 }
 
 // renews spares the proxy a reload if only the sessions have changed.
 func renews(a api.Assignment, before string, after api.File) bool {
-	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == signin.SessionsFile)
+	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == sso.SessionsFile)
 }
 
 // renew does nothing, because attend has given the proxy these sessions or later ones.

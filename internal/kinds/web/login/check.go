@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"devctl/api"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 const (
@@ -27,7 +27,7 @@ var (
 )
 
 // Problems returns why a service cannot have its Auth. Each completes a sentence that starts with the name of this key.
-func Problems(s api.Service, provider signin.Provider) (out []string) {
+func Problems(s api.Service, provider sso.Provider) (out []string) {
 	if s.Auth == nil {
 		return nil
 	}
@@ -72,7 +72,7 @@ func CallerProblems(s api.Service, all []api.Service) (out []string) {
 		return nil
 	}
 	hosts := api.Hosts([]api.Service{s})
-	reaches := func(from api.Site) bool { return len(signin.Reachable(from.Host, hosts)) > 0 }
+	reaches := func(from api.Site) bool { return len(sso.Reachable(from.Host, hosts)) > 0 }
 	for _, name := range s.Auth.Callers {
 		at := slices.IndexFunc(all, func(other api.Service) bool { return other.Name == name && other.Auth != nil })
 		if at < 0 {

@@ -11,7 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/front"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 // SettingConsole is the key of the console in the spec.
@@ -61,8 +61,8 @@ func members(d api.Deployment, roles ...api.AccessRole) (out api.Auth) {
 }
 
 // consoleGuard admits the users who have a role. Without a provider, all users have one.
-func consoleGuard(d api.Deployment) signin.Guard {
-	return signin.Guard{
+func consoleGuard(d api.Deployment) sso.Guard {
+	return sso.Guard{
 		Service: ConsoleService, Hosts: []string{d.ConsoleHost()}, Auth: members(d, api.AccessRoles()...), Port: api.ConsolePort,
 	}
 }
@@ -100,12 +100,12 @@ func ConsoleMistakes(d api.Deployment) (out []Mistake) {
 }
 
 // roleOf returns the highest role that the user of a session has in the console, or "".
-func roleOf(d api.Deployment, session signin.Session) api.AccessRole {
+func roleOf(d api.Deployment, session sso.Session) api.AccessRole {
 	if session.Access.Role != "" {
 		return session.Access.Role
 	}
 	for _, role := range slices.Backward(api.AccessRoles()) {
-		if g := (signin.Guard{Auth: members(d, role)}); g.Auth.Limited() && g.Admits(session.Person) {
+		if g := (sso.Guard{Auth: members(d, role)}); g.Auth.Limited() && g.Admits(session.Person) {
 			return role
 		}
 	}

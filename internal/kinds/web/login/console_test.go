@@ -7,7 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 func TestConsoleRoles(t *testing.T) {
@@ -16,16 +16,16 @@ func TestConsoleRoles(t *testing.T) {
 		membersKey(api.Viewer): []byte(`["@example.com"]`), membersKey(api.Operator): []byte(`["bob@example.com", "group:ops"]`),
 	}}
 	for _, c := range []struct {
-		user signin.Person
+		user sso.Person
 		want api.AccessRole
 	}{
-		{signin.Person{Email: "alice@example.com"}, api.Viewer},
-		{signin.Person{Email: "bob@example.com"}, api.Operator},
-		{signin.Person{Groups: []string{"ops"}}, api.Operator},
-		{signin.Person{Email: "bob@sub.example.com"}, ""},
-		{signin.Person{Name: "bob@example.com", Groups: []string{"admin", "bob@example.com"}}, ""},
+		{sso.Person{Email: "alice@example.com"}, api.Viewer},
+		{sso.Person{Email: "bob@example.com"}, api.Operator},
+		{sso.Person{Groups: []string{"ops"}}, api.Operator},
+		{sso.Person{Email: "bob@sub.example.com"}, ""},
+		{sso.Person{Name: "bob@example.com", Groups: []string{"admin", "bob@example.com"}}, ""},
 	} {
-		if got := roleOf(d, signin.Session{Person: c.user}); got != c.want || consoleGuard(d).Admits(c.user) != (got != "") {
+		if got := roleOf(d, sso.Session{Person: c.user}); got != c.want || consoleGuard(d).Admits(c.user) != (got != "") {
 			t.Errorf("%+v has the role %q, want %q, also at the proxy", c.user, got, c.want)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 // Key contains the sessions, with the provider's tokens.
-const Key kind.Key[signin.Sessions] = api.KeyRoot + "login"
+const Key kind.Key[sso.Sessions] = api.KeyRoot + "login"
 
 // keeper is a controller as a signin.Stack.
 type keeper struct{ c kind.Controller }
@@ -21,11 +21,11 @@ type keeper struct{ c kind.Controller }
 func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c}
 	return kind.Keeper{
-		Key: Key, Secrets: []string{signin.SecretKey, signin.SecretSessions, api.SecretLoginClient}, Wakes: true, Pass: pass, Work: recheck,
-		SecurePages: map[int]http.Handler{api.LoginPort: signin.Handler(k, c.Log)},
+		Key: Key, Secrets: []string{sso.SecretKey, sso.SecretSessions, api.SecretLoginClient}, Wakes: true, Pass: pass, Work: recheck,
+		SecurePages: map[int]http.Handler{api.LoginPort: sso.Handler(k, c.Log)},
 		Visitor: func(r *http.Request) (kind.Visitor, error) {
 			name, role, err := ConsoleUser(r.Context(), c, r)
-			return kind.Visitor{Name: name, Role: role, Logout: signin.LogoutPath}, err
+			return kind.Visitor{Name: name, Role: role, Logout: sso.LogoutPath}, err
 		},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathLoginLink, Role: api.Viewer, Handle: k.postLink},
@@ -34,44 +34,44 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	}
 }
 
-func (k keeper) Look(ctx context.Context) (signin.View, error) {
+func (k keeper) Look(ctx context.Context) (sso.View, error) {
 	s, err := k.c.Look(ctx)
 	if err != nil || !Used(s.Deployment) {
-		return signin.View{}, err
+		return sso.View{}, err
 	}
 	return viewOf(s)
 }
 
 // viewOf returns the login of a stack that uses one.
-func viewOf(s kind.State) (signin.View, error) {
-	v := signin.View{Site: SiteOf(*s.Deployment), Key: signin.Key(s.Secrets[signin.SecretKey]), Sessions: Key.In(s.Values), Now: s.Time}
+func viewOf(s kind.State) (sso.View, error) {
+	v := sso.View{Site: SiteOf(*s.Deployment), Key: sso.Key(s.Secrets[sso.SecretKey]), Sessions: Key.In(s.Values), Now: s.Time}
 	if v.Key == "" {
-		return signin.View{}, errors.New("the leader has not created the key for cookies yet")
+		return sso.View{}, errors.New("the leader has not created the key for cookies yet")
 	}
 	v.Provider.ClientSecret = s.Secrets[api.SecretLoginClient]
 	return v, nil
 }
 
-func (k keeper) Change(ctx context.Context, change func(*signin.Sessions) error) error {
+func (k keeper) Change(ctx context.Context, change func(*sso.Sessions) error) error {
 	return Key.Update(ctx, k.c.Store, change)
 }
 
 // pass ends the sessions that must end, and tells the workers which ones are left.
 func pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
-	if !Used(s.Deployment) && s.Secrets[signin.SecretKey] == "" {
+	if !Used(s.Deployment) && s.Secrets[sso.SecretKey] == "" {
 		return nil, nil
 	}
-	if s.Secrets[signin.SecretKey] == "" {
-		if err := l.CreateSecret(ctx, signin.SecretKey); err != nil {
+	if s.Secrets[sso.SecretKey] == "" {
+		if err := l.CreateSecret(ctx, sso.SecretKey); err != nil {
 			return nil, err
 		}
 	}
 	failed := tidy(ctx, l, s)
 	valid := strings.Join(Key.In(s.Values).Valid(), "\n")
-	if valid == s.Secrets[signin.SecretSessions] {
+	if valid == s.Secrets[sso.SecretSessions] {
 		return nil, failed
 	}
-	return nil, errors.Join(failed, setSecret(ctx, l.Store, signin.SecretSessions, valid))
+	return nil, errors.Join(failed, setSecret(ctx, l.Store, sso.SecretSessions, valid))
 }
 
 // tidy stores what Sessions.Tidy changes, and sets it in s.
@@ -84,8 +84,8 @@ func tidy(ctx context.Context, l kind.Leader, s kind.State) error {
 	if _, changed := seen.Tidy(site, users, s.Time); !changed {
 		return nil
 	}
-	var ended []signin.Session
-	err = Key.Update(ctx, l.Store, func(all *signin.Sessions) (err error) {
+	var ended []sso.Session
+	err = Key.Update(ctx, l.Store, func(all *sso.Sessions) (err error) {
 		if users, err = l.Users(ctx); err == nil { // a new session may be of a new user
 			ended, _ = all.Tidy(site, users, s.Time)
 			seen = *all
@@ -112,13 +112,13 @@ func setSecret(ctx context.Context, store kind.Store, name, value string) error 
 // recheck asks the provider about all sessions, until ctx ends.
 func recheck(ctx context.Context, l kind.Leader) error {
 	k, advanced := keeper{l.Controller}, false
-	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, signin.RecheckPause) {
+	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, sso.RecheckPause) {
 		v, err := k.Look(ctx)
 		if err == nil && len(v.Guards) > 0 && !advanced { // etcd may have been restored
-			err = Key.Change(ctx, l.Store, func(all *signin.Sessions) { all.Advance(v.Now) })
+			err = Key.Change(ctx, l.Store, func(all *sso.Sessions) { all.Advance(v.Now) })
 			advanced = err == nil
 		}
-		ended, failed := signin.Recheck(ctx, k)
+		ended, failed := sso.Recheck(ctx, k)
 		if failed == nil {
 			for _, one := range ended {
 				logEnded(l, one.User, one.Reason)

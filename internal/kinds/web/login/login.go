@@ -1,4 +1,4 @@
-// Package login puts the hosts of services behind one login. It connects package signin to the spec, the controllers and the workers.
+// Package login puts the hosts of services behind one login. It connects package sso to the spec, the controllers and the workers.
 package login
 
 import (
@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 // Kind is the login. Workers may read its secrets as they read those of services.
@@ -53,15 +53,15 @@ var settings = []kind.Setting{
 }
 
 // SiteOf returns what a deployment puts behind the login. The provider lacks its secret.
-func SiteOf(d api.Deployment) signin.Site {
+func SiteOf(d api.Deployment) sso.Site {
 	text := func(key string) string { return kind.Value[string](d, key) }
-	site := signin.Site{Host: text(SettingHost), Landing: text(SettingHost), Provider: signin.Provider{
+	site := sso.Site{Host: text(SettingHost), Landing: text(SettingHost), Provider: sso.Provider{
 		Issuer: text(SettingIssuer), ClientID: text(SettingClientID), GroupsClaim: text(settingGroups),
 		Scopes: kind.Value[[]string](d, settingScopes), TrustedDomains: kind.Value[[]string](d, SettingTrusted),
 	}}
 	for i, s := range d.Services {
 		if s.Auth != nil {
-			site.Guards = append(site.Guards, signin.Guard{Service: s.Name, Hosts: api.Hosts(d.Services[i : i+1]), Auth: *s.Auth})
+			site.Guards = append(site.Guards, sso.Guard{Service: s.Name, Hosts: api.Hosts(d.Services[i : i+1]), Auth: *s.Auth})
 		}
 	}
 	if host := d.ConsoleHost(); host != "" {
@@ -109,7 +109,7 @@ func status(v kind.View) (st kind.Status) {
 	if site.Provider.Issuer != "" {
 		way = "at " + site.Provider.Issuer
 		if sessions.Problem != "" {
-			st.Warnings = []string{fmt.Sprintf("the controllers cannot check users, whose sessions end after %.0f minutes of this: %s", signin.Patience.Minutes(), sessions.Problem)}
+			st.Warnings = []string{fmt.Sprintf("the controllers cannot check users, whose sessions end after %.0f minutes of this: %s", sso.Patience.Minutes(), sessions.Problem)}
 		}
 	}
 	if len(sessions.All) > 0 && sessions.All[len(sessions.All)-1].Grant.AccessToken != "" {

@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 func deployment(issuer, host string, s api.Service) api.Deployment {
@@ -47,7 +47,7 @@ func TestLinksLeadToTheHostOfTheSpec(t *testing.T) {
 		d := deployment("", c.host, api.Service{Sites: wiki, Auth: &api.Auth{Groups: []string{"staff"}}})
 		first := api.Service{Name: "api", Sites: []api.Site{{Host: "api.test"}}, Auth: &api.Auth{}}
 		d.Services = append([]api.Service{first}, d.Services...)
-		if got := SiteOf(d).OpenTo(signin.Person{Groups: []string{c.group}})[0]; got != c.want {
+		if got := SiteOf(d).OpenTo(sso.Person{Groups: []string{c.group}})[0]; got != c.want {
 			t.Errorf("%+v: the link leads to %s", c, got)
 		}
 	}
@@ -77,8 +77,8 @@ func TestKeepAuth(t *testing.T) {
 func TestStatus(t *testing.T) {
 	t.Parallel()
 	v := kind.View{Deployment: deployment("https://id.test", "wiki.test", api.Service{Sites: wiki}), Values: kind.Values{}}
-	alice := signin.Session{Person: signin.Person{Name: "alice"}}
-	Key.Set(v.Values, signin.Sessions{All: []signin.Session{alice, alice}, Problem: "connection refused"})
+	alice := sso.Session{Person: sso.Person{Name: "alice"}}
+	Key.Set(v.Values, sso.Sessions{All: []sso.Session{alice, alice}, Problem: "connection refused"})
 	if st, gate := status(v), Gate(v.Deployment); len(st.Rows)+len(st.Warnings)+len(gate.Files)+len(gate.Sections) > 0 {
 		t.Errorf("without a login, there are %+v and %+v", st, gate)
 	}
@@ -92,8 +92,8 @@ func TestStatusWithoutRefreshTokens(t *testing.T) {
 	t.Parallel()
 	d := deployment("https://id.test", "wiki.test", api.Service{Sites: wiki, Auth: &api.Auth{}})
 	v := kind.View{Deployment: d, Values: kind.Values{}}
-	for grant, warns := range map[signin.Grant]bool{{AccessToken: "a"}: true, {RefreshToken: "r"}: false} {
-		Key.Set(v.Values, signin.Sessions{All: []signin.Session{{Grant: grant}}})
+	for grant, warns := range map[sso.Grant]bool{{AccessToken: "a"}: true, {RefreshToken: "r"}: false} {
+		Key.Set(v.Values, sso.Sessions{All: []sso.Session{{Grant: grant}}})
 		if got := fmt.Sprint(status(v).Warnings); strings.Contains(got, "offline_access") != warns {
 			t.Errorf("with %+v, the warnings are %s", grant, got)
 		}

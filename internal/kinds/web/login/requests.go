@@ -11,13 +11,13 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/signin"
+	"devctl/internal/sso"
 )
 
 // request decodes the body of a request, and returns the login to which it applies.
-func (k keeper) request(r *http.Request, body any) (signin.View, error) {
+func (k keeper) request(r *http.Request, body any) (sso.View, error) {
 	if err := httpbody.ReadJSON(r, body); err != nil {
-		return signin.View{}, err
+		return sso.View{}, err
 	}
 	v, err := k.Look(r.Context())
 	if err != nil {
@@ -55,7 +55,7 @@ func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
 	if !found {
 		return kind.Refuse(http.StatusNotFound, "`devctl access grant NAME` gives access, and `devctl access list` shows who has it.", "%.80q has no access", req.Name)
 	}
-	open := v.OpenTo(signin.PersonOf(user))
+	open := v.OpenTo(sso.PersonOf(user))
 	if len(open) == 0 {
 		return kind.Refuse(http.StatusConflict, "Add the user's address, or the role as a group, to x-devctl.auth of a service.", "no service admits %s", user.Name)
 	}
@@ -64,7 +64,7 @@ func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
 		return kind.Refuse(http.StatusBadRequest, "", "%.80q is not a host with a login that admits %s: use one of %s", host, user.Name, strings.Join(open, ", "))
 	}
 	var link api.Link
-	err = Key.Change(r.Context(), k.c.Store, func(all *signin.Sessions) { link = all.AddLink(v.Site, user, host, v.Now) })
+	err = Key.Change(r.Context(), k.c.Store, func(all *sso.Sessions) { link = all.AddLink(v.Site, user, host, v.Now) })
 	if err != nil {
 		return k.c.Unavailable(r.Context(), err)
 	}
@@ -83,12 +83,12 @@ func (k keeper) postLogout(w http.ResponseWriter, r *http.Request) error {
 	}
 	matches := func(name string) bool { return req.All || strings.EqualFold(name, req.Name) }
 	var out api.LogoutResponse
-	err := Key.Change(r.Context(), k.c.Store, func(all *signin.Sessions) {
-		out.Sessions = len(all.End(func(one signin.Session) bool { return matches(one.Name) }))
-		all.Links = slices.DeleteFunc(all.Links, func(l signin.Link) bool { return matches(l.Access.Name) })
+	err := Key.Change(r.Context(), k.c.Store, func(all *sso.Sessions) {
+		out.Sessions = len(all.End(func(one sso.Session) bool { return matches(one.Name) }))
+		all.Links = slices.DeleteFunc(all.Links, func(l sso.Link) bool { return matches(l.Access.Name) })
 	})
 	if err == nil && req.All {
-		err = setSecret(r.Context(), k.c.Store, signin.SecretKey, rand.Text())
+		err = setSecret(r.Context(), k.c.Store, sso.SecretKey, rand.Text())
 	}
 	if err != nil {
 		return k.c.Unavailable(r.Context(), err)

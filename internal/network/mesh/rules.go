@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/proxy/netstate"
+	"devctl/internal/network/netstate"
 	"devctl/units"
 )
 

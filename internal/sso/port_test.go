@@ -1,4 +1,4 @@
-package signin
+package sso
 
 import (
 	"fmt"

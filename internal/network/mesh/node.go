@@ -18,7 +18,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/child"
 	"devctl/internal/base/repairs"
-	"devctl/internal/proxy/netstate"
+	"devctl/internal/network/netstate"
 	"devctl/units"
 )
 

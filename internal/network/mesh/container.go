@@ -14,7 +14,7 @@ import (
 
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/child"
-	"devctl/internal/proxy/netstate"
+	"devctl/internal/network/netstate"
 	"devctl/units"
 )
 

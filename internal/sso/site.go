@@ -1,6 +1,6 @@
-// Package signin is the login in front of a stack's hosts. A Handler signs users in, and gives them a cookie for each host. HAProxy
+// Package sso is the login in front of a stack's hosts. A Handler signs users in, and gives them a cookie for each host. HAProxy
 // checks this cookie alone, with the rules from Site.Gate. docs/dev/decisions/login.md has the reasons.
-package signin
+package sso
 
 import (
 	"encoding/json"

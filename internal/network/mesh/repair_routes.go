@@ -9,8 +9,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/child"
-	"devctl/internal/proxy/hostnet"
-	"devctl/internal/proxy/netstate"
+	"devctl/internal/network/hostnet"
+	"devctl/internal/network/netstate"
 	"devctl/units"
 )
 

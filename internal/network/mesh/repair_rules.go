@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"devctl/internal/base/child"
-	"devctl/internal/proxy/hostnet"
-	"devctl/internal/proxy/netstate"
+	"devctl/internal/network/hostnet"
+	"devctl/internal/network/netstate"
 	"devctl/units"
 )
 
