@@ -12,7 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/watch/alarms"
+	"devctl/internal/kinds/observability/alarms"
 )
 
 // urlPattern only matches URLs that Alertmanager accepts. Any other would keep it from starting.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/kinds/watch/alarms"
+	"devctl/internal/kinds/observability/alarms"
 )
 
 func TestAlarms(t *testing.T) {

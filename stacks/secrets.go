@@ -13,7 +13,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/base/suggest"
 	"devctl/internal/base/textfile"
-	"devctl/internal/kinds/watch/alarms"
+	"devctl/internal/kinds/observability/alarms"
 )
 
 // SecretNamespace is the namespace of imported passwords in Pulumi's configuration.

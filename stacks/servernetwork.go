@@ -9,7 +9,7 @@ import (
 	"devctl/components"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/watch/patching"
+	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/network/hostnet"
 )

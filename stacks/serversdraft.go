@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
-	"devctl/internal/kinds/watch/patching"
+	"devctl/internal/kinds/maintenance/patching"
 )
 
 // exampleServer is the placeholder in the example.

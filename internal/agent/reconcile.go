@@ -18,7 +18,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/units"
 )
 
@@ -219,7 +219,7 @@ func (r *reconciler) render(ctx context.Context) {
 		w := wanted{Hash: a.Hash, Content: content, Broken: err != nil, Adapted: reason}
 		if a.Instance != nil {
 			w.Volumes, w.Task = a.Instance.Volumes, a.Instance.Run > 0
-			w.Ports = slices.Sorted(slices.Values(schedule.NodePorts(a)))
+			w.Ports = slices.Sorted(slices.Values(scheduler.NodePorts(a)))
 		}
 		if units.IsImage(a.Needs) {
 			w.Image = a.Needs

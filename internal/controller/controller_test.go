@@ -17,7 +17,7 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/internal/redis"
 	topology "devctl/internal/redis/cluster"
 	"devctl/test/poll"
@@ -153,7 +153,7 @@ func TestDeployUntilSettled(t *testing.T) {
 	if len(assigned.Live) != len(d.Nodes) || len(assigned.Silent) > 0 {
 		t.Errorf("live are %v, silent %v", assigned.Live, assigned.Silent)
 	}
-	if left := plan.Assignments(d, assigned.Assignments); len(left) > 0 {
+	if left := planner.Assignments(d, assigned.Assignments); len(left) > 0 {
 		t.Errorf("what is assigned is not what was deployed: %v", left)
 	}
 

@@ -19,7 +19,7 @@ import (
 	"devctl/internal/etcd/snapshot/amend"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/watch/patching"
+	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/opstest"

@@ -14,8 +14,8 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/server"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
+	"devctl/internal/planner"
 )
 
 // TestAgentOfTheFirstRelease follows the permissions of a worker from the first release's controllers to its replacement.
@@ -66,7 +66,7 @@ func TestAgentOfTheFirstRelease(t *testing.T) {
 	s, err := l.Read(t.Context())
 	must(err)
 	s.Deployment, s.Nodes = &api.Deployment{}, []api.NodeRecord{old}
-	must(l.Grant(t.Context(), &s, []plan.Operation{{Kind: plan.Put, Assignment: api.Assignment{Node: id.Name, Unit: "coming"}}}))
+	must(l.Grant(t.Context(), &s, []planner.Operation{{Kind: planner.Put, Assignment: api.Assignment{Node: id.Name, Unit: "coming"}}}))
 	expect("before it gets a unit", "assigned coming lease")
 
 	c.join(id)

@@ -14,8 +14,8 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
+	"devctl/internal/planner"
 )
 
 // keepCertificate creates the certificate that the load balancers show to clients, and replaces it in time. The agents read it twice
@@ -53,7 +53,7 @@ func (l *leader) keepPasswords(ctx context.Context, s *state.State) ([]api.Event
 		return nil, nil
 	}
 	seen := s.Observed()
-	accepted := !slices.ContainsFunc(s.Operations(), func(op plan.Operation) bool { return kinds.ChecksPasswords(op.Assignment) }) &&
+	accepted := !slices.ContainsFunc(s.Operations(), func(op planner.Operation) bool { return kinds.ChecksPasswords(op.Assignment) }) &&
 		!slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return kinds.ChecksPasswords(a) && !seen.Done(a) })
 	deaf := slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Service == api.ServiceBalancer && !seen.Done(a) })
 	left, secrets, told := s.Passwords.Step(l.Now(), accepted, deaf)

@@ -7,7 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/secretref"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 )
 
 // CheckCertificates refuses the certificates of a service that the proxy would refuse. All services share the proxy.
@@ -31,8 +31,8 @@ func CheckCertificates(s api.Service, secret func(name string) (string, error)) 
 		if err != nil {
 			return err
 		}
-		if err := front.CheckCertificate(text, site.Host); err != nil {
-			return refuse("the secret in %s of service %q %s", front.CertificateKey, s.Name, err)
+		if err := ingress.CheckCertificate(text, site.Host); err != nil {
+			return refuse("the secret in %s of service %q %s", ingress.CertificateKey, s.Name, err)
 		}
 	}
 	if s.Certificate == "" || s.Certificate == api.EndpointCertificate {

@@ -14,12 +14,12 @@ import (
 	"devctl/internal/api/execstream"
 	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/maintenance/patching"
+	"devctl/internal/kinds/observability/alarms"
 	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/environments"
-	"devctl/internal/kinds/watch/alarms"
-	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/balancer"
 )
 

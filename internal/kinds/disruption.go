@@ -2,13 +2,13 @@ package kinds
 
 import (
 	"devctl/api"
-	"devctl/internal/kinds/watch/patching"
-	"devctl/internal/kinds/watch/steady"
+	"devctl/internal/kinds/maintenance/disruption"
+	"devctl/internal/kinds/maintenance/patching"
 )
 
 // Objections says why an update or scaling may not take these nodes down now.
 func Objections(st api.Status, nodes ...api.Identity) []string {
-	return steady.Stack{Status: st, Needs: Needs}.Objections(steady.Update, nodes...)
+	return disruption.Stack{Status: st, Needs: Needs}.Objections(disruption.Update, nodes...)
 }
 
 // Primaries returns the databases whose primary should leave a node before it goes down.

@@ -7,6 +7,10 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/maintenance/chaos"
+	"devctl/internal/kinds/maintenance/patching"
+	"devctl/internal/kinds/observability/alarms"
+	"devctl/internal/kinds/observability/monitoring"
 	"devctl/internal/kinds/postgres/postgresbackups"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/kinds/postgres/postgresservers"
@@ -20,21 +24,17 @@ import (
 	"devctl/internal/kinds/services/folders"
 	"devctl/internal/kinds/services/routes"
 	"devctl/internal/kinds/services/volumebackups"
-	"devctl/internal/kinds/watch/alarms"
-	"devctl/internal/kinds/watch/chaos"
-	"devctl/internal/kinds/watch/monitoring"
-	"devctl/internal/kinds/watch/patching"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/kinds/web/externalbalancer"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/kinds/web/login"
-	"devctl/internal/kinds/web/transport"
+	"devctl/internal/kinds/web/tlsmigration"
 )
 
 // All contains each kind, in the order in which new services start.
 var All = []kind.Kind{
-	transport.Kind,
+	tlsmigration.Kind,
 	rediscluster.Kind,
 	balancer.Kind,
 	containers.Kind,
@@ -42,7 +42,7 @@ var All = []kind.Kind{
 	routes.Network,
 	routes.Reach,
 	routes.Databases,
-	front.Kind,
+	ingress.Kind,
 	dnsrecords.Kind,
 	externalbalancer.Kind,
 	login.Kind,

@@ -13,9 +13,9 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/kinds/redis/redisservers"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -43,8 +43,8 @@ func TestWorkingMainsGrow(t *testing.T) {
 	var current []api.Assignment
 	check := func(d api.Deployment, want map[string]string, wantRows ...string) {
 		t.Helper()
-		current = plan.Apply(current, plan.Assignments(d, current))
-		d, current = plan.Sorted(d, current)
+		current = planner.Apply(current, planner.Assignments(d, current))
+		d, current = planner.Sorted(d, current)
 		got := map[string]string{}
 		for _, a := range current {
 			if _, asked := want[a.Service]; asked && !units.IsImage(a.Unit) {
@@ -98,7 +98,7 @@ func TestWorkingMainLeaves(t *testing.T) {
 		{map[string]string{"uploads": "main-4"}, true},
 	} {
 		d.Volumes = tc.volumes
-		if got := plan.Obstacles(d, nil); (len(got) > 0) != tc.refused {
+		if got := planner.Obstacles(d, nil); (len(got) > 0) != tc.refused {
 			t.Errorf("with %v, the obstacles are %q", tc.volumes, got)
 		}
 	}
@@ -124,7 +124,7 @@ func TestWhatWorkingMainsRefuse(t *testing.T) {
 		vpn := api.Service{Name: "vpn", Image: "vpn:1", Instances: 1, CapAdd: []string{"cap_chown", "NET_ADMIN"}}
 		vpn.Process.Unconfined = []string{"seccomp"}
 		tc.d.Services = []api.Service{vpn}
-		if got := plan.Obstacles(tc.d, nil); len(got) != tc.obstacles {
+		if got := planner.Obstacles(tc.d, nil); len(got) != tc.obstacles {
 			t.Errorf("%s: the obstacles are %q, want %d", name, got, tc.obstacles)
 		}
 		if err := kinds.CheckDeployer(tc.d, api.Previewer); (err == nil) != tc.previewers {

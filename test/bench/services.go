@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 const (
@@ -133,11 +133,11 @@ func planning() time.Duration {
 		d.Services = append(d.Services, api.Service{Name: fmt.Sprint("s", i), Instances: 20, Image: "web:1", StartFirst: true, Ports: []api.ServicePort{{Target: 80}}})
 	}
 	var current []api.Assignment
-	now := plan.Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}}
+	now := planner.Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}}
 	for _, n := range d.Nodes {
 		now.Live[n.Name], now.Units[n.Name] = true, map[string]api.UnitStatus{}
 	}
-	for _, op := range plan.Assignments(d, nil) {
+	for _, op := range planner.Assignments(d, nil) {
 		a := op.Assignment
 		current, now.Units[a.Node][a.Unit] = append(current, a), api.UnitStatus{Active: "active", Sub: "running", Hash: a.Hash}
 	}
@@ -146,7 +146,7 @@ func planning() time.Duration {
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	begun := time.Now()
-	plan.Next(plan.Assignments(d, current), current, now)
+	planner.Next(planner.Assignments(d, current), current, now)
 	return time.Since(begun)
 }
 

@@ -39,7 +39,7 @@ var reach = []struct{ from, never, why string }{
 	{"cmd/devctl-supervisor", "devctl/stacks", "a supervisor gets groups, never the spec"},
 	{"internal/controller", "devctl/internal/agent", "they talk through etcd; what they share is in api and internal/etcd/discovery"},
 	{"internal/agent", "devctl/internal/controller", "they talk through etcd; what they share is in api and internal/etcd/discovery"},
-	{"internal/agent", "devctl/internal/kinds/plan", "agents carry out assignments, the leader alone makes them"},
+	{"internal/agent", "devctl/internal/planner", "agents carry out assignments, the leader alone makes them"},
 	{"stacks", "devctl/internal/engine", "the program is run by the engine and does not know it"},
 	{"stacks", "devctl/internal/clouds/localcloud/...", "the program knows the Cloud interface, no cloud"},
 	{"stacks", "devctl/components/local", "the program knows the Cloud interface, no cloud"},
@@ -106,20 +106,20 @@ var pure = []struct{ place, why string }{
 	{"ignition", "the same spec is the same bytes: else machines are replaced for nothing"},
 	{"units", "the same arguments are the same unit: else services restart for nothing"},
 	{"api/facts", "pure packages use it"},
-	{"internal/kinds/plan", "every controller must get the same plan from the same state"},
+	{"internal/planner", "every controller must get the same plan from the same state"},
 	{"internal/kinds/web/balancer/balancer.go", "the same state is the same plan"},
 	{"internal/kinds/web/balancer/status.go", "the same state is the same status"},
 	{"internal/kinds/services/containers/check.go", "the same state is the same plan"},
 	{"internal/kinds/services/containers/containers.go", "the same state is the same plan"},
 	{"internal/kinds/services/containers/disks.go", "the same state is the same plan"},
-	{"internal/kinds/watch/chaos/guard.go", "seeded tests repeat its decisions"},
-	{"internal/kinds/watch/chaos/holdings.go", "seeded tests repeat its decisions"},
-	{"internal/kinds/watch/chaos/schedule.go", "seeded tests repeat its decisions"},
-	{"internal/kinds/watch/patching/turn.go", "the next leader must take the same step"},
+	{"internal/kinds/maintenance/chaos/guard.go", "seeded tests repeat its decisions"},
+	{"internal/kinds/maintenance/chaos/holdings.go", "seeded tests repeat its decisions"},
+	{"internal/kinds/maintenance/chaos/schedule.go", "seeded tests repeat its decisions"},
+	{"internal/kinds/maintenance/patching/turn.go", "the next leader must take the same step"},
 	{"internal/controller/state", "every controller must draw the same conclusions"},
 	{"internal/controller/autoscale", "seeded tests repeat its decisions"},
 	{"internal/kinds/capacity", "the same state is the same plan"},
-	{"internal/kinds/schedule", "the same state is the same plan"},
+	{"internal/kinds/scheduler", "the same state is the same plan"},
 	{"internal/kinds/services/containers/runs.go", "the same state is the same plan"},
 	{"internal/kinds/redis/redishost/units.go", "the same state is the same plan"},
 	{"internal/kinds/services/containers/services.go", "the same state is the same plan"},
@@ -154,8 +154,8 @@ var (
 
 // neutral lists general packages whose comments name no product either, except in types of the wire.
 var neutral = []string{
-	"internal/kinds/kind", "internal/kinds/schedule", "internal/kinds/backups",
-	"internal/kinds/plan", "internal/agent", "internal/controller/nodeauth", "internal/controller/events",
+	"internal/kinds/kind", "internal/kinds/scheduler", "internal/kinds/backups",
+	"internal/planner", "internal/agent", "internal/controller/nodeauth", "internal/controller/events",
 }
 
 var (

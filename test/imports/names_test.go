@@ -30,8 +30,8 @@ var products = []rule{
 		pattern: regexp.MustCompile(`(?i:sentinel)|[Rr]edis|REDIS`),
 		homes: []string{
 			"images", "backup/part.go", "backup/rdb", "proxy/haproxy", "proxy/gateway", "kinds/capacity",
-			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/watch/alarms",
-			"kinds/watch/chaos/holdings.go", "kinds/watch/patching/holdings.go", "kinds/watch/steady/data.go",
+			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/observability/alarms",
+			"kinds/maintenance/chaos/holdings.go", "kinds/maintenance/patching/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go",
 		},
 		exceptions: []string{
@@ -50,8 +50,8 @@ var products = []rule{
 		pattern: regexp.MustCompile(`(?i:postgres)`),
 		homes: []string{
 			"api", "backup", "backup/wal", "proxy/gateway", "kinds/capacity", "kinds/services/containers",
-			"kinds/services/environments/databases.go", "kinds/watch/chaos/holdings.go", "kinds/web/transport",
-			"kinds/watch/patching/holdings.go", "kinds/watch/steady/data.go",
+			"kinds/services/environments/databases.go", "kinds/maintenance/chaos/holdings.go", "kinds/web/tlsmigration",
+			"kinds/maintenance/patching/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go", "ops/compose", "ops/backups", "ops/backupcheck",
 			"ops/servicediff", "cli/backupcmd", "cli/planview", "cli/view",
 		},
@@ -65,7 +65,7 @@ var products = []rule{
 	{
 		pattern: regexp.MustCompile(`(?i:patroni|backrest)`),
 		homes: []string{
-			"postgres/...", "kinds/postgres/...", "kinds/web/transport", "ops/backupcheck/postgres.go",
+			"postgres/...", "kinds/postgres/...", "kinds/web/tlsmigration", "ops/backupcheck/postgres.go",
 		},
 	},
 	{
@@ -79,14 +79,14 @@ var products = []rule{
 	{ // not prometheus/procfs, a library that reads /proc
 		pattern: regexp.MustCompile(`(?i:prometheus($|[^/]|/$|/[^p]|/prom)|alertmanager)`),
 		homes: []string{
-			"kinds/watch/...", "base/metric", "api/metrics.go", "cli/alarmcmd", "cli/statuscmd/metrics.go",
+			"kinds/observability/...", "base/metric", "api/metrics.go", "cli/alarmcmd", "cli/statuscmd/metrics.go",
 		},
 		exceptions: []string{"console/console.go", "ops/access/access.go", "proxy/haproxy/config.go"},
 	},
 	{
 		pattern: regexp.MustCompile(`web/login|\bsso/|internal/sso|(?i:oidc|openid)`),
 		homes: []string{
-			"kinds/web/transport", "kinds/services/routes", "ops/compose/auth.go", "ops/deploy/checks.go",
+			"kinds/web/tlsmigration", "kinds/services/routes", "ops/compose/auth.go", "ops/deploy/checks.go",
 			"clouds/aws/awsdriver/cirole.go",
 		},
 	},
@@ -96,8 +96,8 @@ var products = []rule{
 var folders = rule{
 	pattern: regexp.MustCompile(`^Folder(s|Names?|Nodes|Report|Status|Copy)$`),
 	homes: []string{
-		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/watch/chaos",
-		"kinds/watch/steady/data.go", "ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
+		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/maintenance/chaos",
+		"kinds/maintenance/disruption/data.go", "ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
 	},
 	exceptions: []string{"cli/planview/risks.go", "ops/machines/drain.go"},
 }
@@ -113,7 +113,7 @@ var clouds = rule{
 }
 
 // general lists the packages that know kinds of services, and no product.
-var general = []string{"kinds/kind", "kinds/plan", "kinds/schedule", "kinds/backups/...", "agent/...", "controller/..."}
+var general = []string{"kinds/kind", "planner", "kinds/scheduler", "kinds/backups/...", "agent/...", "controller/..."}
 
 // within reports whether a file is one of the places, or in one of them.
 func within(file string, places ...string) bool {
@@ -158,7 +158,7 @@ func TestNames(t *testing.T) {
 func TestGeneralCodeImportsNoProduct(t *testing.T) {
 	t.Parallel()
 	ofProduct := regexp.MustCompile(
-		`^devctl/internal/(redis|postgres|sso|proxy/(haproxy|keepalived)|kinds/(redis|postgres|services|web|watch))\b`)
+		`^devctl/internal/(redis|postgres|sso|proxy/(haproxy|keepalived)|kinds/(redis|postgres|services|web|observability|maintenance))\b`)
 	for name, p := range packages(t) {
 		isGeneral := slices.ContainsFunc(general, func(place string) bool { return matches("internal/"+place, name) })
 		for _, imported := range p.Imports {

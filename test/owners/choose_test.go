@@ -25,8 +25,8 @@ func TestChoice(t *testing.T) {
 		{"test/rehearsal/servers_a_test.go", "rehearsal " + chains, "clouds"},
 		{"go.mod Makefile", "e2e Dist Upgrade; steps upgrade", "upgrade release"},
 		{
-			"internal/kinds/watch/patching/a.go",
-			"packages devctl/internal/controller devctl/internal/kinds/watch/patching; " +
+			"internal/kinds/maintenance/patching/a.go",
+			"packages devctl/internal/controller devctl/internal/kinds/maintenance/patching; " +
 				"steps keepalived reboot replace-3 updates",
 			"faults",
 		},

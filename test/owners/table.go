@@ -40,7 +40,7 @@ var owners = []owner{
 			"examples/pulumi/... examples/zookeeper/..."},
 
 	{area: "services", tests: "Services Containers Singleton Drain", packages: "internal/controller",
-		paths: "internal/kinds/services/containers internal/kinds/plan internal/kinds/schedule internal/ops/rollout " +
+		paths: "internal/kinds/services/containers internal/planner internal/kinds/scheduler internal/ops/rollout " +
 			"internal/ops/instances internal/ops/transfer internal/cli/servicecmd internal/agent/readiness units " +
 			"internal/controller/assign internal/controller/rollout internal/controller/history internal/controller/runs " +
 			"examples/guestbook/..."},
@@ -85,19 +85,19 @@ var owners = []owner{
 	{area: "faults", tests: "Faults SmallStack", steps: "restore-etcd", packages: "internal/controller",
 		paths: "internal/etcd/... internal/ops/etcdrestore internal/controller/snapshots internal/controller/etcdmaintenance"},
 	{area: "faults", tests: "Chaos", packages: "internal/controller",
-		paths: "internal/kinds/watch/chaos internal/kinds/watch/steady internal/kinds/watch/window internal/ops/chaosprobe"},
-	{area: "faults", steps: "reboot updates", packages: "internal/controller", paths: "internal/kinds/watch/patching"},
+		paths: "internal/kinds/maintenance/chaos internal/kinds/maintenance/disruption internal/kinds/maintenance/window internal/ops/chaosprobe"},
+	{area: "faults", steps: "reboot updates", packages: "internal/controller", paths: "internal/kinds/maintenance/patching"},
 	{area: "faults", tests: "NoDocker DockerDiesHalfWay DockerRestarted Interrupted SmallStack",
 		paths: "internal/clouds/localcloud/... components/local internal/engine internal/engine/plugin " +
 			"internal/clouds/provider"},
 
 	{area: "monitoring", tests: "Monitoring",
-		paths: "internal/kinds/watch/monitoring/... internal/kinds/watch/alarms/... internal/cli/alarmcmd"},
+		paths: "internal/kinds/observability/monitoring/... internal/kinds/observability/alarms/... internal/cli/alarmcmd"},
 	{area: "monitoring", tests: "Console", paths: "internal/console/... internal/cli/consolecmd test/browser"},
 
 	{area: "security", tests: "Certificates SecretsStaySecret", packages: "internal/controller",
 		repeats: "CertificatesExpire PlainStackGetsTLS TLSBetweenNodes",
-		paths: "internal/pki internal/kinds/web/transport internal/ops/access internal/ops/secrets " +
+		paths: "internal/pki internal/kinds/web/tlsmigration internal/ops/access internal/ops/secrets " +
 			"internal/cli/secretcmd internal/controller/access internal/controller/nodeauth " +
 			"internal/controller/passwords internal/controller/server internal/agent/sshd"},
 	{area: "security", tests: "Login", paths: "internal/kinds/web/login internal/sso/..."},

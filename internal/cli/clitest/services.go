@@ -12,8 +12,8 @@ import (
 	"devctl/internal/image/dockerfile"
 	"devctl/internal/image/layers"
 	"devctl/internal/image/registry"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/planner"
 )
 
 // DeployFile deploys a Compose file. The cluster then runs it.
@@ -24,7 +24,7 @@ func (w *World) DeployFile(text string) {
 	c.Statuses = []api.Status{Status()}
 	c.OnDeploy = func() {
 		c.Desired, c.Assigned = &c.Deploys[len(c.Deploys)-1].Deployment, nil
-		for _, op := range plan.Assignments(*c.Desired, nil) {
+		for _, op := range planner.Assignments(*c.Desired, nil) {
 			c.Assigned = append(c.Assigned, op.Assignment)
 		}
 	}

@@ -23,9 +23,9 @@ import (
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/planner"
 	"devctl/stacks"
 	"devctl/units"
 )
@@ -260,7 +260,7 @@ func Assignments(spec *stacks.Spec, refs api.ServiceImages, services ...api.Serv
 	spec.AddServices(&deployment, services)
 	deployment.Nodes = append(deployment.Nodes, anyWorker(spec)...)
 	deployment.Endpoint.Address = cmp.Or(deployment.Endpoint.Address, "<endpoint>")
-	return lists.Map(plan.Assignments(deployment, nil), func(op plan.Operation) api.Assignment { return op.Assignment })
+	return lists.Map(planner.Assignments(deployment, nil), func(op planner.Operation) api.Assignment { return op.Assignment })
 }
 
 func indentJSON(data []byte) string {

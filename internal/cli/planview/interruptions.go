@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/deploy"
+	"devctl/internal/planner"
 )
 
 // interruption returns what clients notice of services that have no running instance for a while, and why.
 func (d *Deployment) interruption() (Notice, string) {
 	notice, reasons := NoticeNothing, []string(nil)
 	restarted := d.restarted()
-	for _, h := range plan.Handovers(d.Operations, d.Before) {
+	for _, h := range planner.Handovers(d.Operations, d.Before) {
 		from, to := h.From.Service, h.To.Service
 		why := fmt.Sprintf("%s has a volume, so it stops before %s starts", from, to)
 		if from == to {
@@ -56,7 +56,7 @@ func (d *Deployment) waits(restarted []string) (reasons []string) {
 func (d *Deployment) restarted() (names []string) {
 	for _, op := range d.Operations {
 		a := op.Assignment
-		if op.Kind == plan.Put && op.Replaces != "" && d.hasClients(a) && d.alone(a) {
+		if op.Kind == planner.Put && op.Replaces != "" && d.hasClients(a) && d.alone(a) {
 			names = append(names, a.Service)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 
 	"devctl/api"
 	"devctl/ignition/diff"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/servicediff"
+	"devctl/internal/planner"
 )
 
 // kindService is the kind of the settings of a service that are in none of its units.
@@ -24,7 +24,7 @@ func (d *Deployment) successors() map[string]api.Assignment {
 	key := func(a api.Assignment) string { return fmt.Sprint(a.Service, " ", a.Instance.Number) }
 	deleted := map[string]string{}
 	for _, op := range d.Operations {
-		if a := op.Assignment; op.Kind == plan.Delete && a.Instance != nil {
+		if a := op.Assignment; op.Kind == planner.Delete && a.Instance != nil {
 			deleted[key(a)] = a.Unit
 		}
 	}
@@ -74,12 +74,12 @@ func (d *Deployment) steps(successors map[string]api.Assignment) []string {
 			continue
 		case op.Creates():
 			verb = "start"
-		case op.Kind == plan.Delete:
+		case op.Kind == planner.Delete:
 			verb = "remove"
 		}
 		reason := strings.ReplaceAll(op.Reason, path.Join(api.ServicesDir, a.Unit)+"/", "") + replaced[a.Unit]
 		for _, other := range a.After {
-			if op.Creates() || op.Kind == plan.Put && other.Ended {
+			if op.Creates() || op.Kind == planner.Put && other.Ended {
 				reason += ", waits for " + other.Service
 			}
 		}

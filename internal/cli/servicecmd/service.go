@@ -20,9 +20,9 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
 	"devctl/internal/ops/picored"
+	"devctl/internal/planner"
 )
 
 func NewServiceCommand(d *session.Session) *cobra.Command {
@@ -196,7 +196,7 @@ func runServiceShow(ctx context.Context, d *session.Session, name string, format
 				v.Where = append(v.Where, instanceOn(st, a))
 			}
 		}
-		slices.SortFunc(v.Where, func(a, b instanceView) int { return plan.CompareNames(a.Name, b.Name) })
+		slices.SortFunc(v.Where, func(a, b instanceView) int { return planner.CompareNames(a.Name, b.Name) })
 		return d.Write(format, v, serviceLines(d, v)...)
 	})
 }

@@ -28,7 +28,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/layers"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -222,7 +222,7 @@ func TestOperatorDeploys(t *testing.T) {
 	before := w.Cluster.Deploys[0]
 	w.Cluster.Desired = &before.Deployment
 	w.Cluster.Assigned = nil
-	for _, op := range plan.Assignments(before.Deployment, nil) {
+	for _, op := range planner.Assignments(before.Deployment, nil) {
 		w.Cluster.Assigned = append(w.Cluster.Assigned, op.Assignment)
 	}
 	w.Fake.Read = func(context.Context, string) (map[string]engine.Output, error) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"devctl/internal/base/textfile"
-	"devctl/internal/kinds/watch/patching"
+	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )

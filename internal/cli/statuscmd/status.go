@@ -15,8 +15,8 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
+	"devctl/internal/planner"
 )
 
 type statusOptions struct {
@@ -95,7 +95,7 @@ func statusLines(st api.Status, now time.Time, s output.Style) []string {
 		}
 	}
 	lines := []string{fmt.Sprintf("Stack %s: %s, %s", s.Bold(st.Stack), verdictText(st, now, s), deployed), ""}
-	expected := slices.SortedFunc(slices.Values(slices.Concat(st.Nodes, st.Missing)), plan.CompareNodes)
+	expected := slices.SortedFunc(slices.Values(slices.Concat(st.Nodes, st.Missing)), planner.CompareNodes)
 	lines = append(lines, nodeGrid(expected, now, s).Lines()...)
 	if names := ops.Outdated(st.Nodes); len(names) > 0 {
 		lines = append(lines, s.Warn(ops.OutdatedText(names)))

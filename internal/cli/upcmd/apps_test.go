@@ -10,7 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/engine"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -76,7 +76,7 @@ func (w appsWorld) deploy(dir, app string) {
 	sent := c.Own[len(c.Own)-1]
 	c.Desired.Services = c.Desired.Apps.Merge(app, sent.Services, c.Desired.Services)
 	c.Repository = sent.Repository
-	c.Assigned = plan.Apply(c.Assigned, plan.Assignments(*c.Desired, c.Assigned))
+	c.Assigned = planner.Apply(c.Assigned, planner.Assignments(*c.Desired, c.Assigned))
 }
 
 func TestOnlyUpRemovesAnApp(t *testing.T) {

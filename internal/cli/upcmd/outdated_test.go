@@ -16,8 +16,8 @@ import (
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -128,7 +128,7 @@ func TestPreviewShowsWhatWaits(t *testing.T) {
 		}
 		deployed := spec.Deployment(clitest.Images().Deployed(), nil)
 		deployed.Redis.Endpoint, w.Cluster.Assigned = clitest.Outputs().Endpoint.Address, nil
-		for _, op := range plan.Assignments(deployed, nil) {
+		for _, op := range planner.Assignments(deployed, nil) {
 			w.Cluster.Assigned = append(w.Cluster.Assigned, op.Assignment)
 		}
 		w.Env.PreviewEvents = []engine.Event{planned(engine.OpSame, "do:Droplet", "main-2")}

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/internal/pki"
@@ -93,7 +93,7 @@ func runTrust(ctx context.Context, d *session.Session) error {
 // warnOfWildcards names the wildcards whose names this machine cannot find.
 func warnOfWildcards(d *session.Session, st api.Status, address string) {
 	for _, url := range st.URLs() {
-		site, err := front.ParseSite(strings.TrimPrefix(url, "https://"))
+		site, err := ingress.ParseSite(strings.TrimPrefix(url, "https://"))
 		if err == nil && api.IsWildcard(site.Host) && !gateway.IsLocalhost(site.Host) {
 			d.Warnf("/etc/hosts cannot have %s: add each name there with %s, or use .localhost.", site.Host, address)
 		}
@@ -134,7 +134,7 @@ func windowsAdvice(file string, sites host.Sites) string {
 func sitesOf(spec *stacks.Spec, out *stacks.Outputs, st api.Status) host.Sites {
 	sites := host.Sites{Stack: spec.Stack, Address: view.ClientAddress(out.Endpoint.Address, 0), CA: string(pki.Bundle(out.CACert).Signer())}
 	for _, url := range st.URLs() {
-		site, err := front.ParseSite(strings.TrimPrefix(url, "https://"))
+		site, err := ingress.ParseSite(strings.TrimPrefix(url, "https://"))
 		name := strings.TrimPrefix(site.Host, api.WildcardPrefix) // the CA also counts for the names below each host
 		if err == nil && !slices.Contains(sites.Hosts, name) {
 			sites.Hosts = append(sites.Hosts, name)
@@ -149,7 +149,7 @@ func beforeBrowsing(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, 
 	switch {
 	case len(sites.Hosts) == 0:
 	case d.Driver(spec.Provider).Host == nil:
-		if at := slices.IndexFunc(st.Kinds, func(k api.KindStatus) bool { return k.Name == front.Row }); at >= 0 {
+		if at := slices.IndexFunc(st.Kinds, func(k api.KindStatus) bool { return k.Name == ingress.Row }); at >= 0 {
 			return []string{"", "HTTPS: " + st.Kinds[at].Text + "."}
 		}
 	case !d.Trust.Has(sites):

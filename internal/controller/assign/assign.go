@@ -17,7 +17,7 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 const (
@@ -26,11 +26,11 @@ const (
 )
 
 // Grant gives nodes the rights for operations that are due.
-type Grant func(context.Context, *state.State, []plan.Operation) error
+type Grant func(context.Context, *state.State, []planner.Operation) error
 
 // Pass carries out the operations that are due, and updates s.
-func Pass(ctx context.Context, term *store.Term, grant Grant, s *state.State, now plan.Observed) ([]api.Event, error) {
-	due := slices.DeleteFunc(plan.Next(s.Operations(), s.Assignments, now), s.Oversized)
+func Pass(ctx context.Context, term *store.Term, grant Grant, s *state.State, now planner.Observed) ([]api.Event, error) {
+	due := slices.DeleteFunc(planner.Next(s.Operations(), s.Assignments, now), s.Oversized)
 	var news []api.Event
 	if err := errors.Join(keepVolumes(ctx, term, s, due), grant(ctx, s, due)); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func Pass(ctx context.Context, term *store.Term, grant Grant, s *state.State, no
 			return news, fmt.Errorf("write assignments: %w", err)
 		}
 		for _, op := range due[done:][:len(writes)] {
-			if op.Kind == plan.Put || !op.Assignment.Once() { // runs.Keep reports the end of a run
+			if op.Kind == planner.Put || !op.Assignment.Once() { // runs.Keep reports the end of a run
 				news = append(news, events.OfOperation(op))
 			}
 			term.Log.Info("assignment changed", "kind", op.Kind, "node", op.Assignment.Node, "unit", op.Assignment.Unit, "reason", op.Reason)
@@ -58,12 +58,12 @@ func Pass(ctx context.Context, term *store.Term, grant Grant, s *state.State, no
 }
 
 // firstWrites returns the writes for as many of the first operations as fit into one transaction, and at least one.
-func firstWrites(ops []plan.Operation) (writes []clientv3.Op) {
+func firstWrites(ops []planner.Operation) (writes []clientv3.Op) {
 	size := 0
 	for _, op := range ops[:min(len(ops), batch)] {
 		a := op.Assignment
 		key := discovery.AssignmentKey(a.Node, a.Unit)
-		if op.Kind == plan.Delete {
+		if op.Kind == planner.Delete {
 			writes = append(writes, clientv3.OpDelete(key))
 			continue
 		}
@@ -79,10 +79,10 @@ func firstWrites(ops []plan.Operation) (writes []clientv3.Op) {
 
 // keepVolumes stores which nodes will have new volumes. It does so before the first container can write to one: from then
 // on, only this node may run services that use it.
-func keepVolumes(ctx context.Context, term *store.Term, s *state.State, due []plan.Operation) error {
+func keepVolumes(ctx context.Context, term *store.Term, s *state.State, due []planner.Operation) error {
 	added := map[string]string{}
 	for _, op := range due {
-		if op.Kind != plan.Put || op.Assignment.Instance == nil {
+		if op.Kind != planner.Put || op.Assignment.Instance == nil {
 			continue
 		}
 		for _, name := range op.Assignment.Instance.Volumes {
@@ -105,10 +105,10 @@ func keepVolumes(ctx context.Context, term *store.Term, s *state.State, due []pl
 }
 
 // share stores the shared files of the operations, and returns the operations in the form for etcd.
-func share(ctx context.Context, term *store.Term, s state.State, ops []plan.Operation) ([]plan.Operation, error) {
+func share(ctx context.Context, term *store.Term, s state.State, ops []planner.Operation) ([]planner.Operation, error) {
 	ops, contents := slices.Clone(ops), api.Contents{}
 	for i, op := range ops {
-		if op.Kind == plan.Put {
+		if op.Kind == planner.Put {
 			ops[i].Assignment = s.ForEtcd(op.Assignment, contents)
 		}
 	}
@@ -129,7 +129,7 @@ func share(ctx context.Context, term *store.Term, s state.State, ops []plan.Oper
 }
 
 // replacedBy returns the content that a shared file replaces on the first node that gets it, or "".
-func replacedBy(hash string, ops []plan.Operation, current []api.Assignment) string {
+func replacedBy(hash string, ops []planner.Operation, current []api.Assignment) string {
 	for _, op := range ops {
 		a := op.Assignment
 		if op.Replaces == "" || len(a.Shared) == 0 {
@@ -174,7 +174,7 @@ func placed(s state.State) api.Placement {
 	for _, n := range s.Deployment.Nodes {
 		addresses[n.Name] = n.Address
 	}
-	_, sorted := plan.Sorted(*s.Deployment, s.Assignments)
+	_, sorted := planner.Sorted(*s.Deployment, s.Assignments)
 	return kinds.Placement(sorted, addresses)
 }
 

@@ -19,7 +19,7 @@ import (
 	"devctl/internal/controller/status"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/test/poll"
 	"devctl/units"
 )
@@ -28,8 +28,8 @@ import (
 func TestFirstWrites(t *testing.T) {
 	t.Parallel()
 	for size, want := range map[int]int{1: batch, 100 << 10: 5, 600 << 10: 1} {
-		op := plan.Operation{Kind: plan.Put, Assignment: api.Assignment{Node: "worker-1", Text: strings.Repeat("a", size)}}
-		if got := len(firstWrites(slices.Repeat([]plan.Operation{op}, 40))); got != want {
+		op := planner.Operation{Kind: planner.Put, Assignment: api.Assignment{Node: "worker-1", Text: strings.Repeat("a", size)}}
+		if got := len(firstWrites(slices.Repeat([]planner.Operation{op}, 40))); got != want {
 			t.Errorf("%d assignments of %d bytes are written at once, want %d", got, size, want)
 		}
 	}

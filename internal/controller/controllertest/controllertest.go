@@ -22,8 +22,8 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/redis/rediscluster"
+	"devctl/internal/planner"
 	"devctl/test/poll"
 )
 
@@ -81,7 +81,7 @@ func WorkingMains(numbers ...int) api.Deployment {
 func WholeState() state.State {
 	d := Deployment(2, 3)
 	s := state.State{Leading: true, Deployment: &d, Deployed: "abc", Units: map[string]map[string]api.UnitStatus{}}
-	for _, op := range plan.Assignments(d, nil) {
+	for _, op := range planner.Assignments(d, nil) {
 		s.Assignments = append(s.Assignments, op.Assignment)
 	}
 	for _, n := range d.Nodes {

@@ -10,7 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/controller/runs"
 	"devctl/internal/controller/state"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // Story is a cluster that changes step by step.
@@ -40,7 +40,7 @@ func (s *Story) Step(after time.Duration) []string {
 	s.Now = s.Now.Add(after)
 	s.State.Runs, _ = runs.Next(s.State.Runs, s.State, s.Now)
 	s.State.Assignments = nil
-	for _, op := range plan.Assignments(s.State.Target(), nil) {
+	for _, op := range planner.Assignments(s.State.Target(), nil) {
 		if op.Assignment.Instance != nil {
 			s.State.Assignments = append(s.State.Assignments, op.Assignment)
 		}

@@ -17,7 +17,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // errRaced lets a client repeat its request, which then gets the other app's new services.
@@ -39,7 +39,7 @@ func checkKeepsApps(r *http.Request, s state.State, next api.Deployment) error {
 
 // withApps returns the owner's services in a deployment, with the running ones of the apps that it lists.
 func withApps(d api.Deployment, running []api.Service) []api.Service {
-	return d.Apps.Merge("", d.Services, plan.OnEachWorker(running, d.Nodes))
+	return d.Apps.Merge("", d.Services, planner.OnEachWorker(running, d.Nodes))
 }
 
 // ofApp returns the end of a message that names the state's app, if it has one.

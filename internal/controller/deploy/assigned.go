@@ -15,7 +15,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // getAssignments returns what the nodes have to run, as stored in etcd: with placeholders for secrets.
@@ -65,7 +65,7 @@ func (h API) assignedFor(r *http.Request) (api.Assigned, error) {
 
 func (h API) assigned(ctx context.Context, s state.State) (api.Assigned, error) {
 	assigned := slices.SortedFunc(slices.Values(s.Assignments), func(a, b api.Assignment) int {
-		return cmp.Or(plan.CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
+		return cmp.Or(planner.CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
 	})
 	live, silent := s.Around()
 	out := api.Assigned{

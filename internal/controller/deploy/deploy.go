@@ -29,7 +29,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // API accepts deployments, and changes of their parts.
@@ -195,7 +195,7 @@ func obstaclesFor(s state.State, next api.Deployment) []string {
 	if s.Worked != nil {
 		worked = slices.Concat(s.Worked.Services, s.Worked.Fallbacks)
 	}
-	return plan.ObstaclesFor(s.Owner(), next, s.Assignments, worked)
+	return planner.ObstaclesFor(s.Owner(), next, s.Assignments, worked)
 }
 
 // errOvertaken refuses a deployment that would undo another one.

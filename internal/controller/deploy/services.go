@@ -16,7 +16,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // errNotDeployed refuses what needs a deployment by an admin.
@@ -97,9 +97,9 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no release %d", req.Number), Hint: "`devctl history` lists them."}
 	}
 	d := *s.Deployment
-	own := plan.OnEachWorker(kinds.RollBack(all[at].Services, s.Own(d.Services)), d.Nodes)
+	own := planner.OnEachWorker(kinds.RollBack(all[at].Services, s.Own(d.Services)), d.Nodes)
 	for i, old := range own {
-		own[i].Control = plan.ControlOf(old, s.Deployment.Services)
+		own[i].Control = planner.ControlOf(old, s.Deployment.Services)
 	}
 	d.Services = s.WithOwn(own, d.Services)
 	if problems := rollbackRefusals(*s.Deployment, own, server.RoleOf(r)); len(problems) > 0 {

@@ -13,7 +13,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // TestUpgradeRepeatsNothing has an older devctl that has reported the same state, and stored this in another way.
@@ -64,7 +64,7 @@ func TestToldUnits(t *testing.T) {
 		s.Deployment, s.Nodes = &api.Deployment{}, nil
 		for n := range step.nodes {
 			node := fmt.Sprint("worker-", n)
-			s.Apply(plan.Operation{Kind: plan.Put, Assignment: api.Assignment{Node: node, Unit: "a", Hash: "1"}})
+			s.Apply(planner.Operation{Kind: planner.Put, Assignment: api.Assignment{Node: node, Unit: "a", Hash: "1"}})
 			s.Units[node], want[node+"/a"] = map[string]api.UnitStatus{"a": {Active: "active", Hash: "1"}}, state.ToldUnit{Hash: "1", Active: true}
 		}
 		if err := (&events.Teller{Term: l}).Tell(t.Context(), s, api.Status{}, nil); err != nil {

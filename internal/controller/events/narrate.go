@@ -11,7 +11,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -21,10 +21,10 @@ func OfDeployment(revision string) api.Event {
 }
 
 // OfOperation reports a change of the assignments.
-func OfOperation(op plan.Operation) api.Event {
+func OfOperation(op planner.Operation) api.Event {
 	verb := "starts"
 	switch {
-	case op.Kind == plan.Delete:
+	case op.Kind == planner.Delete:
 		verb = "is removed"
 	case !op.Creates():
 		verb = "is updated"
@@ -82,13 +82,13 @@ func (n *narrator) nodes() {
 			n.say(kind.Info, r.Name, "", "%s sends heartbeats again, after %s", r.Name, n.now.Sub(t.Silent).Round(time.Second))
 		}
 		t = state.ToldNode{ID: r.ID, Repaired: n.repairs(r, t.Repaired)}
-		if n.state.Deployment != nil && plan.IsElastic(*n.state.Deployment, r.Identity) {
+		if n.state.Deployment != nil && planner.IsElastic(*n.state.Deployment, r.Identity) {
 			t.Elastic = &r.Identity
 		}
 		n.after.Nodes[r.Name] = t
 	}
 	records, expects := n.state.Records(), n.state.Expected()
-	for _, name := range slices.SortedFunc(maps.Keys(n.before.Nodes), plan.CompareNames) {
+	for _, name := range slices.SortedFunc(maps.Keys(n.before.Nodes), planner.CompareNames) {
 		t := n.before.Nodes[name]
 		if records[name] != nil {
 			continue

@@ -21,7 +21,7 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // API shows the history.
@@ -55,7 +55,7 @@ func releaseKey(app string, number int) string { return fmt.Sprintf("%s%010d", p
 // versionsOf returns what tells releases apart. Restarts, stops and new workers do not.
 func versionsOf(services []api.Service) api.ServiceVersions {
 	out := api.ServiceVersions{}
-	for _, s := range plan.OnEachWorker(services, nil) {
+	for _, s := range planner.OnEachWorker(services, nil) {
 		s.Control = api.Control{}
 		out[s.Name] = state.HashOf(s)
 	}

@@ -16,7 +16,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // ensureNodeUser ensures that etcd knows the user of a node and allows it exactly what the node's role and its
@@ -66,10 +66,10 @@ func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 
 // Grant gives workers and data nodes the rights for the units that they are about to get. It also lets agents of the first
 // release report such units. KeepUsers revokes old grants.
-func (reg *Registry) Grant(ctx context.Context, s *state.State, due []plan.Operation) error {
+func (reg *Registry) Grant(ctx context.Context, s *state.State, due []planner.Operation) error {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
-	coming := byNode(plan.Apply(nil, due))
+	coming := byNode(planner.Apply(nil, due))
 	reg.promised.Lock()
 	defer reg.promised.Unlock()
 	reg.promised.add(coming)

@@ -23,8 +23,8 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
+	"devctl/internal/planner"
 )
 
 // Registry issues the certificates of nodes, and keeps their users in etcd. A controller has one.
@@ -67,7 +67,7 @@ func (reg *Registry) postJoin(w http.ResponseWriter, r *http.Request, req api.Jo
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), authTimeout)
 	defer cancel()
-	if s.Deployment != nil && plan.IsElastic(*s.Deployment, req.Identity) {
+	if s.Deployment != nil && planner.IsElastic(*s.Deployment, req.Identity) {
 		if err := reg.noteAddress(ctx, req.Name, req.Address); errors.Is(err, errManyNames) {
 			return err
 		} else if err != nil {
@@ -151,7 +151,7 @@ func checkPlace(s state.State, id api.Identity) error {
 		d = *s.Deployment
 	}
 	if id.Role == api.RoleWorker && d.Workers != nil {
-		if !plan.IsElastic(d, id) {
+		if !planner.IsElastic(d, id) {
 			return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("%s at %s is not an elastic worker: their addresses are in %s, and their names contain the end of the machine's ID", id.Name, id.Address, d.Workers.Network)}
 		}
 	} else if !regexp.MustCompile(`^` + string(id.Role) + `-[1-9][0-9]{0,3}$`).MatchString(id.Name) {

@@ -23,7 +23,7 @@ import (
 	"devctl/internal/controller/status"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/discovery/etcdtest"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // TestElasticJoin checks which nodes may join as elastic workers. Other nodes join as before.
@@ -163,7 +163,7 @@ func TestElasticWorkersComeAndGo(t *testing.T) {
 		s.Nodes = append(s.Nodes, api.NodeRecord{ID: "i-" + name, Identity: api.Identity{Stack: controllertest.Stack, Name: name, Role: api.RoleWorker, Zone: "a", Address: address}})
 	}
 	balancers := func() (out []string) {
-		for _, op := range plan.Assignments(s.Target(), s.Assignments) {
+		for _, op := range planner.Assignments(s.Target(), s.Assignments) {
 			s.Apply(op)
 		}
 		for _, a := range s.Assignments {

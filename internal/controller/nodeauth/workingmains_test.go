@@ -10,7 +10,7 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/internal/postgres"
 )
 
@@ -31,7 +31,7 @@ func TestRightsOfWorkingMains(t *testing.T) {
 			t.Errorf("%s, the node has the rights %v", when, have)
 		}
 	}
-	due := []plan.Operation{{Kind: plan.Put, Assignment: api.Assignment{Node: "main-1", Unit: postgres.BridgeName}}}
+	due := []planner.Operation{{Kind: planner.Put, Assignment: api.Assignment{Node: "main-1", Unit: postgres.BridgeName}}}
 	check("at first", reg.ensureMainUser(ctx, "main-1"), false)
 	check("with a database", reg.Grant(ctx, &state.State{Deployment: &d}, due), true)
 	check("under a new leader", reg.ensureMainUser(ctx, "main-1"), true)

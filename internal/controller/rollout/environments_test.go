@@ -9,8 +9,8 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/status"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/environments"
+	"devctl/internal/planner"
 )
 
 // TestEnvironmentsHaveTheSameJudge gives an environment's service the faults that roll back other owners.
@@ -72,10 +72,10 @@ func TestEnvironmentsHaveTheSameJudge(t *testing.T) {
 	if got := status.OfEnvironment(*s, e).Failure; got == nil || got.Crashes != 2 {
 		t.Errorf("after two crashes, the failure is %+v", got)
 	}
-	if pending, _ := after(plan.Probation/2, "active", "running"); !pending || !TriesEnvironments(*s) {
+	if pending, _ := after(planner.Probation/2, "active", "running"); !pending || !TriesEnvironments(*s) {
 		t.Error("it has no probation")
 	}
-	if pending, _ := after(plan.Probation, "active", "running"); pending || TriesEnvironments(*s) {
+	if pending, _ := after(planner.Probation, "active", "running"); pending || TriesEnvironments(*s) {
 		t.Error("it is still on trial after its probation")
 	}
 	story.Report(web.Name, "failed", "failed", "its log")

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/runs"
 	"devctl/internal/controller/status"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -21,7 +21,7 @@ func pass(s *controllertest.Story) {
 		st.Worked = new(working(*st, ops, now))
 	}
 	st.Runs, _ = runs.Next(st.Runs, *st, s.Now)
-	st.Apply(plan.Next(st.Operations(), st.Assignments, st.Observed())...)
+	st.Apply(planner.Next(st.Operations(), st.Assignments, st.Observed())...)
 	_, st.Told = events.Narrate(*st, api.Status{}, nil, s.Now)
 	for _, n := range st.Nodes {
 		st.Units[n.Name] = map[string]api.UnitStatus{}

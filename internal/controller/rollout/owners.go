@@ -9,7 +9,7 @@ import (
 	"devctl/internal/api/owner"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // Judges has a Judge for each owner. So the failure of one undoes no deployment of another.
@@ -42,7 +42,7 @@ func (js *Judges) Pass(ctx context.Context, s *state.State) (news []api.Event, e
 }
 
 // Observed is Judge.Observed for the whole stack.
-func (js *Judges) Observed(s state.State) plan.Observed {
+func (js *Judges) Observed(s state.State) planner.Observed {
 	parts := append(s.Parts(), environmentsOnTrial(s)...)
 	now := js.of(parts[0]).Observed(parts[0])
 	for _, part := range parts[1:] {

@@ -19,7 +19,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -28,7 +28,7 @@ type Judge struct {
 	*store.Term
 	// Since when their instances have failed at times, have not been healthy, and have run without a check.
 	failing, starting, running timers
-	crashes                    map[unitVersion]plan.CrashCount
+	crashes                    map[unitVersion]planner.CrashCount
 }
 
 // without returns the services to run after one has failed. One that has waited for a lost node returns to its fallback.
@@ -72,8 +72,8 @@ func (j *Judge) Pass(ctx context.Context, s *state.State) ([]api.Event, error) {
 
 // works reports whether the services of the deployment run. An unchanged one need not, and nothing that waits for a lost
 // node, because that may take days. But a new one must run somewhere.
-func works(s state.State, ops []plan.Operation, now plan.Observed) bool {
-	possible, _ := plan.Split(ops, s.Assignments, now)
+func works(s state.State, ops []planner.Operation, now planner.Observed) bool {
+	possible, _ := planner.Split(ops, s.Assignments, now)
 	awaited, proven := s.Awaited(possible), cmp.Or(s.Worked, &state.Worked{}).Proven()
 	counts := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	unproven := func(a api.Assignment) bool {
@@ -87,16 +87,16 @@ func works(s state.State, ops []plan.Operation, now plan.Observed) bool {
 		return !known && untried(s, service.Name, ops, now)
 	}
 	return !slices.ContainsFunc(s.Assignments, unproven) && !slices.ContainsFunc(s.Own(s.Deployment.Services), unfinished) &&
-		!slices.ContainsFunc(possible, func(op plan.Operation) bool { return counts(op.Assignment) })
+		!slices.ContainsFunc(possible, func(op planner.Operation) bool { return counts(op.Assignment) })
 }
 
 // untried reports whether lost nodes keep all instances of a service from running in its current version.
-func untried(s state.State, service string, ops []plan.Operation, now plan.Observed) bool {
+func untried(s state.State, service string, ops []planner.Operation, now planner.Observed) bool {
 	if len(now.Lost) == 0 {
 		return false
 	}
 	wanted := false
-	for _, a := range plan.Apply(s.Assignments, ops) {
+	for _, a := range planner.Apply(s.Assignments, ops) {
 		if a.Service != service || a.Once() {
 			continue
 		}
@@ -109,7 +109,7 @@ func untried(s state.State, service string, ops []plan.Operation, now plan.Obser
 }
 
 // working returns what to remember about a deployment that works.
-func working(s state.State, ops []plan.Operation, now plan.Observed) state.Worked {
+func working(s state.State, ops []planner.Operation, now planner.Observed) state.Worked {
 	out, worked := state.Worked{Services: s.Own(s.Deployment.Services)}, s.OwnWorked()
 	if worked == nil {
 		return out
@@ -146,7 +146,7 @@ func (j *Judge) remember(ctx context.Context, s *state.State, own state.Worked) 
 // deployment.
 func (j *Judge) rollBack(ctx context.Context, s *state.State, failed string, why api.Rollback) ([]api.Event, error) {
 	back, own := *s.Deployment, without(*s.OwnWorked(), failed)
-	own.Services = plan.OnEachWorker(kinds.RollBack(own.Services, s.Own(back.Services)), back.Nodes) // the workers stay as they are
+	own.Services = planner.OnEachWorker(kinds.RollBack(own.Services, s.Own(back.Services)), back.Nodes) // the workers stay as they are
 	why.Service, own.Undone = failed, &why
 	back.Services = s.WithOwn(own.Services, back.Services)
 	w := s.WithOwnWorked(own)

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/state"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // updateOfWeb returns a story in which db and web have worked, and a new version of web was deployed but not assigned yet.
@@ -96,7 +96,7 @@ func TestProbation(t *testing.T) {
 		after  time.Duration
 		active string
 		done   bool
-	}{{0, "active", false}, {0, "activating", false}, {plan.Probation, "active", false}, {plan.Probation, "active", true}} {
+	}{{0, "active", false}, {0, "activating", false}, {planner.Probation, "active", false}, {planner.Probation, "active", true}} {
 		elapse(step.after, l.running)
 		s.Report("web", step.active, "", "")
 		if now := l.Observed(s.State); now.Done(web) != step.done || works(s.State, nil, now) != step.done {

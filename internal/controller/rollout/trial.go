@@ -11,7 +11,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
 	"devctl/internal/controller/state"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // firstHealth is the least time for an instance to open its port, or to pass its health check after its start period.
@@ -19,8 +19,8 @@ const firstHealth = 2 * time.Minute
 
 // failed returns an instance on trial that has been failing for as long as it may, or that cannot recover. It may have
 // run for moments in between.
-func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (unit api.UnitStatus, of api.Assignment, found bool) {
-	failing, starting, crashes := timers{}, timers{}, map[unitVersion]plan.CrashCount{}
+func (j *Judge) failed(s state.State, ops []planner.Operation, now planner.Observed) (unit api.UnitStatus, of api.Assignment, found bool) {
+	failing, starting, crashes := timers{}, timers{}, map[unitVersion]planner.CrashCount{}
 	for _, a := range s.OnTrial(ops, now) {
 		u, service := s.Units[a.Node][a.Unit], *s.Service(a.Service)
 		count := j.crashes[versionOf(a)]
@@ -50,7 +50,7 @@ func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (
 }
 
 // overlapAdvice returns what to say if an instance has failed while its old version runs, or else "".
-func overlapAdvice(s state.State, failed api.Assignment, now plan.Observed) string {
+func overlapAdvice(s state.State, failed api.Assignment, now planner.Observed) string {
 	service := s.Service(failed.Service)
 	isOldVersion := func(a api.Assignment) bool {
 		sameInstance := a.Service == failed.Service && a.Instance != nil && a.Instance.Number == failed.Instance.Number
@@ -86,7 +86,7 @@ func startLimit(s api.Service, u api.UnitStatus) (limit time.Duration, why strin
 }
 
 // Observed returns what the state shows, and which instances are on probation.
-func (j *Judge) Observed(s state.State) plan.Observed {
+func (j *Judge) Observed(s state.State) planner.Observed {
 	now, ops, running := s.Observed(), s.Operations(), timers{}
 	now.Unproven = map[[2]string]bool{}
 	for _, a := range s.OnTrial(ops, now) {
@@ -99,7 +99,7 @@ func (j *Judge) Observed(s state.State) plan.Observed {
 		case service.Health == nil && service.Check == nil:
 			wait = j.probation(s, a, ops)
 		case endsOldPages(a, ops):
-			wait = plan.ServingProbation
+			wait = planner.ServingProbation
 		}
 		if running.continued(j.running, a) < wait {
 			now.Unproven[[2]string{a.Node, a.Unit}] = true
@@ -111,30 +111,30 @@ func (j *Judge) Observed(s state.State) plan.Observed {
 
 // endsOldPages reports whether an instance has a host, and only the stop of the last old instance is left. The pages
 // that this one has just served still need it for their files.
-func endsOldPages(a api.Assignment, ops []plan.Operation) bool {
+func endsOldPages(a api.Assignment, ops []planner.Operation) bool {
 	if a.Instance == nil || len(a.Instance.SitePorts) == 0 {
 		return false
 	}
-	left := lists.Filter(ops, func(op plan.Operation) bool {
+	left := lists.Filter(ops, func(op planner.Operation) bool {
 		return op.Assignment.Service == a.Service && op.Assignment.Instance != nil && !op.Notes()
 	})
 	return len(left) == 1 && !left[0].Creates()
 }
 
 // probation returns how long an instance without a check must be ready until it counts as working.
-func (j *Judge) probation(s state.State, a api.Assignment, ops []plan.Operation) time.Duration {
+func (j *Judge) probation(s state.State, a api.Assignment, ops []planner.Operation) time.Duration {
 	node, _ := s.Node(a.Node)
 	reportsPorts := !version.PortReports.MissingIn(node.Version)
 	hasPorts := a.Instance != nil && len(a.Instance.Ports) > 0
 	listens := reportsPorts && hasPorts && s.Units[a.Node][a.Unit].Sub != api.SubClosed
-	stopsAnother := func(op plan.Operation) bool { return op.Assignment.Service == a.Service && !op.Creates() }
+	stopsAnother := func(op planner.Operation) bool { return op.Assignment.Service == a.Service && !op.Creates() }
 	switch {
 	case !listens, j.failing.runs(a):
-		return plan.Probation
+		return planner.Probation
 	case len(a.Instance.SitePorts) > 0, slices.ContainsFunc(ops, stopsAnother):
-		return plan.ServingProbation
+		return planner.ServingProbation
 	}
-	return plan.ShortProbation
+	return planner.ShortProbation
 }
 
 // unitVersion identifies a version of a unit.

@@ -8,7 +8,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 func TestEarlyRollback(t *testing.T) {
@@ -52,13 +52,13 @@ func TestLengthOfProbation(t *testing.T) {
 	web.Instance.Ports = map[int]int{80: 20000}
 	for _, c := range []struct {
 		agent, sub string
-		left       []plan.Operation
+		left       []planner.Operation
 		want       time.Duration
 	}{
-		{"0.4.0", "running", nil, plan.ShortProbation},
-		{"0.4.0", "running", []plan.Operation{{Kind: plan.Delete, Assignment: web}}, plan.ServingProbation},
-		{"0.4.0", api.SubClosed, nil, plan.Probation},
-		{"0.3.0", "running", nil, plan.Probation},
+		{"0.4.0", "running", nil, planner.ShortProbation},
+		{"0.4.0", "running", []planner.Operation{{Kind: planner.Delete, Assignment: web}}, planner.ServingProbation},
+		{"0.4.0", api.SubClosed, nil, planner.Probation},
+		{"0.3.0", "running", nil, planner.Probation},
 	} {
 		for i := range s.State.Nodes {
 			s.State.Nodes[i].Version = c.agent
@@ -73,7 +73,7 @@ func TestLengthOfProbation(t *testing.T) {
 		return n
 	})
 	web.Instance.SitePorts = []int{80}
-	if got := new(Judge).probation(s.State, web, nil); got != plan.ServingProbation {
+	if got := new(Judge).probation(s.State, web, nil); got != planner.ServingProbation {
 		t.Errorf("with a host: got %s", got)
 	}
 }
@@ -93,11 +93,11 @@ func TestLastOldInstanceOutlastsItsPages(t *testing.T) {
 		web.Ports = []api.ServicePort{{Target: 80}}
 		web.Check = &api.URLCheck{Port: 80, Path: "/"}
 		s := controllertest.NewStory(t, web)
-		s.State.Assignments = plan.Apply(nil, s.State.Operations())
+		s.State.Assignments = planner.Apply(nil, s.State.Operations())
 		s.State.Worked = &state.Worked{Services: []api.Service{web}}
 		s.State.Deployment.Services[0].Image = "web:2"
-		successor, _ := lists.Find(s.State.Operations(), plan.Operation.Creates)
-		s.State.Assignments = plan.Apply(s.State.Assignments, []plan.Operation{successor})
+		successor, _ := lists.Find(s.State.Operations(), planner.Operation.Creates)
+		s.State.Assignments = planner.Apply(s.State.Assignments, []planner.Operation{successor})
 		a := successor.Assignment
 		s.State.Units[a.Node] = map[string]api.UnitStatus{a.Unit: {Hash: a.Hash, Active: "active", Sub: "running"}}
 		if waits := !new(Judge).Observed(s.State).Done(a); waits != c.waits {

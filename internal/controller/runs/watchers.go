@@ -10,7 +10,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // maxPlanned is how long a planned stop or an update may take until the instance counts as down.
@@ -86,7 +86,7 @@ func between(s state.State, key string) bool {
 	is := func(a api.Assignment) bool {
 		return a.Instance != nil && strings.HasSuffix(key, fmt.Sprintf("/%s-%d", a.Service, a.Instance.Number))
 	}
-	return !slices.ContainsFunc(s.Assignments, is) && slices.ContainsFunc(s.Operations(), func(op plan.Operation) bool { return is(op.Assignment) })
+	return !slices.ContainsFunc(s.Assignments, is) && slices.ContainsFunc(s.Operations(), func(op planner.Operation) bool { return is(op.Assignment) })
 }
 
 // leftUp returns the key of an instance that has left its node while its watchers know that it is up, or else "".

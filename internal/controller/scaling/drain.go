@@ -17,7 +17,7 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // putDrain starts or ends the drain of a worker, or of a data node that an update replaces.
@@ -63,8 +63,8 @@ func (h API) drain(ctx context.Context, s *state.State, n api.NodeRecord) error 
 func left(s state.State, node string) (out api.DrainResponse) {
 	ops := s.Operations()
 	for _, a := range s.Assignments {
-		ends := func(op plan.Operation) bool {
-			return op.Kind == plan.Delete && op.Assignment.Node == node && op.Assignment.Unit == a.Unit
+		ends := func(op planner.Operation) bool {
+			return op.Kind == planner.Delete && op.Assignment.Node == node && op.Assignment.Unit == a.Unit
 		}
 		switch {
 		case a.Node == node && kinds.Balances(a) && slices.ContainsFunc(ops, ends):

@@ -10,8 +10,8 @@ import (
 	"devctl/internal/base/version"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/web/balancer"
+	"devctl/internal/planner"
 )
 
 func TestDrainWaitsUntilInstancesHaveStopped(t *testing.T) {
@@ -52,9 +52,9 @@ func TestDrainMovesTheBalancer(t *testing.T) {
 	settles := func(broken string, moving bool, want ...string) {
 		t.Helper()
 		for range 4 {
-			for _, op := range plan.Next(s.Operations(), s.Assignments, s.Observed()) {
+			for _, op := range planner.Next(s.Operations(), s.Assignments, s.Observed()) {
 				s.Assignments = slices.DeleteFunc(s.Assignments, func(a api.Assignment) bool { return a.Node == op.Assignment.Node && a.Unit == op.Assignment.Unit })
-				if op.Kind == plan.Put {
+				if op.Kind == planner.Put {
 					s.Assignments = append(s.Assignments, op.Assignment)
 				}
 			}

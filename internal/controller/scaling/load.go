@@ -8,7 +8,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/capacity"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -32,7 +32,7 @@ func (m measured) byService() map[string][]float64 {
 
 // stack describes the workers. machines and wanted are those of their group.
 func (m measured) stack(machines []string, wanted int) autoscale.Stack {
-	d, current := plan.Sorted(m.Target(), m.Assignments)
+	d, current := planner.Sorted(m.Target(), m.Assignments)
 	leaving, workers := m.Scaling.Progress.Leaving, m.workers(d, current)
 	out := autoscale.Stack{
 		Limits: m.WorkerLimits(), Wanted: wanted, Moving: moving(m.State), Settled: m.Told.Settled == m.Deployed,
@@ -122,7 +122,7 @@ func moving(s state.State) bool {
 		reported, live := s.Units[a.Node]
 		return counts(a) && live && !reported[a.Unit].Ready() && !s.Fails(a)
 	}
-	return slices.ContainsFunc(s.Assignments, starts) || slices.ContainsFunc(s.Operations(), func(op plan.Operation) bool { return counts(op.Assignment) })
+	return slices.ContainsFunc(s.Assignments, starts) || slices.ContainsFunc(s.Operations(), func(op planner.Operation) bool { return counts(op.Assignment) })
 }
 
 // rolling reports whether some workers have another configuration than others.

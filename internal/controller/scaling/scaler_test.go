@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // withSpareWorker returns a local stack whose third worker has come with the load.
@@ -21,7 +21,7 @@ func withSpareWorker(services ...api.Service) measured {
 	for i, n := range m.Nodes {
 		m.Nodes[i].Memory, m.loads[n.Name] = 1000<<20, api.Load{}
 	}
-	for _, op := range plan.Assignments(m.Target(), m.Assignments) {
+	for _, op := range planner.Assignments(m.Target(), m.Assignments) {
 		m.Apply(op)
 	}
 	return m
@@ -66,7 +66,7 @@ func TestMovedInstanceStays(t *testing.T) {
 			m.Scaling = state.Scaling{}
 		}
 		var got []string
-		for _, op := range plan.Assignments(m.Target(), m.Assignments) {
+		for _, op := range planner.Assignments(m.Target(), m.Assignments) {
 			if op.Assignment.Service == "web" {
 				if got = append(got, fmt.Sprint(op.Kind, " ", op.Assignment.Node)); len(got) == 1 {
 					m.Apply(op)
@@ -87,7 +87,7 @@ func TestAutoscaleRestartsNothing(t *testing.T) {
 	t.Parallel()
 	m := withSpareWorker(api.Service{Name: "web", Instances: 5, StartFirst: true})
 	m.Deployment.Services = []api.Service{{Name: "web", Instances: 1, StartFirst: true, Autoscale: &api.Autoscale{Min: 1, Max: 9}}}
-	if ops := plan.Assignments(m.Target(), m.Assignments); len(ops) > 0 {
+	if ops := planner.Assignments(m.Target(), m.Assignments); len(ops) > 0 {
 		t.Errorf("the new key causes %v", ops)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // Spares starts and stops the machines of spare nodes. Their volumes always stay.
@@ -39,7 +39,7 @@ func nextSpares(s state.State, needed map[string]time.Time, now time.Time) []str
 	if len(s.Deployment.Spares) == 0 {
 		return nil
 	}
-	d, current := plan.Sorted(s.Target(), s.Assignments)
+	d, current := planner.Sorted(s.Target(), s.Assignments)
 	idle := localSpareIdle
 	if d.Facts().Rented {
 		idle = cloudSpareIdle

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // spareStack is a state with two spares. Each node has 1000 MiB for Redis servers.
@@ -58,7 +58,7 @@ func (s *spareStack) pass(when string, after time.Duration, want ...string) {
 	if s.Spares = nextSpares(s.State, s.needed, s.clock); !slices.Equal(s.Spares, want) {
 		s.t.Fatalf("%s: %v are on, want %v", when, s.Spares, want)
 	}
-	for _, op := range plan.Assignments(s.Target(), s.Assignments) {
+	for _, op := range planner.Assignments(s.Target(), s.Assignments) {
 		s.Apply(op)
 		if a := op.Assignment; s.Deployment.IsSpare(a.Node) && slices.Contains([]string{api.ServiceRedis, api.ServiceBalancer, api.ServiceSentinel, "web"}, a.Service) {
 			s.t.Errorf("%s: %s", when, op)

@@ -16,7 +16,7 @@ import (
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // API lets users drain workers, and change their number.
@@ -95,7 +95,7 @@ func (h API) scale(ctx context.Context, s state.State, count int) (api.WorkersRe
 	if err != nil {
 		return api.WorkersResponse{}, err
 	}
-	surplus := plan.Surplus(machines, s.Nodes, s.Drained(), s.Assignments, max(0, min(wanted, len(machines))-count))
+	surplus := planner.Surplus(machines, s.Nodes, s.Drained(), s.Assignments, max(0, min(wanted, len(machines))-count))
 	if err := h.vacate(ctx, s, surplus); err != nil {
 		return api.WorkersResponse{}, err
 	}

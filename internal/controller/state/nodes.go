@@ -12,7 +12,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 var zoneName = regexp.MustCompile(`^[\w.-]{1,63}$`)
@@ -87,7 +87,7 @@ func (s State) Missing() []api.Identity {
 	}
 	records := s.Records()
 	missing := slices.DeleteFunc(slices.Clone(s.Target().Nodes), func(n api.Identity) bool { return records[n.Name] != nil })
-	slices.SortFunc(missing, func(a, b api.Identity) int { return plan.CompareNames(a.Name, b.Name) })
+	slices.SortFunc(missing, func(a, b api.Identity) int { return planner.CompareNames(a.Name, b.Name) })
 	return missing
 }
 
@@ -102,7 +102,7 @@ func (s State) lost() (names []string) {
 			names = append(names, name)
 		}
 	}
-	slices.SortFunc(names, plan.CompareNames)
+	slices.SortFunc(names, planner.CompareNames)
 	return names
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // itself returns a service without what a change of other services changes. One without instances, for example, leaves the
@@ -68,7 +68,7 @@ func (s State) Fails(a api.Assignment) bool {
 
 // Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for servers on
 // request, or for other owners. Nor does it wait for an unchanged service that fails. ops are what is left to do.
-func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
+func (s State) Awaited(ops []planner.Operation) func(api.Assignment) bool {
 	changed, broken := s.Changed(), map[string]bool{}
 	for _, a := range s.Assignments {
 		if a.Instance != nil && s.Worked != nil && s.Fails(a) && !slices.Contains(changed, a.Service) {
@@ -86,7 +86,7 @@ func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 
 // OnTrial returns the instances of new and changed services that their nodes have installed. An instance that one of ops replaces does
 // not count, because the new version may be its repair.
-func (s State) OnTrial(ops []plan.Operation, now plan.Observed) (out []api.Assignment) {
+func (s State) OnTrial(ops []planner.Operation, now planner.Observed) (out []api.Assignment) {
 	changed, outdated := map[string]bool{}, map[string]bool{}
 	for _, service := range now.Changed {
 		changed[service] = true
@@ -103,7 +103,7 @@ func (s State) OnTrial(ops []plan.Operation, now plan.Observed) (out []api.Assig
 }
 
 // AsWanted reports whether a service is in its wanted state: finished, stopped or serving.
-func (s State) AsWanted(service api.Service, ops []plan.Operation, now plan.Observed) bool {
+func (s State) AsWanted(service api.Service, ops []planner.Operation, now planner.Observed) bool {
 	switch {
 	case service.Trigger.Once():
 		return s.Succeeded(s.Runs, service)
@@ -115,10 +115,10 @@ func (s State) AsWanted(service api.Service, ops []plan.Operation, now plan.Obse
 }
 
 // Serves reports whether a service runs, and all of its units on live nodes are ready and up to date.
-func (s State) Serves(service string, ops []plan.Operation, now plan.Observed) bool {
+func (s State) Serves(service string, ops []planner.Operation, now planner.Observed) bool {
 	counts := func(a api.Assignment) bool { return a.Service == service && now.Live[a.Node] }
 	late := func(a api.Assignment) bool { return counts(a) && !now.Done(a) }
-	changes := slices.ContainsFunc(ops, func(op plan.Operation) bool { return counts(op.Assignment) })
+	changes := slices.ContainsFunc(ops, func(op planner.Operation) bool { return counts(op.Assignment) })
 	return !changes && slices.ContainsFunc(s.Assignments, counts) && !slices.ContainsFunc(s.Assignments, late)
 }
 

@@ -18,8 +18,8 @@ import (
 	"devctl/internal/controller/passwords"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
+	"devctl/internal/planner"
 )
 
 // State is everything the controller knows, read at one revision.
@@ -95,8 +95,8 @@ func (s State) Records() map[string]*api.NodeRecord {
 func (s State) Now(node string, t time.Time) time.Time { return t.Add(-s.Told.Clocks[node]) }
 
 // Apply updates the state with operations that were written to etcd. It keeps etcd's order, so that the next pass reuses the plan.
-func (s *State) Apply(ops ...plan.Operation) {
-	s.Assignments = plan.Apply(s.Assignments, ops)
+func (s *State) Apply(ops ...planner.Operation) {
+	s.Assignments = planner.Apply(s.Assignments, ops)
 	slices.SortFunc(s.Assignments, func(a, b api.Assignment) int {
 		return cmp.Or(strings.Compare(a.Node, b.Node), strings.Compare(a.Unit, b.Unit))
 	})
@@ -120,9 +120,9 @@ func (s State) ForKeepers(now time.Time) kind.State {
 	return kind.State{
 		Time: now, Deployment: s.WithEnvironments().Deployment, Nodes: s.Nodes, Assignments: s.Assignments, Units: s.Units, Volumes: s.Volumes,
 		Spares: s.Spares, Values: s.Values, Secrets: s.Secrets, Target: s.Target,
-		Sorted: func() (api.Deployment, []api.Assignment) { return plan.Sorted(s.Target(), s.Assignments) },
+		Sorted: func() (api.Deployment, []api.Assignment) { return planner.Sorted(s.Target(), s.Assignments) },
 		Pending: func() []api.Assignment {
-			return lists.Map(s.Operations(), func(op plan.Operation) api.Assignment { return op.Assignment })
+			return lists.Map(s.Operations(), func(op planner.Operation) api.Assignment { return op.Assignment })
 		},
 	}
 }
@@ -197,6 +197,6 @@ func (s State) ForEtcd(a api.Assignment, contents api.Contents) api.Assignment {
 }
 
 // Oversized reports whether an operation must wait for an agent that fetches shared files.
-func (s State) Oversized(op plan.Operation) bool {
-	return op.Kind == plan.Put && SharedSize(op.Assignment) > maxInAssignment && !s.shares(op.Assignment.Node)
+func (s State) Oversized(op planner.Operation) bool {
+	return op.Kind == planner.Put && SharedSize(op.Assignment) > maxInAssignment && !s.shares(op.Assignment.Node)
 }

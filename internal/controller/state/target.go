@@ -10,7 +10,7 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // Target returns what should run, with every expected node. The stored deployment does not name elastic workers.
@@ -18,7 +18,7 @@ func (s State) Target() api.Deployment {
 	live, silent := s.Around()
 	d := s.Deployment.WithSpares(s.ExpectedSpares())
 	d.Scaled = s.Scaled()
-	d = plan.WithEnvironments(kind.Complete(plan.Expected(d, live, silent, s.Assignments), s.Values))
+	d = planner.WithEnvironments(kind.Complete(planner.Expected(d, live, silent, s.Assignments), s.Values))
 	d.Volumes, d.Runs, d.Passwords = s.Volumes, s.Runs.Due, s.Passwords.Valid()
 	d.Sizes, d.Resting = map[string]int64{}, kind.Resting(s.Values, s.Nodes)
 	d.Drained = lists.Union(s.Drained(), d.Resting)
@@ -122,18 +122,18 @@ func (s State) Scaled() api.Scaled {
 type LastPlan struct {
 	target  api.Deployment
 	current []api.Assignment
-	ops     []plan.Operation
+	ops     []planner.Operation
 }
 
 // Operations returns what is left to do. Most passes and requests have the inputs of the last one, so it reuses that plan.
-func (s State) Operations() []plan.Operation {
+func (s State) Operations() []planner.Operation {
 	if s.Planned == nil {
-		return plan.Assignments(s.Target(), s.Assignments)
+		return planner.Assignments(s.Target(), s.Assignments)
 	}
 	last, target := s.Planned.Load(), s.Target()
 	if last == nil || !reflect.DeepEqual(last.target, target) || !slices.EqualFunc(last.current, s.Assignments, sameVersion) {
 		target.Volumes = maps.Clone(target.Volumes) // the leader changes them
-		last = &LastPlan{target, slices.Clone(s.Assignments), plan.Assignments(target, s.Assignments)}
+		last = &LastPlan{target, slices.Clone(s.Assignments), planner.Assignments(target, s.Assignments)}
 		s.Planned.Store(last)
 	}
 	return slices.Clone(last.ops)
@@ -147,9 +147,9 @@ func sameVersion(a, b api.Assignment) bool {
 }
 
 // Observed returns the state in the form that the planner needs.
-func (s State) Observed() plan.Observed {
+func (s State) Observed() planner.Observed {
 	judged := s.Judge()
-	o := plan.Observed{Live: map[string]bool{}, Records: s.Nodes, Units: s.Units, Lagging: judged.Lagging, Emptied: judged.Emptied, Changed: s.Changed(), Ended: s.Ended()}
+	o := planner.Observed{Live: map[string]bool{}, Records: s.Nodes, Units: s.Units, Lagging: judged.Lagging, Emptied: judged.Emptied, Changed: s.Changed(), Ended: s.Ended()}
 	for _, n := range s.Nodes {
 		o.Live[n.Name] = true
 	}
@@ -170,7 +170,7 @@ func (s State) Judge() kind.Status {
 	}
 	out = s.judgeScaling()
 	v := kind.View{Nodes: s.Nodes, Units: s.Units, Holders: s.Holders(), Values: s.Values}
-	v.Deployment, v.Assignments = plan.Sorted(*s.WithEnvironments().Deployment, s.Assignments)
+	v.Deployment, v.Assignments = planner.Sorted(*s.WithEnvironments().Deployment, s.Assignments)
 	v.Deployment.Volumes = s.Volumes
 	out.Merge(kinds.Status(v))
 	return out

@@ -6,13 +6,13 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // GivesUpEarly reports whether a new version of a service may be given up before its patience has ended. That is not so
 // if the user has raised it.
 func GivesUpEarly(service api.Service) bool {
-	return time.Duration(service.Patience)*time.Second <= plan.DefaultPatience
+	return time.Duration(service.Patience)*time.Second <= planner.DefaultPatience
 }
 
 // OwnCrashes returns how often in a row an instance of a service has crashed. It returns 0 while a database or another

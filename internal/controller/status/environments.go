@@ -9,7 +9,7 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 func (h API) getEnvironments(w http.ResponseWriter, r *http.Request) error {
@@ -64,14 +64,14 @@ func OfEnvironment(s state.State, e api.Environment) api.EnvironmentStatus {
 }
 
 // failureOf returns how the wanted version of a service has failed, or nil. Only a final failure has no patience.
-func failureOf(s state.State, e api.Environment, service api.Service, ops []plan.Operation) *api.EnvironmentFailure {
+func failureOf(s state.State, e api.Environment, service api.Service, ops []planner.Operation) *api.EnvironmentFailure {
 	if last, failed := s.FailedRun(service); failed {
 		return &api.EnvironmentFailure{Service: service.Name, Log: last.Error}
 	}
 
 	var failure *api.EnvironmentFailure
 	crashes := 0
-	for _, a := range s.OnTrial(ops, plan.Observed{Changed: []string{service.Name}}) {
+	for _, a := range s.OnTrial(ops, planner.Observed{Changed: []string{service.Name}}) {
 		u := s.Units[a.Node][a.Unit]
 		crashes = max(crashes, s.OwnCrashes(service, u))
 		if failure == nil && u.Failed() {

@@ -15,7 +15,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -42,7 +42,7 @@ func volumeProblems(s state.State) []string {
 	records := s.Records()
 	for _, op := range s.Operations() {
 		a := op.Assignment
-		if records[a.Node] == nil && op.Kind == plan.Delete && units.IsFromCompose(a.Unit) && a.Instance != nil && len(a.Instance.Volumes) > 0 {
+		if records[a.Node] == nil && op.Kind == planner.Delete && units.IsFromCompose(a.Unit) && a.Instance != nil && len(a.Instance.Volumes) > 0 {
 			out = append(out, fmt.Sprintf("%s may still write to its volume on %s, so nothing replaces it until that node is back or replaced", a.Service, a.Node))
 		}
 	}

@@ -3,11 +3,11 @@ package status
 import (
 	"devctl/api"
 	"devctl/internal/controller/state"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // addProgress adds how far the latest version of each service is. ops are what is left to do.
-func addProgress(services []api.ServiceStatus, s state.State, ops []plan.Operation) {
+func addProgress(services []api.ServiceStatus, s state.State, ops []planner.Operation) {
 	byName := map[string]*api.ServiceStatus{}
 	for i := range services {
 		byName[services[i].Name] = &services[i]

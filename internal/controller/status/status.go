@@ -16,7 +16,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // Of evaluates the state: which nodes are live, what is wrong, and whether everything in the deployment runs. It
@@ -39,8 +39,8 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 			State: api.NodeMissing, LastHeartbeat: t.Silent, Units: []api.UnitStatus{}, Spare: s.Deployment.IsSpare(id.Name),
 		})
 	}
-	slices.SortFunc(st.Nodes, plan.CompareNodes)
-	slices.SortFunc(st.Missing, plan.CompareNodes)
+	slices.SortFunc(st.Nodes, planner.CompareNodes)
+	slices.SortFunc(st.Missing, planner.CompareNodes)
 	problem := func(some ...string) { st.Problems = append(st.Problems, some...) }
 	if s.Deployment == nil {
 		problem("nothing is deployed yet")
@@ -65,11 +65,11 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 	ops := s.Operations()
 	addProgress(st.Services, s, ops)
 	awaited := s.Awaited(ops)
-	ops = slices.DeleteFunc(ops, func(op plan.Operation) bool { return !awaited(op.Assignment) })
+	ops = slices.DeleteFunc(ops, func(op planner.Operation) bool { return !awaited(op.Assignment) })
 	if !s.Leading && s.Told.Settled == s.Deployed {
 		ops = nil // the leader runs another version of devctl, which writes other files than this one
 	}
-	if left := slices.DeleteFunc(slices.Clone(ops), func(op plan.Operation) bool { return op.Assignment.Instance != nil || op.Assignment.Auxiliary }); len(left) > 0 {
+	if left := slices.DeleteFunc(slices.Clone(ops), func(op planner.Operation) bool { return op.Assignment.Instance != nil || op.Assignment.Auxiliary }); len(left) > 0 {
 		problem(fmt.Sprintf("the deployment is in progress, changes left: %d", len(left)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Told.Clocks)) {
@@ -93,8 +93,8 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 
 // applied reports whether the deployment runs as far as it can without the lost nodes. It also returns the services
 // whose changes wait for these.
-func applied(s state.State, now plan.Observed) (done bool, waiting []string) {
-	possible, postponed := plan.Split(s.Operations(), s.Assignments, now)
+func applied(s state.State, now planner.Observed) (done bool, waiting []string) {
+	possible, postponed := planner.Split(s.Operations(), s.Assignments, now)
 	awaited := s.Awaited(possible)
 	for _, op := range postponed {
 		// The proxy of a lost node, for example, is always behind, and no user misses it.
@@ -109,7 +109,7 @@ func applied(s state.State, now plan.Observed) (done bool, waiting []string) {
 	holdsPasswords := func(a api.Assignment) bool { return kinds.ChecksPasswords(a) && now.OnLost(a) }
 	switch {
 	case s.Worked == nil, !reflect.DeepEqual(s.Own(s.Worked.Services), s.Own(s.Deployment.Services)):
-	case slices.ContainsFunc(possible, func(op plan.Operation) bool { return awaited(op.Assignment) }):
+	case slices.ContainsFunc(possible, func(op planner.Operation) bool { return awaited(op.Assignment) }):
 	case slices.ContainsFunc(s.Assignments, unready), lingers(s):
 	case s.Passwords.Waiting() && !slices.ContainsFunc(s.Assignments, holdsPasswords):
 	default:
@@ -223,7 +223,7 @@ func AddEtcd(ctx context.Context, db *store.Store, s state.State, st *api.Status
 			st.Etcd.Leader = m.Name
 		}
 	}
-	slices.SortFunc(st.Etcd.Voters, plan.CompareNames)
+	slices.SortFunc(st.Etcd.Voters, planner.CompareNames)
 	st.Etcd.Healthy = len(st.Etcd.Voters)
 	expected := len(db.Mains)
 	if s.Deployment != nil { // on clouds, this machine stays when others are removed, and its configuration still has them

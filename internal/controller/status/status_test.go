@@ -13,8 +13,8 @@ import (
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/redis/rediscluster"
+	"devctl/internal/planner"
 )
 
 // TestWhatIsWrongAndWhatIsTold breaks a healthy stack in many ways, one at a time.
@@ -280,8 +280,8 @@ func TestBrokenService(t *testing.T) {
 	t.Parallel()
 	s := controllertest.WholeState()
 	s.Deployment.Services = []api.Service{{Name: "web", Instances: 1, Image: "web:1"}}
-	for len(plan.Assignments(s.Target(), s.Assignments)) > 0 {
-		for _, op := range plan.Assignments(s.Target(), s.Assignments) {
+	for len(planner.Assignments(s.Target(), s.Assignments)) > 0 {
+		for _, op := range planner.Assignments(s.Target(), s.Assignments) {
 			s.Apply(op)
 			s.Units[op.Assignment.Node][op.Assignment.Unit] = api.UnitStatus{Name: op.Assignment.Unit, Active: "active", Hash: op.Assignment.Hash}
 		}
@@ -305,7 +305,7 @@ func TestBrokenMonitoringOnlyWarns(t *testing.T) {
 	t.Parallel()
 	s := controllertest.WholeState()
 	s.Deployment.Settings = map[string]json.RawMessage{api.SettingMonitoring: []byte("true")}
-	s.Assignments = plan.Apply(s.Assignments, plan.Assignments(*s.Deployment, s.Assignments))
+	s.Assignments = planner.Apply(s.Assignments, planner.Assignments(*s.Deployment, s.Assignments))
 	s.Units["worker-1"][api.PrometheusUnit] = api.UnitStatus{Name: api.PrometheusUnit, Active: "failed"}
 	if st := status.Of(s, controllertest.Stack, controllertest.Noon); !st.Healthy || !st.Settled || len(status.ServiceProblems(s)) != 4 {
 		t.Errorf("got the problems %q and the warnings %q; settled: %v", st.Problems, status.ServiceProblems(s), st.Settled)

@@ -7,7 +7,7 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -41,7 +41,7 @@ func TestImageOfATask(t *testing.T) {
 	report("failed", "failed")
 	want("after a failure", api.VerdictDegraded)
 	s.Runs.Due = nil
-	s.Apply(plan.Operation{Kind: plan.Delete, Assignment: image})
+	s.Apply(planner.Operation{Kind: planner.Delete, Assignment: image})
 	report("deactivating", "stop-post")
 	want("while it stops", api.VerdictHealthy)
 }
@@ -70,7 +70,7 @@ func TestRollbackWaitsForMigration(t *testing.T) {
 	want("before the leader's pass", false)
 	s.Runs.Due = nil
 	want("while it is assigned", false)
-	s.Apply(plan.Operation{Kind: plan.Delete, Assignment: run})
+	s.Apply(planner.Operation{Kind: planner.Delete, Assignment: run})
 	want("while it stops", false)
 	delete(s.Units[run.Node], run.Unit)
 	want("after its end", true)

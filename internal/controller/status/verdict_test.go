@@ -11,9 +11,9 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/kinds/redis/redisservers"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -21,7 +21,7 @@ const webUnit = "app-web-1.service"
 
 // settle lets everything run that should.
 func settle(s *state.State) {
-	for ops := plan.Assignments(s.Target(), s.Assignments); len(ops) > 0; ops = plan.Assignments(s.Target(), s.Assignments) {
+	for ops := planner.Assignments(s.Target(), s.Assignments); len(ops) > 0; ops = planner.Assignments(s.Target(), s.Assignments) {
 		for _, op := range ops {
 			s.Apply(op)
 			a := op.Assignment

@@ -20,8 +20,8 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
+	"devctl/internal/planner"
 )
 
 // API changes where volumes are.
@@ -84,7 +84,7 @@ func checkVolume(s state.State, req api.VolumeRequest) error {
 
 // isLost reports whether a volume of services was on a disk that its node no longer has.
 func isLost(s state.State, name string) bool {
-	return s.Deployment != nil && schedule.IsLost(s.Target(), name) && !kinds.IsDatabaseVolume(name)
+	return s.Deployment != nil && scheduler.IsLost(s.Target(), name) && !kinds.IsDatabaseVolume(name)
 }
 
 // storeVolume writes what checkVolume has allowed. It fails if there is another deployment or another volume by now.
@@ -154,7 +154,7 @@ func checkMove(s state.State, req api.MoveRequest) error {
 			}
 		}
 	}
-	if obstacles := plan.Obstacles(after, s.Assignments); len(obstacles) > 0 {
+	if obstacles := planner.Obstacles(after, s.Assignments); len(obstacles) > 0 {
 		return errors.New(strings.Join(obstacles, "\n  "))
 	}
 	return nil

@@ -1,5 +1,5 @@
 // Package capacity shares the nodes' memory between services, Redis servers and PostgreSQL servers. It describes these
-// servers to package schedule, and says whether more of them fit. It is pure.
+// servers to package scheduler, and says whether more of them fit. It is pure.
 package capacity
 
 import (
@@ -9,17 +9,17 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/redis/sentinel"
 )
 
 // Schedule places the services and the Redis servers of a deployment.
-func Schedule(d api.Deployment, current []api.Assignment) *schedule.Schedule {
+func Schedule(d api.Deployment, current []api.Assignment) *scheduler.Schedule {
 	ports := map[int]string{api.SentinelPort: api.ServiceSentinel}
 	for _, f := range d.Folders {
 		ports[f.Port] = f.Name
 	}
-	return schedule.New(d, current, schedule.Tenants{
+	return scheduler.New(d, current, scheduler.Tenants{
 		Servers:  Servers(d),
 		Held:     func(node string) int64 { return Held(d, node) },
 		Ports:    ports,
@@ -29,8 +29,8 @@ func Schedule(d api.Deployment, current []api.Assignment) *schedule.Schedule {
 
 // locality returns where the replicated folders of each service are complete. While a new folder gets its first
 // replicas, no node counts as filling: otherwise all instances would start on one node.
-func locality(d api.Deployment) map[string]schedule.Locality {
-	out := map[string]schedule.Locality{}
+func locality(d api.Deployment) map[string]scheduler.Locality {
+	out := map[string]scheduler.Locality{}
 	for _, s := range d.Services {
 		for _, v := range s.Folders {
 			f, data := d.Folders.Named(v.Name), out[s.Name]
@@ -50,10 +50,10 @@ func locality(d api.Deployment) map[string]schedule.Locality {
 }
 
 // Servers returns the Redis servers that should run.
-func Servers(d api.Deployment) (out []schedule.Server) {
+func Servers(d api.Deployment) (out []scheduler.Server) {
 	for i, s := range d.Servers {
 		if !s.Deleted {
-			out = append(out, schedule.Server{
+			out = append(out, scheduler.Server{
 				Service: sentinel.Server(s, d.Images.Of(s.Engine)),
 				Index:   i, Memory: s.Memory, PerNode: s.PerNode, Seed: s.Hash + s.Group,
 			})
@@ -67,7 +67,7 @@ func IsServer(service string) bool { return api.IsRedisServer(service) || api.Is
 
 // room returns how much of a worker's memory no instance has reserved. What is free at the moment does not count, because others may
 // need it later.
-func room(d api.Deployment, all []schedule.Instance, worker string) int64 {
+func room(d api.Deployment, all []scheduler.Instance, worker string) int64 {
 	free := d.Sizes[worker] - Held(d, worker)
 	for n := range all {
 		if all[n].Node.Name == worker {
@@ -118,7 +118,7 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	without := d.Servers
 	d.Servers = append(d.Servers, s)
 	all := Schedule(d, current).Instances
-	at := slices.IndexFunc(all, func(i schedule.Instance) bool {
+	at := slices.IndexFunc(all, func(i scheduler.Instance) bool {
 		return i.Service.Name == s.Service() && d.Sizes[i.Node.Name] > 0 && room(d, all, i.Node.Name) < 0
 	})
 	if at < 0 {

@@ -15,7 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/version"
-	"devctl/internal/kinds/watch/monitoring"
+	"devctl/internal/kinds/observability/monitoring"
 	"devctl/internal/ops"
 	"devctl/internal/pki"
 	"devctl/stacks"

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/kinds/postgres/postgreshost"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/postgres/pgbackrest"
 	"devctl/test/size"
 )
@@ -37,7 +37,7 @@ func TestExportDecryptsCertificates(t *testing.T) {
 	info := backup.Info{Time: time.Now()}
 	info.Name = backup.Name(info.Time)
 	file, err := dir.Write(t.Context(), info.Name, 0, &archive)
-	info.Archives = []backup.Archive{{Name: front.Archive, File: file}}
+	info.Archives = []backup.Archive{{Name: ingress.Archive, File: file}}
 	if err := errors.Join(err, dir.Finish(t.Context(), info)); err != nil {
 		t.Fatal(err)
 	}

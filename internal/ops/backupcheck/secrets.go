@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/ops"
 )
 
@@ -22,7 +22,7 @@ func (b Backup) secretsPart() part {
 // archivePart opens the file of another kind of service. It only knows what the certificates contain.
 func (b Backup) archivePart(name string) part {
 	file := func(ctx context.Context) source { return b.file(ctx, b.Info.Archive(name)) }
-	if name != front.Archive {
+	if name != ingress.Archive {
 		return part{
 			name: name, path: name + ".gz",
 			check:  func(ctx context.Context) (string, error) { return "its checksum matches", file(ctx)(io.Discard) },

@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/ops"
 )
 
@@ -161,7 +161,7 @@ func (r *restoring) archives(ctx context.Context, names []string) error {
 		switch refusal, refused := errors.AsType[*api.Error](err); {
 		case err == nil:
 			show.Done("Restored " + name)
-		case refused && name == front.Archive && refusal.Status < http.StatusInternalServerError:
+		case refused && name == ingress.Archive && refusal.Status < http.StatusInternalServerError:
 			show.Done("Skipped " + name + ": " + refusal.Message)
 		case refused && refusal.Status == http.StatusPreconditionFailed:
 			show.Done("Skipped " + name + ", which is not empty")

@@ -11,7 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/lists"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
@@ -127,7 +127,7 @@ func homesOf(selected []backup.Volume, now api.Assigned) (map[string][]backup.Vo
 	}
 	out := map[string][]backup.Volume{}
 	for _, v := range selected {
-		node, _ := api.SplitLocation(schedule.VolumeHome(api.VolumeUsers(now.Deployment.Services), now.Volumes, api.Volume{Name: v.Name}))
+		node, _ := api.SplitLocation(scheduler.VolumeHome(api.VolumeUsers(now.Deployment.Services), now.Volumes, api.Volume{Name: v.Name}))
 		node = cmp.Or(node, now.Deployment.VolumeNodes()[0].Name)
 		out[node] = append(out[node], v)
 	}

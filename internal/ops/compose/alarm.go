@@ -2,7 +2,7 @@ package compose
 
 import (
 	"devctl/api"
-	"devctl/internal/kinds/watch/alarms"
+	"devctl/internal/kinds/observability/alarms"
 )
 
 // alarm lets alarms run a task.

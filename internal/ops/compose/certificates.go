@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/services/containers"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 )
 
 // hostCertificates obeys the key host_certificate: a secret for all hosts of a service, or a mapping from some of them
@@ -19,7 +19,7 @@ func (l *reader) hostCertificates(out *Service, e extension) {
 	if e.HostCertificate == nil || e.HostCertificate == "" || l.vault.Environment != "" {
 		return
 	}
-	path := "services." + out.Name + "." + front.CertificateKey
+	path := "services." + out.Name + "." + ingress.CertificateKey
 	if e.Host == nil {
 		l.report(path, "only works with host")
 		return
@@ -61,10 +61,10 @@ func (l *reader) hostCertificate(path, host, name string) string {
 		text = l.standIn(secret.Environment)
 	}
 	if ok && l.known(secret) && !strings.HasPrefix(text, standInPrefix) {
-		if err := front.CheckCertificate(text, host); err != nil {
+		if err := ingress.CheckCertificate(text, host); err != nil {
 			l.report(path, "names %s, which %s", name, err)
 		}
-		text = front.TidyCertificate(text)
+		text = ingress.TidyCertificate(text)
 	}
 	return l.vault.Hide(containers.HostsOwner, name, text)
 }

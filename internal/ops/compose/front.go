@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/services/containers"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 )
 
 // redirects is the value of the key redirect: a host or a list of hosts that lead to the service's first one, or a
@@ -59,13 +59,13 @@ func (l *reader) front(out *Service, e extension) {
 
 // redirects returns the sites that lead to other hosts. own are those that the service answers.
 func (l *reader) redirects(path string, own []api.Site, r redirects) (out []api.Site) {
-	if r.wrong || len(r.targets) > front.MaxHosts {
-		l.report(path, "must be like www.example.com, a list of at most %d hosts, or {old.example.com: example.com}", front.MaxHosts)
+	if r.wrong || len(r.targets) > ingress.MaxHosts {
+		l.report(path, "must be like www.example.com, a list of at most %d hosts, or {old.example.com: example.com}", ingress.MaxHosts)
 		return nil
 	}
 	main, _ := containers.MainSite(own)
 	for _, text := range slices.Sorted(maps.Keys(r.targets)) {
-		site, err := front.ParseSite(text)
+		site, err := ingress.ParseSite(text)
 		site.Redirect = cmp.Or(strings.ToLower(r.targets[text]), main.Host)
 		switch {
 		case err != nil:
@@ -85,12 +85,12 @@ func (l *reader) errorPage(path, name string) string {
 	if !filepath.IsAbs(name) {
 		name = filepath.Join(l.project.WorkingDir, name)
 	}
-	page, err := readStart(name, front.MaxErrorPage+1)
+	page, err := readStart(name, ingress.MaxErrorPage+1)
 	if err != nil {
 		l.report(path, "must be a file with HTML: %s", err)
 		return ""
 	}
-	if err := front.CheckErrorPage(string(page)); err != nil {
+	if err := ingress.CheckErrorPage(string(page)); err != nil {
 		l.report(path, "names %s, which %s", l.relative(name), err)
 		return ""
 	}

@@ -11,8 +11,8 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -76,7 +76,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 
 // policies finds out how a service wants to be run. It reports where devctl does it in another way.
 func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
-	out.Patience = int(plan.DefaultPatience.Seconds())
+	out.Patience = int(planner.DefaultPatience.Seconds())
 	if h := s.HealthCheck; h != nil && !checks(h) {
 		out.Source.Check = images.CheckUse{
 			Off: h.Disable || len(h.Test) > 0, Interval: duration(h.Interval, 0), Timeout: duration(h.Timeout, 0),

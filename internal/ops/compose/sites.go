@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/stacks"
 )
 
@@ -47,14 +47,14 @@ func (l *reader) sites(out *Service, e extension) {
 	case e.Host.wrong || len(e.Host.sites) == 0:
 		l.report(path+".host", "must be like wiki.example.com, [example.com, example.com/api], or {example.com: 80, admin.example.com: 9000}")
 		return
-	case len(e.Host.sites) > front.MaxSites:
-		l.report(path+".host", "has %d entries, must be at most %d", len(e.Host.sites), front.MaxSites)
+	case len(e.Host.sites) > ingress.MaxSites:
+		l.report(path+".host", "has %d entries, must be at most %d", len(e.Host.sites), ingress.MaxSites)
 		return
 	case e.Host.ports != nil && e.Port != nil:
 		l.report(path+".port", "has no effect, because host names the ports: remove it")
 	}
 	for _, text := range e.Host.sites {
-		site, err := front.ParseSite(text)
+		site, err := ingress.ParseSite(text)
 		if err != nil {
 			l.report(path+".host", "has %.80q, which %s", text, err)
 			continue
@@ -85,9 +85,9 @@ func ambiguous(s api.Service) bool {
 // It also reports wildcards that can get no certificate.
 func (l *reader) siteConflicts(all []Service, spec *stacks.Spec) {
 	plain := lists.Map(slices.Concat(l.earlier, all), func(s Service) api.Service { return s.Service })
-	problems := append(front.Problems(plain), front.ConsoleClashes(plain, spec.ConsoleHost())...)
+	problems := append(ingress.Problems(plain), ingress.ConsoleClashes(plain, spec.ConsoleHost())...)
 	if l.vault.Environment == "" {
-		problems = append(problems, front.Uncertified(spec.HostsDeployment(plain))...)
+		problems = append(problems, ingress.Uncertified(spec.HostsDeployment(plain))...)
 	}
 	for _, p := range problems {
 		path := "services." + p.Service + "." + extensionKey + ".host"

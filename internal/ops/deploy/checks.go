@@ -13,12 +13,12 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/planner"
 	"devctl/internal/sso"
 	"devctl/stacks"
 )
@@ -182,7 +182,7 @@ func (d Deploy) checkNotOvertaken(ctx context.Context, now api.Assigned, want []
 // their origins, which older controllers drop.
 func sameServices(a, b []api.Service) bool {
 	encode := func(services []api.Service) []byte {
-		text, _ := json.Marshal(plan.OnEachWorker(api.WithoutOrigins(services), nil)) // it is plain data
+		text, _ := json.Marshal(planner.OnEachWorker(api.WithoutOrigins(services), nil)) // it is plain data
 		return text
 	}
 	return len(a)+len(b) == 0 || bytes.Equal(encode(a), encode(b))

@@ -8,8 +8,8 @@ import (
 	"devctl/internal/api/owner"
 	"devctl/internal/api/secrettext"
 	"devctl/internal/base/lists"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -29,7 +29,7 @@ func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeploy
 	now.Assignments = slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
 	want = asPlanned(want, now)
 	r := Redeployment{Owner: who, Before: now.Assignments, Databases: databases(now)}
-	r.Obstacles = plan.ObstaclesFor(who, want, now.Assignments, now.Worked)
+	r.Obstacles = planner.ObstaclesFor(who, want, now.Assignments, now.Worked)
 	r.Operations = operationsFor(want, now)
 	r.ServicesAfter = owner.In(want).Only(who, want.Services)
 	r.SecretTexts = secrettext.Of(want.Services...)
@@ -38,7 +38,7 @@ func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeploy
 	}
 	r.Losses = newLosses(want, now.Deployment)
 	r.Runs = dueTasks(r.ServicesBefore, r.ServicesAfter, now)
-	r.After = plan.Apply(r.Before, r.Operations)
+	r.After = planner.Apply(r.Before, r.Operations)
 	return r
 }
 
@@ -67,14 +67,14 @@ func (r *Redeployment) compareWithRunning(want api.Deployment, now api.Assigned)
 
 // withoutForeign removes the operations that are pending anyway, unless they are those of the owner. Shared units, such
 // as proxies, are the project's, but not while they follow the services of others.
-func withoutForeign(ops, pending []plan.Operation, owners owner.Directory, who owner.Owner) []plan.Operation {
-	foreign := func(op plan.Operation) bool { return owners.Foreign(who, op.Assignment.Unit) }
+func withoutForeign(ops, pending []planner.Operation, owners owner.Directory, who owner.Owner) []planner.Operation {
+	foreign := func(op planner.Operation) bool { return owners.Foreign(who, op.Assignment.Unit) }
 	ownsShared := who == owner.Project && !slices.ContainsFunc(pending, foreign)
 	type change struct {
-		kind             plan.Kind
+		kind             planner.Kind
 		node, unit, hash string
 	}
-	changeOf := func(op plan.Operation) change {
+	changeOf := func(op planner.Operation) change {
 		return change{op.Kind, op.Assignment.Node, op.Assignment.Unit, op.Assignment.Hash}
 	}
 	anyway := map[change]bool{}
@@ -82,13 +82,13 @@ func withoutForeign(ops, pending []plan.Operation, owners owner.Directory, who o
 		_, ofService := owners.OfUnit(op.Assignment.Unit)
 		anyway[changeOf(op)] = foreign(op) || !ofService && !ownsShared
 	}
-	return lists.Filter(ops, func(op plan.Operation) bool { return !anyway[changeOf(op)] })
+	return lists.Filter(ops, func(op planner.Operation) bool { return !anyway[changeOf(op)] })
 }
 
 // asPlanned completes a deployment with what the controllers know, as they do before they plan.
 func asPlanned(d api.Deployment, now api.Assigned) api.Deployment {
 	d.Scaled = now.Scaled
-	d = plan.Expected(d.WithSpares(now.Spares), now.Live, now.Silent, now.Assignments)
+	d = planner.Expected(d.WithSpares(now.Spares), now.Live, now.Silent, now.Assignments)
 	d.Volumes, d.Passwords = now.Volumes, now.Passwords
 	d.Sizes, d.Drained = now.Sizes, now.Drained
 	addProducts(&d, now)
@@ -96,11 +96,11 @@ func asPlanned(d api.Deployment, now api.Assigned) api.Deployment {
 	for _, n := range now.Silent {
 		d.Silent = append(d.Silent, n.Name)
 	}
-	return plan.WithEnvironments(d)
+	return planner.WithEnvironments(d)
 }
 
 // operationsFor returns the operations that lead to a deployment, and that a node notices.
-func operationsFor(d api.Deployment, now api.Assigned) []plan.Operation {
+func operationsFor(d api.Deployment, now api.Assigned) []planner.Operation {
 	arrangeServers(&d)
-	return slices.DeleteFunc(plan.Assignments(d, now.Assignments), plan.Operation.Notes)
+	return slices.DeleteFunc(planner.Assignments(d, now.Assignments), planner.Operation.Notes)
 }

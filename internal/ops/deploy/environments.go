@@ -14,10 +14,10 @@ import (
 	"devctl/internal/api/owner"
 	"devctl/internal/base/lists"
 	"devctl/internal/image/bundle"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/environments"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/planner"
 )
 
 // environmentVariable has the name of the environment while its Compose files are read.
@@ -122,7 +122,7 @@ func compareEnvironment(name string, project []api.Service, now api.Assigned) (R
 	belongs := func(a api.Assignment) bool { return before.Has(a.Service) || after.Has(a.Service) }
 	return Redeployment{
 		Owner: r.Owner, Before: lists.Filter(r.Before, belongs), After: lists.Filter(r.After, belongs),
-		Operations:     lists.Filter(r.Operations, func(op plan.Operation) bool { return belongs(op.Assignment) }),
+		Operations:     lists.Filter(r.Operations, func(op planner.Operation) bool { return belongs(op.Assignment) }),
 		ServicesBefore: r.ServicesBefore, ServicesAfter: r.ServicesAfter,
 		Runs:      dueTasks(nil, after.Services, now), // an unchanged task runs again if it has failed
 		Obstacles: r.Obstacles, Databases: r.Databases, SecretTexts: r.SecretTexts,

@@ -7,9 +7,9 @@ import (
 	"maps"
 
 	"devctl/api"
-	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/services/volumebackups"
+	"devctl/internal/planner"
 )
 
 // send is Send for a whole deployment. If a lost volume keeps a service from changing, new machines still get the rest
@@ -23,7 +23,7 @@ func (d Deploy) send(ctx context.Context, req api.DeployRequest, running *api.De
 	if !d.Whole && maps.Equal(req.Deployment.Disks, running.Disks) {
 		return last, changed, refused
 	}
-	d.Spec.AddServices(&req.Deployment, plan.OnEachWorker(running.Services, req.Deployment.Nodes))
+	d.Spec.AddServices(&req.Deployment, planner.OnEachWorker(running.Services, req.Deployment.Nodes))
 	last, changed, err := d.Send(ctx, req)
 	if err != nil {
 		return last, changed, err
@@ -39,7 +39,7 @@ func newLosses(want api.Deployment, running *api.Deployment) (out []volumebackup
 	before := *running
 	before.Volumes = want.Volumes
 	for _, loss := range volumebackups.Losses(want) {
-		if !schedule.IsLost(before, loss.Volume) {
+		if !scheduler.IsLost(before, loss.Volume) {
 			out = append(out, loss)
 		}
 	}

@@ -15,11 +15,11 @@ import (
 	"devctl/images"
 	"devctl/internal/api/secrettext"
 	"devctl/internal/base/redact"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/planfile"
 	"devctl/internal/ops/servicediff"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -87,7 +87,7 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		base.AddServices(&before, before.Services)
 		spec.AddServices(&after, after.Services)
 		now = assumeDeployed(now, &before)
-		for _, op := range plan.Assignments(before, nil) {
+		for _, op := range planner.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}
 	}

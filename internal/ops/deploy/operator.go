@@ -12,9 +12,9 @@ import (
 	"devctl/images"
 	"devctl/internal/image/bundle"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -93,7 +93,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	}
 	// The controllers do not show the copies of shards to operators, so all of them seem to be new.
 	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
-	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return op.Assignment.Shard > 0 })
+	r.Operations = slices.DeleteFunc(r.Operations, func(op planner.Operation) bool { return op.Assignment.Shard > 0 })
 	r.Obstacles = append(r.Obstacles, refusals(now, want.Apps.Only(spec.App, services))...)
 	r.Obstacles = append(r.Obstacles, lossRefusals(now, want)...)
 	r.Incompatible = cmp.Or(own.checkOwner(spec, now), own.checkCheckout(spec, now, services))

@@ -16,13 +16,13 @@ import (
 	"devctl/internal/api/owner"
 	"devctl/internal/base/arch"
 	"devctl/internal/clouds"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/rollout"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -66,7 +66,7 @@ type Redeployment struct {
 	// the first deployment.
 	SettingsBefore, SettingsAfter map[string]string
 
-	Operations []plan.Operation
+	Operations []planner.Operation
 	Obstacles  []string         // why the controllers would refuse the deployment
 	Outdated   []string         // nodes that run an older machine configuration than the stack's, and that up keeps
 	Packages   []images.Package // those in the images that change

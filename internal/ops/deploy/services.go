@@ -18,11 +18,11 @@ import (
 	"devctl/internal/base/suggest"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/pins"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -144,7 +144,7 @@ func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins
 		return nil, nil, err
 	}
 	for _, s := range found {
-		s.Control = plan.ControlOf(s.Service, chooser.Running)
+		s.Control = planner.ControlOf(s.Service, chooser.Running)
 		s.Source.Stack, s.Source.Name, s.Source.Login = spec.Stack, s.Name, s.Login
 		err := chooser.Choose(ctx, s.Service, &s.Source)
 		switch _, unknown := errors.AsType[pins.UnknownError](err); {

@@ -10,8 +10,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/compose"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -66,7 +66,7 @@ func checkLarge(text string) error {
 		s.Image = "web:1"
 		d.Services = append(d.Services, s.Service)
 	}
-	if problems := append(plan.Obstacles(d, nil), kinds.Refusals(d, d.Services)...); len(problems) > 0 || d.Workers.Min != 300 {
+	if problems := append(planner.Obstacles(d, nil), kinds.Refusals(d, d.Services)...); len(problems) > 0 || d.Workers.Min != 300 {
 		return fmt.Errorf("%d workers: %q", d.Workers.Min, problems)
 	}
 	return nil
@@ -91,7 +91,7 @@ func TestStackAboveLimits(t *testing.T) {
 		return spec, d
 	}
 	_, running := stack(400, 6000, 2)
-	if obstacles := plan.Obstacles(running, nil); len(obstacles) > 0 {
+	if obstacles := planner.Obstacles(running, nil); len(obstacles) > 0 {
 		t.Error(obstacles)
 	}
 	for size, refused := range map[[3]int]bool{{400, 6000, 2}: false, {399, 5500, 2}: false, {401, 6000, 2}: true, {400, 6001, 1}: true, {400, 6000, 3}: true} {

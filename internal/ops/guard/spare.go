@@ -13,7 +13,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
-	"devctl/internal/kinds/watch/steady"
+	"devctl/internal/kinds/maintenance/disruption"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/volumes"
@@ -74,7 +74,7 @@ func checkQuorumStays(ctx context.Context, s ops.Stack, spec *stacks.Spec, losse
 	}
 	// The replaced nodes count too.
 	names := Names(losses, func(l Loss) bool { return strings.HasPrefix(l.Name, string(api.RoleMain)) })
-	if (steady.Stack{Status: st}).KeepsQuorum(names...) {
+	if (disruption.Stack{Status: st}).KeepsQuorum(names...) {
 		return nil
 	}
 	return ops.WithNext(fmt.Errorf("delete %s, nothing was changed: etcd would lose its quorum, %d of %d members are healthy", strings.Join(surplus, ", "), st.Etcd.Healthy, st.Etcd.Members),

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -133,7 +133,7 @@ func DeployWithout(ctx context.Context, s ops.Stack, nodes ...string) (revision 
 	goes := func(n api.Identity) bool { return slices.Contains(nodes, n.Name) }
 	return s.Amend(ctx, func(d *api.Deployment) bool {
 		d.Nodes, d.Spares = slices.DeleteFunc(d.Nodes, goes), slices.DeleteFunc(d.Spares, goes)
-		d.Services = plan.OnEachWorker(d.Services, d.Nodes)
+		d.Services = planner.OnEachWorker(d.Services, d.Nodes)
 		return true
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/watch/patching"
+	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/ops"
 )
 

@@ -15,7 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/kinds/watch/chaos"
+	"devctl/internal/kinds/maintenance/chaos"
 	"devctl/internal/ops"
 	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/deploy"

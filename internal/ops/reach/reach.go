@@ -19,7 +19,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/dial"
 	"devctl/internal/base/lists"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/ops"
 	"devctl/internal/proxy/gateway"
 )
@@ -132,7 +132,7 @@ func (h Hosts) retry(ctx context.Context, hosts []string, found []finding) bool 
 // incomplete returns what the user's certificates lack. That is known before their hosts lead to the stack.
 func incomplete(st api.Status, hosts []string) (problems []string) {
 	for _, host := range hosts {
-		if problem, found := front.WhyIncomplete(st, host); found {
+		if problem, found := ingress.WhyIncomplete(st, host); found {
 			problems = append(problems, problem)
 		}
 	}
@@ -198,20 +198,20 @@ func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) findi
 // checkCertificate judges what the proxies serve for a host, and what the status says about it.
 func (h Hosts) checkCertificate(st api.Status, host string, chain []*x509.Certificate) finding {
 	expired := h.Now().After(chain[0].NotAfter)
-	missing, isMissing := front.WhyMissing(st, host)
-	_, isIncomplete := front.WhyIncomplete(st, host)
+	missing, isMissing := ingress.WhyMissing(st, host)
+	_, isIncomplete := ingress.WhyIncomplete(st, host)
 	fromStack := h.verify(chain, h.stackRoots()) == nil
 
 	switch {
-	case front.Ordering(st, host):
+	case ingress.Ordering(st, host):
 		return finding{problem: cmp.Or(missing, host+" still waits for its certificate"), patience: issuerPatience}
 	case expired && !isMissing:
 		return finding{problem: fmt.Sprintf("the certificate of %s has expired", host), lagging: true, failed: true}
 	case isMissing:
 		return finding{problem: missing, failed: true}
-	case fromStack && front.Ordered(st):
+	case fromStack && ingress.Ordered(st):
 		return finding{problem: host + " still waits for a certificate that browsers trust", patience: issuerPatience}
-	case fromStack, isIncomplete, h.Proxied, front.IsOriginCertificate(chain[0]):
+	case fromStack, isIncomplete, h.Proxied, ingress.IsOriginCertificate(chain[0]):
 		return finding{}
 	}
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/ops"
 	"devctl/internal/pki"
 )
@@ -155,7 +155,7 @@ func TestAwait(t *testing.T) {
 			w.retry = func() { problem = cmp.Or(tc.retried, problem) }
 			w.status = func() (st api.Status) {
 				if !local {
-					st.Kinds = []api.KindStatus{{Name: front.Row, Text: "0/1 certificates from Let's Encrypt"}}
+					st.Kinds = []api.KindStatus{{Name: ingress.Row, Text: "0/1 certificates from Let's Encrypt"}}
 				}
 				if problem != tc.retried || time.Since(start) < change {
 					st.Problems = []string{problem}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/planner"
 )
 
 // olderTrial judges an environment for controllers before 0.6.0, which only say how its services are at the moment.
@@ -12,18 +12,18 @@ type olderTrial struct {
 	probation time.Duration
 	ready     time.Time            // since when, without a break
 	failing   map[string]time.Time // the first failure of each service
-	crashes   map[string]plan.CrashCount
+	crashes   map[string]planner.CrashCount
 }
 
 func newOlderTrial(services []api.Service) *olderTrial {
-	t := &olderTrial{failing: map[string]time.Time{}, crashes: map[string]plan.CrashCount{}}
+	t := &olderTrial{failing: map[string]time.Time{}, crashes: map[string]planner.CrashCount{}}
 	for _, s := range services {
 		switch {
 		case s.Instances == 0, s.Health != nil, s.Check != nil:
 		case len(s.Sites) > 0:
-			t.probation = max(t.probation, plan.ServingProbation)
+			t.probation = max(t.probation, planner.ServingProbation)
 		default:
-			t.probation = plan.Probation
+			t.probation = planner.Probation
 		}
 	}
 	return t

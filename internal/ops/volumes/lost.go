@@ -10,7 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 )
@@ -30,7 +30,7 @@ func IsLost(now api.Assigned, name string) bool {
 		return false
 	}
 	d := withLocations(now)
-	return schedule.IsLost(d, name) && !kinds.Replicated(d, name) && !kinds.IsDatabaseVolume(name)
+	return scheduler.IsLost(d, name) && !kinds.Replicated(d, name) && !kinds.IsDatabaseVolume(name)
 }
 
 // CheckIntact refuses to read a lost volume.
@@ -76,7 +76,7 @@ func AwaitRenewed(ctx context.Context, s ops.Stack, names ...string) error {
 // usersOf returns the services that should run all the time with one of the volumes.
 func usersOf(d api.Deployment, volumes []string) (names []string) {
 	for _, s := range api.VolumeUsers(d.Services) {
-		mounts := slices.ContainsFunc(volumes, func(name string) bool { return schedule.Mounts(s.Volumes, name) })
+		mounts := slices.ContainsFunc(volumes, func(name string) bool { return scheduler.Mounts(s.Volumes, name) })
 		if mounts && s.Trigger == nil && !s.Control.Stopped {
 			names = append(names, s.Name)
 		}

@@ -17,7 +17,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
@@ -203,7 +203,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 		return "", ops.WithNext(fmt.Errorf("restore volume %s: stack %q has no disks for volumes", name, spec.Stack), "set devctl:nodes.data.disk in the spec, and run %s", "up")
 	}
 	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
-	node = cmp.Or(schedule.VolumeHome(api.VolumeUsers(services), homes, api.Volume{Name: name}), emptiest.Name)
+	node = cmp.Or(scheduler.VolumeHome(api.VolumeUsers(services), homes, api.Volume{Name: name}), emptiest.Name)
 	if err := v.create(ctx, node, name, archive); err != nil {
 		return "", err
 	}

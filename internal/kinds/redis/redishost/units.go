@@ -12,14 +12,14 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/valkey"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/redis"
 	"devctl/internal/redis/sentinel"
 	"devctl/units"
 )
 
 // Copies returns the units of the copies of Redis servers.
-func Copies(d api.Deployment, current []api.Assignment, copies []schedule.Instance) (out []kind.Unit) {
+func Copies(d api.Deployment, current []api.Assignment, copies []scheduler.Instance) (out []kind.Unit) {
 	for _, i := range copies {
 		server := d.Servers[i.Server.Index]
 		u := copyUnit(server, i, redis.StaysOld(d, current, i.Node.Name, units.InstanceName(i.Service, i.Number)))
@@ -41,7 +41,7 @@ func Copies(d api.Deployment, current []api.Assignment, copies []schedule.Instan
 }
 
 // copyUnit returns the unit of a copy of a Redis server. old is the result of redis.StaysOld.
-func copyUnit(server api.RedisServer, i schedule.Instance, old bool) kind.Unit {
+func copyUnit(server api.RedisServer, i scheduler.Instance, old bool) kind.Unit {
 	address := i.Address().String()
 	unit := sentinel.ServerUnit(i.Service, i.Number)
 	files := []api.File{sentinel.MemberConfig(server, address)}
@@ -56,7 +56,7 @@ func copyUnit(server api.RedisServer, i schedule.Instance, old bool) kind.Unit {
 
 // awaitsReplica reports whether this is the only assigned copy of a durable server that should have more. With its new
 // settings, it would refuse writes until another node can start a copy.
-func awaitsReplica(server api.RedisServer, i schedule.Instance, current []api.Assignment) bool {
+func awaitsReplica(server api.RedisServer, i scheduler.Instance, current []api.Assignment) bool {
 	return server.Durable && server.Copies() > 1 && !slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == i.Service.Name && a.Instance != nil && !a.Once() && a.Instance.Number != i.Number
 	})
@@ -64,7 +64,7 @@ func awaitsReplica(server api.RedisServer, i schedule.Instance, current []api.As
 
 // awaitsValkey reports whether a copy cannot change to Valkey yet. The primary is the last, because a replica with Redis
 // would delete its data, and then fail to read the new copy. The image can be missing after a restore of etcd.
-func awaitsValkey(server api.RedisServer, i schedule.Instance, current []api.Assignment) bool {
+func awaitsValkey(server api.RedisServer, i scheduler.Instance, current []api.Assignment) bool {
 	if server.Engine != api.EngineValkey {
 		return false
 	}
@@ -221,7 +221,7 @@ func portObstacles(d api.Deployment, current []api.Assignment) (out []string) {
 		users[s.Port] = s.Name
 	}
 	for _, a := range current {
-		for _, port := range schedule.NodePorts(a) {
+		for _, port := range scheduler.NodePorts(a) {
 			if api.IsRedisServer(a.Service) {
 				users[port] = api.ServerOf(a.Service)
 			}

@@ -1,5 +1,5 @@
 // Package redisservers creates, changes and deletes Redis servers on request: for the API, for services, for the web page,
-// and for clients of mr-redis. Package schedule places them, and package redishost runs them.
+// and for clients of mr-redis. Package scheduler places them, and package redishost runs them.
 package redisservers
 
 import (

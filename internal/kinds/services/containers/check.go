@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 )
 
 // What services may be called, and what is in them. These texts become parts of units and configurations.
@@ -64,7 +64,7 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 		}
 		for _, v := range s.Stored() {
 			// A server runs the commands in its files with all rights.
-			if old := d.Service(s.Name); ofServer.MatchString(v.Name) && (old == nil || !schedule.Mounts(old.Volumes, v.Name)) {
+			if old := d.Service(s.Name); ofServer.MatchString(v.Name) && (old == nil || !scheduler.Mounts(old.Volumes, v.Name)) {
 				no("mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
 			}
 		}
@@ -98,7 +98,7 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 		if closed && len(s.Sites) > 0 && len(d.Hosts()) == 0 {
 			no("has the stack's first host: an admin must run `devctl up`, which opens its ports in the firewall")
 		}
-		ports += min(max(s.MaxInstances(), 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(schedule.ChecksFirst(s)))
+		ports += min(max(s.MaxInstances(), 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(scheduler.ChecksFirst(s)))
 	}
 	if ports > maxInstances {
 		out = append(out, fmt.Sprintf("the instances need %d ports of the nodes, must be at most %d", ports, maxInstances))

@@ -1,4 +1,4 @@
-// Package containers checks the services from Compose files and makes their units. Package schedule chooses their nodes, and package
+// Package containers checks the services from Compose files and makes their units. Package scheduler chooses their nodes, and package
 // routes leads to them.
 package containers
 
@@ -11,7 +11,7 @@ import (
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redishost"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 )
 
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
@@ -52,7 +52,7 @@ func rights(role api.Role, assigned []api.Assignment) (out []kind.Right) {
 // tooLarge returns the new services whose memory no node has.
 func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 	for _, s := range d.Services {
-		nodes := schedule.NodesFor(d, s)
+		nodes := scheduler.NodesFor(d, s)
 		var refusals []string
 		for _, n := range nodes {
 			if size, known := d.Sizes[n.Name]; known && size < s.Memory {
@@ -93,7 +93,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	for _, s := range all {
 		owner, first := "", ""
 		for _, v := range s.Volumes {
-			node, disk := api.SplitLocation(schedule.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are
+			node, disk := api.SplitLocation(scheduler.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are
 			switch {
 			case d.Facts().Disks && len(d.Disks) == 0:
 				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))

@@ -10,13 +10,13 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/units"
 )
 
 // runs returns the units of the runs that are due. Each service runs once at a time, in the order of its runs. A run that has
 // begun continues as it is.
-func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []kind.Unit {
+func runs(d api.Deployment, p *scheduler.Schedule, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	busy := map[string]bool{}
 	for _, run := range d.Runs {

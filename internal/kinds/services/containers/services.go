@@ -13,7 +13,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/kinds/redis/redishost"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/services/routes"
 	"devctl/units"
 )
@@ -30,8 +30,8 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	d.Services = lists.Map(d.Services, withURL)
 	p := capacity.Schedule(d, current)
 	all := p.Instances
-	own, copies := all, []schedule.Instance(nil) // the servers are the last services
-	if first := slices.IndexFunc(all, func(i schedule.Instance) bool { return i.Server != nil }); first >= 0 {
+	own, copies := all, []scheduler.Instance(nil) // the servers are the last services
+	if first := slices.IndexFunc(all, func(i scheduler.Instance) bool { return i.Server != nil }); first >= 0 {
 		own, copies = all[:first], all[first:]
 	}
 	watchers, watching := redishost.Sentinels(d, current)
@@ -52,7 +52,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 func withoutLostDependencies(d api.Deployment) []api.Service {
 	lost := map[string]bool{}
 	for _, instance := range api.VolumeUsers(d.Services) {
-		lost[instance.Name] = lost[instance.Name] || schedule.LacksData(d, instance)
+		lost[instance.Name] = lost[instance.Name] || scheduler.LacksData(d, instance)
 	}
 	inVain := func(on api.Dependency) bool { return lost[on.Service] && !on.Ended }
 	return lists.Map(d.Services, func(s api.Service) api.Service {
@@ -79,7 +79,7 @@ func Firewall(d api.Deployment, s api.Service, unit string) string {
 }
 
 // files returns the firewall, the environment and the files of an instance.
-func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
+func files(d api.Deployment, i scheduler.Instance, unit string) []api.File {
 	var b strings.Builder
 	if restarted := i.Service.Control.Restarted; restarted != "" { // another file replaces the container
 		fmt.Fprintf(&b, "# restart %.12s\n", api.HashOf(restarted))

@@ -1,7 +1,7 @@
 // Package folders keeps a copy of each replicated folder on every node with a disk, with Syncthing.
 //
 // Each copy reports its state in its node's heartbeats. The leading controller introduces the copies to each other, and decides which
-// are complete. Package schedule leads instances to those.
+// are complete. Package scheduler leads instances to those.
 package folders
 
 import (

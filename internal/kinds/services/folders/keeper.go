@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/units"
 )
 
@@ -159,7 +159,7 @@ func (r round) canStore(node string) bool {
 // both on one node. Of two replicated folders, the later name follows the earlier one.
 func (r round) near(name string) string {
 	for _, s := range r.d.Services {
-		if !schedule.Mounts(s.Stored(), name) {
+		if !scheduler.Mounts(s.Stored(), name) {
 			continue
 		}
 		for _, v := range s.Stored() {

@@ -8,7 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 )
 
 // obstacles returns why the folders cannot be deployed, or would lose their last complete copy.
@@ -30,7 +30,7 @@ func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
 			out = append(out, loses(d, f)...)
 		}
 		for _, s := range d.Services {
-			if wanted(d, f.Name) && schedule.Mounts(s.Volumes, f.Name) {
+			if wanted(d, f.Name) && scheduler.Mounts(s.Volumes, f.Name) {
 				out = append(out, fmt.Sprintf("%s mounts %s as a plain volume, but it is replicated for other services", s.Name, f.Name))
 			}
 			if slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Published == f.Port }) {

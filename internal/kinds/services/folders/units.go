@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/services/folders/syncthing"
 	"devctl/units"
 )
@@ -59,7 +59,7 @@ func freePort(d api.Deployment, current []api.Assignment, others api.Folders) in
 	}
 	for _, a := range current {
 		if a.Instance != nil {
-			taken = slices.AppendSeq(append(taken, schedule.NodePorts(a)...), maps.Values(a.Instance.UDP))
+			taken = slices.AppendSeq(append(taken, scheduler.NodePorts(a)...), maps.Values(a.Instance.UDP))
 		}
 	}
 	port := firstPort

@@ -5,7 +5,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/web/externalbalancer"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/haproxy"
 )
@@ -13,16 +13,16 @@ import (
 // frontOf returns the sites of the deployment, each with the instances of its service's listener. outdated has names of instances.
 func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool) haproxy.Front {
 	external := externalbalancer.ForProxies(d)
-	if !front.Used(d) {
+	if !ingress.Used(d) {
 		return haproxy.Front{External: external}
 	}
-	out := haproxy.Front{Certificates: front.Certificates(d), Challenges: front.Challenges(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
+	out := haproxy.Front{Certificates: ingress.Certificates(d), Challenges: ingress.Challenges(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
 	out.External = external
 	console := d.ConsoleHost()
 	if console != "" { // the gate leads its requests to the controllers
 		out.Sites = []haproxy.Site{{Site: api.Site{Host: console, Port: api.ConsolePort}, Service: login.ConsoleService}}
 	}
-	compress := front.Compresses(d)
+	compress := ingress.Compresses(d)
 	for _, s := range d.Services {
 		for _, wanted := range s.Sites {
 			if wanted.Host == console { // a failed deployment has returned to services from before the console
@@ -49,7 +49,7 @@ func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool)
 
 // withoutFrontPorts takes the ports of the front from the instances that still publish them. The kernel would divide the clients between both.
 func withoutFrontPorts(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
-	if !front.Used(d) {
+	if !ingress.Used(d) {
 		return all
 	}
 	for i := range all {

@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 )
 
 // hosts returns the /etc/hosts of all instances, which are sorted by service. There, each service has its names and its
 // address. An instance finds itself under its own host name.
-func hosts(all []schedule.Instance) []api.File {
+func hosts(all []scheduler.Instance) []api.File {
 	var own []string
 	var services []string
 	for n, i := range all {
@@ -20,7 +20,7 @@ func hosts(all []schedule.Instance) []api.File {
 		}
 	}
 	content := strings.Join(slices.Concat(services, []string{loopback + " localhost", "::1 localhost ip6-localhost ip6-loopback"}, slices.Compact(own)), "\n") + "\n"
-	return []api.File{{Path: schedule.HostsFile, Mode: 0o444, Content: content, Live: true}}
+	return []api.File{{Path: scheduler.HostsFile, Mode: 0o444, Content: content, Live: true}}
 }
 
 const loopback = "127.0.0.1"

@@ -9,7 +9,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/network/mesh"
 	"devctl/internal/proxy/haproxy"
 )
@@ -30,7 +30,7 @@ func address(text string) netip.Addr {
 }
 
 // networkMap returns the file with the map of the wanted instances, and of those that still run. Without services, there is none.
-func networkMap(d api.Deployment, current []api.Assignment, wanted []schedule.Instance, proxied []haproxy.Listener) []api.File {
+func networkMap(d api.Deployment, current []api.Assignment, wanted []scheduler.Instance, proxied []haproxy.Listener) []api.File {
 	older, services, nodes := currentMaps(current), map[string]*mesh.Service{}, map[string]netip.Addr{}
 	for _, n := range slices.Concat(d.ServiceWorkers(), kind.Group(d.Regular(d.VolumeNodes()), api.RoleData)) {
 		nodes[n.Name] = address(n.Address)
@@ -87,7 +87,7 @@ func addInstance(s *mesh.Service, unit string, node netip.Addr, reach api.Instan
 
 // currentMaps returns the different maps that nodes have.
 func currentMaps(current []api.Assignment) (out []mesh.Map) {
-	for _, text := range schedule.Versions(current, mesh.MapFile) {
+	for _, text := range scheduler.Versions(current, mesh.MapFile) {
 		if m, err := mesh.Parse(text); err == nil {
 			out = append(out, m)
 		}

@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/login"
@@ -23,11 +23,11 @@ const SSHPort = 22
 
 // Units returns the proxies. They lead to the instances of the stack's own services, and to those copies of Redis servers that the
 // sentinels (host:port) name. wanted are the units of the own instances.
-func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.Instance, wanted []kind.Unit, sentinels []string) (out []kind.Unit) {
+func Units(d api.Deployment, current []api.Assignment, own, copies []scheduler.Instance, wanted []kind.Unit, sentinels []string) (out []kind.Unit) {
 	ports := serverPorts(d, copies)
 	old := leaving(d, own, current)
 	reachable := slices.Concat(withoutHeldPorts(own, old), old)
-	slices.SortStableFunc(reachable, func(a, b schedule.Instance) int {
+	slices.SortStableFunc(reachable, func(a, b scheduler.Instance) int {
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
 	})
 	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
@@ -68,7 +68,7 @@ func hostRole(n api.Identity) api.Role {
 
 // leaving returns the instances that are no longer wanted, or that still have ports that are not. They serve until they end. A copy
 // of a Redis server does not: it is a replica, or the whole server is deleted.
-func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignment) []schedule.Instance {
+func leaving(d api.Deployment, wanted []scheduler.Instance, current []api.Assignment) []scheduler.Instance {
 	stays := map[[2]string]map[int]int{} // ports by node and unit
 	for _, i := range wanted {
 		stays[[2]string{i.Node.Name, i.Unit()}] = i.Reach.Ports
@@ -77,7 +77,7 @@ func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignm
 	for _, n := range d.Nodes {
 		nodes[n.Name] = n
 	}
-	var out []schedule.Instance
+	var out []scheduler.Instance
 	for _, a := range current {
 		node, expected := nodes[a.Node]
 		if a.Instance == nil || a.Once() || !expected || capacity.IsServer(a.Service) {
@@ -90,7 +90,7 @@ func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignm
 		}
 		if !found || len(lost) > 0 {
 			service := api.Service{Name: a.Service, Ports: lost, Certificate: files[haproxy.CertificateFile(a.Service)]}
-			out = append(out, schedule.Instance{Service: service, Number: a.Instance.Number, Node: node, Reach: *a.Instance})
+			out = append(out, scheduler.Instance{Service: service, Number: a.Instance.Number, Node: node, Reach: *a.Instance})
 		}
 	}
 	return out
@@ -98,7 +98,7 @@ func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignm
 
 // withoutHeldPorts takes a published port from a service that already runs, until the instance with a volume that had the port is
 // gone. The port would otherwise lead to both. A new service keeps it, because it only starts when that instance has stopped.
-func withoutHeldPorts(wanted, old []schedule.Instance) []schedule.Instance {
+func withoutHeldPorts(wanted, old []scheduler.Instance) []scheduler.Instance {
 	holders := map[int]string{} // services by published port
 	for _, i := range old {
 		for _, port := range i.Service.Ports {
@@ -136,7 +136,7 @@ func proxyFiles(current []api.Assignment) map[string]string {
 
 // listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
 // leads to the instances of both.
-func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
+func listeners(all []scheduler.Instance, trusted []string) []haproxy.Listener {
 	type target struct {
 		service string
 		port    int
@@ -186,7 +186,7 @@ func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
 func withoutNodePorts(all []haproxy.Listener, current []api.Assignment) []haproxy.Listener {
 	held := map[int]bool{}
 	for _, a := range current {
-		for _, port := range schedule.NodePorts(a) {
+		for _, port := range scheduler.NodePorts(a) {
 			held[port] = true
 		}
 	}
@@ -274,7 +274,7 @@ func ofKinds(d api.Deployment) (out []haproxy.Listener) {
 }
 
 // serverPorts returns where the ports of the Redis servers lead.
-func serverPorts(d api.Deployment, copies []schedule.Instance) haproxy.Servers {
+func serverPorts(d api.Deployment, copies []scheduler.Instance) haproxy.Servers {
 	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
 		return haproxy.Servers{}
 	}

@@ -13,13 +13,13 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/proxy/relay"
 	"devctl/units"
 )
 
 // relays returns the units that lead UDP ports to the instances, if a service has such a port.
-func relays(d api.Deployment, all []schedule.Instance) (out []kind.Unit) {
+func relays(d api.Deployment, all []scheduler.Instance) (out []kind.Unit) {
 	routes := map[api.Role]relay.Routes{api.RoleWorker: {}, api.RoleData: {}}
 	add := func(role api.Role, from, to netip.AddrPort) {
 		if from.IsValid() && from.Port() > 0 && to.Port() > 0 && !slices.Contains(routes[role][from], to) {

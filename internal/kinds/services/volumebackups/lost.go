@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 	"devctl/units"
 )
 
@@ -27,7 +27,7 @@ type Loss struct {
 func Losses(d api.Deployment) (all []Loss) {
 	for _, s := range api.VolumeUsers(d.Services) {
 		for _, v := range s.Volumes {
-			if !schedule.IsLost(d, v.Name) {
+			if !scheduler.IsLost(d, v.Name) {
 				continue
 			}
 			at := slices.IndexFunc(all, func(l Loss) bool { return l.Volume == v.Name })

@@ -6,7 +6,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/scheduler"
 )
 
 // Source adds the volumes of services to backups.
@@ -44,7 +44,7 @@ func volumesAway(s kind.State) (out []backup.Part) {
 		d.Volumes = s.Volumes
 	}
 	for name, location := range s.Volumes {
-		if node, _ := api.SplitLocation(location); !ready[node] || schedule.IsLost(d, name) {
+		if node, _ := api.SplitLocation(location); !ready[node] || scheduler.IsLost(d, name) {
 			out = append(out, backup.VolumePart.Named(name))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/sso"
 )
 
@@ -79,7 +79,7 @@ func ConsoleMistakes(d api.Deployment) (out []Mistake) {
 		return nil
 	}
 	host := kind.Value[string](d, api.SettingConsoleHost)
-	switch site, err := front.ParseSite(host); {
+	switch site, err := ingress.ParseSite(host); {
 	case host == "":
 		out = append(out, Mistake{api.SettingConsoleHost, "is missing, must be " + wantConsoleHost})
 	case err != nil:

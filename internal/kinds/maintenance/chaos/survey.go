@@ -1,0 +1,114 @@
+package chaos
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/api/nodecall"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/maintenance/disruption"
+)
+
+const (
+	agentTimeout = 4 * time.Second
+	maxAnswer    = 1024 // bytes from an agent
+
+	settleTimeout = 5 * time.Second // it must leave time for the rest of a request
+	settlePause   = 250 * time.Millisecond
+)
+
+var errOld = errors.New("it runs an older devctl")
+
+// survey collects what the guard must know. It asks each agent, because a lost node keeps its heartbeat for some seconds.
+func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
+	st, err := k.Status(ctx)
+	g := guard{Stack: disruption.Stack{Status: st, Needs: k.Needs, Claimed: s.Claimed()}, assignments: s.Assignments}
+	if err != nil || s.Deployment == nil {
+		return g, err
+	}
+	token, err := k.Secret(ctx, facts.FleetToken)
+	if err != nil && !errors.Is(err, kind.ErrNoSecret) {
+		return g, err
+	}
+	g.Deployment = s.Target()
+	g.fleet = token != ""
+	if !st.Healthy {
+		return g, nil
+	}
+	failures := make([]error, len(s.Nodes))
+	var all sync.WaitGroup
+	for i, n := range s.Nodes {
+		all.Go(func() { _, failures[i] = k.life(ctx, n, "") })
+	}
+	g.Found = disruption.Copies(ctx, s)
+	all.Wait()
+	for i, n := range s.Nodes {
+		if errors.Is(failures[i], errOld) {
+			g.old = append(g.old, n.Name)
+		} else if failures[i] != nil {
+			g.Found = append(g.Found, fmt.Sprintf("%s does not respond: %v", n.Name, failures[i]))
+		}
+	}
+	return g, nil
+}
+
+// surveySettled is survey for a user. It waits for a short change in a healthy stack, as when a Redis server expires.
+// It also returns the state that the guard has seen.
+func (k keeper) surveySettled(ctx context.Context, s kind.State) (kind.State, guard, error) {
+	patient, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	for {
+		g, err := k.survey(ctx, s)
+		if err != nil || g.Status.Settled || !g.Status.Healthy || backoff.Sleep(patient, settlePause) != nil {
+			return s, g, err
+		}
+		if s, err = k.Look(ctx); err != nil {
+			return s, g, err
+		}
+	}
+}
+
+// life asks a node for the life of an instance. Without a unit, it asks for that of the agent.
+func (k keeper) life(ctx context.Context, n api.NodeRecord, unit string) (api.Life, error) {
+	return k.ask(ctx, n, http.MethodGet, "?unit="+url.QueryEscape(unit), nil)
+}
+
+func (k keeper) crash(ctx context.Context, n api.NodeRecord, req api.Crash) error {
+	body, _ := json.Marshal(req) // it is plain data
+	_, err := k.ask(ctx, n, http.MethodPost, "", body)
+	return err
+}
+
+func (k keeper) ask(ctx context.Context, n api.NodeRecord, method, query string, body []byte) (life api.Life, err error) {
+	if n.OfFirstRelease() {
+		return "", errOld
+	}
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	url := nodecall.AgentURL(n.Address, api.PathChaos+query)
+	resp, err := nodecall.Request{Method: method, URL: url, Body: bytes.NewReader(body), Disrupts: true}.Send(ctx, k.Nodes)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	switch {
+	case err != nil, resp.StatusCode == http.StatusConflict:
+		return "", cmp.Or(err, fmt.Errorf("its agent says %q", bytes.TrimSpace(text)))
+	case resp.StatusCode != http.StatusOK, json.Unmarshal(text, &life) != nil: // some old agents send their journal
+		return "", errOld
+	}
+	return life, nil
+}

@@ -1,0 +1,157 @@
+package patching
+
+import (
+	"fmt"
+	"regexp"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/base/metric"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/maintenance/disruption"
+)
+
+// Ages says what lacks security updates, on any provider.
+var Ages = kind.Kind{
+	Keeper: func(kind.Controller) kind.Keeper { return kind.Keeper{Key: imagesKey, Pass: noteImages} },
+	Health: kind.Health{Notes: notes, Metrics: metrics},
+}
+
+const (
+	day = 24 * time.Hour
+	// maxServerAge lets a server miss one weekly window.
+	maxServerAge = 14 * day
+	// maxReleaseAge is about four stable releases of Fedora CoreOS, or one point release of Debian.
+	maxReleaseAge = 60 * day
+	// supportNotice is how long before the end of support the status asks for a newer system.
+	supportNotice = 180 * day
+	// imageSystem is the oldest system in devctl's images.
+	imageSystem = "debian 12"
+)
+
+// endsOfSupport are the last days with free security updates.
+var endsOfSupport = map[string]string{
+	"debian 12": "2028-06-30", "debian 13": "2030-06-30", "ubuntu 24.04": "2029-05-31", "ubuntu 26.04": "2031-05-31",
+}
+
+// finding is something that is overdue.
+type finding struct {
+	name, reason string // for the alarm; they do not change while it fires
+	note         string // for the status, with the next step
+}
+
+func notes(s kind.State) []string {
+	out := lists.Map(overdue(s), func(f finding) string { return f.note })
+	for _, n := range s.Nodes {
+		if failed := n.System.FailedSources; failed != "" { // no alarm: a mirror may be away for a day
+			const text = "%s gets no updates from %s; see why: devctl exec %[1]s -- apt-get update"
+			out = append(out, fmt.Sprintf(text, n.Name, failed))
+		}
+	}
+	return out
+}
+
+func metrics(s kind.State, _ api.Status, to metric.Subject) {
+	for _, f := range overdue(s) {
+		to.With("name", f.name).With("reason", f.reason).Add("devctl_updates_overdue", "Something that lacks security updates or a reboot.", 1)
+	}
+}
+
+func overdue(s kind.State) []finding {
+	out := ofMaintenance(s)
+	for _, n := range s.Nodes {
+		out = append(out, ofServer(s, n)...)
+	}
+	return append(append(out, ofCoreOS(s.Nodes, s.Time)...), ofImages(s)...)
+}
+
+func days(from, to time.Time) int { return int(to.Sub(from) / day) }
+
+// ofMaintenance returns why the last maintenance has stopped in the turn of a server. A server that is back needs no help.
+func ofMaintenance(s kind.State) []finding {
+	m := kind.Maintenance.In(s.Values)
+	if m.Problem == "" || m.Step == api.StepWait {
+		return nil
+	}
+	name := m.Queue[0]
+	n, live := s.Node(name)
+	back := live && n.System.Boot != m.Boot && len(unreadyUnits(s, name)) == 0
+	if back && m.Step == api.StepReboot || !kind.HasNode(s.Deployment.Nodes, name) {
+		return nil
+	}
+	const text = "the maintenance has stopped, and touches no other server: %s; after the repair, run: devctl reboot --update"
+	return []finding{{name, "has stopped the maintenance", fmt.Sprintf(text, m.Problem)}}
+}
+
+func ofServer(s kind.State, n api.NodeRecord) (out []finding) {
+	system, m := n.System, kind.Maintenance.In(s.Values)
+	if system.Boot == "" || m.Server() == n.Name && m.Step != api.StepWait {
+		return nil
+	}
+	if !system.RebootDue.IsZero() {
+		out = append(out, finding{n.Name, "needs a reboot", rebootNote(s, n.Name)})
+	}
+	if system.Pending > 0 && s.Time.Sub(system.PendingSince) > maxServerAge {
+		const text = "%s has lacked security updates for %d days, now for %d packages; run: devctl reboot --update"
+		out = append(out, finding{n.Name, "lacks security updates", fmt.Sprintf(text, n.Name, days(system.PendingSince, s.Time), system.Pending)})
+	}
+	if !system.Checked.IsZero() && s.Time.Sub(system.Checked) > maxServerAge {
+		const text = "%s has got no list of updates for %d days; see why: devctl exec %[1]s -- apt-get update"
+		out = append(out, finding{n.Name, "cannot look for updates", fmt.Sprintf(text, n.Name, days(system.Checked, s.Time))})
+	}
+	if end, near := endOfSupport(system.Release, s.Time); near {
+		const text = "%s runs %s, whose security updates end on %s; replace it with a server that has a newer system"
+		out = append(out, finding{n.Name, "is near its end of support", fmt.Sprintf(text, n.Name, system.Release, end)})
+	}
+	return out
+}
+
+// rebootNote also says why a window leaves the reboot to the user.
+func rebootNote(s kind.State, server string) string {
+	note := fmt.Sprintf("%s needs a reboot for its updates; run: devctl reboot %[1]s", server)
+	if _, has := windowOf(*s.Deployment); !has || kind.Value[bool](*s.Deployment, SettingDowntime) {
+		return note
+	}
+	if reasons := downtime(s.Target(), s.Assignments, server); len(reasons) > 0 {
+		return fmt.Sprintf("%s (the window only does that with %s: true, because %s)", note, SettingDowntime, disruption.Summarize(reasons))
+	}
+	return note
+}
+
+// endOfSupport returns the last day of a system's support, and whether that is near or past.
+func endOfSupport(release string, now time.Time) (end string, near bool) {
+	last, err := time.Parse(time.DateOnly, endsOfSupport[release])
+	return endsOfSupport[release], err == nil && last.Sub(now) < supportNotice
+}
+
+// coreOSDate matches the date in a release such as 44.20260802.3.1, or in the URL of its image.
+var coreOSDate = regexp.MustCompile(`\b\d+\.(\d{8})\.`)
+
+// CoreOSAge returns the age of a release of Fedora CoreOS in days, and whether it is overdue.
+func CoreOSAge(release string, now time.Time) (age int, overdue bool) {
+	match := coreOSDate.FindStringSubmatch(release)
+	if match == nil {
+		return 0, false
+	}
+	built, err := time.Parse("20060102", match[1])
+	age = days(built, now)
+	return age, err == nil && age > int(maxReleaseAge/day)
+}
+
+// ofCoreOS finds old machines on clouds.
+func ofCoreOS(nodes []api.NodeRecord, now time.Time) []finding {
+	old, oldest := 0, 0
+	for _, n := range nodes {
+		if age, overdue := CoreOSAge(n.OS, now); overdue {
+			old++
+			oldest = max(oldest, age)
+		}
+	}
+	if old == 0 {
+		return nil
+	}
+	const text = "Fedora CoreOS is up to %d days old on %d of %d nodes; for security updates, run " +
+		"`devctl outdated --update`, `devctl up` and `devctl roll`"
+	return []finding{{"Fedora CoreOS", "lacks security updates", fmt.Sprintf(text, oldest, old, len(nodes))}}
+}
