@@ -160,7 +160,7 @@ func Run(outer context.Context, c Config) error {
 		if slices.ContainsFunc(k.Roles, c.Identity.Has) {
 			n := node
 			n.Report = board.reporter()
-			g.Go(func() error { return k.Attend(ctx, n) })
+			g.Go(func() error { return k.Run(ctx, n) })
 		}
 	}
 	if c.Platform.Facts().CoreOS {

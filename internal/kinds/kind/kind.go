@@ -168,7 +168,7 @@ func HasNode(nodes []api.Identity, name string) bool {
 	return slices.ContainsFunc(nodes, func(n api.Identity) bool { return n.Name == name })
 }
 
-// Node is what Attend can use on its node.
+// Node is what Agent.Run can use on its node.
 type Node struct {
 	api.Identity
 	Platform api.Platform

@@ -71,9 +71,9 @@ type Health struct {
 
 // Agent is what the agent of a node does for the kind.
 type Agent struct {
-	// Attend looks after the service on each node of the Roles until ctx ends, and returns the cause.
-	Roles  []api.Role
-	Attend func(ctx context.Context, n Node) error
+	// Run looks after the service on each node of the Roles until ctx ends, and returns the cause.
+	Roles []api.Role
+	Run   func(ctx context.Context, n Node) error
 	// Routes returns what the kind's keeper can ask of a node, by pattern.
 	Routes func(n Node) map[string]http.Handler
 	// Probe returns how to find out whether a unit hangs. Without etcd, a may only have what Node.Assigned sets.

@@ -43,8 +43,8 @@ type order struct {
 	ID     string `json:"id,omitempty"` // of the maintenance
 }
 
-// attend reports the state of the system, and looks for updates once a day.
-func attend(ctx context.Context, n kind.Node) error {
+// runAgent reports the state of the system, and looks for updates once a day.
+func runAgent(ctx context.Context, n kind.Node) error {
 	if !n.Platform.Facts().Installed {
 		<-ctx.Done()
 		return context.Cause(ctx)

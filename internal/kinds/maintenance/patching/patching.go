@@ -19,7 +19,7 @@ var Kind = kind.Kind{
 	Keeper:   newKeeper,
 	Spec:     kind.Spec{Settings: settings},
 	Health:   kind.Health{Status: status},
-	Agent:    kind.Agent{Roles: []api.Role{api.RoleMain}, Attend: attend, Routes: agentRoutes},
+	Agent:    kind.Agent{Roles: []api.Role{api.RoleMain}, Run: runAgent, Routes: agentRoutes},
 	Commands: commands,
 }
 

@@ -28,8 +28,8 @@ const (
 	patience = 2
 )
 
-// attend takes care of the node's Redis instances. It needs etcd only for the password, and keeps the last one.
-func attend(ctx context.Context, n kind.Node) error {
+// runAgent takes care of the node's Redis instances. It needs etcd only for the password, and keeps the last one.
+func runAgent(ctx context.Context, n kind.Node) error {
 	tick := time.NewTicker(n.Pace())
 	defer tick.Stop()
 	var (

@@ -31,7 +31,7 @@ var Kind = kind.Kind{
 	Access: kind.Access{Rights: rights, Passwords: passwords, Correct: correct},
 	Health: kind.Health{Status: status, Notes: notes, Metrics: metrics, Needs: needs},
 	Agent: kind.Agent{
-		Roles: []api.Role{api.RoleData}, Attend: attend, Probe: probe, Measure: measure, Renews: renews, Renew: renew,
+		Roles: []api.Role{api.RoleData}, Run: runAgent, Probe: probe, Measure: measure, Renews: renews, Renew: renew,
 	},
 	Commands: commands,
 }

@@ -20,7 +20,7 @@ var Kind = kind.Kind{
 	Access:    kind.Access{Rights: rights},
 	Health:    kind.Health{Metrics: metrics},
 	Agent: kind.Agent{
-		Roles: api.Roles(), Attend: adjustTimeouts, Probe: probe, Measure: measure, Renews: renews, Renew: renew,
+		Roles: api.Roles(), Run: adjustTimeouts, Probe: probe, Measure: measure, Renews: renews, Renew: renew,
 	},
 	Commands: commands,
 }

@@ -13,8 +13,8 @@ import (
 	"devctl/units"
 )
 
-// attend passes the reports of the node's copies on to the controllers.
-func attend(ctx context.Context, n kind.Node) error {
+// runAgent passes the reports of the node's copies on to the controllers.
+func runAgent(ctx context.Context, n kind.Node) error {
 	var last []api.FolderReport
 	for {
 		now := readReports(units.FolderRunDir("*"))

@@ -31,7 +31,7 @@ var Kind = kind.Kind{
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	Access:    kind.Access{Correct: correct},
 	Health:    kind.Health{Status: status, Metrics: metrics, Needs: needs},
-	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker, api.RoleData}, Attend: attend},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker, api.RoleData}, Run: runAgent},
 	Commands:  []kind.Command{{Use: "keep-copy NAME", Help: "keep the copy of a replicated folder in sync (nodes with volumes)", Run: keepCopy}},
 }
 

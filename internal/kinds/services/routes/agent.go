@@ -23,7 +23,7 @@ var Kind = kind.Kind{
 	Health: kind.Health{Status: status},
 	Agent: kind.Agent{
 		Roles:   []api.Role{api.RoleWorker},
-		Attend:  nodeRouter.attend,
+		Run:     nodeRouter.runAgent,
 		Probe:   probe,
 		Measure: measure,
 		Renews:  renews,
@@ -50,8 +50,8 @@ type router struct {
 	groups []string // of the routes
 }
 
-// attend follows the Sentinels until ctx ends.
-func (r *router) attend(ctx context.Context, n kind.Node) error {
+// runAgent follows the Sentinels until ctx ends.
+func (r *router) runAgent(ctx context.Context, n kind.Node) error {
 	var primaries map[string]string
 	var follower sentinel.Follower
 	for failing := false; ctx.Err() == nil; {
@@ -81,7 +81,7 @@ func renews(a api.Assignment, before string, after api.File) bool {
 
 // renew gives the proxy its new routes.
 func (r *router) renew(ctx context.Context, _ kind.Node, _ api.Assignment, _ []api.File) error {
-	_, _ = r.lead(ctx, nil) // if it does not answer, attend does this later
+	_, _ = r.lead(ctx, nil) // if it does not answer, runAgent does this later
 	return nil
 }
 

@@ -20,7 +20,7 @@ import (
 // Databases is what nodes do for the connections to databases: they hold them during a move, and close those to a lost
 // primary.
 var Databases = kind.Kind{
-	Agent: kind.Agent{Roles: []api.Role{api.RoleWorker, api.RoleData}, Attend: watchConnections, Routes: holdRoutes},
+	Agent: kind.Agent{Roles: []api.Role{api.RoleWorker, api.RoleData}, Run: watchConnections, Routes: holdRoutes},
 }
 
 const (

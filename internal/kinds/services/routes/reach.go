@@ -26,7 +26,7 @@ const (
 // cannot see that by itself.
 var Reach = kind.Kind{
 	Health: kind.Health{Status: reachStatus},
-	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: watchProxy},
+	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: watchProxy},
 }
 
 // watchProxy reports what this node's proxy knows about the instances of sites, until ctx ends.

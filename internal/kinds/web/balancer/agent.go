@@ -20,9 +20,9 @@ import (
 	"devctl/units"
 )
 
-// attend keeps the servers of the node's HAProxy in line with the node records, and checks whether the node holds the
+// runAgent keeps the servers of the node's HAProxy in line with the node records, and checks whether the node holds the
 // virtual IP. A worker without HAProxy does not follow the records, because etcd would send them every second.
-func attend(ctx context.Context, n kind.Node) error {
+func runAgent(ctx context.Context, n kind.Node) error {
 	tick := time.NewTicker(n.Pace())
 	defer tick.Stop()
 	w := worker{Node: n}

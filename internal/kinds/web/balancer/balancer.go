@@ -24,7 +24,7 @@ var Kind = kind.Kind{
 		Rights: rights, Passwords: []kind.Password{{Secret: api.SecretStats, Former: api.SecretFormerStats}},
 	},
 	Health: kind.Health{Status: status},
-	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend, Probe: probe, Measure: measure},
+	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent, Probe: probe, Measure: measure},
 }
 
 func images(api.Deployment) []kind.Image {

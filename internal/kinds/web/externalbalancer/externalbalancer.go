@@ -15,7 +15,7 @@ import (
 var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Supports: supports},
-	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent},
 }
 
 // Setting is the key in the spec.

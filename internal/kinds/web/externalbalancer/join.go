@@ -31,7 +31,7 @@ func (p proxy) config() string {
 	return string(text)
 }
 
-func attend(ctx context.Context, n kind.Node) error {
+func runAgent(ctx context.Context, n kind.Node) error {
 	for n.Platform.Facts().Installed && ctx.Err() == nil {
 		thisProxy.join(ctx, n)
 		awaitCutOff(ctx, n, true)

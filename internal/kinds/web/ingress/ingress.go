@@ -22,12 +22,12 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	Health:    kind.Health{Status: status, Notes: notes, Metrics: metrics},
-	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend, Renews: renews, Renew: renew},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent, Renews: renews, Renew: renew},
 	Archives:  archives,
 }
 
-// attend gives the node's proxy each new certificate and token at once.
-func attend(ctx context.Context, n kind.Node) error { return n.FollowSecrets(ctx, hostSecrets) }
+// runAgent gives the node's proxy each new certificate and token at once.
+func runAgent(ctx context.Context, n kind.Node) error { return n.FollowSecrets(ctx, hostSecrets) }
 
 // Used reports whether a service or the console has a host.
 func Used(d api.Deployment) bool {

@@ -16,8 +16,8 @@ import (
 // followPause is the time between two reads of the sessions. Agents only rewrite files twice a minute, which is too slow for a logout.
 const followPause = 2 * time.Second
 
-// attend tells the node's proxy which sessions are valid, until ctx ends. Without etcd, the proxy keeps those that it has.
-func attend(ctx context.Context, n kind.Node) error {
+// runAgent tells the node's proxy which sessions are valid, until ctx ends. Without etcd, the proxy keeps those that it has.
+func runAgent(ctx context.Context, n kind.Node) error {
 	failing := false
 	for range backoff.Ticks(ctx, followPause) {
 		err := follow(ctx, n)
@@ -47,5 +47,5 @@ func renews(a api.Assignment, before string, after api.File) bool {
 	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == sso.SessionsFile)
 }
 
-// renew does nothing, because attend has given the proxy these sessions or later ones.
+// renew does nothing, because runAgent has given the proxy these sessions or later ones.
 func renew(context.Context, kind.Node, api.Assignment, []api.File) error { return nil }
