@@ -1,7 +1,7 @@
 // Runs the package oidc-provider for a test. It inherits its socket as descriptor 3.
 import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
-import Provider from "../../../../tools/node_modules/oidc-provider/lib/index.js"
+import Provider from "../../../tools/node_modules/oidc-provider/lib/index.js"
 
 const [issuer, accountsFile, clientScopes] = process.argv.slice(2)
 

@@ -26,7 +26,7 @@ type facts struct {
 	broken   []string // the services that no turn has broken
 	stuck    []string // why some of these cannot leave the server
 	problems []string // why the server may not go down, or why the stack has not recovered
-	stable   bool     // there have been none for steady.Time
+	stable   bool     // there have been none for disruption.Time
 }
 
 // awaitsOrder reports whether the server should reboot, and has not begun to.

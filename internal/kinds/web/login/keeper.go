@@ -15,7 +15,7 @@ import (
 // Key contains the sessions, with the provider's tokens.
 const Key kind.Key[sso.Sessions] = api.KeyRoot + "login"
 
-// keeper is a controller as a signin.Stack.
+// keeper is a controller as a sso.Stack.
 type keeper struct{ c kind.Controller }
 
 func newKeeper(c kind.Controller) kind.Keeper {
