@@ -55,13 +55,13 @@ func (b *bench) fleet() (section, error) {
 }
 
 // runFleet runs another program, because the providers' SDKs in this one would count as the controllers' memory.
-func (b *bench) runFleet(workers int, flags ...string) (steps []fleetUsage, err error) {
+func (b *bench) runFleet(workers int) (steps []fleetUsage, err error) {
 	progress("%d simulated workers", workers)
 	program := filepath.Join(b.dir, "fleet")
 	if err := b.goBuild("./test/bench/fleet", program); err != nil {
 		return nil, err
 	}
-	out, err := b.checkout().command(program, append(flags, "-workers", fmt.Sprint(workers))...)
+	out, err := b.checkout().command(program, "-workers", fmt.Sprint(workers))
 	if err != nil {
 		return nil, err
 	}

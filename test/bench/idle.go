@@ -3,12 +3,20 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/base/backoff"
 )
 
 const idleTitle = "Processor use of an idle stack"
+
+// webhookAddress is on this machine. An idle stack sends it nothing.
+const webhookAddress = prefix + ".1:18243"
 
 // quietTime lets a stack come to rest.
 const quietTime = 20 * time.Second
@@ -93,3 +101,29 @@ func (b *bench) idleUse() (float64, error) {
 // processorSeconds prints the processor time of a node, with either version of cgroups.
 const processorSeconds = `awk '{print $1 / 1e9}' /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null ||
 awk '/^usage_usec/ {print $2 / 1e6}' /sys/fs/cgroup/cpu.stat`
+
+// standWithWebhook replaces the stack with one that sends its alarms to this machine.
+func (b *bench) standWithWebhook() error {
+	secrets := filepath.Join(b.dir, "alarms.secrets")
+	err := errors.Join(b.destroy(), b.spec("  devctl:redis:", "  devctl:monitoring: {}\n  devctl:alarms: {webhook: {}}\n  devctl:redis:"),
+		os.WriteFile(secrets, []byte("alarms-webhook-url=http://"+webhookAddress), 0o600))
+	if err != nil {
+		return err
+	}
+	if _, err := b.devctl("secrets", "import", secrets); err != nil {
+		return err
+	}
+	if err := b.stand(); err != nil {
+		return err
+	}
+	return b.awaitAlertmanagers()
+}
+
+// awaitAlertmanagers waits for both pairs of servers, which `up` does not.
+func (b *bench) awaitAlertmanagers() error {
+	complete := func(row api.KindStatus) bool { return strings.Contains(row.Text, "Prometheus 2/2, Alertmanager 2/2") }
+	return b.until("the monitoring runs", func() bool {
+		st, err := b.status()
+		return err == nil && slices.ContainsFunc(st.Kinds, complete)
+	})
+}

@@ -17,7 +17,7 @@ func (b *bench) ports() (section, error) {
 	if err := b.serveOld(); err != nil {
 		return s, err
 	}
-	if err := b.request(1, 0); err != nil {
+	if err := b.request(0); err != nil {
 		return s, err
 	}
 	servers, err := b.listServers()

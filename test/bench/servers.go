@@ -13,60 +13,38 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
-	"golang.org/x/sync/errgroup"
 )
 
 const (
 	serverTurns = 5
-	manyServers = 70
-	manyCopies  = 51
 
 	maxOne      = 3.0
-	maxMany     = 1.5
 	maxTakeover = 3 * time.Second
 
 	oldPort  = 5656 // of mr-redis' interface, which needs no certificate
 	barePort = 21000
 )
 
-// serverOrder is a number of Redis servers to create at once. most bounds the ratio to podman.
-type serverOrder struct {
-	what                       string
-	count, replicas, sentinels int
-	most                       float64
-}
-
 // servers measures one Redis server on request.
 func (b *bench) servers() (section, error) {
-	return b.createServers("Redis servers on request", serverOrder{"one server", 1, 0, 0, maxOne})
-}
-
-// manyServers measures many at once.
-func (b *bench) manyServers() (section, error) {
-	return b.createServers("Redis servers on request: many at once",
-		serverOrder{fmt.Sprintf("%d servers at once", manyServers), manyServers, 0, 0, maxMany},
-		serverOrder{fmt.Sprintf("one server with %d replicas", manyCopies-1), 1, manyCopies - 1, 3, maxMany})
-}
-
-func (b *bench) createServers(title string, orders ...serverOrder) (section, error) {
 	s := section{
-		title: title,
-		text: fmt.Sprintf("The time from the request until each server has confirmed a `SET`, and has all replicas in sync. The competitor is `podman run` with\n"+
-			"the same image, a volume and an append-only file, on the same workers. With replicas, both also start three Sentinels.\n"+
-			"All containers start at once. %d turns.", serverTurns),
+		title: "Redis servers on request",
+		text: fmt.Sprintf("The time from the request until the server has acknowledged a `SET`. The competitor is `podman run` with\n"+
+			"the same image, a volume and an append-only file, on a worker of the same stack. %d turns.", serverTurns),
 		head: []string{"what", "devctl", "podman run", "ratio", "bound", ""},
 	}
 	if err := b.serveOld(); err != nil {
 		return s, err
 	}
-	for _, c := range orders {
-		all, err := turns(serverTurns, b.measured("devctl, "+c.what, func() error { return b.request(c.count, c.replicas) }, b.dismiss),
-			b.measured("podman, "+c.what, func() error { return b.podmanRedis(c.count, c.replicas, c.sentinels) }, b.podmanStop))
-		if err != nil {
-			return s, err
-		}
-		s.rows = append(s.rows, append([]string{c.what}, compared(all[0], all[1], c.most)...))
+
+	all, err := turns(serverTurns,
+		b.measured("devctl", func() error { return b.request(0) }, b.dismiss),
+		b.measured("podman", b.podmanRedis, b.podmanStop))
+	if err != nil {
+		return s, err
 	}
+
+	s.rows = [][]string{append([]string{"one server"}, compared(all[0], all[1], maxOne)...)}
 	return s, nil
 }
 
@@ -131,33 +109,24 @@ func (b *bench) old(method, path string) (string, error) {
 	return string(text), err
 }
 
-// request creates servers at the same time, and waits until all of them work.
-func (b *bench) request(count, replicas int) error {
-	var all errgroup.Group
-	for i := range count {
-		all.Go(func() error {
-			_, err := b.old(http.MethodPost, fmt.Sprintf("CREATE/bench%d/16/1/%d", len(b.requested)+i, replicas))
-			return err
-		})
-	}
-	if err := all.Wait(); err != nil {
+// request creates a server, and waits until it works.
+func (b *bench) request(replicas int) error {
+	name := fmt.Sprint("bench", b.requested)
+	b.requested++
+	if _, err := b.old(http.MethodPost, fmt.Sprintf("CREATE/%s/16/1/%d", name, replicas)); err != nil {
 		return err
 	}
-	servers, err := b.listServers() // each has its address from the start
-	servers = slices.DeleteFunc(servers, func(one listed) bool { return slices.Contains(b.requested, one.Name) })
-	if err == nil && len(servers) != count {
-		err = fmt.Errorf("%d new servers are listed instead of %d", len(servers), count)
-	}
+
+	servers, err := b.listServers() // it has its address from the start
 	if err != nil {
 		return err
 	}
-	for _, one := range servers {
-		if err := b.works(one.address(), replicas); err != nil {
-			return err
-		}
-		b.requested = append(b.requested, one.Name)
+
+	at := slices.IndexFunc(servers, func(one listed) bool { return one.Name == name })
+	if at < 0 {
+		return fmt.Errorf("the new server %s is not in the list %v", name, servers)
 	}
-	return nil
+	return b.works(servers[at].address(), replicas)
 }
 
 // works waits until a server confirms a write and has all its replicas in sync.
@@ -219,68 +188,22 @@ func (b *bench) dismiss() error {
 
 var workers = []string{"worker-1", "worker-2"}
 
-// bareSentinel starts a Sentinel with a port, an image, and the primary that it watches.
-const bareSentinel = `. /run/devctl/platform.env
-podman run --detach --rm --name bench-%[1]d --cgroups "$PODMAN_CGROUPS" --network host --ulimit host --log-driver none \
-	--read-only --cap-drop all --entrypoint sh %[2]s \
-	-c 'echo sentinel monitor bench %[3]s 2 >/tmp/conf && exec redis-server /tmp/conf --sentinel --port %[1]d' >/dev/null`
-
-// podmanRedis starts containers at the same time, and waits until all of them work. With replicas, they copy the first one.
-func (b *bench) podmanRedis(count, replicas, sentinels int) error {
+// podmanRedis starts a container on the first worker, and waits until it works.
+func (b *bench) podmanRedis() error {
 	const script = `. /run/devctl/platform.env
-run() {
-	podman run --detach --rm --name "bench-$1" --cgroups "$PODMAN_CGROUPS" --network host --ulimit host --log-driver none \
-		--read-only --cap-drop all --volume /var/lib/redis --entrypoint redis-server %s \
-		--dir /var/lib/redis --appendonly yes --save "" --port "$1" --protected-mode no --repl-diskless-sync-delay 0 $2 >/dev/null
-}
-for port in %s; do run $port "%s" & done
-wait`
-	first := fmt.Sprintf("%s.21 %d", prefix, barePort)
-	ports := make([][]string, len(workers))
-	for i := range count + replicas {
-		if replicas == 0 || i > 0 {
-			ports[i%len(workers)] = append(ports[i%len(workers)], strconv.Itoa(barePort+i))
-		}
-	}
-	all, image := errgroup.Group{}, b.images.Deployed().Redis
-	of := ""
-	if replicas > 0 {
-		of = "--replicaof " + first
-		all.Go(func() error {
-			_, err := b.onNode(workers[0], fmt.Sprintf(script, image, strconv.Itoa(barePort), ""))
-			return err
-		})
-		for i := range sentinels {
-			all.Go(func() error {
-				_, err := b.onNode(workers[i%len(workers)], fmt.Sprintf(bareSentinel, barePort-1-i, image, first))
-				return err
-			})
-		}
-	}
-	for i, worker := range workers {
-		all.Go(func() error {
-			_, err := b.onNode(worker, fmt.Sprintf(script, image, strings.Join(ports[i], " "), of))
-			return err
-		})
-	}
-	if err := all.Wait(); err != nil {
+podman run --detach --rm --name bench-redis --cgroups "$PODMAN_CGROUPS" --network host --ulimit host --log-driver none \
+	--read-only --cap-drop all --volume /var/lib/redis --entrypoint redis-server %s \
+	--dir /var/lib/redis --appendonly yes --save "" --port %d --protected-mode no >/dev/null`
+
+	if _, err := b.onNode(workers[0], fmt.Sprintf(script, b.images.Deployed().Redis, barePort)); err != nil {
 		return err
 	}
-	for i := range count {
-		all.Go(func() error {
-			return b.works(fmt.Sprintf("%s.%d:%d", prefix, 21+i%len(workers), barePort+i), replicas)
-		})
-	}
-	return all.Wait()
+	return b.works(fmt.Sprintf("%s.21:%d", prefix, barePort), 0)
 }
 
 func (b *bench) podmanStop() error {
-	for _, worker := range workers {
-		if _, err := b.onNode(worker, "podman ps --quiet --filter name=^bench- | xargs --no-run-if-empty podman rm --force --volumes --time 0 >/dev/null"); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err := b.onNode(workers[0], "podman rm --force --volumes --time 0 bench-redis >/dev/null")
+	return err
 }
 
 // takeovers kills primaries whose data is gone, and returns how long their addresses took no write.
@@ -289,7 +212,7 @@ func (b *bench) takeovers() ([]time.Duration, error) {
 podman inspect --format {{.State.Pid}} $(podman ps --quiet --filter name=app-%[1]s_redis)`
 	var took []time.Duration
 	for range serverTurns {
-		if err := b.request(1, 1); err != nil {
+		if err := b.request(1); err != nil {
 			return nil, err
 		}
 		list, err := b.listServers()

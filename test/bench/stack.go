@@ -34,7 +34,7 @@ type bench struct {
 	gone   bool // nothing was created since the last destroy
 	built  bool // the images for its nodes exist
 
-	requested []string // names of the Redis servers so far
+	requested int // number of Redis servers so far
 }
 
 // prepare writes the project, and removes what a killed bench has left.
@@ -200,3 +200,29 @@ func (b *bench) command(name string, args ...string) (string, error) {
 
 // progress prints what the bench is doing.
 func progress(format string, args ...any) { fmt.Fprintf(os.Stderr, "bench: "+format+"\n", args...) }
+
+// answering is a configuration with which HAProxy is a small web server.
+const answering = "defaults\n mode http\nfrontend web\n bind :8080\n http-request return status 200\n"
+
+// deployServices deploys the services of a Compose file, and no others.
+func (b *bench) deployServices(services string) error {
+	const file = "bench-services.yaml"
+	err := errors.Join(b.spec("  devctl:redis:", "  devctl:services: ["+file+"]\n  devctl:redis:"),
+		os.WriteFile(filepath.Join(b.dir, "stacks", file), []byte("services:\n"+services), 0o644))
+	if err == nil {
+		_, err = b.devctl("deploy")
+	}
+	return err
+}
+
+// until waits for a condition while the stack heals.
+func (b *bench) until(what string, holds func() bool) error { return b.within(healTime, what, holds) }
+
+func (b *bench) within(limit time.Duration, what string, holds func() bool) error {
+	for begun := time.Now(); !holds(); time.Sleep(lookPause) {
+		if b.ctx.Err() != nil || time.Since(begun) > limit {
+			return errors.Join(fmt.Errorf("not true after %s: %s", seconds(time.Since(begun)), what), b.ctx.Err())
+		}
+	}
+	return nil
+}

@@ -28,8 +28,6 @@ var (
 	workers  = flag.Int("workers", 30, "number of workers, with ten instances each")
 	profiles = flag.String("profiles", "", "write the controllers' processor profiles into `FOLDER`")
 	config   = flag.String("controller", "", "run as a controller with this `JSON`")
-
-	consoleInstances = flag.Int("console", 0, "only measure the console, with this `NUMBER` of instances")
 )
 
 func main() {
@@ -67,9 +65,6 @@ func measure(ctx context.Context) (err error) {
 	}
 	if _, err := c.admin.Deploy(c.ctx, api.DeployRequest{Deployment: d}); err != nil {
 		return err
-	}
-	if *consoleInstances > 0 {
-		return c.loadConsole(d)
 	}
 	fewer := services(*workers, 2)
 	fewer[1].Instances--
