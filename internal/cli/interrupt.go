@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 )
 
@@ -77,7 +78,7 @@ type pipe struct {
 func (p pipe) Write(data []byte) (int, error) {
 	n, err := p.file.Write(data)
 	if errors.Is(err, syscall.EPIPE) {
-		p.cancel(session.ErrClosedPipe)
+		p.cancel(cmdutil.ErrClosedPipe)
 		return len(data), nil
 	}
 	return n, err

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 )
 
@@ -48,7 +49,7 @@ func TestClosedPipeCancelsTheCommand(t *testing.T) {
 
 	_, err := fmt.Fprintln(streams.Err, "progress")
 
-	if err != nil || !errors.Is(context.Cause(ctx), session.ErrClosedPipe) {
+	if err != nil || !errors.Is(context.Cause(ctx), cmdutil.ErrClosedPipe) {
 		t.Errorf("the write returns %v, and the command ends with %v", err, context.Cause(ctx))
 	}
 }
@@ -59,7 +60,7 @@ func TestClosedPipeNeedsNoMessage(t *testing.T) {
 
 	code := Run(t.Context(), session.Streams{Out: closedPipe(t), Err: &said}, []string{"config", "schema"})
 
-	if code != session.ExitClosedPipe || said.Len() > 0 {
+	if code != cmdutil.ExitClosedPipe || said.Len() > 0 {
 		t.Errorf("exit code %d: %s", code, &said)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -33,7 +35,7 @@ Alarms need "devctl:monitoring: {}" in the spec. The key devctl:alarms says wher
 		Args: cobra.ArbitraryArgs, // RunE has a better error
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return session.UnknownCommand(cmd, args[0])
+				return cmdutil.UnknownCommand(cmd, args[0])
 			}
 			return list.RunE(cmd, args)
 		},
@@ -50,7 +52,7 @@ func newListCommand(d *session.Session) *cobra.Command {
 		Short:   "List the alarms that fire",
 		Long:    "Lists the alarms that fire now, the silences, and the services that alarms have grown.",
 		Example: "  devctl alarms list",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAlarms(cmd.Context(), d, func(_ session.AlarmAPI, now api.Alarms) error {
 				if err := checkKnown(d, now); err != nil {
@@ -60,7 +62,7 @@ func newListCommand(d *session.Session) *cobra.Command {
 			})
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -159,7 +161,7 @@ func newTestCommand(d *session.Session) *cobra.Command {
 		Short:   "Send a test alarm",
 		Long:    "Raises the alarm Test for a minute. It goes to all receivers, and starts the actions that name it.",
 		Example: "  devctl alarms test",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, now api.Alarms) error {
 				if err := awaitManager(cmd.Context(), d, c, now); err != nil {
@@ -185,8 +187,8 @@ func newShrinkCommand(d *session.Session) *cobra.Command {
 		Short:             "Remove the instances that alarms have added",
 		Long:              "Returns a service to the replicas in its Compose file. It grows again if the alarm still fires.",
 		Example:           "  devctl alarms shrink web",
-		Args:              session.Exactly("SERVICE"),
-		ValidArgsFunction: session.CompleteServices(d),
+		Args:              cmdutil.Exactly("SERVICE"),
+		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, _ api.Alarms) error {
 				if err := c.Shrink(cmd.Context(), args[0]); err != nil {

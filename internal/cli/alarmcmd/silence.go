@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 )
@@ -22,16 +23,16 @@ type selector struct {
 
 func (s *selector) parse(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return session.Exactly("NAME")(cmd, args)
+		return cmdutil.Exactly("NAME")(cmd, args)
 	}
 	s.name, s.labels = args[0], api.Labels{}
 	for _, arg := range args[1:] {
 		name, value, _ := strings.Cut(arg, "=")
 		if name == "" || value == "" {
-			return session.Usagef(cmd, "invalid label %.80q, must be like node=worker-1", arg)
+			return cmdutil.Usagef(cmd, "invalid label %.80q, must be like node=worker-1", arg)
 		}
 		if s.labels[name] != "" {
-			return session.Usagef(cmd, "the label %.80q is given twice: run the command once for each value", name)
+			return cmdutil.Usagef(cmd, "the label %.80q is given twice: run the command once for each value", name)
 		}
 		s.labels[name] = value
 	}
@@ -54,7 +55,7 @@ func newSilenceCommand(d *session.Session) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if length < time.Second {
-				return session.Usagef(cmd, "--for is %s, must be 1s or more", length)
+				return cmdutil.Usagef(cmd, "--for is %s, must be 1s or more", length)
 			}
 			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, _ api.Alarms) error {
 				req := api.SilenceRequest{Name: alarms.name, Labels: alarms.labels, Seconds: int(length.Seconds()), Comment: comment}

@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/backup"
 	"devctl/internal/base/bytesize"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -26,7 +27,7 @@ const (
 )
 
 func NewBackupCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "backup",
 		Short: "Back up and restore Redis, PostgreSQL and volumes",
 		Long: `A backup has the data of a stack: its PostgreSQL servers, its Redis Cluster, its Redis servers and its generated
@@ -58,10 +59,10 @@ If you interrupt devctl, the controllers continue. On clouds, it needs devctl:ba
 If a part cannot be copied, it saves the others and exits with 1.`,
 		Example: `  devctl backup create
   devctl backup create --timeout 1h`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), d, timeout) },
 	}
-	session.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
+	cmdutil.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
 	return cmd
 }
 
@@ -75,10 +76,10 @@ elsewhere, or to the data folder of another machine: "list" and "restore" find b
 files. They are encrypted, except those of Redis in stacks that were created before devctl 0.3.`,
 		Example: `  devctl backup save
   devctl -s prod backup save --timeout 1h`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), d, timeout) },
 	}
-	session.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
+	cmdutil.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
 	return cmd
 }
 
@@ -90,10 +91,10 @@ func newBackupListCommand(d *session.Session) *cobra.Command {
 		Long:  `Lists all backups, wherever they are stored, and the parts that they lack. It also works for a destroyed stack.`,
 		Example: `  devctl backup list
   devctl backup list -o json | jq -r '.[0].name'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupList(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 

@@ -15,7 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/test/redisdata"
 )
 
@@ -112,7 +112,7 @@ func TestBackupRestore(t *testing.T) {
 
 	w = clitest.NewWorld(t)
 	w.Run("backup", "restore", "--latest").Want(t, 1, `there is no backup of stack "local"`, "next: devctl backup save takes one")
-	w.Run("backup", "restore").Want(t, session.ExitUsage, "give either the name of a backup or --latest")
+	w.Run("backup", "restore").Want(t, cmdutil.ExitUsage, "give either the name of a backup or --latest")
 }
 
 func TestDestroyLeavesBackups(t *testing.T) {
@@ -225,7 +225,7 @@ func TestRestoreAsksBeforeItReplacesKeys(t *testing.T) {
 	w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache"}}}
 
 	const name = "20261121T120000.000Z"
-	w.Run("backup", "restore", name, "--redis", "cache").Want(t, session.ExitUsage, "needs confirmation")
+	w.Run("backup", "restore", name, "--redis", "cache").Want(t, cmdutil.ExitUsage, "needs confirmation")
 	w.Run("backup", "restore", name, "--redis", "cache", "--yes").Want(t, 0)
 	w.Run("backup", "restore", name, "--yes").Want(t, 0) // the controllers skip the server
 	w.Cluster.Servers[0].Restoring = name

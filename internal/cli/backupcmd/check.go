@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -34,13 +35,13 @@ Without a name, PostgreSQL is restored to its last archived commit.`,
 		Example: `  devctl backup check
   devctl backup check 20261121T075600.123Z -o json
   devctl backup check --from aws://eu-central-1/example-backups/prod --key prod.key`,
-		Args: session.AtMostOne("NAME"),
+		Args: cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return opts.run(cmd.Context(), d, append(args, "")[0], "can be restored", backupcheck.Backup.Check)
 		},
 	}
 	opts.addFlags(cmd)
-	return session.WithTimeout(cmd)
+	return cmdutil.WithTimeout(cmd)
 }
 
 func newBackupExportCommand(d *session.Session) *cobra.Command {
@@ -56,10 +57,10 @@ Volumes and PostgreSQL need Docker. It does not contact the stack, which may be 
 it writes the others and exits with 1. Without a name, PostgreSQL has its last archived commit.`,
 		Example: `  devctl backup export --to ./export
   devctl backup export 20261121T075600.123Z --from ./prod --key prod.key --to ./export`,
-		Args: session.AtMostOne("NAME"),
+		Args: cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if folder == "" {
-				return session.Usagef(cmd, "--to is missing: name a new folder for the files")
+				return cmdutil.Usagef(cmd, "--to is missing: name a new folder for the files")
 			}
 			export := func(b backupcheck.Backup, ctx context.Context) (backupcheck.Report, error) {
 				defer d.KeepOutOfGit(filepath.Clean(folder))
@@ -70,7 +71,7 @@ it writes the others and exits with 1. Without a name, PostgreSQL has its last a
 	}
 	cmd.Flags().StringVar(&folder, "to", "", "write the files into this new or empty `FOLDER`")
 	opts.addFlags(cmd)
-	return session.WithTimeout(cmd)
+	return cmdutil.WithTimeout(cmd)
 }
 
 // openOptions are those of the commands that open a backup without its stack.
@@ -82,7 +83,7 @@ type openOptions struct {
 func (o *openOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.from, "from", "", "use the backups of this `SOURCE`: a stack, a bucket or a folder")
 	cmd.Flags().StringVar(&o.key, "key", "", "read the key of the backups from `FILE`")
-	session.AddFormat(cmd, &o.format)
+	cmdutil.AddFormat(cmd, &o.format)
 }
 
 // operation is a check or an export.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/bytesize"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/etcdrestore"
@@ -16,7 +17,7 @@ import (
 )
 
 func NewEtcdCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "etcd",
 		Short: "Back up and restore etcd",
 		Long: `etcd runs on the main nodes and stores everything that the controllers know: what is deployed, what runs where,
@@ -25,7 +26,7 @@ Redis and the endpoint keep running, and you can restore the main nodes from a s
 		Example: `  devctl etcd snapshot list
   devctl etcd snapshot save before-the-move.db
   devctl etcd snapshot restore --latest`,
-	}, session.NewGroup(&cobra.Command{
+	}, cmdutil.NewGroup(&cobra.Command{
 		Use:   "snapshot",
 		Short: "Create, list and restore snapshots of etcd",
 		Long: `The leading controller takes a snapshot a few seconds after each change, and every 15 minutes. Snapshots survive
@@ -52,7 +53,7 @@ func newSnapshotSaveCommand(d *session.Session) *cobra.Command {
 passwords, so only you can read it.`,
 		Example: `  devctl etcd snapshot save
   devctl etcd snapshot save before-the-move.db`,
-		Args: session.AtMostOne("FILE"),
+		Args: cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runSnapshotSave(cmd.Context(), d, append(args, "")[0])
 		},
@@ -68,10 +69,10 @@ func newSnapshotListCommand(d *session.Session) *cobra.Command {
 It works without a running main node.`,
 		Example: `  devctl etcd snapshot list
   devctl etcd snapshot list -o json | jq -r '.[0].name'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSnapshotList(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 

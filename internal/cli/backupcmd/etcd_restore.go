@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
@@ -52,10 +53,10 @@ run it again: it starts from scratch.`,
   devctl etcd snapshot restore 20261121T075600.123Z
   devctl etcd snapshot restore before-the-move.db --yes
   devctl etcd snapshot restore --latest --force alpha -s alpha`,
-		Args: session.AtMostOne("NAME|FILE"),
+		Args: cmdutil.AtMostOne("NAME|FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.latest == (len(args) == 1) {
-				return session.Usagef(cmd, "give either the name or file of a snapshot, or --latest")
+				return cmdutil.Usagef(cmd, "give either the name or file of a snapshot, or --latest")
 			}
 			if err := session.MayAsk(cmd, d); err != nil {
 				return err
@@ -105,7 +106,7 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	if onCloud {
 		question = strings.Replace(question, "replaces the", "replaces the data of the", 1)
 	}
-	if err := session.Confirm(ctx, d, question); err != nil { // ask first: the latest keys may change while the question is open
+	if err := d.Prompt().Confirm(ctx, question); err != nil { // ask first: the latest keys may change while the question is open
 		return err
 	}
 	show := d.Display()

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/kinds"
 	"devctl/internal/ops/backups"
@@ -33,7 +34,7 @@ goes into a new server instead.`,
 		Example: `  devctl postgres restore wiki --to "15m ago"
   devctl postgres restore wiki --to 2026-11-21T07:56:00Z --as wiki-old
   devctl postgres restore wiki --to latest`,
-		Args: session.Exactly("NAME"),
+		Args: cmdutil.Exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := parseTarget(to, d.Now())
 			if err == nil {
@@ -43,14 +44,14 @@ goes into a new server instead.`,
 				err = checkServerName(as)
 			}
 			if err != nil {
-				return session.Usagef(cmd, "%v", err)
+				return cmdutil.Usagef(cmd, "%v", err)
 			}
 			return runPostgresRestore(cmd, d, args[0], as, at, timeout)
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "restore the commits up to this `TIME`")
 	cmd.Flags().StringVar(&as, "as", "", "restore into a new server with this `NAME`")
-	session.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
+	cmdutil.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
 
@@ -141,5 +142,5 @@ func confirmReplace(cmd *cobra.Command, d *session.Session, plan backups.Postgre
 	}
 	const question = "Replace all databases of PostgreSQL server %s with the data of %s, and restart it?%s " +
 		"The present data stays in the backups."
-	return session.Confirm(cmd.Context(), d, fmt.Sprintf(question, plan.Name, api.ExactTime(plan.From.Time), users))
+	return d.Prompt().Confirm(cmd.Context(), fmt.Sprintf(question, plan.Name, api.ExactTime(plan.From.Time), users))
 }

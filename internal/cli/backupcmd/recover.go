@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/backup"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/driver"
@@ -57,7 +58,7 @@ Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does 
   devctl recover 20261121T075600.123Z --key prod.key
   devctl recover -s laptop --from prod
   devctl recover --from aws://eu-central-1/example-backups/prod`,
-		Args: session.AtMostOne("BACKUP"),
+		Args: cmdutil.AtMostOne("BACKUP"),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runRecover(cmd.Context(), d, append(args, "")[0], opts)
 		}),
@@ -66,7 +67,7 @@ Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does 
 	cmd.Flags().StringVar(&opts.key, "key", "", "read the key of the backups from `FILE`")
 	cmd.Flags().BoolVar(&opts.partial, "partial", false, "start without the volumes and servers that the backup lacks")
 	cmd.Flags().BoolVar(&opts.newSecrets, "new-secrets", false, "generate new passwords instead of using those in the backup")
-	session.AddTimeout(cmd, &opts.timeout, restoreTimeout, "time limit for restoring the data")
+	cmdutil.AddTimeout(cmd, &opts.timeout, restoreTimeout, "time limit for restoring the data")
 	return cmd
 }
 

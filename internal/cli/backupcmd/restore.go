@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -47,10 +48,10 @@ If a restore fails or is interrupted, run it again with the same backup.`,
   devctl backup restore 20261121T075600.123Z
   devctl backup restore --latest --redis cache
   devctl backup restore --latest --volume data`,
-		Args: session.AtMostOne("NAME"),
+		Args: cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if latest == (len(args) == 1) {
-				return session.Usagef(cmd, "give either the name of a backup or --latest")
+				return cmdutil.Usagef(cmd, "give either the name of a backup or --latest")
 			}
 			return runBackupRestore(cmd, d, append(args, "")[0], only.parts(), timeout)
 		},
@@ -60,8 +61,8 @@ If a restore fails or is interrupted, run it again with the same backup.`,
 	cmd.Flags().StringArrayVar(&only.servers, "redis", nil, "only restore the Redis server with this `name`; can be repeated")
 	cmd.Flags().StringArrayVar(&only.volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
 	cmd.Flags().StringArrayVar(&only.postgres, "postgres", nil, "only restore the PostgreSQL server with this `name`; can be repeated")
-	session.AddFlagAlias(cmd, "redis", "server", "")
-	session.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
+	cmdutil.AddFlagAlias(cmd, "redis", "server", "")
+	cmdutil.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
 
@@ -156,7 +157,7 @@ func confirmRestore(cmd *cobra.Command, d *session.Session, from backups.Stored,
 	if err := session.MayAsk(cmd, d); err != nil {
 		return err
 	}
-	return session.Confirm(cmd.Context(), d, strings.Join(questions, "\n"))
+	return d.Prompt().Confirm(cmd.Context(), strings.Join(questions, "\n"))
 }
 
 func sayRestored(d *session.Session, name string, done backups.Restored) {

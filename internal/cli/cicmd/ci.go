@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -21,7 +22,7 @@ import (
 
 // NewCICommand returns `devctl ci`.
 func NewCICommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:     "ci",
 		Short:   "Set up previews and deployments on GitHub or GitLab",
 		Long:    "Sets up CI in the repository of your own project.",
@@ -67,11 +68,11 @@ If the files exist, flags that you leave out keep their earlier values. --force 
 as FILE.orig, so that you can repeat them.`,
 		Example: `  devctl ci init github --git https://git.example.com/tools/devctl.git
   devctl ci init gitlab --staging test --production live`,
-		Args:              session.Exactly("SYSTEM"),
+		Args:              cmdutil.Exactly("SYSTEM"),
 		ValidArgsFunction: cobra.FixedCompletions(systems, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(systems, args[0]) {
-				return session.Usagef(cmd, "unknown system %.80q: use %s", args[0], strings.Join(systems, " or "))
+				return cmdutil.Usagef(cmd, "unknown system %.80q: use %s", args[0], strings.Join(systems, " or "))
 			}
 			opts.config.System = workflows.System(args[0])
 			return runInit(cmd, d, opts)
@@ -86,7 +87,7 @@ as FILE.orig, so that you can repeat them.`,
 	flags.StringVar(&source.Archive, "archive", "", "install devctl from the archive at this `URL`")
 	flags.StringVar(&source.SHA256, "sha256", "", "the `CHECKSUM` of the archive")
 	flags.BoolVar(&opts.force, "force", false, "replace existing files, and save your edits in FILE.orig")
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.AddFormat(cmd, &opts.format)
 	return cmd
 }
 
@@ -117,7 +118,7 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 		return err
 	}
 	if err := c.Check(); err != nil {
-		return session.Usagef(cmd, "%w", err)
+		return cmdutil.Usagef(cmd, "%w", err)
 	}
 	files, saved, err := repository.Write(c, opts.force)
 	warnOfEdits(d, saved)
@@ -132,7 +133,7 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 		done = configure(cmd.Context(), d, repository, c.Branch)
 	}
 	if cmd.Context().Err() != nil {
-		return &session.CancelledError{What: "the files are written; run the command again for the other steps"}
+		return &cmdutil.CancelledError{What: "the files are written; run the command again for the other steps"}
 	}
 	result := initResult{Files: files, Saved: saved, Steps: repository.Steps(cmd.Context(), c, done)}
 	lines := []string{"Wrote:", "  " + strings.Join(result.Files, "\n  "), "", "Before you commit them:"}
@@ -171,7 +172,7 @@ func configure(ctx context.Context, d *session.Session, r workflows.Repository, 
 	for _, change := range changes {
 		d.Say("  %s", change.What)
 	}
-	if session.Confirm(ctx, d, "Make these changes?") != nil {
+	if d.Prompt().Confirm(ctx, "Make these changes?") != nil {
 		return done
 	}
 	for _, change := range changes {
@@ -189,9 +190,9 @@ func load(cmd *cobra.Command, project *stacks.Project, app, stack, flag string) 
 	spec, err := project.Load(stack)
 	switch {
 	case errors.As(err, new(*stacks.NotFoundError)):
-		return nil, session.Usagef(cmd, "the project has no stack %q: create it with `devctl stack init`, or name another with %s", stack, flag)
+		return nil, cmdutil.Usagef(cmd, "the project has no stack %q: create it with `devctl stack init`, or name another with %s", stack, flag)
 	case err == nil && len(spec.Services) == 0:
-		return nil, session.Usagef(cmd, "stack %q has no services to deploy: add devctl:services to its spec", stack)
+		return nil, cmdutil.Usagef(cmd, "stack %q has no services to deploy: add devctl:services to its spec", stack)
 	}
 	return spec, err
 }

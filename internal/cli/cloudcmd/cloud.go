@@ -7,12 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 )
 
 // NewCloudCommand returns `devctl cloud`.
 func NewCloudCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:     "cloud",
 		Short:   "Prepare a cloud account for a stack",
 		Long:    "Creates what a stack needs in a cloud account before its first update, and prints the permissions for it.",
@@ -31,11 +32,11 @@ The policy for "preview" changes nothing, but it reads the state with all its se
 covers deploy, roll, recover and destroy. It can give the stack's machines any permission, so it is only for admins.`,
 		Example: `  devctl cloud policy preview -s prod
   devctl cloud policy up -s prod > policy.json`,
-		Args:              session.Exactly("COMMAND"),
+		Args:              cmdutil.Exactly("COMMAND"),
 		ValidArgsFunction: cobra.FixedCompletions(uses, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(uses, args[0]) {
-				return session.Usagef(cmd, "there is no policy for %.80q: use preview or up", args[0])
+				return cmdutil.Usagef(cmd, "there is no policy for %.80q: use preview or up", args[0])
 			}
 			project, spec, err := d.Project()
 			if err != nil {
@@ -43,7 +44,7 @@ covers deploy, roll, recover and destroy. It can give the stack's machines any p
 			}
 			policy := d.Driver(spec.Provider).Policy
 			if policy == nil {
-				return session.Usagef(cmd, "stack %q has the provider %s, which has no policies", spec.Stack, spec.Provider)
+				return cmdutil.Usagef(cmd, "stack %q has the provider %s, which has no policies", spec.Stack, spec.Provider)
 			}
 			_, err = fmt.Fprintln(d.Streams.Out, policy(project.Name, spec, args[0] == "up"))
 			return err

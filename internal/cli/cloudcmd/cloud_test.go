@@ -12,7 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/engine"
 	"devctl/stacks"
 	"devctl/test/program"
@@ -32,7 +32,7 @@ var roleName = regexp.MustCompile(`devctl-ci-shop-\w{8}`)
 func TestSetup(t *testing.T) {
 	w, a := newWorld(t, stacks.ProviderAWS, shared)
 	setup := []string{"cloud", "setup", "--github", "example/shop"}
-	asked := w.Terminal("no").Run(setup...).Want(t, session.ExitCancelled)
+	asked := w.Terminal("no").Run(setup...).Want(t, cmdutil.ExitCancelled)
 	if len(a.things) > 0 {
 		t.Fatalf("without a yes, it created %v", a.things)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds"
@@ -38,13 +39,13 @@ each stack of these jobs, and again after you change a bucket or the hosted zone
 it only trusts the jobs of one branch. Protect that branch first.`,
 		Example: `  devctl cloud setup -s prod
   devctl cloud setup -s prod --github example/shop`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error { return runSetup(cmd, d, opts) }),
 	}
 	cmd.Flags().StringVar(&opts.gitHub, "github", "", "create a role for the jobs of `OWNER/REPOSITORY`")
 	cmd.Flags().StringVar(&opts.gitLab, "gitlab", "", "create a role for the jobs of `GROUP/PROJECT`, or of a project's URL")
 	cmd.Flags().StringVar(&opts.branch, "branch", "", "the `BRANCH` whose jobs get the role, if not the default one")
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.AddFormat(cmd, &opts.format)
 	return cmd
 }
 
@@ -72,11 +73,11 @@ func runSetup(cmd *cobra.Command, d *session.Session, opts setupOptions) error {
 		return err
 	}
 	if d.Driver(spec.Provider).Account == nil {
-		return session.Usagef(cmd, "stack %q is not on a cloud: choose another one with -s", spec.Stack)
+		return cmdutil.Usagef(cmd, "stack %q is not on a cloud: choose another one with -s", spec.Stack)
 	}
 	jobs, err := opts.jobs(ctx, project.Root)
 	if err != nil {
-		return session.Usagef(cmd, "%w", err)
+		return cmdutil.Usagef(cmd, "%w", err)
 	}
 	steps, err := plan(ctx, d, driver.Setup{Project: project.Name, Spec: spec, BackupDays: backups.RetentionDays(spec), CI: jobs})
 	if err != nil {
@@ -133,7 +134,7 @@ func apply(ctx context.Context, d *session.Session, steps []driver.Step) error {
 	if err := output.WriteLines(d.Streams.Err, append(grid.Lines(), warnings...)); err != nil || len(changes) == 0 {
 		return err
 	}
-	if err := session.Confirm(ctx, d, "Make these changes to the account?"); err != nil {
+	if err := d.Prompt().Confirm(ctx, "Make these changes to the account?"); err != nil {
 		return err
 	}
 	for _, step := range changes {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/clitest"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/commands"
-	"devctl/internal/cli/session"
 )
 
 func TestMistakesOnTheCommandLine(t *testing.T) {
@@ -70,7 +70,7 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		t.Run(tc.args, func(t *testing.T) {
 			t.Parallel()
 			w := clitest.NewWorld(t)
-			r := w.Run(strings.Fields(tc.args)...).Want(t, session.ExitUsage, tc.want, "next: devctl")
+			r := w.Run(strings.Fields(tc.args)...).Want(t, cmdutil.ExitUsage, tc.want, "next: devctl")
 			if r.Out != "" {
 				t.Errorf("stdout %q", r.Out)
 			}
@@ -85,7 +85,7 @@ func TestBadEnvironment(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Environ["DEVCTL_YES"] = "sure"
-	w.Run("destroy").Want(t, session.ExitUsage, `the environment variable DEVCTL_YES does not take "sure": use true or false`)
+	w.Run("destroy").Want(t, cmdutil.ExitUsage, `the environment variable DEVCTL_YES does not take "sure": use true or false`)
 }
 
 func TestFlagsComeBeforeTheEnvironment(t *testing.T) {

@@ -12,6 +12,8 @@ import (
 
 	"devctl/internal/base/shellwords"
 	"devctl/internal/base/version"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 )
@@ -29,19 +31,19 @@ func Run(ctx context.Context, d *session.Session, args []string) int {
 	if cmd.Parent() == root && slices.Contains(repeatable, cmd.Name()) && errors.Is(err, context.Canceled) {
 		err = ops.WithNext(err, d.Command(asTyped(cmd))+" starts again")
 	}
-	if errors.Is(context.Cause(ctx), session.ErrClosedPipe) {
+	if errors.Is(context.Cause(ctx), cmdutil.ErrClosedPipe) {
 		if errors.As(err, new(*ops.NextError)) { // a change is unfinished; `devctl logs | head` needs no message
 			d.Explain(err)
 		}
-		return session.ExitClosedPipe
+		return cmdutil.ExitClosedPipe
 	}
 	d.Explain(err)
 	detailed, _ := cmd.Flags().GetBool("detailed-exitcode")
 	detailed = detailed || slices.Contains(args, "--detailed-exitcode") || slices.Contains(args, "--detailed-exitcode=true") // parsing ends at a mistake
-	if detailed && !errors.As(err, new(*session.ExitError)) && session.ExitCode(err) == session.ExitUsage {
-		return session.ExitFailed // a script must not take a mistake for changes
+	if detailed && !errors.As(err, new(*cmdutil.ExitError)) && cmdutil.ExitCode(err) == cmdutil.ExitUsage {
+		return cmdutil.ExitFailed // a script must not take a mistake for changes
 	}
-	return session.ExitCode(err)
+	return cmdutil.ExitCode(err)
 }
 
 // asTyped returns a command with its arguments and its own flags.
@@ -92,7 +94,7 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 	root.SetIn(d.Streams.In)
 	root.SetOut(d.Streams.Out)
 	root.SetErr(d.Streams.Err)
-	root.SetFlagErrorFunc(session.FlagError)
+	root.SetFlagErrorFunc(cmdutil.FlagError)
 	root.SetHelpCommand(newHelpCommand())
 
 	flags := root.PersistentFlags()
@@ -104,15 +106,15 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 	flags.BoolVar(&d.Global.Yes, "yes", false, "skip confirmation (env DEVCTL_YES)")
 	flags.BoolVarP(&d.Global.Quiet, "quiet", "q", false, "print only data, warnings and errors (env DEVCTL_QUIET)")
 	flags.BoolVar(&d.Global.NoColor, "no-color", false, "disable colors (env NO_COLOR)")
-	session.MustRegister(root, "stack", session.CompleteStacks(d))
+	cmdutil.MustRegister(root, "stack", completion.Stacks(d))
 	root.Flags().BoolP("help", "h", false, "show help")
 	root.Flags().Bool("version", false, "show the version of devctl")
 
-	addCommands(session.NewGroup(root), d)
+	addCommands(cmdutil.NewGroup(root), d)
 	addAliases(root)
 	root.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
-			return session.UnknownCommand(cmd, args[0])
+			return cmdutil.UnknownCommand(cmd, args[0])
 		}
 		return cmd.Help()
 	}
@@ -131,7 +133,7 @@ func newHelpCommand() *cobra.Command {
 			for _, name := range args {
 				next, _, err := found.Find([]string{name})
 				if err != nil || next == found {
-					return session.UnknownCommand(found, name)
+					return cmdutil.UnknownCommand(found, name)
 				}
 				found = next
 			}

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 )
 
@@ -24,11 +26,11 @@ only reads the spec, and does not contact the cluster.`,
   devctl completion powershell | Out-String | Invoke-Expression`,
 		ValidArgs: shells,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if err := session.Exactly("a shell")(cmd, args); err != nil {
+			if err := cmdutil.Exactly("a shell")(cmd, args); err != nil {
 				return err
 			}
 			if !slices.Contains(shells, args[0]) {
-				return session.Usagef(cmd, "there is no completion for %q%s (shells: bash, zsh, fish, powershell)", args[0], suggest.Hint(args[0], shells))
+				return cmdutil.Usagef(cmd, "there is no completion for %q%s (shells: bash, zsh, fish, powershell)", args[0], suggest.Hint(args[0], shells))
 			}
 			return nil
 		},
@@ -37,7 +39,7 @@ only reads the spec, and does not contact the cluster.`,
 		root, out := cmd.Root(), d.Streams.Out
 		switch args[0] {
 		case "bash":
-			if _, err := io.WriteString(out, session.BashWords); err != nil {
+			if _, err := io.WriteString(out, completion.BashWords); err != nil {
 				return err
 			}
 			return root.GenBashCompletionV2(out, true)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 )
 
@@ -18,7 +19,7 @@ func newDocsCommand(d *session.Session) *cobra.Command {
 		Short:   "Print the reference of all commands as Markdown",
 		Long:    "Prints docs/reference/cli.md, the reference of all commands. It is generated from their help.",
 		Example: "  devctl docs > docs/reference/cli.md",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return writeDocs(d.Streams.Out, cmd.Root()) },
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/version"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
@@ -50,10 +51,10 @@ func newVersionCommand(d *session.Session) *cobra.Command {
 controllers. It does not fail if they do not respond.`,
 		Example: `  devctl version
   devctl version --client -o json | jq -r .devctl`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runVersion(cmd.Context(), d, opts) },
 	}
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.client, "client", false, "do not ask the controllers")
 	return cmd
 }

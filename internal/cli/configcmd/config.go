@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
@@ -18,7 +19,7 @@ import (
 )
 
 func NewConfigCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "config",
 		Short: "Describe, check and compare specs",
 		Long: `Describes the keys of a spec (stacks/Pulumi.<stack>.yaml), checks specs and compares them. These commands change
@@ -36,7 +37,7 @@ func newConfigSchemaCommand(d *session.Session) *cobra.Command {
 		Long: `Prints the JSON Schema of specs, which lets editors complete and check them. Write it to a file, and start the
 spec with the line "# yaml-language-server: $schema=FILE".`,
 		Example: "  devctl config schema > stacks/schema.json",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			_, err := io.WriteString(d.Streams.Out, strings.TrimRight(string(stacks.Schema()), "\n")+"\n")
 			return err
@@ -58,7 +59,7 @@ In the repository of an app, it checks the app's Compose files, and what its sta
 		Example: `  devctl config check
   devctl config check stacks/Pulumi.local.yaml
   sed 's/count: 3/count: 4/' stacks/Pulumi.local.yaml | devctl config check -`,
-		Args: session.AtMostOne("FILE"),
+		Args: cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 0:
@@ -89,7 +90,7 @@ func checkStack(ctx context.Context, d *session.Session) error {
 func checkFile(d *session.Session, file string) error {
 	data, err := session.ReadText(d, file)
 	if err != nil {
-		return &session.UsageError{Command: "devctl config check", Err: fmt.Errorf("read spec: %w", err)}
+		return &cmdutil.UsageError{Command: "devctl config check", Err: fmt.Errorf("read spec: %w", err)}
 	}
 	name := file
 	if file == "-" {

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/stacks"
@@ -23,13 +25,13 @@ func newConfigDiffCommand(d *session.Session) *cobra.Command {
 files. Secrets that differ are named, but never shown.`,
 		Example: `  devctl config diff staging prod
   devctl config diff staging prod -o json | jq -r '.[].key'`,
-		Args:              session.Exactly("STACK", "STACK"),
+		Args:              cmdutil.Exactly("STACK", "STACK"),
 		ValidArgsFunction: completeTwoStacks(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runConfigDiff(cmd.Context(), d, args[0], args[1], format)
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -97,7 +99,7 @@ func cutLine(text string, width int) (line, rest string) {
 
 // completeTwoStacks offers a stack for the first argument and another one for the second.
 func completeTwoStacks(d *session.Session) cobra.CompletionFunc {
-	all := session.CompleteStacks(d)
+	all := completion.Stacks(d)
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		offers, directive := all(cmd, args, toComplete)
 		rest := lists.Filter(offers, func(offer cobra.Completion) bool {

@@ -21,6 +21,8 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/base/redact"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds"
 	"devctl/internal/ops"
@@ -43,7 +45,7 @@ type rendered struct {
 }
 
 func NewRenderCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "render",
 		Short: "Print the Ignition configs, Butane configs and systemd units of nodes",
 		Long: `Prints the files that nodes are created from. It only reads the spec, and needs no cluster, Docker or network.
@@ -76,7 +78,7 @@ func newRenderKind(d *session.Session, kind, short, long, example string, render
 		Short:   short,
 		Long:    long,
 		Example: example,
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			spec, err := d.Spec()
 			if err != nil {
@@ -110,9 +112,9 @@ func newRenderKind(d *session.Session, kind, short, long, example string, render
 	cmd.Flags().Var(&opts.role, "role", "only this role: main, worker or data")
 	cmd.Flags().StringVar(&opts.node, "node", "", "only this node, for example data-1")
 	cmd.Flags().StringVar(&opts.dir, "to", "", "write the files into this `FOLDER` instead of stdout")
-	session.AddFlagAlias(cmd, "to", "output", "o")
-	session.MustRegister(cmd, "role", cobra.FixedCompletions(roleNames(), cobra.ShellCompDirectiveNoFileComp))
-	session.MustRegister(cmd, "node", session.CompleteNodes(d))
+	cmdutil.AddFlagAlias(cmd, "to", "output", "o")
+	cmdutil.MustRegister(cmd, "role", cobra.FixedCompletions(roleNames(), cobra.ShellCompDirectiveNoFileComp))
+	cmdutil.MustRegister(cmd, "node", completion.Nodes(d))
 	return cmd
 }
 
@@ -122,11 +124,11 @@ func (o *renderOptions) complete(cmd *cobra.Command, spec *stacks.Spec) error {
 		return nil
 	}
 	if err := ops.CheckNode(spec.Stack, o.node, ops.NodeNames(spec)); err != nil {
-		return &session.UsageError{Command: cmd.CommandPath(), Err: err}
+		return &cmdutil.UsageError{Command: cmd.CommandPath(), Err: err}
 	}
 	node, _ := lists.Find(spec.AllNodes(), func(id api.Identity) bool { return id.Name == o.node })
 	if o.role != "" && api.Role(o.role) != node.Role {
-		return session.Usagef(cmd, "--role does not take %q: %s is a %s node", o.role, o.node, node.Role)
+		return cmdutil.Usagef(cmd, "--role does not take %q: %s is a %s node", o.role, o.node, node.Role)
 	}
 	o.role = roleFlag(node.Role)
 	return nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops"
@@ -164,7 +165,7 @@ func (w way) attach(ctx context.Context, d *session.Session, node, program strin
 	case err != nil:
 		return ops.WithNext(fmt.Errorf("run %q on %s: %w", program, node, err), w.next)
 	case code != 0:
-		return &session.ExitError{Code: code}
+		return &cmdutil.ExitError{Code: code}
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/transfer"
 )
@@ -26,12 +27,12 @@ In the container, copies belong to its user. Those outside a volume are lost whe
 With --access, this needs the role operator.`,
 		Example: `  devctl cp db:/tmp/dump.sql .
   devctl cp ./images/. wiki:/var/www/images`,
-		Args: session.Exactly("SOURCE", "TARGET"),
+		Args: cmdutil.Exactly("SOURCE", "TARGET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			source, from := splitPlace(args[0])
 			target, to := splitPlace(args[1])
 			if (source == "") == (target == "") || from == "" || to == "" || from == "-" || to == "-" {
-				return session.Usagef(cmd, "one argument must be SERVICE:PATH, and the other a path on this machine")
+				return cmdutil.Usagef(cmd, "one argument must be SERVICE:PATH, and the other a path on this machine")
 			}
 			container, err := containerOf(cmd.Context(), d, source+target)
 			if err != nil {

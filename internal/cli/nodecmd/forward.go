@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/access"
@@ -31,8 +33,8 @@ Connections go through the controllers, and need no SSH. With --access, you need
 		Example: `  devctl forward db 5432
   devctl forward web 8000:80
   devctl --access prod-bob.json forward db 0:5432`,
-		Args:              session.Exactly("SERVICE", "PORT"),
-		ValidArgsFunction: session.CompleteServices(d),
+		Args:              cmdutil.Exactly("SERVICE", "PORT"),
+		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			local, far, both := strings.Cut(args[1], ":")
 			if !both {
@@ -41,7 +43,7 @@ Connections go through the controllers, and need no SSH. With --access, you need
 			_, errLocal := strconv.ParseUint(local, 10, 16)
 			port, err := strconv.ParseUint(far, 10, 16)
 			if errLocal != nil || err != nil || port == 0 {
-				return session.Usagef(cmd, "%q is not a TCP port: write 5432, or 15432:5432 for another port on this machine", args[1])
+				return cmdutil.Usagef(cmd, "%q is not a TCP port: write 5432, or 15432:5432 for another port on this machine", args[1])
 			}
 			return runForward(cmd.Context(), d, local, api.ForwardRequest{Name: d.ServiceName(args[0]), Port: int(port)})
 		},

@@ -19,6 +19,8 @@ import (
 	"devctl/internal/base/journald"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver/process"
@@ -67,10 +69,10 @@ With x-devctl.log_requests, it shows all requests.`,
   devctl logs devctl-controller -f   # of all controllers`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return session.Usagef(cmd, "node or unit is missing: usage: %s", cmd.UseLine())
+				return cmdutil.Usagef(cmd, "node or unit is missing: usage: %s", cmd.UseLine())
 			}
 			if opts.lines < 0 {
-				return session.Usagef(cmd, "--lines does not take \"%d\": use 0 or more", opts.lines)
+				return cmdutil.Usagef(cmd, "--lines does not take \"%d\": use 0 or more", opts.lines)
 			}
 			if !cmd.Flags().Changed("since") {
 				return nil
@@ -78,7 +80,7 @@ With x-devctl.log_requests, it shows all requests.`,
 			opts.all = !cmd.Flags().Changed("lines")
 			var ok bool
 			if opts.since, ok = parseSince(since, d.Now()); !ok {
-				return session.Usagef(cmd, "--since does not take %q: use an age such as 10m or 48h, or a time such as 2026-01-31T08:00:00Z", since)
+				return cmdutil.Usagef(cmd, "--since does not take %q: use an age such as 10m or 48h, or a time such as 2026-01-31T08:00:00Z", since)
 			}
 			opts.since = opts.since.Truncate(time.Second) // as in the lines
 			return nil
@@ -117,7 +119,7 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 		return mistakes
 	}
 	unit, names := args[at], append(from.names(), from.hosts()...)
-	return &session.UsageError{Command: "devctl logs", Err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
+	return &cmdutil.UsageError{Command: "devctl logs", Err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
 		from.stack, unit, suggest.Hint(unit, append(from.nodes, names...)), strings.Join(from.nodes, ", "), strings.Join(names, ", "))}
 }
 
@@ -362,7 +364,7 @@ func shortUnits(spec *stacks.Spec) []string {
 
 // completeLogs offers nodes and units as the first argument. After that it offers units that were not given yet.
 func completeLogs(d *session.Session) cobra.CompletionFunc {
-	return session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+	return completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
 		var offers []string
 		if len(args) == 0 {
 			offers = ops.NodeNames(spec)

@@ -12,6 +12,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -38,11 +40,11 @@ the role admin.`,
   devctl exec worker-1 -- cat /etc/devctl/node.env > worker-1.env`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 || len(args) == 2 && args[1] == "--" {
-				return session.Usagef(cmd, "node or command is missing: usage: %s", cmd.UseLine())
+				return cmdutil.Usagef(cmd, "node or command is missing: usage: %s", cmd.UseLine())
 			}
 			return nil
 		},
-		ValidArgsFunction: session.CompleteTargets(d),
+		ValidArgsFunction: completion.Targets(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			argv := args[1:]
 			target, err := findTarget(cmd, d, args[0])
@@ -79,11 +81,11 @@ until it has ended.`,
   devctl run cleanup`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) == 2 && args[1] == "--" {
-				return session.Usagef(cmd, "service or command is missing: usage: %s", cmd.UseLine())
+				return cmdutil.Usagef(cmd, "service or command is missing: usage: %s", cmd.UseLine())
 			}
 			return nil
 		},
-		ValidArgsFunction: session.CompleteServices(d),
+		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				run := func(s ops.Stack, _ *stacks.Outputs) error {
@@ -119,8 +121,8 @@ from stdin. On your own servers and on clouds, this uses your SSH client. Clouds
 the one that you got with "devctl access grant --ssh-key". With such a key, it also works with --access.`,
 		Example: `  devctl ssh data-1
   echo 'systemctl is-system-running' | devctl ssh main-1`,
-		Args:              session.Exactly("NODE"),
-		ValidArgsFunction: session.CompleteNodes(d),
+		Args:              cmdutil.Exactly("NODE"),
+		ValidArgsFunction: completion.Nodes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.Global.Access != "" && d.Access.SSHKeys == "" {
 				return ops.WithNext(fmt.Errorf("the access of %s has no SSH key", d.Access.Name),
@@ -156,7 +158,7 @@ func findTarget(cmd *cobra.Command, d *session.Session, arg string) (api.Assignm
 	}
 	if role, _, _ := strings.Cut(name, "-"); slices.Contains(services(), role) {
 		const both = "%s may be a node or an instance of service %s: write node/%[1]s or service/%[1]s"
-		return node, session.Usagef(cmd, both, name, role)
+		return node, cmdutil.Usagef(cmd, both, name, role)
 	}
 	return node, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
@@ -36,8 +37,8 @@ func (o *settings) addFlags(cmd *cobra.Command, replicas string) {
 	cmd.Flags().IntVar(&o.replicas, "replicas", 0, "number of replicas that can take over"+replicas)
 	cmd.Flags().BoolVar(&o.async, "async", false, "do not wait for a replica before a commit is confirmed; a failover may lose commits")
 	cmd.Flags().IntVar(&o.version, "version", o.version, "major version of PostgreSQL")
-	session.AddTimeout(cmd, &o.timeout, 10*time.Minute, "how long to wait until all members are ready")
-	session.AddFormat(cmd, &o.format)
+	cmdutil.AddTimeout(cmd, &o.timeout, 10*time.Minute, "how long to wait until all members are ready")
+	cmdutil.AddFormat(cmd, &o.format)
 }
 
 // request returns what the user has set.
@@ -50,7 +51,7 @@ func (o *settings) request(cmd *cobra.Command, name string) (api.PostgresRequest
 		req.Async = &o.async
 	}
 	if cmd.Flags().Changed("memory") && o.memory == 0 {
-		return req, session.Usagef(cmd, "--memory does not take 0: use a size such as 512MiB")
+		return req, cmdutil.Usagef(cmd, "--memory does not take 0: use a size such as 512MiB")
 	}
 	return req, nil
 }
@@ -124,7 +125,7 @@ func turnOn(ctx context.Context, d *session.Session) error {
 	if project.Root == "" {
 		return ops.WithNext(errors.New("add PostgreSQL to the built-in stack: it has no file"), "`devctl stack init NAME` creates a stack with one")
 	}
-	if err := session.Confirm(ctx, d, fmt.Sprintf("The nodes have no PostgreSQL yet. Add `%s: {}` to the spec, and run up?", postgreshost.Setting)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("The nodes have no PostgreSQL yet. Add `%s: {}` to the spec, and run up?", postgreshost.Setting)); err != nil {
 		return err
 	}
 	file, err := project.TurnOn(spec.Stack, postgreshost.Setting)
@@ -167,10 +168,10 @@ It refuses another major version, and prints the steps for that. Minor versions 
 				return err
 			}
 			if req.Settings, err = parseSettings(set, reset); err != nil {
-				return session.Usagef(cmd, "%v", err)
+				return cmdutil.Usagef(cmd, "%v", err)
 			}
 			if req == (api.PostgresRequest{Name: req.Name}) {
-				return session.Usagef(cmd, "--memory, --replicas, --async, --set or --reset is missing:\n%s", cmd.Example)
+				return cmdutil.Usagef(cmd, "--memory, --replicas, --async, --set or --reset is missing:\n%s", cmd.Example)
 			}
 			return o.apply(cmd.Context(), d, "Updating", ops.Databases.UpdatePostgres, req, false)
 		},

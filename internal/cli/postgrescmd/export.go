@@ -8,12 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/kinds"
 )
 
 func newExportCommand(d *session.Session) *cobra.Command {
-	return session.WithTimeout(&cobra.Command{
+	return cmdutil.WithTimeout(&cobra.Command{
 		Use:     "export NAME[/DATABASE] [FILE]",
 		Aliases: []string{"dump"},
 		Short:   "Write a database to a file",
@@ -28,7 +29,7 @@ owner, and needs an admin if that user cannot read a table.`,
 			if len(args) < 2 {
 				return namedFirst(cmd, args)
 			}
-			return cobra.MatchAll(session.Exactly("NAME", "FILE"), namedFirst)(cmd, args)
+			return cobra.MatchAll(cmdutil.Exactly("NAME", "FILE"), namedFirst)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := runDump(cmd.Context(), d, args[0], append(args, "-")[1]); err != nil {

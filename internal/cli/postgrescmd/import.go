@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/session"
 	"devctl/internal/kinds"
@@ -20,7 +21,7 @@ import (
 )
 
 func newImportCommand(d *session.Session) *cobra.Command {
-	return session.WithTimeout(&cobra.Command{
+	return cmdutil.WithTimeout(&cobra.Command{
 		Use:   "import NAME[/DATABASE] FILE|URL",
 		Short: "Replace a database with a dump, or with one from another server",
 		Long: `Loads a file or a folder of pg_dump in any format, or copies the database at a postgresql:// URL. A file may be
@@ -32,7 +33,7 @@ changes nothing. If the database has tables, the command asks first.`,
 		Example: `  devctl postgres import shop shop.sql.gz
   devctl postgres import shop "$OLD_DATABASE_URL"
   docker compose exec -T db pg_dump -U postgres shop | devctl postgres import shop - --yes`,
-		Args: cobra.MatchAll(session.Exactly("NAME", "FILE"), namedFirst),
+		Args: cobra.MatchAll(cmdutil.Exactly("NAME", "FILE"), namedFirst),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, from := args[0], args[1]
 			switch scheme, _, isURL := strings.Cut(from, "://"); {
@@ -41,12 +42,12 @@ changes nothing. If the database has tables, the command asks first.`,
 			case !isURL:
 				return importFile(cmd, d, name, from)
 			case scheme != "postgres" && scheme != "postgresql":
-				return session.Usagef(cmd, "a URL must start with postgresql://; for a download, run: "+
+				return cmdutil.Usagef(cmd, "a URL must start with postgresql://; for a download, run: "+
 					"curl -fL URL | devctl postgres import %s - --yes", name)
 			}
 			source, err := dump.FromServer(from)
 			if err != nil {
-				return session.Usagef(cmd, "%v", err)
+				return cmdutil.Usagef(cmd, "%v", err)
 			}
 			return runImport(cmd, d, name, source, 0)
 		},
@@ -94,7 +95,7 @@ func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.So
 			return err
 		}
 		question := fmt.Sprintf("Replace database %s, with all data in its %s?", name, ops.Count(tables, "table", "tables"))
-		if err := session.Confirm(ctx, d, question+users); err != nil {
+		if err := d.Prompt().Confirm(ctx, question+users); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -30,7 +32,7 @@ func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Comma
 		newImportCommand(d), newExportCommand(d), newRotateCommand(d), newSwitchoverCommand(d), newPromoteCommand(d),
 		newDeleteCommand(d),
 	}
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "postgres",
 		Short: "Create and manage PostgreSQL servers that fail over",
 		Long: `Creates PostgreSQL servers with replicas in different zones. One address leads to the primary. If it fails, a replica
@@ -46,14 +48,14 @@ A service in a Compose file only needs "x-devctl: {postgres: NAME}". It then get
 // named checks that the only argument is a server, or with databases also SERVER/DATABASE.
 func named(databases bool) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if err := session.Exactly("NAME")(cmd, args); err != nil {
+		if err := cmdutil.Exactly("NAME")(cmd, args); err != nil {
 			return err
 		}
 		if server, _, both := strings.Cut(args[0], "/"); both && !databases {
-			return session.Usagef(cmd, "%.80q is not the name of a server: this command takes a whole server, such as %.40q", args[0], server)
+			return cmdutil.Usagef(cmd, "%.80q is not the name of a server: this command takes a whole server, such as %.40q", args[0], server)
 		}
 		if err := api.CheckPostgres(args[0]); err != nil {
-			return session.Usagef(cmd, "%s", err)
+			return cmdutil.Usagef(cmd, "%s", err)
 		}
 		return nil
 	}
@@ -72,7 +74,7 @@ func newListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists the PostgreSQL servers with their state, their nodes and their address. It includes those of Compose files.",
 		Example: `  devctl postgres list
   devctl postgres list -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				st, err := s.Status(cmd.Context())
@@ -83,7 +85,7 @@ func newListCommand(d *session.Session) *cobra.Command {
 			})
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -116,7 +118,7 @@ is hidden unless you use --show-secrets. Without a database, the URL leads to th
 		},
 	}
 	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show the password")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -208,9 +210,9 @@ becomes a replica.`,
 		},
 	}
 	cmd.Flags().StringVar(&node, "to", "", "`node` of the new primary; without it, any replica that is in sync")
-	session.MustRegister(cmd, "to", session.CompleteSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
-	session.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait for the new primary")
-	session.AddFormat(cmd, &format)
+	cmdutil.MustRegister(cmd, "to", completion.FromSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
+	cmdutil.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait for the new primary")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -230,8 +232,8 @@ while a service of a Compose file names the server. Its backups stay, and "postg
 			return runDelete(cmd.Context(), d, args[0], timeout, format)
 		}),
 	}
-	session.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait until the data is deleted")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait until the data is deleted")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -251,7 +253,7 @@ func runDelete(ctx context.Context, d *session.Session, name string, timeout tim
 	}
 	gone := newServerView(out.Endpoint.Address, server, false)
 	question := fmt.Sprintf("Delete PostgreSQL server %s, with all data in %s?", name, strings.Join(gone.Databases, ", "))
-	if err := session.Confirm(ctx, d, question+users); err != nil {
+	if err := d.Prompt().Confirm(ctx, question+users); err != nil {
 		return err
 	}
 	show := d.Display()

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -37,8 +38,8 @@ It refuses while the server has a primary. "postgres switchover" moves that one.
 			return runPromote(cmd.Context(), d, args[0], timeout, format)
 		}),
 	}
-	session.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait for the new primary")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait for the new primary")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -53,7 +54,7 @@ func runPromote(ctx context.Context, d *session.Session, name string, timeout ti
 		return err
 	}
 	d.Warnf("%s", describeRisk(plan, d.Now()))
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Make the member on %s the primary of %s?", plan.Node, name)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Make the member on %s the primary of %s?", plan.Node, name)); err != nil {
 		return err
 	}
 	return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {

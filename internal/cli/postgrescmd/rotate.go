@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/kinds"
@@ -33,7 +34,7 @@ connections stay. Services that name the database then restart with the new URL,
 				return err
 			}
 			question := "Replace the password of " + name + "? Its services restart, and other clients need the new URL."
-			if err := session.Confirm(ctx, d, question+users); err != nil {
+			if err := d.Prompt().Confirm(ctx, question+users); err != nil {
 				return err
 			}
 			return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
@@ -46,7 +47,7 @@ connections stay. Services that name the database then restart with the new URL,
 		}),
 	}
 	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show the new password")
-	session.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait until the new password works")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait until the new password works")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/progress"
 	"devctl/internal/cli/session"
@@ -47,11 +48,11 @@ It deletes its own keys, also after Ctrl-C. If it is killed, they expire.`,
 		Example: `  devctl redis bench
   devctl redis bench --to cache --html report.html
   devctl redis bench --sizes 128,4KiB --clients 10 --duration 10s -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b, err := o.load()
 			if err != nil {
-				return session.Usagef(cmd, "%w", err)
+				return cmdutil.Usagef(cmd, "%w", err)
 			}
 			return runRedisBench(cmd.Context(), d, b, o)
 		},
@@ -63,7 +64,7 @@ It deletes its own keys, also after Ctrl-C. If it is killed, they expire.`,
 	cmd.Flags().StringVar(&o.html, "html", "", "also write a report with plots to this `file`")
 	cmd.Flags().StringVar(&o.girs, "girs", "", "also write the four result files of GIRS' client into this `folder`")
 	cmd.Flags().IntVar(&o.girsClient, "girs-client", 1, "`number` in the names of these files")
-	session.AddFormat(cmd, &o.format)
+	cmdutil.AddFormat(cmd, &o.format)
 	return cmd
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/redis/bench"
 )
 
@@ -32,7 +32,7 @@ func TestBench(t *testing.T) {
 	}
 
 	for _, file := range []string{html, html + ".new"} { // a run without results changes no file
-		w.Run("redis", "bench", "--sizes", "8MiB", "--html", file).Want(t, session.ExitFailed, "too little memory", "devctl:redis.maxmemory")
+		w.Run("redis", "bench", "--sizes", "8MiB", "--html", file).Want(t, cmdutil.ExitFailed, "too little memory", "devctl:redis.maxmemory")
 	}
 	files, _ := os.ReadDir(dir)
 	if page, err := os.ReadFile(html); len(files) != 5 || !strings.Contains(string(page), "the Redis Cluster of stack local") {
@@ -40,9 +40,9 @@ func TestBench(t *testing.T) {
 	}
 
 	disks = []api.DiskUsage{{Size: 1 << 30}, {Size: 1 << 30, Used: 1 << 30}}
-	w.Run(short...).Want(t, session.ExitFailed, "too little disk space", "devctl top")
-	w.Run("redis", "bench", "--html", dir).Want(t, session.ExitFailed, "create the file of --html")
-	w.Run("redis", "bench", "--girs", html).Want(t, session.ExitFailed, "create the folder of --girs")
+	w.Run(short...).Want(t, cmdutil.ExitFailed, "too little disk space", "devctl top")
+	w.Run("redis", "bench", "--html", dir).Want(t, cmdutil.ExitFailed, "create the file of --html")
+	w.Run("redis", "bench", "--girs", html).Want(t, cmdutil.ExitFailed, "create the folder of --girs")
 	w.Run("redis", "bench", "--sizes", "1GiB", "--clients", "0", "--duration", "0").
-		Want(t, session.ExitUsage, `--sizes does not take "1GiB"`, "--clients does not take 0", "--duration does not take 0s")
+		Want(t, cmdutil.ExitUsage, `--sizes does not take "1GiB"`, "--clients does not take 0", "--duration does not take 0s")
 }

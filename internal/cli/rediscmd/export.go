@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/redisops"
@@ -35,7 +36,7 @@ cluster one after the other.`,
 			if cluster {
 				names = names[1:]
 			}
-			return session.Exactly(names[:min(len(args), len(names))]...)(cmd, args)
+			return cmdutil.Exactly(names[:min(len(args), len(names))]...)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			target, rest, err := splitTarget(cmd, args, cluster)
@@ -58,13 +59,13 @@ cluster one after the other.`,
 		},
 	}
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "export the Redis Cluster")
-	return session.WithTimeout(cmd)
+	return cmdutil.WithTimeout(cmd)
 }
 
 // exportToOutput shows no progress, which would disturb that of the next command in a pipe.
 func exportToOutput(cmd *cobra.Command, d *session.Session, from redisops.Target) error {
 	if d.Streams.OutTerminal {
-		return session.Usagef(cmd, "FILE is missing, and the data is not text: name a file, or redirect the output")
+		return cmdutil.Usagef(cmd, "FILE is missing, and the data is not text: name a file, or redirect the output")
 	}
 	return d.WithStack(cmd.Context(), func(s ops.Stack, _ *stacks.Outputs) error {
 		done, err := redisops.Export(cmd.Context(), s, from, d.Streams.Out, func(string) {})

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
@@ -58,7 +59,7 @@ the data, nothing changes. If it fails later, run it again.`,
 	}
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "import into the Redis Cluster")
 	cmd.Flags().BoolVar(&partial, "partial", false, "leave out what the target cannot store, such as the types of modules")
-	return session.WithTimeout(cmd)
+	return cmdutil.WithTimeout(cmd)
 }
 
 // exactlyWithoutURLs is session.Exactly with errors that show no password.
@@ -69,7 +70,7 @@ func exactlyWithoutURLs(cmd *cobra.Command, args []string, names ...string) erro
 		}
 		return arg
 	})
-	return session.Exactly(names...)(cmd, shown)
+	return cmdutil.Exactly(names...)(cmd, shown)
 }
 
 func isURL(arg string) bool { return strings.Contains(arg, "://") }
@@ -80,7 +81,7 @@ func splitTarget(cmd *cobra.Command, args []string, cluster bool) (redisops.Targ
 		return "", args, nil
 	}
 	if len(args) == 0 || args[0] == "" || strings.ContainsAny(args[0], "./:") {
-		return "", nil, session.Usagef(cmd, "the name of a Redis server must come first, or --cluster")
+		return "", nil, cmdutil.Usagef(cmd, "the name of a Redis server must come first, or --cluster")
 	}
 	return redisops.Target(args[0]), args[1:], nil
 }
@@ -100,12 +101,12 @@ func openSource(cmd *cobra.Command, d *session.Session, from string) (source red
 	case isURL(from):
 		server, err := scan.Parse(from, d.Getenv("REDISCLI_AUTH"))
 		if err != nil {
-			return nil, nil, session.Usagef(cmd, "%v", err)
+			return nil, nil, cmdutil.Usagef(cmd, "%v", err)
 		}
 		return server, func() {}, nil
 	case strings.Contains(from, ":") && strings.Contains(from, "@"): // it may have a password
 		if _, err := os.Stat(from); err != nil {
-			return nil, nil, session.Usagef(cmd, "the source is not a file, and a URL must start with redis:// or rediss://")
+			return nil, nil, cmdutil.Usagef(cmd, "the source is not a file, and a URL must start with redis:// or rediss://")
 		}
 	}
 
@@ -166,7 +167,7 @@ func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, k
 	}
 	question := fmt.Sprintf("Import into %s, which has %s? Keys with the same names are replaced, and the others stay.",
 		to, view.KeyCount(keys))
-	return session.Confirm(cmd.Context(), d, question+users)
+	return d.Prompt().Confirm(cmd.Context(), question+users)
 }
 
 func describeContents(r redisops.Result) string {

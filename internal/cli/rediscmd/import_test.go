@@ -12,7 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup/rdb"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/test/redisdata"
 )
 
@@ -107,7 +107,7 @@ func TestImportAsksIfTheTargetHasKeys(t *testing.T) {
 	w.Cluster.Holding["cache"] = api.RedisUsage{Keys: 2, Memory: 64 << 20}
 	file := write(t, redisdata.File("REDIS0010\x00\x01a\x01b\xfc\x01\x00\x00\x00\x00\x00\x00\x00\x00\x03old\x01b"))
 
-	w.Run("redis", "import", "cache", file).Want(t, session.ExitUsage, "needs confirmation")
+	w.Run("redis", "import", "cache", file).Want(t, cmdutil.ExitUsage, "needs confirmation")
 	w.Terminal("no")
 	w.Run("redis", "import", "cache", file).Want(t, 130, "which has 2 keys? Keys with the same names are replaced")
 	if w.Cluster.Imported != nil {
@@ -157,11 +157,11 @@ func TestImportRefuses(t *testing.T) {
 		"a damaged file":  {file: bytes.Replace(good, []byte("b"), []byte("c"), 1), want: "its checksum is wrong"},
 		"another file":    {file: []byte("SET greeting hello\n"), want: "this is not a file of Redis data"},
 		"no file":         {args: "cache missing.rdb", want: "no such file"},
-		"another scheme":  {args: "cache https://:secret@127.0.0.1", code: session.ExitUsage, want: "must start with redis://"},
-		"no scheme":       {args: "cache :secret@127.0.0.1:1", code: session.ExitUsage, want: "must start with redis://"},
-		"no name":         {args: "redis://:secret@127.0.0.1:1", code: session.ExitUsage, want: "FILE"},
-		"another order":   {args: "redis://:secret@127.0.0.1:1 cache", code: session.ExitUsage, want: "must come first"},
-		"both targets":    {args: "--cluster cache redis://:secret@127.0.0.1:1", code: session.ExitUsage},
+		"another scheme":  {args: "cache https://:secret@127.0.0.1", code: cmdutil.ExitUsage, want: "must start with redis://"},
+		"no scheme":       {args: "cache :secret@127.0.0.1:1", code: cmdutil.ExitUsage, want: "must start with redis://"},
+		"no name":         {args: "redis://:secret@127.0.0.1:1", code: cmdutil.ExitUsage, want: "FILE"},
+		"another order":   {args: "redis://:secret@127.0.0.1:1 cache", code: cmdutil.ExitUsage, want: "must come first"},
+		"both targets":    {args: "--cluster cache redis://:secret@127.0.0.1:1", code: cmdutil.ExitUsage},
 		"no source":       {args: "cache redis://:secret@127.0.0.1:1", want: "connect to 127.0.0.1:1"},
 		"old controllers": {args: "--cluster -", want: "next: devctl up upgrades", prepare: func(w *clitest.World) { w.Cluster.Holding = nil }},
 		"too little memory": {file: redisdata.File("REDIS0010" + strings.Repeat("\x00\x01a\x01b", 100000)),

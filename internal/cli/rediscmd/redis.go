@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -29,7 +30,7 @@ const (
 
 func NewRedisCommand(d *session.Session) *cobra.Command {
 	send := newRedisSendCommand(d)
-	cmd := session.NewGroup(&cobra.Command{
+	cmd := cmdutil.NewGroup(&cobra.Command{
 		Use:   "redis [COMMAND [ARG...]]",
 		Short: "Create Redis servers, and send commands to Redis",
 		Long: `Creates Redis servers, each for one program, within seconds. A server has its own address, password and memory, and any
@@ -51,7 +52,7 @@ Redis client can use it. It keeps its data if its process or its machine is repl
 		}
 		err := send.RunE(cmd, args)
 		if refused, ok := errors.AsType[redis.ReplyError](err); ok && strings.HasPrefix(string(refused), "ERR unknown command") {
-			return ops.WithNext(fmt.Errorf("%q is not a command of Redis or of %q%s", args[0], cmd.CommandPath(), suggest.Hint(args[0], session.SubcommandNames(cmd))),
+			return ops.WithNext(fmt.Errorf("%q is not a command of Redis or of %q%s", args[0], cmd.CommandPath(), suggest.Hint(args[0], cmdutil.SubcommandNames(cmd))),
 				cmd.CommandPath()+" --help")
 		}
 		return err
@@ -74,7 +75,7 @@ It does not need redis-cli, and does not show the password in arguments or proce
   devctl redis send -o json CLUSTER SHARDS`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return session.Exactly("COMMAND")(cmd, args)
+				return cmdutil.Exactly("COMMAND")(cmd, args)
 			}
 			return nil
 		},
@@ -88,7 +89,7 @@ It does not need redis-cli, and does not show the password in arguments or proce
 	}
 	cmd.Flags().SetInterspersed(false) // flags after COMMAND belong to it
 	cmd.Flags().StringVar(&to, "to", "", toUsage)
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/engine"
 	"devctl/test/poll"
 	"devctl/test/program"
@@ -57,7 +57,7 @@ func TestRedisForwardsToSend(t *testing.T) {
 			t.Errorf("devctl %s printed %q, want %q", tc.args, got, tc.want)
 		}
 	}
-	w.Run("redis", "GET", "list").Want(t, session.ExitFailed, "redis refused GET: WRONGTYPE")
-	w.Run("redis", "craete", "cache").Want(t, session.ExitFailed, `did you mean "create"?`, "devctl redis --help")
-	w.Run("redis", "--to", "", "FLUSHALL").Want(t, session.ExitUsage, "--to is empty")
+	w.Run("redis", "GET", "list").Want(t, cmdutil.ExitFailed, "redis refused GET: WRONGTYPE")
+	w.Run("redis", "craete", "cache").Want(t, cmdutil.ExitFailed, `did you mean "create"?`, "devctl redis --help")
+	w.Run("redis", "--to", "", "FLUSHALL").Want(t, cmdutil.ExitUsage, "--to is empty")
 }

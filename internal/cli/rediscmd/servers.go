@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/bytesize"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -94,7 +95,7 @@ or portCidrs.redisServers.`,
 		Example: `  devctl redis create cache
   devctl redis create sessions --memory 256MiB --replicas 2
   export REDIS_URL=$(devctl redis create queue -o json | jq -r .url)`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			settings, err := parseSettings(cmd, set, nil)
@@ -111,8 +112,8 @@ or portCidrs.redisServers.`,
 	cmd.Flags().BoolVar(&durable, "durable", false, "write to the disk before a write is confirmed (slower)")
 	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: redis or valkey (default: devctl:redis.engine)")
 	addSetFlag(cmd, &set)
-	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -124,10 +125,10 @@ func newRedisListCommand(d *session.Session) *cobra.Command {
 		Long:  `Lists the Redis servers from "redis create", with their state, node and address.`,
 		Example: `  devctl redis list
   devctl redis list -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runRedisList(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -141,7 +142,7 @@ func newRedisShowCommand(d *session.Session) *cobra.Command {
 use --show-secrets.`,
 		Example: `  devctl redis show cache
   redis-cli -u "$(devctl redis show cache -o json --show-secrets | jq -r .url)"`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withServer(cmd.Context(), d, args[0], func(out *stacks.Outputs, s api.RedisServerStatus) error {
@@ -153,7 +154,7 @@ use --show-secrets.`,
 		},
 	}
 	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show the password")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -175,7 +176,7 @@ Redis is through a backup.`,
 		Example: `  devctl redis update cache --memory 256MiB
   devctl redis update cache --replicas 1
   devctl redis update cache --set maxmemory-policy=allkeys-lru --set notify-keyspace-events=Ex`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			settings, err := parseSettings(cmd, set, reset)
@@ -187,7 +188,7 @@ Redis is through a backup.`,
 				req.Replicas = &replicas
 			}
 			if req == (api.RedisServerRequest{Name: req.Name}) {
-				return session.Usagef(cmd, "--set, --reset, --engine, --memory or --replicas is missing:\n%s", cmd.Example)
+				return cmdutil.Usagef(cmd, "--set, --reset, --engine, --memory or --replicas is missing:\n%s", cmd.Example)
 			}
 			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format, false)
 		},
@@ -197,8 +198,8 @@ Redis is through a backup.`,
 	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: valkey")
 	addSetFlag(cmd, &set)
 	cmd.Flags().StringSliceVar(&reset, "reset", nil, "give a `SETTING` its default; can be repeated")
-	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -212,7 +213,7 @@ runs on the server's node.`,
   devctl redis connect cache < commands.txt
   devctl redis connect cache --bigkeys`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			return session.Exactly("NAME")(cmd, args[:min(1, len(args))])
+			return cmdutil.Exactly("NAME")(cmd, args[:min(1, len(args))])
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -238,14 +239,14 @@ func newRedisDeleteCommand(d *session.Session) *cobra.Command {
 		Long:  "Deletes a Redis server and all its data, after you have confirmed it. It waits until the name is free again.",
 		Example: `  devctl redis delete cache
   devctl redis delete cache --yes`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runRedisDelete(cmd.Context(), d, args[0], timeout, format)
 		}),
 	}
-	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the data is deleted")
-	session.AddFormat(cmd, &format)
+	cmdutil.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the data is deleted")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -340,7 +341,7 @@ func runRedisDelete(ctx context.Context, d *session.Session, name string, timeou
 		if err != nil {
 			return err
 		}
-		if err := session.Confirm(ctx, d, fmt.Sprintf("Delete Redis server %s, with all its data?%s", name, users)); err != nil {
+		if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Delete Redis server %s, with all its data?%s", name, users)); err != nil {
 			return err
 		}
 		show := d.Display()

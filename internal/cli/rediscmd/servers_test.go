@@ -14,7 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/clouds/driver/process"
 	"devctl/internal/engine"
 	"devctl/internal/ops/remote"
@@ -69,9 +69,9 @@ func TestRedisServers(t *testing.T) {
 	has(w.Run("redis", "show", "cache", "--show-secrets").Want(t, 0), "redis://default:geheim@"+address)
 	has(w.Run("redis", "send", "--to", "cache", "PING").Want(t, 0), "PONG")
 	has(w.Run("redis", "update", "cache", "--memory", "2GiB").Want(t, 0), "2GiB", "default:xxxxx@")
-	w.Run("redis", "update", "cache").Want(t, session.ExitUsage, "--memory or --replicas is missing")
+	w.Run("redis", "update", "cache").Want(t, cmdutil.ExitUsage, "--memory or --replicas is missing")
 	w.Run("redis", "update", "cache", "--set", "maxmemory-policy=lru", "--set", "Ex", "--reset", "save").
-		Want(t, session.ExitUsage, "allkeys-lru", "must be SETTING=VALUE", `unknown setting "save"`)
+		Want(t, cmdutil.ExitUsage, "allkeys-lru", "must be SETTING=VALUE", `unknown setting "save"`)
 	has(w.Run("redis", "update", "cache", "--replicas", "1").Want(t, 0), "2GiB")
 	w.Run("redis", "update", "other", "--memory", "2GiB").Want(t, 1, "there is no Redis server other")
 	w.Local.Exec = func(_ context.Context, _, node string, o process.Options) (int, error) {
@@ -84,13 +84,13 @@ func TestRedisServers(t *testing.T) {
 	has(w.Run("redis", "switchover", "cache").Want(t, 0, "The primary of cache is on worker-2"), "worker-1, worker-3", "default:xxxxx@")
 	w.Run("redis", "switchover", "cache", "--to", "worker-3").Want(t, 0, "The primary of cache is on worker-3")
 	w.Run("redis", "send", "PING").Want(t, 1, `stack "local" has no Redis Cluster`, "--to NAME")
-	w.Run("redis", "create", "x", "--memory", "64").Want(t, session.ExitUsage, `--memory does not take "64"`)
-	w.Run("redis", "delete", "cache").Want(t, session.ExitUsage, "needs confirmation")
+	w.Run("redis", "create", "x", "--memory", "64").Want(t, cmdutil.ExitUsage, `--memory does not take "64"`)
+	w.Run("redis", "delete", "cache").Want(t, cmdutil.ExitUsage, "needs confirmation")
 	for _, command := range []string{"delete", "show", "connect"} {
-		w.Run("--yes", "redis", command, "").Want(t, session.ExitUsage, "NAME is empty")
+		w.Run("--yes", "redis", command, "").Want(t, cmdutil.ExitUsage, "NAME is empty")
 	}
-	w.Run("redis", "send", "--to", "", "FLUSHALL").Want(t, session.ExitUsage, "--to is empty")
-	w.Run("-s", "", "redis", "delete", "cache", "--yes").Want(t, session.ExitUsage, "--stack is empty")
+	w.Run("redis", "send", "--to", "", "FLUSHALL").Want(t, cmdutil.ExitUsage, "--to is empty")
+	w.Run("-s", "", "redis", "delete", "cache", "--yes").Want(t, cmdutil.ExitUsage, "--stack is empty")
 	has(w.Run("redis", "delete", "cache", "--yes").Want(t, 0, "Deleted Redis server cache"))
 	w.Run("redis", "show", "cache").Want(t, 1, "there is no Redis server cache")
 	w.Run("redis", "create", "brief").Want(t, 0)

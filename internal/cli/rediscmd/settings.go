@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 )
 
 func addSetFlag(cmd *cobra.Command, set *[]string) {
@@ -31,7 +31,7 @@ func parseSettings(cmd *cobra.Command, set, reset []string) (settings api.RedisS
 		problems = append(problems, settings.Set(name, value))
 	}
 	if err := errors.Join(problems...); err != nil {
-		return settings, session.Usagef(cmd, "%s", err)
+		return settings, cmdutil.Usagef(cmd, "%s", err)
 	}
 	return settings, nil
 }

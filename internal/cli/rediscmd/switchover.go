@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -24,7 +26,7 @@ and open connections end. No acknowledged write is lost. A --durable server with
 moment, until the old primary follows the new one.`,
 		Example: `  devctl redis switchover cache
   devctl redis switchover cache --to worker-2`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
@@ -38,8 +40,8 @@ moment, until the old primary follows the new one.`,
 		},
 	}
 	cmd.Flags().StringVar(&node, "to", "", "`node` of the new primary; without it, any replica")
-	session.MustRegister(cmd, "to", session.CompleteSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
-	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait for the new primary")
-	session.AddFormat(cmd, &format)
+	cmdutil.MustRegister(cmd, "to", completion.FromSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
+	cmdutil.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait for the new primary")
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }

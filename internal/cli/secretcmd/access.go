@@ -17,13 +17,14 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/base/shellwords"
 	"devctl/internal/base/textfile"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/access"
 )
 
 func NewAccessCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "access",
 		Short: "Let other users use a stack",
 		Long: `Gives users access to a stack without its state, its passphrase or any password. Each user gets a file and a role:
@@ -56,18 +57,18 @@ end with the access. No machine is replaced.`,
 		Example: `  devctl access grant alice
   devctl access grant bob@example.com --role operator --for 720h --file bob.json
   devctl access grant carol --role admin --ssh-key carol.pub`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			keys, err := readSSHKeys(keyFiles)
 			if err != nil {
-				return session.Usagef(cmd, "%v", err)
+				return cmdutil.Usagef(cmd, "%v", err)
 			}
 			return runAccessGrant(cmd.Context(), d, api.AccessRequest{Name: args[0], Role: api.AccessRole(role), Seconds: int(validity / time.Second), SSHKeys: keys}, file)
 		},
 	}
 	cmd.Flags().StringVar(&role, "role", string(api.Viewer), strings.Join(roles, "|"))
-	session.MustRegister(cmd, "role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp))
+	cmdutil.MustRegister(cmd, "role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp))
 	cmd.Flags().DurationVar(&validity, "for", 8*time.Hour, "how long the access lasts")
 	cmd.Flags().StringVar(&file, "file", "", "file to write; by default STACK-NAME.json")
 	cmd.Flags().StringArrayVar(&keyFiles, "ssh-key", nil, "`FILE` with public SSH keys of an admin; repeatable")
@@ -141,7 +142,7 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 		Long:  `Lists the users who have access to the stack, their roles, when the access ends, and how many SSH keys they have.`,
 		Example: `  devctl access list
   devctl access list -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, _, err := d.Controllers(cmd.Context())
 			if err != nil {
@@ -160,7 +161,7 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 			return d.WriteList(format, all, g, "No other user has access.")
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -178,7 +179,7 @@ a new certificate by itself, and all older ones end.`,
 		Example: `  devctl access revoke alice
   devctl access revoke worker-1            # somebody has taken over this machine
   devctl access revoke worker-1 --renew    # its machine is new, or only a copy of its certificate was stolen`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, _, err := d.Controllers(cmd.Context())

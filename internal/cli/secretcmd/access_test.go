@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 )
 
 func TestAccess(t *testing.T) {
@@ -51,7 +51,7 @@ func TestAccess(t *testing.T) {
 	if r := alice.Run("--access", file, "status").Want(t, 1, "the access was revoked"); strings.Contains(r.Err, "next: ") {
 		t.Errorf("it suggests what alice may not do:\n%s", r.Err)
 	}
-	alice.Run("--access", file, "destroy", "--yes").Want(t, session.ExitUsage, "--access does not work with this command")
+	alice.Run("--access", file, "destroy", "--yes").Want(t, cmdutil.ExitUsage, "--access does not work with this command")
 	alice.Run("--access", file, "run", "web", "--", "sh").Want(t, 1, `stack "local" runs no services`) // it asked the controllers
 	alice.Run("--access", filepath.Join(t.TempDir(), "none"), "status").Want(t, 1, "read the file of --access")
 	alice.Fake.Now = func() time.Time { return clitest.Time.Add(time.Hour) }

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/ops/provision"
@@ -17,7 +18,7 @@ import (
 )
 
 func NewCACommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "ca",
 		Short: "Manage the certificate authority of a stack",
 		Long: `Manages the stack's certificate authority (CA). It signs the certificates of nodes, users and the endpoint. "devctl
@@ -50,13 +51,13 @@ If the command fails or is interrupted, the stack keeps working, and the error s
 		Example: `  devctl ca rotate
   devctl outputs -o json | jq -r .ca > ca.pem   # both CAs, for clients with TLS
   devctl ca rotate --finish`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runCARotate(cmd.Context(), d, opts)
 		}),
 	}
 	cmd.Flags().BoolVar(&opts.finish, "finish", false, "complete a rotation that has begun")
-	session.AddTimeout(cmd, &opts.timeout, upcmd.RollTimeout, "time limit for each wait for nodes")
+	cmdutil.AddTimeout(cmd, &opts.timeout, upcmd.RollTimeout, "time limit for each wait for nodes")
 	return cmd
 }
 
@@ -104,7 +105,7 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 	if opts.finish {
 		question = "Stop using the old CA of stack %s? Clients with TLS must have the new one by now."
 	}
-	if err := session.Confirm(ctx, d, fmt.Sprintf(question, spec.Stack)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf(question, spec.Stack)); err != nil {
 		return err
 	}
 	phase, err := rotation.Run(ctx, trusted)

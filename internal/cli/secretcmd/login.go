@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 )
@@ -23,7 +24,7 @@ With --access, users print their own link. A stack with a provider (devctl:login
 		Example: `  devctl access link alice
   devctl access link alice --host wiki.example.com
   devctl --access local-alice.json access link`,
-		Args:              session.AtMostOne("NAME"),
+		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req := api.LinkRequest{Name: d.Access.Name, Host: host}
@@ -31,7 +32,7 @@ With --access, users print their own link. A stack with a provider (devctl:login
 				req.Name = args[0]
 			}
 			if req.Name == "" {
-				return session.Usagef(cmd, "NAME is missing; `%s` shows who has access", d.Command("access list"))
+				return cmdutil.Usagef(cmd, "NAME is missing; `%s` shows who has access", d.Command("access list"))
 			}
 			c, _, err := d.Controllers(cmd.Context())
 			if err != nil {
@@ -63,14 +64,14 @@ the account.
 --all signs out all users, and replaces the key of the cookies. Logins work again after half a minute.`,
 		Example: `  devctl access logout alice@example.com
   devctl access logout --all`,
-		Args:              session.AtMostOne("NAME"),
+		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				req.Name = args[0]
 			}
 			if req.All == (req.Name != "") {
-				return session.Usagef(cmd, "give either NAME or --all")
+				return cmdutil.Usagef(cmd, "give either NAME or --all")
 			}
 			c, _, err := d.Controllers(cmd.Context())
 			if err != nil {

@@ -6,7 +6,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 )
 
 func TestLinkAndLogout(t *testing.T) {
@@ -17,11 +17,11 @@ func TestLinkAndLogout(t *testing.T) {
 	if r := w.Run("access", "link", "bob", "--host", "wiki.test").Want(t, 0, "This link signs bob in"); r.Out != "https://wiki.test/bob\n" {
 		t.Errorf("it prints %q, want only the link", r.Out)
 	}
-	w.Run("access", "link").Want(t, session.ExitUsage, "NAME is missing")
+	w.Run("access", "link").Want(t, cmdutil.ExitUsage, "NAME is missing")
 	w.Run("access", "logout", "alice").Want(t, 0, "Ended 1 session ")
 	w.Run("access", "logout", "--all").Want(t, 0, "Ended 2 sessions")
-	w.Run("access", "logout").Want(t, session.ExitUsage, "either NAME or --all")
-	w.Run("access", "logout", "alice", "--all").Want(t, session.ExitUsage, "either NAME or --all")
+	w.Run("access", "logout").Want(t, cmdutil.ExitUsage, "either NAME or --all")
+	w.Run("access", "logout", "alice", "--all").Want(t, cmdutil.ExitUsage, "either NAME or --all")
 	w.Run("--access", file, "access", "link").Want(t, 0, "This link signs alice in")
 	w.Cluster.Refuse = &api.Error{Message: "no service of the stack needs a login"}
 	w.Run("access", "link", "bob").Want(t, 1, "no service of the stack needs a login")

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -21,7 +23,7 @@ import (
 )
 
 func NewSecretsCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "secrets",
 		Short: "Set and list passwords, credentials and secret variables",
 		Long: `A stack has passwords, which devctl generates unless you import them. On some providers it also needs credentials,
@@ -47,7 +49,7 @@ func newSecretsListCommand(d *session.Session) *cobra.Command {
 set. Set the missing ones before you run "devctl up".`,
 		Example: `  devctl secrets list
   devctl secrets list -s prod -o json | jq -r '.[] | select(.from == "missing") | .key'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			spec, err := specOf(d)
 			if err != nil {
@@ -56,7 +58,7 @@ set. Set the missing ones before you run "devctl up".`,
 			return writeSecrets(cmd.Context(), d, spec, format)
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -106,12 +108,12 @@ is invalid, nothing is imported. devctl then lists all problems with their lines
 In a stack with Compose files, a key that devctl does not use itself is a variable for these files.`,
 		Example: `  devctl secrets import ~/prod.secrets -s prod
   pass show devctl/prod | devctl secrets import -s prod -`,
-		Args: session.AtMostOne("FILE"),
+		Args: cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runSecretsImport(cmd, d, append(args, "-")[0], format)
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -122,11 +124,11 @@ func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, forma
 		return err
 	}
 	if file == "-" && d.Streams.InTerminal {
-		return session.Usagef(cmd, "FILE is missing, and stdin is a terminal: usage: %s", cmd.UseLine())
+		return cmdutil.Usagef(cmd, "FILE is missing, and stdin is a terminal: usage: %s", cmd.UseLine())
 	}
 	data, err := session.ReadText(d, file)
 	if err != nil {
-		return session.Usagef(cmd, "read secrets: %w", err)
+		return cmdutil.Usagef(cmd, "read secrets: %w", err)
 	}
 	name := file
 	if file == "-" {
@@ -136,7 +138,7 @@ func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, forma
 	}
 	values, err := parseInput(spec, name, data)
 	if err != nil {
-		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets example")+" shows every key")
+		return ops.WithNext(&cmdutil.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets example")+" shows every key")
 	}
 	return setSecrets(ctx, d, spec, values, format)
 }
@@ -184,19 +186,19 @@ prompt on a terminal. An argument would be visible in the shell's history and in
   devctl secrets set DIGITALOCEAN_TOKEN -s prod < token`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return session.Usagef(cmd, "others can read arguments, so give the value on stdin: usage: %s", cmd.UseLine())
+				return cmdutil.Usagef(cmd, "others can read arguments, so give the value on stdin: usage: %s", cmd.UseLine())
 			}
-			return session.Exactly("KEY")(cmd, args)
+			return cmdutil.Exactly("KEY")(cmd, args)
 		},
 		ValidArgsFunction: completeSecrets(d),
 		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsSet(cmd, d, args[0], format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
 func unknownKey(cmd *cobra.Command, d *session.Session, err error) error {
-	err = d.AdviseApp(&session.UsageError{Command: cmd.CommandPath(), Err: err})
+	err = d.AdviseApp(&cmdutil.UsageError{Command: cmd.CommandPath(), Err: err})
 	return ops.WithNext(err, d.Command("secrets list")+" lists the keys")
 }
 
@@ -218,7 +220,7 @@ func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format ou
 		in, check = input{variables: map[string]string{key: value}}, checkGiven
 	}
 	if message := check(value); message != "" {
-		return session.Usagef(cmd, "the value of %s %s; nothing was changed", key, message)
+		return cmdutil.Usagef(cmd, "the value of %s %s; nothing was changed", key, message)
 	}
 	return setSecrets(cmd.Context(), d, spec, in, format)
 }
@@ -226,7 +228,7 @@ func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format ou
 // readSecret reads a value from stdin. On a terminal it hides the input.
 func readSecret(ctx context.Context, d *session.Session, key string) (string, error) {
 	if d.Streams.InTerminal {
-		return session.AskHidden(ctx, d, "Value of "+key+" (not shown): ")
+		return d.Prompt().AskHidden(ctx, "Value of "+key+" (not shown): ")
 	}
 	data, err := session.ReadText(d, "-")
 	if err != nil {
@@ -243,11 +245,11 @@ func newSecretsRemoveCommand(d *session.Session) *cobra.Command {
 		Long: `Removes a secret variable, or a secret that was imported on this machine. A password that is in use stays in use
 until you set another one, because the stack's state keeps it.`,
 		Example:           "  devctl secrets delete DIGITALOCEAN_TOKEN -s prod",
-		Args:              session.Exactly("KEY"),
+		Args:              cmdutil.Exactly("KEY"),
 		ValidArgsFunction: completeSecrets(d),
 		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, d, args[0], format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -301,7 +303,7 @@ func newSecretsExampleCommand(d *session.Session) *cobra.Command {
 		Long: `Prints a file to fill in for "devctl secrets import". It has every secret that a stack can have on any provider,
 and is the same as secrets.example in devctl's repository.`,
 		Example: "  devctl secrets example > ~/prod.secrets && chmod 600 ~/prod.secrets",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			_, err := d.Streams.Out.Write(stacks.SecretsExample())
 			return err
@@ -311,7 +313,7 @@ and is the same as secrets.example in devctl's repository.`,
 
 // completeSecrets offers the secrets of the stack as the only argument.
 func completeSecrets(d *session.Session) cobra.CompletionFunc {
-	return session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+	return completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
 		if len(args) > 0 {
 			return nil
 		}

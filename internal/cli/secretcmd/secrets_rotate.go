@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/ops"
@@ -40,7 +41,7 @@ If the command fails or is interrupted, run it again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args
 			if opts.keep < 0 {
-				return session.Usagef(cmd, "--keep does not take %q: use a duration, for example 12h", opts.keep)
+				return cmdutil.Usagef(cmd, "--keep does not take %q: use a duration, for example 12h", opts.keep)
 			}
 			if err := session.MayAsk(cmd, d); err != nil {
 				return err
@@ -48,7 +49,7 @@ If the command fails or is interrupted, run it again.`,
 			return runSecretsRotate(cmd.Context(), d, opts)
 		},
 	}
-	session.AddTimeout(cmd, &opts.timeout, upcmd.DeployTimeout, "time limit for the nodes to accept the new passwords")
+	cmdutil.AddTimeout(cmd, &opts.timeout, upcmd.DeployTimeout, "time limit for the nodes to accept the new passwords")
 	cmd.Flags().DurationVar(&opts.keep, "keep", api.KeepPasswords, "how long the old passwords also work")
 	return cmd
 }
@@ -63,7 +64,7 @@ func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOption
 		return err
 	}
 	what := ops.Count(len(passwords), "password", "passwords")
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s? The old ones end after %s.", what, spec.Stack, opts.keep)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace %s of stack %s? The old ones end after %s.", what, spec.Stack, opts.keep)); err != nil {
 		return err
 	}
 	release, err := d.Hold(spec.Stack, "secrets rotate")

@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/ops/remote"
 )
 
@@ -21,7 +21,7 @@ func TestSSHKeys(t *testing.T) {
 	w.Write("alice", "-----BEGIN OPENSSH PRIVATE KEY-----\nsecret\n")
 	grant := []string{"access", "grant", "alice", "--role", "admin", "--file", in("alice.json")}
 
-	r := w.Run(append(grant, "--ssh-key", in("alice"), "--ssh-key", in("none.pub"))...).Want(t, session.ExitUsage, "alice: this is a private key", "none.pub: no such file")
+	r := w.Run(append(grant, "--ssh-key", in("alice"), "--ssh-key", in("none.pub"))...).Want(t, cmdutil.ExitUsage, "alice: this is a private key", "none.pub: no such file")
 	if strings.Contains(r.Err, "secret") {
 		t.Errorf("the error shows the key:\n%s", r.Err)
 	}

@@ -17,6 +17,8 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -26,7 +28,7 @@ import (
 )
 
 func NewServiceCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "service",
 		Short: "List, restart, stop and start your own services",
 		Long: `Your own services come from Compose files. "deploy" applies their changes. "logs", "exec" and "run" also take
@@ -44,14 +46,14 @@ func newServiceListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists the services with the number of ready instances, or the last run, and the address for clients.",
 		Example: `  devctl service list
   devctl service list -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return useStatus(cmd.Context(), d, func(_ session.Cluster, st api.Status) error {
 				return d.WriteList(format, append([]api.ServiceStatus{}, st.Services...), view.ServiceGrid(st, d.Now(), d.OutStyle()), "Stack %s has no services of its own.", st.Stack)
 			})
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -62,13 +64,13 @@ func newServiceShowCommand(d *session.Session) *cobra.Command {
 		Short:             "Show the instances of a service",
 		Long:              "Shows which worker runs each instance, what state it is in, and how others reach the service.",
 		Example:           `  devctl service show web`,
-		Args:              session.Exactly("SERVICE"),
-		ValidArgsFunction: session.CompleteServices(d),
+		Args:              cmdutil.Exactly("SERVICE"),
+		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runServiceShow(cmd.Context(), d, args[0], format)
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -82,16 +84,16 @@ x-devctl.watch. For example, one can move a DNS name before you work on the serv
 state. The instances and their connections stay as they are.`,
 		Example: `  devctl service mark web down
   devctl service mark web auto`,
-		Args: session.Exactly("SERVICE", "up|down|auto"),
+		Args: cmdutil.Exactly("SERVICE", "up|down|auto"),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 1 {
 				return states, cobra.ShellCompDirectiveNoFileComp
 			}
-			return session.CompleteServices(d)(cmd, args, word)
+			return completion.Services(d)(cmd, args, word)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(states, args[1]) {
-				return session.Usagef(cmd, "%q is not a state: use up, down or auto", args[1])
+				return cmdutil.Usagef(cmd, "%q is not a state: use up, down or auto", args[1])
 			}
 			return withService(cmd.Context(), d, args[0], func(c session.Cluster, _ api.Status, s api.ServiceStatus) error {
 				if err := c.Mark(cmd.Context(), api.MarkRequest{Service: s.Name, State: args[1]}); err != nil {
@@ -111,7 +113,7 @@ func newServiceImportCommand(d *session.Session) *cobra.Command {
 		Long: `Prints a Compose file with the applications in the settings of PicoRed. They are checked as before. The script runs for
 the same events and with the same arguments, but only once for each event. Then add your images to the file.`,
 		Example: `  devctl service import picored.json > stacks/team.yaml`,
-		Args:    session.Exactly("FILE"),
+		Args:    cmdutil.Exactly("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			file, err := filepath.Abs(args[0])
 			if err != nil {

@@ -10,6 +10,8 @@ import (
 
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -20,7 +22,7 @@ import (
 )
 
 func NewVolumeCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "volume",
 		Short: "List, export, import, move and delete the volumes of your services",
 		Long: `A volume keeps the data of a service on one node. It outlives the service, its containers and the node's machine.
@@ -40,15 +42,15 @@ func newVolumeListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists the volumes that the controllers know, the node that has each of them, and the services that use it.",
 		Example: `  devctl volume list
   devctl volume list -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runVolumeList(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
 func newVolumeExportCommand(d *session.Session) *cobra.Command {
-	return session.WithTimeout(&cobra.Command{
+	return cmdutil.WithTimeout(&cobra.Command{
 		Use:     "export VOLUME FILE",
 		Aliases: []string{"backup"},
 		Short:   "Write a volume to a tar archive",
@@ -57,8 +59,8 @@ Requests to them wait. The file only appears when it is complete, and only you c
 
 For large databases, use their own tool instead: devctl exec db -- pg_dumpall > dump.sql`,
 		Example:           `  devctl volume export data data.tar`,
-		Args:              session.Exactly("VOLUME", "FILE"),
-		ValidArgsFunction: session.CompleteVolumes(d),
+		Args:              cmdutil.Exactly("VOLUME", "FILE"),
+		ValidArgsFunction: completion.Volumes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runVolumeExport(cmd.Context(), d, args[0], args[1])
 		},
@@ -67,7 +69,7 @@ For large databases, use their own tool instead: devctl exec db -- pg_dumpall > 
 
 func newVolumeImportCommand(d *session.Session) *cobra.Command {
 	var replace bool
-	cmd := session.WithTimeout(&cobra.Command{
+	cmd := cmdutil.WithTimeout(&cobra.Command{
 		Use:     "import VOLUME FILE",
 		Aliases: []string{"restore"},
 		Short:   "Create a volume from a tar archive",
@@ -78,7 +80,7 @@ with its disk needs no flag.
 "devctl backup restore --volume" restores a volume from one of the stack's backups.`,
 		Example: `  devctl volume import data data.tar
   devctl volume import data data.tar --replace`,
-		Args:              session.Exactly("VOLUME", "FILE"),
+		Args:              cmdutil.Exactly("VOLUME", "FILE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runVolumeImport(cmd.Context(), d, args[0], args[1], replace)
@@ -95,8 +97,8 @@ func newVolumeDeleteCommand(d *session.Session) *cobra.Command {
 		Long: `Deletes a volume and its data, after you have confirmed it. If a service uses the volume, remove it from the Compose
 file first and deploy. A volume that was lost with its disk needs no deployment: its services start with an empty one.`,
 		Example:           `  devctl volume delete data`,
-		Args:              session.Exactly("VOLUME"),
-		ValidArgsFunction: session.CompleteVolumes(d),
+		Args:              cmdutil.Exactly("VOLUME"),
+		ValidArgsFunction: completion.Volumes(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runVolumeDelete(cmd.Context(), d, args[0])
 		}),
@@ -208,7 +210,7 @@ func runVolumeDelete(ctx context.Context, d *session.Session, name string) error
 		if v.Lost {
 			question = fmt.Sprintf("Give up the lost volume %s? Its services then start with an empty one.", name)
 		}
-		if err := session.Confirm(ctx, d, question); err != nil {
+		if err := d.Prompt().Confirm(ctx, question); err != nil {
 			return err
 		}
 		if err := known.Remove(ctx, v); err != nil {

@@ -7,21 +7,23 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/volumes"
 )
 
 func newVolumeMoveCommand(d *session.Session) *cobra.Command {
-	return session.WithTimeout(&cobra.Command{
+	return cmdutil.WithTimeout(&cobra.Command{
 		Use:   "move VOLUME NODE",
 		Short: "Move a volume and its services to another node",
 		Long: `Stops the services of a volume, copies it through this machine, and starts them on the other node. Their other
 volumes move too. If the copy fails, they start again where they were. If devctl is killed, they stay stopped until
 you run the command again.`,
 		Example:           `  devctl volume move data worker-2`,
-		Args:              session.Exactly("VOLUME", "NODE"),
-		ValidArgsFunction: session.CompleteVolumes(d),
+		Args:              cmdutil.Exactly("VOLUME", "NODE"),
+		ValidArgsFunction: completion.Volumes(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runVolumeMove(cmd.Context(), d, args[0], args[1])
 		}),
@@ -48,7 +50,7 @@ func runVolumeMove(ctx context.Context, d *session.Session, name, node string) e
 			return err
 		}
 		what := fmt.Sprintf("%s from %s to %s", strings.Join(move.Names, ", "), v.Node, node)
-		if err := session.Confirm(ctx, d, "Move "+what+"? The services stop during the copy."); err != nil {
+		if err := d.Prompt().Confirm(ctx, "Move "+what+"? The services stop during the copy."); err != nil {
 			return err
 		}
 		if err := move.Run(ctx, home); err != nil {

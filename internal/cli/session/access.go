@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/directory"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/ops/access"
 )
 
@@ -29,9 +30,9 @@ func (d *Session) bindAccess(cmd *cobra.Command) error {
 	switch {
 	case slices.Contains(accessible, command), d.InApp() && slices.Contains(ofApps, command):
 	case d.InApp():
-		return Usagef(cmd, "this command is about the whole stack, so run it in the repository that owns the stack%s", accessibleSiblings(command))
+		return cmdutil.Usagef(cmd, "this command is about the whole stack, so run it in the repository that owns the stack%s", accessibleSiblings(command))
 	default:
-		return Usagef(cmd, "--access does not work with this command, which needs the stack's project and state%s",
+		return cmdutil.Usagef(cmd, "--access does not work with this command, which needs the stack's project and state%s",
 			accessibleSiblings(command))
 	}
 	var err error

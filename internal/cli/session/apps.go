@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -37,9 +38,9 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 	case given == "" && remembered == "":
 		return nil
 	case given != "" && remembered != "" && given != remembered:
-		return Usagef(cmd, "--app is %s, but %s names the app %s", given, filepath.Join(d.AppFolder.Dir, stacks.AppFile), remembered)
+		return cmdutil.Usagef(cmd, "--app is %s, but %s names the app %s", given, filepath.Join(d.AppFolder.Dir, stacks.AppFile), remembered)
 	case given != "" && stacks.CheckAppName(given) != nil:
-		return Usagef(cmd, "%w", stacks.CheckAppName(given))
+		return cmdutil.Usagef(cmd, "%w", stacks.CheckAppName(given))
 	case slices.Contains(stackless, d.Arguments()):
 		return nil
 	}
@@ -57,7 +58,7 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 		err := fmt.Errorf("app %s needs an access file for its stack, and %s has none", cmp.Or(given, remembered), folder)
 		return ops.WithNext(err, "let the stack's owner run `devctl access grant NAME --role operator`, and put that file there or name it with --access")
 	case !slices.Contains(accessible, d.Arguments()):
-		return Usagef(cmd, "--app does not work with this command, which is about the whole stack")
+		return cmdutil.Usagef(cmd, "--app does not work with this command, which is about the whole stack")
 	}
 	return nil
 }
@@ -74,7 +75,7 @@ func (d *Session) findAccess(cmd *cobra.Command) (string, error) {
 	case named:
 		return files[d.Global.Stack], nil
 	case len(all) > 1:
-		return "", Usagef(cmd, "this folder has access files for the stacks %s: choose one with --stack", strings.Join(all, ", "))
+		return "", cmdutil.Usagef(cmd, "this folder has access files for the stacks %s: choose one with --stack", strings.Join(all, ", "))
 	case len(all) == 1:
 		return files[all[0]], nil
 	}
@@ -190,4 +191,8 @@ func (d *Session) Subject() string {
 		return "stack " + d.Global.Stack
 	}
 	return "app " + d.Global.App + " on stack " + d.Global.Stack
+}
+
+func ServiceNames(services []compose.Service) []string {
+	return lists.Map(services, func(s compose.Service) string { return s.Name })
 }

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,12 +8,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"devctl/internal/cli/output"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
@@ -49,72 +47,16 @@ func bindEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 		}
 	})
 	if bad != nil {
-		return &UsageError{Command: cmd.CommandPath(), Err: bad}
+		return &cmdutil.UsageError{Command: cmd.CommandPath(), Err: bad}
 	}
 	return nil
-}
-
-func AddFormat(cmd *cobra.Command, format *output.Format) {
-	*format = output.Table
-	cmd.Flags().VarP(format, "output", "o", strings.Join(output.Formats(), "|"))
-	MustRegister(cmd, "output", cobra.FixedCompletions(output.Formats(), cobra.ShellCompDirectiveNoFileComp))
-}
-
-// MustRegister sets the completion of a flag that the same function has just defined.
-func MustRegister(cmd *cobra.Command, flag string, complete cobra.CompletionFunc) {
-	if err := cmd.RegisterFlagCompletionFunc(flag, complete); err != nil {
-		panic(err) // only if the flag does not exist, which every test would find
-	}
-}
-
-func AddTimeout(cmd *cobra.Command, timeout *time.Duration, value time.Duration, usage string) {
-	cmd.Flags().DurationVar(timeout, "timeout", value, usage)
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if *timeout <= 0 && cmd.Flags().Changed("timeout") {
-			return Usagef(cmd, "--timeout does not take %q: use a duration above zero, for example 5m", *timeout)
-		}
-		return nil
-	}
-}
-
-// WithTimeout gives --timeout to a command that copies data. It has no default, because the data can have any size.
-// At the limit, the command cleans up as it does after Ctrl-C. The time at a prompt does not count.
-func WithTimeout(cmd *cobra.Command) *cobra.Command {
-	var timeout time.Duration
-	AddTimeout(cmd, &timeout, 0, "time limit for the command; without it, there is none")
-	run := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if timeout == 0 {
-			return run(cmd, args)
-		}
-		ctx, cancel := withTimeLimit(cmd.Context(), timeout)
-		defer cancel()
-		cmd.SetContext(ctx)
-		err := run(cmd, args)
-		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return fmt.Errorf("not done within --timeout %s: %w", timeout, err)
-		}
-		return err
-	}
-	return cmd
-}
-
-// AddFlagAlias keeps the name that a flag had in an earlier release. shorthand can be empty.
-func AddFlagAlias(cmd *cobra.Command, name, alias, shorthand string) {
-	flag := cmd.Flags().Lookup(name)
-	cmd.Flags().VarPF(flag.Value, alias, shorthand, "").Hidden = true
-	names := "--" + alias
-	if shorthand != "" {
-		names = "-" + shorthand + ", " + names
-	}
-	flag.Usage += " (alias " + names + ")"
 }
 
 // Bind completes the global flags from the environment and sets the selected stack.
 func (d *Session) Bind(cmd *cobra.Command) error {
 	d.Global.Selected, d.Running = DefaultStack, cmd.CommandPath()
 	d.Variables = Variables{opened: &sync.Map{}}
-	if err := refuseEmptyFlags(cmd); err != nil {
+	if err := cmdutil.RefuseEmptyFlags(cmd); err != nil {
 		return err
 	}
 	if err := bindEnvironment(cmd, d.Getenv); err != nil {
@@ -123,7 +65,7 @@ func (d *Session) Bind(cmd *cobra.Command) error {
 	// Otherwise, the search for a project would find the one of a parent folder, or the built-in one.
 	if _, err := os.Stat(d.Global.Dir); err != nil {
 		if around, _ := stacks.FindProject(d.Global.Dir); d.Running != "devctl stack init" || around != nil && around.Root != "" {
-			return Usagef(cmd, "--project-dir needs a folder that exists: %w", err)
+			return cmdutil.Usagef(cmd, "--project-dir needs a folder that exists: %w", err)
 		}
 	}
 	if err := d.bindApp(cmd); err != nil {
@@ -166,14 +108,4 @@ func ReadInput(d *Session, file string) ([]byte, error) {
 		return io.ReadAll(d.Streams.In)
 	}
 	return os.ReadFile(file)
-}
-
-// AtMostOne accepts one argument or none.
-func AtMostOne(name string) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 {
-			return Exactly(name)(cmd, args)
-		}
-		return nil
-	}
 }

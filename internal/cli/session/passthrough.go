@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/ops/access"
 	"devctl/stacks"
 )
@@ -38,7 +39,7 @@ func (d *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
 		}
 		end := 1 + countWords(own)
 		if err := cmd.Flags().Parse(args[1:end]); err != nil {
-			return FlagError(cmd, err)
+			return cmdutil.FlagError(cmd, err)
 		}
 		remaining = slices.Concat(args[:1], args[end:])
 		return check(cmd, remaining)
@@ -167,7 +168,7 @@ func (d *Session) refuseSecondChoice(cmd *cobra.Command, flags []lateFlag) error
 			first = d.Global.Dir
 		}
 		if first != "" {
-			return Usagef(cmd, "%q contradicts %q before the name, so nothing was run: "+
+			return cmdutil.Usagef(cmd, "%q contradicts %q before the name, so nothing was run: "+
 				"remove one of them, or write -- before the flag to pass it to the command", f, first)
 		}
 	}
@@ -210,7 +211,7 @@ func (d *Session) RefuseLateStack(cmd *cobra.Command, words []string) error {
 		if !insideCommand && d.choosesOtherStack(flag, value) {
 			const unclear = `"%s %s" may be meant for devctl or for the command, so nothing was run: ` +
 				`write it directly after "devctl", or write -- before the command to run it on stack %s`
-			return Usagef(cmd, unclear, flag, value, d.Global.Stack)
+			return cmdutil.Usagef(cmd, unclear, flag, value, d.Global.Stack)
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"devctl/api/facts"
 	"devctl/components/servers"
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds"
 	"devctl/internal/engine"
@@ -80,7 +81,7 @@ func OperationError(d *Session, summary engine.Summary, busy []string, err error
 	switch {
 	case errors.Is(err, engine.ErrCancelled):
 		if summary.Op == "preview" {
-			return &CancelledError{What: "nothing was changed"}
+			return &cmdutil.CancelledError{What: "nothing was changed"}
 		}
 		next := again + " continues where it stopped"
 		if summary.Op == "up" {
@@ -96,7 +97,7 @@ func OperationError(d *Session, summary engine.Summary, busy []string, err error
 		default:
 			what += "; the rest was not started"
 		}
-		return ops.WithNext(&CancelledError{What: what}, next)
+		return ops.WithNext(&cmdutil.CancelledError{What: what}, next)
 	case errors.As(err, &failed):
 		text := fmt.Sprintf("%s failed:%s", failed.Op, failuresText(failed))
 		next := remedy(failed) + again + " continues where it stopped; "

@@ -1,4 +1,4 @@
-// Package session has what all commands share: streams, global flags, prompts, errors, and the way to a stack.
+// Package session has what all commands share: streams, global flags, error messages, and the connection to a stack.
 package session
 
 import (

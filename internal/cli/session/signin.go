@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
@@ -19,9 +20,9 @@ func (d *Session) NewSignIns(ctx context.Context) *driver.Session {
 		if d.shown != nil {
 			defer d.shown.Pause()()
 		}
-		answer, err := AskHidden(ctx, d, question)
-		if errors.As(err, new(*CancelledError)) { // a long command may have changed something before it asks again
-			err = &CancelledError{What: "no code for the sign-in"}
+		answer, err := d.Prompt().AskHidden(ctx, question)
+		if errors.As(err, new(*cmdutil.CancelledError)) { // a long command may have changed something before it asks again
+			err = &cmdutil.CancelledError{What: "no code for the sign-in"}
 		}
 		return answer, err
 	}}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -27,7 +28,7 @@ The stack has the folder's name, unless you give another one. Outside a project,
 never overwrites a file. For a larger stack or a cloud, use "devctl stack init".`,
 		Example: `  devctl init && devctl up
   devctl init shop`,
-		Args:              session.AtMostOne("NAME"),
+		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(d.Global.Dir)
@@ -43,7 +44,7 @@ never overwrites a file. For a larger stack or a cloud, use "devctl stack init".
 			return runInit(cmd, d, name, format)
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 

@@ -64,7 +64,7 @@ func (i *interview) askSecrets(ctx context.Context) error {
 // askSecret repeats a question until the answer is valid or empty.
 func (i *interview) askSecret(ctx context.Context, secret stacks.Secret, prompt string) (string, error) {
 	for {
-		value, err := session.AskHidden(ctx, i.d, prompt+" (not shown): ")
+		value, err := i.d.Prompt().AskHidden(ctx, prompt+" (not shown): ")
 		if err != nil {
 			return "", err
 		}

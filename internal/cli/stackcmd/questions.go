@@ -150,7 +150,7 @@ func (i *interview) ask(ctx context.Context, q question) error {
 		q.prompt += " [" + usual + "]"
 	}
 	for {
-		answer, err := session.Ask(ctx, i.d, q.prompt+": ")
+		answer, err := i.d.Prompt().Ask(ctx, q.prompt+": ")
 		answer = cmp.Or(answer, usual)
 		if err != nil || answer == "" {
 			return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
@@ -27,7 +28,7 @@ type stackView struct {
 }
 
 func NewStackCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "stack",
 		Short: "Create, select, stop, move and delete stacks",
 		Long: `A stack is one environment. Its spec is stacks/Pulumi.<stack>.yaml in the project. Its state is in devctl's data
@@ -50,10 +51,10 @@ func newStackListCommand(d *session.Session) *cobra.Command {
 asterisk marks the selected stack, which commands use by default.`,
 		Example: `  devctl stack list
   devctl stack list -o json | jq -r '.[] | select(.state == "created") | .name'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runStackList(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 

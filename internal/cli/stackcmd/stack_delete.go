@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
@@ -21,7 +22,7 @@ func newStackRemoveCommand(d *session.Session) *cobra.Command {
 "devctl destroy" first. You must type the stack's name to confirm, unless you use --yes.`,
 		Example: `  devctl destroy -s alpha && devctl stack delete alpha
   devctl stack delete alpha --keep-spec     # keeps stacks/Pulumi.alpha.yaml`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runStackRemove(cmd.Context(), d, args[0], keepSpec)
@@ -65,7 +66,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if removesSpec {
 		what = "stack " + stack + " and its spec"
 	}
-	if err := session.ConfirmName(ctx, d, fmt.Sprintf("This removes %s.\nType the stack's name to continue: ", what), stack); err != nil {
+	if err := d.Prompt().ConfirmName(ctx, fmt.Sprintf("This removes %s.\nType the stack's name to continue: ", what), stack); err != nil {
 		return err
 	}
 	if state.Exists() {

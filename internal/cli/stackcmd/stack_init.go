@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -50,11 +51,11 @@ the spec of another stack, but not its secrets or its override file.`,
   devctl stack init staging --from aws
   devctl stack init prod --from staging --size ha --domain shop.example.com
   devctl stack init prod --from aws -o json | jq -r '.edit[].key'`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.from == "" {
-				return session.Usagef(cmd, "--from is missing: use %s", strings.Join(stacks.Providers(), ", "))
+				return cmdutil.Usagef(cmd, "--from is missing: use %s", strings.Join(stacks.Providers(), ", "))
 			}
 			return runStackInit(cmd, d, args[0], opts)
 		},
@@ -64,12 +65,12 @@ the spec of another stack, but not its secrets or its override file.`,
 	cmd.Flags().StringVar(&opts.size, "size", "", "number of machines: small, ha")
 	cmd.MarkFlagsMutuallyExclusive("size", "example")
 	sizes := []string{string(stacks.PresetSmall), string(stacks.PresetHA)}
-	session.MustRegister(cmd, "size", cobra.FixedCompletions(sizes, cobra.ShellCompDirectiveNoFileComp))
+	cmdutil.MustRegister(cmd, "size", cobra.FixedCompletions(sizes, cobra.ShellCompDirectiveNoFileComp))
 	for _, q := range questions {
 		cmd.Flags().StringArray(q.flag, nil, q.usage)
 	}
-	session.MustRegister(cmd, "from", cobra.FixedCompletions(stacks.Providers(), cobra.ShellCompDirectiveNoFileComp))
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.MustRegister(cmd, "from", cobra.FixedCompletions(stacks.Providers(), cobra.ShellCompDirectiveNoFileComp))
+	cmdutil.AddFormat(cmd, &opts.format)
 	return cmd
 }
 
@@ -82,7 +83,7 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 	request.Preset = stacks.Preset(opts.size)
 	var answered bool
 	if request.Answers, answered, err = answersOf(cmd); err != nil {
-		return session.Usagef(cmd, "%w", err)
+		return cmdutil.Usagef(cmd, "%w", err)
 	}
 	copies := !slices.Contains(stacks.Providers(), opts.from)
 	if copies || !opts.example {
@@ -128,7 +129,7 @@ func notCreated(cmd *cobra.Command, name string, err error) error {
 	case errors.As(err, &file):
 		return fmt.Errorf("write the spec of stack %q: %w", name, err)
 	default:
-		return &session.UsageError{Command: cmd.CommandPath(), Err: err}
+		return &cmdutil.UsageError{Command: cmd.CommandPath(), Err: err}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
 )
@@ -18,7 +19,7 @@ func newStackRepairCommand(d *session.Session) *cobra.Command {
 		Long: `Replaces a state that is empty or cut off with its last complete version. A full disk can cause such damage, if the
 state is in a folder. The command needs no free space, and changes neither machines nor a state that is complete.`,
 		Example:           "  devctl stack repair prod",
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE:              func(cmd *cobra.Command, args []string) error { return runStackRepair(cmd.Context(), d, args[0]) },
 	}

@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -19,7 +21,7 @@ another one. "devctl stack select local" selects the default stack again.`,
 		Example: `  devctl stack select staging
   devctl status                  # shows staging
   devctl status -s prod          # shows prod`,
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE:              func(_ *cobra.Command, args []string) error { return runStackSelect(d, args[0]) },
 	}
@@ -42,7 +44,7 @@ func runStackSelect(d *session.Session, stack string) error {
 
 // firstStack offers the stacks of the project as the only argument.
 func firstStack(d *session.Session) cobra.CompletionFunc {
-	all := session.CompleteStacks(d)
+	all := completion.Stacks(d)
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
@@ -33,7 +34,7 @@ func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImpo
 		return err
 	}
 	if copies == nil {
-		return session.Usagef(cmd, "--from-servers needs a stack on your own servers whose state is not in a bucket")
+		return cmdutil.Usagef(cmd, "--from-servers needs a stack on your own servers whose state is not in a bucket")
 	}
 	fetched, err := copies.Fetch(ctx, d.Locker(copies))
 	if err != nil {
@@ -48,7 +49,7 @@ func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImpo
 			what = "the state"
 		}
 		question := fmt.Sprintf("Replace %s of stack %s with the servers' copy?", what, spec.Stack)
-		if err := session.Confirm(ctx, d, question); err != nil {
+		if err := d.Prompt().Confirm(ctx, question); err != nil {
 			return err
 		}
 	}
@@ -128,7 +129,7 @@ func decrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, copies 
 
 func readPassphrase(ctx context.Context, d *session.Session, stack string) (string, error) {
 	if d.Streams.InTerminal {
-		return session.AskHidden(ctx, d, "Passphrase of stack "+stack+" (not shown): ")
+		return d.Prompt().AskHidden(ctx, "Passphrase of stack "+stack+" (not shown): ")
 	}
 	text, err := session.ReadText(d, "-")
 	if err != nil {
@@ -144,7 +145,7 @@ func newStackPassphraseCommand(d *session.Session) *cobra.Command {
 		Long: `Prints the passphrase that encrypts the stack's state and secrets. Store it in a password manager: another machine
 needs it for "devctl stack import". Unless you set DEVCTL_PASSPHRASE, devctl generates one for all your stacks.`,
 		Example: "  devctl stack passphrase -s prod",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackPassphrase(cmd.Context(), d) },
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
@@ -21,7 +22,7 @@ func newStackExportCommand(d *session.Session) *cobra.Command {
 keep the passphrase file or the KMS key that they are encrypted with.`,
 		Example: `  devctl stack export backup.json
   devctl stack export -s prod - | gzip > prod.json.gz`,
-		Args: session.AtMostOne("FILE"),
+		Args: cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runStackExport(cmd.Context(), d, append(args, "-")[0])
 		},
@@ -84,15 +85,15 @@ With --from-servers, --force takes the servers' secrets, and --keep-secrets keep
   gunzip -c prod.json.gz | devctl stack import -s prod --yes -`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if opts.fromServers && len(args) > 0 {
-				return session.Usagef(cmd, "--from-servers takes no FILE")
+				return cmdutil.Usagef(cmd, "--from-servers takes no FILE")
 			}
 			if opts.fromServers {
 				return nil
 			}
 			if opts.keepSecrets {
-				return session.Usagef(cmd, "--keep-secrets needs --from-servers")
+				return cmdutil.Usagef(cmd, "--keep-secrets needs --from-servers")
 			}
-			return session.Exactly("FILE")(cmd, args)
+			return cmdutil.Exactly("FILE")(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.force || !opts.fromServers { // otherwise, nothing can be lost
@@ -104,7 +105,7 @@ With --from-servers, --force takes the servers' secrets, and --keep-secrets keep
 				return runImportFromServers(cmd, d, opts)
 			}
 			if args[0] == "-" && !d.Global.Yes {
-				return session.Usagef(cmd, "stdin cannot contain both the state and an answer: use --yes")
+				return cmdutil.Usagef(cmd, "stdin cannot contain both the state and an answer: use --yes")
 			}
 			return runStackImport(cmd, d, args[0], opts)
 		},
@@ -112,7 +113,7 @@ With --from-servers, --force takes the servers' secrets, and --keep-secrets keep
 	cmd.Flags().BoolVar(&opts.fromServers, "from-servers", false, "fetch the copy that the stack's own servers keep")
 	cmd.Flags().BoolVar(&opts.force, "force", false, "import the state of another stack, or an older or empty one")
 	cmd.Flags().BoolVar(&opts.keepSecrets, "keep-secrets", false, "keep this machine's imported secrets, not the servers'")
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.AddFormat(cmd, &opts.format)
 	return cmd
 }
 
@@ -120,7 +121,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 	ctx, stack := cmd.Context(), d.Global.Stack
 	data, err := session.ReadInput(d, file)
 	if err != nil {
-		return session.Usagef(cmd, "read state: %w", err)
+		return cmdutil.Usagef(cmd, "read state: %w", err)
 	}
 	release, err := d.States.Hold(stack, "stack import")
 	if err != nil {
@@ -142,7 +143,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 	if !state.Exists() {
 		question = fmt.Sprintf("Create stack %s from %s?", stack, file)
 	}
-	if err := session.Confirm(ctx, d, question); err != nil {
+	if err := d.Prompt().Confirm(ctx, question); err != nil {
 		return err
 	}
 	if err := state.Import(ctx, data, opts.force); err != nil {
@@ -168,7 +169,7 @@ func newStackUnlockCommand(d *session.Session) *cobra.Command {
 locks of its dead processes by itself. If the command ran on another machine, or the state is in a bucket, first
 check that no command is still running. Two commands at once damage the state.`,
 		Example:           "  devctl stack unlock prod",
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runStackUnlock(cmd.Context(), d, args[0])
@@ -184,7 +185,7 @@ func runStackUnlock(ctx context.Context, d *session.Session, stack string) error
 	if !state.Exists() {
 		return fmt.Errorf("stack %q: %w", stack, engine.ErrNoStack)
 	}
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Remove the locks of stack %s? Only do this if no command is changing it.", stack)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Remove the locks of stack %s? Only do this if no command is changing it.", stack)); err != nil {
 		return err
 	}
 	if err := state.Unlock(ctx); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -55,8 +56,8 @@ a confirmed write is lost.`,
 	}
 	cmd.Flags().BoolVar(&o.run, "run", false, "cause the fault; without it, nothing is changed")
 	cmd.Flags().DurationVar(&o.down, "down", api.DefaultDowntime, "how long machines stay down")
-	session.AddFormat(cmd, &o.format)
-	session.AddTimeout(cmd, &o.timeout, 15*time.Minute, "time limit for the stack to heal")
+	cmdutil.AddFormat(cmd, &o.format)
+	cmdutil.AddTimeout(cmd, &o.timeout, 15*time.Minute, "time limit for the stack to heal")
 	return cmd
 }
 
@@ -65,15 +66,15 @@ func (o *chaosOptions) readArgs(cmd *cobra.Command, args []string) error {
 	o.scope, o.name = api.Scope(words[0]), words[1]
 	switch {
 	case len(args) > 0 && !slices.Contains(chaosScopes, args[0]):
-		return session.Usagef(cmd, "unknown scope %q: use instance, node or zone, for example `chaos node worker-1`", args[0])
+		return cmdutil.Usagef(cmd, "unknown scope %q: use instance, node or zone, for example `chaos node worker-1`", args[0])
 	case len(args) > 2, len(args) == 2 && o.name == "": // an unset variable must not select all targets
-		return session.Usagef(cmd, "chaos %s takes one NAME, not %q", o.scope, args[1:])
+		return cmdutil.Usagef(cmd, "chaos %s takes one NAME, not %q", o.scope, args[1:])
 	case o.run && o.scope == "":
-		return session.Usagef(cmd, "--run needs to know what ends: instance, node or zone")
+		return cmdutil.Usagef(cmd, "--run needs to know what ends: instance, node or zone")
 	case o.down < api.MinDowntime || o.down > api.MaxDowntime:
-		return session.Usagef(cmd, "--down does not take %q: use a time from %s to %s", o.down, api.MinDowntime, api.MaxDowntime)
+		return cmdutil.Usagef(cmd, "--down does not take %q: use a time from %s to %s", o.down, api.MinDowntime, api.MaxDowntime)
 	case o.scope == api.ScopeInstance && cmd.Flags().Changed("down"):
-		return session.Usagef(cmd, "--down is for nodes and zones: an instance restarts at once")
+		return cmdutil.Usagef(cmd, "--down is for nodes and zones: an instance restarts at once")
 	}
 	return nil
 }
@@ -93,7 +94,7 @@ func runChaos(ctx context.Context, d *session.Session, o chaosOptions) error {
 		return showChaosPlan(d, o, plan)
 	}
 	target := allowed[rand.N(len(allowed))]
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Crash %s of stack %q?", target, d.Global.Stack)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Crash %s of stack %q?", target, d.Global.Stack)); err != nil {
 		return err
 	}
 	show := d.Display()

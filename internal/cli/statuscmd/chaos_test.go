@@ -7,7 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 )
 
 // TestChaosWithoutAFault covers all that ends before the probes start. test/e2e has the faults.
@@ -25,7 +25,7 @@ func TestChaosWithoutAFault(t *testing.T) {
 	prints(w.Run("chaos").Want(t, 0, "dry run"), "main-1,worker-1  yes", "no: it has the last copy of volume notes")
 	w.Run("chaos", "node", "worker", "--yes").Want(t, 0, "chaos node worker-1 --run")
 	prints(w.Run("chaos", "instance", "web", "-o", "json").Want(t, 0), `"dryRun": true`, `"name": "web-1"`)
-	prints(w.Run("chaos", "node", "worker-2", "--run", "--yes").Want(t, session.ExitFailed, "nothing was ended"), "last copy")
+	prints(w.Run("chaos", "node", "worker-2", "--run", "--yes").Want(t, cmdutil.ExitFailed, "nothing was ended"), "last copy")
 	for want, args := range map[string][]string{
 		`has no node "wroker-1"`: {"node", "wroker-1"},
 		"unknown scope":          {"worker-1"},
@@ -35,9 +35,9 @@ func TestChaosWithoutAFault(t *testing.T) {
 		"--down does not take":   {"node", "--down=1h"},
 		"--down is for nodes":    {"instance", "--down=1m"},
 	} {
-		w.Run(append([]string{"chaos"}, args...)...).Want(t, session.ExitUsage, want)
+		w.Run(append([]string{"chaos"}, args...)...).Want(t, cmdutil.ExitUsage, want)
 	}
-	w.Terminal("n").Run("chaos", "zone", "--run").Want(t, session.ExitCancelled, "Crash zone a (main-1, worker-1)")
+	w.Terminal("n").Run("chaos", "zone", "--run").Want(t, cmdutil.ExitCancelled, "Crash zone a (main-1, worker-1)")
 	w.Cluster.Refuse = &api.Error{Status: http.StatusNotFound}
-	w.Run("chaos").Want(t, session.ExitFailed, "older devctl")
+	w.Run("chaos").Want(t, cmdutil.ExitFailed, "older devctl")
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/host"
@@ -21,10 +22,10 @@ behind. It changes nothing, and tells you how to fix problems. The exit code is 
 warnings.`,
 		Example: `  devctl doctor
   devctl doctor -o json | jq -r '.[] | select(.verdict != "ok") | .fix'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -45,7 +46,7 @@ func runDoctor(ctx context.Context, d *session.Session, format output.Format) er
 func report(d *session.Session, format output.Format, findings []host.Finding) error {
 	err := output.Write(d.Streams.Out, format, findings, findingGrid(findings, d.OutStyle()).Write)
 	if err == nil && slices.ContainsFunc(findings, func(f host.Finding) bool { return f.Verdict == host.VerdictFail }) {
-		return &session.ExitError{Code: session.ExitFailed}
+		return &cmdutil.ExitError{Code: cmdutil.ExitFailed}
 	}
 	return err
 }

@@ -13,13 +13,14 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 )
 
 // NewMetricsCommand returns `devctl metrics`.
 func NewMetricsCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "metrics",
 		Short: "Read a stack's metrics, or connect your own Prometheus",
 		Long: `Every stack has metrics in Prometheus' format. With devctl:monitoring in the spec, the stack keeps them itself.
@@ -40,7 +41,7 @@ what the instance serves at the port in x-devctl.metrics.`,
   devctl metrics show worker-1 app-web-1`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 2 {
-				return session.Usagef(cmd, "too many arguments: usage: %s", cmd.UseLine())
+				return cmdutil.Usagef(cmd, "too many arguments: usage: %s", cmd.UseLine())
 			}
 			return nil
 		},
@@ -84,10 +85,10 @@ It needs a viewer's file in --access. The files work until that access ends.
 Then grant it again, and repeat this command.`,
 		Example: `  devctl access grant prometheus --for 8760h
   devctl --access local-prometheus.json metrics config scrape`,
-		Args: session.Exactly("FOLDER"),
+		Args: cmdutil.Exactly("FOLDER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.Access.Role != api.Viewer {
-				return session.Usagef(cmd, "--access must name a viewer's file: `devctl access grant prometheus --for 8760h` writes one")
+				return cmdutil.Usagef(cmd, "--access must name a viewer's file: `devctl access grant prometheus --for 8760h` writes one")
 			}
 			config, err := d.Access.WriteScrapeConfig(args[0])
 			if err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 )
 
 func TestMetricsOfOlderControllers(t *testing.T) {
@@ -20,8 +20,8 @@ func TestMetricsConfig(t *testing.T) {
 	viewer, admin, folder := filepath.Join(dir, "viewer.json"), filepath.Join(dir, "admin.json"), filepath.Join(dir, "scrape")
 	w.Run("access", "grant", "viewer", "--file", viewer).Want(t, 0)
 	w.Run("access", "grant", "admin", "--role", "admin", "--file", admin).Want(t, 0)
-	w.Run("metrics", "config", folder).Want(t, session.ExitUsage, "a viewer's file")
-	w.Run("--access", admin, "metrics", "config", folder).Want(t, session.ExitUsage, "a viewer's file")
+	w.Run("metrics", "config", folder).Want(t, cmdutil.ExitUsage, "a viewer's file")
+	w.Run("--access", admin, "metrics", "config", folder).Want(t, cmdutil.ExitUsage, "a viewer's file")
 	for range 2 {
 		w.Run("--access", viewer, "metrics", "config", folder).Want(t, 0, "prometheus --config.file")
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -60,10 +61,10 @@ Redis clients must support Redis Cluster. With redis-cli, use the option -c.`,
   export REDIS_URL=$(devctl outputs -o json --show-secrets | jq -r .redis.url)
   REDISCLI_AUTH=$(devctl outputs -o json --show-secrets | jq -r .redis.password) \
     redis-cli -c -h 198.18.0.10 -p 7010 --user app`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runOutputs(cmd.Context(), d, opts) },
 	}
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.showSecrets, "show-secrets", false, "show passwords")
 	return cmd
 }

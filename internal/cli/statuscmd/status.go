@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -58,10 +59,10 @@ With --watch, a terminal is updated every 2 seconds. Other outputs get a line fo
   devctl status -o json | jq -e '.verdict == "healthy"'
   devctl status -o json | jq -r '.nodes + .missing | .[] | select(.state != "ready") | .name'
   devctl status -o json | jq -r '.nodes[] | select(.outdated) | .name'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), d, opts) },
 	}
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep updating until interrupted")
 	return cmd
 }

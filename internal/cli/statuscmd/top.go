@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -41,18 +42,18 @@ number of busy processors, and sizes are in bytes.`,
 		Example: `  devctl top
   devctl top --once --sort memory
   devctl top -o json | jq '.units[0]'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !slices.Contains(orders, opts.order) {
-				return session.Usagef(cmd, "--sort does not take %q: use one of %s", opts.order, strings.Join(orders, ", "))
+				return cmdutil.Usagef(cmd, "--sort does not take %q: use one of %s", opts.order, strings.Join(orders, ", "))
 			}
 			return runTop(cmd.Context(), d, opts)
 		},
 	}
 	cmd.Flags().BoolVar(&opts.once, "once", false, "print one reading, also on a terminal")
 	cmd.Flags().StringVar(&opts.order, "sort", "cpu", "`order` of the units: "+strings.Join(orders, "|"))
-	session.MustRegister(cmd, "sort", cobra.FixedCompletions(orders, cobra.ShellCompDirectiveNoFileComp))
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.MustRegister(cmd, "sort", cobra.FixedCompletions(orders, cobra.ShellCompDirectiveNoFileComp))
+	cmdutil.AddFormat(cmd, &opts.format)
 	return cmd
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 )
 
 // busyWorld has nodes whose counters advance by a second with each reading. fail can refuse a reading.
@@ -48,8 +48,8 @@ func TestTopOnce(t *testing.T) {
 	clitest.Golden(t, "top/cpu.txt", world().Run("top").Want(t, 0).Out)
 	clitest.Golden(t, "top/memory.txt", world().Terminal().Run("top", "--once", "--sort", "memory").Want(t, 0).Out)
 	clitest.Golden(t, "top/name.json", world().Terminal().Run("top", "-o", "json", "--sort", "name").Want(t, 0).Out)
-	world().Run("top", "--sort", "size").Want(t, session.ExitUsage, "use one of cpu, memory, name")
-	busyWorld(t, func(int) error { return &api.Error{Status: http.StatusNotFound} }).Run("top").Want(t, session.ExitFailed, "an older devctl")
+	world().Run("top", "--sort", "size").Want(t, cmdutil.ExitUsage, "use one of cpu, memory, name")
+	busyWorld(t, func(int) error { return &api.Error{Status: http.StatusNotFound} }).Run("top").Want(t, cmdutil.ExitFailed, "an older devctl")
 }
 
 func TestTopKeepsTheLastAnswerOnATerminal(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -35,7 +36,7 @@ deletes them at the end, and the server also after Ctrl-C. In PostgreSQL it writ
 The exit code is 1 if a step failed.`,
 		Example: `  devctl verify -s prod
   devctl verify -o json | jq '.[] | select(.verdict == "fail")'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			results, err := runVerify(cmd.Context(), d, timeout)
 			if err != nil {
@@ -45,8 +46,8 @@ The exit code is 1 if a step failed.`,
 			return report(d, format, findings)
 		},
 	}
-	session.AddFormat(cmd, &format)
-	session.AddTimeout(cmd, &timeout, 3*time.Minute, "how long each step may take")
+	cmdutil.AddFormat(cmd, &format)
+	cmdutil.AddTimeout(cmd, &timeout, 3*time.Minute, "how long each step may take")
 	return cmd
 }
 

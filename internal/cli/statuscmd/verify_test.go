@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/engine"
 	"devctl/internal/ops/host"
 )
@@ -42,7 +42,7 @@ func brokenStack(t *testing.T, connected func()) *clitest.World {
 
 func TestVerifyReportsAllFailures(t *testing.T) {
 	t.Parallel()
-	out := brokenStack(t, func() {}).Run("verify", "--timeout=1s", "-o", "json").Want(t, session.ExitFailed).Out
+	out := brokenStack(t, func() {}).Run("verify", "--timeout=1s", "-o", "json").Want(t, cmdutil.ExitFailed).Out
 	var findings []host.Finding
 	if err := json.Unmarshal([]byte(out), &findings); err != nil {
 		t.Fatal(err, out)
@@ -66,5 +66,5 @@ func TestVerifyReportsAllFailures(t *testing.T) {
 func TestVerifyCleansUpAfterAnInterrupt(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
-	brokenStack(t, cancel).RunContext(ctx, "verify").Want(t, session.ExitCancelled)
+	brokenStack(t, cancel).RunContext(ctx, "verify").Want(t, cmdutil.ExitCancelled)
 }

@@ -77,7 +77,7 @@ func takeLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, 
 	if plan.Obstacle == nil { // otherwise the user already knows
 		unsaved = warnOfUnsaved(ctx, d, spec)
 	}
-	return unsaved, session.Confirm(ctx, d, fmt.Sprintf("Destroy stack %s anyway?", stack))
+	return unsaved, d.Prompt().Confirm(ctx, fmt.Sprintf("Destroy stack %s anyway?", stack))
 }
 
 // warnOfUnsaved names the data that is in no backup, as far as the stack and its backups can be read.

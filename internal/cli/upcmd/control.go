@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/rollout"
 	"devctl/stacks"
@@ -31,9 +33,9 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 		Use: string(action) + " SERVICE...", Short: short, Long: long,
 		Example: "  devctl service " + string(action) + " web",
 		Args: func(cmd *cobra.Command, args []string) error {
-			return session.Exactly("SERVICE")(cmd, args[:min(1, len(args))])
+			return cmdutil.Exactly("SERVICE")(cmd, args[:min(1, len(args))])
 		},
-		ValidArgsFunction: session.CompleteServices(d),
+		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var st api.Status
 			err := withoutFiles(cmd.Context(), d, timeout, func(work rollout.Rollout) (err error) {
@@ -46,7 +48,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 			return err
 		},
 	}
-	session.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
+	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
 	addVerbose(d, cmd)
 	return cmd
 }

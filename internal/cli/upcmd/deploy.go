@@ -9,6 +9,8 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
 	"devctl/internal/cli/session"
@@ -67,26 +69,26 @@ needs --take-over.`,
   devctl --access local-bob.json deploy
   devctl deploy --app wiki`,
 		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: session.CompleteServices(d),
+		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("as") || cmd.Flags().Changed("for") {
 				return runDeployAs(cmd, args, d, opts)
 			}
 			if d.Only = d.ServiceNamesOf(args); len(args) > 0 {
 				if _, spec, err := d.Files(); err == nil && len(spec.Services) == 0 {
-					return session.Usagef(cmd, "stack %q has no service %q: its spec names no Compose files", spec.Stack, args[0])
+					return cmdutil.Usagef(cmd, "stack %q has no service %q: its spec names no Compose files", spec.Stack, args[0])
 				}
 			}
 			switch {
 			case opts.preview:
 				return runDeployPreview(cmd.Context(), d, opts)
 			case cmd.Flags().Changed("output"):
-				return session.Usagef(cmd, "--output only works with --preview")
+				return cmdutil.Usagef(cmd, "--output only works with --preview")
 			}
 			return runDeploy(cmd.Context(), d, opts)
 		},
 	}
-	session.AddTimeout(cmd, &opts.timeout, DeployTimeout, "time limit for the deployment")
+	cmdutil.AddTimeout(cmd, &opts.timeout, DeployTimeout, "time limit for the deployment")
 	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
 	addVerbose(d, cmd)
 	opts.as.addTo(cmd)

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/backup"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
@@ -45,7 +46,7 @@ stacks. Cached images are kept for the next "up", unless you use --purge-cache.`
 		Example: `  devctl destroy
   devctl destroy -s alpha --yes
   devctl destroy --purge-cache`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runDestroy(cmd.Context(), d, opts)
 		}),
@@ -53,7 +54,7 @@ stacks. Cached images are kept for the next "up", unless you use --purge-cache.`
 	cmd.Flags().BoolVar(&opts.purgeCache, "purge-cache", false, "also remove images and volumes that no stack owns")
 	cmd.Flags().BoolVar(&opts.noBackup, "no-backup", false, "skip the last backup")
 	cmd.Flags().BoolVar(&d.ForgetLost, "forget-lost", false, "skip those of your own servers that do not answer")
-	session.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 20s if the stack is not healthy)")
+	cmdutil.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 20s if the stack is not healthy)")
 	return cmd
 }
 
@@ -93,7 +94,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		unsaved = warnOfUnsaved(ctx, d, spec)
 	}
 	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ", stack, what)
-	if err := session.ConfirmName(ctx, d, question, stack); err != nil {
+	if err := d.Prompt().ConfirmName(ctx, question, stack); err != nil {
 		return err
 	}
 	release, err := d.Hold(stack, "destroy")

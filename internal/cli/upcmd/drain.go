@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/machines"
 )
@@ -25,14 +27,14 @@ The worker gets no new instances until you use --undo, or until its machine is r
 drain workers by themselves.`,
 		Example: `  devctl drain worker-2
   devctl drain worker-2 --undo`,
-		Args:              session.Exactly("WORKER"),
-		ValidArgsFunction: session.CompleteNodes(d),
+		Args:              cmdutil.Exactly("WORKER"),
+		ValidArgsFunction: completion.Nodes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runDrain(cmd.Context(), d, args[0], undo, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "let the worker take instances again")
-	session.AddTimeout(cmd, &timeout, scaleTimeout, "time limit for the instances to move")
+	cmdutil.AddTimeout(cmd, &timeout, scaleTimeout, "time limit for the instances to move")
 	return cmd
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
@@ -33,15 +34,15 @@ func (o *environmentOptions) addTo(cmd *cobra.Command) {
 func (o environmentOptions) check(cmd *cobra.Command, args []string) error {
 	switch err := api.CheckEnvironment(o.name); {
 	case !cmd.Flags().Changed("as"):
-		return session.Usagef(cmd, "--for only works with --as")
+		return cmdutil.Usagef(cmd, "--for only works with --as")
 	case err != nil:
-		return session.Usagef(cmd, "%w", err)
+		return cmdutil.Usagef(cmd, "%w", err)
 	case o.life < time.Second || o.life > api.MaxEnvironmentLife:
-		return session.Usagef(cmd, "--for does not take %s: use 1s to %.0fh", o.life, api.MaxEnvironmentLife.Hours())
+		return cmdutil.Usagef(cmd, "--for does not take %s: use 1s to %.0fh", o.life, api.MaxEnvironmentLife.Hours())
 	case len(args) > 0:
-		return session.Usagef(cmd, "--as deploys all services, so it takes no names of services")
+		return cmdutil.Usagef(cmd, "--as deploys all services, so it takes no names of services")
 	case cmd.Flags().Changed("output") && !cmd.Flags().Changed("preview"):
-		return session.Usagef(cmd, "--output only works with --preview")
+		return cmdutil.Usagef(cmd, "--output only works with --preview")
 	}
 	return nil
 }
@@ -65,7 +66,7 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 		return err
 	}
 	if len(spec.Services) == 0 {
-		return session.Usagef(cmd, "--as needs services, and the spec of stack %q names no Compose files", spec.Stack)
+		return cmdutil.Usagef(cmd, "--as needs services, and the spec of stack %q names no Compose files", spec.Stack)
 	}
 	show := d.Display()
 	defer show.Close()
@@ -144,7 +145,7 @@ func sayHowToReach(d *session.Session, spec *stacks.Spec, st api.EnvironmentStat
 
 // NewEnvCommand returns `devctl env`.
 func NewEnvCommand(d *session.Session) *cobra.Command {
-	return session.NewGroup(&cobra.Command{
+	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "env",
 		Short: "List and delete the environments of pull requests",
 		Long: `Lists and removes the environments that "devctl deploy --as NAME" creates. Each runs your services once more on the
@@ -163,7 +164,7 @@ func newEnvListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists each environment with its state, the time until it expires, and its URLs.",
 		Example: `  devctl env list
   devctl env list -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := readEnvironments(cmd.Context(), d)
 			if err != nil {
@@ -172,7 +173,7 @@ func newEnvListCommand(d *session.Session) *cobra.Command {
 			return d.WriteList(format, all, environmentGrid(d, all), "Stack %s has no environments.", d.Global.Stack)
 		},
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -210,17 +211,17 @@ func newEnvRemoveCommand(d *session.Session) *cobra.Command {
 		Long: `Stops the services of an environment, and deletes its volumes and databases. It cannot remove anything else. It also
 succeeds if there is no such environment, because that may have expired.`,
 		Example:           "  devctl env delete pr12 --yes",
-		Args:              session.Exactly("NAME"),
+		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			name := environmentName(d, args[0])
 			if err := api.CheckEnvironment(name); err != nil {
-				return session.Usagef(cmd, "%w", err)
+				return cmdutil.Usagef(cmd, "%w", err)
 			}
 			return runEnvRemove(cmd.Context(), d, name, timeout)
 		}),
 	}
-	session.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
+	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
 	return cmd
 }
 
@@ -233,7 +234,7 @@ func runEnvRemove(ctx context.Context, d *session.Session, name string, timeout 
 		d.Say("No changes: stack %s has no environment %s.", d.Global.Stack, name)
 		return nil
 	}
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
 		return err
 	}
 	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {

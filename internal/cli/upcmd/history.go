@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -34,10 +35,10 @@ func NewHistoryCommand(d *session.Session) *cobra.Command {
 "devctl rollback" returns to one.`,
 		Example: `  devctl history
   devctl history -o json`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runHistory(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &format)
+	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
@@ -92,13 +93,13 @@ Tasks that run once, such as migrations, do not run again. With --run-tasks, the
 The data in volumes does not return. Your Compose files stay as they are, so the next "deploy" applies them again.`,
 		Example: `  devctl rollback
   devctl rollback 7 --yes`,
-		Args:              session.AtMostOne("RELEASE"),
+		Args:              cmdutil.AtMostOne("RELEASE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			number := 0
 			if len(args) > 0 {
 				if number, err = strconv.Atoi(args[0]); err != nil || number < 1 {
-					return session.Usagef(cmd, "%q is not the number of a release: %s lists them", args[0], d.Command("history"))
+					return cmdutil.Usagef(cmd, "%q is not the number of a release: %s lists them", args[0], d.Command("history"))
 				}
 			}
 			if err := session.MayAsk(cmd, d); err != nil {
@@ -108,7 +109,7 @@ The data in volumes does not return. Your Compose files stay as they are, so the
 		},
 	}
 	cmd.Flags().BoolVar(&runTasks, "run-tasks", false, "also run the old versions of tasks that run once")
-	session.AddTimeout(cmd, &timeout, DeployTimeout, "time limit for the deployment")
+	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "time limit for the deployment")
 	addVerbose(d, cmd)
 	return cmd
 }
@@ -133,7 +134,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, runTasks b
 		d.Say("It does not run %s again, unless you add --run-tasks.", tasks)
 	}
 	d.Say("Data stays as it is, so check that the older images can use it. Secrets return to their old values.")
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Return %s to release %d?", d.Subject(), to.Number)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", d.Subject(), to.Number)); err != nil {
 		return err
 	}
 	// Older controllers name no tasks, and would refuse the field.

@@ -3,6 +3,7 @@ package upcmd
 import (
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 )
 
@@ -13,7 +14,7 @@ func NewImagesCommand(d *session.Session) *cobra.Command {
 		Short:   "Build the images of local nodes",
 		Long:    `Builds the images of local nodes that are missing. "up" does this too.`,
 		Example: "  devctl images",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			set, err := d.Images()
 			if err != nil {

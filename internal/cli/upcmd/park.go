@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/provision"
@@ -25,7 +26,7 @@ stopped when Docker restarts. "devctl stack start" and "devctl up" start it agai
 Do not run "docker system prune" while a stack is stopped: that deletes its machines, and only backups
 bring the data back.`,
 		Example: "  devctl stack stop\n  devctl stack stop -s alpha",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d) },
 	}
 }
@@ -39,10 +40,10 @@ func NewStackStartCommand(d *session.Session) *cobra.Command {
 		Long: `Starts the machines of a local stack, waits until it is healthy, and prints its addresses. It runs what it ran before
 "devctl stack stop". To apply changes too, use "devctl up".`,
 		Example: "  devctl stack start\n  devctl stack start -s alpha",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStart(cmd.Context(), d, timeout) },
 	}
-	session.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait until the stack is healthy")
+	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait until the stack is healthy")
 	return cmd
 }
 

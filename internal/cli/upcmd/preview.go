@@ -14,6 +14,7 @@ import (
 	"devctl/components"
 	"devctl/images"
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
@@ -66,13 +67,13 @@ no other permission.`,
   devctl preview --save-plan plan.json && devctl up --plan plan.json
   devctl preview --offline                        # without a network
   git worktree add ../base main && devctl preview --against ../base`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case opts.against != "" && opts.savePlan != "":
-				return session.Usagef(cmd, "--save-plan and --against cannot be combined: a plan must compare with the real stack")
+				return cmdutil.Usagef(cmd, "--save-plan and --against cannot be combined: a plan must compare with the real stack")
 			case d.Pull && (opts.offline || opts.against != ""):
-				return session.Usagef(cmd, "--pull asks registries, so it cannot be combined with --offline or --against")
+				return cmdutil.Usagef(cmd, "--pull asks registries, so it cannot be combined with --offline or --against")
 			case opts.offline || opts.against != "":
 				return runOfflinePreview(cmd.Context(), d, opts)
 			}
@@ -93,7 +94,7 @@ no other permission.`,
 
 func addPreviewFormat(cmd *cobra.Command, format *previewFormat) {
 	cmd.Flags().VarP(format, "output", "o", strings.Join(previewFormats, "|"))
-	session.MustRegister(cmd, "output", cobra.FixedCompletions(previewFormats, cobra.ShellCompDirectiveNoFileComp))
+	cmdutil.MustRegister(cmd, "output", cobra.FixedCompletions(previewFormats, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // previewFormat is the output format of a preview: one of previewFormats. It is a pflag.Value.
@@ -223,7 +224,7 @@ func showPlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 	case !opts.detailedExitCode:
 		return nil
 	case !plan.Empty():
-		return &session.ExitError{Code: session.ExitChanges}
+		return &cmdutil.ExitError{Code: cmdutil.ExitChanges}
 	case found.Deployment.Unreadable != nil: // there may be changes
 		return ops.WithNext(errors.New("cannot tell whether your services change"), d.Command("config check")+" shows what this machine lacks")
 	case found.Deployment.Unknown != "" && found.Offline && len(p.Spec.Services) > 0:

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops/access"
@@ -19,7 +21,7 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command) {
 	const flag = "images-from"
 	d.From = nil
 	from := cmd.Flags().String(flag, "", "take the images that run on `STACK`, without a build; also accepts its access file")
-	session.MustRegister(cmd, flag, session.CompleteStacks(d))
+	cmdutil.MustRegister(cmd, flag, completion.Stacks(d))
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed(flag) {
@@ -27,11 +29,11 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command) {
 		}
 		for _, other := range []string{"pull", "offline", "against"} {
 			if cmd.Flags().Changed(other) {
-				return session.Usagef(cmd, "--images-from asks a stack for its images, so it cannot be combined with --%s", other)
+				return cmdutil.Usagef(cmd, "--images-from asks a stack for its images, so it cannot be combined with --%s", other)
 			}
 		}
 		if *from == "" {
-			return session.Usagef(cmd, "--images-from needs the name of a stack")
+			return cmdutil.Usagef(cmd, "--images-from needs the name of a stack")
 		}
 		project, spec, err := d.Files()
 		if err != nil {

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
@@ -35,17 +37,17 @@ devctl:updates does the same every week.`,
   devctl reboot
   devctl reboot --update`,
 		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: session.CompleteNodes(d),
+		ValidArgsFunction: completion.Nodes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.cancel && (len(args) > 0 || opts.update) {
-				return session.Usagef(cmd, "--cancel takes neither servers nor --update")
+				return cmdutil.Usagef(cmd, "--cancel takes neither servers nor --update")
 			}
 			return runReboot(cmd, d, opts, args)
 		},
 	}
 	cmd.Flags().BoolVar(&opts.update, "update", false, "install security updates, and only reboot if they need it")
 	cmd.Flags().BoolVar(&opts.cancel, "cancel", false, "stop the reboots in progress, or end the alarm for failed ones")
-	session.AddTimeout(cmd, &opts.timeout, 20*time.Minute, "time limit for the controllers to answer again")
+	cmdutil.AddTimeout(cmd, &opts.timeout, 20*time.Minute, "time limit for the controllers to answer again")
 	return cmd
 }
 
@@ -71,7 +73,7 @@ func runReboot(cmd *cobra.Command, d *session.Session, opts rebootOptions, serve
 		if err := session.MayAsk(cmd, d); err != nil {
 			return err
 		}
-		if err := session.Confirm(ctx, d, "Continue?"); err != nil {
+		if err := d.Prompt().Confirm(ctx, "Continue?"); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -19,7 +20,7 @@ func NewRefreshCommand(d *session.Session) *cobra.Command {
 changes no machines. "up" also checks the resources, and repairs them.`,
 		Example: `  devctl refresh
   devctl refresh --yes && devctl preview`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runRefresh(cmd.Context(), d)
 		}),
@@ -40,7 +41,7 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	if !env.Exists() {
 		return d.NotUp(ctx, spec.Stack)
 	}
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
 		return err
 	}
 	adopted, err := d.LeftoversOf(spec.Stack, spec, env).AdoptSuccessors(ctx)

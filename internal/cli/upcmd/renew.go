@@ -64,7 +64,7 @@ func renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node stri
 		Up:   provision.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack)},
 		Node: node, Timeout: timeout,
 		Ask: func(ctx context.Context) error {
-			return session.Confirm(ctx, d, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
+			return d.Prompt().Confirm(ctx, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
 		},
 		Operate: func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
 			show := d.Display()

@@ -15,6 +15,8 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
@@ -62,13 +64,13 @@ On local, "up" replaces all outdated nodes, and "roll" without names continues a
 			return runRoll(cmd.Context(), d, opts)
 		}),
 	}
-	session.AddTimeout(cmd, &opts.timeout, RollTimeout, "time limit for each node, until the stack is healthy")
+	cmdutil.AddTimeout(cmd, &opts.timeout, RollTimeout, "time limit for each node, until the stack is healthy")
 	return cmd
 }
 
 // completeSlots offers main and data nodes that were not given yet.
 func completeSlots(d *session.Session) cobra.CompletionFunc {
-	return session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+	return completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
 		return slices.DeleteFunc(slotNames(spec), func(name string) bool { return slices.Contains(args, name) })
 	})
 }
@@ -122,7 +124,7 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	for _, line := range rollPlan(spec, nodes, d.ErrStyle()) {
 		d.Say("%s", line)
 	}
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
 		return err
 	}
 	return RollNodes(ctx, d, spec, slots, out, nodes, opts.timeout)
@@ -149,7 +151,7 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 	if workers == nil {
 		return cmp.Or(err, ops.WithNext(fmt.Errorf("stack %q is not up", spec.Stack), d.Command("up")))
 	}
-	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace the outdated workers of stack %s, new ones first?", spec.Stack)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace the outdated workers of stack %s, new ones first?", spec.Stack)); err != nil {
 		return err
 	}
 	show := d.Display()
@@ -222,10 +224,10 @@ func rollable(spec *stacks.Spec, names []string) error {
 		switch {
 		case slices.Contains(known, name):
 		case strings.HasPrefix(name, string(api.RoleWorker)+"-"):
-			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("%s is a worker: up replaces it when its configuration changes; "+
+			return &cmdutil.UsageError{Command: "devctl roll", Err: fmt.Errorf("%s is a worker: up replaces it when its configuration changes; "+
 				"to move its work away, use drain, and the switchover command of each database", name)}
 		default:
-			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, suggest.Hint(name, known), strings.Join(known, ", "))}
+			return &cmdutil.UsageError{Command: "devctl roll", Err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, suggest.Hint(name, known), strings.Join(known, ", "))}
 		}
 	}
 	return nil
@@ -276,7 +278,7 @@ func rollError(d *session.Session, cloud string, nodes []api.Identity, done int,
 	if len(rest) > 0 {
 		what += "; not started: " + names(rest)
 	}
-	return ops.WithNext(&session.CancelledError{What: what}, fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll")))
+	return ops.WithNext(&cmdutil.CancelledError{What: what}, fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll")))
 }
 
 func names(nodes []api.Identity) string {

@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/cli/session"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops/machines"
@@ -102,7 +102,7 @@ func TestRollAsks(t *testing.T) {
 	t.Parallel()
 	w := newRollWorld(t)
 	w.Terminal("n")
-	w.Run("roll").Want(t, session.ExitCancelled, "main-2\n", "users notice a short pause: each primary hands over to a replica before its node is replaced", "Replace 2 nodes of stack prod, one by one? [y/N]", "nothing was changed")
+	w.Run("roll").Want(t, cmdutil.ExitCancelled, "main-2\n", "users notice a short pause: each primary hands over to a replica before its node is replaced", "Replace 2 nodes of stack prod, one by one? [y/N]", "nothing was changed")
 	w.wantAsked()
 }
 
@@ -124,7 +124,7 @@ func TestRollStops(t *testing.T) {
 	t.Parallel()
 	w := newRollWorld(t)
 	w.lost = true
-	w.Run("roll", "--yes", "--timeout", "60ms").Want(t, session.ExitFailed, "error: replace main-2: waited 60ms until it is back and the stack is healthy\n", "\n  not started: data-2\n",
+	w.Run("roll", "--yes", "--timeout", "60ms").Want(t, cmdutil.ExitFailed, "error: replace main-2: waited 60ms until it is back and the stack is healthy\n", "\n  not started: data-2\n",
 		"next: devctl -s prod status --watch shows when the stack is healthy again, then devctl -s prod roll continues\n")
 	w.wantAsked(findMain2, endMain2, "find main-2")
 }
@@ -139,7 +139,7 @@ func TestRollInterrupted(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	w.RunContext(ctx, "roll", "--yes").Want(t, session.ExitCancelled, "Interrupted: finishing main-2. Ctrl-C again stops at once.",
+	w.RunContext(ctx, "roll", "--yes").Want(t, cmdutil.ExitCancelled, "Interrupted: finishing main-2. Ctrl-C again stops at once.",
 		"replaced main-2 by i-new-main-2 in ", "cancelled: replaced so far: main-2; not started: data-2\n", "next: devctl -s prod status shows when the stack is healthy, then devctl -s prod roll continues\n")
 	w.wantAsked(findMain2, endMain2)
 
@@ -149,7 +149,7 @@ func TestRollInterrupted(t *testing.T) {
 	soft, interrupt := context.WithCancel(hard)
 	defer interrupt()
 	w.Session.Hard, w.onEnd = hard, stop
-	w.RunContext(soft, "roll", "--yes").Want(t, session.ExitCancelled, "cancelled: replaced so far: none; AWS still replaces main-2; not started: data-2\n")
+	w.RunContext(soft, "roll", "--yes").Want(t, cmdutil.ExitCancelled, "cancelled: replaced so far: none; AWS still replaces main-2; not started: data-2\n")
 
 	w = newRollWorld(t)
 	st := w.Cluster.Statuses[0]
@@ -161,7 +161,7 @@ func TestRollInterrupted(t *testing.T) {
 			interrupt()
 		}
 	}
-	w.RunContext(ctx, "roll", "--yes").Want(t, session.ExitCancelled, "cancelled: replaced so far: none; not started: main-2, data-2\n")
+	w.RunContext(ctx, "roll", "--yes").Want(t, cmdutil.ExitCancelled, "cancelled: replaced so far: none; not started: main-2, data-2\n")
 	w.wantAsked()
 }
 
@@ -173,11 +173,11 @@ func TestRollRefuses(t *testing.T) {
 		code int
 		said []string
 	}{
-		"roll dta-2":              {session.ExitUsage, []string{`stack "prod" has no main or data node "dta-2"; did you mean "data-2"?`, "next: devctl roll --help"}},
-		"roll worker-0a1b2c3d":    {session.ExitUsage, []string{"worker-0a1b2c3d is a worker: up replaces it when its configuration changes"}},
-		"-s do roll worker-1":     {session.ExitUsage, []string{"worker-1 is a worker: up replaces it when its configuration changes"}},
-		"roll --timeout 0s":       {session.ExitUsage, []string{`--timeout does not take "0s"`}},
-		"-s local roll worker-12": {session.ExitUsage, []string{"worker-12 is a worker: up replaces it when its configuration changes"}},
+		"roll dta-2":              {cmdutil.ExitUsage, []string{`stack "prod" has no main or data node "dta-2"; did you mean "data-2"?`, "next: devctl roll --help"}},
+		"roll worker-0a1b2c3d":    {cmdutil.ExitUsage, []string{"worker-0a1b2c3d is a worker: up replaces it when its configuration changes"}},
+		"-s do roll worker-1":     {cmdutil.ExitUsage, []string{"worker-1 is a worker: up replaces it when its configuration changes"}},
+		"roll --timeout 0s":       {cmdutil.ExitUsage, []string{`--timeout does not take "0s"`}},
+		"-s local roll worker-12": {cmdutil.ExitUsage, []string{"worker-12 is a worker: up replaces it when its configuration changes"}},
 	} {
 		w.Run(append(strings.Fields(args), "--yes")...).Want(t, want.code, want.said...)
 	}

@@ -14,6 +14,8 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
@@ -50,8 +52,8 @@ To change other numbers of nodes, edit the spec.`,
 		Example: `  devctl scale worker 4
   devctl -s prod scale worker 2 --timeout 20m
   devctl -s sea scale data 7`,
-		Args: session.Exactly("ROLE", "COUNT"),
-		ValidArgsFunction: session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+		Args: cmdutil.Exactly("ROLE", "COUNT"),
+		ValidArgsFunction: completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
 			if facts.Of(spec.Provider).Anonymous {
 				return []string{string(api.RoleData), string(api.RoleWorker)}[2*min(1, len(args)):]
 			}
@@ -61,7 +63,7 @@ To change other numbers of nodes, edit the spec.`,
 			return runScale(cmd, d, args[0], args[1], timeout)
 		},
 	}
-	session.AddTimeout(cmd, &timeout, 0, "time limit for the nodes to join (default 10m for workers, and that of up for data nodes)")
+	cmdutil.AddTimeout(cmd, &timeout, 0, "time limit for the nodes to join (default 10m for workers, and that of up for data nodes)")
 	return cmd
 }
 
@@ -88,7 +90,7 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 	defer show.Close()
 	err = machines.Scale(ctx, d.Stack(c), cloud, count, cmp.Or(timeout, scaleTimeout))
 	if next := (*ops.NextError)(nil); errors.Is(err, context.Canceled) && errors.As(err, &next) {
-		next.Err = &session.CancelledError{What: cmp.Or(cloud.Title, "the stack") + " continues"}
+		next.Err = &cmdutil.CancelledError{What: cmp.Or(cloud.Title, "the stack") + " continues"}
 	}
 	return err
 }
@@ -97,7 +99,7 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout time.Duration) error {
 	count, err := strconv.Atoi(asked)
 	if err != nil {
-		return session.Usagef(cmd, "%q is not a number of data nodes", asked)
+		return cmdutil.Usagef(cmd, "%q is not a number of data nodes", asked)
 	}
 	if err := session.MayAsk(cmd, d); err != nil {
 		return err
@@ -123,7 +125,7 @@ func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout tim
 // scalable returns the asked number of workers, or an error if this command cannot change it.
 func scalable(spec *stacks.Spec, role, asked string) (int, error) {
 	refuse := func(format string, args ...any) (int, error) {
-		return 0, &session.UsageError{Command: "devctl scale", Err: fmt.Errorf(format, args...)}
+		return 0, &cmdutil.UsageError{Command: "devctl scale", Err: fmt.Errorf(format, args...)}
 	}
 	if !slices.Contains(api.Roles(), api.Role(role)) {
 		return refuse("there are no nodes of role %q%s (use worker)", role, suggest.Hint(role, []string{string(api.RoleWorker)}))

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds/web/ingress"
@@ -34,7 +35,7 @@ you add a host, or create the stack again.
 This machine accepts the CA only for these hosts, localhost, the names below them, and the stack's address. --undo
 removes everything, also after the stack is gone.`,
 		Example: "  devctl trust\n  devctl trust --undo",
-		Args:    session.Exactly(),
+		Args:    cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !undo {
 				return runTrust(cmd.Context(), d)

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api/facts"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
@@ -93,7 +95,7 @@ stops at once.`,
   devctl up -s alpha --yes      # the stack of stacks/Pulumi.alpha.yaml
   devctl up --plan plan.json    # apply the plan of preview --save-plan plan.json
   devctl up --allow-replace data-4`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.plan == "" {
 				if err := session.MayAsk(cmd, d); err != nil {
@@ -105,7 +107,7 @@ stops at once.`,
 			return runUp(cmd.Context(), d, opts)
 		},
 	}
-	session.AddTimeout(cmd, &opts.Timeout, 0, "time limit for the deployment ("+defaultLimits()+")")
+	cmdutil.AddTimeout(cmd, &opts.Timeout, 0, "time limit for the deployment ("+defaultLimits()+")")
 	cmd.Flags().StringVar(&opts.plan, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the units and files of changed services, and each event")
 	cmd.Flags().BoolVar(&opts.newBuild, "new-build", false, "replace machines that run another build of this version of devctl")
@@ -119,7 +121,7 @@ stops at once.`,
 func addAllowReplace(d *session.Session, cmd *cobra.Command, allowed *[]string) {
 	cmd.Flags().StringSliceVar(allowed, "allow-replace", nil, "allow deleting or replacing `NAME`: a main or data node, a disk or the network; repeatable")
 	losable := func(spec *stacks.Spec, _ []string) []string { return guard.Losable(spec, nil) }
-	session.MustRegister(cmd, "allow-replace", session.CompleteSpec(d, losable))
+	cmdutil.MustRegister(cmd, "allow-replace", completion.FromSpec(d, losable))
 }
 
 // readPlan reads the plan of `up --plan`. It returns nil without one.
@@ -196,7 +198,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 			return true, output.WriteLines(d.Streams.Err, folded(plan, !opts.brief).Lines(d.ErrStyle()))
 		},
 		Ask: func(ctx context.Context) error {
-			return session.Confirm(ctx, d, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
+			return d.Prompt().Confirm(ctx, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
 		},
 	}
 	env, err := d.Open(ctx, spec.Stack, spec, approval.Allows())

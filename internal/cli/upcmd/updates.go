@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/images"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/image/pins"
@@ -52,10 +53,10 @@ access to the running stack. "deploy --pull" installs them.`,
   devctl outdated --update && devctl up
   devctl outdated --detailed-exitcode        # in CI, every night: 2 means that there are newer versions
   devctl outdated -o json | jq -r '.outdated[].package'`,
-		Args: session.Exactly(),
+		Args: cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runOutdated(cmd.Context(), d, opts) },
 	}
-	session.AddFormat(cmd, &opts.format)
+	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.update, "update", false, "use the newest versions from the next up on")
 	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with 2 if there are newer versions")
 	return cmd
@@ -122,7 +123,7 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 		d.Warnf("%s", unknown)
 	}
 	if opts.detailedExitCode && len(v.Outdated)+len(v.Images) > 0 {
-		return &session.ExitError{Code: session.ExitChanges}
+		return &cmdutil.ExitError{Code: cmdutil.ExitChanges}
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package session
+package cmdutil
 
 import (
 	"context"
@@ -13,6 +13,15 @@ type timeLimit struct {
 	end   time.Time
 }
 
+func (l *timeLimit) Done() <-chan struct{} { return l.ended.Done() }
+
+func (l *timeLimit) Err() error {
+	if context.Cause(l.ended) == context.DeadlineExceeded {
+		return context.DeadlineExceeded
+	}
+	return l.ended.Err()
+}
+
 type timeLimitKey struct{}
 
 func withTimeLimit(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
@@ -25,17 +34,8 @@ func withTimeLimit(parent context.Context, limit time.Duration) (context.Context
 	}
 }
 
-func (l *timeLimit) Done() <-chan struct{} { return l.ended.Done() }
-
-func (l *timeLimit) Err() error {
-	if context.Cause(l.ended) == context.DeadlineExceeded {
-		return context.DeadlineExceeded
-	}
-	return l.ended.Err()
-}
-
-// pauseTimeLimit stops the clock of the time limit in ctx, if it has one.
-func pauseTimeLimit(ctx context.Context) (resume func()) {
+// PauseTimeLimit stops the clock of the time limit in ctx, if it has one.
+func PauseTimeLimit(ctx context.Context) (resume func()) {
 	l, limited := ctx.Value(timeLimitKey{}).(*timeLimit)
 	if !limited || !l.timer.Stop() {
 		return func() {}

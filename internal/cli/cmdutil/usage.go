@@ -1,4 +1,5 @@
-package session
+// Package cmdutil has the helpers for cobra commands that need no session: arguments, flags, usage errors and exit codes.
+package cmdutil
 
 import (
 	"errors"
@@ -108,13 +109,12 @@ func Exactly(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// refuseEmptyFlags refuses flags with an empty value, such as from an unset variable. Most of them would fall back to a default:
-// another stack, or an update without its plan.
-func refuseEmptyFlags(cmd *cobra.Command) (err error) {
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.Value.String() == "" {
-			err = Usagef(cmd, "--%s is empty: give it a value, or leave it out", f.Name)
+// AtMostOne accepts one argument or none.
+func AtMostOne(name string) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return Exactly(name)(cmd, args)
 		}
-	})
-	return err
+		return nil
+	}
 }

@@ -1,4 +1,6 @@
-package session
+// Package completion offers stacks, nodes, services and volumes to the shell. It offers nothing after an error, because
+// the shell cannot show the error.
+package completion
 
 import (
 	"slices"
@@ -8,27 +10,22 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/session"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
-// Completions offer nothing after an error, because the shell cannot show the error.
-
-// CompleteStacks offers the stacks of the project.
-func CompleteStacks(d *Session) cobra.CompletionFunc {
+// Stacks offers the stacks of the project.
+func Stacks(d *session.Session) cobra.CompletionFunc {
 	return func(_ *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		_, names, _ := d.Stacks()
 		return startingWith(toComplete, names), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-func startingWith(word string, offers []string) []string {
-	return slices.DeleteFunc(offers, func(offer string) bool { return !strings.HasPrefix(offer, word) })
-}
-
-// CompleteNodes offers the nodes of the stack as the only argument.
-func CompleteNodes(d *Session) cobra.CompletionFunc {
-	return CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+// Nodes offers the nodes of the stack as the only argument.
+func Nodes(d *session.Session) cobra.CompletionFunc {
+	return FromSpec(d, func(spec *stacks.Spec, args []string) []string {
 		if len(args) > 0 {
 			return nil
 		}
@@ -38,24 +35,24 @@ func CompleteNodes(d *Session) cobra.CompletionFunc {
 	})
 }
 
-// CompleteServices offers the stack's own services as the first argument.
-func CompleteServices(d *Session) cobra.CompletionFunc {
-	return CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+// Services offers the stack's own services as the first argument.
+func Services(d *session.Session) cobra.CompletionFunc {
+	return FromSpec(d, func(spec *stacks.Spec, args []string) []string {
 		if len(args) > 0 {
 			return nil
 		}
 		services, _ := d.Services().Load(spec, &compose.Vault{})
-		return ServiceNames(services)
+		return session.ServiceNames(services)
 	})
 }
 
-// CompleteVolumes offers the volumes of the stack's Compose files as the first argument. The second one is a file.
-func CompleteVolumes(d *Session) cobra.CompletionFunc {
+// Volumes offers the volumes of the stack's Compose files as the first argument. The second one is a file.
+func Volumes(d *session.Session) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		return CompleteSpec(d, func(spec *stacks.Spec, _ []string) []string {
+		return FromSpec(d, func(spec *stacks.Spec, _ []string) []string {
 			services, _ := d.Services().Load(spec, &compose.Vault{})
 			var names []string
 			for _, s := range services {
@@ -68,9 +65,9 @@ func CompleteVolumes(d *Session) cobra.CompletionFunc {
 	}
 }
 
-// CompleteTargets offers nodes and the stack's own services as the first argument.
-func CompleteTargets(d *Session) cobra.CompletionFunc {
-	nodes, services := CompleteNodes(d), CompleteServices(d)
+// Targets offers nodes and the stack's own services as the first argument.
+func Targets(d *session.Session) cobra.CompletionFunc {
+	nodes, services := Nodes(d), Services(d)
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		offers, directive := nodes(cmd, args, word)
 		more, _ := services(cmd, args, word)
@@ -78,8 +75,8 @@ func CompleteTargets(d *Session) cobra.CompletionFunc {
 	}
 }
 
-// CompleteSpec offers names that only depend on the spec.
-func CompleteSpec(d *Session, offer func(*stacks.Spec, []string) []string) cobra.CompletionFunc {
+// FromSpec offers names that only depend on the spec.
+func FromSpec(d *session.Session, offer func(*stacks.Spec, []string) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		if err := d.Bind(cmd); err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -90,6 +87,10 @@ func CompleteSpec(d *Session, offer func(*stacks.Spec, []string) []string) cobra
 		}
 		return startingWith(toComplete, offer(spec, args)), cobra.ShellCompDirectiveNoFileComp
 	}
+}
+
+func startingWith(word string, offers []string) []string {
+	return slices.DeleteFunc(offers, func(offer string) bool { return !strings.HasPrefix(offer, word) })
 }
 
 // BashWords defines the one function that the bash script needs from the package bash-completion, which a fresh Debian
@@ -105,7 +106,3 @@ const BashWords = `if ! declare -F _get_comp_words_by_ref >/dev/null; then
 fi
 
 `
-
-func ServiceNames(services []compose.Service) []string {
-	return lists.Map(services, func(s compose.Service) string { return s.Name })
-}
