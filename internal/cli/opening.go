@@ -8,8 +8,8 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/clouds/servers"
@@ -193,11 +193,11 @@ func (o opening) lookAround(ctx context.Context, work backends, opened *engine.S
 func (o opening) addGates(ctx context.Context, work backends) {
 	// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
 	before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(ctx, o.d, o.stack) })
-	vacate := upcmd.Gate(o.d, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+	vacate := apply.Gate(o.d, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
 		return machines.Vacate(ctx, s, o.spec, node)
 	})
 	work.Cloud.Spare, work.Servers.Vacate = vacate, vacate
-	work.Cloud.Healthy = upcmd.Gate(o.d, before, machines.WaitHealthy)
-	work.Servers.Spare = upcmd.Gate(o.d, before, machines.WaitReplaceable)
-	work.Servers.Joined = upcmd.Gate(o.d, before, machines.WaitJoined)
+	work.Cloud.Healthy = apply.Gate(o.d, before, machines.WaitHealthy)
+	work.Servers.Spare = apply.Gate(o.d, before, machines.WaitReplaceable)
+	work.Servers.Joined = apply.Gate(o.d, before, machines.WaitJoined)
 }

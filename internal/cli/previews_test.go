@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"devctl/images"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
@@ -179,7 +180,7 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	previewer, err := upcmd.Previewer(w.Session, spec, s)
+	previewer, err := apply.Previewer(w.Session, spec, s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,7 +188,7 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := upcmd.PlanOf(upcmd.OfflineInput(spec, s), found)
+	plan := apply.PlanOf(upcmd.OfflineInput(spec, s), found)
 	compareFormats(t, filepath.Join("previews", provider, c.name), plan)
 	if plan.Empty() != (c.name == "nothing") {
 		t.Errorf("empty is %v", plan.Empty())

@@ -46,6 +46,7 @@ var reach = []struct{ from, never, why string }{
 	{"stacks", "devctl/components/aws", "the program knows the Cloud interface, no cloud"},
 	{"stacks", "devctl/components/digitalocean", "the program knows the Cloud interface, no cloud"},
 	{"components/local", "devctl/internal/clouds/localcloud/...", "resources only describe a stack; the engine calls the provider, which creates it"},
+	{"internal/cli/cmdutil", "devctl/internal/cli/session", "the session builds on it"},
 	{"internal/ops", "devctl/internal/cli/...", "a web page or a test can call it, without a terminal"},
 	{"internal/ops/offline", "devctl/internal/cli/...", "a web page or a test can call it, without a terminal"},
 	{"internal/ops/provision", "devctl/internal/clouds/localcloud/...", "its callers give it machines, so tests need no Docker"},

@@ -31,6 +31,7 @@ var owners = []owner{
 		paths: ". cmd/... internal/base/... internal/api/... internal/daemon internal/kinds internal/kinds/kind"},
 	{area: restArea, tests: "FromNothingToDestroyed",
 		paths: "internal/cli internal/cli/session internal/cli/view internal/cli/commands internal/cli/statuscmd " +
+			"internal/cli/cmdutil internal/cli/prompt internal/cli/completion " +
 			"internal/cli/nodecmd internal/cli/configcmd internal/cli/planview internal/cli/progress internal/cli/output " +
 			"internal/cli/background internal/ops internal/ops/verify internal/ops/remote internal/ops/offline " +
 			"internal/ops/planfile internal/ops/resources internal/ops/outdated internal/ops/updates test/e2e"},
@@ -106,7 +107,8 @@ var owners = []owner{
 
 	{area: "upgrade", tests: "Upgrade", steps: "upgrade", paths: "api/... go.mod go.sum test/compat test/released"},
 	{area: "upgrade", tests: "Changes",
-		paths: "internal/cli/upcmd internal/cli/stackcmd internal/ops/provision internal/ops/guard " +
+		paths: "internal/cli/upcmd internal/cli/apply internal/cli/deploycmd internal/cli/clustercmd " +
+			"internal/cli/stackcmd internal/ops/provision internal/ops/guard " +
 			"internal/ops/stackstate images/..."},
 	{area: "upgrade", tests: "Changes", steps: "remove new-build", packages: "internal/controller",
 		paths: "internal/ops/machines internal/api/takeover"},

@@ -14,9 +14,9 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/backup"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
@@ -94,7 +94,7 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 	warnOfPassphrase(d, lost)
 	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
 	d.Saved = rebuild.Images.Saved
-	err = upcmd.Recover(ctx, d, spec, &rebuild)
+	err = apply.Recover(ctx, d, spec, &rebuild)
 	if next, ok := errors.AsType[*ops.NextError](err); ok { // both commands would refuse
 		again := strings.NewReplacer(d.Command("up"), "the same command", d.Command("deploy"), "the same command")
 		return &ops.NextError{Err: err, Next: again.Replace(next.Text(d.Command))}

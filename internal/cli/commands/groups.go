@@ -7,8 +7,10 @@ import (
 	"devctl/internal/cli/backupcmd"
 	"devctl/internal/cli/cicmd"
 	"devctl/internal/cli/cloudcmd"
+	"devctl/internal/cli/clustercmd"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/consolecmd"
+	"devctl/internal/cli/deploycmd"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/postgrescmd"
 	"devctl/internal/cli/rediscmd"
@@ -35,15 +37,15 @@ func addCommands(root *cobra.Command, d *session.Session) {
 		}
 	}
 	service := servicecmd.NewServiceCommand(d)
-	service.AddCommand(upcmd.NewControlCommands(d)...)
+	service.AddCommand(deploycmd.NewControlCommands(d)...)
 	postgres := postgrescmd.NewPostgresCommand(d, backupcmd.NewPostgresRestoreCommand(d))
 
 	add("Everyday work",
 		statuscmd.NewStatusCommand(d),
-		upcmd.NewDeployCommand(d),
+		deploycmd.NewDeployCommand(d),
 		nodecmd.NewLogsCommand(d),
-		upcmd.NewHistoryCommand(d),
-		upcmd.NewRollbackCommand(d),
+		deploycmd.NewHistoryCommand(d),
+		deploycmd.NewRollbackCommand(d),
 		service,
 		nodecmd.NewRunCommand(d),
 		nodecmd.NewExecCommand(d),
@@ -55,7 +57,7 @@ func addCommands(root *cobra.Command, d *session.Session) {
 		upcmd.NewPreviewCommand(d),
 		upcmd.NewUpCommand(d),
 		upcmd.NewTrustCommand(d),
-		upcmd.NewScaleCommand(d),
+		clustercmd.NewScaleCommand(d),
 		upcmd.NewDestroyCommand(d),
 		stackcmd.NewStackCommand(d),
 		configcmd.NewConfigCommand(d),
@@ -71,7 +73,7 @@ func addCommands(root *cobra.Command, d *session.Session) {
 	add("Work in a team",
 		secretcmd.NewAccessCommand(d),
 		cicmd.NewCICommand(d),
-		upcmd.NewEnvCommand(d),
+		deploycmd.NewEnvCommand(d),
 	)
 	add("Watch and debug",
 		statuscmd.NewTopCommand(d),
@@ -90,9 +92,9 @@ func addCommands(root *cobra.Command, d *session.Session) {
 	)
 	add("Maintain a stack",
 		upcmd.NewOutdatedCommand(d),
-		upcmd.NewRebootCommand(d),
-		upcmd.NewRollCommand(d),
-		upcmd.NewDrainCommand(d),
+		clustercmd.NewRebootCommand(d),
+		clustercmd.NewRollCommand(d),
+		clustercmd.NewDrainCommand(d),
 		upcmd.NewRefreshCommand(d),
 		secretcmd.NewCACommand(d),
 		backupcmd.NewEtcdCommand(d),

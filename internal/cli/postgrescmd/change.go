@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/ops/postgresops"
@@ -138,7 +138,7 @@ func turnOn(ctx context.Context, d *session.Session) error {
 		return err
 	}
 	defer release()
-	_, err = upcmd.BringUp(ctx, d, spec, nil, upcmd.Options{Confirmed: d.Global.Yes})
+	_, err = apply.BringUp(ctx, d, spec, nil, apply.Options{Confirmed: d.Global.Yes})
 	return err
 }
 

@@ -9,9 +9,9 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/ops/provision"
 	"devctl/internal/pki"
 	"devctl/stacks"
@@ -57,7 +57,7 @@ If the command fails or is interrupted, the stack keeps working, and the error s
 		}),
 	}
 	cmd.Flags().BoolVar(&opts.finish, "finish", false, "complete a rotation that has begun")
-	cmdutil.AddTimeout(cmd, &opts.timeout, upcmd.RollTimeout, "time limit for each wait for nodes")
+	cmdutil.AddTimeout(cmd, &opts.timeout, apply.RollTimeout, "time limit for each wait for nodes")
 	return cmd
 }
 
@@ -88,14 +88,14 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 			return session.UpdateOnly(ctx, d, &next, components.AuthorityType, caSteps[from.Phase()], "Stored the certificates of this step")
 		},
 		Up: func(ctx context.Context, allowed []string) (provision.Running, error) {
-			return upcmd.BringUp(ctx, d, spec, nil, upcmd.Options{Timeout: opts.timeout, AllowReplace: allowed, Confirmed: !asking})
+			return apply.BringUp(ctx, d, spec, nil, apply.Options{Timeout: opts.timeout, AllowReplace: allowed, Confirmed: !asking})
 		},
 		Roll: func(ctx context.Context, out *stacks.Outputs, nodes []api.Identity) error {
 			machines, err := d.Slots(ctx, spec)
 			if err != nil {
 				return err
 			}
-			return upcmd.RollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
+			return apply.RollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
 		},
 	}
 	if err := rotation.Check(trusted); err != nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/ops"
 	"devctl/internal/ops/secrets"
 )
@@ -49,7 +49,7 @@ If the command fails or is interrupted, run it again.`,
 			return runSecretsRotate(cmd.Context(), d, opts)
 		},
 	}
-	cmdutil.AddTimeout(cmd, &opts.timeout, upcmd.DeployTimeout, "time limit for the nodes to accept the new passwords")
+	cmdutil.AddTimeout(cmd, &opts.timeout, apply.DeployTimeout, "time limit for the nodes to accept the new passwords")
 	cmd.Flags().DurationVar(&opts.keep, "keep", api.KeepPasswords, "how long the old passwords also work")
 	return cmd
 }
@@ -88,7 +88,7 @@ func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOption
 	}
 	show := d.Display()
 	defer show.Close()
-	work, err := upcmd.Redeployment(d, show, spec, out, opts.timeout)
+	work, err := apply.Redeployment(d, show, spec, out, opts.timeout)
 	if err != nil {
 		return err
 	}

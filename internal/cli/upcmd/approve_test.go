@@ -18,13 +18,6 @@ import (
 	"devctl/internal/engine"
 )
 
-// planned returns an event of a preview for a changed resource.
-func planned(op engine.Op, resourceType, name string, diff ...engine.PropertyChange) engine.Event {
-	e := clitest.Event(engine.KindPlanned, op, resourceType, name)
-	e.Diff = diff
-	return e
-}
-
 // shrunk returns the preview of a stack that loses its last data node.
 func shrunk() engine.Event {
 	nodes := func(names ...string) []any {
@@ -34,7 +27,7 @@ func shrunk() engine.Event {
 		}
 		return all
 	}
-	e := planned(engine.OpUpdate, "local:NodeGroup", "data", engine.PropertyChange{Path: "nodes", Kind: engine.ChangeUpdate, Old: "4", New: "3"})
+	e := clitest.Planned(engine.OpUpdate, "local:NodeGroup", "data", engine.PropertyChange{Path: "nodes", Kind: engine.ChangeUpdate, Old: "4", New: "3"})
 	e.Old, e.New = map[string]any{"nodes": nodes("data-1", "data-2", "data-3", "data-4")}, map[string]any{"nodes": nodes("data-1", "data-2", "data-3")}
 	return e
 }
@@ -53,9 +46,9 @@ func plannedWorld(t *testing.T) (w *clitest.World, file string) {
 	t.Helper()
 	w = clitest.NewWorld(t)
 	w.Env.PreviewEvents = []engine.Event{
-		planned(engine.OpUpdate, "local:NodeGroup", "data", engine.PropertyChange{Path: "config", Kind: engine.ChangeUpdate, Old: "{}", New: "{1}"}),
-		planned(engine.OpCreate, "pki:Password", "new", engine.PropertyChange{Path: "result", Kind: engine.ChangeAdd, New: "[unknown]"}),
-		planned(engine.OpSame, "local:Network", "network"),
+		clitest.Planned(engine.OpUpdate, "local:NodeGroup", "data", engine.PropertyChange{Path: "config", Kind: engine.ChangeUpdate, Old: "{}", New: "{1}"}),
+		clitest.Planned(engine.OpCreate, "pki:Password", "new", engine.PropertyChange{Path: "result", Kind: engine.ChangeAdd, New: "[unknown]"}),
+		clitest.Planned(engine.OpSame, "local:Network", "network"),
 	}
 	w.Env.StateBasis = planBasis("{}", "app-secret")
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
@@ -118,7 +111,7 @@ func TestPlanThatIsNotWhatWouldRun(t *testing.T) {
 			w.Env.StateBasis.Resources[0].Properties["secrets"] = engine.Output{Value: "new-keys-secret", Secret: true}
 		}, []string{"state: data nodes: secrets changed since the plan was created\n"}},
 		"drift": {func(w *clitest.World) {
-			w.Env.PreviewEvents = append(w.Env.PreviewEvents, planned(engine.OpUpdate, "local:NodeGroup", "worker", engine.PropertyChange{Path: "machines"}))
+			w.Env.PreviewEvents = append(w.Env.PreviewEvents, clitest.Planned(engine.OpUpdate, "local:NodeGroup", "worker", engine.PropertyChange{Path: "machines"}))
 		}, []string{"operations: would update worker nodes (machines), which is not in the plan\n"}},
 		"a value": {func(w *clitest.World) { w.Env.PreviewEvents[0].Diff[0].New = "{3}" }, []string{"operations: update data nodes: config changes differently than in the plan\n"}},
 		"deployment": {func(w *clitest.World) { w.Cluster.Assigned = w.Cluster.Assigned[1:] }, []string{
@@ -195,7 +188,7 @@ func TestPlanFilesThatAreNone(t *testing.T) {
 
 func TestGuard(t *testing.T) {
 	t.Parallel()
-	network := planned(engine.OpReplace, "local:Network", "network", engine.PropertyChange{Path: "cidr", Kind: engine.ChangeUpdate, Old: "a", New: "b", Replaces: true})
+	network := clitest.Planned(engine.OpReplace, "local:Network", "network", engine.PropertyChange{Path: "cidr", Kind: engine.ChangeUpdate, Old: "a", New: "b", Replaces: true})
 	for name, tc := range map[string]struct {
 		args   string
 		events []engine.Event
@@ -229,7 +222,7 @@ func TestGuard(t *testing.T) {
 func TestDropletIsSpared(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Env.PreviewEvents = []engine.Event{planned(engine.OpReplace, "do:Droplet", "main-1", engine.PropertyChange{Path: "userData", Replaces: true})}
+	w.Env.PreviewEvents = []engine.Event{clitest.Planned(engine.OpReplace, "do:Droplet", "main-1", engine.PropertyChange{Path: "userData", Replaces: true})}
 	lame := clitest.Status()
 	lame.Etcd.Healthy = 2
 	w.Cluster.Statuses = []api.Status{lame, lame, clitest.Status()}
@@ -241,7 +234,7 @@ func TestDropletIsSpared(t *testing.T) {
 	w.Run("up", "--yes", "--allow-replace", "main-1").Want(t, 0)
 
 	w = clitest.NewWorld(t)
-	w.Env.PreviewEvents = []engine.Event{planned(engine.OpReplace, "do:Droplet", "main-1", engine.PropertyChange{Path: "userData", Replaces: true})}
+	w.Env.PreviewEvents = []engine.Event{clitest.Planned(engine.OpReplace, "do:Droplet", "main-1", engine.PropertyChange{Path: "userData", Replaces: true})}
 	w.Cluster.Failures = []error{os.ErrDeadlineExceeded}
 	w.Run("up", "--yes", "--allow-replace", "main-1").Want(t, 1, "error: replace main-1, nothing was changed: ", "next: devctl status shows what is missing")
 	if slices.Contains(w.Env.Calls, "up") {

@@ -1,5 +1,3 @@
 package upcmd
 
 type OutdatedView = outdatedView
-
-var Renewal = renewal

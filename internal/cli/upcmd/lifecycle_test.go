@@ -16,7 +16,6 @@ import (
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/engine"
 	"devctl/stacks"
 	"devctl/test/poll"
@@ -171,7 +170,7 @@ func TestUpThatFails(t *testing.T) {
 			w.Env.Fail = failure
 		}
 	}
-	w.Env.PreviewEvents = []engine.Event{planned(engine.OpReplace, "do:Droplet", "main-2", engine.PropertyChange{Path: "userData", Replaces: true})}
+	w.Env.PreviewEvents = []engine.Event{clitest.Planned(engine.OpReplace, "do:Droplet", "main-2", engine.PropertyChange{Path: "userData", Replaces: true})}
 	w.Run("up", "--yes", "--allow-replace", "main-2").Want(t, 1, "next: devctl up --allow-replace main-2 continues where it stopped; ")
 }
 
@@ -299,19 +298,6 @@ func TestRemedies(t *testing.T) {
 		w := clitest.NewWorld(t)
 		w.Env.Fail = &engine.FailedError{Op: "destroy", Dir: "/runs/1", Failures: []engine.Failure{{Type: "digitalocean:index/vpc:Vpc", Name: "network", Op: engine.OpDelete, Message: message}}}
 		w.Run("destroy", "--yes").Want(t, 1, "delete VPC network: "+message, "next: "+want, "; then devctl destroy continues where it stopped; ")
-	}
-}
-
-func TestDeploymentTimeLimits(t *testing.T) {
-	t.Parallel()
-	for _, tc := range []struct {
-		given    time.Duration
-		provider string
-		want     time.Duration
-	}{{0, stacks.ProviderLocal, 5 * time.Minute}, {0, stacks.ProviderDigitalOcean, 15 * time.Minute}, {time.Minute, stacks.ProviderDigitalOcean, time.Minute}} {
-		if got := (upcmd.Options{Timeout: tc.given}).Limit(tc.provider); got != tc.want {
-			t.Errorf("--timeout %s on %s is %s, want %s", tc.given, tc.provider, got, tc.want)
-		}
 	}
 }
 

@@ -16,12 +16,12 @@ func TestDisplaced(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Write("stacks/Pulumi.aws.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
-	aged := agedStatus()
+	aged := clitest.OutdatedStatus()
 	for i := range aged.Nodes {
 		aged.Nodes[i].Zone = "eu-central-1" + aged.Nodes[i].Zone
 	}
 	aged.Nodes[2].Zone = "eu-central-1d"
-	w.Cluster.Statuses, w.Env.Outputs = []api.Status{aged}, withConfigs(testConfigs)
+	w.Cluster.Statuses, w.Env.Outputs = []api.Status{aged}, clitest.OutputsWithConfigs(clitest.Configs)
 	r := w.Run("-s", "aws", "up", "--yes").Want(t, 0)
 	const said = "\n1 node is in a zone that the spec no longer lists: main-3.\n" +
 		"  devctl -s aws up --allow-replace main-3 moves one; continue with the next when devctl -s aws status says healthy\n"

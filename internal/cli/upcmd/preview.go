@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,15 +12,13 @@ import (
 	"devctl/components"
 	"devctl/images"
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
-	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
-	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
-	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/guard"
 	"devctl/internal/ops/offline"
 	"devctl/internal/ops/provision"
@@ -30,7 +26,7 @@ import (
 )
 
 type previewOptions struct {
-	format           previewFormat
+	format           apply.PreviewFormat
 	verbose          bool
 	detailedExitCode bool
 	offline          bool
@@ -40,7 +36,7 @@ type previewOptions struct {
 }
 
 func NewPreviewCommand(d *session.Session) *cobra.Command {
-	opts := previewOptions{format: previewText}
+	opts := previewOptions{format: apply.PreviewText}
 	cmd := &cobra.Command{
 		Use:     "preview",
 		Aliases: []string{"plan"},
@@ -80,49 +76,16 @@ no other permission.`,
 			return runPreview(cmd.Context(), d, opts)
 		},
 	}
-	addPreviewFormat(cmd, &opts.format)
+	apply.AddPreviewFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with 2 if there are changes")
 	cmd.Flags().BoolVar(&opts.offline, "offline", false, "compare with the saved state, without a network")
 	cmd.Flags().StringVar(&opts.against, "against", "", "compare with the spec of the project in this folder (implies --offline)")
 	cmd.Flags().StringVar(&opts.savePlan, "save-plan", "", "write the plan to `FILE`, for up --plan")
 	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the units and files of changed services")
-	addPull(d, cmd)
-	addTakeOver(d, cmd)
+	apply.AddPull(d, cmd)
+	apply.AddTakeOver(d, cmd)
 	addAllowReplace(d, cmd, &opts.allowReplace)
 	return cmd
-}
-
-func addPreviewFormat(cmd *cobra.Command, format *previewFormat) {
-	cmd.Flags().VarP(format, "output", "o", strings.Join(previewFormats, "|"))
-	cmdutil.MustRegister(cmd, "output", cobra.FixedCompletions(previewFormats, cobra.ShellCompDirectiveNoFileComp))
-}
-
-// previewFormat is the output format of a preview: one of previewFormats. It is a pflag.Value.
-type previewFormat string
-
-const (
-	previewText     previewFormat = "text"
-	previewMarkdown previewFormat = "markdown"
-)
-
-var previewFormats = []string{string(previewText), "json", "yaml", string(previewMarkdown)}
-
-// String returns the format's name.
-func (f *previewFormat) String() string { return string(*f) }
-
-// Type returns the type name that help texts show.
-func (f *previewFormat) Type() string { return "format" }
-
-// Set sets the format. The default is also called "table", as in other commands.
-func (f *previewFormat) Set(name string) error {
-	if name == string(output.Table) {
-		name = string(previewText)
-	}
-	if !slices.Contains(previewFormats, name) {
-		return fmt.Errorf("use %s", strings.Join(previewFormats, ", "))
-	}
-	*f = previewFormat(name)
-	return nil
 }
 
 func runPreview(ctx context.Context, d *session.Session, opts previewOptions) error {
@@ -135,7 +98,7 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	}
 	d.SayNotes(spec)
 	warnOfBuild(ctx, d, spec.Stack)
-	if spec.Facts().Remote && !isUp(ctx, d, spec.Stack) {
+	if spec.Facts().Remote && !apply.IsUp(ctx, d, spec.Stack) {
 		d.WarnOfOldCoreOS(spec)
 		d.WarnOfOldImages(ctx)
 	}
@@ -144,7 +107,7 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 		return err
 	}
 	defer env.Close()
-	previewer, err := Previewer(d, spec, env)
+	previewer, err := apply.Previewer(d, spec, env)
 	if err != nil {
 		return err
 	}
@@ -152,7 +115,7 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, previewer, found, PlanOf(planview.InputOf(spec), found), opts)
+	return showPlan(ctx, d, previewer, found, apply.PlanOf(planview.InputOf(spec), found), opts)
 }
 
 // runOfflinePreview is runPreview without the cloud and the controllers.
@@ -176,7 +139,7 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 		return err
 	}
 	defer env.Close()
-	previewer, err := Previewer(d, spec, env)
+	previewer, err := apply.Previewer(d, spec, env)
 	if err != nil {
 		return err
 	}
@@ -184,7 +147,7 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, previewer, found, PlanOf(OfflineInput(spec, env), found), opts)
+	return showPlan(ctx, d, previewer, found, apply.PlanOf(OfflineInput(spec, env), found), opts)
 }
 
 // OpenOffline prepares a stack for an offline preview, see offline.Options.
@@ -209,7 +172,7 @@ func showPlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 	if err := guard.CheckAllowed(p.Spec, plan.Losses, opts.allowReplace); err != nil {
 		return err
 	}
-	if err := printPlan(d, opts.format, folded(plan, opts.verbose), "preview --verbose"); err != nil {
+	if err := apply.PrintPlan(d, opts.format, apply.Folded(plan, opts.verbose), "preview --verbose"); err != nil {
 		return err
 	}
 	if err := cmp.Or(found.Deployment.Check(), found.CheckAccount()); err != nil {
@@ -230,7 +193,7 @@ func showPlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 	case found.Deployment.Unknown != "" && found.Offline && len(p.Spec.Services) > 0:
 		return ops.WithNext(fmt.Errorf("cannot tell whether your services change: %s", found.Deployment.Unknown), "%s asks the stack", "preview")
 	case found.Deployment.Unknown != "" && !found.Offline:
-		return unknown(d, p.Spec.Stack, found.Deployment)
+		return apply.UnknownDeploymentError(d, p.Spec.Stack, found.Deployment)
 	}
 	return nil
 }
@@ -260,79 +223,9 @@ func savePlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 	return err
 }
 
-// folded returns the plan as --verbose wants it.
-func folded(plan planview.Plan, verbose bool) planview.Plan {
-	if verbose {
-		return plan
-	}
-	return plan.Folded()
-}
-
-// printPlan writes the plan to stdout. command is the command that shows it again.
-func printPlan(d *session.Session, f previewFormat, plan planview.Plan, command string) error {
-	if f == previewMarkdown {
-		_, err := io.WriteString(d.Streams.Out, plan.Markdown(d.Command(command)))
-		return err
-	}
-	return output.Write(d.Streams.Out, output.Format(f), plan, func(w io.Writer) error { return output.WriteLines(w, plan.Lines(d.OutStyle())) })
-}
-
-// Previewer returns what compares a stack with its spec, and shows that it works.
-func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable) (provision.Previewer, error) {
-	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil {
-		return provision.Previewer{}, err
-	}
-	set, err := d.Images()
-	return provision.Previewer{
-		Spec: spec, Engine: env, Project: project.Name, Images: set, Services: d.Services(), Now: d.Now, Say: d.Say,
-		Account: func(ctx context.Context, token string) (driver.Account, error) {
-			return d.Account(ctx, spec, cmp.Or(token, d.Getenv(d.Driver(spec.Provider).Token.Env)))
-		},
-		Deployment: func(ctx context.Context) deploy.Redeployment { return previewDeployment(ctx, d, spec) },
-		Step: func(compare func() (engine.Summary, error)) error {
-			show := d.Display()
-			defer show.Close()
-			show.Start("Comparing stack " + spec.Stack + " with its spec")
-			show.Wait("the engine")
-			summary, err := compare()
-			return session.OperationError(d, summary, nil, err)
-		},
-	}, err
-}
-
 // OfflineInput is planview.InputOf for an offline preview that has run.
 func OfflineInput(spec *stacks.Spec, s *offline.Stack) planview.Input {
 	in := planview.InputOf(spec)
 	in.Against, in.Unknowns = s.Against, s.Unknowns()
 	return in
-}
-
-// PlanOf returns a preview as users see it.
-func PlanOf(in planview.Input, found provision.Preview) planview.Plan {
-	in.Events, in.Secrets, in.Deployment = found.Events, found.Secrets, (*planview.Deployment)(&found.Deployment)
-	in.Outdated, in.Packages = found.Deployment.Outdated, found.Deployment.Packages
-	in.Price, in.Refusals = found.Price, found.Refusals
-	return planview.New(in)
-}
-
-// previewDeployment returns how deploying the spec would change what the nodes run. It never fails.
-func previewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spec) deploy.Redeployment {
-	if d.Global.Access != "" {
-		stack, err := d.Connected(d.Access.Outputs())
-		if err != nil {
-			return deploy.Redeployment{Unknown: err.Error()}
-		}
-		defer stack.API.Close()
-		return d.Services().RedeployServices(ctx, spec, stack)
-	}
-	set, err := d.Images()
-	if err != nil {
-		return deploy.Redeployment{Unknown: err.Error()}
-	}
-	out, err := session.ReadOutputs(ctx, d, spec.Stack)
-	if err != nil {
-		return deploy.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
-	}
-	return d.Services().Redeploy(ctx, spec, set.Deployed(), out, d.Connected)
 }

@@ -9,20 +9,6 @@ import (
 	"devctl/stacks"
 )
 
-// afterLostServer says what clients notice if nothing leads them away from a lost server.
-func afterLostServer(spec *stacks.Spec, out *stacks.Outputs) []string {
-	if len(out.Addresses) < 2 || !spec.HasFixedRecords() {
-		return nil
-	}
-	return []string{
-		"",
-		"If a server is lost, clients that get its address wait or fail until you delete its A records.",
-		"  Put your hosting company's load balancer in front, and name it in devctl:endpoint.balancers.",
-		"  With devctl:dns in the spec, the records follow the servers that answer.",
-		"  On a shared LAN, devctl:endpoint.address moves one address between the servers.",
-	}
-}
-
 // planRecordRemoval reads the token while the state has it. Call the result when the controllers are gone, because they
 // would create the records again.
 func planRecordRemoval(ctx context.Context, d *session.Session, spec *stacks.Spec) (remove func()) {

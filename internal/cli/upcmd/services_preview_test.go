@@ -143,8 +143,8 @@ func TestSettingThatControllersDoNotKnow(t *testing.T) {
 		next       string
 		provisions bool
 	}{
-		{newScaleWorld, "preview", "remove the setting and run devctl -s prod up", false},
-		{newScaleWorld, "up --yes", "remove the setting and run devctl -s prod up", false},
+		{clitest.NewAWSWorld, "preview", "remove the setting and run devctl -s prod up", false},
+		{clitest.NewAWSWorld, "up --yes", "remove the setting and run devctl -s prod up", false},
 		{clitest.NewWorld, "deploy", "devctl up replaces the main nodes first", false},
 		{clitest.NewWorld, "up --yes", "devctl up replaces the main nodes first", true},
 	} {

@@ -12,15 +12,13 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/view"
 	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
-	"devctl/internal/pki"
 	"devctl/internal/proxy/gateway"
-	"devctl/stacks"
 )
 
 func NewTrustCommand(d *session.Session) *cobra.Command {
@@ -70,7 +68,7 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	if err != nil {
 		return err
 	}
-	sites := sitesOf(spec, out, st)
+	sites := apply.SitesOf(spec, out, st)
 	if len(sites.Hosts) == 0 {
 		return ops.WithNext(fmt.Errorf("no service of stack %q has a host", spec.Stack), "add x-devctl: {host: NAME.localhost} to a service, and run %s", "up")
 	}
@@ -129,34 +127,6 @@ func windowsAdvice(file string, sites host.Sites) string {
 		return text + "\nThen add this line to " + `C:\Windows\System32\drivers\etc\hosts:` + "\n  " + sites.Address + " " + names
 	}
 	return text + "\nWindows only reaches hosts that end in .localhost, and not these: " + names
-}
-
-// sitesOf returns the hosts in a status. It checks them again, because root writes them into a file.
-func sitesOf(spec *stacks.Spec, out *stacks.Outputs, st api.Status) host.Sites {
-	sites := host.Sites{Stack: spec.Stack, Address: view.ClientAddress(out.Endpoint.Address, 0), CA: string(pki.Bundle(out.CACert).Signer())}
-	for _, url := range st.URLs() {
-		site, err := ingress.ParseSite(strings.TrimPrefix(url, "https://"))
-		name := strings.TrimPrefix(site.Host, api.WildcardPrefix) // the CA also counts for the names below each host
-		if err == nil && !slices.Contains(sites.Hosts, name) {
-			sites.Hosts = append(sites.Hosts, name)
-		}
-	}
-	return sites
-}
-
-// beforeBrowsing returns lines about what the URLs of hosts still need, or nothing.
-func beforeBrowsing(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status) []string {
-	sites := sitesOf(spec, out, st)
-	switch {
-	case len(sites.Hosts) == 0:
-	case d.Driver(spec.Provider).Host == nil:
-		if at := slices.IndexFunc(st.Kinds, func(k api.KindStatus) bool { return k.Name == ingress.Row }); at >= 0 {
-			return []string{"", "HTTPS: " + st.Kinds[at].Text + "."}
-		}
-	case !d.Trust.Has(sites):
-		return []string{"", "To open the https URLs on this machine, run this once:", "  " + d.Command("trust")}
-	}
-	return nil
 }
 
 // remindOfTrust says that the names of a destroyed stack still hide those in DNS.

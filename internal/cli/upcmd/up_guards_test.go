@@ -46,7 +46,7 @@ func TestUpKeepsADeployDuringItsRoll(t *testing.T) {
 				after.Services = tc.during
 			}
 			w.Cluster.Desired, w.Cluster.Deploys = &before, nil
-			w.Env.PreviewEvents = []engine.Event{planned(engine.OpUpdate, "local:NodeGroup", "worker")}
+			w.Env.PreviewEvents = []engine.Event{clitest.Planned(engine.OpUpdate, "local:NodeGroup", "worker")}
 			w.Env.OnRun = func(context.Context) {
 				if slices.Contains(w.Env.Calls, "up") {
 					w.Cluster.Desired = &after
@@ -83,7 +83,7 @@ func TestNewNetworkWithoutControllers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := clitest.NewWorld(t)
-			w.Env.PreviewEvents = []engine.Event{planned(engine.OpReplace, "local:Network", "network")}
+			w.Env.PreviewEvents = []engine.Event{clitest.Planned(engine.OpReplace, "local:Network", "network")}
 			w.Cluster.Deaf, w.Cluster.Statuses = errors.New("no controller answered"), []api.Status{clitest.Status()}
 			w.Session.Host.WithData = func(context.Context, string) ([]string, error) { return tc.workers, tc.err }
 			w.Run("up", "--yes", "--allow-replace", "network").Want(t, tc.code, tc.want)

@@ -1,4 +1,4 @@
-package upcmd_test
+package deploycmd_test
 
 import (
 	"context"

@@ -1,9 +1,9 @@
-package upcmd
+// Package clustercmd has the commands that replace, scale, drain and reboot nodes.
+package clustercmd
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,25 +12,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
-	"devctl/api/facts"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/completion"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
-	"devctl/internal/cli/progress"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/view"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
 	"devctl/stacks"
 )
-
-// RollTimeout is how long a replacement may take: the old machine stops, its group notices, the new machine boots and
-// gets its data.
-const RollTimeout = 20 * time.Minute
 
 type rollOptions struct {
 	timeout time.Duration
@@ -64,7 +58,7 @@ On local, "up" replaces all outdated nodes, and "roll" without names continues a
 			return runRoll(cmd.Context(), d, opts)
 		}),
 	}
-	cmdutil.AddTimeout(cmd, &opts.timeout, RollTimeout, "time limit for each node, until the stack is healthy")
+	cmdutil.AddTimeout(cmd, &opts.timeout, apply.RollTimeout, "time limit for each node, until the stack is healthy")
 	return cmd
 }
 
@@ -127,7 +121,7 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
 		return err
 	}
-	return RollNodes(ctx, d, spec, slots, out, nodes, opts.timeout)
+	return apply.RollNodes(ctx, d, spec, slots, out, nodes, opts.timeout)
 }
 
 // rollWorkers replaces the workers that the last update has left outdated.
@@ -167,56 +161,6 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 	return err
 }
 
-// RollNodes replaces the machines of nodes, and shows the progress.
-func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
-	show := d.Display()
-	defer func() { show.Close() }()
-	stack, err := d.Connected(out)
-	if err != nil {
-		return err
-	}
-	defer func() { stack.API.Close() }()
-	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
-	show.Start("Rolling " + what)
-	began, first := d.Now(), show // Finishing runs in another goroutine
-	roll := machines.Roll{
-		Cloud: cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
-		Stack: stack, Machines: slots, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
-		Silent: len(nodes) == 1 && machines.SilentOnlyMain(ctx, stack.API, out, nodes[0].Name),
-		Renew: func(ctx context.Context, node api.Identity) (ops.Stack, error) {
-			show.Close() // the engine shows its own steps
-			out, err := renew(ctx, d, spec, node.Name, timeout)
-			if err != nil {
-				return stack, err
-			}
-			show = d.Display()
-			show.Start("Rolling " + what)
-			moved, err := d.Connected(out)
-			if err == nil {
-				stack.API.Close()
-				stack = moved
-			}
-			return stack, err
-		},
-		Replaced: func(node api.Identity, id string) {
-			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, progress.Elapsed(d.Now().Sub(began))))
-			began = d.Now()
-		},
-		Finishing: func(node api.Identity) {
-			text := "Interrupted: finishing " + node.Name + ". Ctrl-C again stops at once."
-			if !first.Print(progress.Warn, text) {
-				fmt.Fprintln(d.Streams.Err, text)
-			}
-		},
-	}
-	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
-		show.Close()
-		return rollError(d, roll.Cloud, nodes, done, stopped && slots != nil, err)
-	}
-	show.Done("Rolled " + what)
-	return nil
-}
-
 // rollable refuses nodes that this command does not replace.
 func rollable(spec *stacks.Spec, names []string) error {
 	known := slotNames(spec)
@@ -239,7 +183,7 @@ func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string 
 	for _, role := range []api.Role{api.RoleMain, api.RoleData} {
 		some := lists.Filter(nodes, func(n api.Identity) bool { return n.Role == role })
 		if len(some) > 0 {
-			lines = append(lines, s.Bold(names(some)), "  "+noticed(spec, role))
+			lines = append(lines, s.Bold(apply.NodeNames(some)), "  "+noticed(spec, role))
 		}
 	}
 	return lines
@@ -260,39 +204,52 @@ func noticed(spec *stacks.Spec, role api.Role) string {
 	return planview.InputOf(spec).NoticedOfRoll(role)
 }
 
-// rollError says how far the roll got. done is the number of replaced nodes. stopped is set if the machine of the next one
-// was already stopped.
-func rollError(d *session.Session, cloud string, nodes []api.Identity, done int, stopped bool, err error) error {
-	if !errors.Is(err, context.Canceled) {
-		left := ""
-		if done+1 < len(nodes) {
-			left = "\n  not started: " + names(nodes[done+1:])
+// beforeRoll completes what an interrupted roll has left, and returns the status. That is empty if the roll is to
+// repair the only main node.
+func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts rollOptions) (st api.Status, _ *stacks.Outputs, _ error) {
+	c, out, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return st, nil, err
+	}
+	defer c.Close()
+	if machines.NeedsRenewal(spec) {
+		err = apply.Prepare(ctx, d, spec, apply.Options{})
+	}
+	if err != nil || len(opts.nodes) == 1 && machines.SilentOnlyMain(ctx, c, out, opts.nodes[0]) {
+		return st, out, err
+	}
+	if machines.NeedsRenewal(spec) {
+		if out, err = apply.Renew(ctx, d, spec, "", opts.timeout); err != nil {
+			return st, nil, err
 		}
-		return ops.WithNext(fmt.Errorf("%w%s", view.WithCopies(d, err), left), fmt.Sprintf("%s shows when the stack is healthy again, then %s continues", d.Command("status --watch"), d.Command("roll")))
+		if c, err = d.Dial(out); err != nil {
+			return st, nil, err
+		}
+		defer c.Close()
 	}
-	what, rest := "replaced so far: "+names(nodes[:done]), nodes[done:]
-	if stopped {
-		what += "; " + cloud + " still replaces " + rest[0].Name
-		rest = rest[1:]
+	st, err = machines.StatusToRoll(ctx, d.Stack(c), spec, opts.timeout)
+	if err == nil && len(opts.nodes) == 0 {
+		st, err = machines.AwaitMissing(ctx, d.Stack(c), st, opts.timeout)
 	}
-	if len(rest) > 0 {
-		what += "; not started: " + names(rest)
-	}
-	return ops.WithNext(&cmdutil.CancelledError{What: what}, fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll")))
+	return st, out, err
 }
 
-func names(nodes []api.Identity) string {
-	all := lists.Map(nodes, func(n api.Identity) string { return n.Name })
-	return view.OrNone(strings.Join(all, ", "))
-}
-
-// Gate returns a function that waits for a node of a roll.
-func Gate(d *session.Session, outputs func() (*stacks.Outputs, error), wait func(context.Context, ops.Stack, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
-	last := ops.Last{Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() }, Connect: d.Connected}
-	return func(ctx context.Context, node api.Identity) error {
-		return view.WithCopies(d, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
-			_, err := wait(ctx, s, node)
-			return err
-		}))
+// finishUpdate is the roll of a stack whose updates replace all outdated nodes. Only an interrupted one leaves some.
+func finishUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	c, out, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
 	}
+	defer c.Close()
+	st, err := session.AskStatus(ctx, d, c)
+	if err != nil {
+		return err
+	}
+	ops.MarkOutdated(&st, out.Configs)
+	if len(ops.Outdated(st.Nodes)) == 0 {
+		d.Say("No changes: no node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
+		return nil
+	}
+	d.Say("An update has replaced only some nodes of stack %s. Continuing it.", spec.Stack)
+	return apply.Up(ctx, d, apply.Options{Confirmed: d.Global.Yes, Brief: true})
 }

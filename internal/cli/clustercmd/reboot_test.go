@@ -1,4 +1,4 @@
-package upcmd_test
+package clustercmd_test
 
 import (
 	"testing"

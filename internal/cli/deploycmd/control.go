@@ -1,4 +1,4 @@
-package upcmd
+package deploycmd
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
@@ -43,13 +44,13 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 				return err
 			})
 			if err == nil {
-				warnOfBroken(d, st)
+				apply.WarnOfBroken(d, st)
 			}
 			return err
 		},
 	}
-	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
-	addVerbose(d, cmd)
+	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "how long to wait")
+	apply.AddVerbose(d, cmd)
 	return cmd
 }
 
@@ -61,7 +62,7 @@ func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration
 		if !d.Verbose {
 			show.HideDetails()
 		}
-		work := shownRollout(d, show, nil, timeout)
+		work := apply.ShownRollout(d, show, nil, timeout)
 		work.Stack = d.Stack(c)
 		return run(work)
 	})

@@ -1,4 +1,4 @@
-package upcmd
+package deploycmd
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -109,8 +110,8 @@ The data in volumes does not return. Your Compose files stay as they are, so the
 		},
 	}
 	cmd.Flags().BoolVar(&runTasks, "run-tasks", false, "also run the old versions of tasks that run once")
-	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "time limit for the deployment")
-	addVerbose(d, cmd)
+	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "time limit for the deployment")
+	apply.AddVerbose(d, cmd)
 	return cmd
 }
 

@@ -1,4 +1,4 @@
-package upcmd_test
+package clustercmd_test
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
@@ -15,20 +14,9 @@ import (
 	"devctl/stacks"
 )
 
-// newScaleWorld returns a stack on AWS with two workers.
-func newScaleWorld(t *testing.T) *clitest.World {
-	t.Helper()
-	w := clitest.NewWorld(t)
-	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
-	w.Environ["DEVCTL_STACK"] = "prod"
-	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	w.Cluster.Scale = func(int) (api.WorkersResponse, error) { return api.WorkersResponse{Before: 2}, nil }
-	return w
-}
-
 func TestScale(t *testing.T) {
 	t.Parallel()
-	w := newScaleWorld(t)
+	w := clitest.NewAWSWorld(t)
 	r := w.Run("scale", "worker", "2").Want(t, 0)
 	if d := cmp.Diff("12:00:00 Stack prod already has 2 workers\n12:00:00 Stack prod has 2 workers in 0.0s\n", r.Err); d != "" {
 		t.Error(d)
@@ -50,13 +38,13 @@ func TestScaleRefuses(t *testing.T) {
 		"worker 7":    `stack "prod" may have 2 to 6 workers, not 7`,
 		"wroker 3":    `there are no nodes of role "wroker"; did you mean "worker"? (use worker)`,
 	} {
-		w := newScaleWorld(t)
+		w := clitest.NewAWSWorld(t)
 		w.Run(strings.Fields("scale "+args)...).Want(t, 2, want, "next: devctl scale --help")
 		if len(w.Cluster.Scaled) > 0 {
 			t.Errorf("%s: the controllers were asked", args)
 		}
 	}
-	w := newScaleWorld(t)
+	w := clitest.NewAWSWorld(t)
 	w.Run("scale", "data", "4").Want(t, 1, "the number of data nodes is in the spec: devctl:nodes.data.count", "next: change it there, then devctl -s prod up")
 	w.Environ["DEVCTL_STACK"] = "local"
 	w.Run("scale", "worker", "3").Want(t, 1, `the number of workers of stack "local" is in the spec: devctl:nodes.worker.min`, "next: change it there, then devctl up")
@@ -67,7 +55,7 @@ func TestScaleRefuses(t *testing.T) {
 
 func TestScaleDataOnDigitalOcean(t *testing.T) {
 	t.Parallel()
-	w := newScaleWorld(t)
+	w := clitest.NewAWSWorld(t)
 	w.Write("stacks/Pulumi.prod.yaml", strings.Replace(clitest.ExampleSpecs[stacks.ProviderDigitalOcean], "count: 4", "count: 4, max: 5, disk: 20GiB", 1))
 	spec := w.Spec("prod")
 	for _, secret := range spec.Secrets() {
@@ -81,11 +69,11 @@ func TestScaleDataOnDigitalOcean(t *testing.T) {
 	}
 	w.Env.Outputs["nodes"] = engine.Output{Value: map[string]any{"data-4": "10.10.0.4", "data-5": "10.10.0.5"}}
 	w.Env.Outputs["disks"] = engine.Output{Value: map[string]any{"data-5": map[string]any{"id": "five"}}}
-	w.Env.PreviewEvents = []engine.Event{planned(engine.OpDelete, "index:Droplet", "data-5"), planned(engine.OpDelete, "index:Volume", "disk-data-5")}
+	w.Env.PreviewEvents = []engine.Event{clitest.Planned(engine.OpDelete, "index:Droplet", "data-5"), clitest.Planned(engine.OpDelete, "index:Volume", "disk-data-5")}
 	w.Cluster.Volumes = map[string]string{"cache_redis": "data-5/five"}
 	for range 2 { // the second time, the spec already has the number
 		w.Run("scale", "data", "4", "--yes").Want(t, 1, "delete disk-data-5, nothing was changed: it contains volume cache_redis")
 	}
-	w.Env.PreviewEvents = append(w.Env.PreviewEvents, planned(engine.OpDelete, "index:Volume", "disk-data-4"))
+	w.Env.PreviewEvents = append(w.Env.PreviewEvents, clitest.Planned(engine.OpDelete, "index:Volume", "disk-data-4"))
 	w.Run("scale", "data", "4", "--yes").Want(t, 1, "cannot be restored, nothing was changed:\n  disk-data-4 is deleted\n")
 }

@@ -1,4 +1,4 @@
-package upcmd_test
+package clustercmd_test
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/cmdutil"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops/machines"
 	"devctl/stacks"
@@ -31,7 +31,7 @@ func newRollWorld(t *testing.T) *rollWorld {
 	w := &rollWorld{World: clitest.NewWorld(t), onEnd: func() {}}
 	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
 	w.Environ["DEVCTL_STACK"] = "prod"
-	w.Cluster.Statuses, w.Env.Outputs = []api.Status{agedStatus()}, withConfigs(testConfigs)
+	w.Cluster.Statuses, w.Env.Outputs = []api.Status{clitest.OutdatedStatus()}, clitest.OutputsWithConfigs(clitest.Configs)
 	w.Fake.Slots = func(context.Context, *stacks.Spec) (driver.Slots, error) { return w, nil }
 	return w
 }
@@ -58,7 +58,7 @@ func (w *rollWorld) Replace(_ context.Context, machine string) error {
 	defer w.Cluster.Mu.Unlock()
 	nodes := slices.Clone(w.Cluster.Statuses[0].Nodes)
 	i := slices.IndexFunc(nodes, func(n api.NodeStatus) bool { return n.ID == machine })
-	if nodes[i].ID, nodes[i].Config = "i-new-"+nodes[i].Name, testConfigs[nodes[i].Role]; w.lost {
+	if nodes[i].ID, nodes[i].Config = "i-new-"+nodes[i].Name, clitest.Configs[nodes[i].Role]; w.lost {
 		nodes = slices.Delete(nodes, i, i+1)
 	}
 	w.Cluster.Statuses[0].Nodes = nodes
@@ -109,7 +109,7 @@ func TestRollAsks(t *testing.T) {
 func TestRollWaitsForTheOthers(t *testing.T) {
 	t.Parallel()
 	w := newRollWorld(t)
-	bad := agedStatus()
+	bad := clitest.OutdatedStatus()
 	bad.Etcd.Healthy = 2 // another main node is missing
 	good := w.Cluster.Statuses[0]
 	w.Cluster.Statuses = []api.Status{bad, bad, bad, good}
@@ -198,14 +198,14 @@ func TestNothingSparesTheOnlyCopy(t *testing.T) {
 	w.Cluster.Statuses = []api.Status{alone}
 	const want = "data-1 has the only copy of the Redis slots 0-5460, so it was not changed: " +
 		`set devctl:redis.replicas above 0, run "devctl deploy", then try again`
-	if err := upcmd.Gate(w.Session, outputs, machines.WaitReplaceable)(t.Context(), node); err == nil || err.Error() != want {
+	if err := apply.Gate(w.Session, outputs, machines.WaitReplaceable)(t.Context(), node); err == nil || err.Error() != want {
 		t.Errorf("error = %v\nwant    %s", err, want)
 	}
 	// While a change is in progress, a copy may still be created.
 	unsettled := alone
 	unsettled.Settled = false
 	w.Cluster.Statuses = []api.Status{unsettled, clitest.Status()}
-	if err := upcmd.Gate(w.Session, outputs, machines.WaitReplaceable)(t.Context(), node); err != nil {
+	if err := apply.Gate(w.Session, outputs, machines.WaitReplaceable)(t.Context(), node); err != nil {
 		t.Error(err)
 	}
 }

@@ -1,4 +1,4 @@
-package upcmd
+package deploycmd
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
@@ -70,7 +71,7 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 	}
 	show := d.Display()
 	defer show.Close()
-	work, err := Redeployment(d, show, spec, out, opts.timeout)
+	work, err := apply.Redeployment(d, show, spec, out, opts.timeout)
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 	if err != nil {
 		return err
 	}
-	if err := awaitHosts(cmd.Context(), d, spec, out, &whole, st.Name); err != nil {
+	if err := apply.AwaitHosts(cmd.Context(), d, spec, out, &whole, st.Name); err != nil {
 		return err
 	}
 	for _, url := range st.URLs {
@@ -107,7 +108,7 @@ func previewAs(ctx context.Context, d *session.Session, work deploy.Deploy, opts
 	in := planview.InputOf(work.Spec)
 	in.Deployment = (*planview.Deployment)(&found)
 	whole := "deploy --as " + opts.as.name + " --preview --verbose"
-	if err := printPlan(d, opts.format, folded(planview.New(in), d.Verbose), whole); err != nil {
+	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), d.Verbose), whole); err != nil {
 		return err
 	}
 	if len(found.Obstacles) > 0 {
@@ -221,7 +222,7 @@ succeeds if there is no such environment, because that may have expired.`,
 			return runEnvRemove(cmd.Context(), d, name, timeout)
 		}),
 	}
-	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
+	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "how long to wait")
 	return cmd
 }
 

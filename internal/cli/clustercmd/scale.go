@@ -1,4 +1,4 @@
-package upcmd
+package clustercmd
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/suggest"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
@@ -119,7 +120,7 @@ func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout tim
 		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)
 	}
 	d.Say("Set devctl:nodes.data.count from %d to %d in %s.", spec.Nodes.Data.Count, count, file)
-	return runUp(cmd.Context(), d, Options{Timeout: timeout, Confirmed: d.Global.Yes, shrinks: true})
+	return apply.Up(cmd.Context(), d, apply.Options{Timeout: timeout, Confirmed: d.Global.Yes, Shrinks: true})
 }
 
 // scalable returns the asked number of workers, or an error if this command cannot change it.

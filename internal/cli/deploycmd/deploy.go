@@ -1,37 +1,29 @@
-package upcmd
+// Package deploycmd has the commands that deploy, roll back and control your services. They change no machine.
+package deploycmd
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"devctl/api"
-	"devctl/images"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/completion"
 	"devctl/internal/cli/planview"
-	"devctl/internal/cli/progress"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/view"
-	"devctl/internal/ops"
-	"devctl/internal/ops/deploy"
-	"devctl/internal/ops/rollout"
 	"devctl/stacks"
 )
-
-const DeployTimeout = 5 * time.Minute
 
 type deployOptions struct {
 	timeout time.Duration
 	preview bool
-	format  previewFormat // of the preview
+	format  apply.PreviewFormat // of the preview
 	as      environmentOptions
 }
 
 func NewDeployCommand(d *session.Session) *cobra.Command {
-	opts := deployOptions{format: previewText}
+	opts := deployOptions{format: apply.PreviewText}
 	cmd := &cobra.Command{
 		Use:   "deploy [SERVICE...]",
 		Short: "Build and deploy your services on an existing stack",
@@ -88,28 +80,14 @@ needs --take-over.`,
 			return runDeploy(cmd.Context(), d, opts)
 		},
 	}
-	cmdutil.AddTimeout(cmd, &opts.timeout, DeployTimeout, "time limit for the deployment")
+	cmdutil.AddTimeout(cmd, &opts.timeout, apply.DeployTimeout, "time limit for the deployment")
 	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
-	addVerbose(d, cmd)
+	apply.AddVerbose(d, cmd)
 	opts.as.addTo(cmd)
-	addPull(d, cmd)
-	addTakeOver(d, cmd)
-	addPreviewFormat(cmd, &opts.format)
+	apply.AddPull(d, cmd)
+	apply.AddTakeOver(d, cmd)
+	apply.AddPreviewFormat(cmd, &opts.format)
 	return cmd
-}
-
-func addVerbose(d *session.Session, cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&d.Verbose, "verbose", "v", false, "also show the units and files of services, and each event")
-}
-
-func addTakeOver(d *session.Session, cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&d.TakeOver, "take-over", false, "replace the services that another project or repository has deployed")
-}
-
-// addPull adds the flags that choose the images of services.
-func addPull(d *session.Session, cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&d.Pull, "pull", false, "use the newest images and base images for your services")
-	addImagesFrom(d, cmd)
 }
 
 func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) error {
@@ -121,7 +99,7 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 	d.SayNotes(spec)
 	show := d.Display()
 	defer show.Close()
-	work, err := Redeployment(d, show, spec, out, opts.timeout)
+	work, err := apply.Redeployment(d, show, spec, out, opts.timeout)
 	if err != nil {
 		return err
 	}
@@ -141,23 +119,8 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 	if !changed {
 		d.Say("No changes: deployment %s of stack %s runs.", st.Deployed, spec.Stack)
 	}
-	warnOfBroken(d, st)
-	return awaitHosts(ctx, d, spec, out, &st, "")
-}
-
-// warnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.
-func warnOfBroken(d *session.Session, st api.Status) {
-	for _, s := range st.Within("").Services {
-		if s.Stopped {
-			d.Say("Service %s is stopped; %s starts it.", s.Name, d.Command("service start "+s.Name))
-		}
-		if u := s.Pending; u != nil && u.Sub == api.SubClosed {
-			d.Warnf("%s, so its published port does not answer.", u.Cause)
-		}
-		if s.Ready < s.Instances {
-			d.Warnf("service %s has %d of %d instances ready; %s shows why.", s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
-		}
-	}
+	apply.WarnOfBroken(d, st)
+	return apply.AwaitHosts(ctx, d, spec, out, &st, "")
 }
 
 // deployable returns the spec and the outputs of a stack that is up, and locks it. Without its state there is no lock: the
@@ -193,12 +156,12 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 	}
 	d.SayNotes(spec)
 	in := planview.InputOf(spec)
-	found := previewDeployment(ctx, d, spec)
+	found := apply.PreviewDeployment(ctx, d, spec)
 	if found.Unknown != "" {
-		return unknown(d, spec.Stack, found)
+		return apply.UnknownDeploymentError(d, spec.Stack, found)
 	}
 	in.Deployment = (*planview.Deployment)(&found)
-	if err := printPlan(d, opts.format, folded(planview.New(in), d.Verbose), "deploy --preview --verbose"); err != nil {
+	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), d.Verbose), "deploy --preview --verbose"); err != nil {
 		return err
 	}
 	return found.Check()
@@ -210,41 +173,4 @@ func checkNewest(ctx context.Context, d *session.Session, spec *stacks.Spec) err
 		return nil
 	}
 	return d.CheckNewest(ctx, spec.Stack)
-}
-
-// deployment returns the deployment of a spec.
-func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration,
-	load func() (*images.Set, error)) (deploy.Deploy, error) {
-	set, err := load()
-	work := shownRollout(d, show, spec, timeout)
-	work.Provider = spec.Provider
-	return deploy.Deploy{Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(), Rollout: work}, err
-}
-
-// shownRollout returns a rollout that shows its progress. spec may be nil.
-func shownRollout(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration) rollout.Rollout {
-	shown := view.NewRollout(show, d.ErrStyle(), spec)
-	return rollout.Rollout{Timeout: timeout, Event: shown.Event, Status: shown.Status, Started: func() {}}
-}
-
-// Redeployment is deployment for a stack that is up. Its caller closes the connection to the controllers.
-func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs, timeout time.Duration) (deploy.Deploy, error) {
-	if !d.Verbose {
-		show.HideDetails()
-	}
-	work, err := deployment(d, show, spec, timeout, d.DeployImages)
-	if err != nil {
-		return work, err
-	}
-	work.Outputs = out
-	work.Stack, err = d.Connected(out)
-	return work, err
-}
-
-// unknown returns the error of a comparison with a stack that does not say what runs on it.
-func unknown(d *session.Session, stack string, found deploy.Redeployment) error {
-	if found.Incompatible != nil {
-		return found.Incompatible
-	}
-	return ops.WithNext(fmt.Errorf("cannot find out what runs on stack %q: %s", stack, found.Unknown), d.Command("status")+" and "+d.Command("doctor")+" show more")
 }

@@ -1,4 +1,4 @@
-package upcmd
+package apply
 
 import (
 	"context"
@@ -35,7 +35,7 @@ func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec
 		return &ops.NextError{Err: err, Next: "check devctl:backups, correct the key with %s and %s, and run %s",
 			Commands: []string{"secrets set " + api.SecretStoreAccessKey, "secrets set " + api.SecretStoreSecretKey, "up"}}
 	default:
-		warnAboutBackups(d, fmt.Sprintf("the stack may have no backup: %s; %s takes one", err, d.Command("backup create")))
+		WarnAboutBackups(d, fmt.Sprintf("the stack may have no backup: %s; %s takes one", err, d.Command("backup create")))
 	}
 	return nil
 }
@@ -56,11 +56,41 @@ func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec,
 	moved := place.LacksOwn && now.Status.Backups.Last != nil
 	switch {
 	case place.Foreign != "":
-		warnAboutBackups(d, fmt.Sprintf(foreignBackups, catalog.KeptIn(), place.Foreign))
+		WarnAboutBackups(d, fmt.Sprintf(foreignBackups, catalog.KeptIn(), place.Foreign))
 	case moved:
 		if _, err := backups.Create(ctx, s, time.Hour); err != nil {
 			return moved, fmt.Errorf("%w: %w", errFirstBackup, err)
 		}
 	}
 	return moved, err
+}
+
+// warnOfBucketRule warns if the bucket would delete backups too early. It stops no update, which may be a repair.
+// isNew is set for the first update with this bucket.
+func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec, isNew bool) {
+	days, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
+	ownStore := spec.Backups.Endpoint != "" // on clouds, `cloud setup` creates the rule
+	tooShort := err != nil && !errors.Is(err, backups.ErrRetentionUnknown) && !errors.Is(err, backups.ErrKeepsVersions)
+	switch {
+	case ctx.Err() != nil:
+	case ownStore && !isNew && !tooShort: // once is enough, because some stores only show their rules to admins
+	case err != nil:
+		WarnAboutBackups(d, err.Error())
+	case days == 0 && ownStore:
+		d.Warnf("bucket %s will keep growing: give it a rule that deletes files after %d days.",
+			spec.Backups.Bucket, backups.RetentionDays(spec))
+	}
+}
+
+// warnOfBackupsOnServer warns if the only backups are on the machine that also has the data.
+func warnOfBackupsOnServer(d *session.Session, spec *stacks.Spec) {
+	if len(spec.Servers) == 1 && spec.BackupFolder() == "" {
+		WarnAboutBackups(d, "the backups are only on the disk of "+spec.Mains()[0].Name+", and are lost with it. "+
+			"To keep them in any S3-compatible store, add the line `devctl:backups: {bucket: NAME, endpoint: URL}`")
+	}
+}
+
+// WarnAboutBackups also prints with --quiet, because data may be lost.
+func WarnAboutBackups(d *session.Session, text string) {
+	fmt.Fprintf(d.Streams.Err, "%s%s.\n", d.ErrStyle().Warn("warning: "), text)
 }

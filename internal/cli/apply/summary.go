@@ -1,4 +1,4 @@
-package upcmd
+package apply
 
 import (
 	"context"
@@ -20,11 +20,11 @@ import (
 	"devctl/stacks"
 )
 
-// publishAndWrite lets this machine's programs reach a stack, and prints its addresses.
-func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
+// PublishAndWrite lets this machine's programs reach a stack, and prints its addresses.
+func PublishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
 	unreachable := d.PublishAll(ctx, spec, now.Outputs, now.Status)
 	if unreachable == nil {
-		if err := awaitHosts(ctx, d, spec, now.Outputs, &now.Status, ""); err != nil {
+		if err := AwaitHosts(ctx, d, spec, now.Outputs, &now.Status, ""); err != nil {
 			return err
 		}
 	}
@@ -111,4 +111,49 @@ func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []stri
 		lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
 	}
 	return lines
+}
+
+// afterLostServer says what clients notice if nothing leads them away from a lost server.
+func afterLostServer(spec *stacks.Spec, out *stacks.Outputs) []string {
+	if len(out.Addresses) < 2 || !spec.HasFixedRecords() {
+		return nil
+	}
+	return []string{
+		"",
+		"If a server is lost, clients that get its address wait or fail until you delete its A records.",
+		"  Put your hosting company's load balancer in front, and name it in devctl:endpoint.balancers.",
+		"  With devctl:dns in the spec, the records follow the servers that answer.",
+		"  On a shared LAN, devctl:endpoint.address moves one address between the servers.",
+	}
+}
+
+// onOneMachine returns the lines that say what a stack of working main nodes loses with one machine.
+func onOneMachine(d *session.Session, spec *stacks.Spec, st api.Status) []string {
+	if len(st.Nodes) == 1 && len(st.Missing) == 0 && st.Nodes[0].Works {
+		return []string{"", "Everything runs on " + st.Nodes[0].Name + ". To keep serving without it, the stack needs " +
+			forFailover(compose.WithServices(*spec, d.Environ())) + "."}
+	}
+	var lines []string
+	for _, row := range st.Kinds {
+		if row.Name == api.OneCopyRow {
+			lines = append(lines, "  "+row.Text)
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	head := "This data is still on one machine (" + d.Command("status") + " shows the current list):"
+	return append([]string{"", d.OutStyle().Warn(head)}, lines...)
+}
+
+// forFailover lists what a stack of one machine needs to keep serving without it.
+func forFailover(spec *stacks.Spec) string {
+	needs := []string{"three machines"}
+	if slices.ContainsFunc(spec.Composed, func(s api.Service) bool { return len(s.Volumes) > 0 }) {
+		needs = append(needs, "volumes with `replicated: true`")
+	}
+	if spec.HasFixedRecords() {
+		needs = append(needs, "a load balancer (devctl:endpoint.balancers) or DNS that follows (devctl:dns)")
+	}
+	return strings.Join(needs, ", and ")
 }

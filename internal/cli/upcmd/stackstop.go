@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/api"
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -43,7 +43,7 @@ func NewStackStartCommand(d *session.Session) *cobra.Command {
 		Args:    cmdutil.Exactly(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStart(cmd.Context(), d, timeout) },
 	}
-	cmdutil.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait until the stack is healthy")
+	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "how long to wait until the stack is healthy")
 	return cmd
 }
 
@@ -90,64 +90,19 @@ func runStackStop(ctx context.Context, d *session.Session) error {
 func runStackStart(ctx context.Context, d *session.Session, timeout time.Duration) error {
 	d.PublishLater = true
 	return withLocalStack(ctx, d, func(spec *stacks.Spec, out *stacks.Outputs) error {
-		st, err := resume(ctx, d, spec.Stack, out, timeout)
+		st, err := apply.Resume(ctx, d, spec.Stack, out, timeout)
 		if err != nil {
 			return ops.WithNext(err, "%s shows more, and %s repairs the stack", "status", "up")
 		}
-		return publishAndWrite(ctx, d, spec, provision.Running{Outputs: out, Status: st, Changed: true})
+		return apply.PublishAndWrite(ctx, d, spec, provision.Running{Outputs: out, Status: st, Changed: true})
 	})
-}
-
-// resume starts the machines of a stack, and waits until it is healthy.
-func resume(ctx context.Context, d *session.Session, stack string, out *stacks.Outputs, timeout time.Duration) (api.Status, error) {
-	show := d.Display()
-	defer show.Close()
-	show.Start("Starting stack " + stack)
-	if err := d.Host.Resume(ctx, stack); err != nil {
-		return api.Status{}, err
-	}
-	s, err := d.Connected(out)
-	if err != nil {
-		return api.Status{}, err
-	}
-	defer s.API.Close()
-	st, err := s.WaitResumed(ctx, timeout)
-	if err == nil {
-		show.Done("Started stack " + stack)
-	}
-	return st, err
-}
-
-func isParked(ctx context.Context, d *session.Session, spec *stacks.Spec) (bool, error) {
-	if spec == nil || d.Driver(spec.Provider).Host == nil {
-		return false, nil
-	}
-	return d.Host.Parked(ctx, spec.Stack)
 }
 
 // checkCanBackUp refuses to destroy a stopped stack, which would lose all changes since its last backup.
 func checkCanBackUp(ctx context.Context, d *session.Session, spec *stacks.Spec, opts destroyOptions) error {
-	if parked, err := isParked(ctx, d, spec); err != nil || !parked || opts.noBackup {
+	if parked, err := apply.IsParked(ctx, d, spec); err != nil || !parked || opts.noBackup {
 		return err
 	}
 	err := fmt.Errorf("stack %q is stopped and cannot take a last backup, nothing was changed", spec.Stack)
 	return ops.WithNext(err, "run %s first, or %s", "stack start", "destroy --no-backup")
-}
-
-// resumePatience is how long an update waits for a stopped stack to become healthy. The update may be its repair.
-const resumePatience = time.Minute
-
-// resumeIfParked starts a stopped stack, because an update must know what runs on it.
-func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	if parked, err := isParked(ctx, d, spec); err != nil || !parked {
-		return err
-	}
-	out, err := session.ReadOutputs(ctx, d, spec.Stack)
-	if err != nil || out == nil { // the update refuses the machines of another state
-		return err
-	}
-	if _, err := resume(ctx, d, spec.Stack, out, resumePatience); err != nil && ctx.Err() == nil {
-		d.Warnf("%s", err)
-	}
-	return ctx.Err()
 }

@@ -1,4 +1,4 @@
-package upcmd
+package clustercmd
 
 import (
 	"context"

@@ -1,0 +1,3 @@
+package apply
+
+var Renewal = renewal

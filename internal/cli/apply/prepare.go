@@ -1,0 +1,80 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// Prepare checks that this project and this devctl may update the stack, and adds the key of its variables to the spec.
+func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Options) error {
+	if err := d.CheckNameFree(ctx, spec.Stack); err != nil {
+		return err
+	}
+	if err := refuseExample(ctx, d, spec); err != nil {
+		return err
+	}
+	if opts.rebuild != nil { // a lost stack has no machines to keep, and gets the key in its backup
+		return nil
+	}
+	if err := refuseExpiringState(ctx, d, spec); err != nil {
+		return err
+	}
+	if !opts.NewBuild {
+		if err := d.CheckBuild(ctx, spec.Stack); err != nil {
+			return err
+		}
+	}
+	return d.AdoptVariables(ctx, spec)
+}
+
+// refuseExample refuses to create a stack with the placeholders of an example. An existing stack only gets warnings.
+func refuseExample(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	problems := spec.ExampleValues()
+	if len(problems) == 0 || IsUp(ctx, d, spec.Stack) {
+		return nil
+	}
+	return &stacks.SpecError{Problems: problems, Next: "replace these values, and run the command again"}
+}
+
+// refuseExpiringState refuses to create a stack whose state the backups' rule would delete. An existing stack only gets
+// a warning, also if an interrupted update has left its outputs incomplete.
+func refuseExpiringState(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	problems := spec.StateAmongBackups()
+	if len(problems) == 0 {
+		return nil
+	}
+	if last, err := session.ReadOutputs(ctx, d, spec.Stack); err != nil || last != nil {
+		return nil
+	}
+	return &stacks.SpecError{Problems: problems, Next: "name another bucket, and run the command again"}
+}
+
+// IsUp reports whether an update of the stack has ever finished.
+func IsUp(ctx context.Context, d *session.Session, stack string) bool {
+	last, err := session.ReadOutputs(ctx, d, stack)
+	return err == nil && last != nil
+}
+
+// checkServersLeft refuses to update a stack that has lost most of its servers. It needs their survey.
+func checkServersLeft(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	away, all := len(spec.Away), len(spec.Servers)
+	if away == 0 || 2*away < all {
+		return nil
+	}
+	return d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+		if _, err := ops.Ask(ctx, s.API.Status); err == nil || ctx.Err() != nil { // only SSH may be closed
+			return ctx.Err()
+		}
+		err := fmt.Errorf("nothing was changed: stack %q does not work without %s", spec.Stack, strings.Join(spec.Away, ", "))
+		const next = "start the servers; if they are lost, give their names in devctl:servers to new ones, and run "
+		if away == all {
+			return ops.WithNext(err, next+"%s and %s", "destroy", "recover")
+		}
+		return ops.WithNext(err, next+"%s", "etcd snapshot restore --latest")
+	})
+}

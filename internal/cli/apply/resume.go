@@ -1,0 +1,55 @@
+package apply
+
+import (
+	"context"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/stacks"
+)
+
+// Resume starts the machines of a stack, and waits until it is healthy.
+func Resume(ctx context.Context, d *session.Session, stack string, out *stacks.Outputs, timeout time.Duration) (api.Status, error) {
+	show := d.Display()
+	defer show.Close()
+	show.Start("Starting stack " + stack)
+	if err := d.Host.Resume(ctx, stack); err != nil {
+		return api.Status{}, err
+	}
+	s, err := d.Connected(out)
+	if err != nil {
+		return api.Status{}, err
+	}
+	defer s.API.Close()
+	st, err := s.WaitResumed(ctx, timeout)
+	if err == nil {
+		show.Done("Started stack " + stack)
+	}
+	return st, err
+}
+
+func IsParked(ctx context.Context, d *session.Session, spec *stacks.Spec) (bool, error) {
+	if spec == nil || d.Driver(spec.Provider).Host == nil {
+		return false, nil
+	}
+	return d.Host.Parked(ctx, spec.Stack)
+}
+
+// resumePatience is how long an update waits for a stopped stack to become healthy. The update may be its repair.
+const resumePatience = time.Minute
+
+// resumeIfParked starts a stopped stack, because an update must know what runs on it.
+func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	if parked, err := IsParked(ctx, d, spec); err != nil || !parked {
+		return err
+	}
+	out, err := session.ReadOutputs(ctx, d, spec.Stack)
+	if err != nil || out == nil { // the update refuses the machines of another state
+		return err
+	}
+	if _, err := Resume(ctx, d, spec.Stack, out, resumePatience); err != nil && ctx.Err() == nil {
+		d.Warnf("%s", err)
+	}
+	return ctx.Err()
+}

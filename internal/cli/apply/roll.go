@@ -1,0 +1,146 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/progress"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
+	"devctl/stacks"
+)
+
+// RollTimeout is how long a replacement may take: the old machine stops, its group notices, the new machine boots and
+// gets its data.
+const RollTimeout = 20 * time.Minute
+
+// RollNodes replaces the machines of nodes, and shows the progress.
+func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
+	show := d.Display()
+	defer func() { show.Close() }()
+	stack, err := d.Connected(out)
+	if err != nil {
+		return err
+	}
+	defer func() { stack.API.Close() }()
+	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
+	show.Start("Rolling " + what)
+	began, first := d.Now(), show // Finishing runs in another goroutine
+	roll := machines.Roll{
+		Cloud: cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
+		Stack: stack, Machines: slots, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
+		Silent: len(nodes) == 1 && machines.SilentOnlyMain(ctx, stack.API, out, nodes[0].Name),
+		Renew: func(ctx context.Context, node api.Identity) (ops.Stack, error) {
+			show.Close() // the engine shows its own steps
+			out, err := Renew(ctx, d, spec, node.Name, timeout)
+			if err != nil {
+				return stack, err
+			}
+			show = d.Display()
+			show.Start("Rolling " + what)
+			moved, err := d.Connected(out)
+			if err == nil {
+				stack.API.Close()
+				stack = moved
+			}
+			return stack, err
+		},
+		Replaced: func(node api.Identity, id string) {
+			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, progress.Elapsed(d.Now().Sub(began))))
+			began = d.Now()
+		},
+		Finishing: func(node api.Identity) {
+			text := "Interrupted: finishing " + node.Name + ". Ctrl-C again stops at once."
+			if !first.Print(progress.Warn, text) {
+				fmt.Fprintln(d.Streams.Err, text)
+			}
+		},
+	}
+	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
+		show.Close()
+		return rollError(d, roll.Cloud, nodes, done, stopped && slots != nil, err)
+	}
+	show.Done("Rolled " + what)
+	return nil
+}
+
+// rollError says how far the roll got. done is the number of replaced nodes. stopped is set if the machine of the next one
+// was already stopped.
+func rollError(d *session.Session, cloud string, nodes []api.Identity, done int, stopped bool, err error) error {
+	if !errors.Is(err, context.Canceled) {
+		left := ""
+		if done+1 < len(nodes) {
+			left = "\n  not started: " + NodeNames(nodes[done+1:])
+		}
+		return ops.WithNext(fmt.Errorf("%w%s", view.WithCopies(d, err), left), fmt.Sprintf("%s shows when the stack is healthy again, then %s continues", d.Command("status --watch"), d.Command("roll")))
+	}
+	what, rest := "replaced so far: "+NodeNames(nodes[:done]), nodes[done:]
+	if stopped {
+		what += "; " + cloud + " still replaces " + rest[0].Name
+		rest = rest[1:]
+	}
+	if len(rest) > 0 {
+		what += "; not started: " + NodeNames(rest)
+	}
+	return ops.WithNext(&cmdutil.CancelledError{What: what}, fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll")))
+}
+
+func NodeNames(nodes []api.Identity) string {
+	all := lists.Map(nodes, func(n api.Identity) string { return n.Name })
+	return view.OrNone(strings.Join(all, ", "))
+}
+
+// Renew lets the engine replace the machine of a node, see provision.Renewal.
+func Renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node string, timeout time.Duration) (*stacks.Outputs, error) {
+	last, err := d.Outputs(ctx, spec.Stack)
+	if err != nil {
+		return nil, err
+	}
+	env, err := d.Renew(ctx, spec, node)
+	if err != nil {
+		return nil, err
+	}
+	defer env.Close()
+	previewer, err := Previewer(d, spec, env)
+	if err != nil {
+		return nil, err
+	}
+	return provision.Renewal{
+		Up:   provision.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack)},
+		Node: node, Timeout: timeout,
+		Ask: func(ctx context.Context) error {
+			return d.Prompt().Confirm(ctx, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
+		},
+		Operate: func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
+			show := d.Display()
+			defer show.Close()
+			show.HideDetails()
+			return d.Operate(show)(ctx, op, title, done)
+		},
+	}.Run(ctx, last)
+}
+
+// Gate returns a function that waits for a node of a roll.
+func Gate(d *session.Session, outputs func() (*stacks.Outputs, error), wait func(context.Context, ops.Stack, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
+	last := ops.Last{Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() }, Connect: d.Connected}
+	return func(ctx context.Context, node api.Identity) error {
+		return view.WithCopies(d, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+			_, err := wait(ctx, s, node)
+			return err
+		}))
+	}
+}
