@@ -94,17 +94,20 @@ func connect(config Config, db *store.Store, authority pki.Pair) *controller {
 	if config.Fleet != nil {
 		config.Workers = fleet.Group{Store: db, Open: config.Fleet}
 	}
-	b := server.Backend{Store: db, Leading: new(atomic.Bool)}
+
+	backend := server.Backend{Store: db, Leading: new(atomic.Bool)}
 	var files *mainfiles.Files
 	if config.Disk != nil {
-		files = &mainfiles.Files{Backend: b, Disk: *config.Disk}
-		config.Images, config.Backups = files.OpenImages, files.BackupPlace
+		files = &mainfiles.Files{Backend: backend, Disk: *config.Disk}
+		config.Images = files.OpenImages
+		config.Backups = files.BackupPlace
 	}
-	c := &controller{Backend: b, config: config, authority: authority, files: files}
-	c.nodes = &nodeauth.Registry{Backend: b, Authority: authority, Lifetime: config.Lifetime}
-	c.users = access.API{Backend: b, Authority: authority, Nodes: c.nodes}
+
+	c := &controller{Backend: backend, config: config, authority: authority, files: files}
+	c.nodes = &nodeauth.Registry{Backend: backend, Authority: authority, Lifetime: config.Lifetime}
+	c.users = access.API{Backend: backend, Authority: authority, Nodes: c.nodes}
 	c.places = snapshots.Places{Store: db, Snapshots: config.Snapshots, Backups: config.Backups, Bucket: config.Bucket}
-	c.agents = relay.Agents{Backend: b, Transport: &http.Transport{
+	c.agents = relay.Agents{Backend: backend, Transport: &http.Transport{
 		TLSClientConfig: db.TLS, ResponseHeaderTimeout: server.RequestTimeout, IdleConnTimeout: time.Minute,
 	}}
 	return c
@@ -112,38 +115,47 @@ func connect(config Config, db *store.Store, authority pki.Pair) *controller {
 
 // Run serves the API and takes part in the election until ctx ends, then returns nil. It returns an error only if it
 // cannot start, for example because a certificate is missing or the address is in use.
-func Run(ctx context.Context, c Config) error {
-	at := func(port int) string { return kind.HostPort(c.Identity.Address, port) }
-	l, err := net.Listen("tcp", cmp.Or(c.Listen, at(api.ControllerPort)))
+func Run(ctx context.Context, config Config) error {
+	at := func(port int) string { return kind.HostPort(config.Identity.Address, port) }
+	listener, err := net.Listen("tcp", cmp.Or(config.Listen, at(api.ControllerPort)))
 	if err != nil {
 		return fmt.Errorf("listen for the controller API: %w", err)
 	}
-	return run(ctx, c, l, func(port int) (net.Listener, error) { return net.Listen("tcp", at(port)) }, kinds.Keepers)
+
+	listen := func(port int) (net.Listener, error) { return net.Listen("tcp", at(port)) }
+	return run(ctx, config, listener, listen, kinds.Keepers)
 }
 
-// run serves the API on l. listen opens the ports of the keepers' pages.
-func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (net.Listener, error), keepers func(kind.Controller) []kind.Keeper) error {
-	defer l.Close()
-	authority, err := pki.Load(c.CADir, "ca")
+// run serves the API on listener. listen opens the ports of the keepers' pages.
+func run(
+	ctx context.Context, config Config, listener net.Listener,
+	listen func(port int) (net.Listener, error), keepers func(kind.Controller) []kind.Keeper,
+) error {
+	defer listener.Close()
+
+	authority, err := pki.Load(config.CADir, "ca")
 	if err != nil {
 		return err
 	}
 	caExpires, err := authority.Expires()
 	if err != nil {
-		return err
+		return fmt.Errorf("read when the CA expires: %w", err)
 	}
-	serverTLS, err := pki.StoredServerTLS(authority.Cert, c.CertDir, "controller")
+
+	serverTLS, err := pki.StoredServerTLS(authority.Cert, config.CertDir, "controller")
 	if err != nil {
 		return err
 	}
-	clientTLS, err := pki.StoredClientTLS(authority.Cert, c.CertDir, "controller")
+	clientTLS, err := pki.StoredClientTLS(authority.Cert, config.CertDir, "controller")
 	if err != nil {
 		return err
 	}
-	endpoints, ownEndpoints := c.EtcdEndpoints, c.EtcdEndpoints
+
+	endpoints := config.EtcdEndpoints
+	ownEndpoints := config.EtcdEndpoints
 	if len(endpoints) == 0 {
-		endpoints = discovery.Endpoints(c.Mains)
-		ownEndpoints = discovery.Endpoints([]api.Peer{{Address: c.Identity.Address}})
+		endpoints = discovery.Endpoints(config.Mains)
+		ownEndpoints = discovery.Endpoints([]api.Peer{{Address: config.Identity.Address}})
 	}
 	etcd, err := discovery.Dial(endpoints, clientTLS)
 	if err != nil {
@@ -155,38 +167,41 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 		return err
 	}
 	defer ownMember.Close()
-	db := &store.Store{Etcd: etcd, TLS: clientTLS, Self: c.Identity, Mains: c.Mains, Log: c.Log}
+
+	db := &store.Store{Etcd: etcd, TLS: clientTLS, Self: config.Identity, Mains: config.Mains, Log: config.Log}
 	defer db.Close()
-	con := connect(c, db, authority)
+	con := connect(config, db, authority)
 	db.Keepers = keepers(con.forKeepers())
-	router := &server.Router{Routes: con.routes(caExpires), Access: con.users.RoleOf, Guard: con.checkOwner, Log: c.Log}
+	router := &server.Router{Routes: con.routes(caExpires), Access: con.users.RoleOf, Guard: con.checkOwner, Log: config.Log}
+
 	pages := map[net.Listener]http.Handler{}
 	all, secure := con.pages(router)
 	for port, page := range all {
-		l, err := listen(port)
+		pageListener, err := listen(port)
 		if err != nil {
 			return fmt.Errorf("listen for a web page: %w", err)
 		}
-		defer l.Close()
+		defer pageListener.Close()
 		if secure[port] != nil {
-			l = con.secure(ctx, l, serverTLS)
+			pageListener = con.secure(ctx, pageListener, serverTLS)
 		}
-		pages[l] = page
+		pages[pageListener] = page
 	}
 
 	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return con.Serve(gctx, l, router, serverTLS) })
-	for l, page := range pages {
-		g.Go(func() error { return con.Serve(gctx, l, page, nil) })
+	g.Go(func() error { return con.Serve(gctx, listener, router, serverTLS) })
+	for pageListener, page := range pages {
+		g.Go(func() error { return con.Serve(gctx, pageListener, page, nil) })
 	}
+
 	g.Go(func() error { return con.campaign(gctx) })
 	g.Go(func() error { return con.nodes.Enroll(gctx) })
-	g.Go(func() error { return discovery.Reap(gctx, etcd, c.Log) })
-	g.Go(func() error { return etcdmaintenance.KeepSpace(db).Run(gctx, c.Log) })
-	for _, k := range db.Keepers {
-		if k.Guard != nil {
+	g.Go(func() error { return discovery.Reap(gctx, etcd, config.Log) })
+	g.Go(func() error { return etcdmaintenance.KeepSpace(db).Run(gctx, config.Log) })
+	for _, keeper := range db.Keepers {
+		if keeper.Guard != nil {
 			g.Go(func() error {
-				k.Guard(gctx, leased.Keys{Client: ownMember})
+				keeper.Guard(gctx, leased.Keys{Client: ownMember})
 				return nil
 			})
 		}
@@ -196,8 +211,9 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 		g.Go(func() error { return con.files.KeepBackups(gctx) })
 		g.Go(func() error { return con.files.KeepSnapshots(gctx) })
 	}
-	if c.Ready != nil {
-		c.Ready() // the listener accepts connections; without a quorum, the API reports that
+
+	if config.Ready != nil {
+		config.Ready() // the listener accepts connections; without a quorum, the API reports that
 	}
 	if err := g.Wait(); ctx.Err() == nil {
 		return err

@@ -54,6 +54,7 @@ func (c *controller) campaign(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+
 		c.Log.Warn("not the leader, retrying the election", "error", err)
 		if err := retry.Wait(ctx); err != nil {
 			return err
@@ -67,49 +68,78 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	c.Leading.Store(true)
 	defer c.Leading.Store(false)
 
-	t := &store.Term{Store: c.Store, Elected: term.Holds, Lease: term.Lease}
-	l := &leader{
-		Term: t, con: c, wake: wake.New(), monitor: heartbeats.NewMonitor(time.Now()),
-		judge: &rollout.Judges{Term: t}, teller: &events.Teller{Term: t}, spares: scaling.NewSpareKeeper(t),
-		scaler:    &scaling.Scaler{Term: t, Workers: c.config.Workers, Usage: c.agents.Usage},
-		snapshots: &snapshots.Taker{Term: t, Places: c.places},
+	l := c.newLeader(term)
+	if err := l.prepare(ctx); err != nil {
+		return err
 	}
+	return l.run(ctx)
+}
+
+func (c *controller) newLeader(election discovery.Term) *leader {
+	term := &store.Term{Store: c.Store, Elected: election.Holds, Lease: election.Lease}
+	return &leader{
+		Term:      term,
+		con:       c,
+		wake:      wake.New(),
+		monitor:   heartbeats.NewMonitor(time.Now()),
+		judge:     &rollout.Judges{Term: term},
+		teller:    &events.Teller{Term: term},
+		spares:    scaling.NewSpareKeeper(term),
+		scaler:    &scaling.Scaler{Term: term, Workers: c.config.Workers, Usage: c.agents.Usage},
+		snapshots: &snapshots.Taker{Term: term, Places: c.places},
+	}
+}
+
+// prepare writes what etcd must have before the first pass.
+func (l *leader) prepare(ctx context.Context) error {
 	if err := l.MarkFormat(ctx); err != nil {
+		return fmt.Errorf("store the format of the keys: %w", err)
+	}
+	if err := l.con.nodes.Bootstrap(ctx); err != nil {
 		return err
 	}
-	if err := c.nodes.Bootstrap(ctx); err != nil {
-		return err
-	}
-	for _, p := range kinds.Passwords() {
-		if p.Former == "" {
+
+	for _, password := range kinds.Passwords() {
+		if password.Former == "" {
 			continue
 		}
-		if err := l.CreateSecret(ctx, p.Former); err != nil { // units need it, even before there is an old value
-			return fmt.Errorf("create the secret %s: %w", p.Former, err)
+		if err := l.CreateSecret(ctx, password.Former); err != nil { // units need it, even before there is an old value
+			return fmt.Errorf("create the secret %s: %w", password.Former, err)
 		}
 	}
+	return nil
+}
+
+// run runs the reconcile loop and the leader's background jobs, until ctx ends or one of them fails.
+func (l *leader) run(ctx context.Context) error {
+	config := l.con.config
 	g, ctx := errgroup.WithContext(ctx)
+
 	g.Go(func() error { return l.watch(ctx) })
 	g.Go(func() error { return l.reconcileLoop(ctx) })
 	g.Go(func() error { return l.suspects.Run(ctx, l.wake.Send) })
 	g.Go(func() error { return l.snapshots.Run(ctx) })
-	g.Go(func() error { return l.scaler.Run(ctx, c.config.scaleInterval) })
-	g.Go(func() error { return c.nodes.KeepUsers().Run(ctx, c.Log) })
-	g.Go(func() error { return etcdmaintenance.ReapMembers(c.Store).Run(ctx, c.Log) })
-	for _, k := range l.Keepers {
-		if k.Work != nil {
-			g.Go(func() error { return k.Work(ctx, l.forKeepers()) })
+	g.Go(func() error { return l.scaler.Run(ctx, config.scaleInterval) })
+	g.Go(func() error { return l.con.nodes.KeepUsers().Run(ctx, l.Log) })
+	g.Go(func() error { return etcdmaintenance.ReapMembers(l.Store).Run(ctx, l.Log) })
+
+	for _, keeper := range l.Keepers {
+		if keeper.Work != nil {
+			g.Go(func() error { return keeper.Work(ctx, l.forKeepers()) })
 		}
 	}
-	if c.config.Spares != nil {
-		g.Go(func() error { return l.spares.Run(ctx, c.config.Spares) })
+
+	// Only some providers let the controllers manage machines.
+	if config.Spares != nil {
+		g.Go(func() error { return l.spares.Run(ctx, config.Spares) })
 	}
-	if c.config.Fleet != nil {
-		g.Go(func() error { return fleet.ReplaceLost(t, c.config.Fleet).Run(ctx, c.Log) })
+	if config.Fleet != nil {
+		g.Go(func() error { return fleet.ReplaceLost(l.Term, config.Fleet).Run(ctx, l.Log) })
 	}
-	if c.config.Machines != nil {
-		g.Go(func() error { return fleet.ReportHung(t, c.config.Machines).Run(ctx, c.Log) })
+	if config.Machines != nil {
+		g.Go(func() error { return fleet.ReportHung(l.Term, config.Machines).Run(ctx, l.Log) })
 	}
+
 	return g.Wait()
 }
 
@@ -120,16 +150,16 @@ func (c *controller) forKeepers() kind.Controller {
 		Record: c.Record, Unavailable: c.Unavailable, Archives: kinds.Archives, Nodes: c.agents.Transport,
 		Users: c.users.Users, Needs: kinds.Needs, Leased: leased.Keys{Client: c.Etcd},
 		Status: func(ctx context.Context) (api.Status, error) {
-			_, st, err := status.Latest(ctx, c.Store)
-			return st, err
+			_, health, err := status.Latest(ctx, c.Store)
+			return health, err
 		},
 		List: func(ctx context.Context, prefix string) (map[string][]byte, error) {
 			found, err := discovery.List(ctx, c.Etcd, prefix)
 			return found.Values, err
 		},
 		Look: func(ctx context.Context) (kind.State, error) {
-			s, err := c.Look(ctx)
-			return s.ForKeepers(s.Now(c.Self.Name, time.Now())), err
+			cluster, err := c.Look(ctx)
+			return cluster.ForKeepers(cluster.Now(c.Self.Name, time.Now())), err
 		},
 	}
 }

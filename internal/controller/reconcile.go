@@ -28,16 +28,16 @@ import (
 )
 
 const (
-	debounce     = 100 * time.Millisecond // changes come in bursts
-	settledPause = 5 * time.Second        // between two passes when there is nothing to do
-	unsettled    = time.Second            // between two passes otherwise
-	busy         = 150 * time.Millisecond // between two passes while a keeper is in a hurry
-	busyFor      = 5 * time.Second        // how long the leader stays busy after that
+	debounce       = 100 * time.Millisecond // changes come in bursts
+	settledPause   = 5 * time.Second        // between two passes when there is nothing to do
+	unsettledPause = time.Second            // between two passes otherwise
+	hurriedPause   = 150 * time.Millisecond // between two passes while a keeper is in a hurry
+	hurryFor       = 5 * time.Second        // how long the leader hurries after a keeper has asked for it
 )
 
 // reconcileLoop reconciles after every change and at regular intervals, until ctx ends or another controller leads.
 func (l *leader) reconcileLoop(ctx context.Context) error {
-	var failure string // of the last pass, so that a lasting one is logged once
+	var lastFailure string // of the last pass, so that a lasting one is logged once
 	for {
 		begun := time.Now()
 		settled, err := l.reconcile(ctx)
@@ -46,31 +46,42 @@ func (l *leader) reconcileLoop(ctx context.Context) error {
 			return context.Cause(ctx)
 		case errors.Is(err, store.ErrDeposed):
 			return err
-		case err != nil && err.Error() != failure:
-			failure = err.Error()
+		case err != nil && err.Error() != lastFailure:
+			lastFailure = err.Error()
 			l.Log.Warn("reconcile failed, retrying", "error", err)
-		case err == nil && failure != "":
-			failure = ""
+		case err == nil && lastFailure != "":
+			lastFailure = ""
 			l.Log.Info("reconcile works again")
 		}
-		pause := unsettled
-		switch {
-		case settled:
-			pause = settledPause
-		case time.Since(l.hurried) < busyFor:
-			pause = busy
-		}
-		// After a slow pass, the processors are better used for the services that start.
-		if err := l.rest(ctx, min(max(debounce, 4*time.Since(begun)), pause, unsettled/2), pause); err != nil {
+
+		pause := l.pauseAfter(settled)
+		// After a slow pass, the CPUs are better used for the services that start.
+		minPause := max(debounce, 4*time.Since(begun))
+		minPause = min(minPause, pause, unsettledPause/2)
+		if err := l.rest(ctx, minPause, pause); err != nil {
 			return err
 		}
 	}
 }
 
-// rest waits until the pause is over or something changes, but at least for the first duration.
-func (l *leader) rest(ctx context.Context, least, pause time.Duration) error {
-	timer, begun := time.NewTimer(pause), time.Now()
+// pauseAfter returns the time between a pass and the next one, if nothing changes.
+func (l *leader) pauseAfter(settled bool) time.Duration {
+	switch {
+	case settled:
+		return settledPause
+	case time.Since(l.hurried) < hurryFor:
+		return hurriedPause
+	default:
+		return unsettledPause
+	}
+}
+
+// rest waits until the pause is over or something changes, but at least for minPause.
+func (l *leader) rest(ctx context.Context, minPause, pause time.Duration) error {
+	timer := time.NewTimer(pause)
 	defer timer.Stop()
+	begun := time.Now()
+
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -78,7 +89,8 @@ func (l *leader) rest(ctx context.Context, least, pause time.Duration) error {
 		return nil
 	case <-l.wake:
 	}
-	timer.Reset(least - time.Since(begun))
+
+	timer.Reset(minPause - time.Since(begun))
 	for {
 		select {
 		case <-ctx.Done():
@@ -90,56 +102,105 @@ func (l *leader) rest(ctx context.Context, least, pause time.Duration) error {
 	}
 }
 
-// reconcile makes one pass. A failed step does not stop the others. It returns all errors, joined.
+// passResult collects the events and errors of the steps of one pass.
+type passResult struct {
+	events []api.Event
+	errs   []error
+}
+
+func (r *passResult) record(step string, emitted []api.Event, err error) {
+	r.events = append(r.events, emitted...)
+	if err != nil {
+		r.errs = append(r.errs, fmt.Errorf("%s: %w", step, err))
+	}
+}
+
+// reconcile runs one pass. A failed step does not stop later ones. It returns all errors, joined.
 func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
-	s, err := l.Read(ctx)
+	cluster, err := l.Read(ctx)
 	if err != nil {
 		return false, err
 	}
-	s.Leading = true
-	errs := []error{l.forgetMachines(ctx, &s)}
-	l.scaler.Active.Store(s.Scales())
-	s.Floods = l.monitor.Floods(s.Told.Floods, time.Now())
-	s.Suspects = l.suspects.Among(s.Nodes)
-	s.Clocks = l.monitor.Wrong(s.Nodes, s.Told.Clocks)
-	l.Ahead.Store(int64(s.Clocks[l.Self.Name]))
-	var news []api.Event
-	step := func(told []api.Event, err error) { news, errs = append(news, told...), append(errs, err) }
-	if s.Deployment != nil {
-		if s.Deployed != s.Told.Deployed {
-			news = append(news, events.OfDeployment(s.Deployed))
-		}
-		// Keepers come first. Whether the next unit may change depends on its service as it is now, and not as it was one pass ago.
-		for _, k := range l.Keepers {
-			if k.Pass != nil {
-				step(k.Pass(ctx, l.forKeepers(), s.ForKeepers(l.Now())))
-			}
-		}
-		step(l.judge.Pass(ctx, &s))
-		step(runs.Keep(ctx, l.Term, &s))
-		errs = append(errs, l.keepCertificate(ctx, s), l.con.users.PublishSSHKeys(ctx, l.Term, s))
-		step(l.spares.Pass(ctx, &s))
-		step(assign.Pass(ctx, l.Term, l.con.nodes.Grant, &s, l.judge.Observed(s)))
-		errs = append(errs, assign.PublishPlacement(ctx, l.Term, s), l.snapshots.SaveLatest(s))
-		step(l.keepPasswords(ctx, &s))
+	cluster.Leading = true
+
+	var result passResult
+	err = l.forgetMachines(ctx, &cluster)
+	result.record("clean up replaced machines", nil, err)
+
+	l.scaler.Active.Store(cluster.Scales())
+	cluster.Floods = l.monitor.Floods(cluster.Told.Floods, time.Now())
+	cluster.Suspects = l.suspects.Among(cluster.Nodes)
+	cluster.Clocks = l.monitor.Wrong(cluster.Nodes, cluster.Told.Clocks)
+	l.Ahead.Store(int64(cluster.Clocks[l.Self.Name]))
+
+	if cluster.Deployment != nil {
+		l.reconcileDeployment(ctx, &cluster, &result)
 	}
-	st := status.Of(s, l.Self.Stack, s.Now(l.Self.Name, time.Now()))
-	errs = append(errs, l.teller.Tell(ctx, s, st, news))
-	err = errors.Join(errs...)
-	// A deployment during a fault also needs its snapshot, and the fault may last for days.
-	l.snapshots.Settled.Store(err == nil && (st.Settled || st.Applied && len(st.Missing) > 0))
-	return st.Settled && !rollout.TriesEnvironments(s), err
+
+	health := status.Of(cluster, l.Self.Stack, cluster.Now(l.Self.Name, time.Now()))
+	err = l.teller.Tell(ctx, cluster, health, result.events)
+	result.record("publish events", nil, err)
+	err = errors.Join(result.errs...)
+
+	// An outage can last days, so a deployment that is applied during one needs a snapshot too.
+	appliedDuringOutage := health.Applied && len(health.Missing) > 0
+	l.snapshots.Settled.Store(err == nil && (health.Settled || appliedDuringOutage))
+
+	return health.Settled && !rollout.TriesEnvironments(cluster), err
+}
+
+// reconcileDeployment runs the steps of a pass that need a deployment. They update cluster.
+func (l *leader) reconcileDeployment(ctx context.Context, cluster *state.State, result *passResult) {
+	if cluster.Deployed != cluster.Told.Deployed {
+		result.events = append(result.events, events.OfDeployment(cluster.Deployed))
+	}
+
+	// Keepers come first. Whether the next unit may change depends on its service as it is now, and not as it was one
+	// pass ago.
+	for _, keeper := range l.Keepers {
+		if keeper.Pass != nil {
+			emitted, err := keeper.Pass(ctx, l.forKeepers(), cluster.ForKeepers(l.Now()))
+			result.record("run a keeper", emitted, err)
+		}
+	}
+
+	emitted, err := l.judge.Pass(ctx, cluster)
+	result.record("evaluate rollouts", emitted, err)
+	emitted, err = runs.Keep(ctx, l.Term, cluster)
+	result.record("schedule tasks", emitted, err)
+
+	err = l.keepCertificate(ctx, *cluster)
+	result.record("renew the endpoint's certificate", nil, err)
+	err = l.con.users.PublishSSHKeys(ctx, l.Term, *cluster)
+	result.record("publish SSH keys", nil, err)
+
+	emitted, err = l.spares.Pass(ctx, cluster)
+	result.record("scale spares", emitted, err)
+	observed := l.judge.Observed(*cluster)
+	emitted, err = assign.Pass(ctx, l.Term, l.con.nodes.Grant, cluster, observed)
+	result.record("assign units", emitted, err)
+	err = assign.PublishPlacement(ctx, l.Term, *cluster)
+	result.record("publish the placement", nil, err)
+
+	err = l.snapshots.SaveLatest(*cluster)
+	result.record("prepare for a restore", nil, err)
+	emitted, err = l.keepPasswords(ctx, cluster)
+	result.record("rotate passwords", emitted, err)
 }
 
 // watch wakes the loop when something changes that may need action. It is only a trigger: the loop reads everything
 // again, and also runs without it. If a watch misses something, the loop finds it a little later.
 func (l *leader) watch(ctx context.Context) error {
-	prefixes := []string{discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.RunsKey, discovery.DrainedKey, discovery.ScalingKey, discovery.SparesKey, discovery.ChangesPrefix}
-	for _, k := range l.Keepers {
-		if k.Wakes {
-			prefixes = append(prefixes, k.Key.String())
+	prefixes := []string{
+		discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.RunsKey,
+		discovery.DrainedKey, discovery.ScalingKey, discovery.SparesKey, discovery.ChangesPrefix,
+	}
+	for _, keeper := range l.Keepers {
+		if keeper.Wakes {
+			prefixes = append(prefixes, keeper.Key.String())
 		}
 	}
+
 	var g errgroup.Group
 	for _, prefix := range prefixes {
 		g.Go(func() error { return l.watchPrefix(ctx, prefix) })
@@ -149,41 +210,57 @@ func (l *leader) watch(ctx context.Context) error {
 
 func (l *leader) watchPrefix(ctx context.Context, prefix string) error {
 	beats := map[string]string{} // the relevant content of each node's heartbeats
+	matters := func(event *clientv3.Event) bool { return heartbeats.Matters(beats, event) }
+
 	for {
-		for resp := range l.Etcd.Watch(clientv3.WithRequireLeader(ctx), prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify()) {
-			for _, e := range resp.Events {
-				if node, ok := strings.CutPrefix(string(e.Kv.Key), discovery.NodesPrefix); ok {
-					l.monitor.Count(node, e.Kv.Value)
-				}
-				var r api.NodeRecord
-				if prefix == discovery.NodesPrefix && e.Type == mvccpb.PUT && json.Unmarshal(e.Kv.Value, &r) == nil && string(e.Kv.Key) == discovery.NodeKey(r.Name) {
-					l.monitor.Hear(r, time.Now())
-					l.suspects.Hear(r.Name, time.Now())
-				}
+		changes := l.Etcd.Watch(clientv3.WithRequireLeader(ctx), prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+		for resp := range changes {
+			for _, event := range resp.Events {
+				l.noteHeartbeat(event)
 			}
-			if resp.Created || slices.ContainsFunc(resp.Events, func(e *clientv3.Event) bool { return heartbeats.Matters(beats, e) }) {
+			if resp.Created || slices.ContainsFunc(resp.Events, matters) {
 				l.wake.Send()
 			}
 		}
-		if err := backoff.Sleep(ctx, unsettled); err != nil {
+
+		if err := backoff.Sleep(ctx, unsettledPause); err != nil {
 			return err
 		}
 	}
 }
 
-// forgetMachines removes the records about machines that are gone. It updates s.
-func (l *leader) forgetMachines(ctx context.Context, s *state.State) error {
-	for _, n := range s.Nodes {
-		if last, known := s.Told.Nodes[n.Name]; known && last.ID != n.ID {
-			s.Told.ForgetFaults(n.Name)
-			l.monitor.Forget(n.Name)
+// noteHeartbeat counts a change of a node's key, and notes that the node is alive if its record is valid.
+func (l *leader) noteHeartbeat(event *clientv3.Event) {
+	key := string(event.Kv.Key)
+	node, ofNode := strings.CutPrefix(key, discovery.NodesPrefix)
+	if !ofNode {
+		return
+	}
+	l.monitor.Count(node, event.Kv.Value)
+
+	var record api.NodeRecord
+	if event.Type != mvccpb.PUT || json.Unmarshal(event.Kv.Value, &record) != nil || key != discovery.NodeKey(record.Name) {
+		return
+	}
+	l.monitor.Hear(record, time.Now())
+	l.suspects.Hear(record.Name, time.Now())
+}
+
+// forgetMachines removes the records about machines that are gone. It updates cluster.
+func (l *leader) forgetMachines(ctx context.Context, cluster *state.State) error {
+	for _, node := range cluster.Nodes {
+		if last, known := cluster.Told.Nodes[node.Name]; known && last.ID != node.ID {
+			cluster.Told.ForgetFaults(node.Name)
+			l.monitor.Forget(node.Name)
 		}
 	}
-	stale := maps.Clone(s.Drains)
-	maps.DeleteFunc(stale, func(node, machine string) bool { return !s.Gone(node, machine) })
+
+	stale := maps.Clone(cluster.Drains)
+	maps.DeleteFunc(stale, func(node, machine string) bool { return !cluster.Gone(node, machine) })
 	if len(stale) == 0 {
 		return nil
 	}
+
 	err := store.Change(ctx, l, discovery.DrainedKey, func(stored *map[string]string) {
 		maps.DeleteFunc(*stored, func(node, machine string) bool { return stale[node] == machine })
 	})

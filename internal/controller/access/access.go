@@ -103,12 +103,17 @@ func (h API) postAccess(w http.ResponseWriter, r *http.Request) error {
 	if _, org := server.HolderOf(r); org != server.OrgAdmin { // a user could outlast their own access
 		return &api.Error{Status: http.StatusForbidden, Message: "only somebody with the stack's state can grant access"}
 	}
+
 	var req api.AccessRequest
 	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	bad := func(format string, args ...any) error {
-		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...), Hint: "`devctl access grant --help` has examples."}
+		return &api.Error{
+			Status:  http.StatusBadRequest,
+			Message: fmt.Sprintf(format, args...),
+			Hint:    "`devctl access grant --help` has examples.",
+		}
 	}
 	validity := time.Duration(req.Seconds) * time.Second
 	switch {
@@ -121,10 +126,12 @@ func (h API) postAccess(w http.ResponseWriter, r *http.Request) error {
 	case validity < shortestAccess || validity > longestAccess:
 		return bad("access cannot last %v: use at least %v, and at most %v", validity, shortestAccess, longestAccess)
 	}
+
 	keys, err := h.sshKeysOf(r.Context(), req)
 	if err != nil {
 		return err
 	}
+
 	now := time.Now()
 	certificate, err := h.Authority.Sign(req.CSR, pki.Profile{
 		CommonName: api.UserPrefix + req.Name, Organization: server.OrgUser, Client: true, Validity: validity,
@@ -133,18 +140,28 @@ func (h API) postAccess(w http.ResponseWriter, r *http.Request) error {
 		return bad("%v", err)
 	}
 	block, _ := pem.Decode([]byte(certificate)) // Sign has just encoded it
-	p := granted{
-		Access:      api.Access{Name: req.Name, Role: req.Role, SSHKeys: keys, Created: now.UTC().Truncate(time.Second), Expires: now.Add(validity).UTC().Truncate(time.Second)},
-		Certificate: api.HashOf(string(block.Bytes)), Issuer: h.issuer(),
+	grant := granted{
+		Access: api.Access{
+			Name:    req.Name,
+			Role:    req.Role,
+			SSHKeys: keys,
+			Created: now.UTC().Truncate(time.Second),
+			Expires: now.Add(validity).UTC().Truncate(time.Second),
+		},
+		Certificate: api.HashOf(string(block.Bytes)),
+		Issuer:      h.issuer(),
 	}
+
 	err = store.Change(r.Context(), h, discovery.AccessKey, func(all *[]granted) {
-		*all = append(slices.DeleteFunc(*all, func(old granted) bool { return old.Name == p.Name || !now.Before(old.Expires) }), p)
+		*all = slices.DeleteFunc(*all, func(old granted) bool { return old.Name == grant.Name || !now.Before(old.Expires) })
+		*all = append(*all, grant)
 	})
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
-	h.Record(r, "access as %s granted to %s", p.Role, p.Name)
-	return server.Reply(w, api.AccessResponse{Access: p.Access, Certificate: certificate})
+
+	h.Record(r, "access as %s granted to %s", grant.Role, grant.Name)
+	return server.Reply(w, api.AccessResponse{Access: grant.Access, Certificate: certificate})
 }
 
 // getAccess lists who has access.

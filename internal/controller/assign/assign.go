@@ -21,55 +21,67 @@ import (
 )
 
 const (
-	batch     = 32        // assignments in one transaction
-	batchSize = 512 << 10 // bytes of these, so that they pass the gate in time
+	batchCount = 32        // assignments in one transaction
+	batchBytes = 512 << 10 // size of these, so that they pass the gate in time
 )
 
 // Grant gives nodes the rights for operations that are due.
 type Grant func(context.Context, *state.State, []planner.Operation) error
 
-// Pass carries out the operations that are due, and updates s.
-func Pass(ctx context.Context, term *store.Term, grant Grant, s *state.State, now planner.Observed) ([]api.Event, error) {
-	due := slices.DeleteFunc(planner.Next(s.Operations(), s.Assignments, now), s.Oversized)
-	var news []api.Event
-	if err := errors.Join(keepVolumes(ctx, term, s, due), grant(ctx, s, due)); err != nil {
+// Pass carries out the operations that are due, and updates cluster.
+func Pass(
+	ctx context.Context, term *store.Term, grant Grant, cluster *state.State, observed planner.Observed,
+) ([]api.Event, error) {
+	due := planner.Next(cluster.Operations(), cluster.Assignments, observed)
+	due = slices.DeleteFunc(due, cluster.Oversized)
+
+	volumesErr := keepVolumes(ctx, term, cluster, due)
+	grantErr := grant(ctx, cluster, due)
+	if err := errors.Join(volumesErr, grantErr); err != nil {
 		return nil, err
 	}
-	stored, err := share(ctx, term, *s, due)
+	forEtcd, err := share(ctx, term, *cluster, due)
 	if err != nil {
 		return nil, err
 	}
+
+	var emitted []api.Event
 	for done := 0; done < len(due); {
-		writes := firstWrites(stored[done:])
+		writes := firstWrites(forEtcd[done:])
 		if err := term.Write(ctx, writes...); err != nil {
-			s.Apply(due[:done]...)
-			return news, fmt.Errorf("write assignments: %w", err)
+			cluster.Apply(due[:done]...)
+			return emitted, fmt.Errorf("write assignments: %w", err)
 		}
-		for _, op := range due[done:][:len(writes)] {
-			if op.Kind == planner.Put || !op.Assignment.Once() { // runs.Keep reports the end of a run
-				news = append(news, events.OfOperation(op))
+
+		for _, op := range due[done : done+len(writes)] {
+			a := op.Assignment
+			if op.Kind == planner.Put || !a.Once() { // runs.Keep reports the end of a run
+				emitted = append(emitted, events.OfOperation(op))
 			}
-			term.Log.Info("assignment changed", "kind", op.Kind, "node", op.Assignment.Node, "unit", op.Assignment.Unit, "reason", op.Reason)
+			term.Log.Info("assignment changed", "kind", op.Kind, "node", a.Node, "unit", a.Unit, "reason", op.Reason)
 		}
 		done += len(writes)
 	}
-	s.Apply(due...)
-	return news, forgetShared(ctx, term, *s)
+	cluster.Apply(due...)
+
+	return emitted, forgetShared(ctx, term, *cluster)
 }
 
 // firstWrites returns the writes for as many of the first operations as fit into one transaction, and at least one.
 func firstWrites(ops []planner.Operation) (writes []clientv3.Op) {
 	size := 0
-	for _, op := range ops[:min(len(ops), batch)] {
+	for _, op := range ops[:min(len(ops), batchCount)] {
 		a := op.Assignment
 		key := discovery.AssignmentKey(a.Node, a.Unit)
 		if op.Kind == planner.Delete {
 			writes = append(writes, clientv3.OpDelete(key))
 			continue
 		}
+
 		a.Summaries = true
 		text := state.Encode(a)
-		if size += len(text); size > batchSize && len(writes) > 0 {
+		size += len(text)
+		if size > batchBytes && len(writes) > 0 {
 			break
 		}
 		writes = append(writes, clientv3.OpPut(key, text))
@@ -79,19 +91,20 @@ func firstWrites(ops []planner.Operation) (writes []clientv3.Op) {
 
 // keepVolumes stores which nodes will have new volumes. It does so before the first container can write to one: from then
 // on, only this node may run services that use it.
-func keepVolumes(ctx context.Context, term *store.Term, s *state.State, due []planner.Operation) error {
+func keepVolumes(ctx context.Context, term *store.Term, cluster *state.State, due []planner.Operation) error {
 	added := map[string]string{}
 	for _, op := range due {
 		if op.Kind != planner.Put || op.Assignment.Instance == nil {
 			continue
 		}
 		for _, name := range op.Assignment.Instance.Volumes {
-			if s.Volumes[name] == "" && added[name] == "" {
+			if cluster.Volumes[name] == "" && added[name] == "" {
 				added[name] = api.Location(op.Assignment.Node, op.Assignment.Instance.Disk)
 			}
 		}
 	}
-	for names := range slices.Chunk(slices.Sorted(maps.Keys(added)), batch) {
+
+	for names := range slices.Chunk(slices.Sorted(maps.Keys(added)), batchCount) {
 		var writes []clientv3.Op
 		for _, name := range names {
 			writes = append(writes, clientv3.OpPut(discovery.VolumeKey(name), added[name]))
@@ -100,25 +113,30 @@ func keepVolumes(ctx context.Context, term *store.Term, s *state.State, due []pl
 			return fmt.Errorf("store where volume %s is: %w", names[0], err)
 		}
 	}
-	maps.Copy(s.Volumes, added)
+
+	maps.Copy(cluster.Volumes, added)
 	return nil
 }
 
 // share stores the shared files of the operations, and returns the operations in the form for etcd.
-func share(ctx context.Context, term *store.Term, s state.State, ops []planner.Operation) ([]planner.Operation, error) {
-	ops, contents := slices.Clone(ops), api.Contents{}
+func share(ctx context.Context, term *store.Term, cluster state.State, ops []planner.Operation) ([]planner.Operation, error) {
+	ops = slices.Clone(ops)
+	contents := api.Contents{}
 	for i, op := range ops {
 		if op.Kind == planner.Put {
-			ops[i].Assignment = s.ForEtcd(op.Assignment, contents)
+			ops[i].Assignment = cluster.ForEtcd(op.Assignment, contents)
 		}
 	}
+
 	for hash, content := range contents {
 		key := discovery.SharedKey(hash)
-		if s.Shared[key] {
+		if cluster.Shared[key] {
 			continue
 		}
+
 		writes := []clientv3.Op{clientv3.OpPut(key, discovery.EncodeContent(content))}
-		if patch, useful := discovery.EncodePatch(replacedBy(hash, ops, s.Assignments), content); useful {
+		previous := replacedBy(hash, ops, cluster.Assignments)
+		if patch, useful := discovery.EncodePatch(previous, content); useful {
 			writes = append(writes, clientv3.OpPut(discovery.PatchKey(hash), patch))
 		}
 		if err := term.Write(ctx, writes...); err != nil {
@@ -139,9 +157,9 @@ func replacedBy(hash string, ops []planner.Operation, current []api.Assignment) 
 		if at < 0 {
 			continue
 		}
-		for _, f := range current[at].Files {
-			if a.Shared[f.Path] == hash {
-				return f.Content
+		for _, file := range current[at].Files {
+			if a.Shared[file.Path] == hash {
+				return file.Content
 			}
 		}
 	}
@@ -149,14 +167,15 @@ func replacedBy(hash string, ops []planner.Operation, current []api.Assignment) 
 }
 
 // forgetShared deletes the shared files that no assignment has.
-func forgetShared(ctx context.Context, term *store.Term, s state.State) error {
-	unused := maps.Clone(s.Shared)
-	for _, a := range s.Assignments {
+func forgetShared(ctx context.Context, term *store.Term, cluster state.State) error {
+	unused := maps.Clone(cluster.Shared)
+	for _, a := range cluster.Assignments {
 		for _, hash := range a.Shared {
 			delete(unused, discovery.SharedKey(hash))
 			delete(unused, discovery.PatchKey(hash))
 		}
 	}
+
 	for key := range unused {
 		if err := term.Write(ctx, clientv3.OpDelete(key)); err != nil {
 			return fmt.Errorf("delete a shared file: %w", err)
@@ -166,26 +185,27 @@ func forgetShared(ctx context.Context, term *store.Term, s state.State) error {
 }
 
 // placed returns where the replicas of data and the load balancers are.
-func placed(s state.State) api.Placement {
-	addresses := s.Placement.Addresses()
-	for _, n := range s.Nodes {
-		addresses[n.Name] = n.Address
+func placed(cluster state.State) api.Placement {
+	addresses := cluster.Placement.Addresses()
+	for _, node := range cluster.Nodes {
+		addresses[node.Name] = node.Address
 	}
-	for _, n := range s.Deployment.Nodes {
-		addresses[n.Name] = n.Address
+	for _, node := range cluster.Deployment.Nodes {
+		addresses[node.Name] = node.Address
 	}
-	_, sorted := planner.Sorted(*s.Deployment, s.Assignments)
+
+	_, sorted := planner.Sorted(*cluster.Deployment, cluster.Assignments)
 	return kinds.Placement(sorted, addresses)
 }
 
-// PublishPlacement stores where the replicas of data and the load balancers are, if that has changed. Load balancers send clients to no
-// other address. The list has all replicas, so a failover does not change it, and needs no controller.
-func PublishPlacement(ctx context.Context, term *store.Term, s state.State) error {
-	p := placed(s)
-	if reflect.DeepEqual(p, s.Placement) {
+// PublishPlacement stores where the replicas of data and the load balancers are, if that has changed. Load balancers
+// send clients to no other address. The list has all replicas, so a failover does not change it, and needs no controller.
+func PublishPlacement(ctx context.Context, term *store.Term, cluster state.State) error {
+	placement := placed(cluster)
+	if reflect.DeepEqual(placement, cluster.Placement) {
 		return nil
 	}
-	if err := term.Write(ctx, clientv3.OpPut(discovery.PlacementKey, state.Encode(p))); err != nil {
+	if err := term.Write(ctx, clientv3.OpPut(discovery.PlacementKey, state.Encode(placement))); err != nil {
 		return fmt.Errorf("store the placement: %w", err)
 	}
 	return nil

@@ -118,10 +118,13 @@ func rollbackRefusals(d api.Deployment, old []api.Service, role api.AccessRole) 
 	old = slices.Clone(old)
 	tcp, _ := api.PublishedPorts(d.Services)
 	for i, s := range old {
-		s.Archive, s.Copies.Archive = "", "" // they do not come from the client
+		// The archives do not come from the client.
+		s.Archive = ""
+		s.Copies.Archive = ""
 		if role == api.Admin {
 			s = api.Service{Name: s.Name, Image: s.Image, Ports: s.Ports, UDP: s.UDP}
 		}
+
 		s.Ports = slices.Clone(s.Ports)
 		for n, p := range s.Ports {
 			if slices.Contains(tcp, p.Published) {

@@ -49,42 +49,53 @@ type Teller struct {
 }
 
 // Tell writes new events for users: what was just done, and what has changed since the last time.
-func (t *Teller) Tell(ctx context.Context, s state.State, st api.Status, done []api.Event) error {
-	now := s.Now(t.Self.Name, time.Now())
-	seen, after := Narrate(s, st, t.beats, now)
+func (t *Teller) Tell(ctx context.Context, cluster state.State, health api.Status, done []api.Event) error {
+	now := cluster.Now(t.Self.Name, time.Now())
+	seen, after := Narrate(cluster, health, t.beats, now)
 	if t.beats == nil {
 		t.beats = map[string]time.Time{}
 	}
 
-	for _, r := range s.Nodes {
-		t.beats[r.Name] = r.LastHeartbeat
+	for _, node := range cluster.Nodes {
+		t.beats[node.Name] = node.LastHeartbeat
 	}
-	events, forget := recorded(s)
+
+	events, forget := recorded(cluster)
 	events = slices.Concat(events, done, seen)
-	parts := partWrites(s.ToldParts, after.Units)
-	if len(events)+len(parts) == 0 && reflect.DeepEqual(withoutUnits(after), withoutUnits(s.Told)) {
+	parts := partWrites(cluster.ToldParts, after.Units)
+	if len(events)+len(parts) == 0 && reflect.DeepEqual(withoutUnits(after), withoutUnits(cluster.Told)) {
 		return nil
 	}
+
 	for {
-		some := events[:min(len(events), eventBatch)]
-		writes := slices.Clone(parts[:min(len(parts), eventBatch-len(some))])
-		events, parts = events[len(some):], parts[len(writes):]
-		for _, e := range some {
+		batch := events[:min(len(events), eventBatch)]
+		writes := slices.Clone(parts[:min(len(parts), eventBatch-len(batch))])
+		events = events[len(batch):]
+		parts = parts[len(writes):]
+
+		for _, event := range batch {
 			after.Seq++
-			e.Seq, e.Time = after.Seq, now
-			writes = append(writes, clientv3.OpPut(eventKey(e.Seq), state.Encode(e)))
+			event.Seq = after.Seq
+			event.Time = now
+			writes = append(writes, clientv3.OpPut(eventKey(event.Seq), state.Encode(event)))
 		}
+
 		// Until the last batch, store only the number. After a crash, the missing events are then written again.
-		key, value, complete := discovery.ToldSeqKey, any(after.Seq), len(events)+len(parts) == 0
+		key := discovery.ToldSeqKey
+		var value any = after.Seq
+		complete := len(events)+len(parts) == 0
 		if complete {
-			key, value, writes = discovery.ToldKey, withoutUnits(after), append(writes, forget...)
+			key = discovery.ToldKey
+			value = withoutUnits(after)
+			writes = append(writes, forget...)
 		}
 		text, err := json.Marshal(value)
 		if err != nil {
 			return fmt.Errorf("encode the last reported state: %w", err)
 		}
 		writes = append(writes, clientv3.OpPut(key, string(text)))
-		if last := after.Seq - eventsKept; last > 0 && len(some) > 0 {
+
+		if last := after.Seq - eventsKept; last > 0 && len(batch) > 0 {
 			writes = append(writes, clientv3.OpDelete(eventKey(0), clientv3.WithRange(eventKey(last+1))))
 		}
 		if err := t.Write(ctx, writes...); err != nil {

@@ -42,24 +42,31 @@ type narrator struct {
 	events        []api.Event
 }
 
-// Narrate returns the events since s.told, and what they will have reported. The events have no sequence numbers and
-// times yet.
-func Narrate(s state.State, st api.Status, beats map[string]time.Time, now time.Time) ([]api.Event, state.Told) {
-	n := &narrator{before: s.Told, state: s, beats: beats, now: now}
+// Narrate returns the events since cluster.Told, and what they will have reported. The events have no sequence numbers
+// and times yet.
+func Narrate(cluster state.State, health api.Status, beats map[string]time.Time, now time.Time) ([]api.Event, state.Told) {
+	n := &narrator{before: cluster.Told, state: cluster, beats: beats, now: now}
 	n.after = state.Told{
-		Seq: s.Told.Seq, Deployed: s.Deployed, Nodes: map[string]state.ToldNode{}, Units: map[string]state.ToldUnit{}, Lines: map[string]string{},
+		Seq:      cluster.Told.Seq,
+		Deployed: cluster.Deployed,
+		Nodes:    map[string]state.ToldNode{},
+		Units:    map[string]state.ToldUnit{},
+		Lines:    map[string]string{},
 	}
-	n.nodes()
+
+	n.liveNodes()
+	n.silentNodes()
 	n.floods()
 	n.clocks()
-	if s.Deployment == nil {
+	if cluster.Deployment == nil {
 		return n.events, n.after
 	}
+
 	n.units()
 	n.services()
-	if st.Settled {
-		n.after.Settled = s.Deployed
-		if n.before.Settled != s.Deployed {
+	if health.Settled {
+		n.after.Settled = cluster.Deployed
+		if n.before.Settled != cluster.Deployed {
 			n.say(kind.Info, "", "", "settled: everything runs and is ready")
 		}
 	}
@@ -70,43 +77,53 @@ func (n *narrator) say(level, node, unit, format string, args ...any) {
 	n.events = append(n.events, api.Event{Level: level, Node: node, Unit: unit, Message: fmt.Sprintf(format, args...)})
 }
 
-func (n *narrator) nodes() {
-	for _, r := range n.state.Nodes {
-		t, known := n.before.Nodes[r.Name]
+// liveNodes reports the nodes that have joined or are back.
+func (n *narrator) liveNodes() {
+	for _, node := range n.state.Nodes {
+		told, known := n.before.Nodes[node.Name]
 		switch {
 		case !known:
-			n.say(kind.Info, r.Name, "", "%s joined (%s, zone %s, %s)", r.Name, r.Role, r.Zone, r.Address)
-		case t.ID != r.ID:
-			n.say(kind.Info, r.Name, "", "%s joined again, on another machine (%s, zone %s, %s)", r.Name, r.Role, r.Zone, r.Address)
-		case !t.Silent.IsZero():
-			n.say(kind.Info, r.Name, "", "%s sends heartbeats again, after %s", r.Name, n.now.Sub(t.Silent).Round(time.Second))
+			n.say(kind.Info, node.Name, "", "%s joined (%s, zone %s, %s)", node.Name, node.Role, node.Zone, node.Address)
+		case told.ID != node.ID:
+			n.say(kind.Info, node.Name, "", "%s joined again, on another machine (%s, zone %s, %s)", node.Name, node.Role, node.Zone, node.Address)
+		case !told.Silent.IsZero():
+			n.say(kind.Info, node.Name, "", "%s sends heartbeats again, after %s", node.Name, n.now.Sub(told.Silent).Round(time.Second))
 		}
-		t = state.ToldNode{ID: r.ID, Repaired: n.repairs(r, t.Repaired)}
-		if n.state.Deployment != nil && planner.IsElastic(*n.state.Deployment, r.Identity) {
-			t.Elastic = &r.Identity
+
+		told = state.ToldNode{ID: node.ID, Repaired: n.repairs(node, told.Repaired)}
+		if n.state.Deployment != nil && planner.IsElastic(*n.state.Deployment, node.Identity) {
+			told.Elastic = &node.Identity
 		}
-		n.after.Nodes[r.Name] = t
+		n.after.Nodes[node.Name] = told
 	}
-	records, expects := n.state.Records(), n.state.Expected()
+}
+
+// silentNodes reports the nodes that have stopped sending heartbeats.
+func (n *narrator) silentNodes() {
+	records := n.state.Records()
+	expects := n.state.Expected()
+
 	for _, name := range slices.SortedFunc(maps.Keys(n.before.Nodes), planner.CompareNames) {
-		t := n.before.Nodes[name]
+		told := n.before.Nodes[name]
 		if records[name] != nil {
 			continue
 		}
+
 		expected := expects(name)
-		if t.Silent.IsZero() {
-			t.Silent = n.now
+		if told.Silent.IsZero() {
+			told.Silent = n.now
 			if beat, seen := n.beats[name]; seen {
-				t.Silent = beat
+				told.Silent = beat
 			}
 			if expected {
-				n.say(kind.Warning, name, "", "%s stopped sending heartbeats (last one at %s)", name, t.Silent.UTC().Format("15:04:05 MST"))
+				lastBeat := told.Silent.UTC().Format("15:04:05 MST")
+				n.say(kind.Warning, name, "", "%s stopped sending heartbeats (last one at %s)", name, lastBeat)
 			} else {
 				n.say(kind.Info, name, "", "%s left the stack", name)
 			}
 		}
 		if expected {
-			n.after.Nodes[name] = t
+			n.after.Nodes[name] = told
 		}
 	}
 }
@@ -147,39 +164,42 @@ func (n *narrator) units() {
 			n.attempt(a)
 			continue
 		}
+
 		key := a.Node + "/" + a.Unit
-		t, told := n.before.Units[key]
-		u, known := n.state.Units[a.Node][a.Unit]
+		last, reported := n.before.Units[key]
+		unit, known := n.state.Units[a.Node][a.Unit]
 		// Reports about the previous assignment are not news. An instance may be rolled back before its failure is told.
-		previous := u.Hash == t.Hash || u.Hash == api.OutdatedHash || (a.Instance != nil && u.Hash != "")
-		failed := u.Failed() && (u.Hash == a.Hash || !previous)
-		was := t.Hash == a.Hash
+		outdated := unit.Hash == last.Hash || unit.Hash == api.OutdatedHash || (a.Instance != nil && unit.Hash != "")
+		failed := unit.Failed() && (unit.Hash == a.Hash || !outdated)
+		sameVersion := last.Hash == a.Hash
+
 		switch {
-		case known && u.Ready() && u.Hash == a.Hash:
-			if !was || !t.Active {
+		case known && unit.Ready() && unit.Hash == a.Hash:
+			if !sameVersion || !last.Active {
 				n.say(kind.Info, a.Node, a.Unit, "%s on %s is active", a.Unit, a.Node)
 			}
-			t = state.ToldUnit{Hash: a.Hash, Active: true}
+			last = state.ToldUnit{Hash: a.Hash, Active: true}
 		case known && failed:
-			if !was || t.Active {
-				n.say(kind.Error, a.Node, a.Unit, "%s on %s failed%s", a.Unit, a.Node, state.Because(u.Message))
+			if !sameVersion || last.Active {
+				n.say(kind.Error, a.Node, a.Unit, "%s on %s failed%s", a.Unit, a.Node, state.Because(unit.Message))
 			}
-			t = state.ToldUnit{Hash: a.Hash}
-		case !told: // an entry of the previous assignment stays, for the next report about it
+			last = state.ToldUnit{Hash: a.Hash}
+		case !reported: // an entry of the previous assignment stays, for the next report about it
 			continue
 		}
-		n.after.Units[key] = t
+		n.after.Units[key] = last
 	}
 }
 
 // attempt reports the first failure of a run that is tried again. runs.Keep reports its end.
 func (n *narrator) attempt(a api.Assignment) {
-	key, u := a.Node+"/"+a.Unit, n.state.Units[a.Node][a.Unit]
+	key := a.Node + "/" + a.Unit
+	unit := n.state.Units[a.Node][a.Unit]
 	if _, told := n.before.Units[key]; !told {
-		if u.Hash != a.Hash || u.Active != "activating" || u.Message == "" {
+		if unit.Hash != a.Hash || unit.Active != "activating" || unit.Message == "" {
 			return
 		}
-		n.say(kind.Warning, a.Node, a.Unit, "%s on %s failed, and is tried again%s", a.Unit, a.Node, state.Because(u.Message))
+		n.say(kind.Warning, a.Node, a.Unit, "%s on %s failed, and is tried again%s", a.Unit, a.Node, state.Because(unit.Message))
 	}
 	n.after.Units[key] = state.ToldUnit{Hash: a.Hash}
 }

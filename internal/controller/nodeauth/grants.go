@@ -66,22 +66,25 @@ func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 
 // Grant gives workers and data nodes the rights for the units that they are about to get. It also lets agents of the first
 // release report such units. KeepUsers revokes old grants.
-func (reg *Registry) Grant(ctx context.Context, s *state.State, due []planner.Operation) error {
+func (reg *Registry) Grant(ctx context.Context, cluster *state.State, due []planner.Operation) error {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
+
 	coming := byNode(planner.Apply(nil, due))
 	reg.promised.Lock()
 	defer reg.promised.Unlock()
 	reg.promised.add(coming)
+
 	for _, node := range slices.Sorted(maps.Keys(coming)) {
 		role, found := reg.workOf(node)
 		if !found {
 			continue
 		}
-		if ageOf(*s, node) != firstRelease && slices.Equal(grants(node, role, coming[node]), grants(node, role, nil)) {
+		if ageOf(*cluster, node) != firstRelease && slices.Equal(grants(node, role, coming[node]), grants(node, role, nil)) {
 			continue
 		}
-		want, err := reg.grantsByAge(ctx, node, role, ageOf(*s, node), slices.Concat(s.Assignments, coming[node]))
+
+		want, err := reg.grantsByAge(ctx, node, role, ageOf(*cluster, node), slices.Concat(cluster.Assignments, coming[node]))
 		if err != nil {
 			return err
 		}
@@ -158,24 +161,26 @@ func (reg *Registry) ensureRole(ctx context.Context, role string, want []grant) 
 	case role == RootUser:
 		return nil // etcd itself defines what root may do
 	}
-	for _, g := range want {
-		if slices.Contains(have, g) {
+
+	for _, wanted := range want {
+		if slices.Contains(have, wanted) {
 			continue
 		}
-		kind := clientv3.PermissionType(clientv3.PermRead)
-		if g.write {
-			kind = clientv3.PermissionType(clientv3.PermReadWrite)
+		permission := clientv3.PermissionType(clientv3.PermRead)
+		if wanted.write {
+			permission = clientv3.PermissionType(clientv3.PermReadWrite)
 		}
-		if _, err := reg.Etcd.RoleGrantPermission(ctx, role, g.key, g.end, kind); err != nil {
-			return fmt.Errorf("grant etcd role %q %s: %w", role, g.key, err)
+		if _, err := reg.Etcd.RoleGrantPermission(ctx, role, wanted.key, wanted.end, permission); err != nil {
+			return fmt.Errorf("grant etcd role %q %s: %w", role, wanted.key, err)
 		}
 	}
-	for _, h := range have {
-		if slices.ContainsFunc(want, func(g grant) bool { return g.key == h.key && g.end == h.end }) {
+
+	for _, held := range have {
+		if slices.ContainsFunc(want, func(g grant) bool { return g.key == held.key && g.end == held.end }) {
 			continue
 		}
-		if _, err := reg.Etcd.RoleRevokePermission(ctx, role, h.key, h.end); err != nil {
-			return fmt.Errorf("revoke %s from etcd role %q: %w", h.key, role, err)
+		if _, err := reg.Etcd.RoleRevokePermission(ctx, role, held.key, held.end); err != nil {
+			return fmt.Errorf("revoke %s from etcd role %q: %w", held.key, role, err)
 		}
 	}
 	return nil
@@ -215,6 +220,7 @@ func (reg *Registry) grantsByAge(ctx context.Context, node string, role api.Role
 	if agent == laterRelease {
 		return want, nil
 	}
+
 	have, err := reg.grantsOf(ctx, roleOf(node))
 	if err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
 		return nil, err
@@ -223,12 +229,14 @@ func (reg *Registry) grantsByAge(ctx context.Context, node string, role api.Role
 	if agent == unknownAge && !slices.ContainsFunc(have, func(g grant) bool { return strings.HasPrefix(g.key, observed) }) {
 		return want, nil
 	}
+
 	// In the endpoint's election, such a worker writes a key with a random name. It keeps this right, but no node gains it.
 	election := prefix(discovery.EndpointPrefix)
 	if at := slices.Index(want, election); at >= 0 {
 		election.write = true
 		want[at].write = slices.Contains(have, election)
 	}
+
 	// The agent deletes the key of a unit some time after its assignment is gone.
 	written, err := reg.Etcd.Get(ctx, observed, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithLimit(maxObserved))
 	if err != nil {

@@ -51,26 +51,37 @@ func (reg *Registry) postJoin(w http.ResponseWriter, r *http.Request, req api.Jo
 	if err := checkJoin(reg.Self, bootstrap, peer, req.Identity); err != nil {
 		return err
 	}
-	s, err := reg.Look(r.Context()) // hundreds of nodes may join at once
+
+	cluster, err := reg.Look(r.Context()) // hundreds of nodes may join at once
 	if err != nil {
 		return reg.Unavailable(r.Context(), err)
 	}
-	if err := checkPlace(s, req.Identity); err != nil {
+	if err := checkPlace(cluster, req.Identity); err != nil {
 		return err
 	}
-	user := s.Revoked.UserOf(req.Name)
+
+	user := cluster.Revoked.UserOf(req.Name)
 	certificate, err := reg.Authority.Sign(req.CSR, pki.Profile{
-		CommonName: req.Name, Suffix: strings.TrimPrefix(user, req.Name), Organization: "devctl:" + string(req.Role), Addresses: []string{req.Address}, Server: true, Client: true, Validity: reg.Lifetime,
+		CommonName:   req.Name,
+		Suffix:       strings.TrimPrefix(user, req.Name),
+		Organization: "devctl:" + string(req.Role),
+		Addresses:    []string{req.Address},
+		Server:       true,
+		Client:       true,
+		Validity:     reg.Lifetime,
 	}, time.Now())
 	if err != nil {
 		return &api.Error{Status: http.StatusBadRequest, Message: err.Error()}
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), authTimeout)
 	defer cancel()
-	if s.Deployment != nil && planner.IsElastic(*s.Deployment, req.Identity) {
-		if err := reg.noteAddress(ctx, req.Name, req.Address); errors.Is(err, errManyNames) {
+	if cluster.Deployment != nil && planner.IsElastic(*cluster.Deployment, req.Identity) {
+		err := reg.noteAddress(ctx, req.Name, req.Address)
+		if errors.Is(err, errManyNames) {
 			return err
-		} else if err != nil {
+		}
+		if err != nil {
 			return reg.Unavailable(r.Context(), err)
 		}
 	}
@@ -78,9 +89,10 @@ func (reg *Registry) postJoin(w http.ResponseWriter, r *http.Request, req api.Jo
 	if api.VersionOf(r.Header) == api.FirstVersion {
 		agent = firstRelease
 	}
-	if err := reg.ensureNodeUser(ctx, user, req.Role, agent, s.Assignments...); err != nil {
+	if err := reg.ensureNodeUser(ctx, user, req.Role, agent, cluster.Assignments...); err != nil {
 		return reg.Unavailable(r.Context(), err)
 	}
+
 	reg.Log.Info("node has a certificate", "node", req.Name, "address", req.Address)
 	return server.Reply(w, api.JoinResponse{Certificate: certificate})
 }
@@ -140,54 +152,60 @@ func checkJoin(self api.Identity, bootstrap, peer string, id api.Identity) error
 
 // checkPlace checks a node against the others. If the deployment contains the node, they must agree. No other node may
 // have its name or address.
-func checkPlace(s state.State, id api.Identity) error {
+func checkPlace(cluster state.State, id api.Identity) error {
 	conflict := server.Refusals(http.StatusConflict)
-	if name := s.Revoked.LockedOut(id); name != "" {
+	forbidden := server.Refusals(http.StatusForbidden)
+	if name := cluster.Revoked.LockedOut(id); name != "" {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the access of %s was revoked", name),
 			Hint: fmt.Sprintf("Replace its machine. Then `devctl access revoke %s --renew` lets the new one join.", name)}
 	}
-	var d api.Deployment
-	if s.Deployment != nil {
-		d = *s.Deployment
+
+	var deployment api.Deployment
+	if cluster.Deployment != nil {
+		deployment = *cluster.Deployment
 	}
-	if id.Role == api.RoleWorker && d.Workers != nil {
-		if !planner.IsElastic(d, id) {
-			return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("%s at %s is not an elastic worker: their addresses are in %s, and their names contain the end of the machine's ID", id.Name, id.Address, d.Workers.Network)}
+	if id.Role == api.RoleWorker && deployment.Workers != nil {
+		if !planner.IsElastic(deployment, id) {
+			return forbidden("%s at %s is not an elastic worker: their addresses are in %s, and their names contain the end of the machine's ID",
+				id.Name, id.Address, deployment.Workers.Network)
 		}
 	} else if !regexp.MustCompile(`^` + string(id.Role) + `-[1-9][0-9]{0,3}$`).MatchString(id.Name) {
-		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("%q is not a valid name for role %q: want %s-1, %s-2 …", id.Name, id.Role, id.Role, id.Role)}
+		return forbidden("%q is not a valid name for role %q: want %s-1, %s-2 …", id.Name, id.Role, id.Role, id.Role)
 	}
+
 	listed := false
-	for _, n := range d.AllNodes() {
-		if n.Name == id.Name && n.Address != id.Address {
-			return conflict("the deployment has %s at %s, not at %s", n.Name, n.Address, id.Address)
+	for _, node := range deployment.AllNodes() {
+		if node.Name == id.Name && node.Address != id.Address {
+			return conflict("the deployment has %s at %s, not at %s", node.Name, node.Address, id.Address)
 		}
-		if n.Name != id.Name && n.Address == id.Address {
-			return conflict("the deployment has %s at %s, not %s", n.Name, n.Address, id.Name)
+		if node.Name != id.Name && node.Address == id.Address {
+			return conflict("the deployment has %s at %s, not %s", node.Name, node.Address, id.Name)
 		}
-		listed = listed || n.Name == id.Name
+		listed = listed || node.Name == id.Name
 	}
-	if at := s.Elsewhere[id.Name]; at != "" {
+	if at := cluster.Elsewhere[id.Name]; at != "" {
 		return conflict("%s is alive at %s; it cannot be at %s too", id.Name, at, id.Address)
 	}
-	if at := s.Joined[id.Name]; at != "" && at != id.Address {
+	if at := cluster.Joined[id.Name]; at != "" && at != id.Address {
 		return conflict("%s has joined from %s; it cannot be at %s too", id.Name, at, id.Address)
 	}
 	if listed {
 		return nil // what other nodes say about their addresses must not keep it out
 	}
-	for name, one := range s.Revoked { // outside a cloud, nothing keeps that node from taking another address
-		if one.Out && strings.HasPrefix(name, string(id.Role)) && !d.Facts().ChecksSources {
+
+	for name, revocation := range cluster.Revoked { // outside a cloud, nothing keeps that node from taking another address
+		if revocation.Out && strings.HasPrefix(name, string(id.Role)) && !deployment.Facts().ChecksSources {
 			return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the access of %s was revoked, so no unknown node of its role can join", name),
 				Hint: fmt.Sprintf("Replace or remove its machine, and run `devctl access revoke %s --renew`.", name)}
 		}
 	}
-	for _, n := range s.Nodes {
-		if n.Name == id.Name && n.Address != id.Address {
-			return conflict("%s is alive at %s; it cannot be at %s too", n.Name, n.Address, id.Address)
+
+	for _, node := range cluster.Nodes {
+		if node.Name == id.Name && node.Address != id.Address {
+			return conflict("%s is alive at %s; it cannot be at %s too", node.Name, node.Address, id.Address)
 		}
-		if n.Name != id.Name && n.Address == id.Address {
-			return conflict("%s is alive at %s; %s cannot be there too", n.Name, n.Address, id.Name)
+		if node.Name != id.Name && node.Address == id.Address {
+			return conflict("%s is alive at %s; %s cannot be there too", node.Name, node.Address, id.Name)
 		}
 	}
 	return nil

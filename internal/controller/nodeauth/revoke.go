@@ -43,34 +43,36 @@ func (reg *Registry) Revoke(w http.ResponseWriter, r *http.Request, name string)
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot revoke the certificates of %s: main nodes have the CA's key, and can issue others", name),
 			Hint: "If somebody has this key, replace the CA with `devctl ca rotate`."}
 	}
-	s, err := reg.Read(r.Context())
+
+	cluster, err := reg.Read(r.Context())
 	if err != nil {
 		return reg.Unavailable(r.Context(), err)
 	}
-	address := cmp.Or(s.Joined[name], s.Revoked[name].Address)
-	if n, live := s.Node(name); live {
-		address = n.Address
+	address := cmp.Or(cluster.Joined[name], cluster.Revoked[name].Address)
+	if node, live := cluster.Node(name); live {
+		address = node.Address
 	}
-	if s.Deployment != nil {
-		for _, n := range s.Deployment.AllNodes() {
-			if n.Name == name {
-				address = n.Address
+	if cluster.Deployment != nil {
+		for _, node := range cluster.Deployment.AllNodes() {
+			if node.Name == name {
+				address = node.Address
 			}
 		}
 	}
 	if address == "" {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no node %q", name), Hint: "`devctl status` shows all."}
 	}
+
 	renew := r.URL.Query().Get("renew") == "true"
-	var now state.Revocations
+	var revoked state.Revocations
 	var users []string // whose certificates end
 	err = store.Change(r.Context(), reg, discovery.RevokedKey, func(all *state.Revocations) {
 		if *all == nil {
 			*all = state.Revocations{}
 		}
-		one := (*all)[name]
+		revocation := (*all)[name]
 		users = []string{all.UserOf(name)}
-		for other, at := range s.Joined { // an elastic worker may have joined under several names
+		for other, at := range cluster.Joined { // an elastic worker may have joined under several names
 			if at == address && other != name {
 				users = append(users, all.UserOf(other))
 				alias := (*all)[other]
@@ -78,15 +80,20 @@ func (reg *Registry) Revoke(w http.ResponseWriter, r *http.Request, name string)
 				(*all)[other] = alias
 			}
 		}
-		one.Count, one.Out, one.Address = one.Count+1, !renew, address
-		(*all)[name], now = one, *all
+
+		revocation.Count++
+		revocation.Out = !renew
+		revocation.Address = address
+		(*all)[name] = revocation
+		revoked = *all
 	})
 	if err == nil {
-		err = reg.endRevoked(r.Context(), now, users)
+		err = reg.endRevoked(r.Context(), revoked, users)
 	}
 	if err != nil {
 		return reg.Unavailable(r.Context(), err)
 	}
+
 	reg.Record(r, "certificates of %s revoked", name)
 	return server.Reply(w, struct{}{})
 }

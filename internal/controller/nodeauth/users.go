@@ -125,36 +125,40 @@ func (reg *Registry) KeepUsers() periodic.Job {
 func (reg *Registry) Tidy(ctx context.Context, absences map[string]int) error {
 	ctx, cancel := context.WithTimeout(ctx, usersLook) // each node takes two requests
 	defer cancel()
+
 	users, err := reg.Etcd.UserList(ctx)
 	if err != nil {
 		return fmt.Errorf("list etcd's users: %w", err)
 	}
 	stop := reg.promised.collect()
 	defer stop()
-	s, err := reg.Read(ctx)
+	cluster, err := reg.Read(ctx)
 	if err != nil {
 		return err
 	}
-	revoked := withAliases(s.Revoked, s.Joined)
+
+	revoked := withAliases(cluster.Revoked, cluster.Joined)
 	if err := reg.endRevoked(ctx, revoked, users.Users); err != nil {
 		return err
 	}
 	users.Users = slices.DeleteFunc(users.Users, func(user string) bool { return ends(revoked, user) })
-	absent := absent(s, users.Users)
+
+	absent := absent(cluster, users.Users)
 	for _, name := range periodic.LongGone(absent, absences, func(string) int { return Grace }) {
 		if err := reg.removeNodeUser(ctx, name); err != nil {
 			return err
 		}
 		reg.Log.Info("removed the etcd user of a deleted node", "user", name)
 	}
-	assigned := byNode(s.Assignments)
+
+	assigned := byNode(cluster.Assignments)
 	for _, name := range users.Users {
 		role, found := reg.workOf(name)
 		if !found || slices.Contains(absent, name) {
 			continue
 		}
 		node := state.NodeOf(name)
-		if err := reg.updateRights(ctx, name, role, ageOf(s, node), assigned[node]); err != nil {
+		if err := reg.updateRights(ctx, name, role, ageOf(cluster, node), assigned[node]); err != nil {
 			return err
 		}
 	}

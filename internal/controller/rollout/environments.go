@@ -15,43 +15,45 @@ import (
 	"devctl/internal/etcd/discovery"
 )
 
-// passEnvironments stores how far the trial of each environment is, and updates s.
-func (js *Judges) passEnvironments(ctx context.Context, s *state.State) error {
+// passEnvironments stores how far the trial of each environment is, and updates cluster.
+func (js *Judges) passEnvironments(ctx context.Context, cluster *state.State) error {
 	trials := state.Trials{}
-	for _, e := range s.Environments() {
-		if e.Removing {
+	for _, env := range cluster.Environments() {
+		if env.Removing {
 			continue
 		}
-		part := s.For(s.Owners().Environment(e.Name))
-		trial, latest := s.TrialOf(e)
+		part := cluster.For(cluster.Owners().Environment(env.Name))
+		trial, latest := cluster.TrialOf(env)
 		if !latest {
 			delete(js.byOwner, part.Owner()) // each deployment gets the whole time
-			trial = newTrial(part, e, trial)
+			trial = newTrial(part, env, trial)
 		}
-		part.Trials = state.Trials{e.Name: trial}
-		trials[e.Name] = js.of(part).try(part, trial)
+		part.Trials = state.Trials{env.Name: trial}
+		trials[env.Name] = js.of(part).try(part, trial)
 	}
+
 	maps.DeleteFunc(js.byOwner, func(who owner.Owner, _ *Judge) bool {
 		_, exists := trials[who.Environment]
 		return who.Temporary() && !exists
 	})
-	if len(trials)+len(s.Trials) == 0 || reflect.DeepEqual(trials, s.Trials) {
+
+	if len(trials)+len(cluster.Trials) == 0 || reflect.DeepEqual(trials, cluster.Trials) {
 		return nil
 	}
 	if err := js.Term.Write(ctx, clientv3.OpPut(discovery.TrialsKey, state.Encode(trials))); err != nil {
 		return fmt.Errorf("store which services of environments work: %w", err)
 	}
-	s.Trials = trials
+	cluster.Trials = trials
 	return nil
 }
 
 // newTrial returns the trial for a new revision. An unchanged service is only tried again if it does not work now.
-func newTrial(s state.State, e api.Environment, last state.Trial) state.Trial {
-	trial := state.Trial{Deployed: state.EnvironmentRevision(e)}
-	ops := s.Operations()
-	now := s.Observed()
-	for _, service := range e.Services {
-		if last.Proven[service.Name] == state.VersionOf(service) && s.AsWanted(service, ops, now) {
+func newTrial(cluster state.State, env api.Environment, last state.Trial) state.Trial {
+	trial := state.Trial{Deployed: state.EnvironmentRevision(env)}
+	ops := cluster.Operations()
+	observed := cluster.Observed()
+	for _, service := range env.Services {
+		if last.Proven[service.Name] == state.VersionOf(service) && cluster.AsWanted(service, ops, observed) {
 			trial = withProof(trial, service)
 		}
 	}
@@ -60,17 +62,19 @@ func newTrial(s state.State, e api.Environment, last state.Trial) state.Trial {
 
 // try returns the trial of the state's environment after another look. Each service counts by itself, because the
 // others stay as they are if it fails.
-func (j *Judge) try(s state.State, trial state.Trial) state.Trial {
-	if len(s.Changed()) == 0 {
+func (j *Judge) try(cluster state.State, trial state.Trial) state.Trial {
+	if len(cluster.Changed()) == 0 {
 		return trial
 	}
-	ops := s.Operations()
-	now := j.Observed(s)
-	if u, a, failed := j.failed(s, ops, now); failed && trial.Failure == nil {
-		trial.Failure = &api.Rollback{Service: a.Service, Unit: u.Name, Node: a.Node, Log: u.Message}
+
+	ops := cluster.Operations()
+	observed := j.Observed(cluster)
+	if unit, a, failed := j.failed(cluster, ops, observed); failed && trial.Failure == nil {
+		trial.Failure = &api.Rollback{Service: a.Service, Unit: unit.Name, Node: a.Node, Log: unit.Message}
 	}
-	for _, service := range s.Wanted() {
-		if slices.Contains(now.Changed, service.Name) && s.AsWanted(service, ops, now) {
+
+	for _, service := range cluster.Wanted() {
+		if slices.Contains(observed.Changed, service.Name) && cluster.AsWanted(service, ops, observed) {
 			trial = withProof(trial, service)
 		}
 	}
@@ -90,10 +94,10 @@ func withProof(trial state.Trial, service api.Service) state.Trial {
 }
 
 // environmentsOnTrial returns a state for each environment whose latest revision has neither worked nor failed.
-func environmentsOnTrial(s state.State) (parts []state.State) {
-	for _, e := range s.Environments() {
-		part := s.For(s.Owners().Environment(e.Name))
-		if s.Trials[e.Name].Failure == nil && len(part.Changed()) > 0 {
+func environmentsOnTrial(cluster state.State) (parts []state.State) {
+	for _, env := range cluster.Environments() {
+		part := cluster.For(cluster.Owners().Environment(env.Name))
+		if cluster.Trials[env.Name].Failure == nil && len(part.Changed()) > 0 {
 			parts = append(parts, part)
 		}
 	}
@@ -101,4 +105,4 @@ func environmentsOnTrial(s state.State) (parts []state.State) {
 }
 
 // TriesEnvironments reports whether a user waits for the result of an environment's trial.
-func TriesEnvironments(s state.State) bool { return len(environmentsOnTrial(s)) > 0 }
+func TriesEnvironments(cluster state.State) bool { return len(environmentsOnTrial(cluster)) > 0 }

@@ -161,7 +161,7 @@ func TestRunLeavesLostWorker(t *testing.T) {
 	for _, want := range []string{"worker-2", "worker-1"} {
 		deploy(s, task)
 		s.Expect("its worker", hosts(s, task.Image), want)
-		s.Now = s.Now.Add(runs.Patience)
+		s.Now = s.Now.Add(runs.WorkerTimeout)
 	}
 }
 

@@ -19,38 +19,43 @@ type Judges struct {
 }
 
 // of returns the judge of the state's owner.
-func (js *Judges) of(s state.State) *Judge {
+func (js *Judges) of(cluster state.State) *Judge {
 	if js.byOwner == nil {
 		js.byOwner = map[owner.Owner]*Judge{}
 	}
-	if js.byOwner[s.Owner()] == nil {
-		js.byOwner[s.Owner()] = &Judge{Term: js.Term}
+	if js.byOwner[cluster.Owner()] == nil {
+		js.byOwner[cluster.Owner()] = &Judge{Term: js.Term}
 	}
-	return js.byOwner[s.Owner()]
+	return js.byOwner[cluster.Owner()]
 }
 
-// Pass judges the services of each owner, and updates s.
-func (js *Judges) Pass(ctx context.Context, s *state.State) (news []api.Event, err error) {
-	for _, app := range append([]string{""}, s.Apps().Names...) {
-		part := s.Of(app)
-		told, failure := js.of(part).Pass(ctx, &part)
-		news = append(news, told...)
-		err = errors.Join(err, failure)
-		s.Deployment, s.Deployed, s.Worked = part.Deployment, part.Deployed, part.Worked
+// Pass judges the services of each owner, and updates cluster.
+func (js *Judges) Pass(ctx context.Context, cluster *state.State) (emitted []api.Event, err error) {
+	for _, app := range append([]string{""}, cluster.Apps().Names...) {
+		part := cluster.Of(app)
+		ofOwner, ownerErr := js.of(part).Pass(ctx, &part)
+		emitted = append(emitted, ofOwner...)
+		err = errors.Join(err, ownerErr)
+
+		cluster.Deployment = part.Deployment
+		cluster.Deployed = part.Deployed
+		cluster.Worked = part.Worked
 	}
-	return news, errors.Join(err, js.passEnvironments(ctx, s))
+
+	environmentsErr := js.passEnvironments(ctx, cluster)
+	return emitted, errors.Join(err, environmentsErr)
 }
 
 // Observed is Judge.Observed for the whole stack.
-func (js *Judges) Observed(s state.State) planner.Observed {
-	parts := append(s.Parts(), environmentsOnTrial(s)...)
-	now := js.of(parts[0]).Observed(parts[0])
+func (js *Judges) Observed(cluster state.State) planner.Observed {
+	parts := append(cluster.Parts(), environmentsOnTrial(cluster)...)
+	observed := js.of(parts[0]).Observed(parts[0])
 	for _, part := range parts[1:] {
 		if len(part.Changed()) > 0 {
 			ofOwner := js.of(part).Observed(part)
-			now.Changed = append(now.Changed, ofOwner.Changed...)
-			maps.Copy(now.Unproven, ofOwner.Unproven)
+			observed.Changed = append(observed.Changed, ofOwner.Changed...)
+			maps.Copy(observed.Unproven, ofOwner.Unproven)
 		}
 	}
-	return now
+	return observed
 }

@@ -32,75 +32,95 @@ type Judge struct {
 }
 
 // without returns the services to run after one has failed. One that has waited for a lost node returns to its fallback.
-func without(w state.Worked, failed string) state.Worked {
-	is := func(s api.Service) bool { return s.Name == failed }
-	out := state.Worked{Services: slices.Clone(w.Services), Fallbacks: slices.DeleteFunc(slices.Clone(w.Fallbacks), is)}
-	if at := slices.IndexFunc(out.Services, is); at >= 0 {
-		out.Services[at] = w.Proven()[failed]
-		out.Services[at].DependsOn = w.Services[at].DependsOn // those of a fallback may be gone
+func without(worked state.Worked, failed string) state.Worked {
+	isFailed := func(service api.Service) bool { return service.Name == failed }
+	out := state.Worked{
+		Services:  slices.Clone(worked.Services),
+		Fallbacks: slices.DeleteFunc(slices.Clone(worked.Fallbacks), isFailed),
+	}
+
+	if at := slices.IndexFunc(out.Services, isFailed); at >= 0 {
+		out.Services[at] = worked.Proven()[failed]
+		out.Services[at].DependsOn = worked.Services[at].DependsOn // those of a fallback may be gone
 	}
 	return out
 }
 
 // Pass remembers the services once all of them work. If a new version of one keeps failing, it deploys the
 // remembered ones again. These are all services of the state's app, because some may only work together.
-func (j *Judge) Pass(ctx context.Context, s *state.State) ([]api.Event, error) {
-	own, worked := s.Own(s.Deployment.Services), s.OwnWorked()
+func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, error) {
+	own := cluster.Own(cluster.Deployment.Services)
+	worked := cluster.OwnWorked()
 	if worked != nil && len(worked.Fallbacks) == 0 && reflect.DeepEqual(worked.Services, own) {
-		j.failing, j.starting, j.crashes = nil, nil, nil
+		j.failing = nil
+		j.starting = nil
+		j.crashes = nil
 		return nil, nil
 	}
-	ops := s.Operations()
-	now, awaited := j.Observed(*s), s.Awaited(ops)
+
+	ops := cluster.Operations()
+	observed := j.Observed(*cluster)
+	awaited := cluster.Awaited(ops)
+	awaitedInstance := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	switch {
-	case s.Worked == nil && !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }):
-		return nil, j.remember(ctx, s, state.Worked{}) // the stack has none yet
-	case works(*s, ops, now):
-		return nil, j.remember(ctx, s, working(*s, ops, now))
+	case cluster.Worked == nil && !slices.ContainsFunc(cluster.Assignments, awaitedInstance):
+		return nil, j.remember(ctx, cluster, state.Worked{}) // the stack has none yet
+	case works(*cluster, ops, observed):
+		return nil, j.remember(ctx, cluster, working(*cluster, ops, observed))
 	}
+
 	for _, service := range own {
-		if last, failed := s.FailedRun(service); failed && slices.Contains(now.Changed, service.Name) {
+		if last, failed := cluster.FailedRun(service); failed && slices.Contains(observed.Changed, service.Name) {
 			unit := units.RunName(service.Name, strconv.FormatInt(last.Number, 10))
-			return j.rollBack(ctx, s, service.Name, api.Rollback{Deployed: s.Base(), Unit: unit, Node: last.Node, Log: last.Error})
+			why := api.Rollback{Deployed: cluster.Base(), Unit: unit, Node: last.Node, Log: last.Error}
+			return j.rollBack(ctx, cluster, service.Name, why)
 		}
 	}
-	if u, a, failed := j.failed(*s, ops, now); failed {
-		return j.rollBack(ctx, s, a.Service, api.Rollback{Deployed: s.Base(), Unit: u.Name, Node: a.Node, Log: u.Message})
+
+	if unit, a, failed := j.failed(*cluster, ops, observed); failed {
+		why := api.Rollback{Deployed: cluster.Base(), Unit: unit.Name, Node: a.Node, Log: unit.Message}
+		return j.rollBack(ctx, cluster, a.Service, why)
 	}
 	return nil, nil
 }
 
 // works reports whether the services of the deployment run. An unchanged one need not, and nothing that waits for a lost
 // node, because that may take days. But a new one must run somewhere.
-func works(s state.State, ops []planner.Operation, now planner.Observed) bool {
-	possible, _ := planner.Split(ops, s.Assignments, now)
-	awaited, proven := s.Awaited(possible), cmp.Or(s.Worked, &state.Worked{}).Proven()
+func works(cluster state.State, ops []planner.Operation, observed planner.Observed) bool {
+	possible, _ := planner.Split(ops, cluster.Assignments, observed)
+	awaited := cluster.Awaited(possible)
+	proven := cmp.Or(cluster.Worked, &state.Worked{}).Proven()
+
 	counts := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	unproven := func(a api.Assignment) bool {
-		return counts(a) && !now.Done(a) && !now.OnLost(a) && (s.Worked == nil || slices.Contains(now.Changed, a.Service))
+		onTrial := cluster.Worked == nil || slices.Contains(observed.Changed, a.Service)
+		return onTrial && counts(a) && !observed.Done(a) && !observed.OnLost(a)
 	}
 	unfinished := func(service api.Service) bool {
 		if service.Trigger.Once() {
-			return !slices.Contains(now.Ended, service.Name)
+			return !slices.Contains(observed.Ended, service.Name)
 		}
 		_, known := proven[service.Name]
-		return !known && untried(s, service.Name, ops, now)
+		return !known && untried(cluster, service.Name, ops, observed)
 	}
-	return !slices.ContainsFunc(s.Assignments, unproven) && !slices.ContainsFunc(s.Own(s.Deployment.Services), unfinished) &&
+
+	return !slices.ContainsFunc(cluster.Assignments, unproven) &&
+		!slices.ContainsFunc(cluster.Own(cluster.Deployment.Services), unfinished) &&
 		!slices.ContainsFunc(possible, func(op planner.Operation) bool { return counts(op.Assignment) })
 }
 
 // untried reports whether lost nodes keep all instances of a service from running in its current version.
-func untried(s state.State, service string, ops []planner.Operation, now planner.Observed) bool {
-	if len(now.Lost) == 0 {
+func untried(cluster state.State, service string, ops []planner.Operation, observed planner.Observed) bool {
+	if len(observed.Lost) == 0 {
 		return false
 	}
+
 	wanted := false
-	for _, a := range planner.Apply(s.Assignments, ops) {
+	for _, a := range planner.Apply(cluster.Assignments, ops) {
 		if a.Service != service || a.Once() {
 			continue
 		}
-		if now.Done(a) {
+		if observed.Done(a) {
 			return false
 		}
 		wanted = true
@@ -109,17 +129,19 @@ func untried(s state.State, service string, ops []planner.Operation, now planner
 }
 
 // working returns what to remember about a deployment that works.
-func working(s state.State, ops []planner.Operation, now planner.Observed) state.Worked {
-	out, worked := state.Worked{Services: s.Own(s.Deployment.Services)}, s.OwnWorked()
+func working(cluster state.State, ops []planner.Operation, observed planner.Observed) state.Worked {
+	out := state.Worked{Services: cluster.Own(cluster.Deployment.Services)}
+	worked := cluster.OwnWorked()
 	if worked == nil {
 		return out
 	}
 	if reflect.DeepEqual(worked.Services, out.Services) {
 		out.Undone = worked.Undone
 	}
+
 	proven := worked.Proven()
-	for _, name := range now.Changed {
-		if untried(s, name, ops, now) {
+	for _, name := range observed.Changed {
+		if untried(cluster, name, ops, observed) {
 			out.Fallbacks = append(out.Fallbacks, proven[name])
 		}
 	}
@@ -127,35 +149,47 @@ func working(s state.State, ops []planner.Operation, now planner.Observed) state
 }
 
 // remember stores which services worked.
-func (j *Judge) remember(ctx context.Context, s *state.State, own state.Worked) error {
-	w := s.WithOwnWorked(own)
-	if s.Worked != nil && state.Encode(w) == state.Encode(s.Worked) {
+func (j *Judge) remember(ctx context.Context, cluster *state.State, own state.Worked) error {
+	worked := cluster.WithOwnWorked(own)
+	if cluster.Worked != nil && state.Encode(worked) == state.Encode(cluster.Worked) {
 		return nil
 	}
-	if err := history.Add(ctx, j.Term, *s, own.Services); err != nil {
+
+	if err := history.Add(ctx, j.Term, *cluster, own.Services); err != nil {
 		return err
 	}
-	if err := j.Write(ctx, clientv3.OpPut(discovery.ServicesKey, state.Encode(w))); err != nil {
+	if err := j.Write(ctx, clientv3.OpPut(discovery.ServicesKey, state.Encode(worked))); err != nil {
 		return fmt.Errorf("store the services that worked: %w", err)
 	}
-	s.Worked = &w
+
+	cluster.Worked = &worked
 	return nil
 }
 
 // rollBack deploys the services that worked last, with everything else as it is now. It does nothing if there is a newer
 // deployment.
-func (j *Judge) rollBack(ctx context.Context, s *state.State, failed string, why api.Rollback) ([]api.Event, error) {
-	back, own := *s.Deployment, without(*s.OwnWorked(), failed)
-	own.Services = planner.OnEachWorker(kinds.RollBack(own.Services, s.Own(back.Services)), back.Nodes) // the workers stay as they are
-	why.Service, own.Undone = failed, &why
-	back.Services = s.WithOwn(own.Services, back.Services)
-	w := s.WithOwnWorked(own)
-	done, err := j.Commit(ctx, []clientv3.Cmp{store.SameDeployment(*s)},
-		clientv3.OpPut(discovery.DeploymentKey, state.Encode(back)), clientv3.OpPut(discovery.ServicesKey, state.Encode(w)))
-	if !done {
-		return nil, err
+func (j *Judge) rollBack(ctx context.Context, cluster *state.State, failed string, why api.Rollback) ([]api.Event, error) {
+	restored := *cluster.Deployment
+	own := without(*cluster.OwnWorked(), failed)
+	own.Services = kinds.RollBack(own.Services, cluster.Own(restored.Services))
+	own.Services = planner.OnEachWorker(own.Services, restored.Nodes) // the workers stay as they are
+	why.Service = failed
+	own.Undone = &why
+	restored.Services = cluster.WithOwn(own.Services, restored.Services)
+	worked := cluster.WithOwnWorked(own)
+
+	done, err := j.Commit(ctx, []clientv3.Cmp{store.SameDeployment(*cluster)},
+		clientv3.OpPut(discovery.DeploymentKey, state.Encode(restored)),
+		clientv3.OpPut(discovery.ServicesKey, state.Encode(worked)))
+	if err != nil {
+		return nil, fmt.Errorf("roll back %s: %w", failed, err)
 	}
-	*s = s.After(back)
-	s.Worked = &w
-	return []api.Event{{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(s.App(), why)}}, nil
+	if !done {
+		return nil, nil
+	}
+
+	*cluster = cluster.After(restored)
+	cluster.Worked = &worked
+	event := api.Event{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(cluster.App(), why)}
+	return []api.Event{event}, nil
 }

@@ -19,65 +19,92 @@ const firstHealth = 2 * time.Minute
 
 // failed returns an instance on trial that has been failing for as long as it may, or that cannot recover. It may have
 // run for moments in between.
-func (j *Judge) failed(s state.State, ops []planner.Operation, now planner.Observed) (unit api.UnitStatus, of api.Assignment, found bool) {
-	failing, starting, crashes := timers{}, timers{}, map[unitVersion]planner.CrashCount{}
-	for _, a := range s.OnTrial(ops, now) {
-		u, service := s.Units[a.Node][a.Unit], *s.Service(a.Service)
+func (j *Judge) failed(
+	cluster state.State, ops []planner.Operation, observed planner.Observed,
+) (failedUnit api.UnitStatus, assignment api.Assignment, found bool) {
+	failing := timers{}
+	starting := timers{}
+	crashes := map[unitVersion]planner.CrashCount{}
+	report := func(unit api.UnitStatus, a api.Assignment) {
+		failedUnit = unit
+		assignment = a
+		found = true
+	}
+
+	for _, a := range cluster.OnTrial(ops, observed) {
+		unit := cluster.Units[a.Node][a.Unit]
+		service := *cluster.Service(a.Service)
+
 		count := j.crashes[versionOf(a)]
-		loops := !u.Ready() && count.Note(s.OwnCrashes(service, u))
+		crashLoop := !unit.Ready() && count.Note(cluster.OwnCrashes(service, unit))
 		crashes[versionOf(a)] = count
-		unreachable := u.Sub == api.SubLoopback && state.GivesUpEarly(service)
-		tooLong := (u.Failed() || j.failing.runs(a)) && failing.continued(j.failing, a) > patienceOf(service)
-		if loops || unreachable || (tooLong && u.Failed()) {
-			unit, of, found = u, a, true
+
+		timedOut := false
+		if unit.Failed() || j.failing.runs(a) {
+			timedOut = failing.continued(j.failing, a) > failureTimeout(service)
 		}
+		unreachable := unit.Sub == api.SubLoopback && state.GivesUpEarly(service)
+		if crashLoop || unreachable || (timedOut && unit.Failed()) {
+			report(unit, a)
+		}
+
 		// An instance that waits for its port or for its first health check may never fail.
-		waits := u.Sub == "start-post" || u.Sub == api.SubPort
-		if u.Ready() || (!waits && !j.starting.runs(a)) { // its predecessor may take long to stop
+		waits := unit.Sub == "start-post" || unit.Sub == api.SubPort
+		if unit.Ready() || (!waits && !j.starting.runs(a)) { // its predecessor may take long to stop
 			continue
 		}
-		limit, why := startLimit(service, u)
-		if starting.continued(j.starting, a) > limit && waits {
-			u.Message = strings.TrimSpace(u.Message + "\n" + why)
-			unit, of, found = u, a, true
+		limit, why := startLimit(service, unit)
+		startingFor := starting.continued(j.starting, a)
+		if waits && startingFor > limit {
+			unit.Message = strings.TrimSpace(unit.Message + "\n" + why)
+			report(unit, a)
 		}
 	}
-	j.failing, j.starting, j.crashes = failing, starting, crashes
-	if found && unit.Sub != api.SubLoopback {
-		unit.Message = strings.TrimSpace(unit.Message + "\n" + overlapAdvice(s, of, now))
+
+	j.failing = failing
+	j.starting = starting
+	j.crashes = crashes
+
+	if found && failedUnit.Sub != api.SubLoopback {
+		failedUnit.Message = strings.TrimSpace(failedUnit.Message + "\n" + overlapAdvice(cluster, assignment, observed))
 	}
-	return unit, of, found
+	return failedUnit, assignment, found
 }
 
 // overlapAdvice returns what to say if an instance has failed while its old version runs, or else "".
-func overlapAdvice(s state.State, failed api.Assignment, now planner.Observed) string {
-	service := s.Service(failed.Service)
+func overlapAdvice(cluster state.State, failed api.Assignment, observed planner.Observed) string {
+	service := cluster.Service(failed.Service)
 	isOldVersion := func(a api.Assignment) bool {
 		sameInstance := a.Service == failed.Service && a.Instance != nil && a.Instance.Number == failed.Instance.Number
-		return sameInstance && a.Unit != failed.Unit && now.Done(a)
+		return sameInstance && a.Unit != failed.Unit && observed.Done(a)
 	}
-	if !service.StartFirst || !slices.ContainsFunc(s.Assignments, isOldVersion) {
+	if !service.StartFirst || !slices.ContainsFunc(cluster.Assignments, isOldVersion) {
 		return ""
 	}
-	cure := "set deploy.update_config.order: stop-first"
+
+	remedy := "set deploy.update_config.order: stop-first"
 	if service.Instances > 1 { // the other instances would still run the old version
-		cure += ", and run one replica"
+		remedy += ", and run one replica"
 	}
-	return "The old version ran at the same time. If it blocks the new one, as with a lock, " + cure + "."
+	return "The old version ran at the same time. If it blocks the new one, as with a lock, " + remedy + "."
 }
 
-func patienceOf(s api.Service) time.Duration { return time.Duration(s.Patience) * time.Second }
+// failureTimeout returns how long a new version of the service may keep failing.
+func failureTimeout(service api.Service) time.Duration {
+	return time.Duration(service.Patience) * time.Second
+}
 
 // startLimit returns how long an instance may take to become ready, and what to say after that.
-func startLimit(s api.Service, u api.UnitStatus) (limit time.Duration, why string) {
-	limit = max(patienceOf(s), firstHealth)
-	if h := s.Health; h != nil {
-		limit = h.StartPeriod + max(limit, time.Duration(h.Retries)*h.Interval)
+func startLimit(service api.Service, unit api.UnitStatus) (limit time.Duration, why string) {
+	limit = max(failureTimeout(service), firstHealth)
+	if health := service.Health; health != nil {
+		limit = health.StartPeriod + max(limit, time.Duration(health.Retries)*health.Interval)
 	}
+
 	switch {
-	case s.Health != nil && u.Sub != api.SubPort:
+	case service.Health != nil && unit.Sub != api.SubPort:
 		why = "Its health check has not passed within %s."
-	case len(s.Sites) > 0:
+	case len(service.Sites) > 0:
 		why = "It was not ready within %s. If it needs longer, raise deploy.update_config.monitor."
 	default:
 		why = "It has not opened a port within %s, unlike another instance. If it need not, give it a healthcheck."
@@ -86,27 +113,32 @@ func startLimit(s api.Service, u api.UnitStatus) (limit time.Duration, why strin
 }
 
 // Observed returns what the state shows, and which instances are on probation.
-func (j *Judge) Observed(s state.State) planner.Observed {
-	now, ops, running := s.Observed(), s.Operations(), timers{}
-	now.Unproven = map[[2]string]bool{}
-	for _, a := range s.OnTrial(ops, now) {
-		service := s.Service(a.Service)
-		if !now.Done(a) {
+func (j *Judge) Observed(cluster state.State) planner.Observed {
+	observed := cluster.Observed()
+	observed.Unproven = map[[2]string]bool{}
+	ops := cluster.Operations()
+
+	running := timers{}
+	for _, a := range cluster.OnTrial(ops, observed) {
+		service := cluster.Service(a.Service)
+		if !observed.Done(a) {
 			continue
 		}
+
 		var wait time.Duration
 		switch {
 		case service.Health == nil && service.Check == nil:
-			wait = j.probation(s, a, ops)
+			wait = j.probation(cluster, a, ops)
 		case endsOldPages(a, ops):
 			wait = planner.ServingProbation
 		}
 		if running.continued(j.running, a) < wait {
-			now.Unproven[[2]string{a.Node, a.Unit}] = true
+			observed.Unproven[[2]string{a.Node, a.Unit}] = true
 		}
 	}
+
 	j.running = running
-	return now
+	return observed
 }
 
 // endsOldPages reports whether an instance has a host, and only the stop of the last old instance is left. The pages
@@ -122,12 +154,13 @@ func endsOldPages(a api.Assignment, ops []planner.Operation) bool {
 }
 
 // probation returns how long an instance without a check must be ready until it counts as working.
-func (j *Judge) probation(s state.State, a api.Assignment, ops []planner.Operation) time.Duration {
-	node, _ := s.Node(a.Node)
+func (j *Judge) probation(cluster state.State, a api.Assignment, ops []planner.Operation) time.Duration {
+	node, _ := cluster.Node(a.Node)
 	reportsPorts := !version.PortReports.MissingIn(node.Version)
 	hasPorts := a.Instance != nil && len(a.Instance.Ports) > 0
-	listens := reportsPorts && hasPorts && s.Units[a.Node][a.Unit].Sub != api.SubClosed
+	listens := reportsPorts && hasPorts && cluster.Units[a.Node][a.Unit].Sub != api.SubClosed
 	stopsAnother := func(op planner.Operation) bool { return op.Assignment.Service == a.Service && !op.Creates() }
+
 	switch {
 	case !listens, j.failing.runs(a):
 		return planner.Probation
@@ -145,11 +178,11 @@ func versionOf(a api.Assignment) unitVersion { return unitVersion{a.Node, a.Unit
 // timers says since when something is true. Each pass has new ones, so a timer stops if it is not continued.
 type timers map[unitVersion]time.Time
 
-func (c timers) runs(a api.Assignment) bool { return !c[versionOf(a)].IsZero() }
+func (t timers) runs(a api.Assignment) bool { return !t[versionOf(a)].IsZero() }
 
 // continued starts a unit's timer, or takes it over from the last pass. It returns how long it has run.
-func (c timers) continued(last timers, a api.Assignment) time.Duration {
+func (t timers) continued(last timers, a api.Assignment) time.Duration {
 	key := versionOf(a)
-	c[key] = cmp.Or(last[key], time.Now())
-	return time.Since(c[key])
+	t[key] = cmp.Or(last[key], time.Now())
+	return time.Since(t[key])
 }

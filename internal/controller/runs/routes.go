@@ -30,37 +30,44 @@ func (h API) Routes() []kind.Route {
 }
 
 // postRun lets a service run once, now. It responds with the run. Any service can have a held one.
-func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest, s state.State) error {
-	s = s.WithEnvironments()
-	service := s.Deployment.Service(req.Service)
+func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest, cluster state.State) error {
+	cluster = cluster.WithEnvironments()
+	service := cluster.Deployment.Service(req.Service)
 	if service == nil || service.Trigger == nil && !req.Hold {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that ends by itself", req.Service)}
 	}
-	if old := olderMain(s.Nodes); service.Trigger == nil && old != nil {
+	if old := olderMain(cluster.Nodes); service.Trigger == nil && old != nil {
 		return kind.Refuse(http.StatusConflict, "Finish the upgrade with `devctl up`.", "%v", old)
 	}
-	alone := *s.Deployment
+
+	alone := *cluster.Deployment
 	alone.Services = []api.Service{*service}
-	alone.Volumes = s.Volumes
+	alone.Volumes = cluster.Volumes
 	if err := kinds.CheckLostVolumes(nil, alone); err != nil {
 		return err
 	}
+
 	var run api.Run
 	err := store.Update(r.Context(), h, discovery.RunsKey, func(all *state.Runs) error {
 		// One run may wait behind a held one, whose command may have just ended.
 		due := slices.DeleteFunc(slices.Clone(all.Due), func(run api.Run) bool { return run.Service != req.Service })
 		if len(due) > 1 || len(due) == 1 && !due[0].Hold {
-			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("%s runs already, on %s", req.Service, cmp.Or(due[0].Node, "no worker yet"))}
+			message := fmt.Sprintf("%s runs already, on %s", req.Service, cmp.Or(due[0].Node, "no worker yet"))
+			return &api.Error{Status: http.StatusConflict, Message: message}
 		}
-		add(all, s, api.Run{Service: req.Service, Time: s.Now(h.Self.Name, time.Now()).UTC().Truncate(time.Second), Reason: "somebody asked for it", Hold: req.Hold})
+
+		now := cluster.Now(h.Self.Name, time.Now()).UTC().Truncate(time.Second)
+		add(all, cluster, api.Run{Service: req.Service, Time: now, Reason: "somebody asked for it", Hold: req.Hold})
 		run = all.Due[len(all.Due)-1]
 		return nil
 	})
 	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
-	} else if err != nil {
+	}
+	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
+
 	h.Record(r, "run of %s requested", req.Service)
 	return server.Reply(w, run)
 }

@@ -32,109 +32,145 @@ const (
 const maxJump = 24 * time.Hour
 
 // Keep notes which runs have ended, and which are due.
-func Keep(ctx context.Context, term *store.Term, s *state.State) ([]api.Event, error) {
-	next, _ := Next(s.Runs, *s, term.Now())
-	if state.Encode(next) == state.Encode(s.Runs) {
+func Keep(ctx context.Context, term *store.Term, cluster *state.State) ([]api.Event, error) {
+	next, _ := Next(cluster.Runs, *cluster, term.Now())
+	if state.Encode(next) == state.Encode(cluster.Runs) {
 		return nil, nil
 	}
-	var news []api.Event
-	err := store.Change(ctx, term, discovery.RunsKey, func(r *state.Runs) {
-		next, news = Next(*r, *s, term.Now())
-		*r = next
+
+	var emitted []api.Event
+	err := store.Change(ctx, term, discovery.RunsKey, func(stored *state.Runs) {
+		next, emitted = Next(*stored, *cluster, term.Now())
+		*stored = next
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store which services have to run once: %w", err)
 	}
-	s.Runs = next // not earlier: a run whose end is not stored must keep its assignment, or it would start again
-	return news, nil
+	cluster.Runs = next // not earlier: a run whose end is not stored must keep its assignment, or it would start again
+	return emitted, nil
 }
 
 // Next returns the runs after what the state shows, at the given time.
-func Next(r state.Runs, s state.State, now time.Time) (state.Runs, []api.Event) {
-	s = s.WithEnvironments()
-	r.Due, r.Marks = slices.Clone(r.Due), maps.Clone(r.Marks)
-	maps.DeleteFunc(r.Marks, func(service, _ string) bool { return s.Deployment.Service(service) == nil })
-	news := removeEnded(&r, s, now)
+func Next(runs state.Runs, cluster state.State, now time.Time) (state.Runs, []api.Event) {
+	cluster = cluster.WithEnvironments()
+	runs.Due = slices.Clone(runs.Due)
+	runs.Marks = maps.Clone(runs.Marks)
+	maps.DeleteFunc(runs.Marks, func(service, _ string) bool { return cluster.Deployment.Service(service) == nil })
+
+	emitted := removeEnded(&runs, cluster, now)
 	now = now.UTC().Truncate(time.Second)
-	addNew(&r, s, now)
-	addScheduled(&r, s, now)
-	news = append(news, addWatchers(&r, s, now)...)
-	addCalled(&r, s, now)
-	place(&r, s, now)
-	return r, news
+	addNew(&runs, cluster, now)
+	addScheduled(&runs, cluster, now)
+	emitted = append(emitted, addWatchers(&runs, cluster, now)...)
+	addCalled(&runs, cluster, now)
+	place(&runs, cluster, now)
+	return runs, emitted
 }
 
 // removeEnded removes the runs that have ended, or whose service or version is gone.
-func removeEnded(r *state.Runs, s state.State, now time.Time) []api.Event {
-	var news []api.Event
-	last, succeeded := map[string]api.RunResult{}, map[string]string{}
-	if s.Worked != nil && (s.Worked.Undone != nil || len(s.Worked.UndoneOfApps) > 0 || len(s.Changed()) > 0) { // a rollback has removed them, and they may come back
-		maps.Copy(succeeded, r.Succeeded)
-	}
-	for _, service := range s.Deployment.Services {
-		if version, known := r.Succeeded[service.Name]; known && service.Trigger != nil {
-			succeeded[service.Name] = version
-		}
-		// If another version has failed, it may run again when it is deployed again.
-		if result, known := r.Last[service.Name]; known && service.Trigger != nil && (!service.Trigger.Once() || state.IsVersion(service, result.Version)) {
-			last[service.Name] = result
-		}
-	}
-	r.Due = slices.DeleteFunc(r.Due, func(run api.Run) bool {
-		service := s.Deployment.Service(run.Service)
+func removeEnded(runs *state.Runs, cluster state.State, now time.Time) []api.Event {
+	last, succeeded := resultsToKeep(*runs, cluster)
+
+	var emitted []api.Event
+	runs.Due = slices.DeleteFunc(runs.Due, func(run api.Run) bool {
+		service := cluster.Deployment.Service(run.Service)
 		if service == nil || service.Trigger == nil && !run.Hold {
 			return true
 		}
-		a, assigned := lists.Find(s.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
-		outdated := s.Obsolete(run)
-		if !assigned {
-			return outdated
-		}
-		u, known := s.Units[a.Node][a.Unit]
-		if !known || u.Hash != a.Hash || !u.Ready() && u.Active != "failed" || units.IsHalted(a.Text) {
-			return outdated
+		a, unit, ended := endOf(cluster, run)
+		if !ended {
+			return cluster.Obsolete(run)
 		}
 		if run.Hold {
 			return true
 		}
+
 		run.Node = a.Node // its volume may have taken it elsewhere
 		result := api.RunResult{Run: run, Ended: now}
-		event := api.Event{Level: kind.Info, Node: a.Node, Unit: a.Unit, Message: fmt.Sprintf("%s has run on %s: %s", run.Service, a.Node, run.Reason)}
-		if u.Ready() {
-			succeeded[run.Service] = cmp.Or(state.SeedMark(*service, s.Environments()), run.Version)
+		event := api.Event{Node: a.Node, Unit: a.Unit}
+		if unit.Ready() {
+			succeeded[run.Service] = cmp.Or(state.SeedMark(*service, cluster.Environments()), run.Version)
+			event.Level = kind.Info
+			event.Message = fmt.Sprintf("%s has run on %s: %s", run.Service, a.Node, run.Reason)
 		} else {
-			result.Error = cmp.Or(api.Tail(u.Message, maxError), "it has no log")
-			event.Level, event.Message = kind.Error, fmt.Sprintf("%s failed on %s%s", run.Service, a.Node, state.Because(u.Message))
+			result.Error = cmp.Or(api.Tail(unit.Message, maxError), "it has no log")
+			event.Level = kind.Error
+			event.Message = fmt.Sprintf("%s failed on %s%s", run.Service, a.Node, state.Because(unit.Message))
 		}
 		last[run.Service] = result
-		news = append(news, event)
+		emitted = append(emitted, event)
 		return true
 	})
-	r.Last, r.Succeeded = last, succeeded
-	return news
+
+	runs.Last = last
+	runs.Succeeded = succeeded
+	return emitted
+}
+
+// resultsToKeep returns the entries of runs.Last and runs.Succeeded that still matter.
+func resultsToKeep(runs state.Runs, cluster state.State) (last map[string]api.RunResult, succeeded map[string]string) {
+	last = map[string]api.RunResult{}
+	succeeded = map[string]string{}
+
+	// A rollback has removed tasks, and they may come back.
+	worked := cluster.Worked
+	if worked != nil && (worked.Undone != nil || len(worked.UndoneOfApps) > 0 || len(cluster.Changed()) > 0) {
+		maps.Copy(succeeded, runs.Succeeded)
+	}
+
+	for _, service := range cluster.Deployment.Services {
+		if service.Trigger == nil {
+			continue
+		}
+		if version, known := runs.Succeeded[service.Name]; known {
+			succeeded[service.Name] = version
+		}
+		// If another version has failed, it may run again when it is deployed again.
+		result, known := runs.Last[service.Name]
+		if known && (!service.Trigger.Once() || state.IsVersion(service, result.Version)) {
+			last[service.Name] = result
+		}
+	}
+	return last, succeeded
+}
+
+// endOf returns the assignment of a run and the state of its unit, and whether the run has ended by itself.
+func endOf(cluster state.State, run api.Run) (a api.Assignment, unit api.UnitStatus, ended bool) {
+	a, assigned := lists.Find(cluster.Assignments, func(a api.Assignment) bool {
+		return a.Once() && a.Instance.Run == run.Number
+	})
+	if !assigned {
+		return a, unit, false
+	}
+
+	unit, known := cluster.Units[a.Node][a.Unit]
+	exited := unit.Ready() || unit.Active == "failed"
+	return a, unit, known && unit.Hash == a.Hash && exited && !units.IsHalted(a.Text)
 }
 
 // addNew adds a run for each new version of a service that has no other reason to run. One that has failed does not run
 // again by itself.
-func addNew(r *state.Runs, s state.State, now time.Time) {
-	for _, service := range s.Deployment.Services {
+func addNew(runs *state.Runs, cluster state.State, now time.Time) {
+	for _, service := range cluster.Deployment.Services {
 		if !service.Trigger.Once() {
 			continue
 		}
-		if s.Succeeded(*r, service) || state.IsVersion(service, r.Last[service.Name].Version) {
+		if cluster.Succeeded(*runs, service) || state.IsVersion(service, runs.Last[service.Name].Version) {
 			continue
 		}
-		if !slices.ContainsFunc(r.Due, func(run api.Run) bool { return run.Service == service.Name && state.IsVersion(service, run.Version) }) {
-			add(r, s, api.Run{Service: service.Name, Time: now, Reason: "it is new"})
+
+		isDue := func(run api.Run) bool { return run.Service == service.Name && state.IsVersion(service, run.Version) }
+		if !slices.ContainsFunc(runs.Due, isDue) {
+			add(runs, cluster, api.Run{Service: service.Name, Time: now, Reason: "it is new"})
 		}
 	}
 }
 
 // addScheduled adds the runs whose time has come. If nobody led at that time, or the run before was not over, a service runs
 // once, late.
-func addScheduled(r *state.Runs, s state.State, now time.Time) {
+func addScheduled(runs *state.Runs, cluster state.State, now time.Time) {
 	schedules := map[string]state.Tick{}
-	for _, service := range s.Deployment.Services {
+	for _, service := range cluster.Deployment.Services {
 		if service.Trigger == nil || service.Trigger.Schedule == "" {
 			continue
 		}
@@ -142,78 +178,85 @@ func addScheduled(r *state.Runs, s state.State, now time.Time) {
 		if err != nil { // devctl has checked it
 			continue
 		}
-		t := r.Schedules[service.Name]
+
+		tick := runs.Schedules[service.Name]
 		schedule := service.Trigger.Schedule
 		if zone := service.Trigger.TimeZone; zone != "" {
 			schedule += " " + zone // in another zone, it starts from now too
 		}
-		if t.Schedule != schedule || t.Until.After(now) { // the clock was wrong
-			t.Schedule, t.Until = schedule, now
+		if tick.Schedule != schedule || tick.Until.After(now) { // the clock was wrong
+			tick.Schedule = schedule
+			tick.Until = now
 		}
-		due := times.Next(t.Until)
-		if !due.After(t.Ran) && t.Ran.Sub(now) < maxJump { // the clock has jumped back
-			due = times.Next(t.Ran)
+
+		due := times.Next(tick.Until)
+		if !due.After(tick.Ran) && tick.Ran.Sub(now) < maxJump { // the clock has jumped back
+			due = times.Next(tick.Ran)
 		}
-		if !due.IsZero() && !due.After(now) && r.First(service.Name) == nil {
-			add(r, s, api.Run{Service: service.Name, Time: due, Reason: "its schedule"})
-			t.Until, t.Ran = now, due
+		if !due.IsZero() && !due.After(now) && runs.First(service.Name) == nil {
+			add(runs, cluster, api.Run{Service: service.Name, Time: due, Reason: "its schedule"})
+			tick.Until = now
+			tick.Ran = due
 		}
-		schedules[service.Name] = t
+		schedules[service.Name] = tick
 	}
-	r.Schedules = schedules
+	runs.Schedules = schedules
 }
 
 // addCalled adds the runs for alarms that have started or ended.
-func addCalled(r *state.Runs, s state.State, now time.Time) {
+func addCalled(runs *state.Runs, cluster state.State, now time.Time) {
 	var due []api.Run
-	r.Calls, due = kinds.NextCalls(r.Calls, *s.Deployment, s.Values, len(r.Due), now)
+	runs.Calls, due = kinds.NextCalls(runs.Calls, *cluster.Deployment, cluster.Values, len(runs.Due), now)
 	for _, run := range due {
-		add(r, s, run)
+		add(runs, cluster, run)
 	}
 }
 
 // add adds a run with the next number.
-func add(r *state.Runs, s state.State, run api.Run) {
-	r.Number++
-	run.Number = r.Number
+func add(runs *state.Runs, cluster state.State, run api.Run) {
+	runs.Number++
+	run.Number = runs.Number
 	if !run.Hold {
-		run.Version = state.VersionOf(*s.Deployment.Service(run.Service))
+		run.Version = state.VersionOf(*cluster.Deployment.Service(run.Service))
 	}
-	r.Due = append(r.Due, run)
+	runs.Due = append(runs.Due, run)
 }
 
 // place chooses a live worker for each run that is next. A drained worker only gets runs if there is no other one.
-func place(r *state.Runs, s state.State, now time.Time) {
-	expects := s.Expected()
+func place(runs *state.Runs, cluster state.State, now time.Time) {
+	expects := cluster.Expected()
 	var live []string
-	for _, n := range s.Nodes {
-		if n.Has(api.RoleWorker) && !n.Leaving && expects(n.Name) && !s.Deployment.IsSpare(n.Name) {
-			live = append(live, n.Name)
+	for _, node := range cluster.Nodes {
+		if node.Has(api.RoleWorker) && !node.Leaving && expects(node.Name) && !cluster.Deployment.IsSpare(node.Name) {
+			live = append(live, node.Name)
 		}
 	}
-	drained := s.Avoided()
-	if others := slices.DeleteFunc(slices.Clone(live), func(name string) bool { return slices.Contains(drained, name) }); len(others) > 0 {
-		live = others
+
+	drained := cluster.Avoided()
+	undrained := slices.DeleteFunc(slices.Clone(live), func(name string) bool { return slices.Contains(drained, name) })
+	if len(undrained) > 0 {
+		live = undrained
 	}
+
 	busy := map[string]bool{}
-	for i, run := range r.Due {
-		if len(live) > 0 && !busy[run.Service] && (run.Node == "" || !expects(run.Node) || abandons(s, run, now)) {
-			r.Due[i].Node = live[int(run.Number)%len(live)]
+	for i, run := range runs.Due {
+		if len(live) > 0 && !busy[run.Service] && (run.Node == "" || !expects(run.Node) || abandons(cluster, run, now)) {
+			runs.Due[i].Node = live[int(run.Number)%len(live)]
 		}
 		busy[run.Service] = true
 	}
 }
 
-// Patience is how long a run waits for a worker that does not respond. It may have ended there, and a reboot is
+// WorkerTimeout is how long a run waits for a worker that does not respond. It may have ended there, and a reboot is
 // usually over by then.
-const Patience = time.Minute
+const WorkerTimeout = time.Minute
 
 // abandons reports whether a run gives up its worker.
-func abandons(s state.State, run api.Run, now time.Time) bool {
-	if _, live := s.Node(run.Node); live {
+func abandons(cluster state.State, run api.Run, now time.Time) bool {
+	if _, live := cluster.Node(run.Node); live {
 		return false
 	}
 	assigned := func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }
-	since := s.Told.Nodes[run.Node].Silent
-	return !slices.ContainsFunc(s.Assignments, assigned) || !since.IsZero() && now.Sub(since) >= Patience
+	since := cluster.Told.Nodes[run.Node].Silent
+	return !slices.ContainsFunc(cluster.Assignments, assigned) || !since.IsZero() && now.Sub(since) >= WorkerTimeout
 }

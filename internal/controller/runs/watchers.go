@@ -17,33 +17,33 @@ import (
 const maxPlanned = 10 * time.Minute
 
 // addWatchers adds the runs of services that watch others. Planned stops and new versions only count after maxPlanned.
-func addWatchers(r *state.Runs, s state.State, now time.Time) []api.Event {
-	watched := map[string]state.Sight{}
-	var news []api.Event
-	tasks := slices.DeleteFunc(slices.Clone(s.Deployment.Services), func(service api.Service) bool { return service.Trigger == nil })
-	for _, a := range s.Assignments {
-		var watchers []string
-		for _, task := range tasks {
-			if slices.Contains(task.Trigger.Watches, a.Service) {
-				watchers = append(watchers, task.Name)
-			}
-		}
+func addWatchers(runs *state.Runs, cluster state.State, now time.Time) []api.Event {
+	tasks := lists.Filter(cluster.Deployment.Services, func(service api.Service) bool { return service.Trigger != nil })
+	watched := map[string]state.Observation{}
+	var emitted []api.Event
+
+	for _, a := range cluster.Assignments {
+		watchers := watchersOf(a.Service, tasks)
 		if a.Instance == nil || a.Once() || len(watchers) == 0 {
 			continue
 		}
+
 		key := fmt.Sprintf("%s/%s-%d", a.Node, a.Service, a.Instance.Number) // the unit's name may contain the version
-		before, known := r.Watched[key]
-		if !known && leftUp(r, s, a.Service, a.Instance.Number) != "" {
-			before, known = state.Sight{Up: true, Planned: true, Moved: true}, true
+		before, known := runs.Watched[key]
+		if !known && leftUp(runs, cluster, a.Service, a.Instance.Number) != "" {
+			before = state.Observation{Up: true, Planned: true, Moved: true}
+			known = true
 		}
-		if prefersOther(before, s, a) {
+		if prefersOther(before, cluster, a) {
 			continue
 		}
-		after, why := look(before, s, a, now)
-		if mark := r.Marks[a.Service]; mark != "" {
+
+		after, why := observe(before, cluster, a, now)
+		if mark := runs.Marks[a.Service]; mark != "" {
 			after.Up = false // this forgets a machine that was lost
-			after, _ = look(after, s, a, now)
-			after.Up, why = mark == api.MarkUp, "somebody has marked it"
+			after, _ = observe(after, cluster, a, now)
+			after.Up = mark == api.MarkUp
+			why = "somebody has marked it"
 		}
 		if known || after.Up {
 			watched[key] = after
@@ -51,50 +51,87 @@ func addWatchers(r *state.Runs, s state.State, now time.Time) []api.Event {
 		if after.Up == before.Up && after.Moved == before.Moved {
 			continue
 		}
-		mark := map[bool]string{true: "up", false: "down"}[after.Up]
-		nodes := s.Target().Nodes
-		if elastic := s.Told.Nodes[a.Node].Elastic; elastic != nil { // a lost one is no longer among them
-			nodes = append(slices.Clip(nodes), *elastic)
-		}
-		node, found := lists.Find(nodes, func(n api.Identity) bool { return n.Name == a.Node })
-		if !found {
-			continue
-		}
-		why = strings.ReplaceAll(api.Tail(why, maxReason), "\n", "; ") // it becomes a variable, which has one line
-		for _, name := range watchers {
-			if len(r.Due) >= maxDue {
-				news = append(news, api.Event{Level: kind.Error, Message: fmt.Sprintf("%s does not run for a change of %s: %d runs are waiting", name, a.Unit, len(r.Due))})
-				continue
-			}
-			add(r, s, api.Run{
-				Service: name, Time: now, Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, mark, state.Because(why)),
-				Args: []string{a.Service, node.Address, mark}, Zone: node.Zone,
-			})
+
+		if run, found := runForChange(cluster, a, after.Up, why, now); found {
+			emitted = append(emitted, addForEach(runs, cluster, watchers, run, a.Unit)...)
 		}
 	}
-	for key, seen := range r.Watched { // an instance may be on no node while it moves
-		if _, stays := watched[key]; !stays && seen.Up && between(s, key) {
+
+	for key, seen := range runs.Watched { // an instance may be on no node while it moves
+		if _, stays := watched[key]; !stays && seen.Up && between(cluster, key) {
 			watched[key] = seen
 		}
 	}
-	r.Watched = watched
-	return news
+	runs.Watched = watched
+	return emitted
+}
+
+// watchersOf returns the names of the tasks that watch a service.
+func watchersOf(service string, tasks []api.Service) (names []string) {
+	for _, task := range tasks {
+		if slices.Contains(task.Trigger.Watches, service) {
+			names = append(names, task.Name)
+		}
+	}
+	return names
+}
+
+// runForChange returns the run that tells a watcher that an instance is up or down. There is none if its node is unknown.
+func runForChange(cluster state.State, a api.Assignment, up bool, why string, now time.Time) (run api.Run, found bool) {
+	nodes := cluster.Target().Nodes
+	if elastic := cluster.Told.Nodes[a.Node].Elastic; elastic != nil { // a lost one is no longer among them
+		nodes = append(slices.Clip(nodes), *elastic)
+	}
+	node, found := lists.Find(nodes, func(n api.Identity) bool { return n.Name == a.Node })
+	if !found {
+		return api.Run{}, false
+	}
+
+	mark := "down"
+	if up {
+		mark = "up"
+	}
+	why = strings.ReplaceAll(api.Tail(why, maxReason), "\n", "; ") // it becomes a variable, which has one line
+
+	return api.Run{
+		Time:   now,
+		Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, mark, state.Because(why)),
+		Args:   []string{a.Service, node.Address, mark},
+		Zone:   node.Zone,
+	}, true
+}
+
+// addForEach adds the run for each watcher of a unit. It returns an event for each one that finds too many runs waiting.
+func addForEach(runs *state.Runs, cluster state.State, watchers []string, run api.Run, unit string) (refused []api.Event) {
+	for _, name := range watchers {
+		if len(runs.Due) >= maxDue {
+			message := fmt.Sprintf("%s does not run for a change of %s: %d runs are waiting", name, unit, len(runs.Due))
+			refused = append(refused, api.Event{Level: kind.Error, Message: message})
+			continue
+		}
+
+		run.Service = name
+		run.Args = slices.Clone(run.Args)
+		add(runs, cluster, run)
+	}
+	return refused
 }
 
 // between reports whether the instance in a key of Watched is wanted, but on no node.
-func between(s state.State, key string) bool {
-	is := func(a api.Assignment) bool {
+func between(cluster state.State, key string) bool {
+	isInstance := func(a api.Assignment) bool {
 		return a.Instance != nil && strings.HasSuffix(key, fmt.Sprintf("/%s-%d", a.Service, a.Instance.Number))
 	}
-	return !slices.ContainsFunc(s.Assignments, is) && slices.ContainsFunc(s.Operations(), func(op planner.Operation) bool { return is(op.Assignment) })
+	return !slices.ContainsFunc(cluster.Assignments, isInstance) &&
+		slices.ContainsFunc(cluster.Operations(), func(op planner.Operation) bool { return isInstance(op.Assignment) })
 }
 
 // leftUp returns the key of an instance that has left its node while its watchers know that it is up, or else "".
-func leftUp(r *state.Runs, s state.State, service string, number int) string {
+func leftUp(runs *state.Runs, cluster state.State, service string, number int) string {
 	suffix := fmt.Sprintf("/%s-%d", service, number)
-	for key, seen := range r.Watched {
+	for key, seen := range runs.Watched {
 		node, same := strings.CutSuffix(key, suffix)
-		if same && seen.Up && !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
+		if same && seen.Up && !slices.ContainsFunc(cluster.Assignments, func(a api.Assignment) bool {
 			return a.Node == node && a.Service == service && a.Instance != nil && a.Instance.Number == number
 		}) {
 			return key
@@ -105,54 +142,60 @@ func leftUp(r *state.Runs, s state.State, service string, number int) string {
 
 // prefersOther reports whether another version of the instance on its node counts instead. One that is ready comes first, then
 // the one that was up.
-func prefersOther(w state.Sight, s state.State, a api.Assignment) bool {
-	ready := func(a api.Assignment) bool { return s.Units[a.Node][a.Unit].Ready() }
-	return slices.ContainsFunc(s.Assignments, func(other api.Assignment) bool {
-		if other.Node != a.Node || other.Service != a.Service || other.Unit == a.Unit || other.Instance == nil || other.Instance.Number != a.Instance.Number {
+func prefersOther(last state.Observation, cluster state.State, a api.Assignment) bool {
+	ready := func(a api.Assignment) bool { return cluster.Units[a.Node][a.Unit].Ready() }
+	return slices.ContainsFunc(cluster.Assignments, func(other api.Assignment) bool {
+		sameInstance := other.Service == a.Service && other.Instance != nil && other.Instance.Number == a.Instance.Number
+		if !sameInstance || other.Node != a.Node || other.Unit == a.Unit {
 			return false
 		}
 		if ready(other) != ready(a) {
 			return ready(other)
 		}
-		return other.Hash == w.Hash
+		return other.Hash == last.Hash
 	})
 }
 
-// look returns what watchers know about an instance after the state was read, and why it is down.
-func look(w state.Sight, s state.State, a api.Assignment, now time.Time) (after state.Sight, why string) {
-	n, live := s.Node(a.Node)
-	u := s.Units[a.Node][a.Unit]
+// observe returns what watchers know about an instance after the state was read, and why it is down.
+func observe(last state.Observation, cluster state.State, a api.Assignment, now time.Time) (next state.Observation, why string) {
+	node, live := cluster.Node(a.Node)
+	unit := cluster.Units[a.Node][a.Unit]
+	next = last
+
 	switch {
-	case live && u.Ready() && u.Hash == a.Hash && !n.Leaving:
-		if w.Up && !w.Planned && w.Hash == a.Hash && w.Machine != n.ID {
-			w.Up = false // this machine has replaced a lost one before anybody noticed
-			return w, a.Node + " was lost"
+	case live && unit.Ready() && unit.Hash == a.Hash && !node.Leaving:
+		if last.Up && !last.Planned && last.Hash == a.Hash && last.Machine != node.ID {
+			next.Up = false // this machine has replaced a lost one before anybody noticed
+			return next, a.Node + " was lost"
 		}
-		return state.Sight{Hash: a.Hash, Machine: n.ID, Agent: n.Started.UnixMilli(), Up: true}, ""
-	case !w.Up:
-		return w, ""
-	case w.Planned || w.Hash != a.Hash:
-		if w.Since.IsZero() {
-			w.Since = now
+		return state.Observation{Hash: a.Hash, Machine: node.ID, Agent: node.Started.UnixMilli(), Up: true}, ""
+	case !last.Up:
+		return next, ""
+
+	case last.Planned || last.Hash != a.Hash:
+		if last.Since.IsZero() {
+			next.Since = now
 		}
-		w.Up = now.Sub(w.Since) < maxPlanned
-		return w, "it is not back after a planned stop or an update"
+		next.Up = now.Sub(next.Since) < maxPlanned
+		return next, "it is not back after a planned stop or an update"
+
 	case !live:
-		w.Up = false
-		return w, a.Node + " does not answer"
-	case n.ID != w.Machine:
-		w.Up = false
-		return w, a.Node + " was lost"
-	case !n.Leaving && u.Active == "inactive" && w.Agent != 0 && w.Agent != n.Started.UnixMilli():
-		w.Up = false // the machine is back before its heartbeat has expired
-		return w, a.Node + " has crashed"
-	case n.Leaving, u.Active == "inactive":
-		w.Planned = true
-		return w, ""
-	case u.Failed() || u.Active == "activating":
-		w.Up = false
-		return w, u.Message
+		next.Up = false
+		return next, a.Node + " does not answer"
+	case node.ID != last.Machine:
+		next.Up = false
+		return next, a.Node + " was lost"
+	case !node.Leaving && unit.Active == "inactive" && last.Agent != 0 && last.Agent != node.Started.UnixMilli():
+		next.Up = false // the machine is back before its heartbeat has expired
+		return next, a.Node + " has crashed"
+
+	case node.Leaving, unit.Active == "inactive":
+		next.Planned = true
+		return next, ""
+	case unit.Failed() || unit.Active == "activating":
+		next.Up = false
+		return next, unit.Message
 	default: // it is stopping, and the next report says why
-		return w, ""
+		return next, ""
 	}
 }

@@ -59,49 +59,64 @@ func (m measured) stack(machines []string, wanted int) autoscale.Stack {
 }
 
 // workers returns the workers by name, with the instances that they have once all moves are done.
-func (m measured) workers(d api.Deployment, current []api.Assignment) map[string]*autoscale.Worker {
-	out, needed := map[string]*autoscale.Worker{}, capacity.NeededSpares(d, current, m.Spares)
-	for _, n := range d.ServiceWorkers() {
-		w := &autoscale.Worker{
-			Name: n.Name, Processors: float64(m.readings[n.Name].Processors), Memory: d.Sizes[n.Name], CPU: m.loads[n.Name].Node,
-			Task: m.readings[n.Name].Commands > 0 || slices.ContainsFunc(m.Runs.Due, func(r api.Run) bool { return r.Node == n.Name }),
+func (m measured) workers(deployment api.Deployment, current []api.Assignment) map[string]*autoscale.Worker {
+	workers := map[string]*autoscale.Worker{}
+	needed := capacity.NeededSpares(deployment, current, m.Spares)
+	for _, node := range deployment.ServiceWorkers() {
+		worker := &autoscale.Worker{
+			Name:       node.Name,
+			Processors: float64(m.readings[node.Name].Processors),
+			Memory:     deployment.Sizes[node.Name],
+			CPU:        m.loads[node.Name].Node,
+			Task: m.readings[node.Name].Commands > 0 ||
+				slices.ContainsFunc(m.Runs.Due, func(run api.Run) bool { return run.Node == node.Name }),
 		}
-		if d.Workers == nil {
-			w.Processors = 1 // each local worker sees all processors of the host, but shares them
-			w.Needed = !d.IsSpare(n.Name) || slices.Contains(needed, n.Name)
+		if deployment.Workers == nil {
+			worker.Processors = 1 // each local worker sees all processors of the host, but shares them
+			worker.Needed = !deployment.IsSpare(node.Name) || slices.Contains(needed, node.Name)
 		}
-		out[n.Name] = w
+		workers[node.Name] = worker
 	}
+
+	// Take the load of each instance from the worker that has it now.
 	used := map[string]float64{} // by unit
 	for _, a := range current {
-		w, cpu := out[a.Node], m.loads[a.Node].Units[a.Unit]
+		worker := workers[a.Node]
+		cpu := m.loads[a.Node].Units[a.Unit]
 		switch {
-		case w == nil:
+		case worker == nil:
 		case a.Once():
-			w.Task = true
+			worker.Task = true
 		case kinds.Balances(a):
-			w.Needed = true
+			worker.Needed = true
 		case a.Instance != nil:
-			w.CPU, used[a.Unit] = w.CPU-cpu, used[a.Unit]+cpu
+			worker.CPU -= cpu
+			used[a.Unit] += cpu
 		}
 	}
-	for _, i := range capacity.Schedule(d, current).Instances {
-		w := out[i.Node.Name]
-		if w == nil {
+
+	// Add it to the worker that will have it.
+	for _, instance := range capacity.Schedule(deployment, current).Instances {
+		worker := workers[instance.Node.Name]
+		if worker == nil {
 			continue
 		}
-		cpu := used[i.Unit()]
-		w.CPU, w.Reserved = w.CPU+cpu, w.Reserved+i.Reserved()
+		cpu := used[instance.Unit()]
+		worker.CPU += cpu
+		worker.Reserved += instance.Reserved()
 		switch {
-		case len(i.Service.Stored()) > 0:
-			w.Needed = true
-		case i.Service.Global:
-			w.Global, w.GlobalMemory = w.Global+cpu, w.GlobalMemory+i.Reserved()
+		case len(instance.Service.Stored()) > 0:
+			worker.Needed = true
+		case instance.Service.Global:
+			worker.Global += cpu
+			worker.GlobalMemory += instance.Reserved()
 		default:
-			w.Instances = append(w.Instances, autoscale.Instance{Name: i.Name(), Service: i.Service.Name, CPU: cpu, Memory: i.Reserved()})
+			worker.Instances = append(worker.Instances, autoscale.Instance{
+				Name: instance.Name(), Service: instance.Service.Name, CPU: cpu, Memory: instance.Reserved(),
+			})
 		}
 	}
-	return out
+	return workers
 }
 
 // hasInstances reports whether a node has an instance that does not run on every worker.

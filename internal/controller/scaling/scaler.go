@@ -62,31 +62,41 @@ func (sc *Scaler) Run(ctx context.Context, interval time.Duration) error {
 func (sc *Scaler) round(ctx context.Context, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, scaleTimeout)
 	defer cancel()
-	s, err := sc.Read(ctx)
-	if err != nil || s.Deployment == nil {
+
+	cluster, err := sc.Read(ctx)
+	if err != nil || cluster.Deployment == nil {
 		sc.memory = memory{} // the time without a quorum does not count as idle
 		return err
 	}
-	s.Leading = true
-	m := sc.measure(ctx, s)
-	next := state.Scaling{Services: sc.scaleServices(m, now)}
+	cluster.Leading = true
+
+	load := sc.measure(ctx, cluster)
+	next := state.Scaling{Services: sc.scaleServices(load, now)}
+
 	var change func() error
-	if s.Deployment.Autoscale != nil {
-		if change, err = sc.scaleWorkers(ctx, m, &next, now); err != nil {
-			sc.pool = autoscale.Workers{}
-			next.Problem = "cannot count the workers in the cloud; see why: devctl logs devctl-controller"
-			if refusal, ok := errors.AsType[*api.Error](err); ok {
-				next.Problem, err = "the workers cannot follow the load: "+refusal.Message, nil
-			}
+	var workersErr error
+	if cluster.Deployment.Autoscale != nil {
+		change, workersErr = sc.scaleWorkers(ctx, load, &next, now)
+	}
+	if workersErr != nil {
+		sc.pool = autoscale.Workers{}
+		next.Problem = "cannot count the workers in the cloud; see why: devctl logs devctl-controller"
+		if refusal, ok := errors.AsType[*api.Error](workersErr); ok {
+			next.Problem = "the workers cannot follow the load: " + refusal.Message
+			workersErr = nil
 		}
 	}
-	if sc.refused = sc.refused && change != nil; sc.refused {
+
+	sc.refused = sc.refused && change != nil
+	if sc.refused {
 		next.Problem = "cannot change the number of workers; see why: devctl logs devctl-controller"
 	}
-	next.Problem = cmp.Or(next.Problem, sc.unmeasuredProblem(m))
-	if err := errors.Join(err, sc.save(ctx, s, next)); err != nil || change == nil {
+	next.Problem = cmp.Or(next.Problem, sc.unmeasuredProblem(load))
+	saveErr := sc.save(ctx, cluster, next)
+	if err := errors.Join(workersErr, saveErr); err != nil || change == nil {
 		return err
 	}
+
 	if err := sc.Confirm(ctx); err != nil {
 		return err
 	}
@@ -95,24 +105,24 @@ func (sc *Scaler) round(ctx context.Context, now time.Time) error {
 	return err
 }
 
-// save stores decisions, unless the deployment or the floor has changed since s.
-func (sc *Scaler) save(ctx context.Context, s state.State, next state.Scaling) error {
-	if reflect.DeepEqual(next, s.Scaling) {
+// save stores decisions, unless the deployment or the floor has changed since cluster was read.
+func (sc *Scaler) save(ctx context.Context, cluster state.State, next state.Scaling) error {
+	if reflect.DeepEqual(next, cluster.Scaling) {
 		return nil
 	}
 	return store.Update(ctx, sc, discovery.ScalingKey, func(stored *state.Scaling) error {
-		if stored.Floor != s.Scaling.Floor {
+		if stored.Floor != cluster.Scaling.Floor {
 			return errors.New("the minimum number of workers has just changed")
 		}
 		*stored = next
 		return nil
-	}, store.SameDeployment(s))
+	}, store.SameDeployment(cluster))
 }
 
 // measure returns the load of the workers since the last round.
-func (sc *Scaler) measure(ctx context.Context, s state.State) measured {
-	workers := slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.NodeRecord) bool { return n.Role != api.RoleWorker })
-	m := measured{State: s, readings: sc.Usage(ctx, workers), loads: map[string]api.Load{}}
+func (sc *Scaler) measure(ctx context.Context, cluster state.State) measured {
+	workers := slices.DeleteFunc(slices.Clone(cluster.Nodes), func(n api.NodeRecord) bool { return n.Role != api.RoleWorker })
+	m := measured{State: cluster, readings: sc.Usage(ctx, workers), loads: map[string]api.Load{}}
 	unmeasured := map[string]int{}
 	for _, n := range workers {
 		if load, known := m.readings[n.Name].Since(sc.readings[n.Name]); known {
@@ -121,12 +131,14 @@ func (sc *Scaler) measure(ctx context.Context, s state.State) measured {
 			unmeasured[n.Name] = sc.unmeasured[n.Name] + 1
 		}
 		for unit := range m.readings[n.Name].Units {
-			if !s.Units[n.Name][unit].Ready() { // the work of a start is not load, so the next round has nothing to compare
+			if !cluster.Units[n.Name][unit].Ready() { // the work of a start is not load, so the next round has nothing to compare
 				delete(m.readings[n.Name].Units, unit)
 			}
 		}
 	}
-	sc.readings, sc.unmeasured = m.readings, unmeasured
+
+	sc.readings = m.readings
+	sc.unmeasured = unmeasured
 	return m
 }
 
@@ -141,25 +153,34 @@ func (sc *Scaler) unmeasuredProblem(m measured) string {
 
 // scaleServices returns the decisions for the services that follow the load.
 func (sc *Scaler) scaleServices(m measured, now time.Time) map[string]state.Decision {
-	out, kept, used, changed := map[string]state.Decision{}, map[string]*autoscale.Service{}, m.byService(), m.Changed()
+	out := map[string]state.Decision{}
+	kept := map[string]*autoscale.Service{}
+	used := m.byService()
+	changed := m.Changed()
+
 	for _, service := range m.Target().Services {
 		if service.Autoscale == nil {
 			continue
 		}
-		name, last := service.Name, m.Scaling.Services[service.Name]
+		name := service.Name
+		last := m.Scaling.Services[name]
 		if !service.Control.Stopped {
 			for i := range used[name] {
 				used[name][i] *= 100 / cmp.Or(service.CPUs, 1)
 			}
 			kept[name] = cmp.Or(sc.services[name], &autoscale.Service{})
 			count, reason := kept[name].Next(now, *service.Autoscale, service.Instances, used[name], slices.Contains(changed, name))
-			if last.Count = count; reason != "" {
-				last.Message, last.Time = fmt.Sprintf("%s scales from %d to %d: %s", name, service.Instances, count, reason), now
+			last.Count = count
+			if reason != "" {
+				last.Message = fmt.Sprintf("%s scales from %d to %d: %s", name, service.Instances, count, reason)
+				last.Time = now
 			}
 		}
 		out[name] = last
 	}
-	if sc.services = kept; len(out) == 0 {
+
+	sc.services = kept
+	if len(out) == 0 {
 		return nil // as after decoding
 	}
 	return out
@@ -167,17 +188,22 @@ func (sc *Scaler) scaleServices(m measured, now time.Time) map[string]state.Deci
 
 // scaleWorkers adds the decision about the workers to next. It returns the change of their machines, or nil.
 func (sc *Scaler) scaleWorkers(ctx context.Context, m measured, next *state.Scaling, now time.Time) (change func() error, err error) {
-	next.Workers, next.Progress, next.Floor = m.Scaling.Workers, m.Scaling.Progress, m.Scaling.Floor
+	next.Workers = m.Scaling.Workers
+	next.Progress = m.Scaling.Progress
+	next.Floor = m.Scaling.Floor
+
 	group := sc.Workers
 	if m.Deployment.Workers == nil {
 		group = spareWorkers{sc.Term, m.State}
 	} else if group == nil {
 		return nil, &api.Error{Message: "no controller can change their number"}
 	}
+
 	machines, wanted, err := group.Machines(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	leaving, live := m.Node(next.Progress.Leaving)
 	switch {
 	case next.Progress.Leaving == "":
@@ -186,8 +212,10 @@ func (sc *Scaler) scaleWorkers(ctx context.Context, m measured, next *state.Scal
 	case !slices.Contains(machines, leaving.ID):
 		return nil, nil // it stays drained while its machine shuts down
 	}
+
 	step := sc.pool.Next(now, m.stack(machines, wanted), next.Progress)
-	switch next.Progress = step.Progress; {
+	next.Progress = step.Progress
+	switch {
 	case step.Grow > 0 && rolling(m.State):
 		next.Problem = "more workers are needed, but their update has not finished: `devctl up` continues it"
 		return nil, nil
@@ -200,7 +228,10 @@ func (sc *Scaler) scaleWorkers(ctx context.Context, m measured, next *state.Scal
 	case step.Limited:
 		next.Problem = "the load needs more workers: raise devctl:nodes.worker.max in the spec and run `devctl up`"
 	}
-	if repeats := step.Message == next.Workers.Message && step.Remove || step.Grow > 0 && step.Grow == next.Workers.Count; step.Message != "" && !repeats {
+
+	sameRemoval := step.Remove && step.Message == next.Workers.Message
+	sameGrowth := step.Grow > 0 && step.Grow == next.Workers.Count
+	if step.Message != "" && !sameRemoval && !sameGrowth {
 		next.Workers = state.Decision{Count: step.Grow, Message: step.Message, Time: now}
 	}
 	return change, nil

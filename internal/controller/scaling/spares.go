@@ -34,38 +34,43 @@ const (
 	sparesRetry  = 10 * time.Second // after a failure
 )
 
-// nextSpares returns the names of the spares that should be on. needed contains when each was last needed, and is updated.
-func nextSpares(s state.State, needed map[string]time.Time, now time.Time) []string {
-	if len(s.Deployment.Spares) == 0 {
+// nextSpares returns the names of the spares that should be on. It updates lastNeeded.
+func nextSpares(cluster state.State, lastNeeded map[string]time.Time, now time.Time) []string {
+	if len(cluster.Deployment.Spares) == 0 {
 		return nil
 	}
-	d, current := planner.Sorted(s.Target(), s.Assignments)
+
+	deployment, current := planner.Sorted(cluster.Target(), cluster.Assignments)
 	idle := localSpareIdle
-	if d.Facts().Rented {
+	if deployment.Facts().Rented {
 		idle = cloudSpareIdle
 	}
-	needs := capacity.NeededSpares(d, current, s.Spares)
-	var out []string
-	for _, n := range d.Spares {
-		_, live := s.Node(n.Name)
-		if capacity.SparesFollowLoad(&d) {
+	neededNow := capacity.NeededSpares(deployment, current, cluster.Spares)
+
+	var on []string
+	for _, spare := range deployment.Spares {
+		_, live := cluster.Node(spare.Name)
+		isOn := slices.Contains(cluster.Spares, spare.Name)
+		if capacity.SparesFollowLoad(&deployment) {
+			delete(lastNeeded, spare.Name)
 			// Only the scaler stops it, after a drain. A worker with instances becomes a spare when the minimum is lowered.
-			if delete(needed, n.Name); slices.Contains(s.Spares, n.Name) || live && hasInstances(s, n.Name) {
-				out = append(out, n.Name)
+			if isOn || live && hasInstances(cluster, spare.Name) {
+				on = append(on, spare.Name)
 				continue
 			}
 		}
-		if live && !slices.Contains(d.Nodes, n) {
+
+		if live && !slices.Contains(deployment.Nodes, spare) {
 			continue // its machine is about to stop, so it must not get a server
 		}
-		if slices.Contains(needs, n.Name) || slices.Contains(s.Spares, n.Name) && needed[n.Name].IsZero() {
-			needed[n.Name] = now
+		if slices.Contains(neededNow, spare.Name) || isOn && lastNeeded[spare.Name].IsZero() {
+			lastNeeded[spare.Name] = now
 		}
-		if now.Sub(needed[n.Name]) < idle {
-			out = append(out, n.Name)
+		if now.Sub(lastNeeded[spare.Name]) < idle {
+			on = append(on, spare.Name)
 		}
 	}
-	return out
+	return on
 }
 
 // spareMachines returns the argument of Spares.Set. A machine only stops after its last assignment is gone.
@@ -93,27 +98,35 @@ func NewSpareKeeper(term *store.Term) *SpareKeeper {
 	return &SpareKeeper{term, time.Now(), map[string]time.Time{}, make(chan map[string]bool)}
 }
 
-// Pass stores which spares should be on, updates s, and passes the decision to Run.
-func (k *SpareKeeper) Pass(ctx context.Context, s *state.State) (news []api.Event, err error) {
-	if next := nextSpares(*s, k.needed, time.Now()); !slices.Equal(next, s.Spares) {
-		if err := storeSpares(ctx, k.Term, *s, next); err != nil {
+// Pass stores which spares should be on, updates cluster, and passes the decision to Run.
+func (k *SpareKeeper) Pass(ctx context.Context, cluster *state.State) (emitted []api.Event, err error) {
+	if next := nextSpares(*cluster, k.needed, time.Now()); !slices.Equal(next, cluster.Spares) {
+		if err := storeSpares(ctx, k.Term, *cluster, next); err != nil {
 			return nil, err
 		}
-		for _, n := range s.Deployment.Spares {
-			switch was, is := slices.Contains(s.Spares, n.Name), slices.Contains(next, n.Name); {
-			case is && !was && !hasInstances(*s, n.Name):
-				news = append(news, api.Event{Level: kind.Info, Node: n.Name, Message: n.Name + " starts: " + capacity.SpareReason})
-			case was && !is:
-				news = append(news, api.Event{Level: kind.Info, Node: n.Name, Message: n.Name + " stops: it is empty, and other nodes have enough room"})
+
+		for _, spare := range cluster.Deployment.Spares {
+			wasOn := slices.Contains(cluster.Spares, spare.Name)
+			isOn := slices.Contains(next, spare.Name)
+			event := api.Event{Level: kind.Info, Node: spare.Name}
+			switch {
+			case isOn && !wasOn && !hasInstances(*cluster, spare.Name):
+				event.Message = spare.Name + " starts: " + capacity.SpareReason
+			case wasOn && !isOn:
+				event.Message = spare.Name + " stops: it is empty, and other nodes have enough room"
+			default:
+				continue
 			}
+			emitted = append(emitted, event)
 		}
-		s.Spares = next
+		cluster.Spares = next
 	}
+
 	select {
-	case k.switches <- spareMachines(*s, time.Since(k.since) > spareGrace):
+	case k.switches <- spareMachines(*cluster, time.Since(k.since) > spareGrace):
 	default: // Run is busy, and gets the decision of a later pass
 	}
-	return news, nil
+	return emitted, nil
 }
 
 // storeSpares stores which spares should be on, unless that has changed since s.

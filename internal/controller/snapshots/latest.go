@@ -38,15 +38,17 @@ func latestPattern(keepers []kind.Keeper) string {
 }
 
 // SaveLatest stores these keys next to the snapshots, if they have changed.
-func (t *Taker) SaveLatest(s state.State) error {
-	keepers := slices.DeleteFunc(slices.Clone(t.Keepers), func(k kind.Keeper) bool {
-		return k.Latest == nil || slices.ContainsFunc(k.Secrets, func(name string) bool { return s.Secrets[name] == "" })
+func (t *Taker) SaveLatest(cluster state.State) error {
+	lacksValue := func(secret string) bool { return cluster.Secrets[secret] == "" }
+	keepers := slices.DeleteFunc(slices.Clone(t.Keepers), func(keeper kind.Keeper) bool {
+		return keeper.Latest == nil || slices.ContainsFunc(keeper.Secrets, lacksValue)
 	})
-	before := t.wanted.Swap(s.Deployment)
-	if before != nil && s.Deployment != nil && before.Backups != s.Deployment.Backups {
+
+	before := t.wanted.Swap(cluster.Deployment)
+	if before != nil && cluster.Deployment != nil && before.Backups != cluster.Deployment.Backups {
 		t.saved = nil // the place may be a new one
 	}
-	_, snapshots := t.Places.Of(s.Deployment)
+	_, snapshots := t.Places.Of(cluster.Deployment)
 	if snapshots == nil || len(keepers) == 0 {
 		return nil
 	}
@@ -54,41 +56,57 @@ func (t *Taker) SaveLatest(s state.State) error {
 	if !local {
 		place = &t.outbox
 	}
-	version := map[string]string{}
-	for _, k := range keepers {
-		text, _ := json.Marshal(s.Values[k.Key.String()]) // it was stored as JSON
-		version[k.Key.String()] = string(text)
-		for _, name := range k.Secrets {
-			version[discovery.SecretKey(name)] = s.Secrets[name]
-		}
-	}
-	for name, location := range s.Volumes {
-		version[discovery.VolumeKey(name)] = location
-	}
-	for _, a := range s.Assignments {
-		version[discovery.AssignmentKey(a.Node, a.Unit)] = a.Hash
-	}
+
+	version := latestVersion(cluster, keepers)
 	if maps.Equal(version, t.saved) {
 		return nil
 	}
-	pattern, keys := regexp.MustCompile(latestPattern(keepers)), maps.Clone(version)
+
+	if err := place.SetLatest(latestKeys(cluster, keepers, version)); err != nil {
+		return fmt.Errorf("store the latest keys next to the snapshots: %w", err)
+	}
+	t.saved = version
+	return nil
+}
+
+// latestVersion returns the keys that may be among the latest, with their values. The hash stands for an assignment.
+func latestVersion(cluster state.State, keepers []kind.Keeper) map[string]string {
+	version := map[string]string{}
+	for _, keeper := range keepers {
+		text, _ := json.Marshal(cluster.Values[keeper.Key.String()]) // it was stored as JSON
+		version[keeper.Key.String()] = string(text)
+		for _, name := range keeper.Secrets {
+			version[discovery.SecretKey(name)] = cluster.Secrets[name]
+		}
+	}
+	for name, location := range cluster.Volumes {
+		version[discovery.VolumeKey(name)] = location
+	}
+	for _, a := range cluster.Assignments {
+		version[discovery.AssignmentKey(a.Node, a.Unit)] = a.Hash
+	}
+	return version
+}
+
+// latestKeys returns the keys of version that match latestPattern, with whole assignments and their shared files.
+func latestKeys(cluster state.State, keepers []kind.Keeper, version map[string]string) snapshot.Latest {
+	pattern := regexp.MustCompile(latestPattern(keepers))
+	keys := maps.Clone(version)
 	maps.DeleteFunc(keys, func(key, _ string) bool { return !pattern.MatchString(key) })
+
 	contents := api.Contents{}
-	for _, a := range s.Assignments {
+	for _, a := range cluster.Assignments {
 		key := discovery.AssignmentKey(a.Node, a.Unit)
 		if _, wanted := keys[key]; wanted {
 			a.Summaries = true
-			keys[key] = state.Encode(s.ForEtcd(a, contents))
+			keys[key] = state.Encode(cluster.ForEtcd(a, contents))
 		}
 	}
 	for hash, content := range contents {
 		keys[discovery.SharedKey(hash)] = discovery.EncodeContent(content)
 	}
-	if err := place.SetLatest(snapshot.Latest{Pattern: pattern.String(), Values: keys}); err != nil {
-		return fmt.Errorf("store the latest keys next to the snapshots: %w", err)
-	}
-	t.saved = version
-	return nil
+
+	return snapshot.Latest{Pattern: pattern.String(), Values: keys}
 }
 
 // remoteSnapshots is a place for snapshots behind a network.

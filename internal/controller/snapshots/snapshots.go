@@ -48,10 +48,12 @@ func (t *Taker) Run(ctx context.Context) error {
 	if t.Places.Snapshots == nil && t.Places.Bucket == nil {
 		return nil // no place outlives this machine
 	}
+
 	// Snapshots are named by time, and the latest one counts. So first find out whether this clock is right.
 	if err := backoff.Sleep(ctx, clocksKnown); err != nil {
 		return err
 	}
+
 	var taken int64    // revision of this leader's last snapshot
 	last := time.Now() // time of the last snapshot, or at first of the election
 	var failure string // the last error, so that a lasting one is logged once
@@ -62,20 +64,28 @@ func (t *Taker) Run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err != nil && err.Error() != failure:
-			failure, noted = err.Error(), false
+			failure = err.Error()
+			noted = false
 			t.Log.Warn("cannot take an etcd snapshot, retrying", "error", err)
 		case err == nil && revision > 0:
-			taken, last, failure, noted = revision, time.Now(), "", false
+			taken = revision
+			last = time.Now()
+			failure = ""
+			noted = false
 		case err == nil && failure != "":
-			failure, noted = "", false // the check whether one is due had failed; it works again, and none is due
+			// The check whether one is due had failed. It works again, and none is due.
+			failure = ""
+			noted = false
 		}
+
 		if !noted {
-			// If etcd does not take it, the next check tries again.
-			noted = kind.Backups.Change(ctx, t.Keys(), func(b *api.BackupStatus) {
-				if b.SnapshotProblem = failure; taken > 0 {
-					b.Snapshot = last
+			err := kind.Backups.Change(ctx, t.Keys(), func(status *api.BackupStatus) {
+				status.SnapshotProblem = failure
+				if taken > 0 {
+					status.Snapshot = last
 				}
-			}) == nil
+			})
+			noted = err == nil // if etcd does not take it, the next check tries again
 		}
 	}
 	return context.Cause(ctx)
@@ -91,11 +101,13 @@ func (t *Taker) snapshotIfDue(ctx context.Context, taken int64, last time.Time) 
 	if err := t.outbox.send(ctx, place); err != nil { // first: a restore prefers these keys to those in a snapshot
 		return 0, err
 	}
+
 	changed, urgent, err := changedAt(ctx, t.Store, taken)
 	if err != nil || changed == 0 {
 		return 0, err // before the first deployment there is nothing to lose
 	}
-	if !snapshotDue(time.Since(last), taken > 0, urgent > taken || changed > taken && t.Settled.Load()) {
+	worthSaving := urgent > taken || changed > taken && t.Settled.Load()
+	if !snapshotDue(time.Since(last), taken > 0, worthSaving) {
 		return 0, nil
 	}
 	if t.Places.Bucket != nil { // without its key in the snapshot, a restored stack would create another one
@@ -103,19 +115,20 @@ func (t *Taker) snapshotIfDue(ctx context.Context, taken int64, last time.Time) 
 			return 0, err
 		}
 	}
+
 	begun := t.Now()
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	var at int64
+	var newRevision int64
 	err = take(ctx, t.Store, func(revision int64, r io.Reader) error {
 		info, err := place.Add(ctx, begun, revision, r)
 		if err == nil {
-			at = revision
+			newRevision = revision
 			t.Log.Info("took a snapshot of etcd", "name", info.Name, "revision", revision, "bytes", info.Size)
 		}
 		return err
 	})
-	return at, err
+	return newRevision, err
 }
 
 // snapshotDue reports whether it is time for another snapshot. The age is the time since the last one, or since the
@@ -131,6 +144,7 @@ func snapshotDue(age time.Duration, taken, changed bool) bool {
 func changedAt(ctx context.Context, db *store.Store, since int64) (changed, urgent int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
+
 	newer := []clientv3.OpOption{clientv3.WithMinModRev(since + 1), clientv3.WithPrefix(), clientv3.WithKeysOnly()}
 	resp, err := db.Etcd.Txn(ctx).Then(
 		clientv3.OpGet(discovery.DeploymentKey, clientv3.WithKeysOnly()),
@@ -145,10 +159,12 @@ func changedAt(ctx context.Context, db *store.Store, since int64) (changed, urge
 	if len(resp.Responses[0].GetResponseRange().Kvs) == 0 {
 		return 0, 0, nil
 	}
-	for _, r := range resp.Responses {
-		for _, kv := range r.GetResponseRange().Kvs {
+
+	for _, response := range resp.Responses {
+		for _, kv := range response.GetResponseRange().Kvs {
 			key := string(kv.Key)
-			switch unit := path.Base(key); {
+			unit := path.Base(key)
+			switch {
 			case key != discovery.DeploymentKey && !strings.HasPrefix(key, discovery.AssignmentsPrefix):
 				urgent = max(urgent, kv.ModRevision)
 			case !units.IsRun(unit) && !units.IsImage(unit):

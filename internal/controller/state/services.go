@@ -27,7 +27,9 @@ func IsVersion(s api.Service, stored string) bool {
 
 // HashOf is like VersionOf, and also covers the dependencies.
 func HashOf(s api.Service) string {
-	s.Archive, s.Copies.Archive = "", "" // where the image is does not matter
+	// Where the image is does not matter.
+	s.Archive = ""
+	s.Copies.Archive = ""
 	s.Claims = api.Claims{}
 	return RevisionOf([]byte(Encode(s.WithoutOrigin())))
 }

@@ -63,7 +63,7 @@ type Runs struct {
 	Number    int64                    `json:"number"`              // of the latest run
 	Due       []api.Run                `json:"due,omitempty"`       // oldest first; each service's first one runs
 	Schedules map[string]Tick          `json:"schedules,omitempty"` // by service
-	Watched   map[string]Sight         `json:"watched,omitempty"`   // by node and instance
+	Watched   map[string]Observation   `json:"watched,omitempty"`   // by node and instance
 	Marks     map[string]string        `json:"marks,omitempty"`     // by service: the state that its watchers get
 	Last      map[string]api.RunResult `json:"last,omitempty"`      // by service
 	Succeeded map[string]string        `json:"succeeded,omitempty"` // by service: the version of the last run that did
@@ -77,8 +77,8 @@ type Tick struct {
 	Ran      time.Time `json:"ran,omitzero"` // the time in the schedule for which the service ran last
 }
 
-// Sight is an instance with watchers, in the state that they know.
-type Sight struct {
+// Observation is an instance with watchers, in the state that they know.
+type Observation struct {
 	Hash    string    `json:"hash"`            // of the version that was up
 	Machine string    `json:"machine"`         // where it was up
 	Agent   int64     `json:"agent,omitempty"` // when the agent there had started, as Unix time in milliseconds

@@ -25,42 +25,46 @@ func (h API) getEnvironments(w http.ResponseWriter, r *http.Request) error {
 }
 
 // OfEnvironment returns how far an environment is.
-func OfEnvironment(s state.State, e api.Environment) api.EnvironmentStatus {
-	st := api.EnvironmentStatus{Name: e.Name, Expires: e.Expires, URLs: []string{}, Services: []string{}}
-	if e.Removing {
-		st.State, st.Waiting = api.EnvironmentRemoving, kinds.Remains(e, s.ForKeepers(time.Time{}))
-		return st
+func OfEnvironment(cluster state.State, env api.Environment) api.EnvironmentStatus {
+	status := api.EnvironmentStatus{Name: env.Name, Expires: env.Expires, URLs: []string{}, Services: []string{}}
+	if env.Removing {
+		status.State = api.EnvironmentRemoving
+		status.Waiting = kinds.Remains(env, cluster.ForKeepers(time.Time{}))
+		return status
 	}
-	s = s.For(s.Owners().Environment(e.Name))
-	_, st.Judged = s.Trials[e.Name]
-	ops := s.Operations()
-	now := s.Observed()
-	if len(e.Services) > 0 && !s.Serves(api.ServiceProxy, ops, now) {
-		st.Waiting = "the proxies"
+
+	cluster = cluster.For(cluster.Owners().Environment(env.Name))
+	_, status.Judged = cluster.Trials[env.Name]
+	ops := cluster.Operations()
+	observed := cluster.Observed()
+	if len(env.Services) > 0 && !cluster.Serves(api.ServiceProxy, ops, observed) {
+		status.Waiting = "the proxies"
 	}
-	for _, service := range e.Services {
-		st.Services = append(st.Services, service.Name)
-		st.URLs = append(st.URLs, service.URLs()...)
+
+	for _, service := range env.Services {
+		status.Services = append(status.Services, service.Name)
+		status.URLs = append(status.URLs, service.URLs()...)
 	}
-	for _, service := range slices.Backward(e.Services) {
-		if !s.AsWanted(service, ops, now) || slices.Contains(now.Changed, service.Name) {
-			st.Waiting = "service " + service.Name
-			st.Pending = append(st.Pending, service.Name)
+	for _, service := range slices.Backward(env.Services) {
+		if !cluster.AsWanted(service, ops, observed) || slices.Contains(observed.Changed, service.Name) {
+			status.Waiting = "service " + service.Name
+			status.Pending = append(status.Pending, service.Name)
 		}
-		failure := failureOf(s, e, service, ops)
-		if failure != nil && (st.Failure == nil || failure.Patience <= st.Failure.Patience) {
-			st.Failure = failure
+		failure := failureOf(cluster, env, service, ops)
+		if failure != nil && (status.Failure == nil || failure.Patience <= status.Failure.Patience) {
+			status.Failure = failure
 		}
 	}
+
 	switch {
-	case st.Failure != nil:
-		st.State = api.EnvironmentFailing
-	case st.Waiting != "":
-		st.State = api.EnvironmentStarting
+	case status.Failure != nil:
+		status.State = api.EnvironmentFailing
+	case status.Waiting != "":
+		status.State = api.EnvironmentStarting
 	default:
-		st.State = api.EnvironmentReady
+		status.State = api.EnvironmentReady
 	}
-	return st
+	return status
 }
 
 // failureOf returns how the wanted version of a service has failed, or nil. Only a final failure has no patience.

@@ -21,97 +21,140 @@ import (
 
 // Of evaluates the state: which nodes are live, what is wrong, and whether everything in the deployment runs. It
 // does not cover etcd's members.
-func Of(s state.State, stack string, now time.Time) api.Status {
-	st := api.Status{Stack: stack, Deployed: s.Base(), Problems: []string{}, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}, Backups: kind.Backups.In(s.Values)}
-	st = kind.Complete(st, s.Values)
-	st.App, st.Apps = s.App(), s.Apps().Names
-	judged := s.Judge()
-	for _, n := range s.Nodes {
-		one := nodeStatus(n, s.Units[n.Name])
-		one.Spare, one.Unsaved = s.Deployment.IsSpare(n.Name), slices.Contains(judged.Unsaved, n.Name)
-		st.Nodes = append(st.Nodes, one)
+func Of(cluster state.State, stack string, now time.Time) api.Status {
+	status := api.Status{
+		Stack:    stack,
+		Deployed: cluster.Base(),
+		Problems: []string{},
+		Backups:  kind.Backups.In(cluster.Values),
 	}
-	missing := s.Missing()
-	for _, id := range missing {
-		t := s.Told.Nodes[id.Name] // empty if the node has never joined
-		st.Missing = append(st.Missing, api.NodeStatus{
-			Name: id.Name, ID: t.ID, Role: id.Role, Works: id.Works, Zone: id.Zone, Address: id.Address,
-			State: api.NodeMissing, LastHeartbeat: t.Silent, Units: []api.UnitStatus{}, Spare: s.Deployment.IsSpare(id.Name),
-		})
-	}
-	slices.SortFunc(st.Nodes, planner.CompareNodes)
-	slices.SortFunc(st.Missing, planner.CompareNodes)
-	problem := func(some ...string) { st.Problems = append(st.Problems, some...) }
-	if s.Deployment == nil {
+	status = kind.Complete(status, cluster.Values)
+	status.App = cluster.App()
+	status.Apps = cluster.Apps().Names
+	problem := func(some ...string) { status.Problems = append(status.Problems, some...) }
+
+	judged := cluster.Judge()
+	missing := cluster.Missing()
+	status.Nodes = liveNodes(cluster, judged.Unsaved)
+	status.Missing = missingNodes(cluster, missing)
+	if cluster.Deployment == nil {
 		problem("nothing is deployed yet")
-		problem(unitProblems(s, false)...)
-		return st
+		problem(unitProblems(cluster, false)...)
+		return status
 	}
-	d := *s.Deployment
-	st.Endpoint, st.Serving = endpoint(d, s.Holders())
-	st.Services = services(s)
-	st.Backups.Moved = d.Backups.Left(st.Backups.Last)
-	judged.AddTo(&st)
-	if s.Worked != nil {
-		st.Rollback = s.OwnWorked().Undone
+
+	status.Endpoint, status.Serving = endpoint(*cluster.Deployment, cluster.Holders())
+	status.Services = services(cluster)
+	status.Backups.Moved = cluster.Deployment.Backups.Left(status.Backups.Last)
+	judged.AddTo(&status)
+	if cluster.Worked != nil {
+		status.Rollback = cluster.OwnWorked().Undone
 	}
-	problem(NodeProblems(s, missing, now)...)
-	for _, name := range s.Told.Floods {
+
+	problem(NodeProblems(cluster, missing, now)...)
+	for _, name := range cluster.Told.Floods {
 		problem(FloodProblem(name))
 	}
 	// A machine that is back sends heartbeats before all of its units are active.
-	running := slices.Concat(unitProblems(s, false), assignmentProblems(s, false), judged.Problems)
-	problem(running...)
-	ops := s.Operations()
-	addProgress(st.Services, s, ops)
-	awaited := s.Awaited(ops)
+	notRunning := slices.Concat(unitProblems(cluster, false), assignmentProblems(cluster, false), judged.Problems)
+	problem(notRunning...)
+
+	ops := cluster.Operations()
+	addProgress(status.Services, cluster, ops)
+	awaited := cluster.Awaited(ops)
 	ops = slices.DeleteFunc(ops, func(op planner.Operation) bool { return !awaited(op.Assignment) })
-	if !s.Leading && s.Told.Settled == s.Deployed {
+	if !cluster.Leading && cluster.Told.Settled == cluster.Deployed {
 		ops = nil // the leader runs another version of devctl, which writes other files than this one
 	}
-	if left := slices.DeleteFunc(slices.Clone(ops), func(op planner.Operation) bool { return op.Assignment.Instance != nil || op.Assignment.Auxiliary }); len(left) > 0 {
+	ofServices := func(op planner.Operation) bool { return op.Assignment.Instance != nil || op.Assignment.Auxiliary }
+	if left := slices.DeleteFunc(slices.Clone(ops), ofServices); len(left) > 0 {
 		problem(fmt.Sprintf("the deployment is in progress, changes left: %d", len(left)))
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.Told.Clocks)) {
-		problem(ClockProblem(name, s.Told.Clocks[name]))
+
+	for _, name := range slices.Sorted(maps.Keys(cluster.Told.Clocks)) {
+		problem(ClockProblem(name, cluster.Told.Clocks[name]))
 	}
-	st.Healthy = len(st.Problems) == 0
-	seen := s.Observed()
-	st.Settled = len(ops) == 0 && len(running) == 0 && !lingers(s) && len(seen.Changed) == 0 && !s.Passwords.Waiting() && !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return awaited(a) && !seen.Done(a) })
-	if st.Applied = st.Settled; !st.Settled {
-		st.Applied, st.Postponed = applied(s, seen)
+	status.Healthy = len(status.Problems) == 0
+
+	observed := cluster.Observed()
+	unready := func(a api.Assignment) bool { return awaited(a) && !observed.Done(a) }
+	status.Settled = len(ops) == 0 && len(notRunning) == 0 && !lingers(cluster) && len(observed.Changed) == 0 &&
+		!cluster.Passwords.Waiting() && !slices.ContainsFunc(cluster.Assignments, unready)
+	status.Applied = status.Settled
+	if !status.Settled {
+		status.Applied, status.Postponed = applied(cluster, observed)
 	}
+
+	countStarting(status.Nodes, cluster, observed)
+	return status
+}
+
+// liveNodes returns the nodes that send heartbeats, sorted.
+func liveNodes(cluster state.State, unsaved []string) []api.NodeStatus {
+	nodes := []api.NodeStatus{}
+	for _, record := range cluster.Nodes {
+		node := nodeStatus(record, cluster.Units[record.Name])
+		node.Spare = cluster.Deployment.IsSpare(record.Name)
+		node.Unsaved = slices.Contains(unsaved, record.Name)
+		nodes = append(nodes, node)
+	}
+	slices.SortFunc(nodes, planner.CompareNodes)
+	return nodes
+}
+
+// missingNodes returns what is known about the nodes that send none, sorted.
+func missingNodes(cluster state.State, missing []api.Identity) []api.NodeStatus {
+	nodes := []api.NodeStatus{}
+	for _, id := range missing {
+		last := cluster.Told.Nodes[id.Name] // empty if the node has never joined
+		nodes = append(nodes, api.NodeStatus{
+			Name: id.Name, ID: last.ID, Role: id.Role, Works: id.Works, Zone: id.Zone, Address: id.Address,
+			State:         api.NodeMissing,
+			LastHeartbeat: last.Silent,
+			Units:         []api.UnitStatus{},
+			Spare:         cluster.Deployment.IsSpare(id.Name),
+		})
+	}
+	slices.SortFunc(nodes, planner.CompareNodes)
+	return nodes
+}
+
+// countStarting sets how many instances are starting on each node.
+func countStarting(nodes []api.NodeStatus, cluster state.State, observed planner.Observed) {
 	starting := map[string]int{}
-	for _, a := range s.Assignments {
-		starting[a.Node] += kind.Bit(a.Instance != nil && !a.Once() && !seen.Done(a) && !s.Fails(a))
+	for _, a := range cluster.Assignments {
+		if a.Instance != nil && !a.Once() && !observed.Done(a) && !cluster.Fails(a) {
+			starting[a.Node]++
+		}
 	}
-	for i, n := range st.Nodes {
-		st.Nodes[i].Starting = starting[n.Name]
+	for i, node := range nodes {
+		nodes[i].Starting = starting[node.Name]
 	}
-	return st
 }
 
 // applied reports whether the deployment runs as far as it can without the lost nodes. It also returns the services
 // whose changes wait for these.
-func applied(s state.State, now planner.Observed) (done bool, waiting []string) {
-	possible, postponed := planner.Split(s.Operations(), s.Assignments, now)
-	awaited := s.Awaited(possible)
+func applied(cluster state.State, observed planner.Observed) (done bool, waiting []string) {
+	possible, postponed := planner.Split(cluster.Operations(), cluster.Assignments, observed)
+	awaited := cluster.Awaited(possible)
 	for _, op := range postponed {
 		// The proxy of a lost node, for example, is always behind, and no user misses it.
-		if a := op.Assignment; awaited(a) && !a.Auxiliary && (a.Instance != nil || !now.OnLost(a)) {
+		if a := op.Assignment; awaited(a) && !a.Auxiliary && (a.Instance != nil || !observed.OnLost(a)) {
 			waiting = append(waiting, kinds.ServiceOf(a))
 		}
 	}
+
 	unready := func(a api.Assignment) bool {
-		brokenCopy := kinds.PartOf(a) > 0 && s.Fails(a)
-		return awaited(a) && !now.Done(a) && !now.OnLost(a) && !brokenCopy
+		brokenCopy := kinds.PartOf(a) > 0 && cluster.Fails(a)
+		return awaited(a) && !observed.Done(a) && !observed.OnLost(a) && !brokenCopy
 	}
-	holdsPasswords := func(a api.Assignment) bool { return kinds.ChecksPasswords(a) && now.OnLost(a) }
+	holdsPasswords := func(a api.Assignment) bool { return kinds.ChecksPasswords(a) && observed.OnLost(a) }
+
 	switch {
-	case s.Worked == nil, !reflect.DeepEqual(s.Own(s.Worked.Services), s.Own(s.Deployment.Services)):
+	case cluster.Worked == nil, !reflect.DeepEqual(cluster.Own(cluster.Worked.Services), cluster.Own(cluster.Deployment.Services)):
 	case slices.ContainsFunc(possible, func(op planner.Operation) bool { return awaited(op.Assignment) }):
-	case slices.ContainsFunc(s.Assignments, unready), lingers(s):
-	case s.Passwords.Waiting() && !slices.ContainsFunc(s.Assignments, holdsPasswords):
+	case slices.ContainsFunc(cluster.Assignments, unready), lingers(cluster):
+	case cluster.Passwords.Waiting() && !slices.ContainsFunc(cluster.Assignments, holdsPasswords):
 	default:
 		done = true
 	}
@@ -121,45 +164,57 @@ func applied(s state.State, now planner.Observed) (done bool, waiting []string) 
 
 // lingers reports whether a node still has a unit that is no longer assigned to it, or a cancelled run. It may take a
 // moment to stop. Those of other owners do not count.
-func lingers(s state.State) bool {
+func lingers(cluster state.State) bool {
 	assigned := map[string]bool{}
-	for _, a := range s.Assignments {
-		assigned[discovery.AssignmentKey(a.Node, a.Unit)] = !s.Cancels(a)
+	for _, a := range cluster.Assignments {
+		assigned[discovery.AssignmentKey(a.Node, a.Unit)] = !cluster.Cancels(a)
 	}
-	for node, reported := range s.Units {
+	for node, reported := range cluster.Units {
 		for unit, u := range reported {
 			ofMachine := u.Hash == ""
-			if !ofMachine && !assigned[discovery.AssignmentKey(node, unit)] && !s.Foreign(unit) {
+			if !ofMachine && !assigned[discovery.AssignmentKey(node, unit)] && !cluster.Foreign(unit) {
 				return true
 			}
 		}
 	}
-	return slices.ContainsFunc(s.Nodes, func(n api.NodeRecord) bool { return n.Instances.Lingers(s.Units[n.Name]) })
+	return slices.ContainsFunc(cluster.Nodes, func(n api.NodeRecord) bool { return n.Instances.Lingers(cluster.Units[n.Name]) })
 }
 
 // services returns the state of the services from Compose files.
-func services(s state.State) []api.ServiceStatus {
-	records, ready := s.Records(), map[string]int{}
-	for _, a := range s.Assignments {
-		ready[a.Service] += kind.Bit(!a.Once() && records[a.Node] != nil && kind.Units(s.Units).Done(a))
+func services(cluster state.State) []api.ServiceStatus {
+	records := cluster.Records()
+	ready := map[string]int{}
+	for _, a := range cluster.Assignments {
+		ready[a.Service] += kind.Bit(!a.Once() && records[a.Node] != nil && kind.Units(cluster.Units).Done(a))
 	}
 	expires := map[string]time.Time{}
-	for _, e := range s.Environments() {
+	for _, e := range cluster.Environments() {
 		expires[e.Name] = e.Expires
 	}
+
 	var out []api.ServiceStatus
-	starting := startingServices(s)
-	for _, service := range s.Target().Services {
-		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, URLs: service.URLs(), Trigger: service.Trigger, Marked: s.Runs.Marks[service.Name]}
-		st.Running, st.Stopped = s.Runs.First(service.Name), service.Control.Stopped
+	starting := startingServices(cluster)
+	for _, service := range cluster.Target().Services {
+		st := api.ServiceStatus{
+			Name:      service.Name,
+			Instances: service.Instances,
+			Ports:     service.Ports,
+			UDP:       service.UDP,
+			URLs:      service.URLs(),
+			Trigger:   service.Trigger,
+			Marked:    cluster.Runs.Marks[service.Name],
+		}
+		st.Running = cluster.Runs.First(service.Name)
+		st.Stopped = service.Control.Stopped
 		st.Redirects = service.RedirectURLs()
-		st.App = s.Owners().Of(service.Name).App
+		st.App = cluster.Owners().Of(service.Name).App
 		st.Starting = starting[service.Name]
-		if last, known := s.Runs.Last[service.Name]; known {
+		if last, known := cluster.Runs.Last[service.Name]; known {
 			st.Last = &last
 		}
-		st.Done = service.Trigger.Once() && s.Succeeded(s.Runs, service)
-		st.Ready, st.Environment = ready[service.Name], service.OfEnvironment
+		st.Done = service.Trigger.Once() && cluster.Succeeded(cluster.Runs, service)
+		st.Ready = ready[service.Name]
+		st.Environment = service.OfEnvironment
 		st.Expires = expires[service.OfEnvironment]
 		out = append(out, st)
 	}
@@ -167,13 +222,13 @@ func services(s state.State) []api.ServiceStatus {
 }
 
 // startingServices returns those that should get instances, and had none when their owner's services last worked.
-func startingServices(s state.State) map[string]bool {
-	if s.Worked == nil {
+func startingServices(cluster state.State) map[string]bool {
+	if cluster.Worked == nil {
 		return nil
 	}
-	proven := s.Worked.Proven()
+	proven := cluster.Worked.Proven()
 	out := map[string]bool{}
-	for _, service := range s.Deployment.Services {
+	for _, service := range cluster.Deployment.Services {
 		before, known := proven[service.Name]
 		served := known && before.Instances > 0 && !before.Control.Stopped
 		out[service.Name] = !served && service.Instances > 0 && !service.Control.Stopped
@@ -200,39 +255,41 @@ func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeSt
 }
 
 // AddEtcd adds the state of etcd's members to a status.
-func AddEtcd(ctx context.Context, db *store.Store, s state.State, st *api.Status) error {
+func AddEtcd(ctx context.Context, db *store.Store, cluster state.State, status *api.Status) error {
 	members, err := db.Members(ctx)
 	if err != nil {
 		return err
 	}
-	st.Etcd.Members = len(members)
-	if slices.ContainsFunc(members, func(m store.Member) bool { return m.Full }) {
-		st.Problems = append(st.Problems, "etcd's database is full and rejects changes until the controllers have freed space")
+
+	status.Etcd.Members = len(members)
+	if slices.ContainsFunc(members, func(member store.Member) bool { return member.Full }) {
+		status.Problems = append(status.Problems, "etcd's database is full and rejects changes until the controllers have freed space")
 	}
-	for _, m := range members {
+	for _, member := range members {
 		switch {
-		case m.Healthy:
-			st.Etcd.Voters = append(st.Etcd.Voters, m.Name)
-		case m.Full: // reported once for all members
-		case m.Learner:
-			st.Problems = append(st.Problems, fmt.Sprintf("etcd member %s is still a learner", m.Name))
+		case member.Healthy:
+			status.Etcd.Voters = append(status.Etcd.Voters, member.Name)
+		case member.Full: // reported once for all members
+		case member.Learner:
+			status.Problems = append(status.Problems, fmt.Sprintf("etcd member %s is still a learner", member.Name))
 		default:
-			st.Problems = append(st.Problems, fmt.Sprintf("etcd member %s is unhealthy", m.Name))
+			status.Problems = append(status.Problems, fmt.Sprintf("etcd member %s is unhealthy", member.Name))
 		}
-		if m.Leader {
-			st.Etcd.Leader = m.Name
+		if member.Leader {
+			status.Etcd.Leader = member.Name
 		}
 	}
-	slices.SortFunc(st.Etcd.Voters, planner.CompareNames)
-	st.Etcd.Healthy = len(st.Etcd.Voters)
+	slices.SortFunc(status.Etcd.Voters, planner.CompareNames)
+	status.Etcd.Healthy = len(status.Etcd.Voters)
+
 	expected := len(db.Mains)
-	if s.Deployment != nil { // on clouds, this machine stays when others are removed, and its configuration still has them
-		expected = min(expected, len(kind.Group(s.Deployment.Nodes, api.RoleMain)))
+	if cluster.Deployment != nil { // on clouds, this machine stays when others are removed, and its configuration still has them
+		expected = min(expected, len(kind.Group(cluster.Deployment.Nodes, api.RoleMain)))
 	}
 	if len(members) < expected {
-		st.Problems = append(st.Problems, fmt.Sprintf("etcd has %d members, expected %d", len(members), expected))
+		status.Problems = append(status.Problems, fmt.Sprintf("etcd has %d members, expected %d", len(members), expected))
 	}
-	st.Healthy = len(st.Problems) == 0
+	status.Healthy = len(status.Problems) == 0
 	return nil
 }
 
@@ -241,7 +298,8 @@ func endpoint(d api.Deployment, holders []string) (e api.EndpointStatus, serving
 	e = api.EndpointStatus{Address: d.Endpoint.ForClients(), Port: d.Balancer.Port}
 	switch {
 	case d.Endpoint.Everywhere() && len(holders) > 0:
-		e.Address, serving = d.Endpoint.Servers[holders[0]], holders
+		e.Address = d.Endpoint.Servers[holders[0]]
+		serving = holders
 	case len(holders) == 1:
 		e.Holder = holders[0]
 	}

@@ -32,30 +32,34 @@ func (db *Store) readAssignments(ctx context.Context, keys []*mvccpb.KeyValue, r
 	if last := db.assignments.Load(); last != nil {
 		known = *last
 	}
-	now, contents := make(map[string]*storedAssignment, len(keys)), api.Contents{}
-	defer db.assignments.Store(&now) // also after an error: thousands of assignments may need several attempts
-	var unknown []string
+
+	current := make(map[string]*storedAssignment, len(keys))
+	contents := api.Contents{}
+	defer db.assignments.Store(&current) // also after an error: thousands of assignments may need several attempts
+	var changed []string
 	for _, kv := range keys {
 		key := string(kv.Key)
 		a := known[key]
 		if a != nil {
-			now[key] = a
+			current[key] = a
 			contents.Take(a.Assignment)
 		}
 		if a == nil || a.changed != kv.ModRevision {
-			unknown = append(unknown, key)
+			changed = append(changed, key)
 		}
 	}
-	err := db.fetch(ctx, unknown, revision, func(kv *mvccpb.KeyValue) (err error) {
-		now[string(kv.Key)], err = db.decodeAssignment(ctx, kv, contents, revision)
+
+	err := db.fetch(ctx, changed, revision, func(kv *mvccpb.KeyValue) (err error) {
+		current[string(kv.Key)], err = db.decodeAssignment(ctx, kv, contents, revision)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	out := make([]storedAssignment, len(keys))
 	for i, kv := range keys {
-		a := now[string(kv.Key)]
+		a := current[string(kv.Key)]
 		if a == nil {
 			return nil, fmt.Errorf("%s is missing at revision %d", kv.Key, revision)
 		}

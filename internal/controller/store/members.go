@@ -46,32 +46,45 @@ func (db *Store) Members(ctx context.Context) ([]Member, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list etcd members: %w", err)
 	}
-	out := make([]Member, len(list.Members))
+
+	members := make([]Member, len(list.Members))
 	var g errgroup.Group
-	for i, m := range list.Members {
-		out[i] = Member{ID: m.ID, Name: m.Name, Learner: m.IsLearner}
-		if out[i].Name == "" && len(m.PeerURLs) > 0 { // added, but not started yet
-			out[i].Name = db.mainAt(m.PeerURLs[0])
+	for i, listed := range list.Members {
+		members[i] = Member{ID: listed.ID, Name: listed.Name, Learner: listed.IsLearner}
+		if members[i].Name == "" && len(listed.PeerURLs) > 0 { // added, but not started yet
+			members[i].Name = db.mainAt(listed.PeerURLs[0])
 		}
-		if len(m.ClientURLs) == 0 {
+		if len(listed.ClientURLs) == 0 {
 			continue
 		}
-		out[i].URL = m.ClientURLs[0]
+
+		members[i].URL = listed.ClientURLs[0]
 		g.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-			defer cancel()
-			st, err := db.probes.Status(ctx, db.Etcd, out[i].URL)
-			if err == nil {
-				out[i].Answers = true
-				out[i].Healthy = !m.IsLearner && st.Leader != 0 && len(st.Errors) == 0
-				out[i].Leader = st.Leader == m.ID
-				out[i].Full = slices.ContainsFunc(st.Errors, func(e string) bool { return strings.Contains(e, pb.AlarmType_NOSPACE.String()) })
-				out[i].Size, out[i].Used, out[i].Quota = st.DbSize, st.DbSizeInUse, st.DbSizeQuota
-			}
+			db.probe(ctx, &members[i])
 			return nil
 		})
 	}
-	return out, g.Wait()
+	return members, g.Wait()
+}
+
+// probe asks a member for its status, and adds the response to it.
+func (db *Store) probe(ctx context.Context, member *Member) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	status, err := db.probes.Status(ctx, db.Etcd, member.URL)
+	if err != nil {
+		return
+	}
+
+	member.Answers = true
+	member.Healthy = !member.Learner && status.Leader != 0 && len(status.Errors) == 0
+	member.Leader = status.Leader == member.ID
+	member.Full = slices.ContainsFunc(status.Errors, func(alarm string) bool {
+		return strings.Contains(alarm, pb.AlarmType_NOSPACE.String())
+	})
+	member.Size = status.DbSize
+	member.Used = status.DbSizeInUse
+	member.Quota = status.DbSizeQuota
 }
 
 // mainAt returns the name of the main node that a URL belongs to, or the URL itself.

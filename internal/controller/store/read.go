@@ -24,37 +24,22 @@ import (
 func (db *Store) Read(ctx context.Context) (state.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	s := state.State{Planned: &db.planned, Volumes: map[string]string{}, Shared: map[string]bool{}}
-	var seq int64
-	documents := map[string]any{ // the keys with JSON, and where it goes
-		discovery.DeploymentKey: &s.Deployment, discovery.ToldKey: &s.Told, discovery.ServicesKey: &s.Worked, discovery.RunsKey: &s.Runs,
-		discovery.PlacementKey: &s.Placement, discovery.PasswordsKey: &s.Passwords, discovery.RevokedKey: &s.Revoked, discovery.ToldSeqKey: &seq,
-		discovery.DrainedKey: &s.Drains, discovery.SparesKey: &s.Spares, discovery.ScalingKey: &s.Scaling, discovery.JoinedKey: &s.Joined,
-		discovery.SSHKeysKey: &s.SSHKeys, discovery.SkippedKey: &s.Skipped, discovery.ProjectKey: &s.Project,
-		discovery.AppsKey: &s.AppRecords, discovery.TrialsKey: &s.Trials,
-	}
-	endpointKey := discovery.SecretKey(api.SecretEndpoint)
-	own := []clientv3.Op{
-		clientv3.OpGet(discovery.NodesPrefix, clientv3.WithPrefix()),
-		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.SharedPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.ToldUnitsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.VolumesPrefix, clientv3.WithPrefix()),
-		clientv3.OpGet(discovery.ChangesPrefix, clientv3.WithPrefix()),
-		clientv3.OpGet(endpointKey),
-		clientv3.OpGet(api.FormatKey),
-	}
-	for key := range documents {
-		own = append(own, clientv3.OpGet(key))
-	}
-	resp, err := db.Etcd.Txn(ctx).Then(append(own, db.keeperReads()...)...).Commit()
+
+	cluster := state.State{Planned: &db.planned, Volumes: map[string]string{}, Shared: map[string]bool{}}
+	var eventSeq int64
+	documents := documentsOf(&cluster, &eventSeq)
+
+	reads := stateReads(documents)
+	resp, err := db.Etcd.Txn(ctx).Then(append(reads, db.keeperReads()...)...).Commit()
 	if err != nil {
 		return state.State{}, fmt.Errorf("read the cluster's state: %w", err)
 	}
+	cluster.Revision = resp.Header.Revision
 	found := map[string][]*mvccpb.KeyValue{} // by key or prefix
-	for i, op := range own {
+	for i, op := range reads {
 		found[string(op.KeyBytes())] = resp.Responses[i].GetResponseRange().Kvs
 	}
+
 	if err := checkFormat(found[api.FormatKey]); err != nil {
 		return state.State{}, err
 	}
@@ -63,47 +48,101 @@ func (db *Store) Read(ctx context.Context) (state.State, error) {
 			return state.State{}, err
 		}
 	}
-	if err := db.addTold(ctx, &s, found[discovery.ToldUnitsPrefix], resp.Header.Revision); err != nil {
+	if err := db.addTold(ctx, &cluster, found[discovery.ToldUnitsPrefix], cluster.Revision); err != nil {
 		return state.State{}, err
 	}
-	s.Told.Seq = max(s.Told.Seq, seq)
-	for _, kv := range found[discovery.SharedPrefix] {
-		s.Shared[string(kv.Key)] = true
+	cluster.Told.Seq = max(cluster.Told.Seq, eventSeq)
+	addPlainKeys(&cluster, found)
+
+	assigned, err := db.readAssignments(ctx, found[discovery.AssignmentsPrefix], cluster.Revision)
+	if err != nil {
+		return state.State{}, err
 	}
-	s.Revision, s.Changes = resp.Header.Revision, found[discovery.ChangesPrefix]
+	cluster.Units = unitsOf(cluster.Nodes, assigned)
+	cluster.Assignments = slices.Grow(cluster.Assignments, len(assigned))
+	for _, a := range assigned {
+		cluster.Assignments = append(cluster.Assignments, a.Assignment)
+	}
+
+	if err := db.decodeKept(&cluster, resp.Responses[len(reads):]); err != nil {
+		return state.State{}, err
+	}
+
+	cluster.Correct()
+	for i, node := range cluster.Nodes { // from here on, times of different machines are comparable
+		cluster.Nodes[i].LastHeartbeat = node.LastHeartbeat.Add(-cluster.Told.Clocks[node.Name])
+	}
+	return cluster, nil
+}
+
+// documentsOf returns the keys with JSON, and where it goes.
+func documentsOf(cluster *state.State, eventSeq *int64) map[string]any {
+	return map[string]any{
+		discovery.DeploymentKey: &cluster.Deployment,
+		discovery.ToldKey:       &cluster.Told,
+		discovery.ServicesKey:   &cluster.Worked,
+		discovery.RunsKey:       &cluster.Runs,
+		discovery.PlacementKey:  &cluster.Placement,
+		discovery.PasswordsKey:  &cluster.Passwords,
+		discovery.RevokedKey:    &cluster.Revoked,
+		discovery.ToldSeqKey:    eventSeq,
+		discovery.DrainedKey:    &cluster.Drains,
+		discovery.SparesKey:     &cluster.Spares,
+		discovery.ScalingKey:    &cluster.Scaling,
+		discovery.JoinedKey:     &cluster.Joined,
+		discovery.SSHKeysKey:    &cluster.SSHKeys,
+		discovery.SkippedKey:    &cluster.Skipped,
+		discovery.ProjectKey:    &cluster.Project,
+		discovery.AppsKey:       &cluster.AppRecords,
+		discovery.TrialsKey:     &cluster.Trials,
+	}
+}
+
+// stateReads returns the reads of the whole state, except for what belongs to keepers.
+func stateReads(documents map[string]any) []clientv3.Op {
+	reads := []clientv3.Op{
+		clientv3.OpGet(discovery.NodesPrefix, clientv3.WithPrefix()),
+		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.SharedPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.ToldUnitsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.VolumesPrefix, clientv3.WithPrefix()),
+		clientv3.OpGet(discovery.ChangesPrefix, clientv3.WithPrefix()),
+		clientv3.OpGet(discovery.SecretKey(api.SecretEndpoint)),
+		clientv3.OpGet(api.FormatKey),
+	}
+	for key := range documents {
+		reads = append(reads, clientv3.OpGet(key))
+	}
+	return reads
+}
+
+// addPlainKeys adds the parts of the state that need no further request and cannot be invalid. found has the answers
+// to stateReads.
+func addPlainKeys(cluster *state.State, found map[string][]*mvccpb.KeyValue) {
+	cluster.Changes = found[discovery.ChangesPrefix]
 	for _, kv := range found[discovery.DeploymentKey] {
-		s.Deployed, s.Stored = state.RevisionOf(kv.Value), kv.ModRevision
+		cluster.Deployed = state.RevisionOf(kv.Value)
+		cluster.Stored = kv.ModRevision
 	}
 	for _, kv := range found[discovery.PasswordsKey] {
-		s.Replacing = kv.ModRevision
+		cluster.Replacing = kv.ModRevision
 	}
-	for _, kv := range found[endpointKey] {
-		s.Endpoint.Cert = string(kv.Value) // followed by its key
+	for _, kv := range found[discovery.SecretKey(api.SecretEndpoint)] {
+		cluster.Endpoint.Cert = string(kv.Value) // followed by its key
+	}
+
+	for _, kv := range found[discovery.SharedPrefix] {
+		cluster.Shared[string(kv.Key)] = true
 	}
 	for _, kv := range found[discovery.VolumesPrefix] {
-		s.Volumes[strings.TrimPrefix(string(kv.Key), discovery.VolumesPrefix)] = string(kv.Value)
+		cluster.Volumes[strings.TrimPrefix(string(kv.Key), discovery.VolumesPrefix)] = string(kv.Value)
 	}
+
 	records := map[string][]byte{}
 	for _, kv := range found[discovery.NodesPrefix] {
 		records[strings.TrimPrefix(string(kv.Key), discovery.NodesPrefix)] = kv.Value
 	}
-	s.Nodes = discovery.ParseNodes(records)
-	assigned, err := db.readAssignments(ctx, found[discovery.AssignmentsPrefix], s.Revision)
-	if err != nil {
-		return state.State{}, err
-	}
-	s.Units, s.Assignments = unitsOf(s.Nodes, assigned), slices.Grow(s.Assignments, len(assigned))
-	for _, a := range assigned {
-		s.Assignments = append(s.Assignments, a.Assignment)
-	}
-	if err := db.decodeKept(&s, resp.Responses[len(own):]); err != nil {
-		return state.State{}, err
-	}
-	s.Correct()
-	for i, n := range s.Nodes { // from here on, times of different machines are comparable
-		s.Nodes[i].LastHeartbeat = n.LastHeartbeat.Add(-s.Told.Clocks[n.Name])
-	}
-	return s, nil
+	cluster.Nodes = discovery.ParseNodes(records)
 }
 
 // checkFormat refuses keys that a newer controller has converted. stored is what etcd has at api.FormatKey.
@@ -117,11 +156,11 @@ func checkFormat(stored []*mvccpb.KeyValue) error {
 
 // keeperReads returns the reads of the keepers' keys and secrets.
 func (db *Store) keeperReads() (out []clientv3.Op) {
-	for _, k := range db.Keepers {
-		if k.Key != nil {
-			out = append(out, clientv3.OpGet(k.Key.String()))
+	for _, keeper := range db.Keepers {
+		if keeper.Key != nil {
+			out = append(out, clientv3.OpGet(keeper.Key.String()))
 		}
-		for _, name := range k.Secrets {
+		for _, name := range keeper.Secrets {
 			out = append(out, clientv3.OpGet(discovery.SecretKey(name)))
 		}
 	}
@@ -129,22 +168,24 @@ func (db *Store) keeperReads() (out []clientv3.Op) {
 }
 
 // decodeKept adds the answers to keeperReads to the state.
-func (db *Store) decodeKept(s *state.State, answers []*pb.ResponseOp) error {
+func (db *Store) decodeKept(cluster *state.State, answers []*pb.ResponseOp) error {
 	texts := map[string][]byte{}
 	for _, answer := range answers {
 		for _, kv := range answer.GetResponseRange().Kvs {
 			texts[string(kv.Key)] = kv.Value
 		}
 	}
-	s.Values, s.Secrets = kind.Values{}, map[string]string{}
-	for _, k := range db.Keepers {
-		if k.Key != nil {
-			if err := k.Key.Decode(s.Values, texts[k.Key.String()]); err != nil {
+
+	cluster.Values = kind.Values{}
+	cluster.Secrets = map[string]string{}
+	for _, keeper := range db.Keepers {
+		if keeper.Key != nil {
+			if err := keeper.Key.Decode(cluster.Values, texts[keeper.Key.String()]); err != nil {
 				return err
 			}
 		}
-		for _, name := range k.Secrets {
-			s.Secrets[name] = string(texts[discovery.SecretKey(name)])
+		for _, name := range keeper.Secrets {
+			cluster.Secrets[name] = string(texts[discovery.SecretKey(name)])
 		}
 	}
 	return nil
@@ -172,12 +213,13 @@ type lastLook struct {
 }
 
 // refresh reads the state again if something in etcd has changed.
-func (db *Store) refresh(ctx context.Context, s state.State) (state.State, error) {
-	switch now, err := db.Get(ctx, discovery.DeploymentKey, clientv3.WithCountOnly()); {
-	case err != nil:
+func (db *Store) refresh(ctx context.Context, last state.State) (state.State, error) {
+	resp, err := db.Get(ctx, discovery.DeploymentKey, clientv3.WithCountOnly())
+	if err != nil {
 		return state.State{}, fmt.Errorf("read the cluster's revision: %w", err)
-	case now.Header.Revision == s.Revision:
-		return s, nil
+	}
+	if resp.Header.Revision == last.Revision {
+		return last, nil
 	}
 	return db.Read(ctx)
 }

@@ -88,40 +88,50 @@ func Change[T any](ctx context.Context, w Writer, key string, change func(*T)) e
 
 // Keys returns a store that only writes while the conditions hold.
 func (db *Store) Keys(conditions ...clientv3.Cmp) kind.Store {
-	once := func(ctx context.Context, key string, change func([]byte) ([]byte, error)) (conflict bool, err error) {
-		ctx, cancel := context.WithTimeout(ctx, Timeout)
-		defer cancel()
-		resp, err := db.Etcd.Get(ctx, key)
-		if err != nil {
-			return false, err
-		}
-		old := &mvccpb.KeyValue{}
-		if len(resp.Kvs) > 0 {
-			old = resp.Kvs[0]
-		}
-		text, err := change(old.Value)
-		if err != nil || bytes.Equal(text, old.Value) {
-			return false, err
-		}
-		unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", old.ModRevision)
-		op := clientv3.OpPut(key, string(text))
-		if text == nil {
-			op = clientv3.OpDelete(key)
-		}
-		done, err := db.Commit(ctx, append(slices.Clip(conditions), unchanged), op)
-		return err == nil && !done, err
-	}
 	return func(ctx context.Context, key string, change func([]byte) ([]byte, error)) error {
 		ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 		defer cancel()
+
 		// Each conflict means that another change has succeeded. A failed condition may stay.
 		for attempt := 0; attempt < Attempts || len(conditions) == 0; attempt++ {
-			if conflict, err := once(ctx, key, change); !conflict {
+			conflict, err := db.tryChange(ctx, key, change, conditions)
+			if !conflict {
 				return err
 			}
 		}
 		return errors.New("too many concurrent changes, or another controller leads")
 	}
+}
+
+// tryChange reads a key, and writes the result of change. It reports a conflict if the key has changed in between, or if
+// a condition does not hold.
+func (db *Store) tryChange(
+	ctx context.Context, key string, change func([]byte) ([]byte, error), conditions []clientv3.Cmp,
+) (conflict bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+
+	resp, err := db.Etcd.Get(ctx, key)
+	if err != nil {
+		return false, err
+	}
+	old := &mvccpb.KeyValue{}
+	if len(resp.Kvs) > 0 {
+		old = resp.Kvs[0]
+	}
+
+	text, err := change(old.Value)
+	if err != nil || bytes.Equal(text, old.Value) {
+		return false, err
+	}
+
+	op := clientv3.OpPut(key, string(text))
+	if text == nil {
+		op = clientv3.OpDelete(key)
+	}
+	unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", old.ModRevision)
+	done, err := db.Commit(ctx, append(slices.Clip(conditions), unchanged), op)
+	return err == nil && !done, err
 }
 
 // Secret returns a secret, or an error with kind.ErrNoSecret.
@@ -194,7 +204,7 @@ func (t *Term) Now() time.Time { return time.Now().Add(-time.Duration(t.Ahead.Lo
 func (t *Term) Publish(ctx context.Context, key string, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
-		return err
+		return fmt.Errorf("encode %s: %w", key, err)
 	}
 	return t.Write(ctx, clientv3.OpPut(key, string(text), clientv3.WithLease(t.Lease)))
 }
