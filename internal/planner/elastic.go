@@ -118,24 +118,36 @@ func OnEachWorker(services []api.Service, nodes []api.Identity) []api.Service {
 // not joined, then drained ones, then those without a load balancer. Zones with more machines come first. live are the nodes that
 // send heartbeats.
 func Surplus(machines []string, live []api.NodeRecord, drained []string, current []api.Assignment, n int) []string {
+	// How much a machine is in use, from least to most.
+	const (
+		notJoined = iota
+		isDrained
+		working
+		balancing
+	)
 	type machine struct {
-		id, node, zone string
-		use            int // 0: it has not joined; 1: drained; 2: no load balancer; 3: it has one
+		id, zone string
+		use      int
 	}
+
 	var all []machine
 	inZone := map[string]int{}
 	for _, id := range machines {
-		m := machine{id: id}
-		if i := slices.IndexFunc(live, func(r api.NodeRecord) bool { return r.Role == api.RoleWorker && r.ID == id }); i >= 0 {
-			m.node, m.zone, m.use = live[i].Name, live[i].Zone, 2
-			if slices.Contains(drained, m.node) {
-				m.use = 1
-			} else if holdsBalancer(m.node, current) {
-				m.use = 3
-			}
-			inZone[m.zone]++
+		at := slices.IndexFunc(live, func(r api.NodeRecord) bool { return r.Role == api.RoleWorker && r.ID == id })
+		if at < 0 {
+			all = append(all, machine{id: id, use: notJoined})
+			continue
 		}
-		all = append(all, m)
+
+		node := live[at]
+		use := working
+		if slices.Contains(drained, node.Name) {
+			use = isDrained
+		} else if holdsBalancer(node.Name, current) {
+			use = balancing
+		}
+		all = append(all, machine{id: id, zone: node.Zone, use: use})
+		inZone[node.Zone]++
 	}
 	var picked []string
 	for range min(n, len(all)) {

@@ -71,90 +71,148 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 	if len(ops) == 0 {
 		return nil
 	}
-	var out []Operation
-	var order []string                   // services with changes
-	changes := map[string][]Operation{}  // by service
-	starting := map[string][]Operation{} // by service: what is still being created
 	r := newRound(ops, current, now)
+
+	var due []Operation
+	var order []string                   // services with rolling changes
+	rolling := map[string][]Operation{}  // by service
+	starting := map[string][]Operation{} // by service: what is still being created
 	for _, op := range ops {
 		service := kinds.ServiceOf(op.Assignment)
-		unwanted := op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !r.stays[op.Assignment.Service]
-		switch {
-		case op.Notes(), op.Kind == Delete && now.stopped(op.Assignment), r.reroutesLost(op):
-			out = append(out, op)
-		case r.waits(op), interrupts(op, now) && !r.routed:
-		case units.IsImage(op.Assignment.Unit), r.yields(op):
-			out = append(out, op)
-		case unwanted && !kinds.Independent(op.Assignment.Service) && (r.onTrial[r.ownerOf(op)] || r.heirStarts(op)):
-		case unwanted && !interrupts(op, now) && !r.replacing[op.Assignment.Service]:
-			out = append(out, op)
-		case op.Creates() && !r.versionsOf(op.Assignment).anyOperation(func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
-			r.reloads(op) && now.Live[op.Assignment.Node]:
-			out = append(out, op)
-			if op.Creates() {
-				starting[service] = append(starting[service], op)
-			}
-		default:
-			if changes[service] == nil {
+		switch r.timingOf(op) {
+		case later: // a later round decides again
+		case atOnce:
+			due = append(due, op)
+		case startsAtOnce:
+			due = append(due, op)
+			starting[service] = append(starting[service], op)
+		case inTurn:
+			if rolling[service] == nil {
 				order = append(order, service)
 			}
-			changes[service] = append(changes[service], op)
+			rolling[service] = append(rolling[service], op)
 		}
 	}
+
 	for _, service := range order {
-		some, started := changes[service], starting[service]
-		switch a := some[0].Assignment; {
+		changes := rolling[service]
+		started := starting[service]
+		switch a := changes[0].Assignment; {
 		case kinds.PartOf(a) > 0:
-			out = append(out, nextCopies(some, len(started) > 0, current, now)...)
+			due = append(due, nextCopies(changes, len(started) > 0, current, now)...)
 		case a.Instance != nil:
-			out = append(out, r.nextInstances(some, len(started) > 0)...)
+			due = append(due, r.nextInstances(changes, len(started) > 0)...)
 		default:
-			out = append(out, r.nextNodes(some, started)...)
+			due = append(due, r.nextNodes(changes, started)...)
 		}
 	}
-	return r.stopFirst(out)
+
+	return r.stopFirst(due)
+}
+
+// timing says when an operation may run.
+type timing int
+
+const (
+	later        timing = iota // it waits for something outside its service's order
+	atOnce                     // it need not wait for other units of its service
+	startsAtOnce               // likewise, but it creates a unit, and the rolling changes of its service wait for that
+	inTurn                     // it is part of a rolling change of its service
+)
+
+// timingOf returns when an operation may run. The first rule that applies decides.
+func (r *round) timingOf(op Operation) timing {
+	a := op.Assignment
+	if op.Notes() || op.Kind == Delete && r.now.stopped(a) || r.reroutesLost(op) {
+		return atOnce
+	}
+	if r.waits(op) || interrupts(op, r.now) && !r.routed {
+		return later
+	}
+	if units.IsImage(a.Unit) || r.yields(op) {
+		return atOnce
+	}
+
+	unwanted := op.Kind == Delete && a.Instance != nil && !a.Once() && !r.stays[a.Service]
+	if unwanted && !kinds.Independent(a.Service) && (r.onTrial[r.ownerOf(op)] || r.heirStarts(op)) {
+		return later
+	}
+	if unwanted && !interrupts(op, r.now) && !r.replacing[a.Service] {
+		return atOnce
+	}
+
+	workingPredecessor := func(other Operation) bool { return op.succeeds(other) && r.now.Done(other.Assignment) }
+	if op.Creates() && !r.versionsOf(a).anyOperation(workingPredecessor) {
+		return startsAtOnce
+	}
+	if r.reloads(op) && r.now.Live[a.Node] {
+		return atOnce
+	}
+	return inTurn
 }
 
 // reloads reports whether the operation only changes files that the unit reloads, and nothing else of its service on its node. That
 // interrupts nobody.
-func (r *round) reloads(o Operation) bool {
-	old, exists := r.assigned[refOf(o.Assignment)]
-	return o.Kind == Put && o.Assignment.Reloads && exists && old.Text == o.Assignment.Text && !r.nodes[old.Node].anyOperation(func(other Operation) bool {
-		a := other.Assignment
-		return a.Unit != o.Assignment.Unit && kinds.ServiceOf(a) == kinds.ServiceOf(o.Assignment)
+func (r *round) reloads(op Operation) bool {
+	a := op.Assignment
+	old, exists := r.assigned[refOf(a)]
+	if op.Kind != Put || !a.Reloads || !exists || old.Text != a.Text {
+		return false
+	}
+
+	return !r.nodes[old.Node].anyOperation(func(other Operation) bool {
+		return other.Assignment.Unit != a.Unit && kinds.ServiceOf(other.Assignment) == kinds.ServiceOf(a)
 	})
 }
 
-// waits reports whether the operation needs another unit of its node, or another service, that is not ready yet. A unit
-// is deleted after those that need it.
+// waits reports whether the operation needs another unit of its node, or another service, that is not ready yet.
 func (r *round) waits(op Operation) bool {
-	now, service := r.now, r.serviceOf(op.Assignment)
 	if op.Kind == Delete {
-		return r.needed[refOf(op.Assignment)] || op.Assignment.Instance != nil && r.unfenced(op.Assignment.Service) ||
-			op.alone() && now.Done(op.Assignment) && service.anyOperation(func(o Operation) bool { // its successor needs an image first
-				return o.Kind == Put && !o.Assignment.Once() && r.unprepared(o)
-			})
+		return r.deletionWaits(op)
 	}
-	if op.alone() && service.anyCurrent(func(a api.Assignment) bool { return refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once() }) {
+
+	a := op.Assignment
+	otherInstance := func(b api.Assignment) bool { return refOf(b) != refOf(a) && b.Instance != nil && !b.Once() }
+	if op.alone() && r.serviceOf(a).anyCurrent(otherInstance) {
 		return true
 	}
 	if r.singletons.anyOperation(func(other Operation) bool { return r.displaces(op, other) }) || r.unprepared(op) {
 		return true
 	}
-	return slices.ContainsFunc(op.Assignment.After, func(d api.Dependency) bool {
-		changes := d.Healthy && r.changing[d.Service]
-		switch {
-		case d.Ended:
-			return !slices.Contains(now.Ended, d.Service)
-		case !op.Creates() && (!changes || now.down(op.Assignment)): // a repair waits for nothing
-			return false
-		case r.skips(op, d):
-			return false
-		case changes && (op.Assignment.Once() || !op.Creates()) && r.advancing[d.Service]: // it would be interrupted
-			return true
-		}
-		return len(r.services[d.Service].current) == 0 || d.Healthy && !r.ready[d.Service]
-	})
+
+	return slices.ContainsFunc(a.After, func(dependency api.Dependency) bool { return r.waitsFor(op, dependency) })
+}
+
+// deletionWaits reports whether a unit must stay for now. A unit is deleted after those that need it.
+func (r *round) deletionWaits(op Operation) bool {
+	a := op.Assignment
+	if r.needed[refOf(a)] || a.Instance != nil && r.unfenced(a.Service) {
+		return true
+	}
+
+	// A singleton keeps running while its successor still needs an image.
+	unpreparedSuccessor := func(other Operation) bool {
+		return other.Kind == Put && !other.Assignment.Once() && r.unprepared(other)
+	}
+	return op.alone() && r.now.Done(a) && r.serviceOf(a).anyOperation(unpreparedSuccessor)
+}
+
+// waitsFor reports whether a Put waits for a service that its unit depends on.
+func (r *round) waitsFor(op Operation, dependency api.Dependency) bool {
+	service := dependency.Service
+	changes := dependency.Healthy && r.changing[service]
+
+	switch {
+	case dependency.Ended:
+		return !slices.Contains(r.now.Ended, service)
+	case !op.Creates() && (!changes || r.now.down(op.Assignment)): // a repair waits for nothing
+		return false
+	case r.skips(op, dependency):
+		return false
+	case changes && (op.Assignment.Once() || !op.Creates()) && r.advancing[service]: // it would be interrupted
+		return true
+	}
+	return len(r.services[service].current) == 0 || dependency.Healthy && !r.ready[service]
 }
 
 // unprepared reports whether the unit that the operation needs on its node is not ready yet.
@@ -187,6 +245,7 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 	busy := slices.Contains(now.Lagging, service) || starting || slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return kinds.ServiceOf(a) == service && kinds.PartOf(a) > 0 && !now.Done(a)
 	})
+
 	var out []Operation
 	gone := map[ref]bool{}
 	for _, op := range ops {
@@ -197,18 +256,20 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 			}
 			continue
 		}
-		free := now.down(a) || kinds.Stranded(a, current, now.Records)
+
+		harmless := now.down(a) || kinds.Stranded(a, current, now.Records)
 		if op.Kind == Delete {
 			if !dataSurvives(a, current, gone, now) {
 				continue
 			}
 			// Do not wait for nodes that left the stack.
-			free = free || !now.Live[a.Node]
+			harmless = harmless || !now.Live[a.Node]
 		}
-		if !free && (busy || op.Kind == Put && slices.Contains(now.Pinned, a.Unit)) {
+
+		if !harmless && (busy || op.Kind == Put && slices.Contains(now.Pinned, a.Unit)) {
 			continue
 		}
-		busy = busy || !free
+		busy = busy || !harmless
 		gone[refOf(a)] = op.Kind == Delete
 		out = append(out, op)
 	}
@@ -238,7 +299,9 @@ func dataSurvives(a api.Assignment, current []api.Assignment, gone map[ref]bool,
 // nextNodes returns the changes and deletions that may run now, if all nodes of the service do the same. started are the
 // units that are still being created.
 func (r *round) nextNodes(ops, started []Operation) []Operation {
-	now, service := r.now, r.serviceOf(ops[0].Assignment)
+	now := r.now
+	service := r.serviceOf(ops[0].Assignment)
+
 	// The other nodes must serve while this one restarts.
 	busy := func(node string) bool {
 		return slices.ContainsFunc(started, func(op Operation) bool { return op.Assignment.Node != node }) ||
@@ -250,9 +313,11 @@ func (r *round) nextNodes(ops, started []Operation) []Operation {
 			return o.Creates() && !units.IsImage(o.Assignment.Unit) && o.Assignment.Node != op.Assignment.Node && now.Live[o.Assignment.Node]
 		})
 	}
+
 	holds := func(op Operation) bool { return op.Assignment.Node == now.Holder }
 	rest := slices.DeleteFunc(slices.Clone(ops), holds)
 	holders := slices.DeleteFunc(slices.Clone(ops), func(op Operation) bool { return !holds(op) })
+
 	var out []Operation
 	turn := "" // the node whose running units may change now
 	for _, op := range slices.Concat(rest, holders) {
@@ -272,14 +337,17 @@ func (r *round) nextNodes(ops, started []Operation) []Operation {
 // nextInstances returns the changes and deletions of a service's instances that may run now. One instance changes at a time,
 // while all others are ready.
 func (r *round) nextInstances(ops []Operation, starting bool) []Operation {
-	now, service := r.now, kinds.ServiceOf(ops[0].Assignment)
+	now := r.now
+	service := kinds.ServiceOf(ops[0].Assignment)
 	busy := starting || r.services[service].anyCurrent(func(a api.Assignment) bool {
 		return !now.Done(a) && !r.deletes(a) && !(now.OnLost(a) && stateless(a))
 	})
+
 	slices.SortStableFunc(ops, func(a, b Operation) int { return cmp.Compare(a.Kind, b.Kind) }) // deletions first
 	if kinds.DeletesLast(service) {
 		slices.Reverse(ops)
 	}
+
 	var out []Operation
 	for _, op := range ops {
 		a := op.Assignment
@@ -321,8 +389,13 @@ func (r *round) displaces(op, other Operation) bool {
 // succeeds reports whether the operation creates the successor of an instance that other deletes. The successor of a singleton
 // starts later.
 func (o Operation) succeeds(other Operation) bool {
-	a, b := o.Assignment, other.Assignment
-	return o.Creates() && !o.alone() && !a.Once() && !b.Once() && other.Kind == Delete && a.Instance != nil && b.Instance != nil && a.Service == b.Service && a.Instance.Number == b.Instance.Number
+	next := o.Assignment
+	old := other.Assignment
+	if !o.Creates() || o.alone() || other.Kind != Delete || next.Once() || old.Once() {
+		return false
+	}
+	return next.Instance != nil && old.Instance != nil &&
+		next.Service == old.Service && next.Instance.Number == old.Instance.Number
 }
 
 // interrupts reports whether the operation ends or restarts an instance that clients may still use. A deleted server on request has no
@@ -335,7 +408,8 @@ func interrupts(op Operation, now Observed) bool {
 
 // routed reports whether the proxies of all services know where the instances are now. A proxy that has failed does not count.
 func routed(r *round) bool {
-	now, proxies := r.now, r.services[api.ServiceProxy]
+	now := r.now
+	proxies := r.services[api.ServiceProxy]
 	late := func(a api.Assignment) bool {
 		return now.Live[a.Node] && !now.Done(a) && !now.Units[a.Node][a.Unit].Failed()
 	}
@@ -350,6 +424,7 @@ func (r *round) heirStarts(op Operation) bool {
 	}
 	inherits := func(a api.Assignment) bool { return a.Service != op.Assignment.Service && sharePort(a, op.Assignment) }
 	starts := r.published.anyOperation(func(o Operation) bool { return o.Creates() && inherits(o.Assignment) })
+
 	for _, a := range r.published.current {
 		if !inherits(*a) || r.deletes(*a) {
 			continue

@@ -50,52 +50,68 @@ func (o Operation) String() string {
 	return fmt.Sprintf("%s %s on %s: %s", o.Kind, o.Assignment.Unit, o.Assignment.Node, o.Reason)
 }
 
-// Assignments returns the operations that lead from the current assignments to d. They come in the order of
-// kinds.All, and deletions last. If nodes must download an image, that comes before its service. If nothing has to change, it
-// returns no operations.
-func Assignments(d api.Deployment, current []api.Assignment) []Operation {
-	d, current = Sorted(d, current)
+// Assignments returns the operations that lead from the current assignments to the deployment. They come in the order of
+// kinds.All, and deletions last. If nodes must download an image, that comes before its service. If nothing has to
+// change, it returns no operations.
+func Assignments(deployment api.Deployment, current []api.Assignment) []Operation {
+	deployment, current = Sorted(deployment, current)
 	have := make(map[ref]api.Assignment, len(current))
 	for _, a := range current {
 		have[refOf(a)] = a
 	}
+
 	var ops []Operation
 	wanted := map[ref]bool{}
-	for _, w := range desired(d, current, have) {
-		a := w.Assignment
+	for _, unit := range desired(deployment, current, have) {
+		a := unit.Assignment
 		wanted[refOf(a)] = true
+
 		old, exists := have[refOf(a)]
-		switch {
-		case !exists:
-			ops = append(ops, Operation{Kind: Put, Assignment: a, Reason: w.Reason})
-		case old.Hash != a.Hash:
-			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: difference(old, a)})
-		case a.Instance != nil && old.Instance != nil && !slices.Equal(a.Instance.Listens, old.Instance.Listens):
-			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: "its published ports changed"})
-		case a.Instance != nil && old.Instance != nil && !slices.Equal(a.Instance.SitePorts, old.Instance.SitePorts):
-			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: "its hosts changed"})
+		if !exists {
+			ops = append(ops, Operation{Kind: Put, Assignment: a, Reason: unit.Reason})
+		} else if reason := updateReason(old, a); reason != "" {
+			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: reason})
 		}
 	}
-	expected := map[string]bool{}
-	for _, n := range d.Nodes {
-		expected[n.Name] = true
+
+	inStack := map[string]bool{}
+	for _, node := range deployment.Nodes {
+		inStack[node.Name] = true
 	}
 	for _, a := range current {
-		if wanted[refOf(a)] {
-			continue
+		if !wanted[refOf(a)] {
+			ops = append(ops, Operation{Kind: Delete, Assignment: a, Reason: deletionReason(deployment, inStack, a)})
 		}
-		reason := "the deployment no longer places it there"
-		switch {
-		case !expected[a.Node]:
-			reason = "the node is no longer part of the stack"
-		case a.Instance != nil && slices.Contains(d.Drained, a.Node):
-			reason = "the node is drained"
-		case a.Instance != nil && len(a.Instance.Volumes) == 0 && slices.Contains(d.Silent, a.Node):
-			reason = "the node does not respond, so another one takes over"
-		}
-		ops = append(ops, Operation{Kind: Delete, Assignment: a, Reason: reason})
 	}
 	return ops
+}
+
+// updateReason returns why an assignment must be written again, or "" if it need not.
+func updateReason(old, wanted api.Assignment) string {
+	switch {
+	case old.Hash != wanted.Hash:
+		return difference(old, wanted)
+	case old.Instance == nil || wanted.Instance == nil:
+		return ""
+	case !slices.Equal(wanted.Instance.Listens, old.Instance.Listens):
+		return "its published ports changed"
+	case !slices.Equal(wanted.Instance.SitePorts, old.Instance.SitePorts):
+		return "its hosts changed"
+	}
+	return ""
+}
+
+// deletionReason returns why the deployment no longer has an assignment.
+func deletionReason(deployment api.Deployment, inStack map[string]bool, a api.Assignment) string {
+	switch {
+	case !inStack[a.Node]:
+		return "the node is no longer part of the stack"
+	case a.Instance != nil && slices.Contains(deployment.Drained, a.Node):
+		return "the node is drained"
+	case stateless(a) && slices.Contains(deployment.Silent, a.Node):
+		return "the node does not respond, so another one takes over"
+	}
+	return "the deployment no longer places it there"
 }
 
 // Apply returns the assignments after the operations. New and changed ones are last.
@@ -104,6 +120,7 @@ func Apply(current []api.Assignment, ops []Operation) []api.Assignment {
 	for _, op := range ops {
 		changed[refOf(op.Assignment)] = true
 	}
+
 	out := slices.DeleteFunc(slices.Clone(current), func(a api.Assignment) bool { return changed[refOf(a)] })
 	for _, op := range ops {
 		if op.Kind == Put {
@@ -119,33 +136,41 @@ type ref struct{ node, unit string }
 func refOf(a api.Assignment) ref { return ref{a.Node, a.Unit} }
 
 // desired returns all assignments that should exist, in the best order of execution. Its arguments are sorted.
-func desired(d api.Deployment, current []api.Assignment, have map[ref]api.Assignment) []kind.Unit {
-	d.Listeners = kinds.Listeners(d)
-	services := make(map[string]api.Service, len(d.Services))
-	for _, s := range d.Services {
-		services[s.Name] = s
+func desired(deployment api.Deployment, current []api.Assignment, have map[ref]api.Assignment) []kind.Unit {
+	deployment.Listeners = kinds.Listeners(deployment)
+	services := make(map[string]api.Service, len(deployment.Services))
+	for _, service := range deployment.Services {
+		services[service.Name] = service
 	}
-	out, added := make([]kind.Unit, 0, len(current)), map[ref]bool{}
+
+	out := make([]kind.Unit, 0, len(current))
+	added := map[ref]bool{}
+	add := func(unit kind.Unit) {
+		out = append(out, unit)
+		added[refOf(unit.Assignment)] = true
+	}
+
 	for _, k := range kinds.All {
 		if k.Units == nil {
 			continue
 		}
-		for _, u := range k.Units(d, current) {
-			if u.Hash == "" && u.Image != "" && d.Images.Source != "" {
-				for _, image := range imagesOf(u, services[u.Service], d.Images.Source) {
+		for _, unit := range k.Units(deployment, current) {
+			if unit.Hash == "" && unit.Image != "" && deployment.Images.Source != "" {
+				for _, image := range imagesOf(unit, services[unit.Service], deployment.Images.Source) {
 					if !added[refOf(image)] {
-						out, added[refOf(image)] = append(out, kind.Unit{Assignment: image, Reason: "a service there needs it"}), true
+						add(kind.Unit{Assignment: image, Reason: "a service there needs it"})
 					}
-					u.Needs = image.Unit
+					unit.Needs = image.Unit
 				}
 			}
-			if running := have[refOf(u.Assignment)].Text; hasEssentials(running, u) {
-				u.Text = running
+
+			if running := have[refOf(unit.Assignment)].Text; hasEssentials(running, unit) {
+				unit.Text = running
 			}
-			if u.Hash == "" {
-				u.Assignment = sealed(u.Assignment)
+			if unit.Hash == "" {
+				unit.Assignment = sealed(unit.Assignment)
 			}
-			out, added[refOf(u.Assignment)] = append(out, u), true
+			add(unit)
 		}
 	}
 	return out
@@ -162,11 +187,14 @@ func imagesOf(u kind.Unit, s api.Service, source string) []api.Assignment {
 	name, version, _ := strings.Cut(u.Image, ":")
 	name = path.Base(name)
 	if u.Instance != nil { // two versions of a service may run on a node, so each version of its image has a unit
-		name, source = u.Service+"-"+version, strings.TrimSuffix(source, api.BucketImages)+api.BucketServices
+		name = u.Service + "-" + version
+		source = strings.TrimSuffix(source, api.BucketImages) + api.BucketServices
 	}
 	out := []api.Assignment{download(u, name, source, s.Archive)}
+
 	if u.Instance != nil && s.Copies.Image != "" {
-		u.Image, u.Needs = s.Copies.Image, out[0].Unit
+		u.Image = s.Copies.Image
+		u.Needs = out[0].Unit
 		_, version, _ = strings.Cut(u.Image, ":")
 		out = append(out, download(u, name+"-files-"+version, source, s.Copies.Archive))
 	}
@@ -183,7 +211,11 @@ func download(u kind.Unit, name, source, archive string) api.Assignment {
 	if archive != "" {
 		folder := path.Join(api.ServicesDir, unit.Name)
 		a.Dirs = []api.File{{Path: folder, Mode: 0o700}}
-		a.Files = []api.File{{Path: path.Join(folder, units.EnvironmentFile), Mode: 0o400, Content: units.KeyArchive + "=" + archive + "\n"}}
+		a.Files = []api.File{{
+			Path:    path.Join(folder, units.EnvironmentFile),
+			Mode:    0o400,
+			Content: units.KeyArchive + "=" + archive + "\n",
+		}}
 	}
 	return sealed(a)
 }
@@ -205,7 +237,13 @@ func Obstacles(d api.Deployment, current []api.Assignment) []string {
 // leaves out what only the controllers need, and a new devctl gives the same assignment the same hash.
 func sealed(a api.Assignment) api.Assignment {
 	applied := api.Contents{}.Take(a) // the hashes of shared files stand for them
-	applied.Hash, applied.Service, applied.After, applied.Instance, applied.Reloads, applied.Auxiliary = "", "", nil, nil, false, false
+	applied.Hash = ""
+	applied.Service = ""
+	applied.After = nil
+	applied.Instance = nil
+	applied.Reloads = false
+	applied.Auxiliary = false
+
 	text, err := json.Marshal(applied)
 	if err != nil {
 		panic("plan: an assignment is plain data: " + err.Error())
@@ -220,6 +258,7 @@ func difference(old, changed api.Assignment) string {
 	if old.Text != changed.Text {
 		parts = append(parts, "its unit file")
 	}
+
 	before := map[string]api.File{}
 	for _, f := range slices.Concat(old.Files, old.Dirs) {
 		before[f.Path] = f
@@ -235,6 +274,7 @@ func difference(old, changed api.Assignment) string {
 			parts = append(parts, f.Path)
 		}
 	}
+
 	if len(parts) == 0 {
 		parts = []string{"its definition"}
 	}
@@ -242,28 +282,33 @@ func difference(old, changed api.Assignment) string {
 }
 
 // Sorted returns a deployment with sorted nodes, and sorted assignments, as the kinds of services need them.
-func Sorted(d api.Deployment, current []api.Assignment) (api.Deployment, []api.Assignment) {
-	d.Nodes = slices.SortedFunc(slices.Values(d.Nodes), func(a, b api.Identity) int { return CompareNames(a.Name, b.Name) })
+func Sorted(deployment api.Deployment, current []api.Assignment) (api.Deployment, []api.Assignment) {
+	byName := func(a, b api.Identity) int { return CompareNames(a.Name, b.Name) }
+	deployment.Nodes = slices.SortedFunc(slices.Values(deployment.Nodes), byName)
+
 	// There are many more assignments than nodes, and they are large. So it sorts the names of the nodes, and small keys.
-	type key struct{ part, node, at int }
-	nodes, keys := map[string]int{}, make([]key, len(current))
+	ranks := map[string]int{}
 	for _, a := range current {
-		nodes[a.Node] = 0
+		ranks[a.Node] = 0
 	}
-	for rank, name := range slices.SortedFunc(maps.Keys(nodes), CompareNames) {
-		nodes[name] = rank
+	for rank, name := range slices.SortedFunc(maps.Keys(ranks), CompareNames) {
+		ranks[name] = rank
 	}
+
+	type key struct{ part, node, at int }
+	keys := make([]key, len(current))
 	for at, a := range current {
-		keys[at] = key{kinds.PartOf(a), nodes[a.Node], at}
+		keys[at] = key{kinds.PartOf(a), ranks[a.Node], at}
 	}
 	slices.SortFunc(keys, func(a, b key) int {
 		return cmp.Or(a.part-b.part, a.node-b.node, strings.Compare(current[a.at].Unit, current[b.at].Unit))
 	})
+
 	sorted := make([]api.Assignment, len(current))
 	for i, k := range keys {
 		sorted[i] = current[k.at]
 	}
-	return d, sorted
+	return deployment, sorted
 }
 
 // CompareNodes orders nodes by role, then by name.
@@ -275,10 +320,13 @@ func CompareNodes(a, b api.NodeStatus) int {
 // CompareNames sorts node names by number: data-2 before data-10.
 func CompareNames(a, b string) int {
 	prefix := func(s string) string { return strings.TrimRight(s, "0123456789") }
-	pa, pb := prefix(a), prefix(b)
-	if pa != pb {
-		return cmp.Compare(pa, pb)
+	prefixA := prefix(a)
+	prefixB := prefix(b)
+	if prefixA != prefixB {
+		return cmp.Compare(prefixA, prefixB)
 	}
-	na, nb := strings.TrimLeft(a[len(pa):], "0"), strings.TrimLeft(b[len(pb):], "0")
-	return cmp.Or(cmp.Compare(len(na), len(nb)), cmp.Compare(na, nb), cmp.Compare(a, b))
+
+	numberA := strings.TrimLeft(a[len(prefixA):], "0")
+	numberB := strings.TrimLeft(b[len(prefixB):], "0")
+	return cmp.Or(cmp.Compare(len(numberA), len(numberB)), cmp.Compare(numberA, numberB), cmp.Compare(a, b))
 }

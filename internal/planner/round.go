@@ -61,23 +61,35 @@ type instance struct {
 
 func newRound(ops []Operation, current []api.Assignment, now Observed) *round {
 	r := &round{
-		now: now, services: map[string]scope{}, nodes: map[string]scope{}, instances: map[instance]scope{},
-		stays: map[string]bool{}, replacing: map[string]bool{}, ready: map[string]bool{}, changing: map[string]bool{},
-		advancing: map[string]bool{}, pinned: map[string]bool{},
-		operations: make(map[ref]Operation, len(ops)), assigned: make(map[ref]api.Assignment, len(current)), needed: map[ref]bool{},
+		now:        now,
+		services:   map[string]scope{},
+		nodes:      map[string]scope{},
+		instances:  map[instance]scope{},
+		stays:      map[string]bool{},
+		replacing:  map[string]bool{},
+		advancing:  map[string]bool{},
+		pinned:     map[string]bool{},
+		ready:      map[string]bool{},
+		changing:   map[string]bool{},
+		operations: make(map[ref]Operation, len(ops)),
+		assigned:   make(map[ref]api.Assignment, len(current)),
+		needed:     map[ref]bool{},
 	}
 	for _, service := range now.Changed {
 		r.changing[service] = true
 	}
+
 	for i, op := range ops {
 		a := op.Assignment
 		r.index(a, func(s scope) scope { return scope{append(s.ops, &ops[i]), s.current} })
 		r.operations[refOf(a)] = op
 		r.replacing[a.Service] = r.replacing[a.Service] || op.Kind == Put && !a.Once()
 	}
+
 	for i, a := range current {
 		r.index(a, func(s scope) scope { return scope{s.ops, append(s.current, &current[i])} })
-		r.assigned[refOf(a)], r.needed[ref{a.Node, a.Needs}] = a, true
+		r.assigned[refOf(a)] = a
+		r.needed[ref{a.Node, a.Needs}] = true
 		r.stays[a.Service] = r.stays[a.Service] || !r.deletes(a)
 		r.ready[a.Service] = r.ready[a.Service] || now.Done(a)
 		r.changing[a.Service] = r.changing[a.Service] && (a.Once() || now.Live[a.Node])
@@ -85,6 +97,8 @@ func newRound(ops []Operation, current []api.Assignment, now Observed) *round {
 			r.pinned[kinds.ServiceOf(a)] = true
 		}
 	}
+
+	// These need the complete indexes.
 	for _, op := range ops {
 		if op.Kind == Put && !op.Assignment.Once() && !r.postpones(op) {
 			r.advancing[op.Assignment.Service] = true
@@ -97,10 +111,13 @@ func newRound(ops []Operation, current []api.Assignment, now Observed) *round {
 
 // index applies add to each scope that an assignment belongs to.
 func (r *round) index(a api.Assignment, add func(scope) scope) {
-	r.all, r.services[kinds.ServiceOf(a)], r.nodes[a.Node] = add(r.all), add(r.serviceOf(a)), add(r.nodes[a.Node])
+	r.all = add(r.all)
+	r.services[kinds.ServiceOf(a)] = add(r.serviceOf(a))
+	r.nodes[a.Node] = add(r.nodes[a.Node])
 	if a.Instance == nil {
 		return
 	}
+
 	r.instances[instance{a.Service, a.Instance.Number}] = add(r.versionsOf(a))
 	if a.Instance.Singleton {
 		r.singletons = add(r.singletons)

@@ -15,7 +15,8 @@ import (
 // stopFirst returns the operations that may run without two copies of a service's data taking writes. It replaces the others with
 // halts of the instances that they wait for. due are those among all operations for which everything else is ready.
 func (r *round) stopFirst(due []Operation) []Operation {
-	now, halted := r.now, map[ref]bool{}
+	now := r.now
+	halted := map[ref]bool{}
 	var out, halts []Operation
 	for _, op := range due {
 		running := slices.DeleteFunc(r.predecessors(op), func(a api.Assignment) bool {
@@ -25,16 +26,21 @@ func (r *round) stopFirst(due []Operation) []Operation {
 			out = append(out, op)
 			continue
 		}
-		if !now.Live[op.Assignment.Node] || !r.routed || slices.ContainsFunc(running, func(a api.Assignment) bool { return !now.Live[a.Node] }) {
+
+		silent := func(a api.Assignment) bool { return !now.Live[a.Node] }
+		if silent(op.Assignment) || !r.routed || slices.ContainsFunc(running, silent) {
 			continue // a halt would only begin the outage early
 		}
 		for _, a := range running {
 			if !halted[refOf(a)] && !units.IsHalted(a.Text) {
-				halts, halted[refOf(a)] = append(halts, halt(a)), true
+				halts = append(halts, halt(a))
+				halted[refOf(a)] = true
 			}
 		}
 	}
-	return append(slices.DeleteFunc(out, func(op Operation) bool { return halted[refOf(op.Assignment)] }), halts...)
+
+	out = slices.DeleteFunc(out, func(op Operation) bool { return halted[refOf(op.Assignment)] })
+	return append(out, halts...)
 }
 
 // Handover is an instance that must stop before another one starts, because of their volumes or their order.
@@ -58,7 +64,8 @@ func Handovers(ops []Operation, current []api.Assignment) (out []Handover) {
 }
 
 func halt(a api.Assignment) Operation {
-	a.Text, a.Check = units.Halt(a.Text), nil
+	a.Text = units.Halt(a.Text)
+	a.Check = nil
 	reason := "it stops first, so that only one copy of its data takes writes"
 	if a.Once() || len(a.Instance.Volumes) == 0 {
 		reason = "it stops, because its version is no longer deployed"
@@ -75,7 +82,8 @@ func (o Observed) stopped(a api.Assignment) bool {
 // predecessors returns the instances that must have stopped before the operation. Its own unit may be one of them.
 func (r *round) predecessors(op Operation) (out []api.Assignment) {
 	a := op.Assignment
-	switch old, exists := r.assigned[refOf(a)]; {
+	old, exists := r.assigned[refOf(a)]
+	switch {
 	case a.Once() && op.Creates():
 		for _, other := range r.serviceOf(a).current {
 			if r.cancels(*other) {
@@ -92,14 +100,15 @@ func (r *round) predecessors(op Operation) (out []api.Assignment) {
 	case op.Kind == Delete, exists && sameData(a, old) && !units.IsHalted(old.Text): // it only restarts
 		return nil
 	}
+
 	out = r.displaced(op)
 	candidates := r.all
 	if len(a.Instance.Volumes) == 0 { // one of the two must have data
 		candidates = r.stateful
 	}
-	for _, b := range candidates.current {
-		if fromCompose(*b) && r.precedes(*b, a) {
-			out = append(out, *b)
+	for _, other := range candidates.current {
+		if fromCompose(*other) && r.precedes(*other, a) {
+			out = append(out, *other)
 		}
 	}
 	return out
