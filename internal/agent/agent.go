@@ -4,6 +4,7 @@ package agent
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
@@ -60,8 +62,19 @@ type Config struct {
 	Busy func()
 }
 
+// agent has what the parts of a running agent share.
+type agent struct {
+	Config
+	ca         string // the stack's authorities
+	etcd       *clientv3.Client
+	systemd    *systemd
+	board      *board
+	kinds      []kind.Agent
+	newSecrets wake.Signal
+}
+
 // Run runs the agent until ctx ends or the node had to join again. The error says which.
-func Run(outer context.Context, c Config) error {
+func Run(ctx context.Context, config Config) error {
 	text, err := os.ReadFile(filepath.Join(api.PKIDir, "ca.crt"))
 	if err != nil {
 		return fmt.Errorf("read the stack's authority: %w", err)
@@ -72,112 +85,179 @@ func Run(outer context.Context, c Config) error {
 		return err
 	}
 	board := newBoard(owned)
-	certificates := renewalOf(c, ca, board.setCertificates)
+
+	certificates := renewalOf(config, ca, board.setCertificates)
 	if _, _, err := certificates.first(); err != nil { // this node is new
-		if _, err := certificates.once(outer); err != nil {
+		if _, err := certificates.once(ctx); err != nil {
 			return err
 		}
 	}
-	tls, err := pki.StoredClientTLS(ca, api.NodePKIDir, "node")
+	clientTLS, err := pki.StoredClientTLS(ca, api.NodePKIDir, "node")
 	if err != nil {
 		return err
 	}
-	cli, err := discovery.Dial(discovery.Endpoints(c.Mains), tls)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = cli.Close() }()
-	sd := &systemd{}
-	defer sd.close()
 
-	secrets := func(ctx context.Context, name string) (string, error) {
-		if name == api.SecretAuthorities {
-			return ca, nil
-		}
-		value, _, found, err := discovery.GetRaw(ctx, cli, discovery.SecretKey(name))
-		if err == nil && !found {
-			err = fmt.Errorf("there is no secret %q", name)
-		}
-		return string(value), err
+	etcd, err := discovery.Dial(discovery.Endpoints(config.Mains), clientTLS)
+	if err != nil {
+		return err
 	}
-	hooks := kinds.Agents()
-	newSecrets := wake.New()
-	node := kind.Node{
-		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh,
-		Platform: c.Platform, Launch: sd.launch,
+	defer func() { _ = etcd.Close() }()
+	a := &agent{
+		Config:     config,
+		ca:         ca,
+		etcd:       etcd,
+		systemd:    &systemd{},
+		board:      board,
+		kinds:      kinds.Agents(),
+		newSecrets: wake.New(),
+	}
+	defer a.systemd.close()
+
+	err = a.runParts(ctx, owned, certificates, clientTLS)
+	if !errors.Is(err, errDenied) {
+		return err
+	}
+
+	config.Log.Warn("joining again", "reason", err)
+	if err := join(ctx, config, ca); err != nil {
+		return err
+	}
+	return ErrJoined
+}
+
+// runParts runs all parts of the agent until one fails. Every part returns the cause when ctx ends.
+func (a *agent) runParts(ctx context.Context, owned map[string]applied, certificates renewal, clientTLS *tls.Config) error {
+	node := a.forKinds()
+	g, ctx := errgroup.WithContext(ctx)
+
+	// Stay a member of the cluster, and respond to the controllers.
+	g.Go(func() error { return certificates.run(ctx) })
+	g.Go(func() error { return beat(ctx, a.etcd, a.Config, a.board) })
+	g.Go(func() error {
+		routes := routesOf(a.Config, node, a.systemd, a.board.desiredOrApplied)
+		return serve(ctx, a.Config, a.ca, routes)
+	})
+	if a.Identity.Role == api.RoleMain {
+		g.Go(func() error { return promote(ctx, a.Config, a.ca) })
+	}
+
+	// Run the assigned units.
+	desired := make(chan assigned)
+	g.Go(func() error { return a.followAssignments(ctx, desired) })
+	g.Go(func() error { return a.newReconciler(node, owned).run(ctx, desired) })
+	g.Go(func() error { return a.restartHung(ctx, clientTLS) })
+
+	// Look after the machine.
+	if a.Platform.Facts().ImageArchives {
+		images := &imageKeeper{
+			unitDir: units.Dir, store: integrity.OfNode, restart: a.systemd.restart, log: a.Log, checked: map[string]time.Time{},
+		}
+		g.Go(func() error { return images.run(ctx, a.board.statuses) })
+	}
+	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, a.Log) })
+	g.Go(func() error { return oomwatch.OnNode(a.board.desiredOrApplied, a.board.reporter(), a.Log).Run(ctx) })
+	disks := diskWatch{places: diskPlaces(), tidy: a.systemd.tidy, report: a.board.reporter(), log: a.Log}
+	g.Go(func() error { return disks.run(ctx) })
+	if a.Platform.Facts().CoreOS {
+		g.Go(func() error { return followSSHKeys(ctx, a.etcd, a.Log, a.board.reporter()) })
+	}
+
+	// Let each kind of service do its work on this node.
+	for _, k := range a.kinds {
+		if slices.ContainsFunc(k.Roles, a.Identity.Has) {
+			own := node
+			own.Report = a.board.reporter()
+			g.Go(func() error { return k.Run(ctx, own) })
+		}
+	}
+
+	return g.Wait()
+}
+
+// forKinds returns what the kinds of services can use of the agent.
+func (a *agent) forKinds() kind.Node {
+	return kind.Node{
+		Identity: a.Identity,
+		Platform: a.Platform,
+		Log:      a.Log,
+		Secret:   a.secret,
+		Assigned: a.board.assigned,
+		Pace:     a.board.pace,
+		Reload:   a.systemd.refresh,
+		Launch:   a.systemd.launch,
 		Records: func(ctx context.Context, changed func([]api.NodeRecord)) error {
-			return discovery.FollowNodes(ctx, cli, c.Log, changed)
+			return discovery.FollowNodes(ctx, a.etcd, a.Log, changed)
 		},
 		FollowSecrets: func(ctx context.Context, prefix string) error {
-			return followSecrets(ctx, cli, prefix, c.Log, newSecrets.Send)
+			return followSecrets(ctx, a.etcd, prefix, a.Log, a.newSecrets.Send)
 		},
 		Placement: func(ctx context.Context, changed func(*api.Placement)) error {
-			return followPlacement(ctx, cli, c.Log, changed)
+			return followPlacement(ctx, a.etcd, a.Log, changed)
 		},
 	}
-	g, ctx := errgroup.WithContext(outer)
-	g.Go(func() error { return certificates.run(ctx) })
-	desired := make(chan assigned)
-	g.Go(func() error {
-		return discovery.FollowAssignments(ctx, cli, c.Identity.Name, c.Log, func(all map[string]api.Assignment, revision int64) {
-			board.setDesired(all)
-			select {
-			case desired <- assigned{all, revision}:
-			case <-ctx.Done():
-			}
-		})
-	})
-	g.Go(func() error {
-		probes := func() map[string]liveness.Probe {
-			return probesOf(c.Identity, tls, hooks, board.desiredOrApplied())
-		}
-		return liveness.Watcher{Probes: probes, ExpectsAnswer: sd.expectsAnswer, Restart: sd.restart, Log: c.Log}.Run(ctx)
-	})
-	g.Go(func() error {
-		r := &reconciler{
-			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,
-			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
-			kinds: hooks, node: node, newSecrets: newSecrets,
-			readiness:  readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: c.Identity.Address}),
-			forwarding: readiness.Forwarding{Ports: readiness.Machine{Address: c.Identity.Address}},
-			checks:     &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
-		}
-		return r.run(ctx, desired)
-	})
-	if c.Platform.Facts().ImageArchives {
-		images := &imageKeeper{
-			unitDir: units.Dir, store: integrity.OfNode, restart: sd.restart, log: c.Log, checked: map[string]time.Time{},
-		}
-		g.Go(func() error { return images.run(ctx, board.statuses) })
+}
+
+// secret returns the value of a secret that this node may read.
+func (a *agent) secret(ctx context.Context, name string) (string, error) {
+	if name == api.SecretAuthorities {
+		return a.ca, nil
 	}
-	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, c.Log) })
-	g.Go(func() error { return oomwatch.OnNode(board.desiredOrApplied, board.reporter(), c.Log).Run(ctx) })
-	disks := diskWatch{places: diskPlaces(), tidy: sd.tidy, report: board.reporter(), log: c.Log}
-	g.Go(func() error { return disks.run(ctx) })
-	g.Go(func() error { return beat(ctx, cli, c, board) })
-	g.Go(func() error { return serve(ctx, c, ca, routesOf(c, node, sd, board.desiredOrApplied)) })
-	for _, k := range hooks {
-		if slices.ContainsFunc(k.Roles, c.Identity.Has) {
-			n := node
-			n.Report = board.reporter()
-			g.Go(func() error { return k.Run(ctx, n) })
+
+	value, _, found, err := discovery.GetRaw(ctx, a.etcd, discovery.SecretKey(name))
+	if err == nil && !found {
+		err = fmt.Errorf("there is no secret %q", name)
+	}
+	return string(value), err
+}
+
+// followAssignments passes the node's assignments to the board and to the reconciler, until ctx ends.
+func (a *agent) followAssignments(ctx context.Context, desired chan<- assigned) error {
+	changed := func(all map[string]api.Assignment, revision int64) {
+		a.board.setDesired(all)
+		select {
+		case desired <- assigned{all, revision}:
+		case <-ctx.Done():
 		}
 	}
-	if c.Platform.Facts().CoreOS {
-		g.Go(func() error { return followSSHKeys(ctx, cli, c.Log, board.reporter()) })
+	return discovery.FollowAssignments(ctx, a.etcd, a.Identity.Name, a.Log, changed)
+}
+
+func (a *agent) newReconciler(node kind.Node, owned map[string]applied) *reconciler {
+	address := a.Identity.Address
+	return &reconciler{
+		systemd:    a.systemd,
+		secrets:    a.secret,
+		device:     func() (string, error) { return deviceOf(address) },
+		journal:    journal,
+		log:        a.Log,
+		unitDir:    units.Dir,
+		stateFile:  stateFile,
+		base:       baseUnits(a.Identity.Role, a.Platform),
+		report:     a.board.setUnits,
+		pace:       a.board.pace,
+		idle:       a.Idle,
+		busy:       a.Busy,
+		kinds:      a.kinds,
+		node:       node,
+		checks:     &checks{address: address, restart: a.systemd.restart, expectsAnswer: a.systemd.expectsAnswer, log: a.Log},
+		readiness:  readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: address}),
+		forwarding: readiness.Forwarding{Ports: readiness.Machine{Address: address}},
+		newSecrets: a.newSecrets,
+		owned:      owned,
 	}
-	if c.Identity.Role == api.RoleMain {
-		g.Go(func() error { return promote(ctx, c, ca) })
+}
+
+// restartHung restarts the units that run but no longer respond, until ctx ends.
+func (a *agent) restartHung(ctx context.Context, clientTLS *tls.Config) error {
+	watcher := liveness.Watcher{
+		Probes: func() map[string]liveness.Probe {
+			return probesOf(a.Identity, clientTLS, a.kinds, a.board.desiredOrApplied())
+		},
+		ExpectsAnswer: a.systemd.expectsAnswer,
+		Restart:       a.systemd.restart,
+		Log:           a.Log,
 	}
-	err = g.Wait() // every part returns the cause when the context ends
-	if errors.Is(err, errDenied) {
-		c.Log.Warn("joining again", "reason", err)
-		if err := join(outer, c, ca); err != nil {
-			return err
-		}
-		return ErrJoined
-	}
-	return err
+	return watcher.Run(ctx)
 }
 
 // baseUnits returns the names of the units that came with the machine.
@@ -190,12 +270,12 @@ func baseUnits(role api.Role, platform api.Platform) []string {
 }
 
 // promote keeps a main node's etcd member a voter. It acts as etcd's root user, with the controller's certificate.
-func promote(ctx context.Context, c Config, ca string) error {
-	tls, err := pki.StoredClientTLS(ca, api.NodePKIDir, "controller")
+func promote(ctx context.Context, config Config, ca string) error {
+	clientTLS, err := pki.StoredClientTLS(ca, api.NodePKIDir, "controller")
 	if err != nil {
 		return err
 	}
 	return etcdmember.Promote(ctx, etcdmember.Config{
-		Name: c.Identity.Name, Members: etcdmember.Members(c.Mains), TLS: tls, Log: c.Log,
+		Name: config.Identity.Name, Members: etcdmember.Members(config.Mains), TLS: clientTLS, Log: config.Log,
 	})
 }

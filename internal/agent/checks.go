@@ -17,8 +17,9 @@ const (
 	firstChecks = time.Second
 	// checkHurry is the time between two checks of an instance that starts, because others wait for it.
 	checkHurry = 500 * time.Millisecond
-	// firstPatience and lastPatience limit how long an instance may fail after a restart, until it starts once more.
-	firstPatience, lastPatience = 2 * time.Minute, time.Hour
+	// minGrace and maxGrace limit how long an instance may fail after a restart, until it starts once more.
+	minGrace = 2 * time.Minute
+	maxGrace = time.Hour
 )
 
 // checks fetches the URLs of the instances that have one. After too many failures in a row, it starts an instance again.
@@ -45,8 +46,8 @@ type checked struct {
 	healthy  bool
 	failures int // in a row
 	problem  string
-	// patience is how long after restarted it starts once more. It is 0 unless the instance has failed or ended after it worked.
-	patience  time.Duration
+	// grace is how long after restarted it starts once more. It is 0 unless the instance has failed or ended after it worked.
+	grace     time.Duration
 	restarted time.Time
 }
 
@@ -92,31 +93,35 @@ func (c *checks) begin(ctx context.Context, desired map[string]api.Assignment) [
 }
 
 // run checks one instance until ctx ends.
-func (c *checks) run(ctx context.Context, unit string, k *checked) {
+func (c *checks) run(ctx context.Context, unit string, check *checked) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	first := sync.OnceFunc(func() { close(k.known) })
-	defer first()
+	markKnown := sync.OnceFunc(func() { close(check.known) })
+	defer markKnown()
+
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-k.begins:
+		case <-check.begins:
 		case <-timer.C:
 		}
-		pause, asked := k.Interval, time.Now()
-		err := k.fetch(ctx, c.address)
-		if err != nil && c.works(k) && !c.expectsAnswer(ctx, unit) {
+
+		pause := check.Interval
+		asked := time.Now()
+		err := check.fetch(ctx, c.address)
+		if err != nil && c.works(check) && !c.expectsAnswer(ctx, unit) {
 			timer.Reset(pause)
 			continue
 		}
-		again, starting := c.note(k, asked, err)
-		first()
+
+		again, starting := c.note(check, asked, err)
+		markKnown()
 		if starting {
 			pause = min(pause, checkHurry)
 		}
 		if again && ctx.Err() == nil {
-			c.log.Warn("starting an instance again, because its check fails", "unit", unit, "problem", k.problem)
+			c.log.Warn("starting an instance again, because its check fails", "unit", unit, "problem", check.problem)
 			if err := c.restart(ctx, unit); err != nil {
 				c.log.Warn("cannot start an instance again", "unit", unit, "error", err)
 			}
@@ -151,49 +156,62 @@ func (c *checks) works(k *checked) bool {
 
 // note stores the result of a check that began at asked. It returns whether the instance has to start again, and whether it is
 // starting.
-func (c *checks) note(k *checked, asked time.Time, err error) (again, starting bool) {
+func (c *checks) note(check *checked, asked time.Time, err error) (again, starting bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if asked.Before(k.down) { // the answer is from the old container
+	if asked.Before(check.down) { // the answer is from the old container
 		return false, true
 	}
 	if err == nil {
-		k.healthy, k.failures, k.problem, k.patience = true, 0, "", 0
+		check.healthy = true
+		check.failures = 0
+		check.problem = ""
+		check.grace = 0
 		return false, false
 	}
-	k.failures++
-	k.problem = err.Error()
-	again = k.failures >= k.Tolerance && (k.healthy || k.patience > 0 && asked.Sub(k.restarted) > k.patience)
+
+	check.failures++
+	check.problem = err.Error()
+	graceOver := check.grace > 0 && asked.Sub(check.restarted) > check.grace
+	again = check.failures >= check.Tolerance && (check.healthy || graceOver)
 	if again {
-		k.healthy, k.restarted, k.patience = false, asked, min(max(2*k.patience, firstPatience), lastPatience)
+		check.healthy = false
+		check.restarted = asked
+		check.grace = min(max(2*check.grace, minGrace), maxGrace)
 	}
-	return again, !k.healthy
+	return again, !check.healthy
 }
 
 // judge returns the state of a unit after its check. An instance that starts must pass it again.
-func (c *checks) judge(unit string, s unitState) (after unitState, problem string) {
+func (c *checks) judge(unit string, state unitState) (after unitState, problem string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	k := c.all[unit]
+
+	check := c.all[unit]
 	switch {
-	case k == nil:
-		return s, ""
-	case s.Active != "active" || s.Job != "":
-		if k.healthy {
-			k.healthy, k.patience = false, firstPatience
+	case check == nil:
+		return state, ""
+	case state.Active != "active" || state.Job != "":
+		if check.healthy {
+			check.healthy = false
+			check.grace = minGrace
 			select {
-			case k.begins <- struct{}{}:
+			case check.begins <- struct{}{}:
 			default:
 			}
 		}
-		k.failures, k.down, k.restarted = 0, time.Now(), time.Now()
-		return s, ""
-	case k.healthy:
-		return s, ""
-	case k.failures < k.Tolerance:
-		s.Active, s.Sub = "activating", "check"
+		check.failures = 0
+		check.down = time.Now()
+		check.restarted = time.Now()
+		return state, ""
+	case check.healthy:
+		return state, ""
+	case check.failures < check.Tolerance:
+		state.Active = "activating"
+		state.Sub = "check"
 	default:
-		s.Active, s.Sub = "failed", "check"
+		state.Active = "failed"
+		state.Sub = "check"
 	}
-	return s, k.problem
+	return state, check.problem
 }

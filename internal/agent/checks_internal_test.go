@@ -117,7 +117,7 @@ func TestHangsAfterACrash(t *testing.T) {
 	k := &checked{URLCheck: api.URLCheck{Tolerance: 1}, healthy: true}
 	c := &checks{all: map[string]*checked{"app-web-1.service": k}}
 	c.judge("app-web-1.service", unitState{Active: "activating"})
-	if again, _ := c.note(k, time.Now().Add(2*firstPatience), io.EOF); !again {
+	if again, _ := c.note(k, time.Now().Add(2*minGrace), io.EOF); !again {
 		t.Error("it never starts again")
 	}
 }

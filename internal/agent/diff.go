@@ -79,8 +79,9 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 	var tasks []task
 	var inUse []string // volumes of the units that have to stop
 	var bound []int    // their ports
+
 	for _, unit := range slices.Sorted(maps.Keys(owned)) {
-		if _, ok := want[unit]; ok {
+		if _, exists := want[unit]; exists {
 			continue
 		}
 		state := live[unit]
@@ -95,32 +96,34 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 			tasks = append(tasks, task{stop, unit, "it is no longer assigned"})
 		}
 	}
+
 	for _, unit := range slices.Sorted(maps.Keys(want)) {
-		w := want[unit]
-		if w.Broken {
+		next := want[unit]
+		if next.Broken {
 			continue
 		}
-		o, ok := owned[unit]
+
+		current, exists := owned[unit]
 		state := live[unit]
 		switch {
-		case !ok && slices.ContainsFunc(w.Volumes, func(name string) bool { return slices.Contains(inUse, name) }):
+		case !exists && slices.ContainsFunc(next.Volumes, func(name string) bool { return slices.Contains(inUse, name) }):
 		// Its start would take the port's rule away from a container that still serves.
-		case slices.ContainsFunc(w.Ports, func(port int) bool { return slices.Contains(bound, port) }):
+		case slices.ContainsFunc(next.Ports, func(port int) bool { return slices.Contains(bound, port) }):
 		// A new machine gets all units of its predecessor at once. Their failed starts would slow down the downloads.
-		case !ok && want[w.Image].Hash != "" && live[w.Image].Active != "active":
-		case !ok:
+		case !exists && want[next.Image].Hash != "" && live[next.Image].Active != "active":
+		case !exists:
 			tasks = append(tasks, task{install, unit, "it is new on this node"})
-		case o.Hash == "":
+		case current.Hash == "":
 			tasks = append(tasks, task{install, unit, "its installation did not finish"})
-		case o.Stopped:
+		case current.Stopped:
 			tasks = append(tasks, task{install, unit, "it is assigned again"})
-		case o.Hash != w.Hash:
+		case current.Hash != next.Hash:
 			tasks = append(tasks, task{install, unit, "its assignment changed"})
-		case o.Content != w.Content:
+		case current.Content != next.Content:
 			tasks = append(tasks, task{install, unit, "a secret in its files changed"})
 		case !state.Known:
 			tasks = append(tasks, task{install, unit, "its unit file is gone"})
-		case w.Task && state.Active == "failed": // it has used all attempts
+		case next.Task && state.Active == "failed": // it has used all attempts
 		case again && state.rests():
 			tasks = append(tasks, task{start, unit, "it is " + state.Active})
 		}

@@ -71,6 +71,7 @@ func (w diskWatch) run(ctx context.Context) error {
 			_ = backoff.Sleep(ctx, max(measurePause, measureShare*time.Since(begun)))
 		})
 	})
+
 	var tidied time.Time
 	var critical bool
 	for range backoff.Ticks(ctx, diskPause) {
@@ -78,12 +79,13 @@ func (w diskWatch) run(ctx context.Context) error {
 		for i, disk := range full {
 			full[i].Contents = (*contents.Load())[disk.Folder]
 		}
-		was := critical
+		wasCritical := critical
 		critical = slices.ContainsFunc(full, api.FullDisk.Critical)
-		w.report(kind.Report{Fill: func(r *api.NodeRecord) { r.FullDisks = full }, News: critical != was})
+		w.report(kind.Report{Fill: func(r *api.NodeRecord) { r.FullDisks = full }, News: critical != wasCritical})
 		if len(full) == 0 {
 			continue
 		}
+
 		needed.Send()
 		if time.Since(tidied) > tidyPause {
 			tidied = time.Now()

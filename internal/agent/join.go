@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strconv"
 	"time"
@@ -15,31 +16,34 @@ const joinTimeout = 30 * time.Second
 
 // join requests a certificate for this node once, and replaces the current one. The node authenticates with its role's
 // bootstrap certificate, so it can join again after its own certificate has expired.
-func join(ctx context.Context, c Config, ca string) error {
+func join(ctx context.Context, config Config, ca string) error {
 	bootstrap, err := pki.Load(api.PKIDir, "bootstrap")
 	if err != nil {
 		return err
 	}
-	config, err := pki.ClientTLS(ca, bootstrap)
+	clientTLS, err := pki.ClientTLS(ca, bootstrap)
 	if err != nil {
 		return err
 	}
-	endpoints := make([]string, len(c.Mains))
-	for i, m := range c.Mains {
-		endpoints[i] = net.JoinHostPort(m.Address, strconv.Itoa(api.ControllerPort))
+
+	endpoints := make([]string, len(config.Mains))
+	for i, main := range config.Mains {
+		endpoints[i] = net.JoinHostPort(main.Address, strconv.Itoa(api.ControllerPort))
 	}
-	client := api.NewClient(endpoints, config)
+	client := api.NewClient(endpoints, clientTLS)
 	defer client.Close()
-	csr, key, err := pki.NewRequest(c.Identity.Name)
+
+	csr, key, err := pki.NewRequest(config.Identity.Name)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	resp, err := client.Join(ctx, api.JoinRequest{Identity: c.Identity, CSR: csr})
+	resp, err := client.Join(ctx, api.JoinRequest{Identity: config.Identity, CSR: csr})
 	if err != nil {
-		return err
+		return fmt.Errorf("ask the controllers for a certificate: %w", err)
 	}
+
 	pair := pki.Pair{Cert: resp.Certificate, Key: key}
 	if _, err := pki.ClientTLS(ca, pair); err != nil { // the current one may still work
 		return err

@@ -35,6 +35,7 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(http.StatusBadRequest, err.Error())
 		return
 	}
+
 	select {
 	case l.readers <- struct{}{}:
 		defer func() { <-l.readers }()
@@ -42,12 +43,15 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(http.StatusTooManyRequests, fmt.Sprintf("%d clients already read the journal", maxReaders))
 		return
 	}
-	var complaint bytes.Buffer
+
+	var stderr bytes.Buffer
 	out := &flusher{w: w, control: http.NewResponseController(w)}
 	cmd := l.command(r.Context(), append(req.Journalctl(), journald.Options...))
 	printer := journald.NewPrinter(&censor{w: out})
 	defer printer.Close() // it only fails if the client has left
-	cmd.Stdout, cmd.Stderr = printer, &complaint
+	cmd.Stdout = printer
+	cmd.Stderr = &stderr
+
 	if req.Follow { // the first line may come much later than the client waits for an answer
 		_, _ = out.Write(nil)
 	}
@@ -55,7 +59,7 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintln(cmd.Stdout, "older lines may be missing:", err)
 	}
 	if err := cmd.Run(); err != nil && r.Context().Err() == nil && !out.written {
-		refuse(http.StatusInternalServerError, strings.TrimSpace(complaint.String()+" "+err.Error()))
+		refuse(http.StatusInternalServerError, strings.TrimSpace(stderr.String()+" "+err.Error()))
 	}
 }
 

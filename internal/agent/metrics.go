@@ -66,36 +66,39 @@ func (m *metrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m *metrics) collect(ctx context.Context, to metric.Subject) error {
-	use, err := m.usage()
+	usage, err := m.usage()
 	if err != nil {
 		return err
 	}
-	addNode(to, use)
-	all := m.lasting()
-	names := make([]string, len(all))
-	for i, a := range all {
+	addNode(to, usage)
+
+	assignments := m.lasting()
+	names := make([]string, len(assignments))
+	for i, a := range assignments {
 		names[i] = a.Unit
 	}
 	states, err := m.systemd.units(ctx, names)
 	if err != nil {
 		return err
 	}
+
 	var running []api.Assignment
-	for _, a := range all {
-		of := to.With("unit", a.Unit).With("service", a.Service)
+	for _, a := range assignments {
+		unit := to.With("unit", a.Unit).With("service", a.Service)
 		ready := states[a.Unit].Active == "active" || states[a.Unit].Active == "reloading"
-		of.AddBool("devctl_unit_ready", "Whether the unit has started and runs.", ready)
+		unit.AddBool("devctl_unit_ready", "Whether the unit has started and runs.", ready)
 		if ready {
 			running = append(running, a)
 		}
 		if count, err := m.systemd.restarts(ctx, a.Unit); err == nil { // it may have just left
-			of.Add("devctl_unit_restarts_total", "Restarts after the unit has ended by itself.", float64(count))
+			unit.Add("devctl_unit_restarts_total", "Restarts after the unit has ended by itself.", float64(count))
 		}
-		if u, found := use.Units[a.Unit]; found {
-			of.Add("devctl_unit_cpu_seconds_total", "Processor time of the unit.", u.CPU.Seconds())
-			of.Add("devctl_unit_memory_bytes", "Memory of the unit, without unused caches.", float64(u.Memory))
+		if unitUsage, found := usage.Units[a.Unit]; found {
+			unit.Add("devctl_unit_cpu_seconds_total", "Processor time of the unit.", unitUsage.CPU.Seconds())
+			unit.Add("devctl_unit_memory_bytes", "Memory of the unit, without unused caches.", float64(unitUsage.Memory))
 		}
 	}
+
 	m.measure(ctx, running, to)
 	return nil
 }

@@ -150,7 +150,10 @@ func (b *board) assigned() []api.Assignment {
 func (b *board) record(r *api.NodeRecord) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	r.Units, r.Instances, r.CertificateExpires, r.Trust = slices.Concat(b.base, b.deployed), b.summary, b.expires, b.trust
+	r.Units = slices.Concat(b.base, b.deployed)
+	r.Instances = b.summary
+	r.CertificateExpires = b.expires
+	r.Trust = b.trust
 	if time.Since(b.seen) > staleAge {
 		r.UnitsSeen = b.seen.UTC()
 	}
@@ -164,7 +167,7 @@ func (b *board) record(r *api.NodeRecord) {
 const deniedBeats = 20
 
 // beat keeps the node's record in etcd. It returns errDenied when etcd no longer knows the node.
-func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
+func beat(ctx context.Context, etcd *clientv3.Client, config Config, b *board) error {
 	started := time.Now().UTC()
 	var system syscall.Sysinfo_t
 	if err := syscall.Sysinfo(&system); err != nil {
@@ -172,27 +175,38 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 	}
 	memory := uint64(system.Totalram) * uint64(system.Unit)
 	release := systemRelease()
-	ready := c.Ready
+
+	ready := config.Ready
 	denied := 0
-	p := &discovery.Presence{
-		Client: cli,
-		Log:    c.Log,
+	presence := &discovery.Presence{
+		Client: etcd,
+		Log:    config.Log,
 		Wake:   b.wake,
-		Alive:  c.Alive,
+		Alive:  config.Alive,
 		Keys: func(now time.Time) (map[string][]byte, error) {
-			r := api.NodeRecord{
-				Identity: c.Identity, ID: c.ID, Version: c.Version, Config: c.Ignition, Layers: true, Shares: true,
-				Started: started, LastHeartbeat: now.UTC(), Memory: memory, OS: release, Leaving: ctx.Err() != nil,
+			record := api.NodeRecord{
+				Identity:      config.Identity,
+				ID:            config.ID,
+				Version:       config.Version,
+				Config:        config.Ignition,
+				Layers:        true,
+				Shares:        true,
+				Started:       started,
+				LastHeartbeat: now.UTC(),
+				Memory:        memory,
+				OS:            release,
+				Leaving:       ctx.Err() != nil,
 			}
-			b.record(&r)
+			b.record(&record)
 			for _, note := range repairs.OfNode.Recent(now) {
-				r.Repairs = append(r.Repairs, api.Repair(note))
+				record.Repairs = append(record.Repairs, api.Repair(note))
 			}
-			text, err := json.Marshal(r)
+
+			text, err := json.Marshal(record)
 			if err != nil {
 				return nil, fmt.Errorf("encode the node's record: %w", err)
 			}
-			return map[string][]byte{discovery.NodeKey(r.Name): text}, nil
+			return map[string][]byte{discovery.NodeKey(record.Name): text}, nil
 		},
 		Beaten: func() {
 			denied = 0
@@ -203,11 +217,11 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 		},
 		Denied: func() error {
 			denied++
-			if denied < deniedBeats || c.Identity.Role == api.RoleMain { // its controller creates its user
+			if denied < deniedBeats || config.Identity.Role == api.RoleMain { // its controller creates its user
 				return nil
 			}
 			return errDenied
 		},
 	}
-	return p.Run(ctx)
+	return presence.Run(ctx)
 }

@@ -60,33 +60,42 @@ func guard(routes http.Handler) http.Handler {
 }
 
 // serve answers requests until ctx ends.
-func serve(ctx context.Context, c Config, ca string, routes http.Handler) error {
-	config, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
+func serve(ctx context.Context, config Config, ca string, routes http.Handler) error {
+	serverTLS, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
 	if err != nil {
 		return err
 	}
+
 	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
 	for {
-		l, err := net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(api.AgentPort)))
-		if err == nil {
-			srv := &http.Server{
-				Handler:           routes,
-				BaseContext:       func(net.Listener) context.Context { return ctx },
-				ReadHeaderTimeout: 5 * time.Second,
-				IdleTimeout:       time.Minute,
-				ErrorLog:          slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug), // scans and bad certificates
-			}
-			stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
-			err = srv.Serve(tls.NewListener(l, config))
-			stop()
-		}
+		err := listenAndServe(ctx, config, serverTLS, routes)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+
 		// The node works without it.
-		c.Log.Warn("cannot serve the controllers' requests, retrying", "error", err)
+		config.Log.Warn("cannot serve the controllers' requests, retrying", "error", err)
 		if retry.Wait(ctx) != nil {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// listenAndServe serves the agent's port until that fails, or ctx ends.
+func listenAndServe(ctx context.Context, config Config, serverTLS *tls.Config, routes http.Handler) error {
+	listener, err := net.Listen("tcp", net.JoinHostPort(config.Identity.Address, strconv.Itoa(api.AgentPort)))
+	if err != nil {
+		return err
+	}
+
+	server := &http.Server{
+		Handler:           routes,
+		BaseContext:       func(net.Listener) context.Context { return ctx },
+		ReadHeaderTimeout: 5 * time.Second,
+		IdleTimeout:       time.Minute,
+		ErrorLog:          slog.NewLogLogger(config.Log.Handler(), slog.LevelDebug), // scans and bad certificates
+	}
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
+	defer stop()
+	return server.Serve(tls.NewListener(listener, serverTLS))
 }

@@ -30,39 +30,50 @@ func Serve(stream io.ReadWriter) error {
 	var command execstream.Command
 	var size execstream.Size
 	if err := conn.Expect(execstream.Prepare, &command); err != nil {
-		return err
+		return fmt.Errorf("read the command: %w", err)
 	}
 	if err := conn.Expect(execstream.Resize, &size); err != nil {
-		return err
+		return fmt.Errorf("read the size of the terminal: %w", err)
 	}
-	p, err := start(conn, command, size)
+
+	running, err := start(conn, command, size)
 	if err != nil {
 		fmt.Fprintln(conn.Writer(execstream.Stderr), err)
 		err = conn.SendJSON(execstream.Exit, notStarted)
 		_, _ = io.Copy(io.Discard, stream)
 		return err
 	}
+
 	connected, leave := context.WithCancel(context.Background())
 	go func() {
 		defer leave()
-		p.feed(conn)
+		running.feed(conn)
 	}()
 	go func() { // feed notices nothing while the command does not read
 		defer leave()
-		for backoff.Sleep(connected, pingPause) == nil && conn.Send(execstream.Stdout, nil) == nil {
-		}
+		pingUntilClosed(connected, conn)
 	}()
+
 	ended := make(chan int)
-	go func() { ended <- p.wait(conn) }()
+	go func() { ended <- running.wait(conn) }()
 	select {
 	case code := <-ended:
 		err = conn.SendJSON(execstream.Exit, code)
 		<-connected.Done() // closing with unread input could discard the last output
 	case <-connected.Done():
-		err = p.hangUp(command.Cancel)
+		err = running.hangUp(command.Cancel)
 		<-ended
 	}
 	return err
+}
+
+// pingUntilClosed sends empty output until that fails, or ctx ends.
+func pingUntilClosed(ctx context.Context, conn *execstream.Conn) {
+	for backoff.Sleep(ctx, pingPause) == nil {
+		if err := conn.Send(execstream.Stdout, nil); err != nil {
+			return
+		}
+	}
 }
 
 // process is a command that has started.

@@ -45,24 +45,31 @@ func (s Store) print(req api.LogsRequest, before int64, w io.Writer) error {
 		if !slices.ContainsFunc(req.Units, func(pattern string) bool { return mayMatch(pattern, service) }) {
 			continue
 		}
+
 		lines, err := os.ReadFile(file)
 		if err != nil {
 			return err
 		}
 		for text := range bytes.Lines(lines) {
-			var l line
-			if json.Unmarshal(text, &l) == nil && l.Time < before && l.Time >= req.Since.UnixMicro() && matches(req.Units, l.Unit) {
-				found = append(found, l)
+			var entry line
+			if json.Unmarshal(text, &entry) != nil {
+				continue
+			}
+			inRange := entry.Time >= req.Since.UnixMicro() && entry.Time < before
+			if inRange && matches(req.Units, entry.Unit) {
+				found = append(found, entry)
 			}
 		}
 	}
+
 	slices.SortStableFunc(found, func(a, b line) int { return cmp.Compare(a.Time, b.Time) })
 	found = slices.Compact(found) // an interrupted agent copies a file again
 	if req.Since.IsZero() {
 		found = found[max(0, len(found)-req.Lines):]
 	}
-	for _, l := range found {
-		if _, err := fmt.Fprintln(w, journald.Line(l.Time, l.Text)); err != nil {
+
+	for _, entry := range found {
+		if _, err := fmt.Fprintln(w, journald.Line(entry.Time, entry.Text)); err != nil {
 			return err
 		}
 	}
