@@ -20,6 +20,27 @@ import (
 )
 
 func main() {
+	if len(os.Args) >= 2 && len(os.Args) <= 4 {
+		runCommand()
+		return
+	}
+
+	output, err := os.OpenFile("/dev/stdout", os.O_WRONLY, 0) // as many images do for their logs
+	if err != nil {
+		log.Fatal(err)
+	}
+	log.SetOutput(output)
+	log.Print("started")
+	if os.Getenv("COLOUR") == "none" {
+		log.Fatal("there is no such colour")
+	}
+
+	addRoutes()
+	serve()
+}
+
+// runCommand does what the arguments say, instead of serving.
+func runCommand() {
 	switch {
 	case len(os.Args) == 2 && os.Args[1] == "beat":
 		go write(os.Getenv("STORE"))
@@ -31,23 +52,24 @@ func main() {
 			fmt.Println("beat", os.Getenv("DEVCTL_FENCE"), now.Nano())
 			time.Sleep(50 * time.Millisecond)
 		}
+
 	case len(os.Args) == 2: // check
 		if _, err := get("http://127.0.0.1:8080/"); err != nil {
 			log.Fatal(err)
 		}
-		return
+
 	case len(os.Args) == 3 && os.Args[1] == "get": // get URL
 		text, err := get(os.Args[2])
 		if err != nil {
 			log.Fatal(err)
 		}
 		fmt.Print(text)
-		return
+
 	case len(os.Args) == 3: // note TEXT
 		if err := os.WriteFile("/data/note", []byte(os.Args[2]), 0o600); err != nil {
 			log.Fatal(err)
 		}
-		return
+
 	case len(os.Args) == 4: // SERVICE ADDRESS up|down
 		log.Print("event ", os.Getenv("DEVCTL_EVENT"), ": ", strings.Join(os.Args[1:], " "))
 		log.Print(os.ExpandEnv("stack $DEVCTL_STACK, zone $DEVCTL_ZONE, at $DEVCTL_TIME, because $DEVCTL_REASON"))
@@ -57,32 +79,29 @@ func main() {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		return
 	}
-	output, err := os.OpenFile("/dev/stdout", os.O_WRONLY, 0) // as many images do for their logs
-	if err != nil {
-		log.Fatal(err)
-	}
-	log.SetOutput(output)
-	log.Print("started")
-	if os.Getenv("COLOUR") == "none" {
-		log.Fatal("there is no such colour")
-	}
+}
+
+func addRoutes() {
 	http.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		name, _ := os.Hostname()
 		fmt.Fprintln(w, name, os.Getenv("COLOUR"))
 	})
+
 	http.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { time.Sleep(10 * time.Millisecond) })
 	http.HandleFunc("/work", func(http.ResponseWriter, *http.Request) {
 		for begun := time.Now(); time.Since(begun) < 300*time.Millisecond; {
 		}
 	})
 	http.HandleFunc("/report", func(http.ResponseWriter, *http.Request) { time.Sleep(5 * time.Second) })
+
 	http.HandleFunc("/password", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/run/secrets/password") })
 	http.HandleFunc("/note", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/data/note") })
+
 	http.HandleFunc("/eat", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, len(bytes.Repeat([]byte("x"), 512<<20)), "bytes")
 	})
+
 	http.HandleFunc("/store/", func(w http.ResponseWriter, r *http.Request) {
 		text, err := get("http://store:8080/" + strings.TrimPrefix(r.URL.Path, "/store/"))
 		if err != nil {
@@ -91,8 +110,13 @@ func main() {
 		}
 		_, _ = io.WriteString(w, text)
 	})
+}
+
+// serve listens after the boot time, until SIGTERM.
+func serve() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+
 	warmUp, _ := time.ParseDuration(os.Getenv("WARM_UP")) // 0 if it is not set
 	warm := time.Now().Add(warmUp)
 	server := &http.Server{Addr: cmp.Or(os.Getenv("BIND"), ":8080"), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -102,12 +126,14 @@ func main() {
 		}
 		http.DefaultServeMux.ServeHTTP(w, r)
 	})}
+
 	boot, _ := time.ParseDuration(cmp.Or(os.Getenv("BOOT"), "500ms"))
 	time.AfterFunc(boot, func() {
 		failAtBoot(os.Getenv("FAIL"))
 		log.Print("listens")
 		log.Print(server.ListenAndServe())
 	})
+
 	<-ctx.Done()
 	linger, _ := time.ParseDuration(os.Getenv("LINGER"))
 	time.Sleep(linger)
