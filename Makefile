@@ -221,8 +221,8 @@ bench: ## Measure the main figures for docs/reference/benchmarks.md; PARTS=all m
 	@$(MAKE) --silent build $(BIN)/pebble
 	go run ./test/bench -o docs/reference/benchmarks.md $(PARTS)
 
-docs: devctl ## Generate the command reference, docs/reference/cli.md
-	$(BIN)/devctl docs > docs/reference/cli.md
+docs: ## Generate the command reference, docs/reference/cli.md, and the golden files of the help
+	go test ./internal/cli/commands -run '^(TestReference|TestHelp)$$' -update
 
 clean: ## Remove bin/ and dist/; stacks and their state are kept
 	rm -rf $(BIN) dist

@@ -33,7 +33,7 @@ config:
   devctl:endpoint:
     port: 7010
     statsPort: 7020
-    tls: required                      # clients need the stack's certificate, see docs/guides/clients.md
+    tls: required                      # clients need the stack's certificate, see `devctl docs clients`
     clientCidrs: [203.0.113.0/24]      # yours: who can connect to Redis
   devctl:adminCidrs: [192.0.2.0/24]    # yours: who can reach SSH, the controllers and the stats page; include this machine
   devctl:sshKeys:                      # yours

@@ -1,5 +1,5 @@
 # An environment on DigitalOcean: copy it with `devctl stack init NAME --from digitalocean`, and set your own values.
-# docs/guides/digitalocean.md lists its credentials, and docs/reference/clouds.md its resources and firewall rules.
+# `devctl docs digitalocean` lists its credentials, and `devctl docs clouds` its resources and firewall rules.
 config:
   devctl:provider: digitalocean
   devctl:domain: do.example.com
@@ -29,7 +29,7 @@ config:
   devctl:endpoint:
     port: 7010
     statsPort: 7020
-    tls: required                   # clients need the stack's certificate, see docs/guides/clients.md
+    tls: required                   # clients need the stack's certificate, see `devctl docs clients`
     clientCidrs: [203.0.113.0/24]   # who can connect to Redis
   devctl:adminCidrs: [192.0.2.0/24] # who can reach SSH, the controllers and the stats page: you, and CI
   devctl:sshKeys:                   # yours; up adds them to your account

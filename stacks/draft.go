@@ -313,7 +313,7 @@ func (d *Draft) suggest(path, value, why string) {
 func (d *Draft) Warnings(app App) []string {
 	all := d.Spec.Servers.tailnetWarnings()
 	if app.Redis && len(d.Spec.Servers) > 0 {
-		all = append(all, "your own servers run no Redis Cluster. Services can use Redis servers: see docs/guides/redis.md.")
+		all = append(all, "your own servers run no Redis Cluster. Services can use Redis servers: see `devctl docs redis`.")
 	}
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/docs"
 	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud/localdriver"
@@ -30,6 +31,7 @@ func realDeps(s session.Streams) *session.Session {
 		Newest:  updates.Public(),
 		Trust:   host.Trust{Root: "/", Home: os.Getenv("HOME")},
 		Network: reach.System{},
+		Manual:  docs.Pages,
 	}
 	d.System = system{d}
 	d.States, d.StateServers = states{d}, statestore.Of

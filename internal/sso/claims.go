@@ -100,7 +100,7 @@ var errUnverified = errors.New("the address is not verified")
 
 // checkAddress returns errUnverified with advice for an admin, unless the user owns the address in the claims.
 func (p Provider) checkAddress(c claims) error {
-	const advice = "see docs/guides/login.md#providers"
+	const advice = "see `devctl docs login/providers`"
 	domain := domainOf(c.email())
 	switch said := c.verification(); {
 	case domain == "" || len(forHeader(c.email())) > maxEmailBytes:

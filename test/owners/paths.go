@@ -8,7 +8,10 @@ import (
 
 // isManual reports whether a file is documentation. scripts/test leaves the same files out of its hash.
 func isManual(file string) bool {
-	return strings.HasPrefix(file, "docs/") || path.Dir(file) == "." && path.Ext(file) == ".md"
+	if strings.HasPrefix(file, "docs/") {
+		return path.Ext(file) == ".md" || path.Ext(file) == ".png"
+	}
+	return path.Dir(file) == "." && path.Ext(file) == ".md"
 }
 
 // folderOf returns the folder of a file. Test data belongs to the folder that has it.

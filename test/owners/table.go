@@ -35,6 +35,7 @@ var owners = []owner{
 			"internal/cli/nodecmd internal/cli/configcmd internal/cli/planview internal/cli/progress internal/cli/output " +
 			"internal/cli/background internal/ops internal/ops/verify internal/ops/remote internal/ops/offline " +
 			"internal/ops/planfile internal/ops/resources internal/ops/outdated internal/ops/updates test/e2e"},
+	{area: restArea, paths: "docs internal/cli/docscmd internal/cli/manual"},
 	{area: restArea, paths: ".github/... scripts test/owners", packages: "test/suite"},
 	{area: restArea,
 		paths: ".ci tools/... test/... internal/cli/clitest internal/ops/opstest internal/controller/controllertest " +

@@ -25,7 +25,7 @@ func NewAlarmsCommand(d *session.Session) *cobra.Command {
 	list := newListCommand(d)
 	cmd := &cobra.Command{
 		Use:   "alarms",
-		Short: "List, silence and test alarms",
+		Short: "List, silence and test alarms (Prometheus alerts)",
 		Long: `Lists, silences and tests alarms. You can leave out the word "list".
 
 Alarms need "devctl:monitoring: {}" in the spec. The key devctl:alarms says where they go.`,
@@ -49,8 +49,8 @@ func newListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the alarms that fire",
-		Long:    "Lists the alarms that fire now, the silences, and the services that alarms have grown.",
+		Short:   "List the firing alarms",
+		Long:    "Lists the firing alarms, the silences, and the services that alarms have scaled up.",
 		Example: "  devctl alarms list",
 		Args:    cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -185,7 +185,7 @@ func newShrinkCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "shrink SERVICE",
 		Short:             "Remove the instances that alarms have added",
-		Long:              "Returns a service to the replicas in its Compose file. It grows again if the alarm still fires.",
+		Long:              "Scales a service back down to the replicas in its Compose file. It scales up again if the alarm still fires.",
 		Example:           "  devctl alarms shrink web",
 		Args:              cmdutil.Exactly("SERVICE"),
 		ValidArgsFunction: completion.Services(d),

@@ -47,7 +47,7 @@ func newSilenceCommand(d *session.Session) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "silence NAME [LABEL=VALUE...]",
-		Short: "Stop the messages and actions of an alarm for a while",
+		Short: "Mute the notifications and actions of an alarm for a while",
 		Long:  "Silences the alarms with this name and these labels, also those that start later. Run it again to change the time.",
 		Example: `  devctl alarms silence NodeDown
   devctl alarms silence DiskNearlyFull node=data-1 --for 48h --comment "larger disk on Monday"`,
@@ -77,8 +77,8 @@ func newUnsilenceCommand(d *session.Session) *cobra.Command {
 	var alarms selector
 	return &cobra.Command{
 		Use:               "unsilence NAME [LABEL=VALUE...]",
-		Short:             "End a silence early",
-		Long:              "Ends the silence with this name and these labels. Without labels, it ends all silences of the alarm.",
+		Short:             "Expire a silence early",
+		Long:              "Expires the silence with this name and these labels. Without labels, it expires all silences of the alarm.",
 		Example:           "  devctl alarms unsilence NodeDown",
 		Args:              alarms.parse,
 		ValidArgsFunction: cobra.NoFileCompletions,

@@ -54,7 +54,7 @@ func newBackupCreateCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Create a backup now",
-		Long: `Takes a backup and waits until it is complete. Old backups go by the rule in devctl:backups.
+		Long: `Takes a backup and waits until it is complete. Old backups expire by the retention rule in devctl:backups.
 If you interrupt devctl, the controllers continue. On clouds, it needs devctl:backups.bucket.
 If a part cannot be copied, it saves the others and exits with 1.`,
 		Example: `  devctl backup create
@@ -71,8 +71,8 @@ func newBackupSaveCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save",
 		Short: "Save a backup on this machine",
-		Long: `Writes a backup to devctl's data folder, in backups/STACK, which keeps the last 28. You can copy that folder
-elsewhere, or to the data folder of another machine: "list" and "restore" find backups there. Only you can read the
+		Long: `Writes a backup to devctl's data directory, in backups/STACK, which keeps the last 28. You can copy that directory
+elsewhere, or to the data directory of another machine: "list" and "restore" find backups there. Only you can read the
 files. They are encrypted, except those of Redis in stacks that were created before devctl 0.3.`,
 		Example: `  devctl backup save
   devctl -s prod backup save --timeout 1h`,

@@ -51,7 +51,7 @@ func newBackupExportCommand(d *session.Session) *cobra.Command {
 		Use:   "export [NAME] --to FOLDER",
 		Short: "Write a backup as plain files",
 		Long: `Writes the latest backup, or the named one, into a new folder: an RDB file for each Redis shard and server, a tar
-file for each volume, and a data folder for each PostgreSQL server. The files are not encrypted, and include secrets.
+file for each volume, and a data directory for each PostgreSQL server. The files are not encrypted, and include secrets.
 
 Volumes and PostgreSQL need Docker. It does not contact the stack, which may be gone. If a part is damaged or missing,
 it writes the others and exits with 1. Without a name, PostgreSQL has its last archived commit.`,
@@ -81,7 +81,7 @@ type openOptions struct {
 }
 
 func (o *openOptions) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.from, "from", "", "use the backups of this `SOURCE`: a stack, a bucket or a folder")
+	cmd.Flags().StringVar(&o.from, "from", "", "use the backups of this `SOURCE`: a stack, a bucket or a directory")
 	cmd.Flags().StringVar(&o.key, "key", "", "read the key of the backups from `FILE`")
 	cmdutil.AddFormat(cmd, &o.format)
 }

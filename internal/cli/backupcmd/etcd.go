@@ -19,7 +19,7 @@ import (
 func NewEtcdCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "etcd",
-		Short: "Back up and restore etcd",
+		Short: "Back up and restore etcd, the control plane's database",
 		Long: `etcd runs on the main nodes and stores everything that the controllers know: what is deployed, what runs where,
 permissions, and the services' passwords. If you lose one main node, it is replaced. If you lose all of them,
 Redis and the endpoint keep running, and you can restore the main nodes from a snapshot.`,
@@ -48,7 +48,7 @@ func newSnapshotSaveCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "save [FILE]",
 		Short: "Save a snapshot of etcd on this machine",
-		Long: `Takes a snapshot now and writes it to FILE. Without FILE, it writes to devctl's data folder, which keeps the last
+		Long: `Takes a snapshot now and writes it to FILE. Without FILE, it writes to devctl's data directory, which keeps the last
 24 of each stack. The file only appears when it is complete and its hash is correct. It contains the stack's
 passwords, so only you can read it.`,
 		Example: `  devctl etcd snapshot save
@@ -65,7 +65,7 @@ func newSnapshotListCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the snapshots of etcd, the latest first",
-		Long: `Lists the snapshots of the controllers, and those that "devctl etcd snapshot save" wrote to devctl's data folder.
+		Long: `Lists the snapshots of the controllers, and those that "devctl etcd snapshot save" wrote to devctl's data directory.
 It works without a running main node.`,
 		Example: `  devctl etcd snapshot list
   devctl etcd snapshot list -o json | jq -r '.[0].name'`,

@@ -36,7 +36,7 @@ func newSnapshotRestoreCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore [NAME|FILE]",
 		Short: "Restore all main nodes from a snapshot of etcd",
-		Long: `Starts a new etcd cluster from the snapshot. Use it when all main nodes are lost, or too many of them for a quorum.
+		Long: `Starts a new etcd cluster from the snapshot. Use it after quorum loss, or when all main nodes have failed.
 On local, it replaces all main nodes. On clouds, it replaces the lost ones, and sends the data to all over SSH.
 On your own servers, first give the names of the lost ones in devctl:servers to new ones.
 

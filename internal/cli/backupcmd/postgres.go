@@ -22,7 +22,7 @@ func NewPostgresRestoreCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "restore NAME --to TIME",
-		Short: "Restore a server to a point in time",
+		Short: "Restore a PostgreSQL server to a point in time (PITR)",
 		Long: `Restores all databases of a server as they were at a time. TIME needs its zone, as in 2026-11-21T07:56:00Z or
 "2026-11-21 08:56:00+01". It can also be "15m ago", or "latest" for the last commit in the backups.
 

@@ -35,7 +35,7 @@ func NewRecoverCommand(d *session.Session) *cobra.Command {
 	var opts recoverOptions
 	cmd := &cobra.Command{
 		Use:   "recover [BACKUP]",
-		Short: "Create a lost stack again from its spec and a backup",
+		Short: "Rebuild a stack from its spec and a backup (disaster recovery)",
 		Long: `Creates the stack as "up" does, with the data and the generated secrets of its latest backup, or of the named one.
 It needs no state. It first checks the whole backup, shows a plan and asks for confirmation. Services only start
 when Redis, the Redis servers, PostgreSQL and the volumes have their data. Until then, the stack takes no backups.
@@ -49,9 +49,9 @@ It refuses a stack that still exists, and never replaces data. If it fails or is
 With --from, it uses the backups of another stack, which may have been on another cloud. Give one of these:
 
 - the name of that stack
-- its folder in a bucket: aws://REGION/BUCKET/STACK or digitalocean://REGION/BUCKET/STACK
-- its folder in any S3-compatible store: https://HOST/BUCKET/STACK
-- a folder that "backup save" has written, with a slash in its path
+- its directory in a bucket: aws://REGION/BUCKET/STACK or digitalocean://REGION/BUCKET/STACK
+- its directory in any S3-compatible store: https://HOST/BUCKET/STACK
+- a directory that "backup save" has written, with a slash in its path
 
 Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does not have it, give your copy with --key.`,
 		Example: `  devctl recover
@@ -63,7 +63,7 @@ Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does 
 			return runRecover(cmd.Context(), d, append(args, "")[0], opts)
 		}),
 	}
-	cmd.Flags().StringVar(&opts.from, "from", "", "use the backups of this `SOURCE`: a stack, a bucket or a folder")
+	cmd.Flags().StringVar(&opts.from, "from", "", "use the backups of this `SOURCE`: a stack, a bucket or a directory")
 	cmd.Flags().StringVar(&opts.key, "key", "", "read the key of the backups from `FILE`")
 	cmd.Flags().BoolVar(&opts.partial, "partial", false, "start without the volumes and servers that the backup lacks")
 	cmd.Flags().BoolVar(&opts.newSecrets, "new-secrets", false, "generate new passwords instead of using those in the backup")

@@ -24,7 +24,7 @@ import (
 func NewCICommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:     "ci",
-		Short:   "Set up previews and deployments on GitHub or GitLab",
+		Short:   "Set up CI/CD with GitHub Actions or GitLab CI",
 		Long:    "Sets up CI in the repository of your own project.",
 		Example: "  devctl ci init github",
 	}, newInitCommand(d))

@@ -19,7 +19,7 @@ func NewDrainCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "drain WORKER",
-		Short: "Move your services away from a worker",
+		Short: "Drain a worker: reschedule its services on other workers",
 		Long: `Starts each instance on another worker, and stops the old one when the new one is healthy. Services with volumes,
 global services and Redis servers stay. On clouds, its load balancer moves too if another worker has none.
 

@@ -23,8 +23,8 @@ func NewRebootCommand(d *session.Session) *cobra.Command {
 	var opts rebootOptions
 	cmd := &cobra.Command{
 		Use:   "reboot [SERVER...]",
-		Short: "Reboot or update your own servers, one at a time",
-		Long: `Reboots the named servers, or all in turn. Each first hands over its address or DNS record, its services and its
+		Short: "Do a rolling reboot or update of your own servers",
+		Long: `Reboots the named servers, or all, one at a time. Each first hands over its address or DNS record, its services and its
 primaries. The next one only starts when all copies of your data are in sync again. If a server does not come back,
 no other one is touched.
 

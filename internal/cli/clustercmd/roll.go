@@ -35,7 +35,7 @@ func NewRollCommand(d *session.Session) *cobra.Command {
 	var opts rollOptions
 	cmd := &cobra.Command{
 		Use:   "roll [NODE...]",
-		Short: "Replace outdated main and data nodes, one by one",
+		Short: "Replace outdated main and data nodes in a rolling update",
 		Long: `Replaces outdated main and data nodes, or the given ones, one at a time and main nodes first. Outdated nodes run
 an older machine configuration than the stack's. On clouds, "up" only changes the configuration of their next machine.
 

@@ -1,8 +1,6 @@
 package commands_test
 
 import (
-	"bytes"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -166,27 +164,6 @@ func TestHelp(t *testing.T) {
 	bare := clitest.NewWorld(t).Run().Want(t, 0)
 	if d := cmp.Diff(clitest.NewWorld(t).Run("--help").Out, bare.Out); d != "" {
 		t.Error(d)
-	}
-}
-
-func TestReferenceIsUpToDate(t *testing.T) {
-	t.Parallel()
-	const file = "../../../docs/reference/cli.md"
-	var b bytes.Buffer
-	if err := commands.WriteDocs(&b, commands.NewRootCommand(clitest.NewWorld(t).Session)); err != nil {
-		t.Fatal(err)
-	}
-	if *clitest.Update {
-		if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	have, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff(string(have), b.String()); d != "" {
-		t.Errorf("docs/reference/cli.md is stale: run `bin/devctl docs > docs/reference/cli.md` (-have +want):\n%s", d)
 	}
 }
 

@@ -71,9 +71,10 @@ func asTyped(cmd *cobra.Command) string {
 func newRootCommand(d *session.Session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "devctl",
-		Short: "Run the services of a Compose file on a cluster that repairs itself",
-		Long: `devctl runs the services of a Compose file, with HTTPS, PostgreSQL and Redis, on a cluster that repairs itself. Such a
-cluster is a stack. It runs on this machine, on your own servers, on AWS or on DigitalOcean.
+		Short: "Deploy a Compose file to a self-healing cluster",
+		Long: `devctl deploys a Compose file to a self-healing cluster, called a stack, on this machine, your own servers, AWS or
+DigitalOcean. It provisions the machines, and adds HTTPS, zero-downtime deploys, PostgreSQL and Redis with failover,
+backups and alerting.
 
 Data goes to stdout and everything else to stderr. The exit codes are:
 
@@ -81,10 +82,11 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 - 1: failed
 - 2: wrong usage or spec; nothing was changed. With --detailed-exitcode, this is 1, and 2 means that there are changes.
 - 130: cancelled`,
-		Example: `  devctl init        # write a stack's spec for the Compose file in this folder
+		Example: `  devctl init        # write a stack's spec for the Compose file in this directory
   devctl up          # create the stack
   devctl deploy      # deploy a new version of your services
-  devctl logs web    # read the logs of one`,
+  devctl logs web    # read the logs of one
+  devctl docs        # read the manual`,
 		Version:           version.Version,
 		SilenceErrors:     true, // explain prints them
 		SilenceUsage:      true,
@@ -100,7 +102,7 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 	flags := root.PersistentFlags()
 	flags.SortFlags = false
 	flags.StringVarP(&d.Global.Stack, "stack", "s", session.DefaultStack, "stack to use instead of the selected one (env DEVCTL_STACK)")
-	flags.StringVarP(&d.Global.Dir, "project-dir", "C", ".", "project folder, or a folder inside it (env DEVCTL_PROJECT_DIR)")
+	flags.StringVarP(&d.Global.Dir, "project-dir", "C", ".", "project directory, or a directory inside it (env DEVCTL_PROJECT_DIR)")
 	flags.StringVar(&d.Global.Access, "access", "", "file from \"devctl access grant\", to use a stack without its state (env DEVCTL_ACCESS)")
 	flags.StringVar(&d.Global.App, "app", "", "app to use, on a stack that another repository owns (env DEVCTL_APP)")
 	flags.BoolVar(&d.Global.Yes, "yes", false, "skip confirmation (env DEVCTL_YES)")

@@ -3,4 +3,3 @@ package commands
 type VersionView = versionView
 
 var NewRootCommand = newRootCommand
-var WriteDocs = writeDocs

@@ -11,6 +11,7 @@ import (
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/consolecmd"
 	"devctl/internal/cli/deploycmd"
+	"devctl/internal/cli/docscmd"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/postgrescmd"
 	"devctl/internal/cli/rediscmd"
@@ -99,7 +100,7 @@ func addCommands(root *cobra.Command, d *session.Session) {
 		secretcmd.NewCACommand(d),
 		backupcmd.NewEtcdCommand(d),
 	)
-	add(groupOther, newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), upcmd.NewImagesCommand(d))
+	add(groupOther, docscmd.NewDocsCommand(d), newVersionCommand(d), newCompletionCommand(d), upcmd.NewImagesCommand(d))
 }
 
 // aliases are the other names that a verb has below every command.

@@ -21,8 +21,8 @@ import (
 func NewConfigCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "config",
-		Short: "Describe, check and compare specs",
-		Long: `Describes the keys of a spec (stacks/Pulumi.<stack>.yaml), checks specs and compares them. These commands change
+		Short: "Describe, validate and compare specs",
+		Long: `Describes the keys of a spec (stacks/Pulumi.<stack>.yaml), validates specs and compares them. These commands change
 nothing.`,
 		Example: `  devctl config check
   devctl config diff staging prod
@@ -48,8 +48,8 @@ spec with the line "# yaml-language-server: $schema=FILE".`,
 func newConfigCheckCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check [FILE|-]",
-		Short: "Check a spec and report all problems at once",
-		Long: `Checks the spec of the stack, a file, or stdin ("-"). It reports all problems at once, each with its line, its
+		Short: "Validate a spec, and report all problems at once",
+		Long: `Validates the spec of the stack, a file, or stdin ("-"). It reports all problems at once, each with its line, its
 value and what is valid. If there are problems, the exit code is 2.
 
 For the stack, it also checks the Compose files, and what the controllers or the cloud's firewall would refuse. It

@@ -28,9 +28,9 @@ func NewConsoleCommand(d *session.Session) *cobra.Command {
 	var noBrowser bool
 	cmd := &cobra.Command{
 		Use:   "console",
-		Short: "Open the stack's console in your browser",
-		Long: `Serves the console on 127.0.0.1 and opens it in your browser, until you press Ctrl-C. You have the same rights
-there as with devctl. The variable BROWSER chooses another program.
+		Short: "Open the stack's web console (dashboard) in your browser",
+		Long: `Serves the console on 127.0.0.1 and opens it in your browser, until you press Ctrl-C. You have the same permissions
+there as with devctl. The variable BROWSER chooses another browser.
 
 It also prints a link that signs one browser in, and a new one when that is used. Keep these links to yourself.
 For a console that your whole team can open, set devctl:console.host in the spec.`,

@@ -18,7 +18,7 @@ import (
 // NewControlCommands returns `restart`, `stop` and `start` for `devctl service`. They are deployments.
 func NewControlCommands(d *session.Session) []*cobra.Command {
 	return []*cobra.Command{
-		newControlCommand(d, api.Restart, "Replace the containers of services",
+		newControlCommand(d, api.Restart, "Restart services with new containers",
 			`Replaces the containers of services in the same order as a deployment does, and waits until they are ready. Their
 images and settings stay the same. A stopped service starts.`),
 		newControlCommand(d, api.Stop, "Stop services until you start them again",

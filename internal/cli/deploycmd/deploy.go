@@ -26,9 +26,9 @@ func NewDeployCommand(d *session.Session) *cobra.Command {
 	opts := deployOptions{format: apply.PreviewText}
 	cmd := &cobra.Command{
 		Use:   "deploy [SERVICE...]",
-		Short: "Build and deploy your services on an existing stack",
-		Long: `Tells the controllers what to run on the nodes, and waits until everything is ready. It does not change machines.
-"devctl up" does the same after it has updated the machines.
+		Short: "Build and deploy your services to an existing stack",
+		Long: `Builds your images, starts a rolling update of the changed services, and waits until everything is ready. It does not
+change machines. "devctl up" does the same after it has updated the machines.
 
 It removes the services that the Compose files no longer have, and keeps their data. It refuses a stack that runs the
 services of another project, which has another name in its Pulumi.yaml. It also refuses a spec that lacks a running
@@ -43,14 +43,14 @@ With --images-from, services get exactly the images that run on another stack. N
 
 With --preview, it only shows what would change. --verbose adds the units and files on each node.
 
-With --as, it runs your services once more on the stack, with their own hosts, volumes and databases, and prints
+With --as, it runs your services once more on the stack, with their own hostnames, volumes and databases, and prints
 their URLs. The stack removes this environment after the time in --for. "devctl env" lists and removes environments.
 
-With --access and the role operator, it only deploys your own services. It needs the project, but not its state.
+With --access and the role operator, it only deploys your services. It needs the project, but not its state.
 
-With --app, it deploys the Compose file in this folder as one of the apps in devctl:apps, and touches no other. It only
-needs an access file in the folder. The folder then remembers the name. If the app runs from another repository, it
-needs --take-over.`,
+With --app, it deploys the Compose file in this directory as one of the apps in devctl:apps, and touches no other. It
+only needs an access file in the directory. The directory then remembers the name. If the app runs from another
+repository, it needs --take-over.`,
 		Example: `  devctl deploy
   devctl deploy web
   devctl deploy --preview

@@ -148,9 +148,9 @@ func sayHowToReach(d *session.Session, spec *stacks.Spec, st api.EnvironmentStat
 func NewEnvCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "env",
-		Short: "List and delete the environments of pull requests",
-		Long: `Lists and removes the environments that "devctl deploy --as NAME" creates. Each runs your services once more on the
-stack, with its own hosts, volumes and databases.`,
+		Short: "List and delete preview environments (review apps)",
+		Long: `Lists and removes the preview environments that "devctl deploy --as NAME" creates. Each runs your services once more on
+the stack, with its own hosts, volumes and databases.`,
 		Example: `  devctl deploy --as pr12 --for 72h
   devctl env list
   devctl env delete pr12`,
@@ -161,7 +161,7 @@ func newEnvListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the environments of a stack",
+		Short: "List the preview environments of a stack",
 		Long:  "Lists each environment with its state, the time until it expires, and its URLs.",
 		Example: `  devctl env list
   devctl env list -o json`,
@@ -208,7 +208,7 @@ func newEnvRemoveCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
-		Short: "Delete an environment and its data",
+		Short: "Delete a preview environment and its data",
 		Long: `Stops the services of an environment, and deletes its volumes and databases. It cannot remove anything else. It also
 succeeds if there is no such environment, because that may have expired.`,
 		Example:           "  devctl env delete pr12 --yes",

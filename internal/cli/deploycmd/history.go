@@ -31,8 +31,8 @@ func NewHistoryCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "history",
-		Short: "List the releases of your own services",
-		Long: `Lists the last ten releases. A release is a deployment that changed your own services, and that worked.
+		Short: "List the releases of your services",
+		Long: `Lists the last ten releases. A release is a deployment that changed your services, and that worked.
 "devctl rollback" returns to one.`,
 		Example: `  devctl history
   devctl history -o json`,
@@ -85,8 +85,8 @@ func NewRollbackCommand(d *session.Session) *cobra.Command {
 	var runTasks bool
 	cmd := &cobra.Command{
 		Use:   "rollback [RELEASE]",
-		Short: "Return your own services to an earlier release",
-		Long: `Deploys all of your own services as they were in a release, with its images, settings and secrets. Without a
+		Short: "Roll back your services to an earlier release",
+		Long: `Deploys all of your services as they were in a release, with its images, settings and secrets. Without a
 number from "devctl history", it takes the release before the current one. It names the services that change, and asks.
 
 Tasks that run once, such as migrations, do not run again. With --run-tasks, they run as in a deployment.

@@ -19,8 +19,8 @@ func NewCopyCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "cp SOURCE TARGET",
 		Short: "Copy files to or from a container of a service",
-		Long: `Copies a file or a folder between this machine and the first instance of one of your own services. Write the path in
-the container as SERVICE:PATH, or as web-2:PATH for the second instance of "web". If TARGET is a folder, the copy goes
+		Long: `Copies a file or a directory between this machine and the first instance of one of your services. Write the path in the
+container as SERVICE:PATH, or as web-2:PATH for the second instance of "web". If TARGET is a directory, the copy goes
 into it. If SOURCE ends with "/.", only its content is copied.
 
 In the container, copies belong to its user. Those outside a volume are lost when it restarts.

@@ -24,8 +24,8 @@ import (
 func NewForwardCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "forward SERVICE [LOCAL:]PORT",
-		Short: "Reach a port of a service from this machine",
-		Long: `Listens on 127.0.0.1 and forwards each connection to a TCP port of one of your own services, until you press Ctrl-C.
+		Short: "Forward a local port to a service",
+		Long: `Listens on 127.0.0.1 and forwards each connection to a TCP port of one of your services, until you press Ctrl-C.
 The port does not have to be published. For the second instance of "web", write "web-2". With 0 as LOCAL, devctl
 chooses a free port. It prints the address.
 

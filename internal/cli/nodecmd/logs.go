@@ -52,13 +52,13 @@ func NewLogsCommand(d *session.Session) *cobra.Command {
 	var since string
 	cmd := &cobra.Command{
 		Use:   "logs NODE [UNIT...] | UNIT... | HOST",
-		Short: "Show the logs of a service, a host, a unit or a node",
+		Short: "Show the logs of a service, a hostname, a unit or a node",
 		Long: `Shows the journal of a node or of some of its units. Without a node, it shows the units on all nodes, and each
-line starts with the node's name. The name of one of your own services stands for all of its instances. You can omit
+line starts with the node's name. The name of one of your services stands for all of its instances. You can omit
 ".service". On a local stack, the logs come directly from the nodes, so you can read them when no controller answers.
 Otherwise, the controllers get them.
 
-With a host, it shows the requests that got a status of 500 or more, or no answer. They have no query strings.
+With a hostname, it shows the requests that got a status of 500 or more, or no response. They have no query strings.
 With x-devctl.log_requests, it shows all requests.`,
 		Example: `  devctl logs main-1 -n 50
   devctl logs data-1 redis-1

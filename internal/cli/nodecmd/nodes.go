@@ -26,7 +26,7 @@ func NewExecCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exec NODE|SERVICE [--] COMMAND [ARG...]",
 		Short: "Run a command on a node, or in a container of a service",
-		Long: `Runs a command on a node as root, and exits with its exit code. With the name of one of your own services, the
+		Long: `Runs a command on a node as root, and exits with its exit code. With the name of one of your services, the
 command runs in the container of its first instance. For the second instance of "web", write "web-2". If a node and an
 instance have the same name, write node/worker-2 or service/worker-2. The command gets a terminal if stdin, stdout and
 stderr are terminals.
@@ -67,15 +67,15 @@ the role admin.`,
 func NewRunCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run SERVICE [[--] COMMAND [ARG...]]",
-		Short: "Run a service or a command once",
+		Short: "Run a one-off command or task in a new container",
 		Long: `Runs a command in a new container with the image, the variables, the files and the volumes of one of your own
 services, and exits with its exit code. The container is deleted afterwards. It runs on the same worker as the first
 instance of the service, and reaches other services in the same way. It also works while the service is stopped. For a
-service that ends by itself, it runs where the next run would. That run waits until the command has ended.
-The command ends when you close your terminal.
+task (a one-off or cron job), it runs where the next run would. That run waits until the command has exited.
+The command stops when you close your terminal.
 
-Without a command, it runs a service that ends by itself, for example before its schedule, and waits
-until it has ended.`,
+Without a command, it runs a task, for example before its schedule, and waits
+until it has exited.`,
 		Example: `  devctl run web -- ./manage.py migrate
   devctl run web -- sh
   devctl run cleanup`,

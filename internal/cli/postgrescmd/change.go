@@ -148,8 +148,9 @@ func newUpdateCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update NAME [--memory SIZE] [--replicas N] [--async] [--set SETTING=VALUE]",
 		Short: "Change the memory, the replicas or the settings of a PostgreSQL server",
-		Long: `Changes a server, and waits until it is as wanted. With other memory, the members restart one at a time, and the primary
-last. Its clients then reconnect. With fewer replicas, those that are not in sync go first, and their data is deleted.
+		Long: `Changes a server, and waits until the change is applied. With other memory, the members restart one at a time, and the
+primary last. Its clients then reconnect. With fewer replicas, those that are not in sync go first, and their data is
+deleted.
 
 --set gives all members a setting of PostgreSQL, and restarts them if it needs that. Settings that could endanger
 failover or backups are refused.

@@ -24,7 +24,7 @@ func newImportCommand(d *session.Session) *cobra.Command {
 	return cmdutil.WithTimeout(&cobra.Command{
 		Use:   "import NAME[/DATABASE] FILE|URL",
 		Short: "Replace a database with a dump, or with one from another server",
-		Long: `Loads a file or a folder of pg_dump in any format, or copies the database at a postgresql:// URL. A file may be
+		Long: `Loads a file or a directory of pg_dump in any format, or copies the database at a postgresql:// URL. A file may be
 compressed. "-" reads the standard input. All objects then belong to the database's user. The import lists what it
 leaves out, such as event triggers and the extensions of hosting providers.
 

@@ -34,8 +34,8 @@ func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Comma
 	}
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "postgres",
-		Short: "Create and manage PostgreSQL servers that fail over",
-		Long: `Creates PostgreSQL servers with replicas in different zones. One address leads to the primary. If it fails, a replica
+		Short: "Manage PostgreSQL servers with replication and automatic failover",
+		Long: `Creates PostgreSQL servers with replicas in different zones. One address routes to the primary. If it fails, a replica
 takes over, and no confirmed commit is lost.
 
 A service in a Compose file only needs "x-devctl: {postgres: NAME}". It then gets a server, a database and DATABASE_URL.`,
@@ -191,8 +191,8 @@ func newSwitchoverCommand(d *session.Session) *cobra.Command {
 	var node string
 	cmd := &cobra.Command{
 		Use:   "switchover NAME",
-		Short: "Make a replica the primary",
-		Long: `Makes a replica the primary, and waits until the server's address leads to it. Requests to its services and new
+		Short: "Promote a replica in a planned switchover",
+		Long: `Promotes a replica, and waits until the server's address routes to it. Requests to its services and new
 connections wait for some seconds, and open connections end. No commit is lost, also with --async. The old primary
 becomes a replica.`,
 		Example: `  devctl postgres switchover shop

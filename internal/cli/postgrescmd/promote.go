@@ -22,8 +22,8 @@ func newPromoteCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "promote NAME",
-		Short: "Make the best surviving member the primary",
-		Long: `Gives a server without a primary a new one, after you have confirmed it. Use it when too few members are left to
+		Short: "Force a failover to the best surviving member",
+		Long: `Promotes a member of a server that has no primary, after you have confirmed it. Use it when too few members are left to
 elect one. It chooses the running member with the latest commits, and needs no backup.
 
 That member may lack commits that clients have seen confirmed. They are lost for good, even if the old primary

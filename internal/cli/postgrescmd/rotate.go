@@ -20,7 +20,7 @@ func newRotateCommand(d *session.Session) *cobra.Command {
 	var secrets bool
 	cmd := &cobra.Command{
 		Use:   "rotate NAME[/DATABASE]",
-		Short: "Replace the password of a database",
+		Short: "Rotate the password of a database",
 		Long: `Gives the user of a database a new password, and waits until it works. The old one stops working at once, but open
 connections stay. Services that name the database then restart with the new URL, as in a deployment.`,
 		Example: `  devctl postgres rotate shop

@@ -37,7 +37,7 @@ func newRedisBenchCommand(d *session.Session) *cobra.Command {
 	var o benchOptions
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure the speed of SET and GET",
+		Short: "Benchmark the throughput and latency of SET and GET",
 		Long: `Measures SET and GET from this machine, with values from 128B to 8MiB. It prints requests per second and percentiles
 of the latency. It uses the stack's Redis Cluster, or with --to a Redis server from "redis create".
 
@@ -62,7 +62,7 @@ It deletes its own keys, also after Ctrl-C. If it is killed, they expire.`,
 	cmd.Flags().IntVar(&o.clients, "clients", 50, "connections: fewer for large values, and at least one for each shard")
 	cmd.Flags().DurationVar(&o.duration, "duration", time.Minute, "time for all sizes together")
 	cmd.Flags().StringVar(&o.html, "html", "", "also write a report with plots to this `file`")
-	cmd.Flags().StringVar(&o.girs, "girs", "", "also write the four result files of GIRS' client into this `folder`")
+	cmd.Flags().StringVar(&o.girs, "girs", "", "also write the four result files of GIRS' client into this `directory`")
 	cmd.Flags().IntVar(&o.girsClient, "girs-client", 1, "`number` in the names of these files")
 	cmdutil.AddFormat(cmd, &o.format)
 	return cmd

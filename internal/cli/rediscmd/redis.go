@@ -32,9 +32,9 @@ func NewRedisCommand(d *session.Session) *cobra.Command {
 	send := newRedisSendCommand(d)
 	cmd := cmdutil.NewGroup(&cobra.Command{
 		Use:   "redis [COMMAND [ARG...]]",
-		Short: "Create Redis servers, and send commands to Redis",
-		Long: `Creates Redis servers, each for one program, within seconds. A server has its own address, password and memory, and any
-Redis client can use it. It keeps its data if its process or its machine is replaced.
+		Short: "Manage Redis servers, and send commands to Redis",
+		Long: `Creates Redis servers, each for one application, within seconds. A server has its own address, password and memory, and
+any Redis client can use it. It keeps its data if its process or its machine is replaced.
 
 "send" sends a command to one of these servers, or to the stack's Redis Cluster. You can leave out the word "send".`,
 		Example: `  devctl redis create cache --memory 256MiB
@@ -66,7 +66,7 @@ func newRedisSendCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "send COMMAND [ARG...]",
 		Short: "Send one command to Redis",
-		Long: `Sends one command to the stack's Redis Cluster through the endpoint, and prints the answer. It uses the applications'
+		Long: `Sends one command to the stack's Redis Cluster through the endpoint, and prints the reply. It uses the applications'
 user, and follows redirections between shards. With --to, it sends the command to a Redis server from "redis create".
 It does not need redis-cli, and does not show the password in arguments or process lists.`,
 		Example: `  devctl redis send SET greeting hello

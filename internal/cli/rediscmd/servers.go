@@ -81,7 +81,7 @@ func newRedisCreateCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a Redis server, and print its address",
-		Long: `Creates a Redis server and waits until it answers. Then it prints the URL for clients, with the password. The address
+		Long: `Creates a Redis server and waits until it responds. Then it prints the URL for clients, with the password. The address
 stays the same as long as the server exists. A service in a Compose file only needs "x-devctl: {redis: NAME}".
 
 The server refuses writes when its data reaches --memory, unless its maxmemory-policy evicts keys. One node keeps its

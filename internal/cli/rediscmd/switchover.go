@@ -20,8 +20,8 @@ func newRedisSwitchoverCommand(d *session.Session) *cobra.Command {
 	var node string
 	cmd := &cobra.Command{
 		Use:   "switchover NAME",
-		Short: "Make a replica of a Redis server the primary",
-		Long: `Makes a replica the primary, and waits until the old primary has become a replica. Writes wait for about a second,
+		Short: "Promote a Redis replica in a planned switchover",
+		Long: `Promotes a replica, and waits until the old primary has become a replica. Writes wait for about a second,
 and open connections end. No acknowledged write is lost. A --durable server with one replica refuses writes for a
 moment, until the old primary follows the new one.`,
 		Example: `  devctl redis switchover cache

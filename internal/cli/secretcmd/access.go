@@ -26,12 +26,12 @@ import (
 func NewAccessCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "access",
-		Short: "Let other users use a stack",
+		Short: "Manage users and their roles",
 		Long: `Gives users access to a stack without its state, its passphrase or any password. Each user gets a file and a role:
 
 - viewer: sees the status and the logs.
 - previewer: also deploys and removes environments, as CI does for pull requests.
-- operator: also deploys, runs and marks your own services, and manages Redis servers on request.
+- operator: also deploys, runs and marks your services, and manages Redis servers on request.
 - admin: may use the whole API of the controllers. To change machines, you also need the stack's project and state.
 
 Access ends by itself. You can revoke it earlier.`,
@@ -48,7 +48,7 @@ func newAccessGrantCommand(d *session.Session) *cobra.Command {
 	roles := lists.Map(api.AccessRoles(), func(r api.AccessRole) string { return string(r) })
 	cmd := &cobra.Command{
 		Use:   "grant NAME",
-		Short: "Write a file that lets a user use the stack",
+		Short: "Give a user a role, and write their access file",
 		Long: `Writes a file that lets a user use the stack. Send it over a safe channel, because anyone with the file has the
 access. If the user already has access, the old file and the old SSH keys no longer work.
 
@@ -139,7 +139,7 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List who has access",
-		Long:  `Lists the users who have access to the stack, their roles, when the access ends, and how many SSH keys they have.`,
+		Long:  `Lists the users who have access to the stack, their roles, when the access expires, and how many SSH keys they have.`,
 		Example: `  devctl access list
   devctl access list -o json`,
 		Args: cmdutil.Exactly(),
@@ -169,8 +169,8 @@ func newAccessRevokeCommand(d *session.Session) *cobra.Command {
 	var renew bool
 	cmd := &cobra.Command{
 		Use:   "revoke NAME",
-		Short: "End the access of a user or a node",
-		Long: `Ends the access of a user, or of a worker or data node, within seconds. This includes requests and connections that
+		Short: "Revoke the access of a user or a node",
+		Long: `Revokes the access of a user, or of a worker or data node, within seconds. This includes requests and connections that
 are open, and the user's SSH keys and sessions.
 
 A node that you revoke cannot join again, but its services keep running. Replace its machine, and then use --renew:

@@ -36,8 +36,8 @@ func newCARotateCommand(d *session.Session) *cobra.Command {
 	var opts caOptions
 	cmd := &cobra.Command{
 		Use:   "rotate",
-		Short: "Replace the CA and all certificates while clients keep working",
-		Long: `Replaces the stack's certificate authority (CA) and all certificates from it. It first updates the stack, as "devctl
+		Short: "Rotate the CA and all certificates without downtime",
+		Long: `Rotates the stack's certificate authority (CA) and all certificates from it. It first updates the stack, as "devctl
 up" does. Then it takes three steps. Each of them replaces all machines, one by one. Your own servers
 stay, and get new files:
 

@@ -25,7 +25,7 @@ import (
 func NewSecretsCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "secrets",
-		Short: "Set and list passwords, credentials and secret variables",
+		Short: "Manage passwords, credentials and secret environment variables",
 		Long: `A stack has passwords, which devctl generates unless you import them. On some providers it also needs credentials,
 which only you have. devctl encrypts imported secrets as devctl:state.secrets says, and these commands never show
 them.

@@ -26,12 +26,12 @@ func newSecretsRotateCommand(d *session.Session) *cobra.Command {
 	var opts rotateOptions
 	cmd := &cobra.Command{
 		Use:   "rotate [KEY...]",
-		Short: "Replace passwords while clients keep working",
-		Long: `Replaces the given passwords of the stack, or all, with new random ones. Redis does not restart. The command returns
+		Short: "Rotate passwords without downtime",
+		Long: `Rotates the given passwords of the stack, or all, to new random ones. Redis does not restart. The command returns
 when the new passwords work. Then "devctl outputs --show-secrets" shows them.
 
-The old passwords also work for the time in --keep. Give your programs the new ones before it ends. If somebody knows
-an old password, use --keep 0s. Connections that are open stay open.
+The old passwords also work for the time in --keep. Give your applications the new ones before they expire. If an old
+password has leaked, use --keep 0s. Connections that are open stay open.
 
 If the command fails or is interrupted, run it again.`,
 		Example: `  devctl secrets rotate                      # all passwords

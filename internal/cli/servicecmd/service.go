@@ -30,8 +30,8 @@ import (
 func NewServiceCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "service",
-		Short: "List, restart, stop and start your own services",
-		Long: `Your own services come from Compose files. "deploy" applies their changes. "logs", "exec" and "run" also take
+		Short: "List, restart, stop and start your services",
+		Long: `Your services come from Compose files. "deploy" applies their changes. "logs", "exec" and "run" also take
 the name of a service.`,
 		Example: `  devctl service list
   devctl service show web`,
@@ -42,7 +42,7 @@ func newServiceListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List your own services",
+		Short: "List your services",
 		Long:  "Lists the services with the number of ready instances, or the last run, and the address for clients.",
 		Example: `  devctl service list
   devctl service list -o json`,

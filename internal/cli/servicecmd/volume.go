@@ -24,7 +24,7 @@ import (
 func NewVolumeCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "volume",
-		Short: "List, export, import, move and delete the volumes of your services",
+		Short: "Manage the persistent volumes of your services",
 		Long: `A volume keeps the data of a service on one node. It outlives the service, its containers and the node's machine.
 A replicated one has a replica on each node with a disk.
 "destroy" deletes it. With --access, "list" needs the role operator, and the other commands the role admin.`,

@@ -17,7 +17,7 @@ import (
 func newVolumeMoveCommand(d *session.Session) *cobra.Command {
 	return cmdutil.WithTimeout(&cobra.Command{
 		Use:   "move VOLUME NODE",
-		Short: "Move a volume and its services to another node",
+		Short: "Migrate a volume and its services to another node",
 		Long: `Stops the services of a volume, copies it through this machine, and starts them on the other node. Their other
 volumes move too. If the copy fails, they start again where they were. If devctl is killed, they stay stopped until
 you run the command again.`,

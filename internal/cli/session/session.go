@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -53,6 +54,8 @@ type Session struct {
 
 	Variables Variables        // set by Bind
 	AppFolder stacks.AppFolder // likewise
+
+	Manual fs.FS // the pages of `devctl docs`
 
 	Host   *driver.Host      // this machine, for commands that work without a spec
 	Newest outdated.Releases // of what machines run

@@ -87,7 +87,7 @@ func describe(d *session.Session, draft *stacks.Draft) []string {
 	g.Optional("  Alarms", lists.Filter(stacks.URLReceivers(), spec.HasReceiver)...)
 	g.Optional("  State", spec.State.Backend)
 	if strings.Contains(spec.State.Backend, "endpoint=") {
-		g.Optional("  ", "docs/guides/stacks.md says how to give devctl this bucket's key")
+		g.Optional("  ", "`devctl docs stacks` says how to give devctl this bucket's key")
 	}
 	files := []string{d.OutStyle().Bold(draft.File)}
 	for _, file := range append(draft.Overrides, draft.Project) {

@@ -20,11 +20,11 @@ func NewInitCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "init [NAME]",
-		Short: "Create a small stack for the Compose file in this folder",
-		Long: `Writes the spec of a local stack that runs the folder's compose.yaml or docker-compose.yml, and selects the stack.
+		Short: "Create a small stack for the Compose file in this directory",
+		Long: `Writes the spec of a local stack that runs the directory's compose.yaml or docker-compose.yml, and selects the stack.
 It has one main node, one worker and no Redis Cluster. You can add nodes later.
 
-The stack has the folder's name, unless you give another one. Outside a project, init also writes Pulumi.yaml. It
+The stack has the directory's name, unless you give another one. Outside a project, init also writes Pulumi.yaml. It
 never overwrites a file. For a larger stack or a cloud, use "devctl stack init".`,
 		Example: `  devctl init && devctl up
   devctl init shop`,

@@ -32,7 +32,7 @@ func describeLosses(spec *stacks.Spec) []string {
 		"databases and volumes are down, but keep their data", "databases fail over, and its volumes wait")
 	lines := append([]string{"", "If a machine is lost:"}, g.Lines()...)
 	if nodes.Main.Count == 1 {
-		lines = append(lines, "--size ha keeps serving, except from plain volumes. This stack can grow to that later: see docs/guides/cloud-sizes.md.")
+		lines = append(lines, "--size ha keeps serving, except from plain volumes. This stack can grow to that later: see `devctl docs cloud-sizes`.")
 	}
 	return lines
 }

@@ -32,7 +32,7 @@ func NewStackCommand(d *session.Session) *cobra.Command {
 		Use:   "stack",
 		Short: "Create, select, stop, move and delete stacks",
 		Long: `A stack is one environment. Its spec is stacks/Pulumi.<stack>.yaml in the project. Its state is in devctl's data
-folder, or where the spec's devctl:state.backend says.`,
+directory, or where the spec's devctl:state.backend says.`,
 		Example: `  devctl stack init alpha --from local
   devctl stack select alpha
   devctl stack list`,

@@ -30,7 +30,7 @@ func newStackInitCommand(d *session.Session) *cobra.Command {
 		Use:   "init NAME --from " + strings.Join(stacks.Providers(), "|") + "|STACK",
 		Short: "Create the spec of a new stack",
 		Long: `Writes stacks/Pulumi.NAME.yaml, with a network that no other stack of the project uses. It never overwrites a
-file. Outside a project, it also creates one: a Pulumi.yaml next to the stacks folder.
+file. Outside a project, it also creates one: a Pulumi.yaml next to the stacks directory.
 
 If the project has a Compose file, the spec gets what its services need: disks, HTTPS and backups. Their hosts move
 into the stack's domain, in compose.NAME.yaml. For servers and clouds, it asks for the values that no flag gives.

@@ -15,9 +15,9 @@ import (
 func newStackRepairCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "repair NAME",
-		Short: "Restore a damaged state from its last good version",
-		Long: `Replaces a state that is empty or cut off with its last complete version. A full disk can cause such damage, if the
-state is in a folder. The command needs no free space, and changes neither machines nor a state that is complete.`,
+		Short: "Restore a corrupt state from its last good version",
+		Long: `Replaces a state that is empty or truncated with its last complete version. A full disk can cause such damage, if the
+state is in a directory. The command needs no free space, and changes neither machines nor a state that is complete.`,
 		Example:           "  devctl stack repair prod",
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),

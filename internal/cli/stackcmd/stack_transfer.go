@@ -164,7 +164,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 func newStackUnlockCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "unlock NAME",
-		Short: "Remove the locks that a killed command left",
+		Short: "Remove the stale locks of a killed command",
 		Long: `Removes the locks of a stack whose last command was killed. If the state is on this machine, devctl removes the
 locks of its dead processes by itself. If the command ran on another machine, or the state is in a bucket, first
 check that no command is still running. Two commands at once damage the state.`,

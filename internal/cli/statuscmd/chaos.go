@@ -33,10 +33,10 @@ func NewChaosCommand(d *session.Session) *cobra.Command {
 	var o chaosOptions
 	cmd := &cobra.Command{
 		Use:   "chaos [instance|node|zone] [NAME]",
-		Short: "Crash an instance, a node or a zone, and measure what clients notice",
-		Long: `Lists what may end now. With --run, it crashes one target while it probes the endpoint, Redis, PostgreSQL and
-your services. It then reports downtime, lost writes and the time to heal. NAME can also be a service or a role.
-If several targets fit, it picks one at random.
+		Short: "Crash an instance, a node or a zone, and measure the downtime",
+		Long: `Lists the targets that may be crashed now. With --run, it crashes one target while it probes the endpoint, Redis,
+PostgreSQL and your services. It then reports downtime, lost writes and the time to heal. NAME can also be a service or
+a role. If several targets fit, it picks one at random.
 
 A fault only starts on a healthy stack. It never takes a quorum or the last copy of any data. A machine boots
 again by itself, also after Ctrl-C. The exit code is 1 if no target may end, if the stack does not heal, or if

@@ -16,7 +16,7 @@ func NewDoctorCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find problems on this machine, in the project and in the state",
+		Short: "Diagnose problems on this machine, in the project and in the state",
 		Long: `Checks this machine (Docker, binaries, disk, memory, cgroups, capabilities), the spec, and what earlier runs left
 behind. It changes nothing, and tells you how to fix problems. The exit code is 1 if a check failed, but not for
 warnings.`,

@@ -78,7 +78,7 @@ func newMetricsConfigCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "config FOLDER",
 		Short: "Write the configuration and the certificates for your own Prometheus",
-		Long: `Writes prometheus.yml, ca.crt, client.crt and client.key into a folder. With them, a Prometheus scrapes the stack
+		Long: `Writes prometheus.yml, ca.crt, client.crt and client.key into a directory. With them, a Prometheus scrapes the stack
 through its controllers, and Grafana queries the stack's own Prometheus.
 
 It needs a viewer's file in --access. The files work until that access ends.

@@ -30,8 +30,9 @@ func NewStatusCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the health of the stack, its nodes and its services",
-		Long: `Shows the nodes with their units, etcd, the shards of the Redis cluster, and the worker that holds the endpoint's
-address. The information comes from the stack's controllers. They warn 30 days before a certificate expires.
+		Long: `Shows the nodes with their units, etcd, the shards of the Redis cluster, and the worker that owns the endpoint (virtual
+IP). The information comes from the stack's controllers (the control plane). They warn 30 days before a certificate
+expires.
 
 The first line has the verdict:
 

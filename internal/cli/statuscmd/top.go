@@ -33,7 +33,7 @@ func NewTopCommand(d *session.Session) *cobra.Command {
 	orders := session.SortedKeys(unitOrders)
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the processor, memory and disk use of nodes and instances",
+		Short: "Show the CPU, memory and disk usage of nodes and instances",
 		Long: `Shows what each node uses now, and what the instances of your services and the stack's own units use. A CPU value of
 100% is one busy processor. The nodes of a local stack share this machine's processors, memory and disk.
 

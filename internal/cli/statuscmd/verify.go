@@ -25,8 +25,8 @@ func NewVerifyCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "verify",
-		Short: "Try a running stack as its users would, and print a report",
-		Long: `Tries what a stack must do: logs, a shell, published ports, the firewall and snapshots of etcd. It runs a
+		Short: "Run smoke tests against a running stack, and print a report",
+		Long: `Tests what a stack must do: logs, a shell, published ports, the firewall and snapshots of etcd. It runs a
 container on each node, requests each host, and writes to each database server and Redis shard. It also creates a
 Redis server with a volume, and tries its backup and restore. Run it from a machine that the spec admits as admin
 and as client. If a load balancer is in front of your servers, it names the wrong settings there.

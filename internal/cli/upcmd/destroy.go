@@ -31,7 +31,7 @@ func NewDestroyCommand(d *session.Session) *cobra.Command {
 	var opts destroyOptions
 	cmd := &cobra.Command{
 		Use:   "destroy",
-		Short: "Remove a stack and everything in it",
+		Short: "Destroy a stack with its machines and data",
 		Long: `Takes a last backup, and removes the stack's nodes, network and data. Backups are kept, and "recover" creates the stack
 again from them. You must type the stack's name to confirm. Without a terminal, use --yes.
 

@@ -40,7 +40,7 @@ func NewPreviewCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "preview",
 		Aliases: []string{"plan"},
-		Short:   "Show what up would change",
+		Short:   "Show what up would change (a dry run)",
 		Long: `Shows what "up" would change, without changing anything. Lost data and lost protection come first, then one line
 for each service. You also see which machines it replaces and in which order, and the effects on users. Secrets that
 change are named, but never shown. On a cloud, it also shows the monthly price, and checks the account's quotas.
@@ -48,7 +48,7 @@ change are named, but never shown. On a cloud, it also shows the monthly price, 
 With -o markdown, it prints a comment for a pull request: a table, then folded details, at most 65,000 bytes.
 
 With --offline, it compares with the saved state. It needs no secrets, plugins or network, and lists what it
-cannot know. With --against, it compares with the spec in another folder, for example a checkout of the main
+cannot know. With --against, it compares with the spec in another directory, for example a checkout of the main
 branch. It then needs no state.
 
 With --allow-replace or --pull, it shows what "up" would do with the same flag.
@@ -79,7 +79,7 @@ no other permission.`,
 	apply.AddPreviewFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with 2 if there are changes")
 	cmd.Flags().BoolVar(&opts.offline, "offline", false, "compare with the saved state, without a network")
-	cmd.Flags().StringVar(&opts.against, "against", "", "compare with the spec of the project in this folder (implies --offline)")
+	cmd.Flags().StringVar(&opts.against, "against", "", "compare with the spec of the project in this directory (implies --offline)")
 	cmd.Flags().StringVar(&opts.savePlan, "save-plan", "", "write the plan to `FILE`, for up --plan")
 	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the units and files of changed services")
 	apply.AddPull(d, cmd)

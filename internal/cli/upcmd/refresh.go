@@ -15,7 +15,7 @@ import (
 func NewRefreshCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "refresh",
-		Short: "Update the state from the real resources",
+		Short: "Detect drift, and update the state from the real resources",
 		Long: `Checks every resource of the stack, and records in the state what was changed or deleted outside devctl. It
 changes no machines. "up" also checks the resources, and repairs them.`,
 		Example: `  devctl refresh

@@ -20,7 +20,7 @@ func NewStackStopCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "stop",
 		Short: "Stop a local stack, and keep its data",
-		Long: `Shuts down all machines of a local stack. It then uses no processor and no memory, and keeps all its data. It stays
+		Long: `Shuts down all machines of a local stack. It then uses no CPU and no memory, and keeps all its data. It stays
 stopped when Docker restarts. "devctl stack start" and "devctl up" start it again.
 
 Do not run "docker system prune" while a stack is stopped: that deletes its machines, and only backups

@@ -25,12 +25,12 @@ func NewTrustCommand(d *session.Session) *cobra.Command {
 	var undo bool
 	cmd := &cobra.Command{
 		Use:   "trust",
-		Short: "Let this machine's browsers open the hosts of a local stack",
-		Long: `Adds the stack's CA to the system, Chrome and Firefox, or on macOS to the keychain. It also adds the stack's hosts to
-/etc/hosts, unless they end in .localhost. Run it as yourself: it uses sudo for the system's files. Run it again after
-you add a host, or create the stack again.
+		Short: "Trust a local stack's CA, and resolve its hostnames on this machine",
+		Long: `Adds the stack's CA to the system, Chrome and Firefox, or on macOS to the keychain. It also adds the stack's hostnames
+to /etc/hosts, unless they end in .localhost. Run it as yourself: it uses sudo for the system's files. Run it again
+after you add a hostname, or create the stack again.
 
-This machine accepts the CA only for these hosts, localhost, the names below them, and the stack's address. --undo
+This machine accepts the CA only for these hostnames, localhost, the names below them, and the stack's address. --undo
 removes everything, also after the stack is gone.`,
 		Example: "  devctl trust\n  devctl trust --undo",
 		Args:    cmdutil.Exactly(),

@@ -31,7 +31,7 @@ func NewUpCommand(d *session.Session) *cobra.Command {
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "up",
-		Short: "Create a stack, or update it to match its spec",
+		Short: "Provision a stack, or update it to match its spec",
 		Long: `Creates the stack, or updates it to match its spec: the network, the nodes, and Redis, HAProxy and keepalived on
 them. It first checks the spec and this machine. Then it shows the changes, asks for confirmation and shows
 progress. Existing resources are kept. At the end it prints the stack's addresses.
@@ -49,7 +49,7 @@ work. If that takes more than 20 minutes, or --timeout, up stops and the old wor
 
 At the end, up lists the nodes that are still outdated.
 
-With --pull, your own services get the newest images, as with "deploy --pull".
+With --pull, your services get the newest images, as with "deploy --pull".
 A plan from "preview --pull" needs it too.
 
 With --plan, up does not ask. It applies the plan that "preview --save-plan" wrote to the file. It refuses if the

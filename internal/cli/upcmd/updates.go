@@ -40,14 +40,14 @@ func NewOutdatedCommand(d *session.Session) *cobra.Command {
 	var opts outdatedOptions
 	cmd := &cobra.Command{
 		Use:   "outdated",
-		Short: "Find newer Debian packages, Fedora CoreOS and images of your services",
+		Short: "Check for updates of Debian packages, Fedora CoreOS and your images",
 		Long: `Asks Debian and Fedora for newer versions of what the stack's machines run: the Debian packages in devctl's images, and
 the release of Fedora CoreOS on clouds. No other command looks for them, so "up" stays fast and works offline.
 
 With --update, it writes the newest versions into files next to the spec. "preview" then shows them, and "up" installs
 them. Commit these files, so that other machines and CI use the same images. --update needs Docker.
 
-It also lists the images and base images of your own services whose tags have moved in their registries. This needs
+It also lists the images and base images of your services whose tags have moved in their registries. This needs
 access to the running stack. "deploy --pull" installs them.`,
 		Example: `  devctl outdated
   devctl outdated --update && devctl up

@@ -428,7 +428,7 @@ team.yaml:5:132: services.d.x-devctl.timeout: only works with schedule, watch or
 				t.Fatal("it was accepted")
 			}
 			got := strings.NewReplacer("of "+filepath.Dir(paths[0]), "of DIR", filepath.Dir(paths[0])+"/", "").Replace(err.Error())
-			if diff := cmp.Diff(tc.want+"docs/reference/compose.md lists the keys that devctl obeys", got); diff != "" {
+			if diff := cmp.Diff(tc.want+"devctl docs compose lists the supported keys", got); diff != "" {
 				t.Errorf("error (-want +got):\n%s", diff)
 			}
 		})
@@ -452,7 +452,7 @@ volumes: {data: }
 	want := `team.yaml:4:5: services.db.volumes: has the volume data, but the stack has no disks for volumes: ` +
 		"set devctl:nodes.data.disk in the spec, for example to 20GiB, and run `devctl up`" + `
 team.yaml:5:21: services.shell.ports: publishes port 22, as SSH does: choose another one
-docs/reference/compose.md lists the keys that devctl obeys`
+devctl docs compose lists the supported keys`
 	for _, spec.Provider = range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
 		_, err := Load(spec, nil, &Vault{})
 		if err == nil {

@@ -31,7 +31,7 @@ func (d document) resolve(name string) string {
 
 // err returns the problems, in the order of the files.
 func (l *reader) err() error {
-	wrong := &stacks.SpecError{Next: "docs/reference/compose.md lists the keys that devctl obeys"}
+	wrong := &stacks.SpecError{Next: "devctl docs compose lists the supported keys"}
 	for _, p := range slices.Compact(inOrder(slices.Concat(l.suspects, l.problems))) {
 		if slices.Contains(l.notes, p) {
 			wrong.Notes = append(wrong.Notes, p)

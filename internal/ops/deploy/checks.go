@@ -199,7 +199,7 @@ func CheckNewSize(spec *stacks.Spec, services []compose.Service) error {
 
 // checkGrowth refuses a deployment that is above a limit, and larger than the running one, which may be nil.
 func checkGrowth(spec *stacks.Spec, running *api.Deployment, want api.Deployment) error {
-	return cmp.Or(spec.CheckSize(running), ops.WithNext(containers.CheckCounts(running, want), "docs/reference/limits.md lists the limits"))
+	return cmp.Or(spec.CheckSize(running), ops.WithNext(containers.CheckCounts(running, want), "devctl docs limits lists the limits"))
 }
 
 // MissingRecords returns the DNS records that the user must create, as lines of a zone file.

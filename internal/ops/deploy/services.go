@@ -99,7 +99,7 @@ func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 	}
 	if loaded && err != nil {
 		problem := stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()}
-		err = &stacks.SpecError{Problems: []stacks.Problem{problem}, Next: "docs/reference/limits.md lists the limits"}
+		err = &stacks.SpecError{Problems: []stacks.Problem{problem}, Next: "devctl docs limits lists the limits"}
 	}
 	return services, err
 }

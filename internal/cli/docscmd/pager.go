@@ -1,0 +1,56 @@
+package docscmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+)
+
+// show writes lines to stdout. On a terminal it uses a pager, as git does.
+func show(d *session.Session, lines []string) error {
+	pager := choosePager(d)
+	if pager == "" {
+		return output.WriteLines(d.Streams.Out, lines)
+	}
+
+	// No context cancels the pager: it handles Ctrl-C itself, and must restore the terminal.
+	cmd := exec.Command("sh", "-c", pager)
+	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
+	cmd.Stdout = d.Streams.Out
+	cmd.Stderr = d.Streams.Err
+
+	// With these options, less shows colors, exits if the text fits on the screen, and leaves the text there.
+	cmd.Env = append(d.Environ(), "LESS="+cmp.Or(d.Getenv("LESS"), "FRX"))
+
+	err := cmd.Run()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && !exit.Exited() {
+		return nil // Ctrl-C in the pager has also reached its shell
+	}
+	if err != nil {
+		return fmt.Errorf("run the pager %q: %w; set PAGER to another one, or use --no-pager", pager, err)
+	}
+	return nil
+}
+
+// choosePager returns a shell command, or "" if the text should be printed directly.
+func choosePager(d *session.Session) string {
+	if !d.Streams.OutTerminal || d.Getenv("TERM") == "dumb" {
+		return ""
+	}
+
+	for _, variable := range d.Environ() {
+		if pager, ok := strings.CutPrefix(variable, "PAGER="); ok {
+			return pager
+		}
+	}
+
+	if _, err := exec.LookPath("less"); err != nil {
+		return ""
+	}
+	return "less"
+}
