@@ -204,7 +204,9 @@ func readValue(r *bufio.Reader, limit, depth int) (any, error) {
 	if len(line) < 3 || line[len(line)-2] != '\r' {
 		return nil, fmt.Errorf("reply %q is not RESP", line)
 	}
-	kind, text := line[0], string(line[1:len(line)-2])
+
+	kind := line[0]
+	text := string(line[1 : len(line)-2])
 	switch kind {
 	case '+':
 		return text, nil
@@ -220,41 +222,46 @@ func readValue(r *bufio.Reader, limit, depth int) (any, error) {
 	case '#':
 		return text == "t", nil
 	}
-	n, err := strconv.Atoi(text)
+
+	// All other kinds start with their size.
+	size, err := strconv.Atoi(text)
 	if err != nil {
 		return nil, fmt.Errorf("reply %q has no valid size", line)
 	}
 	switch kind {
 	case '$', '=':
-		if n == -1 {
+		if size == -1 {
 			return nil, nil
 		}
-		body, err := readString(r, n, limit)
+		body, err := readString(r, size, limit)
 		if kind == '=' && len(body) > 3 {
 			body = body[4:] // the format, for example "txt:"
 		}
 		return body, err
 	case '*', '~', '%':
-		if n == -1 {
+		if size == -1 {
 			return nil, nil
 		}
 		if depth == maxDepth {
 			return nil, fmt.Errorf("reply has arrays at depth %d", depth)
 		}
 		if kind != '%' {
-			return readArray(r, n, limit, depth+1)
+			return readArray(r, size, limit, depth+1)
 		}
-		pairs, err := readArray(r, 2*n, limit, depth+1)
-		all := map[string]any{}
-		for pair := range slices.Chunk(pairs, 2) {
-			all[fmt.Sprint(pair[0])] = pair[1]
-		}
-		return all, err
+		return readMap(r, size, limit, depth+1)
 	default:
 		return nil, fmt.Errorf("reply of unexpected kind %q", kind)
 	}
 }
 
+func readMap(r *bufio.Reader, size, limit, depth int) (map[string]any, error) {
+	pairs, err := readArray(r, 2*size, limit, depth)
+	all := map[string]any{}
+	for pair := range slices.Chunk(pairs, 2) {
+		all[fmt.Sprint(pair[0])] = pair[1]
+	}
+	return all, err
+}
 func readString(r *bufio.Reader, size, limit int) (string, error) {
 	if size < 0 || size > limit {
 		return "", fmt.Errorf("reply of size %d", size)

@@ -56,24 +56,16 @@ func (c *transfer) Read(p []byte) (int, error) { return c.data.Read(p) }
 
 // begin requests the data and reads up to its start.
 func (c *transfer) begin(ctx context.Context) error {
-	in := patient{ctx, c.conn, c.reader}
+	in := idleLimited{ctx, c.conn, c.reader}
 	if _, err := io.WriteString(c.conn, "PSYNC ? -1\r\n"); err != nil {
 		return err
 	}
-	line := ""
-	for !strings.HasPrefix(line, "$") {
-		var err error
-		if err = in.extend(); err != nil {
-			return err
-		}
-		if line, err = c.reader.ReadString('\n'); err != nil {
-			return err
-		}
-		line = strings.TrimSpace(line) // an empty line means that the member has not forked yet
-		if strings.HasPrefix(line, "-") {
-			return ReplyError(line[1:])
-		}
+
+	line, err := c.awaitHeader(in)
+	if err != nil {
+		return err
 	}
+
 	if mark, found := strings.CutPrefix(line, "$EOF:"); found {
 		c.data = &untilMark{in: in, mark: []byte(mark), buffer: make([]byte, 64<<10)}
 		return nil
@@ -86,21 +78,42 @@ func (c *transfer) begin(ctx context.Context) error {
 	return nil
 }
 
-// patient reads from a connection that may be silent for at most streamTimeout.
-type patient struct {
+// awaitHeader returns the line that announces the data.
+func (c *transfer) awaitHeader(in idleLimited) (string, error) {
+	for {
+		if err := in.extend(); err != nil {
+			return "", err
+		}
+		line, err := c.reader.ReadString('\n')
+		if err != nil {
+			return "", err
+		}
+
+		line = strings.TrimSpace(line) // an empty line means that the member has not forked yet
+		switch {
+		case strings.HasPrefix(line, "$"):
+			return line, nil
+		case strings.HasPrefix(line, "-"):
+			return "", ReplyError(line[1:])
+		}
+	}
+}
+
+// idleLimited reads from a connection that may be silent for at most streamTimeout.
+type idleLimited struct {
 	ctx  context.Context
 	conn net.Conn
 	in   io.Reader
 }
 
-func (p patient) extend() error {
+func (p idleLimited) extend() error {
 	if err := p.conn.SetDeadline(time.Now().Add(streamTimeout)); err != nil {
 		return err
 	}
 	return context.Cause(p.ctx) // ctx may have ended just before, and set its own deadline
 }
 
-func (p patient) Read(b []byte) (int, error) {
+func (p idleLimited) Read(b []byte) (int, error) {
 	if err := p.extend(); err != nil {
 		return 0, err
 	}

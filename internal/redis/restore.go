@@ -21,8 +21,8 @@ import (
 const (
 	restoreBatch = 4 << 20 // bytes to send before the answers are read
 	restoreKeys  = 5000    // keys to send before the answers are read
-	// restorePatience is how long a restore retries while no key arrives. A primary may be replaced in that time.
-	restorePatience = 2 * time.Minute
+	// stallTimeout is how long a restore retries while no key arrives. A primary may be replaced in that time.
+	stallTimeout = 2 * time.Minute
 	// MaxValue is the maximum size of an argument of a command in Redis, and so of a value (proto-max-bulk-len).
 	MaxValue = 512 << 20
 	// waitForReplica is how many milliseconds a replica may take to confirm a batch.
@@ -55,57 +55,65 @@ type Restorer struct {
 func (r *Restorer) Restore(ctx context.Context, file io.Reader) error {
 	r.clients = map[string]*Client{}
 	defer func() {
-		for _, c := range r.clients {
-			c.Close()
+		for _, client := range r.clients {
+			client.Close()
 		}
 	}()
+
 	entries := rdb.NewReader(file)
 	var batch []rdb.Entry
 	size := 0
 	for {
-		e, err := entries.Next()
+		entry, err := entries.Next()
 		ended := errors.Is(err, io.EOF)
 		if err != nil && !ended {
 			return err
 		}
-		// All keys of a batch are in one database.
-		if ended || size >= restoreBatch || len(batch) >= restoreKeys || len(batch) > 0 && e.DB != batch[0].DB {
+
+		otherDB := len(batch) > 0 && entry.DB != batch[0].DB // all keys of a batch are in one database
+		if ended || otherDB || size >= restoreBatch || len(batch) >= restoreKeys {
 			if err := r.send(ctx, batch); err != nil || ended {
 				return err
 			}
-			batch, size = batch[:0], 0
+			batch = batch[:0]
+			size = 0
 		}
+
 		switch {
-		case len(e.Payload) > MaxValue:
-			return fmt.Errorf("%s is too large: Redis can restore at most %d bytes", describe(e), MaxValue)
-		case e.DB != 0 && r.Primary == nil:
-			return fmt.Errorf("the file has keys in database %d, and a cluster has database 0 only", e.DB)
+		case len(entry.Payload) > MaxValue:
+			return fmt.Errorf("%s is too large: Redis can restore at most %d bytes", describe(entry), MaxValue)
+		case entry.DB != 0 && r.Primary == nil:
+			return fmt.Errorf("the file has keys in database %d, and a cluster has database 0 only", entry.DB)
 		}
-		e.Payload = slices.Clone(e.Payload)
-		batch, size = append(batch, e), size+len(e.Payload)
+		entry.Payload = slices.Clone(entry.Payload)
+		batch = append(batch, entry)
+		size += len(entry.Payload)
 	}
 }
 
 // send writes all entries, even if primaries change meanwhile.
 func (r *Restorer) send(ctx context.Context, batch []rdb.Entry) error {
 	retry := backoff.Backoff{Max: time.Second}
-	last := time.Now()
+	lastProgress := time.Now()
 	for len(batch) > 0 {
 		left, err := r.try(ctx, batch)
 		if _, ok := errors.AsType[*refused](err); ok {
 			return err
 		}
+
 		if len(left) < len(batch) {
-			last = time.Now()
+			lastProgress = time.Now()
 			retry.Reset()
 			r.Restored(countKeys(batch) - countKeys(left))
 		}
-		if len(left) > 0 && time.Since(last) > restorePatience {
-			return fmt.Errorf("no key could be written for %s: %w", restorePatience, err)
+		if len(left) > 0 && time.Since(lastProgress) > stallTimeout {
+			return fmt.Errorf("no key could be written for %s: %w", stallTimeout, err)
 		}
-		if batch = left; len(batch) == 0 {
+		batch = left
+		if len(batch) == 0 {
 			return nil
 		}
+
 		r.owners = nil // ask again
 		if err := retry.Wait(ctx); err != nil {
 			return err
@@ -142,33 +150,36 @@ func (r *Restorer) try(ctx context.Context, batch []rdb.Entry) (left []rdb.Entry
 			return batch, err
 		}
 	}
-	arrived := make([]int, len(batch)) // number of primaries that have it
-	want := make([]int, len(batch))
-	parts := map[string][]int{} // indexes in the batch, by address
-	for i, e := range batch {
+
+	want := make([]int, len(batch)) // number of primaries that must get it
+	parts := map[string][]int{}     // indexes in the batch, by address
+	for i, entry := range batch {
 		want[i] = 1
-		if e.Key == nil {
+		if entry.Key == nil {
 			want[i] = len(r.owners) // every primary has all functions
 		}
 		for address, owns := range r.owners {
-			if e.Key == nil || owns(SlotOf(e.Key)) {
+			if entry.Key == nil || owns(SlotOf(entry.Key)) {
 				parts[address] = append(parts[address], i)
 			}
 		}
 	}
+
 	var g errgroup.Group
 	results := map[string][]bool{}
 	for address, part := range parts {
 		done := make([]bool, len(part))
 		results[address] = done
-		c := r.clients[address]
-		if c == nil {
-			c = NewClient(address, r.Creds)
-			r.clients[address] = c
+		client := r.clients[address]
+		if client == nil {
+			client = NewClient(address, r.Creds)
+			r.clients[address] = client
 		}
-		g.Go(func() error { return r.restore(ctx, c, batch, part, done) })
+		g.Go(func() error { return r.restore(ctx, client, batch, part, done) })
 	}
+
 	err = g.Wait()
+	arrived := make([]int, len(batch)) // number of primaries that have it
 	for address, part := range parts {
 		for k, i := range part {
 			if results[address][k] {
@@ -176,9 +187,9 @@ func (r *Restorer) try(ctx context.Context, batch []rdb.Entry) (left []rdb.Entry
 			}
 		}
 	}
-	for i, e := range batch {
+	for i, entry := range batch {
 		if arrived[i] < want[i] {
-			left = append(left, e)
+			left = append(left, entry)
 		}
 	}
 	if err == nil && len(left) > 0 {
@@ -198,59 +209,66 @@ func (r *Restorer) ask(ctx context.Context) (Owners, error) {
 
 // restore sends a part of the batch to one primary. It sets done for the entries that this primary has now. It returns
 // a *refused if a retry would not help.
-func (r *Restorer) restore(ctx context.Context, c *Client, batch []rdb.Entry, part []int, done []bool) error {
-	if _, err := c.Do(ctx, r.preparation(batch)...); err != nil { // connects
-		return fmt.Errorf("reach Redis at %s: %w", c.address, err)
+func (r *Restorer) restore(ctx context.Context, client *Client, batch []rdb.Entry, part []int, done []bool) error {
+	if _, err := client.Do(ctx, r.preparation(batch)...); err != nil { // connects
+		return fmt.Errorf("reach Redis at %s: %w", client.address, err)
 	}
+
 	fail := func(err error) error {
-		c.Close()
+		client.Close()
 		clear(done)
-		return fmt.Errorf("write to Redis at %s: %w", c.address, err)
+		return fmt.Errorf("write to Redis at %s: %w", client.address, err)
 	}
-	if err := c.conn.SetDeadline(time.Now().Add(streamTimeout)); err != nil {
+	if err := client.conn.SetDeadline(time.Now().Add(streamTimeout)); err != nil {
 		return fail(err)
 	}
-	defer interruptible(ctx, c.conn)()
-	out := bufio.NewWriterSize(c.conn, 64<<10)
+	defer interruptible(ctx, client.conn)()
+
+	out := bufio.NewWriterSize(client.conn, 64<<10)
 	now := time.Now()
 	for _, i := range part {
 		writeCommand(out, r.command(batch[i], now)...)
 	}
-	confirms := r.Replicas && !slices.Contains(r.Alone, c.address)
+	confirms := r.Replicas && !slices.Contains(r.Alone, client.address)
 	if confirms {
 		writeCommand(out, []byte("WAIT"), []byte("1"), []byte(waitForReplica))
 	}
 	if err := out.Flush(); err != nil {
 		return fail(err)
 	}
-	var last error
+
+	var temporary error
 	for k, i := range part {
-		_, err := readReply(c.reader)
-		answer := ReplyError("")
+		_, err := readReply(client.reader)
+		var answer ReplyError
 		switch {
 		case err == nil:
 			done[k] = true
 		case !errors.As(err, &answer):
 			return fail(err)
-		case strings.HasPrefix(string(answer), "BUSYKEY"), batch[i].Key == nil && strings.HasSuffix(string(answer), "already exists"):
+		case strings.HasPrefix(string(answer), "BUSYKEY"),
+			batch[i].Key == nil && strings.HasSuffix(string(answer), "already exists"):
 			done[k] = true
 		case passing(answer):
-			last = fmt.Errorf("write to Redis at %s: %w", c.address, answer)
+			temporary = fmt.Errorf("write to Redis at %s: %w", client.address, answer)
 		default:
 			clear(done)
-			c.Close() // it still has unread answers
+			client.Close() // it still has unread answers
 			return &refused{entry: describe(batch[i]), answer: answer}
 		}
 	}
+
 	if confirms {
-		if confirmed, err := readReply(c.reader); err != nil {
+		confirmed, err := readReply(client.reader)
+		if err != nil {
 			return fail(err)
-		} else if confirmed == "0" {
+		}
+		if confirmed == "0" {
 			clear(done)
-			return fmt.Errorf("write to Redis at %s: no replica confirms it", c.address)
+			return fmt.Errorf("write to Redis at %s: no replica confirms it", client.address)
 		}
 	}
-	return last
+	return temporary
 }
 
 // preparation returns the commands that a connection needs before a batch.

@@ -96,7 +96,7 @@ func WholeState() state.State {
 	for _, a := range s.Assignments {
 		s.Units[a.Node][a.Unit] = api.UnitStatus{Name: a.Unit, Active: "active", Sub: "running", Hash: a.Hash}
 	}
-	seen := rediscluster.Sighting{
+	seen := rediscluster.Observation{
 		RedisStatus: api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 3},
 		Machines:    map[string]string{},
 	}
@@ -111,7 +111,7 @@ func WholeState() state.State {
 
 // See sets the status of the Redis Cluster.
 func See(s *state.State, st api.RedisStatus) {
-	rediscluster.Key.Set(s.Values, rediscluster.Sighting{RedisStatus: st, Machines: rediscluster.Key.In(s.Values).Machines})
+	rediscluster.Key.Set(s.Values, rediscluster.Observation{RedisStatus: st, Machines: rediscluster.Key.In(s.Values).Machines})
 }
 
 // Record returns the record of a live node.

@@ -83,7 +83,7 @@ func TestElectionWithoutControllers(t *testing.T) {
 			begun := time.Now()
 			tt.fault(primary)
 			poll.Until(t, "the replica is elected", func() error {
-				if now, err := replica.attend(); now.Role != "primary" {
+				if now, err := replica.monitor(); now.Role != "primary" {
 					return fmt.Errorf("it is not: %v", err)
 				}
 				return nil

@@ -1,4 +1,4 @@
-// Package cluster manages a Redis Cluster. Files renders the configuration of one member, Attend reports its status, and
+// Package cluster manages a Redis Cluster. Files renders the configuration of one member, Check reports its status, and
 // Keeper forms the cluster and keeps it healthy. Mover changes the number of its shards.
 //
 // Rendering and planning never talk to Redis.

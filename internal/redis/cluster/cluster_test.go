@@ -49,7 +49,7 @@ func leads(context.Context) error { return nil }
 func (c *testCluster) reconcile() (api.RedisStatus, []string) {
 	c.t.Helper()
 	for i, m := range c.members {
-		if instance, err := c.servers[m.Address].attend(); err == nil {
+		if instance, err := c.servers[m.Address].monitor(); err == nil {
 			c.members[i].Reduced = instance.Copy == api.CopyNone
 		}
 	}
@@ -218,7 +218,7 @@ func TestCluster(t *testing.T) {
 	t.Log("a primary loses its process and its disk")
 	lost := status.Shards[1].Primary
 	replica := status.Shards[1].Replicas[0]
-	before, err := c.servers[lost.Address].attend()
+	before, err := c.servers[lost.Address].monitor()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -358,7 +358,7 @@ func (c *testCluster) copied() api.RedisStatus {
 		}
 		offsets := map[int]int64{}
 		for _, m := range c.members {
-			instance, err := c.servers[m.Address].attend()
+			instance, err := c.servers[m.Address].monitor()
 			if err != nil {
 				return err
 			}
@@ -429,7 +429,7 @@ func TestNotConfirmed(t *testing.T) {
 	if !errors.Is(err, deposed) || len(done) > 0 {
 		t.Errorf("did %q, error %v", done, err)
 	}
-	if now, err := c.servers[m.Address].attend(); err != nil || now.Slots != 0 {
+	if now, err := c.servers[m.Address].monitor(); err != nil || now.Slots != 0 {
 		t.Errorf("it is %+v: %v", now, err)
 	}
 }

@@ -187,11 +187,11 @@ func TestBusAsksForNoPassword(t *testing.T) {
 	})
 }
 
-func TestAttend(t *testing.T) {
+func TestCheck(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", program.Loopback()+".1")
 	s.start()
-	got, err := s.attend()
+	got, err := s.monitor()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,23 +199,23 @@ func TestAttend(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" || len(got.NodeID) != 40 {
 		t.Errorf("blank member (-want +got):\n%s", diff)
 	}
-	if _, err := s.local.Attend(t.Context(), redis.Credentials{User: api.RedisUserAdmin, Password: "wrong"}); err == nil ||
+	if _, err := s.local.Check(t.Context(), redis.Credentials{User: api.RedisUserAdmin, Password: "wrong"}); err == nil ||
 		err.Error() != "inspect Redis at "+s.address+`: authenticate as "admin": WRONGPASS invalid username-password pair or user is disabled.` {
 		t.Errorf("with a wrong password: %v", err)
 	}
 	s.kill()
-	if _, err := s.attend(); err == nil ||
+	if _, err := s.monitor(); err == nil ||
 		err.Error() != "inspect Redis at "+s.address+": dial tcp "+s.address+": connect: connection refused" {
 		t.Errorf("of a dead member: %v", err)
 	}
-	if _, err := (&Local{Address: "127.0.0.1"}).Attend(t.Context(), adminCreds); err == nil || err.Error() != "inspect Redis: address 127.0.0.1: missing port in address" {
+	if _, err := (&Local{Address: "127.0.0.1"}).Check(t.Context(), adminCreds); err == nil || err.Error() != "inspect Redis: address 127.0.0.1: missing port in address" {
 		t.Errorf("of no address: %v", err)
 	}
 	s.start()
 	s.signal("STOP")
 	poll.Until(t, "a hung member times out soon", func() error { // the test itself may be held up
 		start := time.Now()
-		_, err := s.attend()
+		_, err := s.monitor()
 		var timeout interface{ Timeout() bool }
 		if !errors.As(err, &timeout) || !timeout.Timeout() {
 			t.Fatalf("of a hung member: %v", err)

@@ -31,7 +31,7 @@ func TestDivert(t *testing.T) {
 		})
 		poll.Until(t, "it passes the check", func() (err error) {
 			if killed {
-				_, err = s.attend()
+				_, err = s.monitor()
 			} else {
 				restore()
 			}

@@ -37,7 +37,7 @@ func TestManualExamples(t *testing.T) {
 	c.copied()
 	program.Silence(t, primary.process, primary.address)
 	poll.Until(t, "the replica is elected", func() error {
-		if now, err := replica.attend(); now.Role != "primary" {
+		if now, err := replica.monitor(); now.Role != "primary" {
 			return fmt.Errorf("it is not: %v", err)
 		}
 		return nil

@@ -18,7 +18,7 @@ import (
 //
 //   - Another member answers at the old primary's address before the others notice a failure: it came back at once and
 //     empty. The others then drop the address and stop looking.
-//   - The primary came back with less data than before. Its own node detects this from its files (Attend).
+//   - The primary came back with less data than before. Its own node detects this from its files (Check).
 //   - No replica was in sync, because each one has just restarted or was cut off. A replica that is far behind waits
 //     for the primary.
 //   - The primary runs a script that does not end. It still answers the other members.
@@ -58,49 +58,57 @@ type successor struct {
 
 // successor returns the replica that takes over the shard from an unfit primary, and when. ok is false if no replica
 // can take over, or none has to.
-func (p *picture) successor(shard int, from primary) (s successor, ok bool) {
+func (p *picture) successor(shard int, from primary) (next successor, ok bool) {
 	copies := p.copies(from.id)
 	if len(copies) == 0 {
 		return successor{}, false
 	}
-	s.Member = copies[0]
+	next.Member = copies[0]
+	replica := p.seen[next.Address]
+
 	missed := p.past.missed[from.id]
-	behind, known := p.past.behind[p.seen[s.Address].self.id]
-	patience := seconds(p.spec.MaxWait) - missed
+	behind, known := p.past.behind[replica.self.id]
 	isRecent := known && behind <= seconds(p.spec.MaxLag)
+	untilMaxWait := seconds(p.spec.MaxWait) - missed
+	electionTime := 3 * p.nodeTimeout()
+
 	switch {
 	case from.alive && p.seen[from.address].open:
 		return successor{}, false
 	case from.alive:
 		// Clients write to this primary. An old copy would lose those writes. A new leader does not know the age, but it sees
 		// that the primary misses keys, and that it has not taken writes for long.
-		s.reason = "came back with less data than before"
+		next.reason = "came back with less data than before"
 		own := p.seen[from.address]
-		return s, from.member.Reduced && (isRecent || !known && p.seen[s.Address].keys > own.keys && own.uptime <= seconds(p.spec.MaxWait))
+		seemsRecent := !known && replica.keys > own.keys && own.uptime <= seconds(p.spec.MaxWait)
+		return next, from.member.Reduced && (isRecent || seemsRecent)
 	case p.vanished(from.id):
-		s.reason = "was replaced by an empty member"
+		next.reason = "was replaced by an empty member"
 	case !p.missedByAll(from.id) && !redis.RunsScript(p.silent[from.address]): // a script lets it answer the members
 		return successor{}, false
 	case isRecent && p.isBusy(from):
-		s.reason = fmt.Sprintf("has been busy for over %v", redis.BusyLimit)
-		s.wait = redis.BusyLimit + 3*p.nodeTimeout() - missed
-		return s, true
+		next.reason = fmt.Sprintf("has been busy for over %v", redis.BusyLimit)
+		next.wait = redis.BusyLimit + electionTime - missed
+		return next, true
 	case isRecent:
-		s.reason, s.wait = "does not answer", 3*p.nodeTimeout()-missed // Redis itself is faster if it can elect one
-		return s, true
+		next.reason = "does not answer"
+		next.wait = electionTime - missed // Redis itself is faster if it can elect one
+		return next, true
 	default:
-		s.reason, s.wait = "does not answer", patience
+		next.reason = "does not answer"
+		next.wait = untilMaxWait
 	}
+
 	if len(p.silentMembers(shard)) > 0 { // one of them may be the primary itself, or have a better copy
-		s.wait = patience
+		next.wait = untilMaxWait
 	}
 	switch {
 	case !known:
-		s.lag = "the age of its copy is unknown"
+		next.lag = "the age of its copy is unknown"
 	case behind > 0:
-		s.lag = fmt.Sprintf("its copy is %v behind", behind.Round(time.Second))
+		next.lag = fmt.Sprintf("its copy is %v behind", behind.Round(time.Second))
 	}
-	return s, true
+	return next, true
 }
 
 // isBusy reports whether a primary only runs a slow command, or its process is frozen.
@@ -154,25 +162,29 @@ func (p *picture) failover() []step {
 		if !ok {
 			continue
 		}
-		if next, ok := p.successor(shard, owner); ok && next.wait <= 0 {
-			reason := fmt.Sprintf("tell %s to take over shard %d, whose primary %s %s", next, shard, p.name(owner), next.reason)
-			if next.lag != "" {
-				reason += "; " + next.lag
+		next, ok := p.successor(shard, owner)
+		if !ok || next.wait > 0 {
+			continue
+		}
+
+		reason := fmt.Sprintf("tell %s to take over shard %d, whose primary %s %s", next, shard, p.name(owner), next.reason)
+		if next.lag != "" {
+			reason += "; " + next.lag
+		}
+		mode := "FORCE"
+		switch {
+		case !p.canElect():
+			if p.takeoverObstacle(next.Member, owner) != "" {
+				continue
 			}
-			how := "FORCE"
-			switch {
-			case !p.canElect():
-				if p.takeoverObstacle(next.Member, owner) != "" {
-					continue
-				}
-				how, reason = "TAKEOVER", reason+"; too few primaries are left for an election"
-			case !p.electable(next.Member, owner.id):
-				how = "TAKEOVER"
-			}
-			s := step{next.Address, redis.Command{"CLUSTER", "FAILOVER", how}, reason}
-			if !slices.ContainsFunc(steps, func(other step) bool { return other.address == s.address }) {
-				steps = append(steps, s)
-			}
+			mode = "TAKEOVER"
+			reason += "; too few primaries are left for an election"
+		case !p.electable(next.Member, owner.id):
+			mode = "TAKEOVER"
+		}
+
+		if !slices.ContainsFunc(steps, func(other step) bool { return other.address == next.Address }) {
+			steps = append(steps, step{next.Address, redis.Command{"CLUSTER", "FAILOVER", mode}, reason})
 		}
 	}
 	return steps
@@ -280,34 +292,42 @@ func (p *picture) balance() []step {
 // lopsided finds the primary that balance moves, and the replica that replaces it. It prefers the choice of
 // firstPrimaries. But if one other move is enough, the other shards are left alone.
 func (p *picture) lopsided() (from, to Member, ok bool) {
-	if !p.formed || p.resharding() != nil || len(p.blockers()) > 0 || len(p.memberProblems()) > 0 || len(p.shardProblems()) > 0 || len(p.disagreements()) > 0 {
+	if !p.formed || p.resharding() != nil || len(p.blockers()) > 0 ||
+		len(p.memberProblems()) > 0 || len(p.shardProblems()) > 0 || len(p.disagreements()) > 0 {
 		return from, to, false
 	}
+
 	home := firstPrimaries(p.members)
-	now := map[int]Member{}
+	current := map[int]Member{}
 	for shard := range home {
 		owner, _ := p.primaryOf(shard)
 		if owner.member.Shard != shard {
 			return from, to, false
 		}
-		now[shard] = owner.member
+		current[shard] = owner.member
 	}
-	if !crowded(now, home) {
+	if !crowded(current, home) {
 		return from, to, false
 	}
+
+	// One move may be enough.
 	away := func(m Member) bool { return m != home[m.Shard] }
 	for _, m := range slices.Concat(slices.DeleteFunc(slices.Clone(p.members), away), p.members) {
-		moved := maps.Clone(now)
+		moved := maps.Clone(current)
 		moved[m.Shard] = m
 		if !crowded(moved, home) {
-			return now[m.Shard], m, true
+			return current[m.Shard], m, true
 		}
 	}
-	zones, nodes := crowds(now)
+
+	// Otherwise, the primary in the largest crowd returns to its first member.
+	zones, nodes := crowds(current)
 	crowd := func(m Member) int { return zones[m.Zone] + nodes[m.Node] }
 	for shard := 1; shard <= p.shards(); shard++ {
-		if m, moves := now[shard]; moves && m != home[shard] && (!ok || crowd(m) > crowd(from)) {
-			from, to, ok = m, home[shard], true
+		if m, moves := current[shard]; moves && m != home[shard] && (!ok || crowd(m) > crowd(from)) {
+			from = m
+			to = home[shard]
+			ok = true
 		}
 	}
 	return from, to, ok

@@ -66,11 +66,14 @@ const longestGap = time.Minute
 // recall records which primaries are fit and which replicas are in sync. It returns what is known about the others.
 func (k *Keeper) recall(p *picture, now time.Time) past {
 	if k.copies == nil || now.Sub(k.looked) > longestLook { // a replica may have fallen behind meanwhile
-		k.copies, k.fit, k.hidden = map[string]*progress{}, map[string]time.Time{}, map[string]time.Time{}
+		k.copies = map[string]*progress{}
+		k.fit = map[string]time.Time{}
+		k.hidden = map[string]time.Time{}
 	}
 	if now.Sub(k.looked) > longestGap {
 		k.unfit = nil
 	}
+
 	// A controller that was stopped itself must not count that time against the members.
 	passed := min(now.Sub(k.looked), longestLook)
 	out := past{missed: map[string]time.Duration{}, behind: map[string]time.Duration{}}
@@ -79,6 +82,7 @@ func (k *Keeper) recall(p *picture, now time.Time) past {
 		if !ok {
 			continue
 		}
+
 		if owner.alive && p.seen[owner.address].open {
 			k.fit[owner.id] = now
 		} else {
@@ -91,21 +95,24 @@ func (k *Keeper) recall(p *picture, now time.Time) past {
 			out.missed[owner.id] = 0
 			delete(k.fit, owner.id)
 		}
-		for _, m := range p.followers(owner.id) {
-			o := p.seen[m.Address]
-			if k.copies[o.self.id] == nil {
-				k.copies[o.self.id] = &progress{}
+
+		for _, member := range p.followers(owner.id) {
+			replica := p.seen[member.Address]
+			if k.copies[replica.self.id] == nil {
+				k.copies[replica.self.id] = &progress{}
 			}
-			c := k.copies[o.self.id]
-			if owner.alive && o.linkUp {
-				c.look(now, p.seen[owner.address].offset, o.offset)
+			tracked := k.copies[replica.self.id]
+			if owner.alive && replica.linkUp {
+				tracked.look(now, p.seen[owner.address].offset, replica.offset)
 			}
-			if last, known := k.fit[owner.id]; known && !c.synced.IsZero() {
-				out.behind[o.self.id] = max(0, last.Sub(c.synced))
+			if last, known := k.fit[owner.id]; known && !tracked.synced.IsZero() {
+				out.behind[replica.self.id] = max(0, last.Sub(tracked.synced))
 			}
 		}
 	}
-	k.unfit, k.looked = out.missed, now
+
+	k.unfit = out.missed
+	k.looked = now
 	return out
 }
 

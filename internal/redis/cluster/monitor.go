@@ -139,12 +139,12 @@ func (s *setting) change(ctx context.Context, c *redis.Client, o observation, on
 // copies.
 const recent = 5 * time.Second
 
-// Attend returns the member's current status, without its shard. It lets the member serve copies once it has a complete
+// Check returns the member's current status, without its shard. It lets the member serve copies once it has a complete
 // one. While that copy is also recent, it lets the member take over from a primary that has failed.
 //
-// Attend fails after one second without an answer. If it returns both an instance and an
-// error, the error is only about the copy.
-func (l *Local) Attend(ctx context.Context, creds redis.Credentials) (api.RedisInstance, error) {
+// Check fails after one second without an answer. If it returns both an instance and an error, the error is only about
+// the copy.
+func (l *Local) Check(ctx context.Context, creds redis.Credentials) (api.RedisInstance, error) {
 	_, portText, err := net.SplitHostPort(l.Address)
 	if err != nil {
 		return api.RedisInstance{}, fmt.Errorf("inspect Redis: %w", err)
@@ -153,34 +153,53 @@ func (l *Local) Attend(ctx context.Context, creds redis.Credentials) (api.RedisI
 	if err != nil {
 		return api.RedisInstance{}, fmt.Errorf("inspect Redis at %s: port %q is not a number", l.Address, portText)
 	}
-	c := l.own.Reuse(l.Address, creds)
+
+	client := l.own.Reuse(l.Address, creds)
 	before, log, filesErr := storedIn(l.Folder)
-	o, err := observe(ctx, c)
+	seen, err := observe(ctx, client)
 	if err != nil {
 		return api.RedisInstance{}, fmt.Errorf("inspect Redis at %s: %w", l.Address, err)
 	}
 	l.flush(log, time.Now())
+
 	instance := api.RedisInstance{
-		Port: port, NodeID: o.self.id, Role: "primary", State: o.state, Offset: o.offset, Used: o.used, Data: o.data, Slots: countSlots(o.self.slots), Copy: api.CopyUnknown,
-		Direct: l.hosts != setting{o.run, true},
+		Port:   port,
+		NodeID: seen.self.id,
+		Role:   "primary",
+		State:  seen.state,
+		Offset: seen.offset,
+		Used:   seen.used,
+		Data:   seen.data,
+		Slots:  countSlots(seen.self.slots),
+		Copy:   api.CopyUnknown,
+		Direct: l.hosts != setting{seen.run, true},
 	}
-	if !o.self.primary {
-		instance.Role, instance.PrimaryID, instance.LinkUp = "replica", o.self.primaryID, o.linkUp
+	if !seen.self.primary {
+		instance.Role = "replica"
+		instance.PrimaryID = seen.self.primaryID
+		instance.LinkUp = seen.linkUp
 	}
-	if err = filesErr; err == nil {
-		instance.Copy, err = attend(ctx, c, o, l.Folder, before)
+
+	err = filesErr
+	if err == nil {
+		instance.Copy, err = checkCopy(ctx, client, seen, l.Folder, before)
 	}
 	if err != nil {
 		return instance, fmt.Errorf("compare the copy of Redis at %s with its files: %w", l.Address, err)
 	}
-	if !o.self.primary {
+
+	if !seen.self.primary {
 		whole := instance.Copy == api.CopyDisk || instance.Copy == api.CopyMemory
-		if err := l.judge(ctx, c, o, whole, time.Now()); err != nil {
+		if err := l.judge(ctx, client, seen, whole, time.Now()); err != nil {
 			return instance, fmt.Errorf("find out how old the copy of Redis at %s is: %w", l.Address, err)
 		}
 	}
+
 	now := time.Now()
-	if err := errors.Join(l.show(ctx, c, o), l.admit(ctx, c, o, instance.Copy != api.CopyNone, now), l.endDiversion(ctx, c, now)); err != nil {
+	showErr := l.show(ctx, client, seen)
+	admitErr := l.admit(ctx, client, seen, instance.Copy != api.CopyNone, now)
+	diversionErr := l.endDiversion(ctx, client, now)
+	if err := errors.Join(showErr, admitErr, diversionErr); err != nil {
 		return instance, fmt.Errorf("change the settings of Redis at %s: %w", l.Address, err)
 	}
 	return instance, nil
@@ -188,10 +207,13 @@ func (l *Local) Attend(ctx context.Context, creds redis.Credentials) (api.RedisI
 
 // show lets the member send clients to the hosts that the members announce, as soon as all of them announce one. Redis itself would
 // send clients nowhere if it does not know the host of a shard.
-func (l *Local) show(ctx context.Context, c *redis.Client, o observation) error {
-	all := o.self.host != "" && !slices.ContainsFunc(o.nodes, func(n node) bool { return len(n.slots) > 0 && n.host == "" })
-	kind := map[bool]string{true: "hostname", false: "ip"}[all]
-	return l.hosts.change(ctx, c, o, all, redis.Command{"CONFIG", "SET", endpointType, kind})
+func (l *Local) show(ctx context.Context, client *redis.Client, seen observation) error {
+	all := seen.self.host != "" && !slices.ContainsFunc(seen.nodes, func(n node) bool { return len(n.slots) > 0 && n.host == "" })
+	kind := "ip"
+	if all {
+		kind = "hostname"
+	}
+	return l.hosts.change(ctx, client, seen, all, redis.Command{"CONFIG", "SET", endpointType, kind})
 }
 
 // admitTime is how long replicas may ask a member for a copy that it does not have.
@@ -199,89 +221,92 @@ const admitTime = 5 * time.Second
 
 // admit keeps replicas from logging in while the member has no complete copy for them. Redis repeats a rejected request for a copy
 // hundreds of times a second, but a rejected login only once.
-func (l *Local) admit(ctx context.Context, c *redis.Client, o observation, serves bool, now time.Time) error {
-	if serves || l.admits.run != o.run {
+func (l *Local) admit(ctx context.Context, client *redis.Client, seen observation, serves bool, now time.Time) error {
+	if serves || l.admits.run != seen.run {
 		l.served = now
 	}
 	on := now.Sub(l.served) < admitTime
-	return l.admits.change(ctx, c, o, on, redis.Command{"ACL", "SETUSER", api.RedisUserReplication, map[bool]string{true: "on", false: "off"}[on]})
+	return l.admits.change(ctx, client, seen, on, redis.Command{"ACL", "SETUSER", api.RedisUserReplication, map[bool]string{true: "on", false: "off"}[on]})
 }
 
 // judge lets a replica take over by itself if its copy is complete and recent, and its primary is not just busy. Redis
 // is not strict enough: it takes any data from the primary for a recent copy, even the first piece of what the replica
 // missed.
-func (l *Local) judge(ctx context.Context, c *redis.Client, o observation, whole bool, now time.Time) error {
-	if o.alone() { // cut off: the state of the primary is unknown
+func (l *Local) judge(ctx context.Context, client *redis.Client, seen observation, whole bool, now time.Time) error {
+	if seen.alone() { // cut off: the state of the primary is unknown
 		l.fit = setting{}
-		return l.permit(ctx, c, o, false)
+		return l.permit(ctx, client, seen, false)
 	}
 
 	// Other members only tell what they last heard from the primary. After this machine hung, that may be old.
-	missed := o.misses(o.self.primaryID)
-	offset, responds := l.watch.ask(ctx, l.primary.Reuse(o.primary(), c.Credentials()), now)
-	if responds && o.linkUp && !missed {
-		l.copy.look(now, offset, o.offset)
+	missed := seen.misses(seen.self.primaryID)
+	offset, responds := l.watch.ask(ctx, l.primary.Reuse(seen.primary(), client.Credentials()), now)
+	if responds && seen.linkUp && !missed {
+		l.copy.look(now, offset, seen.offset)
 	}
 
 	age := now.Sub(l.copy.synced) - l.watch.idle // a busy primary takes no writes
 	fit := age < recent
 	if missed { // decide by how recent its copy was before
-		fit = l.fit == (setting{o.run, true}) && age < 2*recent
+		fit = l.fit == (setting{seen.run, true}) && age < 2*recent
 	}
-	l.fit = setting{o.run, whole && fit}
-	return l.permit(ctx, c, o, l.fit.on && l.watch.mayBeReplaced(missed, now))
+	l.fit = setting{seen.run, whole && fit}
+	return l.permit(ctx, client, seen, l.fit.on && l.watch.mayBeReplaced(missed, now))
 }
 
 // permit allows or forbids the replica to take over by itself.
-func (l *Local) permit(ctx context.Context, c *redis.Client, o observation, allow bool) error {
-	return l.elects.change(ctx, c, o, allow, allowElection(allow))
+func (l *Local) permit(ctx context.Context, client *redis.Client, seen observation, allow bool) error {
+	return l.elects.change(ctx, client, seen, allow, allowElection(allow))
 }
 
 // misses reports whether the member does not hear from the ID.
-func (o observation) misses(id string) bool {
-	return slices.ContainsFunc(o.nodes, func(n node) bool { return n.id == id && n.failing })
+func (seen observation) misses(id string) bool {
+	return slices.ContainsFunc(seen.nodes, func(n node) bool { return n.id == id && n.failing })
 }
 
 // alone reports whether the member hears from no primary on another machine.
-func (o observation) alone() bool {
-	host, _, _ := net.SplitHostPort(o.self.address)
-	return !slices.ContainsFunc(o.nodes, func(n node) bool {
+func (seen observation) alone() bool {
+	host, _, _ := net.SplitHostPort(seen.self.address)
+	return !slices.ContainsFunc(seen.nodes, func(n node) bool {
 		other, _, _ := net.SplitHostPort(n.address)
 		return len(n.slots) > 0 && other != host && !n.failing
 	})
 }
 
 // primary returns the address of a replica's primary.
-func (o observation) primary() string {
-	return o.node(o.self.primaryID).address
+func (seen observation) primary() string {
+	return seen.node(seen.self.primaryID).address
 }
 
-// attend lets the member serve copies if it has a complete one, and notes which files hold it. It returns where the
+// checkCopy lets the member serve copies if it has a complete one, and notes which files hold it. It returns where the
 // copy is (api.CopyDisk …). before are the files just before the member was observed.
-func attend(ctx context.Context, c *redis.Client, o observation, folder string, before stored) (string, error) {
+func checkCopy(ctx context.Context, client *redis.Client, seen observation, folder string, before stored) (string, error) {
 	path := filepath.Join(folder, noteFile)
 	note, err := readNote(path)
 	if err != nil {
 		return api.CopyUnknown, err
 	}
+
 	same := before.includes(note)
-	if !o.open && o.logs && (same || o.copied()) {
-		if _, err := c.Do(ctx, openCommand()); err != nil {
+	if !seen.open && seen.logs && (same || seen.copied()) {
+		if _, err := client.Do(ctx, openCommand()); err != nil {
 			return api.CopyUnknown, err
 		}
-		o.open = true
+		seen.open = true
 	}
+
 	switch {
-	case !o.open:
+	case !seen.open:
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return api.CopyUnknown, err
 		}
 		return api.CopyNone, nil
-	case before == note, same && !o.logged: // nothing changed, or Redis is rewriting the log of the same copy
+	case before == note, same && !seen.logged: // nothing changed, or Redis is rewriting the log of the same copy
 		return api.CopyDisk, nil
-	case !o.logged:
+	case !seen.logged:
 		return api.CopyMemory, nil
 	}
+
 	// The files hold the member's data if they were the same before and after it was observed.
 	if after, _, err := storedIn(folder); err != nil || after != before {
 		return api.CopyMemory, err

@@ -38,7 +38,7 @@ func (s *server) copyOf(want string) api.RedisInstance {
 	s.t.Helper()
 	var got api.RedisInstance
 	poll.Until(s.t, fmt.Sprintf("%s has its copy: %s", s.address, want), func() (err error) {
-		if got, err = s.attend(); err == nil && got.Copy != want {
+		if got, err = s.monitor(); err == nil && got.Copy != want {
 			err = fmt.Errorf("it says %q", got.Copy)
 		}
 		return err
@@ -54,10 +54,10 @@ func TestWithoutControllers(t *testing.T) {
 	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
 	follows := func(replica, primary *server) func() error {
 		return func() error {
-			if _, err := primary.attend(); err != nil {
+			if _, err := primary.monitor(); err != nil {
 				return err
 			}
-			if got, err := replica.attend(); err != nil || !got.LinkUp {
+			if got, err := replica.monitor(); err != nil || !got.LinkUp {
 				return fmt.Errorf("%+v: %w", got, err)
 			}
 			return nil
@@ -90,14 +90,14 @@ func TestWithoutControllers(t *testing.T) {
 		t.Errorf("the primary is another member now: %+v", got)
 	}
 	poll.Until(t, "the replica misses its primary", func() error {
-		if got, err := replica.attend(); err != nil || got.LinkUp {
+		if got, err := replica.monitor(); err != nil || got.LinkUp {
 			return fmt.Errorf("%+v: %w", got, err)
 		}
 		return nil
 	})
 	asked, at := "", time.Now()
 	poll.Until(t, "the replica no longer asks for a copy all the time", func() error {
-		if _, err := primary.attend(); err != nil {
+		if _, err := primary.monitor(); err != nil {
 			return err
 		}
 		stats, err := primary.as(adminCreds).Info(t.Context(), "commandstats").Result()
@@ -156,7 +156,7 @@ func TestHalfACopy(t *testing.T) {
 	for time.Since(hung) < 5*time.Second { // the fault lasts ten node timeouts, and longer than MaxWait
 		status, _ = c.reconcile()
 		problems = status.Problems
-		if got, err := replica.attend(); err == nil && (got.Role != "replica" || got.Copy != api.CopyNone) {
+		if got, err := replica.monitor(); err == nil && (got.Role != "replica" || got.Copy != api.CopyNone) {
 			t.Fatalf("after %v the half copy is %+v", time.Since(hung), got)
 		}
 	}
@@ -217,7 +217,7 @@ func TestOldCopyWaits(t *testing.T) {
 	replica.signal("CONT")
 	var problems, done []string
 	poll.Until(t, "the replica takes over", func() error {
-		if _, err := replica.attend(); err != nil {
+		if _, err := replica.monitor(); err != nil {
 			return err
 		}
 		now, steps := c.reconcile()

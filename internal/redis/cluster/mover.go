@@ -46,32 +46,40 @@ func (m Mover) Move(ctx context.Context) (more bool, err error) {
 	s := newSession(m.Members, m.Admin)
 	defer s.close(ctx)
 	retry := backoff.Backoff{Min: 2 * time.Millisecond, Max: repairPause}
-	for begun := time.Now(); ; {
+	begun := time.Now()
+
+	for {
 		seen, silent := observeAll(ctx, s.admins)
 		p := draw(m.Spec, m.Members, seen, silent)
-		next, b := p.nextTask()
-		if next == taskBegin && m.Hold {
-			next = taskWait
+		task, batch := p.nextTask()
+		if task == taskBegin && m.Hold {
+			task = taskWait
 		}
-		if next != taskWait {
+
+		if task != taskWait {
 			if err := m.Confirm(ctx); err != nil {
 				return true, fmt.Errorf("confirm that this controller leads: %w", err)
 			}
-			if news, err := s.login(ctx, p, slices.Concat(p.shard(b.from), p.shard(b.to), p.surplus)); err != nil {
+			involved := slices.Concat(p.shard(batch.from), p.shard(batch.to), p.surplus)
+			newLogin, err := s.login(ctx, p, involved)
+			if err != nil {
 				return true, err
-			} else if news { // another mover may have worked until now
+			}
+			if newLogin { // another mover may have worked until now
 				continue
 			}
-			if err := s.perform(ctx, p, next, b); err != nil {
+			if err := s.perform(ctx, p, task, batch); err != nil {
 				return true, err
 			}
 		}
-		if next != taskWait && next != taskRepair {
+
+		if task != taskWait && task != taskRepair {
 			retry.Reset()
 		} else if err := retry.Wait(ctx); err != nil {
 			return true, err
 		}
-		if r := p.resharding(); r == nil || r.Emptied {
+
+		if resharding := p.resharding(); resharding == nil || resharding.Emptied {
 			return false, nil
 		}
 		if time.Since(begun) > moveTime {

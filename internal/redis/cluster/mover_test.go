@@ -246,7 +246,7 @@ func (h halfSlot) fail(wipe bool, sides ...side) {
 	poll.Until(h.t, "the replicas take over", func() error {
 		st, _ := h.reconcile()
 		for _, s := range sides {
-			if now, err := h.servers[s.replicas[0].Address()].attend(); err != nil || now.Role != "primary" || now.State != "ok" {
+			if now, err := h.servers[s.replicas[0].Address()].monitor(); err != nil || now.Role != "primary" || now.State != "ok" {
 				return fmt.Errorf("%v: %q", err, st.Problems)
 			}
 		}

@@ -61,12 +61,14 @@ func parseNode(line string) (node, error) {
 	if len(fields) < 8 {
 		return node{}, fmt.Errorf("%d fields, want at least 8", len(fields))
 	}
+
 	n := node{id: fields[0], unlinked: fields[7] == "disconnected"}
 	address, rest, _ := strings.Cut(fields[1], "@")
 	_, n.host, _ = strings.Cut(rest, ",")
 	if a, err := netip.ParseAddrPort(address); err == nil && a.Port() != 0 {
 		n.address = a.String()
 	}
+
 	for flag := range strings.SplitSeq(fields[2], ",") {
 		switch flag {
 		case "myself":
@@ -81,6 +83,7 @@ func parseNode(line string) (node, error) {
 			n.failing = true
 		}
 	}
+
 	if fields[3] != "-" {
 		n.primaryID = fields[3]
 	}
@@ -88,18 +91,20 @@ func parseNode(line string) (node, error) {
 	if n.epoch, err = strconv.ParseUint(fields[6], 10, 64); err != nil {
 		return node{}, fmt.Errorf("config epoch %q is not a number", fields[6])
 	}
+
 	for _, field := range fields[8:] {
 		slots, peer, leaving := strings.Cut(strings.Trim(field, "[]"), "->-")
 		if !leaving {
 			slots, peer, _ = strings.Cut(slots, "-<-")
 		}
-		switch r, err := parseRange(slots); {
-		case err != nil:
+		span, err := parseRange(slots)
+		if err != nil {
 			return node{}, err
-		case peer != "":
-			n.marks = append(n.marks, mark{r.first, leaving, peer})
-		default:
-			n.slots = append(n.slots, r)
+		}
+		if peer != "" {
+			n.marks = append(n.marks, mark{span.first, leaving, peer})
+		} else {
+			n.slots = append(n.slots, span)
 		}
 	}
 	return n, nil

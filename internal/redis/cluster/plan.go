@@ -131,6 +131,7 @@ func (p *picture) forget() []step {
 	if _, open := p.openBatch(); open { // a source would also forget that its slots are moving there
 		return nil
 	}
+
 	joined := p.joined()
 	dead := map[string]bool{} // false: it must be kept
 	for _, m := range joined {
@@ -143,6 +144,7 @@ func (p *picture) forget() []step {
 			dead[n.id] = (gone || !known) && len(n.slots) == 0 && (n.failing || n.address == "")
 		}
 	}
+
 	var steps []step
 	for _, m := range joined {
 		for _, n := range p.seen[m.Address].nodes {

@@ -35,7 +35,7 @@ func TestPlanInAnyOrder(t *testing.T) {
 				case n < 80:
 					w.nodes[w.address()].save()
 				case n < 88:
-					w.nodes[w.address()].attend()
+					w.nodes[w.address()].monitor()
 				default:
 					w.patient = w.rand.IntN(20) == 0
 					for _, s := range w.picture().plan() {

@@ -47,41 +47,47 @@ func (k *Keeper) Reconcile(
 			clients[m.Address] = c
 		}
 	}
+
 	var done []string
-	var last []step
+	var lastSteps []step
 	started := time.Now()
 	for round := range rounds {
-		looked := time.Now()
+		observedAt := time.Now()
 		seen, silent := k.observeAll(ctx, clients)
 		if err := ctx.Err(); err != nil {
 			return api.RedisStatus{}, done, fmt.Errorf("observe the Redis Cluster: %w", err)
 		}
+
 		now := time.Now()
 		p := k.look(spec, members, seen, silent, now)
 		steps := k.due(p, p.plan(), now)
 		// The last steps need time to take effect, and in a large cluster every round takes long.
-		if len(steps) == 0 || reflect.DeepEqual(steps, last) || round > 0 && time.Since(started) > roundsTime {
+		if len(steps) == 0 || reflect.DeepEqual(steps, lastSteps) || round > 0 && time.Since(started) > roundsTime {
 			return p.status(), done, nil
 		}
+
 		if err := confirm(ctx); err != nil {
 			return p.status(), done, fmt.Errorf("confirm that this controller leads: %w", err)
 		}
-		last = steps
-		restore := divert(ctx, creds, handingOver(steps, seen)...)
-		more, err := execute(ctx, clients, steps, looked.Add(fresh))
-		if time.Since(looked) > fresh {
-			last = nil // some may not have been sent
+		lastSteps = steps
+		targets := handingOver(steps, seen)
+		restore := divert(ctx, creds, targets...)
+		reasons, err := execute(ctx, clients, steps, observedAt.Add(fresh))
+		if time.Since(observedAt) > fresh {
+			lastSteps = nil // some may not have been sent
 		}
 		restore()
-		for _, what := range more {
-			if !slices.Contains(done, what) {
-				done = append(done, what)
+
+		for _, reason := range reasons {
+			if !slices.Contains(done, reason) {
+				done = append(done, reason)
 			}
 		}
 		if err != nil {
 			return p.status(), done, err
 		}
 	}
+
 	seen, silent := k.observeAll(ctx, clients)
 	return k.look(spec, members, seen, silent, time.Now()).status(), done, nil
 }
@@ -115,7 +121,8 @@ func observeAll(ctx context.Context, clients map[string]*redis.Client) (seen map
 		mu    sync.Mutex
 		group sync.WaitGroup
 	)
-	seen, silent = map[string]observation{}, map[string]error{}
+	seen = map[string]observation{}
+	silent = map[string]error{}
 	for address, c := range clients {
 		group.Go(func() {
 			o, err := observe(ctx, c)
@@ -142,28 +149,33 @@ var errUnsent = errors.New("not sent")
 // a large cluster would take minutes otherwise.
 func execute(ctx context.Context, clients map[string]*redis.Client, steps []step, deadline time.Time) ([]string, error) {
 	errs := make([]error, len(steps))
-	for first, next := 0, 0; first < len(steps); first = next {
-		own := map[string][]int{} // steps by address
-		for next = first; next < len(steps) && steps[next].kind() == steps[first].kind(); next++ {
-			own[steps[next].address] = append(own[steps[next].address], next)
-			errs[next] = errUnsent
+	for first := 0; first < len(steps); {
+		byAddress := map[string][]int{} // indexes of steps
+		end := first
+		for ; end < len(steps) && steps[end].kind() == steps[first].kind(); end++ {
+			address := steps[end].address
+			byAddress[address] = append(byAddress[address], end)
+			errs[end] = errUnsent
 		}
+
 		var group sync.WaitGroup
-		for address, todo := range own {
+		for address, indexes := range byAddress {
 			group.Go(func() {
-				for _, i := range todo {
+				for _, i := range indexes {
 					if time.Now().After(deadline) {
 						return
 					}
 					_, errs[i] = clients[address].Do(ctx, steps[i].command)
-					if reply := redis.ReplyError(""); errs[i] != nil && !errors.As(errs[i], &reply) {
+					if errs[i] != nil && !errors.As(errs[i], new(redis.ReplyError)) {
 						return // the next one would time out as well
 					}
 				}
 			})
 		}
 		group.Wait()
+		first = end
 	}
+
 	var done []string
 	var failed []error
 	for i, s := range steps {
@@ -171,7 +183,8 @@ func execute(ctx context.Context, clients map[string]*redis.Client, steps []step
 		case errs[i] == nil && s.reason != "" && !slices.Contains(done, s.reason):
 			done = append(done, s.reason)
 		case errs[i] != nil && errs[i] != errUnsent:
-			failed = append(failed, fmt.Errorf("%s: %s on %s: %w", cmp.Or(s.reason, "update the other members"), strings.Join(s.command, " "), s.address, errs[i]))
+			purpose := cmp.Or(s.reason, "update the other members")
+			failed = append(failed, fmt.Errorf("%s: %s on %s: %w", purpose, strings.Join(s.command, " "), s.address, errs[i]))
 		}
 	}
 	return done, errors.Join(failed...)

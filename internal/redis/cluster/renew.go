@@ -45,7 +45,7 @@ func Renew(ctx context.Context, address string, creds redis.Credentials, files [
 			}
 		}
 	}
-	commands = append(commands, redis.Command{"CONFIG", "SET", announceHost, host}) // Attend decides when clients learn it
+	commands = append(commands, redis.Command{"CONFIG", "SET", announceHost, host}) // Check decides when clients learn it
 	if _, err := redis.Once(ctx, address, creds, commands...); err != nil {
 		return fmt.Errorf("change the settings of Redis at %s: %w", address, err)
 	}

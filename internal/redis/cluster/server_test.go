@@ -114,7 +114,7 @@ func (s *server) start() {
 		}
 	})
 	poll.Until(s.t, s.address+" answers", func() error {
-		_, err := s.attend()
+		_, err := s.monitor()
 		if err != nil {
 			log, _ := os.ReadFile(s.log)
 			return fmt.Errorf("%w\n%s", err, log)
@@ -123,12 +123,12 @@ func (s *server) start() {
 	})
 }
 
-// attend does what the node of the server does.
-func (s *server) attend() (api.RedisInstance, error) {
+// monitor does what the node of the server does.
+func (s *server) monitor() (api.RedisInstance, error) {
 	if s.local == nil {
 		s.local = &Local{Address: s.address, Folder: s.data}
 	}
-	return s.local.Attend(s.t.Context(), adminCreds)
+	return s.local.Check(s.t.Context(), adminCreds)
 }
 
 // kill kills the server like the end of its container does. This includes the children that write files, which also

@@ -115,30 +115,32 @@ func (p *picture) memberProblems() []string {
 	if !p.formed {
 		return nil
 	}
+
 	var out []string
 	joined := p.joined()
-	for _, m := range p.members {
-		o, ok := p.answers(m)
-		target, owned := p.primaryOf(m.Shard)
-		if o.stuck != "" {
-			out = append(out, p.stuck(m, o))
+	for _, member := range p.members {
+		seen, answers := p.answers(member)
+		target, owned := p.primaryOf(member.Shard)
+		if seen.stuck != "" {
+			out = append(out, p.stuck(member, seen))
 		}
+
 		switch {
-		case !ok:
-			out = append(out, fmt.Sprintf("%s does not respond: %v", m, p.silent[m.Address]))
-		case !slices.Contains(joined, m) && o.keys > 0:
-			out = append(out, fmt.Sprintf("%s has %d keys but is not in the cluster; devctl does not change it", m, o.keys))
-		case !slices.Contains(joined, m):
-			out = append(out, fmt.Sprintf("%s has not joined the cluster yet", m))
-		case owned && target.id == o.self.id && target.alive && !o.open && m.Reduced:
-			out = append(out, p.reduced(m, target))
-		case !owned || !target.alive || target.id == o.self.id:
-		case o.self.primary && o.keys > 0:
-			out = append(out, fmt.Sprintf("%s is a second primary next to %s and has %d keys; devctl does not change it", m, target.member, o.keys))
-		case o.keys > 0 && target.keys == 0 && !p.inSync(m, target):
-			out = append(out, fmt.Sprintf("%s has %d keys, but its primary %s has none; nothing is changed", m, o.keys, target.member))
-		case !p.inSync(m, target):
-			out = append(out, fmt.Sprintf("%s is not in sync with %s yet", m, target.member))
+		case !answers:
+			out = append(out, fmt.Sprintf("%s does not respond: %v", member, p.silent[member.Address]))
+		case !slices.Contains(joined, member) && seen.keys > 0:
+			out = append(out, fmt.Sprintf("%s has %d keys but is not in the cluster; devctl does not change it", member, seen.keys))
+		case !slices.Contains(joined, member):
+			out = append(out, fmt.Sprintf("%s has not joined the cluster yet", member))
+		case owned && target.id == seen.self.id && target.alive && !seen.open && member.Reduced:
+			out = append(out, p.reduced(member, target))
+		case !owned || !target.alive || target.id == seen.self.id:
+		case seen.self.primary && seen.keys > 0:
+			out = append(out, fmt.Sprintf("%s is a second primary next to %s and has %d keys; devctl does not change it", member, target.member, seen.keys))
+		case seen.keys > 0 && target.keys == 0 && !p.inSync(member, target):
+			out = append(out, fmt.Sprintf("%s has %d keys, but its primary %s has none; nothing is changed", member, seen.keys, target.member))
+		case !p.inSync(member, target):
+			out = append(out, fmt.Sprintf("%s is not in sync with %s yet", member, target.member))
 		}
 	}
 	return out
@@ -192,16 +194,18 @@ func (p *picture) shardProblems() []string {
 
 // outage describes how a shard without a working primary gets a new one.
 func (p *picture) outage(shard int, owner primary) string {
-	what := fmt.Sprintf("shard %d (slots %s): its primary %s is gone", shard, formatSlots(owner.slots), p.at(owner.address))
-	if p.vanished(owner.id) {
-		what = fmt.Sprintf("shard %d (slots %s): its primary %.8s was replaced by an empty member", shard, formatSlots(owner.slots), owner.id)
+	cause := p.at(owner.address) + " is gone"
+	switch {
+	case p.isBusy(owner):
+		cause = p.at(owner.address) + " is busy"
+	case p.vanished(owner.id):
+		cause = fmt.Sprintf("%.8s was replaced by an empty member", owner.id)
 	}
-	if p.isBusy(owner) {
-		what = fmt.Sprintf("shard %d (slots %s): its primary %s is busy", shard, formatSlots(owner.slots), p.at(owner.address))
-		if p.past.missed[owner.id] < redis.BusyLimit {
-			return what + fmt.Sprintf(", and keeps its role for %v", redis.BusyLimit)
-		}
+	what := fmt.Sprintf("shard %d (slots %s): its primary %s", shard, formatSlots(owner.slots), cause)
+	if p.isBusy(owner) && p.past.missed[owner.id] < redis.BusyLimit {
+		return what + fmt.Sprintf(", and keeps its role for %v", redis.BusyLimit)
 	}
+
 	silent := p.silentMembers(shard)
 	copies := p.copies(owner.id)
 	if len(copies) == 0 {
@@ -214,14 +218,18 @@ func (p *picture) outage(shard int, owner primary) string {
 		}
 		return what
 	}
-	switch next, chosen := p.successor(shard, owner); {
+
+	next, chosen := p.successor(shard, owner)
+	switch {
 	case chosen && next.wait <= 0:
 		return what + fmt.Sprintf("; %s has its keys and takes over now", next)
 	case !chosen || next.lag == "" && !p.vanished(owner.id):
 		return what + fmt.Sprintf("; %s is about to take over", copies[0])
 	default:
+		absent := cmp.Or(strings.Join(silent, " or "), "it")
+		why := cmp.Or(next.lag, "others may have a better copy")
 		return what + fmt.Sprintf("; bring back %s, or %s takes over after %v without a primary: %s",
-			cmp.Or(strings.Join(silent, " or "), "it"), next, seconds(p.spec.MaxWait), cmp.Or(next.lag, "others may have a better copy"))
+			absent, next, seconds(p.spec.MaxWait), why)
 	}
 }
 

@@ -86,17 +86,19 @@ func takeOver(ctx context.Context, primary observation, creds redis.Credentials)
 		*redis.Client
 		offset int64
 	}
+
 	var candidates []candidate
 	whyNot := errNoReplica
 	for _, n := range primary.nodes {
 		if n.primaryID != primary.self.id || n.address == "" { // one that counts as failing may just be back
 			continue
 		}
-		c := redis.NewClient(n.address, creds)
-		defer c.Close()
-		switch o, err := observe(ctx, c); {
-		case err == nil && o.linkUp && o.open:
-			candidates = append(candidates, candidate{c, o.offset})
+		client := redis.NewClient(n.address, creds)
+		defer client.Close()
+		seen, err := observe(ctx, client)
+		switch {
+		case err == nil && seen.linkUp && seen.open:
+			candidates = append(candidates, candidate{client, seen.offset})
 		case err == nil, errors.As(err, new(redis.ReplyError)), slow(err) && !n.failing:
 			whyNot = errors.New("it has no replica in sync")
 		}
@@ -104,9 +106,11 @@ func takeOver(ctx context.Context, primary observation, creds redis.Credentials)
 	if len(candidates) == 0 {
 		return "", whyNot
 	}
+
 	best := slices.MaxFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.offset, b.offset) })
 	if primary.self.host != "" {
-		defer divert(ctx, creds, primary.self.address)()
+		restore := divert(ctx, creds, primary.self.address)
+		defer restore()
 	}
 	_, err := best.Do(ctx, redis.Command{"CLUSTER", "FAILOVER"})
 	return best.Address(), err

@@ -110,7 +110,7 @@ func TestYieldWaitsForReplica(t *testing.T) {
 		done <- err
 	}()
 	poll.Until(t, "the replica takes over", func() error {
-		if instance, err := replica.attend(); err != nil || instance.Role != "primary" {
+		if instance, err := replica.monitor(); err != nil || instance.Role != "primary" {
 			return fmt.Errorf("it is a %s: %v", instance.Role, err)
 		}
 		return nil

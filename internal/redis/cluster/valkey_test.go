@@ -46,7 +46,7 @@ func TestChangeToValkey(t *testing.T) {
 	}
 	for _, s := range c.servers { // what they wrote next to Redis must load too
 		poll.Until(t, "the copy is on disk", func() error {
-			if now, err := s.attend(); now.Copy != api.CopyDisk {
+			if now, err := s.monitor(); now.Copy != api.CopyDisk {
 				return fmt.Errorf("it is in %s: %w", now.Copy, err)
 			}
 			return nil
@@ -68,7 +68,7 @@ func strand(t *testing.T, c *testCluster, s *server) {
 	poll.Until(t, "it reports that it has no copy", func() error {
 		c.reconcile()
 		log, _ := os.ReadFile(s.log)
-		now, err := s.attend()
+		now, err := s.monitor()
 		if !strings.Contains(string(log), "RDB format version 11") || now.LinkUp || now.Copy != api.CopyNone {
 			return fmt.Errorf("it reports %+v: %w", now, err)
 		}

@@ -43,8 +43,8 @@ type modelNode struct {
 	reduced bool   // its node has seen that it started with less data than before
 }
 
-// attend does what the member's own node does.
-func (n *modelNode) attend() {
+// monitor does what the member's own node does.
+func (n *modelNode) monitor() {
 	if !n.alive {
 		return
 	}
@@ -483,7 +483,7 @@ func (w *world) calm() {
 		n := w.nodes[m.Address]
 		n.alive, n.serves, n.full = true, n.self.primary, false
 		n.save()
-		n.attend()
+		n.monitor()
 	}
 	for range 3 {
 		for _, a := range w.members {

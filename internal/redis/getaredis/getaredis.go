@@ -80,80 +80,115 @@ var page = template.Must(template.New("page").Parse(text))
 
 // Handler serves the page at /, and /instance for the page and other programs. callerOf returns who sent a request.
 func Handler(servers Servers, callerOf func(*http.Request) (string, error)) http.Handler {
+	h := &handler{servers: servers, callerOf: callerOf}
 	mux := http.NewServeMux()
-	var last atomic.Pointer[Limits] // a visitor still gets the page while the stack's database does not answer
-	// on answers 404 while the page is off.
-	on := func(serve func(w http.ResponseWriter, r *http.Request, l Limits) error) http.HandlerFunc {
-		return func(w http.ResponseWriter, r *http.Request) {
-			limits, err := servers.Limits(r.Context())
-			if err == nil {
-				last.Store(limits)
-			} else if limits = last.Load(); limits != nil && r.URL.Path == "/" {
-				err = nil
-			}
-			switch {
-			case err == nil && limits == nil:
-				http.NotFound(w, r)
-				return
-			case err == nil:
-				err = serve(w, r, *limits)
-			}
-			if err != nil {
-				status := http.StatusInternalServerError
-				if errors.Is(err, ErrCallerLimit) {
-					status = http.StatusForbidden
-				}
-				w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-				w.WriteHeader(status)
-				_, _ = w.Write([]byte(err.Error()))
-			}
+	mux.HandleFunc("GET /{$}", h.whileOn(h.getPage))
+	mux.HandleFunc("POST /instance", h.whileOn(h.postInstance))
+	mux.HandleFunc("GET /instance/{port}", h.whileOn(h.getUsage))
+	return mux
+}
+
+type handler struct {
+	servers  Servers
+	callerOf func(*http.Request) (string, error)
+	// lastLimits lets a visitor still get the page while the stack's database does not answer.
+	lastLimits atomic.Pointer[Limits]
+}
+
+// whileOn responds with 404 while the page is off, and with the text of an error.
+func (h *handler) whileOn(serve func(http.ResponseWriter, *http.Request, Limits) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		limits, err := h.limits(r)
+		if err != nil {
+			sendError(w, err)
+			return
+		}
+		if limits == nil {
+			http.NotFound(w, r)
+			return
+		}
+
+		if err := serve(w, r, *limits); err != nil {
+			sendError(w, err)
 		}
 	}
-	mux.HandleFunc("GET /{$}", on(func(w http.ResponseWriter, r *http.Request, l Limits) error {
-		started, err := servers.Started(r.Context())
-		if err != nil {
-			started = -1 // as in the older project
-		}
-		nonce := rand.Text()
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", fmt.Sprintf("default-src 'none'; style-src 'nonce-%[1]s'; script-src 'nonce-%[1]s'; connect-src 'self'; img-src data:; "+
-			"base-uri 'none'; form-action 'none'; frame-ancestors 'none'", nonce))
-		return page.Execute(w, struct {
-			Limits
-			Started     int64
-			Nonce, Host string
-		}{l, started, nonce, r.Host})
-	}))
-	mux.HandleFunc("POST /instance", on(func(w http.ResponseWriter, r *http.Request, _ Limits) error {
-		caller, err := callerOf(r)
-		if err != nil {
-			return err
-		}
-		s, err := servers.Request(r.Context(), caller)
-		if err != nil {
-			return err
-		}
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, err = fmt.Fprintf(w, `{"IP": %q, "port": "%d", "password": %q}`, s.Address, s.Port, s.Password)
+}
+
+// limits returns nil if the page is off.
+func (h *handler) limits(r *http.Request) (*Limits, error) {
+	limits, err := h.servers.Limits(r.Context())
+	if err == nil {
+		h.lastLimits.Store(limits)
+		return limits, nil
+	}
+	if last := h.lastLimits.Load(); last != nil && r.URL.Path == "/" {
+		return last, nil
+	}
+	return nil, err
+}
+
+func sendError(w http.ResponseWriter, err error) {
+	status := http.StatusInternalServerError
+	if errors.Is(err, ErrCallerLimit) {
+		status = http.StatusForbidden
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.WriteHeader(status)
+	_, _ = w.Write([]byte(err.Error()))
+}
+
+// securityPolicy is the format of the page's Content-Security-Policy. Its argument is a nonce.
+const securityPolicy = "default-src 'none'; style-src 'nonce-%[1]s'; script-src 'nonce-%[1]s'; connect-src 'self'; " +
+	"img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+func (h *handler) getPage(w http.ResponseWriter, r *http.Request, limits Limits) error {
+	started, err := h.servers.Started(r.Context())
+	if err != nil {
+		started = -1 // as in the older project
+	}
+
+	nonce := rand.Text()
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Content-Security-Policy", fmt.Sprintf(securityPolicy, nonce))
+	return page.Execute(w, struct {
+		Limits
+		Started     int64
+		Nonce, Host string
+	}{limits, started, nonce, r.Host})
+}
+
+func (h *handler) postInstance(w http.ResponseWriter, r *http.Request, _ Limits) error {
+	caller, err := h.callerOf(r)
+	if err != nil {
 		return err
-	}))
-	mux.HandleFunc("GET /instance/{port}", on(func(w http.ResponseWriter, r *http.Request, _ Limits) error {
-		port, err := strconv.Atoi(r.PathValue("port"))
-		_, password, login := r.BasicAuth()
-		if err != nil || !login {
-			http.NotFound(w, r)
-			return nil
-		}
-		usage, err := servers.Usage(r.Context(), port, password)
-		if err != nil {
-			return err
-		}
-		if usage == nil {
-			http.NotFound(w, r)
-			return nil
-		}
-		w.Header().Set("Content-Type", "application/json")
-		return json.NewEncoder(w).Encode(usage)
-	}))
-	return mux
+	}
+	server, err := h.servers.Request(r.Context(), caller)
+	if err != nil {
+		return err
+	}
+
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, err = fmt.Fprintf(w, `{"IP": %q, "port": "%d", "password": %q}`, server.Address, server.Port, server.Password)
+	return err
+}
+
+func (h *handler) getUsage(w http.ResponseWriter, r *http.Request, _ Limits) error {
+	port, err := strconv.Atoi(r.PathValue("port"))
+	_, password, login := r.BasicAuth()
+	if err != nil || !login {
+		http.NotFound(w, r)
+		return nil
+	}
+
+	usage, err := h.servers.Usage(r.Context(), port, password)
+	if err != nil {
+		return err
+	}
+	if usage == nil {
+		http.NotFound(w, r)
+		return nil
+	}
+
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(usage)
 }

@@ -35,8 +35,8 @@ const (
 	joinLook, slowestLook = 50 * time.Millisecond, time.Second
 	// copyLook is the shortest pause of a replica. Redis does the work, and no client waits for it.
 	copyLook = 500 * time.Millisecond
-	// joinPatience is how long a copy may be silent before Join gives up. It answers also while it reads its data.
-	joinPatience = 10 * time.Second
+	// joinTimeout is how long a copy may be silent before Join gives up. It answers also while it reads its data.
+	joinTimeout = 10 * time.Second
 	// doubtTime is how long a primary that is back waits while the Sentinels do not trust it. If a copy can take over, it does so in this
 	// time. If none can, they would doubt the old primary for ever, because it calls itself a replica.
 	doubtTime = 5 * time.Second
@@ -113,21 +113,21 @@ func (c ServerCopy) connect(ctx context.Context) (self *redis.Client, info redis
 func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error), log *slog.Logger) error {
 	j := joining{ServerCopy: c, sentinels: sentinels}
 	begun := time.Now()
-	heard := begun
-	told := ""
+	lastResponse := begun
+	lastReason := ""
 	for {
 		responded, err := j.attempt(ctx)
 		if err == nil {
 			return nil
 		}
 		if responded {
-			heard = time.Now()
+			lastResponse = time.Now()
 		}
-		if responded && err.Error() != told {
-			told = err.Error()
-			log.Info("not in its place yet", "server", c.Server, "reason", told)
+		if responded && err.Error() != lastReason {
+			lastReason = err.Error()
+			log.Info("not in its place yet", "server", c.Server, "reason", lastReason)
 		}
-		if time.Since(heard) > joinPatience {
+		if time.Since(lastResponse) > joinTimeout {
 			return fmt.Errorf("the Redis at %s does not respond: %w", c.Address, err)
 		}
 
@@ -338,9 +338,12 @@ func (j *joining) open(ctx context.Context) error {
 // over, and an empty primary cannot complete them. If there are no others, it lets them.
 func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, error) {
 	others, unknown := replicasOf(ctx, sentinels, c.Password, c.Server)
+	others = slices.DeleteFunc(others, func(address string) bool { return address == c.Address })
+
 	var complete, started []string
-	for _, address := range slices.DeleteFunc(others, func(address string) bool { return address == c.Address }) {
-		switch info, err := redis.Info(ctx, address, Manager(c.Password)); {
+	for _, address := range others {
+		info, err := redis.Info(ctx, address, Manager(c.Password))
+		switch {
 		case err != nil:
 			unknown = fmt.Errorf("it has lost its data, and %s, which may have a copy, does not respond: %w", address, err)
 		case info["loading"] != "0":
@@ -354,12 +357,14 @@ func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, err
 			complete = append(complete, address)
 		}
 	}
+
 	if len(complete) > 0 {
 		return complete[0], nil
 	}
 	if unknown != nil || len(started) == 0 {
 		return "", unknown
 	}
+
 	for _, address := range started {
 		if _, err := redis.Once(ctx, address, Manager(c.Password), mayTakeOver); err != nil {
 			return "", err

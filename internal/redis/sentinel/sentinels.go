@@ -86,60 +86,43 @@ func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseco
 // Watch makes the Sentinels (host:port) watch these servers and no others. It returns the primary of each server on which most
 // Sentinels agree. Without an answer from most of them, the server is missing. An empty address stands for a Sentinel that does not
 // run. Before it changes anything, it calls confirm, which fails unless groups is still up to date.
-func Watch(ctx context.Context, sentinels []string, password string, groups []Group, confirm func(context.Context) error) (map[string]string, error) {
+func Watch(
+	ctx context.Context, sentinels []string, password string, groups []Group, confirm func(context.Context) error,
+) (map[string]string, error) {
 	known, errs := askAll(ctx, sentinels, password, hurry(len(groups)), redis.Command{"SENTINEL", "MASTERS"})
+
 	primaries := map[string]string{}
-	orders := make([][][]redis.Command, len(sentinels))
-	for _, g := range groups {
-		views := viewsOf(known, g.Name)
-		primary := agreed(views, len(sentinels))
-		if needsStart(g, primary, known) {
+	orders := make([][][]redis.Command, len(sentinels)) // by Sentinel
+	for _, group := range groups {
+		primary := agreed(viewsOf(known, group.Name), len(sentinels))
+		if needsStart(group, primary, known) {
 			if err := confirm(ctx); err != nil {
 				return nil, err
 			}
 			if _, err := redis.Once(ctx, primary, Manager(password), redis.Command{"REPLICAOF", "NO", "ONE"}); err != nil {
-				errs = append(errs, fmt.Errorf("start the first primary of %s: %w", g.Name, err))
+				errs = append(errs, fmt.Errorf("start the first primary of %s: %w", group.Name, err))
 				primary = "" // so it stays new
 			}
 		}
 		if primary != "" {
-			primaries[g.Name] = primary
+			primaries[group.Name] = primary
 		}
-		latest := view{primary: g.Primary}
-		whole := true // every Sentinel could replace the primary now
-		for _, v := range views {
-			if v.primary != "" && v.epoch >= latest.epoch {
-				latest = v
-			}
-			whole = whole && v.replicas >= g.Replicas && v.sentinels >= len(sentinels)-1 && !v.down
-		}
-		for i, v := range views {
-			switch {
-			case known[i] == nil, latest.primary == "":
-			case v.primary == "":
-				order, err := watch(g.Name, latest.primary, password, quorum(len(sentinels)))
-				if err != nil {
-					return nil, err
-				}
-				orders[i] = append(orders[i], order)
-			case v.quorum != quorum(len(sentinels)):
-				orders[i] = append(orders[i], []redis.Command{{"SENTINEL", "SET", g.Name, "quorum", strconv.Itoa(quorum(len(sentinels)))}})
-			case whole && (v.replicas > g.Replicas || v.sentinels > len(sentinels)-1):
-				// Only this makes it forget those that are gone. It needs a moment to find the others again.
-				orders[i] = append(orders[i], []redis.Command{{"SENTINEL", "RESET", g.Name}})
-				whole = false
-			}
+
+		if err := addOrders(orders, group, known, password); err != nil {
+			return nil, err
 		}
 	}
+
 	for i, masters := range known {
 		for name := range masters {
-			if !slices.ContainsFunc(groups, func(g Group) bool { return g.Name == name }) {
+			if !slices.ContainsFunc(groups, func(group Group) bool { return group.Name == name }) {
 				orders[i] = append(orders[i], []redis.Command{{"SENTINEL", "REMOVE", name}})
 			}
 		}
 		if len(orders[i]) == 0 {
 			continue
 		}
+
 		if err := confirm(ctx); err != nil {
 			return nil, err
 		}
@@ -151,6 +134,41 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 		}
 	}
 	return primaries, errors.Join(errs...)
+}
+
+// addOrders adds what each Sentinel must be told about one server. orders and known have an element for each Sentinel.
+func addOrders(orders [][][]redis.Command, group Group, known []map[string]view, password string) error {
+	views := viewsOf(known, group.Name)
+	peers := len(orders) - 1
+	wantedQuorum := quorum(len(orders))
+
+	latest := view{primary: group.Primary}
+	allReady := true // every Sentinel could replace the primary now
+	for _, v := range views {
+		if v.primary != "" && v.epoch >= latest.epoch {
+			latest = v
+		}
+		allReady = allReady && v.replicas >= group.Replicas && v.sentinels >= peers && !v.down
+	}
+
+	for i, v := range views {
+		switch {
+		case known[i] == nil, latest.primary == "":
+		case v.primary == "":
+			order, err := watch(group.Name, latest.primary, password, wantedQuorum)
+			if err != nil {
+				return err
+			}
+			orders[i] = append(orders[i], order)
+		case v.quorum != wantedQuorum:
+			orders[i] = append(orders[i], []redis.Command{{"SENTINEL", "SET", group.Name, "quorum", strconv.Itoa(wantedQuorum)}})
+		case allReady && (v.replicas > group.Replicas || v.sentinels > peers):
+			// Only this makes it forget those that are gone. It needs a moment to find the others again.
+			orders[i] = append(orders[i], []redis.Command{{"SENTINEL", "RESET", group.Name}})
+			allReady = false
+		}
+	}
+	return nil
 }
 
 // needsStart reports whether the first primary of a server waits for a lost Sentinel. An empty copy must assume that this
@@ -245,17 +263,19 @@ func viewsOf(known []map[string]view, name string) []view {
 // parseMasters reads the answer to SENTINEL MASTERS: a name and a value for each field, and "name" is the first field of a server.
 func parseMasters(text string) map[string]view {
 	out := map[string]view{}
-	name, host := "", ""
+	var name, host string
 	for field := range slices.Chunk(strings.Split(text, "\n"), 2) {
 		if len(field) < 2 {
 			break
 		}
 		value := field[1]
 		number, _ := strconv.Atoi(value)
+
 		v := out[name]
 		switch field[0] {
 		case "name":
-			name, v = value, view{}
+			name = value
+			v = view{}
 		case "ip":
 			host = value
 		case "port":

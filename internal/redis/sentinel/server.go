@@ -117,18 +117,52 @@ func Resizes(before, after string) bool {
 // Resize gives a running copy the memory and the settings in its files: its configuration and its JoinFile. Its
 // connections stay open. A ReplyError means that it has to restart.
 func Resize(ctx context.Context, config, join api.File) error {
-	var c ServerCopy
-	if err := json.Unmarshal([]byte(join.Content), &c); err != nil {
+	var member ServerCopy
+	if err := json.Unmarshal([]byte(join.Content), &member); err != nil {
 		return fmt.Errorf("decode %s: %w", join.Path, err)
 	}
-	settings := map[string]string{
+	settings := settingsOf(config.Content)
+	alone := settings["replicaof"] == ""
+
+	self, info, err := member.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer self.Close()
+	failed := func(err error) error {
+		return fmt.Errorf("change the settings of Redis at %s: %w", member.Address, err)
+	}
+	if alone && info["role"] != "master" {
+		return failed(redis.ReplyError("it is the only copy, but not a primary"))
+	}
+
+	if settings.Number("maxmemory") < info.Number("maxmemory") {
+		// Its log still has the keys that were deleted to make it fit. With them, the next start would run out of memory.
+		_, _ = self.Do(ctx, redis.Command{"BGREWRITEAOF"}) // it refuses if it rewrites already
+	}
+	for _, command := range resizeCommands(settings, alone) {
+		if _, err := self.Do(ctx, command); err != nil {
+			return failed(err)
+		}
+	}
+	return nil
+}
+
+// settingsOf returns the settings in a configuration file, and the defaults of those that Resize changes.
+func settingsOf(config string) redis.Fields {
+	settings := redis.Fields{
 		"hz": "10", "min-replicas-to-write": "0", "proto-max-bulk-len": "512mb",
 		clientsLimit: "0", redis.OutputLimit: "pubsub 32mb 8mb 60",
 	}
-	for line := range strings.Lines(config.Content) {
+	for line := range strings.Lines(config) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		settings[name] = value
 	}
+	return settings
+}
+
+// resizeCommands returns the commands that apply the settings, in their order. alone is set if the server has no replicas.
+func resizeCommands(settings redis.Fields, alone bool) []redis.Command {
 	set := redis.Command{"CONFIG", "SET"}
 	for _, name := range []string{
 		"hz", "maxmemory", api.RedisEviction, api.RedisEvents, "masterauth", "min-replicas-to-write", "proto-max-bulk-len",
@@ -136,29 +170,11 @@ func Resize(ctx context.Context, config, join api.File) error {
 	} {
 		set = append(set, name, settings[name])
 	}
-	alone, steps := settings["replicaof"] == "", []redis.Command{{"ACL", "SETUSER", "default", "-" + readConfig}, set}
+
 	if alone {
-		steps = []redis.Command{set, {"ACL", "SETUSER", "default", "+" + readConfig}}
+		return []redis.Command{set, {"ACL", "SETUSER", "default", "+" + readConfig}}
 	}
-	self, info, err := c.connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer self.Close()
-	if alone && info["role"] != "master" {
-		err = redis.ReplyError("it is the only copy, but not a primary")
-	}
-	if err == nil && redis.Fields(settings).Number("maxmemory") < info.Number("maxmemory") {
-		// Its log still has the keys that were deleted to make it fit. With them, the next start would run out of memory.
-		_, _ = self.Do(ctx, redis.Command{"BGREWRITEAOF"}) // it refuses if it rewrites already
-	}
-	for ; err == nil && len(steps) > 0; steps = steps[1:] {
-		_, err = self.Do(ctx, steps[0])
-	}
-	if err != nil {
-		return fmt.Errorf("change the settings of Redis at %s: %w", c.Address, err)
-	}
-	return nil
+	return []redis.Command{{"ACL", "SETUSER", "default", "-" + readConfig}, set}
 }
 
 // ServerLimit returns the memory that the process of a server of this size may take.

@@ -237,25 +237,31 @@ func caughtUp(ctx context.Context, creds redis.Credentials, primary string, copi
 		}
 		return redis.ParseInfo(replies[0]), nil
 	}
+
 	want, err := replication(primary)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, address := range copies {
-		for begun := time.Now(); ; _ = backoff.Sleep(ctx, catchUp/50) {
+		begun := time.Now()
+		for {
 			has, err := replication(address)
 			if err != nil {
 				break
 			}
-			if has["master_link_status"] != "up" || has["master_replid"] != want["master_replid"] || time.Since(begun) > catchUp {
+			follows := has["master_link_status"] == "up" && has["master_replid"] == want["master_replid"]
+			if !follows || time.Since(begun) > catchUp {
 				return nil, fmt.Errorf("%s is not in sync yet", address)
 			}
 			if has.Number("master_repl_offset") >= want.Number("master_repl_offset") {
 				ready = append(ready, address)
 				break
 			}
+			_ = backoff.Sleep(ctx, catchUp/50) // if ctx has ended, the next request fails
 		}
 	}
+
 	if len(ready) == 0 {
 		return nil, errNoReplica
 	}

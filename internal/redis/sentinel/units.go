@@ -23,10 +23,12 @@ func OldServerUnit(server api.Service, number int) units.Unit {
 
 func serverUnit(server api.Service, number int, handsOver bool) units.Unit {
 	name := units.InstanceName(server, number)
-	file, volume := server.Files[0].Path, server.Volumes[0]
+	file := server.Files[0].Path
+	volume := server.Volumes[0]
 	// With U, podman gives the volume to Redis' user at each start. On a new machine, it would belong to root.
 	data := volume.Name + ":" + volume.Target + ":U"
-	s := units.Container{
+
+	service := units.Container{
 		Image:      server.Image,
 		Entrypoint: "redis-server",
 		Args:       []string{file, "--unixsocket", ServerSocket, "--supervised", "systemd"},
@@ -34,23 +36,25 @@ func serverUnit(server api.Service, number int, handsOver bool) units.Unit {
 		Notifies:   true,
 		Grace:      server.StopGrace,
 	}.Service()
-	s.Description = fmt.Sprintf("Copy %d of the Redis server %s", number, server.Name)
-	s.Documentation = "https://redis.io/docs/latest/operate/oss_and_stack/management/replication/"
-	s.Host(server)
+
+	service.Description = fmt.Sprintf("Copy %d of the Redis server %s", number, server.Name)
+	service.Documentation = "https://redis.io/docs/latest/operate/oss_and_stack/management/replication/"
+	service.Host(server)
 	// podman ends after a moment, and would spend a fifth of it collecting garbage. The limit leaves room in the smallest unit.
 	// A second thread only costs time when many copies start at once.
-	s.Environment = []string{"GOGC=off", "GOMEMLIMIT=40MiB", "GOMAXPROCS=1"}
-	s.StartTimeout = "infinity" // loading the data may take long
+	service.Environment = []string{"GOGC=off", "GOMEMLIMIT=40MiB", "GOMAXPROCS=1"}
+	service.StartTimeout = "infinity" // loading the data may take long
+
 	if server.Instances > 1 {
-		s.StartPost = units.Command{api.Daemon, "join", "%n"}
-		s.Mend = units.Command{api.Daemon, "step-aside", "%n", volume.Name}
+		service.StartPost = units.Command{api.Daemon, "join", "%n"}
+		service.Mend = units.Command{api.Daemon, "step-aside", "%n", volume.Name}
 	}
 	if handsOver && server.Instances > 1 {
-		s.Yield = units.Command{api.Daemon, "switch-over", "%n"}
+		service.Yield = units.Command{api.Daemon, "switch-over", "%n"}
 	} else if handsOver {
-		s.Mend = units.Command{api.Daemon, "repair-log", volume.Name}
+		service.Mend = units.Command{api.Daemon, "repair-log", volume.Name}
 	}
-	return s.Unit(name)
+	return service.Unit(name)
 }
 
 // UnitName is the unit of a Sentinel.

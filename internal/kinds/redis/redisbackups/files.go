@@ -39,16 +39,18 @@ func (k keeper) getShard(w http.ResponseWriter, r *http.Request) error {
 func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	name := query.Get("backup")
-	before, err1 := strconv.ParseInt(query.Get("before"), 10, 64)
-	total, err2 := strconv.ParseInt(query.Get("keys"), 10, 64)
-	if _, err := backup.Begun(name); errors.Join(err, err1, err2) != nil {
+	before, beforeErr := strconv.ParseInt(query.Get("before"), 10, 64)
+	total, totalErr := strconv.ParseInt(query.Get("keys"), 10, 64)
+	_, nameErr := backup.Begun(name)
+	if errors.Join(nameErr, beforeErr, totalErr) != nil {
 		return kind.Refuse(http.StatusBadRequest, "", "%q does not name a file of a backup", r.URL.RawQuery)
 	}
-	s, err := look(r.Context(), k.Controller)
+
+	current, err := look(r.Context(), k.Controller)
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
-	shards, err := s.wholeShards()
+	shards, err := current.wholeShards()
 	if err != nil {
 		return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
 	}
@@ -59,33 +61,36 @@ func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
+
 	req := api.KeysRequest{Backup: name, Keys: total, Replace: query.Get("replace") == "true"}
 	task, err := k.beginKeys(r.Context(), req, primaries(shards), admin)
 	if err != nil {
 		return err
 	}
+
 	done := before
-	restorer := s.restorer(admin, func(keys int) { done += int64(keys) })
+	restorer := current.restorer(admin, func(keys int) { done += int64(keys) })
 	restorer.Replace = task.Replace
 	file := httpbody.Reader(w, r.Body)
-	failed := restorer.Restore(r.Context(), file)
+	restoreErr := restorer.Restore(r.Context(), file)
+
 	// Record this even if the client is gone, because the written keys stay.
-	err = kind.Backups.Update(context.WithoutCancel(r.Context()), k.Store, func(b *api.BackupStatus) error {
-		if b.Restore == nil { // a backup has found no keys yet, and has taken the restore as given up
-			b.Restore = &task
+	err = kind.Backups.Update(context.WithoutCancel(r.Context()), k.Store, func(status *api.BackupStatus) error {
+		if status.Restore == nil { // a backup has found no keys yet, and has taken the restore as given up
+			status.Restore = &task
 		}
-		if b.Restore.Backup != name {
+		if status.Restore.Backup != name {
 			return errors.New("another restore has started")
 		}
-		b.Restore.Keys = done
-		if failed == nil && query.Get("last") == "true" {
-			b.Restore.Problem = ""
-		} else if failed != nil {
-			b.Restore.Problem = failed.Error()
+		status.Restore.Keys = done
+		if restoreErr == nil && query.Get("last") == "true" {
+			status.Restore.Problem = ""
+		} else if restoreErr != nil {
+			status.Restore.Problem = restoreErr.Error()
 		}
 		return nil
 	})
-	if err := errors.Join(failed, err); err != nil {
+	if err := errors.Join(restoreErr, err); err != nil {
 		return httpbody.Abandon(file, err)
 	}
 	return httpbody.OK(w, struct{}{})

@@ -13,37 +13,41 @@ import (
 
 // postRestore creates a task for the leader to restore a backup. It responds with the task.
 func (k keeper) postRestore(w http.ResponseWriter, r *http.Request, req api.RestoreRequest) error {
-	s, err := look(r.Context(), k.Controller)
+	current, err := look(r.Context(), k.Controller)
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
-	store := k.Backups(s.Deployment)
+	store := k.Backups(current.Deployment)
 	if store == nil {
 		return backup.ErrNoPlace
 	}
-	if s.Deployment.Redis.Shards == 0 {
+	if current.Deployment.Redis.Shards == 0 {
 		return errNoCluster
 	}
+
 	info, err := store.Find(r.Context(), req.Backup)
 	if errors.Is(err, fs.ErrNotExist) {
 		return kind.Refuse(http.StatusNotFound, "`devctl backup list` shows them.", "there is no backup %q", req.Backup)
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	if info.LacksCluster() {
 		return &api.Error{Status: http.StatusConflict, Message: info.Lacks(), Hint: "`devctl backup list` shows older ones."}
 	}
+
 	empty := false
-	if t := s.backups.Restore; halfRestored(t) && t.Backup != info.Name {
-		keys, err := countKeys(r.Context(), k.Controller, s)
+	if last := current.backups.Restore; halfRestored(last) && last.Backup != info.Name {
+		keys, err := countKeys(r.Context(), k.Controller, current)
 		if err != nil {
 			return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
 		}
 		empty = keys == 0 // no key of the other restore is left
 	}
+
 	var task api.BackupTask
-	err = kind.Backups.Update(r.Context(), k.Store, func(b *api.BackupStatus) error {
-		before := b.Restore
+	err = kind.Backups.Update(r.Context(), k.Store, func(status *api.BackupStatus) error {
+		before := status.Restore
 		if before.Running() && before.Backup != info.Name {
 			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.",
 				"backup %s is being restored", before.Backup)
@@ -52,15 +56,16 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request, req api.Rest
 			return onlyPart(before, "no other one can be restored")
 		}
 		if !before.Running() {
-			b.Restore = &api.BackupTask{Backup: info.Name, Begun: s.Time, Of: info.Cluster().Keys()}
-			inherit(b.Restore, before, req.Replace)
+			status.Restore = &api.BackupTask{Backup: info.Name, Begun: current.Time, Of: info.Cluster().Keys()}
+			inherit(status.Restore, before, req.Replace)
 		}
-		task = *b.Restore
+		task = *status.Restore
 		return nil
 	})
 	if err != nil {
 		return k.Explain(r.Context(), err)
 	}
+
 	k.Record(r, "restore of a backup requested")
 	return httpbody.OK(w, task)
 }

@@ -47,8 +47,8 @@ func (l *leader) note(ctx context.Context, change func(*api.BackupStatus)) error
 }
 
 // restore writes the keys of a backup into an empty cluster, into one where the same restore has started, or over its keys.
-func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) error {
-	shards, err := s.wholeShards()
+func (l *leader) restore(ctx context.Context, current state, task api.BackupTask) error {
+	shards, err := current.wholeShards()
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,8 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 	if err != nil {
 		return err
 	}
-	store := l.Backups(s.Deployment)
+
+	store := l.Backups(current.Deployment)
 	if store == nil {
 		return final(backup.ErrNoPlace)
 	}
@@ -68,6 +69,7 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 	if err != nil {
 		return final(err)
 	}
+
 	if !task.Writing && !task.Replace {
 		keys, err := redis.CountKeys(ctx, primaries(shards), admin)
 		if err != nil {
@@ -76,11 +78,12 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 		if keys > 0 {
 			return final(errors.New(notEmpty(keys)))
 		}
-		if err := l.note(ctx, func(b *api.BackupStatus) { b.Restore.Writing = true }); err != nil {
+		if err := l.note(ctx, func(status *api.BackupStatus) { status.Restore.Writing = true }); err != nil {
 			return err
 		}
 	}
-	return l.writeKeys(ctx, s, info.Cluster(), open, admin, task.Replace)
+
+	return l.writeKeys(ctx, current, info.Cluster(), open, admin, task.Replace)
 }
 
 // notEmpty returns why a restore without Replace is refused.

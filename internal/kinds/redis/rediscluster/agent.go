@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -23,72 +24,103 @@ import (
 const (
 	// passwordInterval is how often the agent reads the password again, because it may change.
 	passwordInterval = 30 * time.Second
-	// patience is how many checks in a row may miss an instance before it is no longer reported. HAProxy's own checks are
-	// faster, and a record that changes back and forth would only do harm.
-	patience = 2
+	// maxMisses is how many checks in a row may miss an instance before it is no longer reported. HAProxy's own checks
+	// are faster, and a record that changes back and forth would only do harm.
+	maxMisses = 2
 )
 
-// runAgent takes care of the node's Redis instances. It needs etcd only for the password, and keeps the last one.
-func runAgent(ctx context.Context, n kind.Node) error {
-	tick := time.NewTicker(n.Pace())
-	defer tick.Stop()
-	var (
-		seen     sightings
-		reported []api.RedisInstance
-		readAt   time.Time
-		local    = map[int]*cluster.Local{} // by shard
-		problems = map[int]string{}         // by shard: the last problem with its copy, so that it is logged once
-	)
+// nodeAgent takes care of a node's Redis instances. It needs etcd only for the password, and keeps the last one.
+type nodeAgent struct {
+	node kind.Node
+
+	password     string
+	passwordRead time.Time
+
+	members  map[int]*cluster.Local // by shard
+	problems map[int]string         // by shard: the last problem with its copy, so that it is logged once
+	known    knownInstances
+	reported []api.RedisInstance
+}
+
+// runAgent checks the node's Redis instances again and again, until ctx ends.
+func runAgent(ctx context.Context, node kind.Node) error {
 	password, err := keptPassword()
 	if err != nil {
-		return err
+		return fmt.Errorf("read the last password of Redis: %w", err)
 	}
+	a := &nodeAgent{node: node, password: password, members: map[int]*cluster.Local{}, problems: map[int]string{}}
+
+	tick := time.NewTicker(node.Pace())
+	defer tick.Stop()
 	for {
-		tick.Reset(n.Pace())
+		tick.Reset(node.Pace())
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-tick.C:
+			a.check(ctx)
 		}
-		shards := shardsOf(n.Assigned())
-		if len(shards) > 0 && time.Since(readAt) > passwordInterval {
-			value, err := n.Secret(ctx, api.SecretRedisAdmin)
-			if err == nil && value != password {
-				password = value
-				err = atomicfile.Write(api.RedisAdminFile, []byte(value), 0o600)
-			}
-			if err != nil {
-				n.Log.Warn("cannot update the password of Redis", "error", err)
-			}
-			if password == "" {
-				continue
-			}
-			readAt = time.Now()
+	}
+}
+
+// check checks each assigned member once, and reports the result.
+func (a *nodeAgent) check(ctx context.Context) {
+	shards := shardsOf(a.node.Assigned())
+	if len(shards) > 0 && time.Since(a.passwordRead) > passwordInterval {
+		a.updatePassword(ctx)
+		if a.password == "" {
+			return
 		}
-		creds := redis.Credentials{User: api.RedisUserAdmin, Password: password}
-		for _, shard := range shards {
-			if local[shard] == nil {
-				at := kind.HostPort(n.Address, api.RedisPort(shard))
-				local[shard] = &cluster.Local{Address: at, Folder: cluster.DataFolder(shard)}
-			}
+		a.passwordRead = time.Now()
+	}
+
+	a.setMembers(shards)
+	creds := redis.Credentials{User: api.RedisUserAdmin, Password: a.password}
+	found, wrong := checkAll(ctx, a.members, creds)
+	a.logProblems(wrong)
+
+	instances := a.known.update(shards, found)
+	a.node.Report(report(a.reported, instances))
+	a.reported = instances
+}
+
+// updatePassword reads the password from etcd, and stores a new one on disk.
+func (a *nodeAgent) updatePassword(ctx context.Context) {
+	value, err := a.node.Secret(ctx, api.SecretRedisAdmin)
+	if err == nil && value != a.password {
+		a.password = value
+		err = atomicfile.Write(api.RedisAdminFile, []byte(value), 0o600)
+	}
+	if err != nil {
+		a.node.Log.Warn("cannot update the password of Redis", "error", err)
+	}
+}
+
+// setMembers keeps a member for each of the shards, and closes all others.
+func (a *nodeAgent) setMembers(shards []int) {
+	for _, shard := range shards {
+		if a.members[shard] == nil {
+			address := kind.HostPort(a.node.Address, api.RedisPort(shard))
+			a.members[shard] = &cluster.Local{Address: address, Folder: cluster.DataFolder(shard)}
 		}
-		for shard, member := range local {
-			if !slices.Contains(shards, shard) {
-				member.Close()
-				delete(local, shard)
-			}
+	}
+
+	for shard, member := range a.members {
+		if !slices.Contains(shards, shard) {
+			member.Close()
+			delete(a.members, shard)
 		}
-		found, wrong := attendAll(ctx, local, creds)
-		maps.DeleteFunc(problems, func(shard int, _ string) bool { return wrong[shard] == nil })
-		for shard, err := range wrong {
-			if problems[shard] != err.Error() {
-				problems[shard] = err.Error()
-				n.Log.Warn("cannot check the data of a Redis member", "shard", shard, "error", err)
-			}
+	}
+}
+
+// logProblems logs those that are new since the last check.
+func (a *nodeAgent) logProblems(wrong map[int]error) {
+	maps.DeleteFunc(a.problems, func(shard int, _ string) bool { return wrong[shard] == nil })
+	for shard, err := range wrong {
+		if a.problems[shard] != err.Error() {
+			a.problems[shard] = err.Error()
+			a.node.Log.Warn("cannot check the data of a Redis member", "shard", shard, "error", err)
 		}
-		now := seen.update(shards, found)
-		n.Report(report(reported, now))
-		reported = now
 	}
 }
 
@@ -113,7 +145,9 @@ func report(before, now []api.RedisInstance) kind.Report {
 
 // sameRole compares two instances without their offsets and memory, which change with every write.
 func sameRole(a, b api.RedisInstance) bool {
-	a.Offset, a.Used, a.Data = b.Offset, b.Used, b.Data
+	a.Offset = b.Offset
+	a.Used = b.Used
+	a.Data = b.Data
 	return a == b
 }
 
@@ -137,21 +171,27 @@ func shardsOf(assigned []api.Assignment) []int {
 	return shards
 }
 
-// attendAll calls Attend for all instances at the same time. found leaves out those that do not respond. wrong has the
-// problems with their copies. All maps are by shard.
-func attendAll(ctx context.Context, local map[int]*cluster.Local, creds redis.Credentials) (found map[int]api.RedisInstance, wrong map[int]error) {
+// checkAll checks all instances at the same time. found leaves out those that do not respond. wrong has the problems
+// with their copies. All maps are by shard.
+func checkAll(
+	ctx context.Context, local map[int]*cluster.Local, creds redis.Credentials,
+) (found map[int]api.RedisInstance, wrong map[int]error) {
 	var (
 		wg sync.WaitGroup
 		mu sync.Mutex
 	)
-	found, wrong = map[int]api.RedisInstance{}, map[int]error{}
+	found = map[int]api.RedisInstance{}
+	wrong = map[int]error{}
+
 	for shard, member := range local {
 		wg.Go(func() {
-			instance, err := member.Attend(ctx, creds)
+			instance, err := member.Check(ctx, creds)
 			if instance.NodeID == "" {
 				return // its unit's state and log say why
 			}
-			instance.Shard, instance.DiskFull = shard, full(member.Folder)
+			instance.Shard = shard
+			instance.DiskFull = full(member.Folder)
+
 			mu.Lock()
 			defer mu.Unlock()
 			found[shard] = instance
@@ -175,22 +215,26 @@ func full(folder string) bool {
 	return err == nil && disk.Bavail*uint64(disk.Bsize) < leastFree
 }
 
-// sightings remembers instances when single checks miss them.
-type sightings struct {
+// knownInstances remembers instances when single checks miss them.
+type knownInstances struct {
 	last   map[int]api.RedisInstance // by shard
 	misses map[int]int
 }
 
 // update records a check of the given shards. It returns the instances to report, by shard.
-func (s *sightings) update(shards []int, found map[int]api.RedisInstance) []api.RedisInstance {
-	last, misses := map[int]api.RedisInstance{}, map[int]int{}
+func (k *knownInstances) update(shards []int, found map[int]api.RedisInstance) []api.RedisInstance {
+	last := map[int]api.RedisInstance{}
+	misses := map[int]int{}
 	for _, shard := range shards {
 		if instance, ok := found[shard]; ok {
 			last[shard] = instance
-		} else if instance, ok := s.last[shard]; ok && s.misses[shard] < patience {
-			last[shard], misses[shard] = instance, s.misses[shard]+1
+		} else if instance, ok := k.last[shard]; ok && k.misses[shard] < maxMisses {
+			last[shard] = instance
+			misses[shard] = k.misses[shard] + 1
 		}
 	}
-	s.last, s.misses = last, misses
+
+	k.last = last
+	k.misses = misses
 	return slices.SortedFunc(maps.Values(last), func(a, b api.RedisInstance) int { return cmp.Compare(a.Shard, b.Shard) })
 }

@@ -22,7 +22,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-func TestSightings(t *testing.T) {
+func TestKnownInstances(t *testing.T) {
 	t.Parallel()
 	primary, replica := api.RedisInstance{Shard: 1, Role: "primary"}, api.RedisInstance{Shard: 2, Role: "replica"}
 	type look struct {
@@ -57,7 +57,7 @@ func TestSightings(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			var s sightings
+			var s knownInstances
 			for i, l := range tc.looks {
 				found := map[int]api.RedisInstance{}
 				for _, r := range l.found {

@@ -19,10 +19,10 @@ import (
 const stepTimeout = 8 * time.Second
 
 // Key ends with the leader's election. Without a leader, an old status would look like a current one.
-const Key kind.Key[Sighting] = api.KeyRoot + "redis"
+const Key kind.Key[Observation] = api.KeyRoot + "redis"
 
-// Sighting is the Redis Cluster as the leader last saw it.
-type Sighting struct {
+// Observation is the Redis Cluster as the leader last saw it.
+type Observation struct {
 	api.RedisStatus
 	// Machines are the IDs of the machines that were live when the check started, by node. It leaves out machines that
 	// came later, even if they replace another one.
@@ -32,13 +32,13 @@ type Sighting struct {
 }
 
 // Status returns the status of the cluster, also if the leader has seen none.
-func (s Sighting) Status() api.RedisStatus {
+func (s Observation) Status() api.RedisStatus {
 	s.State = cmp.Or(s.State, "none")
 	return s.RedisStatus
 }
 
 // AddTo implements kind.Part.
-func (s Sighting) AddTo(st *api.Status) { st.Redis = s.Status() }
+func (s Observation) AddTo(st *api.Status) { st.Redis = s.Status() }
 
 // Reconcile is the type of Reconcile of a cluster.Keeper. Tests replace it.
 type Reconcile func(context.Context, api.RedisSpec, []cluster.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error)
@@ -56,52 +56,57 @@ type keeper struct {
 }
 
 // pass takes the next step, and stores the new status for all controllers.
-func (k *keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
-	members := Members(s)
+func (k *keeper) pass(ctx context.Context, leader kind.Leader, current kind.State) ([]api.Event, error) {
+	members := Members(current)
 	if len(members) == 0 {
-		Key.Set(s.Values, Sighting{})
+		Key.Set(current.Values, Observation{})
 		return nil, nil
 	}
-	served := Key.In(s.Values).State == "ok"
-	seen := Sighting{
+
+	served := Key.In(current.Values).State == "ok"
+	seen := Observation{
 		RedisStatus: api.RedisStatus{State: "fail", Problems: []string{"the controller cannot read the status of the Redis Cluster"}},
 		Machines:    map[string]string{},
 	}
-	for _, n := range s.Nodes {
-		seen.Machines[n.Name] = n.ID
+	for _, node := range current.Nodes {
+		seen.Machines[node.Name] = node.ID
 	}
-	Key.Set(s.Values, seen)
-	admin, err := Admin(ctx, l.Controller)
+	Key.Set(current.Values, seen)
+
+	admin, err := Admin(ctx, leader.Controller)
 	if err != nil {
 		return nil, fmt.Errorf("manage the Redis Cluster: %w", err)
 	}
 	workCtx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	status, done, err := k.reconcile(workCtx, s.Deployment.Redis, members, admin, l.Confirm)
-	var news []api.Event
+	status, done, err := k.reconcile(workCtx, current.Deployment.Redis, members, admin, leader.Confirm)
+
+	var emitted []api.Event
 	for _, what := range done {
-		news = append(news, api.Event{Level: kind.Info, Message: "Redis: " + what})
-		l.Hurry() // the members do not notify the leader
+		emitted = append(emitted, api.Event{Level: kind.Info, Message: "Redis: " + what})
+		leader.Hurry() // the members do not notify the leader
 	}
 	if err != nil {
 		err = fmt.Errorf("manage the Redis Cluster: %w", err)
 	}
 	if status.State == "" { // it could not even observe the cluster
-		return news, err
+		return emitted, err
 	}
+
 	if served && status.State == "fail" {
-		l.Hurry() // if the primary comes back empty before an election, clients wait for the next pass
+		leader.Hurry() // if the primary comes back empty before an election, clients wait for the next pass
 	}
+
 	seen.RedisStatus = status
-	seen.Incidents = k.incidents.update(ctx, status, admin, s.Time)
-	Key.Set(s.Values, seen)
-	if writeErr := l.Publish(ctx, Key.String(), seen); writeErr != nil {
+	seen.Incidents = k.incidents.update(ctx, status, admin, current.Time)
+	Key.Set(current.Values, seen)
+	if writeErr := leader.Publish(ctx, Key.String(), seen); writeErr != nil {
 		err = errors.Join(err, fmt.Errorf("store the Redis status: %w", writeErr))
 	}
 	if status.Resharding != nil {
 		k.due.Send()
 	}
-	return news, err
+	return emitted, err
 }
 
 // Admin returns the credentials with which controllers manage the cluster.

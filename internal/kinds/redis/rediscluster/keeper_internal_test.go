@@ -24,7 +24,7 @@ func TestHurryAfterFailure(t *testing.T) {
 		d := api.Deployment{Nodes: []api.Identity{{Name: "data-1", Address: "198.18.0.101"}}}
 		s := kind.State{Deployment: &d, Values: kind.Values{}}
 		s.Sorted = func() (api.Deployment, []api.Assignment) { return d, []api.Assignment{{Node: "data-1", Shard: 1}} }
-		Key.Set(s.Values, Sighting{RedisStatus: api.RedisStatus{State: tt.before}})
+		Key.Set(s.Values, Observation{RedisStatus: api.RedisStatus{State: tt.before}})
 
 		hurried := false
 		l := kind.Leader{Hurry: func() { hurried = true }}

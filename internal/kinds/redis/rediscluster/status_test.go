@@ -22,7 +22,7 @@ func TestMembersThatBypassTheEndpoint(t *testing.T) {
 		got := status(kind.View{
 			Deployment: api.Deployment{Redis: api.RedisSpec{Shards: 1, Endpoint: tc.endpoint}},
 			Nodes:      []api.NodeRecord{{Identity: api.Identity{Name: "data-1"}, Redis: []api.RedisInstance{{Shard: 1, Direct: tc.direct}}}},
-			Values:     kind.Values{Key.String(): Sighting{RedisStatus: api.RedisStatus{State: "ok", Primaries: 1}}},
+			Values:     kind.Values{Key.String(): Observation{RedisStatus: api.RedisStatus{State: "ok", Primaries: 1}}},
 		})
 		// The member waits for the others to change, so it must not hold them up.
 		if !slices.Equal(got.Problems, tc.want) || len(got.Lagging) > 0 {
@@ -46,7 +46,7 @@ func TestUnsavedNodes(t *testing.T) {
 			node("saved", api.RedisInstance{}), node("replaced", api.RedisInstance{}), node("no member", api.RedisInstance{}),
 			node("in memory", api.RedisInstance{Shard: 1, Copy: api.CopyMemory}), node("full", api.RedisInstance{DiskFull: true}),
 		},
-		Values: kind.Values{Key.String(): Sighting{Machines: map[string]string{"saved": "new", "in memory": "new", "full": "new", "replaced": "old", "no member": "old"}}},
+		Values: kind.Values{Key.String(): Observation{Machines: map[string]string{"saved": "new", "in memory": "new", "full": "new", "replaced": "old", "no member": "old"}}},
 	})
 	if want := []string{"full", "replaced", "in memory"}; !slices.Equal(got.Unsaved, want) {
 		t.Errorf("got %q, want %q", got.Unsaved, want)

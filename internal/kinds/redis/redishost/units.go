@@ -132,32 +132,35 @@ func Borrowed(services []api.Service, server api.RedisServer) string {
 }
 
 // Discards returns the units that delete the data of deleted servers and copies, after their instances have ended.
-func Discards(d api.Deployment, current []api.Assignment) []kind.Unit {
+func Discards(deployment api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
-	volumes := slices.Sorted(maps.Keys(d.Volumes))
-	for _, s := range d.Servers {
-		first, _ := slices.BinarySearch(volumes, s.Service())
+	volumes := slices.Sorted(maps.Keys(deployment.Volumes))
+	for _, server := range deployment.Servers {
+		first, _ := slices.BinarySearch(volumes, server.Service())
 		for _, volume := range volumes[first:] {
-			if !strings.HasPrefix(volume, s.Service()) {
+			if !strings.HasPrefix(volume, server.Service()) {
 				break
 			}
-			number := s.CopyOf(volume)
+
+			number := server.CopyOf(volume)
 			runs := func(a api.Assignment) bool {
-				return a.Service == s.Service() && !a.Once() && a.Instance.Number == number
+				return a.Service == server.Service() && !a.Once() && a.Instance.Number == number
 			}
-			if number == 0 || !s.Deleted && number <= s.Copies() || slices.ContainsFunc(current, runs) {
+			wanted := !server.Deleted && number <= server.Copies()
+			if number == 0 || wanted || slices.ContainsFunc(current, runs) {
 				continue
 			}
-			node, _ := api.SplitLocation(d.Volumes[volume]) // if its disk is lost, the unit finds nothing on the new one
-			unit := units.Discard(volume, units.InstanceName(api.Service{Name: s.Service()}, number), d.Disks[node].ID)
-			reason := "somebody has deleted " + s.Name
+
+			node, _ := api.SplitLocation(deployment.Volumes[volume]) // if its disk is lost, the unit finds nothing on the new one
+			unit := units.Discard(volume, units.InstanceName(api.Service{Name: server.Service()}, number), deployment.Disks[node].ID)
+			reason := "somebody has deleted " + server.Name
 			switch {
-			case s.Expired:
-				reason = s.Name + " has expired"
-			case !s.Deleted:
-				reason = s.Name + " has fewer replicas"
+			case server.Expired:
+				reason = server.Name + " has expired"
+			case !server.Deleted:
+				reason = server.Name + " has fewer replicas"
 			}
-			out = append(out, kind.Once(node, s.Service(), unit, reason))
+			out = append(out, kind.Once(node, server.Service(), unit, reason))
 		}
 	}
 	return out

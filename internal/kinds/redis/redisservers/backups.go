@@ -31,7 +31,7 @@ func openServer(ctx context.Context, c kind.Controller, name string) (io.ReadClo
 	if err != nil {
 		return nil, err
 	}
-	return insist(patience, func() (io.ReadCloser, error) { return redis.Copy(ctx, address, sentinel.Manager(s.manager)) })
+	return insist(busyAttempts, func() (io.ReadCloser, error) { return redis.Copy(ctx, address, sentinel.Manager(s.manager)) })
 }
 
 // findServer returns the latest state, and a server in it.
@@ -55,7 +55,8 @@ func (k *keeper) getServerData(w http.ResponseWriter, r *http.Request) error {
 
 // postServerData restores a Redis server, from the request or from a stored backup.
 func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
-	ctx, query := r.Context(), r.URL.Query()
+	ctx := r.Context()
+	query := r.URL.Query()
 	var saved api.SavedServer
 	name := query.Get("backup")
 	if _, err := backup.Begun(name); err != nil || json.Unmarshal([]byte(query.Get("server")), &saved) != nil {
@@ -64,19 +65,21 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 	if err := httpbody.Unlimited(w); err != nil { // a check takes long
 		return err
 	}
-	s, err := look(ctx, k.Controller)
+
+	current, err := look(ctx, k.Controller)
 	if err != nil {
 		return k.Unavailable(ctx, err)
 	}
 	file := r.Body
 	if query.Get("stored") == "true" {
-		if file, err = k.openSaved(ctx, k.Backups(s.Deployment), name, saved.Name); err != nil {
+		if file, err = k.openSaved(ctx, k.Backups(current.Deployment), name, saved.Name); err != nil {
 			return err
 		}
 		defer file.Close()
 	}
+
 	replace := query.Get("replace") == "true"
-	if err := k.beginServer(ctx, s, name, saved, replace); err != nil {
+	if err := k.beginServer(ctx, current, name, saved, replace); err != nil {
 		return err
 	}
 	k.Record(r, "restore of Redis server %s requested", saved.Name)
@@ -99,31 +102,14 @@ func (k *keeper) openSaved(ctx context.Context, store backup.Place, name, server
 // the same restore has started before, or its keys may be replaced. These are the user's data, so its backups continue.
 func (k *keeper) beginServer(ctx context.Context, s state, name string, saved api.SavedServer, replace bool) error {
 	one, err := s.servers.find(saved.Name)
-	switch {
-	case err != nil:
-		if tooFewMains(s.Deployment) { // a replica would stay next to its primary when the stack grows
-			saved.Replicas = 0
-		}
-		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
-		req.Settings = saved.Settings
-		if s.hasValkey() { // otherwise Redis gets its keys
-			req.Engine = cmp.Or(saved.Engine, api.EngineRedis)
-		}
-		one = newServer(req, s.Time)
-		if s.Deployment != nil && s.Deployment.Backups.Recovering != "" {
-			if err := k.recoverPassword(ctx, &one); err != nil {
-				return k.Unavailable(ctx, err)
-			}
-		}
-		one.Port, one.Restoring, one.PerNode = saved.Port, name, saved.PerNode
-		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken && s.Deployment != nil && s.Deployment.MrRedis > 0 {
-			one.Instance, one.Open = saved.Instance, true
-		}
-		return k.storeServer(ctx, s, &one, req, (*List).add)
-	case one.Restoring == name, replace:
+	if err != nil {
+		return k.createForRestore(ctx, s, name, saved)
+	}
+	if one.Restoring == name || replace {
 		return nil
 	}
-	info, err := s.info(ctx, one.RedisServer, patience)
+
+	info, err := s.info(ctx, one.RedisServer, busyAttempts)
 	if err != nil {
 		return err
 	}
@@ -131,6 +117,36 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 		return err
 	}
 	return k.setRestoring(ctx, one, name)
+}
+
+// createForRestore creates a server as a backup describes it, and records that it gets the keys of that backup.
+func (k *keeper) createForRestore(ctx context.Context, s state, backupName string, saved api.SavedServer) error {
+	if tooFewMains(s.Deployment) { // a replica would stay next to its primary when the stack grows
+		saved.Replicas = 0
+	}
+	req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
+	req.Settings = saved.Settings
+	if s.hasValkey() { // otherwise Redis gets its keys
+		req.Engine = cmp.Or(saved.Engine, api.EngineRedis)
+	}
+
+	one := newServer(req, s.Time)
+	if s.Deployment != nil && s.Deployment.Backups.Recovering != "" {
+		if err := k.recoverPassword(ctx, &one); err != nil {
+			return k.Unavailable(ctx, err)
+		}
+	}
+	one.Port = saved.Port
+	one.Restoring = backupName
+	one.PerNode = saved.PerNode
+
+	_, taken := s.servers.instance(saved.Instance)
+	if saved.Instance != "" && !taken && s.Deployment != nil && s.Deployment.MrRedis > 0 {
+		one.Instance = saved.Instance
+		one.Open = true
+	}
+
+	return k.storeServer(ctx, s, &one, req, (*List).add)
 }
 
 // SavedPasswords returns the value of api.SecretSavedServers.

@@ -23,7 +23,7 @@ func (k *keeper) findAnswering(ctx context.Context, name string) (answering, err
 		return answering{}, err
 	}
 
-	info, err := s.info(ctx, one.RedisServer, patience)
+	info, err := s.info(ctx, one.RedisServer, busyAttempts)
 	switch {
 	case err != nil:
 		return answering{}, kind.Refuse(http.StatusConflict, "`devctl redis show "+one.Name+"` shows its state.", "%v", err)

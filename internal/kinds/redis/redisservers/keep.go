@@ -15,33 +15,18 @@ import (
 // keepServers marks Redis servers whose time is over as deleted. It forgets the deleted data of servers and copies, and then the deleted
 // servers. It also forgets a copy's data on a lost disk, so that the copy starts on the new one.
 func keepServers(ctx context.Context, l kind.Leader, s *state) error {
-	clock := l.Now()
-	discarded := map[string]bool{} // units that have deleted their volume
-	for _, a := range s.Assignments {
-		discarded[a.Unit] = discarded[a.Unit] || a.Once() && s.Done(a)
+	now := l.Now()
+	if err := forgetVolumes(ctx, l, s); err != nil {
+		return err
 	}
-	target := s.Target()
-	for _, volume := range slices.Sorted(maps.Keys(s.Volumes)) {
-		ours := func(one server) bool { return one.CopyOf(volume) > 0 }
-		deleted := discarded[units.DiscardName(volume)] && slices.ContainsFunc(s.servers.All, ours)
-		node, _ := api.SplitLocation(s.Volumes[volume])
-		unwanted := func(one server) bool { return ours(one) && (one.Deleted || one.CopyOf(volume) > one.Copies()) }
-		if !kind.HasNode(target.AllNodes(), node) { // it took its data with it
-			deleted = slices.ContainsFunc(s.servers.All, unwanted)
-		}
-		if !deleted && !redishost.Refillable(target, volume) {
-			continue
-		}
-		if err := l.ForgetVolume(ctx, volume); err != nil {
-			return fmt.Errorf("forget volume %s: %w", volume, err)
-		}
-		delete(s.Volumes, volume)
-	}
+
 	gone := func(one server) bool { return one.Deleted && len(s.assigned(one.RedisServer)) == 0 && !s.hasData(one) }
-	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
-	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }) {
+	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !now.Before(one.Expires) }
+	needsUpdate := func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }
+	if !slices.ContainsFunc(s.servers.All, needsUpdate) {
 		return nil
 	}
+
 	hash, err := manager(ctx, l.Controller, *s) // for the servers of an older devctl
 	if err != nil {
 		return fmt.Errorf("update the Redis servers: %w", err)
@@ -63,6 +48,37 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 	})
 	if err != nil {
 		return fmt.Errorf("update the Redis servers: %w", err)
+	}
+	return nil
+}
+
+// forgetVolumes forgets the volumes whose data is deleted or lost.
+func forgetVolumes(ctx context.Context, l kind.Leader, s *state) error {
+	discarded := map[string]bool{} // units that have deleted their volume
+	for _, a := range s.Assignments {
+		if a.Once() && s.Done(a) {
+			discarded[a.Unit] = true
+		}
+	}
+
+	target := s.Target()
+	for _, volume := range slices.Sorted(maps.Keys(s.Volumes)) {
+		owns := func(one server) bool { return one.CopyOf(volume) > 0 }
+		drops := func(one server) bool { return owns(one) && (one.Deleted || one.CopyOf(volume) > one.Copies()) }
+
+		deleted := discarded[units.DiscardName(volume)] && slices.ContainsFunc(s.servers.All, owns)
+		node, _ := api.SplitLocation(s.Volumes[volume])
+		if !kind.HasNode(target.AllNodes(), node) { // it took its data with it
+			deleted = slices.ContainsFunc(s.servers.All, drops)
+		}
+		if !deleted && !redishost.Refillable(target, volume) {
+			continue
+		}
+
+		if err := l.ForgetVolume(ctx, volume); err != nil {
+			return fmt.Errorf("forget volume %s: %w", volume, err)
+		}
+		delete(s.Volumes, volume)
 	}
 	return nil
 }

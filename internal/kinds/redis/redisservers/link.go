@@ -14,17 +14,19 @@ const passwordKeys = api.SecretsPrefix + redishost.SecretPrefix
 
 // keepNamed creates the servers that services name, and lets these services start when they can connect.
 func keepNamed(ctx context.Context, l kind.Leader, s *state) error {
-	d := s.Target()
+	target := s.Target()
 	ofServices := func(one server) bool {
 		return one.Linked || one.Environment != "" || one.ServiceSettings != api.RedisSettings{}
 	}
-	if !slices.ContainsFunc(d.Services, namesServer) && !slices.ContainsFunc(s.servers.All, ofServices) {
+	if !slices.ContainsFunc(target.Services, namesServer) && !slices.ContainsFunc(s.servers.All, ofServices) {
 		return nil
 	}
+
 	var used []server
 	linked := map[string]bool{} // the values that change, by the hash of the password
 	for _, one := range s.servers.All {
-		inUse := !one.Deleted && (userOf(d, one.Name) != "" || one.Linked && redishost.HasClient(one.RedisServer, s.Assignments))
+		inUse := !one.Deleted &&
+			(userOf(target, one.Name) != "" || one.Linked && redishost.HasClient(one.RedisServer, s.Assignments))
 		if inUse {
 			used = append(used, one)
 		}
@@ -32,19 +34,22 @@ func keepNamed(ctx context.Context, l kind.Leader, s *state) error {
 			linked[one.Hash] = inUse
 		}
 	}
+
 	if err := storePasswords(ctx, l, used); err != nil {
 		return fmt.Errorf("store the passwords of the services' Redis servers: %w", err)
 	}
-	if len(linked) == 0 && slices.Equal(d.Servers, Arrange(d)) {
+	if len(linked) == 0 && slices.Equal(target.Servers, Arrange(target)) {
 		return nil
 	}
+
 	hash, err := manager(ctx, l.Controller, *s)
 	if err != nil {
 		return fmt.Errorf("create the services' Redis servers: %w", err)
 	}
+
 	var stored List
 	err = Key.Change(ctx, l.Store, func(all *List) {
-		all.arrange(d, func(req api.RedisServerRequest) server {
+		all.arrange(target, func(req api.RedisServerRequest) server {
 			one := newServer(req, s.Time)
 			one.apply(req)
 			one.Manager = hash

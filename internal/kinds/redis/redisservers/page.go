@@ -77,6 +77,7 @@ func (v visitors) Started(ctx context.Context) (int64, error) {
 func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageTimeout)
 	defer cancel()
+
 	s, err := look(ctx, v.Controller)
 	if err != nil {
 		return getaredis.Server{}, err
@@ -84,26 +85,37 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 	if s.Deployment == nil || s.Deployment.Page == nil {
 		return getaredis.Server{}, getaredis.ErrNoRoom
 	}
-	limits, now := s.Deployment.Page, s.Time
-	one := newServer(api.RedisServerRequest{Name: "page-" + strings.ToLower(rand.Text()[:10]), Memory: limits.Memory}, now)
+
+	limits := s.Deployment.Page
+	name := "page-" + strings.ToLower(rand.Text()[:10])
+	one := newServer(api.RedisServerRequest{Name: name, Memory: limits.Memory}, s.Time)
 	one.Password = one.Password[:20] // as clients expect
 	one.Hash = api.HashOf(one.Password)
 	one.NoScripts = !allowsScripts(*s.Deployment, s.servers)
-	one.Connections, one.Expires, one.Caller = limits.Connections, one.Created.Add(time.Duration(limits.Seconds)*time.Second), caller
-	err = v.storeServer(ctx, s, &one, api.RedisServerRequest{}, func(all *List, one *server) error { return all.grant(one, *limits) })
+	one.Connections = limits.Connections
+	one.Expires = one.Created.Add(time.Duration(limits.Seconds) * time.Second)
+	one.Caller = caller
+
+	grant := func(all *List, one *server) error { return all.grant(one, *limits) }
+	err = v.storeServer(ctx, s, &one, api.RedisServerRequest{}, grant)
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict {
 		return getaredis.Server{}, getaredis.ErrNoRoom
-	} else if err != nil {
+	}
+	if err != nil {
 		return getaredis.Server{}, err
 	}
-	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}); ; {
-		if err = v.reachable(ctx, s, one); err == nil {
+
+	retry := backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}
+	for {
+		err = v.reachable(ctx, s, one)
+		if err == nil {
 			return getaredis.Server{Address: s.Deployment.Endpoint.ForClients(), Port: one.Port, Password: one.Password}, nil
 		}
 		if retry.Wait(ctx) != nil {
 			break
 		}
 	}
+
 	v.Log.Warn("a Redis server for the page does not answer, deleting it", "name", one.Name, "error", err)
 	err = v.changeServers(context.WithoutCancel(ctx), func(all *List) error { return all.discard(one.Name) })
 	if err != nil {

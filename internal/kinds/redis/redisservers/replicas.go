@@ -19,61 +19,95 @@ func (k *keeper) keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]a
 	if cmp.Or(sentinels...) == "" {
 		return nil, nil
 	}
-	addresses := map[string]string{}
-	for _, n := range s.Target().Nodes {
-		addresses[n.Name] = n.Address
-	}
-	copies := map[string]map[int]string{} // addresses by service and number
-	for _, a := range s.Assignments {
-		if api.IsRedisServer(a.Service) && !a.Once() {
-			if copies[a.Service] == nil {
-				copies[a.Service] = map[int]string{}
-			}
-			copies[a.Service][a.Instance.Number] = kind.HostPort(addresses[a.Node], a.Instance.Ports[sentinel.ServerPort])
-		}
-	}
-	var groups []sentinel.Group
-	for _, one := range s.servers.All {
-		if one.Copies() > 1 && !one.Deleted {
-			groups = append(groups, sentinel.Group{
-				Name: one.Group, Primary: copies[one.Service()][max(1, one.Primary)], Replicas: one.Copies() - 1, New: one.Primary == 0,
-			})
-		}
-	}
-	primaries, err := sentinel.Watch(ctx, sentinels, s.manager, groups, l.Confirm)
+
+	members := s.memberAddresses()
+	primaries, err := sentinel.Watch(ctx, sentinels, s.manager, s.groups(members), l.Confirm)
 	errs := []error{err}
+
 	moved := map[string]int{} // numbers of the new primaries, by the hash of the server's password
-	var news []api.Event
+	var emitted []api.Event
 	for _, one := range s.servers.All {
+		primary := primaries[one.Group]
 		var staying, leaving []string
-		for number, address := range copies[one.Service()] {
+		for number, address := range members[one.Service()] {
 			if number > 1+one.Replicas {
 				leaving = append(leaving, address)
 			} else {
 				staying = append(staying, address)
 			}
-			if address != primaries[one.Group] || number == one.Primary {
+			if address != primary || number == one.Primary {
 				continue
 			}
+
 			moved[one.Hash] = number
 			k.release(ctx, l, *s, one.RedisServer)
 			if one.Primary > 0 {
-				news = append(news, api.Event{Level: kind.Info, Message: fmt.Sprintf("Redis server %s has another primary: member %d", one.Name, number)})
+				message := fmt.Sprintf("Redis server %s has another primary: member %d", one.Name, number)
+				emitted = append(emitted, api.Event{Level: kind.Info, Message: message})
 			}
 		}
-		if primary := primaries[one.Group]; slices.Contains(leaving, primary) && s.hasSuccessor(one.RedisServer) {
+
+		switch {
+		case slices.Contains(leaving, primary) && s.hasSuccessor(one.RedisServer):
 			if err := l.Confirm(ctx); err != nil {
 				return nil, err
 			}
-			errs = append(errs, sentinel.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving))
-		} else if len(leaving) == 0 {
-			errs = append(errs, k.handOver(ctx, l, *s, one.RedisServer, primary))
+			err := sentinel.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving)
+			errs = append(errs, err)
+		case len(leaving) == 0:
+			err := k.handOver(ctx, l, *s, one.RedisServer, primary)
+			errs = append(errs, err)
 		}
 	}
-	if len(moved) == 0 {
-		return news, errors.Join(errs...)
+
+	if err := storePrimaries(ctx, l, s, moved); err != nil {
+		return nil, fmt.Errorf("store the primaries of the Redis servers: %w", err)
 	}
-	err = Key.Change(ctx, l.Store, func(all *List) {
+	return emitted, errors.Join(errs...)
+}
+
+// memberAddresses returns the addresses (host:port) of all assigned members, by service and number.
+func (s state) memberAddresses() map[string]map[int]string {
+	nodes := map[string]string{}
+	for _, node := range s.Target().Nodes {
+		nodes[node.Name] = node.Address
+	}
+
+	members := map[string]map[int]string{}
+	for _, a := range s.Assignments {
+		if !api.IsRedisServer(a.Service) || a.Once() {
+			continue
+		}
+		if members[a.Service] == nil {
+			members[a.Service] = map[int]string{}
+		}
+		members[a.Service][a.Instance.Number] = kind.HostPort(nodes[a.Node], a.Instance.Ports[sentinel.ServerPort])
+	}
+	return members
+}
+
+// groups returns the servers that the Sentinels must watch. members is the result of memberAddresses.
+func (s state) groups(members map[string]map[int]string) (groups []sentinel.Group) {
+	for _, one := range s.servers.All {
+		if one.Copies() > 1 && !one.Deleted {
+			groups = append(groups, sentinel.Group{
+				Name:     one.Group,
+				Primary:  members[one.Service()][max(1, one.Primary)],
+				Replicas: one.Copies() - 1,
+				New:      one.Primary == 0,
+			})
+		}
+	}
+	return groups
+}
+
+// storePrimaries stores the numbers of new primaries, and updates s. moved is by the hash of the server's password.
+func storePrimaries(ctx context.Context, l kind.Leader, s *state, moved map[string]int) error {
+	if len(moved) == 0 {
+		return nil
+	}
+
+	return Key.Change(ctx, l.Store, func(all *List) {
 		for i := range all.All {
 			one := &all.All[i]
 			primary, found := moved[one.Hash]
@@ -87,10 +121,6 @@ func (k *keeper) keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]a
 		}
 		s.servers = *all
 	})
-	if err != nil {
-		return nil, fmt.Errorf("store the primaries of the Redis servers: %w", err)
-	}
-	return news, errors.Join(errs...)
 }
 
 // sentinels returns the addresses of the Sentinels (host:port), with "" for each one that does not run.

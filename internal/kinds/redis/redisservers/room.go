@@ -26,6 +26,7 @@ func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.R
 		return nil
 	}
 	delete(replicas, one.Primary)
+
 	if err := l.Confirm(ctx); err != nil {
 		return err
 	}
@@ -39,6 +40,7 @@ func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.R
 		}
 		return failOver() // it renews the pause, without which the old primary would confirm writes that get lost
 	}
+
 	l.Log.Warn("the node of a Redis primary reboots or runs out of disk space, switching over", "server", one.Name)
 	proxies := holds.Of(l.Controller, s.State, one.Port)
 	if slices.ContainsFunc(s.Target().Services, func(service api.Service) bool { return service.Server == one.Name }) {
@@ -46,6 +48,7 @@ func (k *keeper) handOver(ctx context.Context, l kind.Leader, s state, one api.R
 		k.held[one.Group] = time.Now()
 		l.Hurry()
 	}
+
 	err := failOver()
 	if _, held := k.held[one.Group]; held && err != nil {
 		proxies.Release(ctx)

@@ -137,46 +137,81 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	if err := s.checkSettings(one.RedisServer, req.Settings); err != nil {
 		return err
 	}
-	ask := sync.OnceValues(func() (redis.Fields, error) { return s.info(ctx, one.RedisServer, patience) })
+
+	ask := sync.OnceValues(func() (redis.Fields, error) { return s.info(ctx, one.RedisServer, busyAttempts) })
 	if req.Memory != 0 && req.Memory < one.Memory {
-		info, err := ask()
-		if (err != nil || !serves(info)) && s.hasData(*one) {
-			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
-				"Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)
-		}
-		if used := info.Number("used_memory"); used > req.Memory {
-			return kind.Refuse(http.StatusConflict, "Delete keys first, or ask for more memory.",
-				"Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)
-		}
-		if held := info.Number("used_memory_rss"); held > sentinel.ServerLimit(req.Memory) { // the kernel would kill it
-			return kind.Refuse(http.StatusConflict, "Try again in a minute, or ask for more memory.",
-				"Redis server %s still holds %d MiB of its node's memory, which is too much for a server of %d MiB", one.Name, held>>20+1, req.Memory>>20)
+		if err := s.checkShrink(*one, req.Memory, ask); err != nil {
+			return err
 		}
 	}
 	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
-		// A primary that was replaced while it hung keeps its role for some seconds. Silent Sentinels must not keep a server from
-		// dropping lost replicas.
-		replaced, _ := sentinel.Replaced(ctx, s.sentinels(), s.manager, one.Group, s.copies(one.RedisServer)[one.Primary])
-		if info, _ := ask(); info["role"] != "master" || replaced {
-			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
-				"Redis server %s has no primary now, so only a replica may have its data", one.Name)
+		if err := s.checkHasPrimary(ctx, *one, ask); err != nil {
+			return err
 		}
 	}
+
 	alone := one.Replicas == 0 && one.Restoring == "" // what exists or existed may stay as it is
 	one.apply(req)
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
 	}
-	if d := s.Deployment; alone && one.Replicas > 0 && d.Facts().ElasticWorkers && len(d.Regular(d.VolumeNodes())) < api.Sentinels {
-		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
-			"Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, api.Sentinels)
+	if alone && one.Replicas > 0 {
+		if err := s.checkCanFailOver(one.Name); err != nil {
+			return err
+		}
 	}
-	if alone && one.Replicas > 0 && tooFewMains(s.Deployment) {
-		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or add nodes to the spec and run `devctl up`.",
-			"Redis server %s cannot have replicas: a failover needs %d nodes", one.Name, api.Sentinels)
-	}
+
 	if one.Manager, err = manager(ctx, k.Controller, s); err != nil {
 		return k.Unavailable(ctx, err)
+	}
+	return nil
+}
+
+// checkShrink refuses less memory unless the server's data is known to fit. ask returns what its primary says.
+func (s state) checkShrink(one server, memory int64, ask func() (redis.Fields, error)) error {
+	info, err := ask()
+	if (err != nil || !serves(info)) && s.hasData(one) {
+		return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
+			"Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, memory>>20)
+	}
+
+	if used := info.Number("used_memory"); used > memory {
+		return kind.Refuse(http.StatusConflict, "Delete keys first, or ask for more memory.",
+			"Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, memory>>20)
+	}
+	if held := info.Number("used_memory_rss"); held > sentinel.ServerLimit(memory) { // the kernel would kill it
+		return kind.Refuse(http.StatusConflict, "Try again in a minute, or ask for more memory.",
+			"Redis server %s still holds %d MiB of its node's memory, which is too much for a server of %d MiB",
+			one.Name, held>>20+1, memory>>20)
+	}
+	return nil
+}
+
+// checkHasPrimary refuses fewer replicas while one of them may have the only data. ask returns what the primary says.
+func (s state) checkHasPrimary(ctx context.Context, one server, ask func() (redis.Fields, error)) error {
+	// A primary that was replaced while it hung keeps its role for some seconds. Silent Sentinels must not keep a server
+	// from dropping lost replicas.
+	primary := s.copies(one.RedisServer)[one.Primary]
+	replaced, _ := sentinel.Replaced(ctx, s.sentinels(), s.manager, one.Group, primary)
+
+	info, _ := ask()
+	if info["role"] != "master" || replaced {
+		return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
+			"Redis server %s has no primary now, so only a replica may have its data", one.Name)
+	}
+	return nil
+}
+
+// checkCanFailOver refuses a server's first replica if the stack has too few nodes for the Sentinels.
+func (s state) checkCanFailOver(name string) error {
+	deployment := s.Deployment
+	if deployment.Facts().ElasticWorkers && len(deployment.Regular(deployment.VolumeNodes())) < api.Sentinels {
+		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
+			"Redis server %s cannot have replicas: a failover needs %d data nodes", name, api.Sentinels)
+	}
+	if tooFewMains(deployment) {
+		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or add nodes to the spec and run `devctl up`.",
+			"Redis server %s cannot have replicas: a failover needs %d nodes", name, api.Sentinels)
 	}
 	return nil
 }

@@ -50,54 +50,60 @@ func (k *keeper) getList(w http.ResponseWriter, r *http.Request, now kind.State)
 	out := make([]api.RedisServerStatus, len(s.servers.All))
 	for i, one := range s.servers.All {
 		out[i] = s.serverStatus(one.RedisServer)
-		out[i].Hash, out[i].Manager = "", ""
+		out[i].Hash = ""
+		out[i].Manager = ""
 	}
 	return httpbody.OK(w, out)
 }
 
 func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
-	st := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting}
+	status := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting}
 	if s.Deployment != nil {
-		st.TLS = one.TLSWith(s.Deployment.Balancer)
+		status.TLS = one.TLSWith(s.Deployment.Balancer)
 	}
+
 	config := sentinel.Server(one, "").Files[0].Content
 	assigned := s.assigned(one)
-	copies, ready := len(assigned), 0
+	copies := len(assigned)
+	ready := 0
 	for _, a := range assigned {
 		primary := a.Instance.Number == max(1, one.Primary)
 		if primary {
-			st.Node = a.Node
+			status.Node = a.Node
 		} else {
-			st.ReplicaNodes = append(st.ReplicaNodes, a.Node)
+			status.ReplicaNodes = append(status.ReplicaNodes, a.Node)
 		}
-		u := s.Units[a.Node][a.Unit]
+
+		unit := s.Units[a.Node][a.Unit]
 		// After a change, the old configuration is still assigned for a moment.
 		latest := slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
 		latest = latest && valkey.Runs(a) == (one.Engine == api.EngineValkey)
 		switch {
 		case !s.Live(a.Node):
-			st.Problem = a.Node + " does not respond"
+			status.Problem = a.Node + " does not respond"
 		case s.Done(a) && latest:
 			ready++
 			if primary {
-				st.State = api.ServerRunning
+				status.State = api.ServerRunning
 			}
 		default:
-			st.Problem = cmp.Or(u.Message, "it starts on "+a.Node)
+			status.Problem = cmp.Or(unit.Message, "it starts on "+a.Node)
 		}
 	}
+
 	switch {
 	case one.Deleted:
-		st.State = api.ServerDeleting
-	case st.Node == "":
-		st.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.awaited()
+		status.State = api.ServerDeleting
+	case status.Node == "":
+		status.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.awaited()
 	case one.PerNode > 0 && copies <= one.Replicas && copies >= one.PerNode*len(new(s.Target()).VolumeNodes()):
-		st.Problem = fmt.Sprintf("it has %d of %d replicas: its Distribution of %d needs more %ss", copies-1, one.Replicas, one.PerNode, s.Deployment.VolumeHost())
+		status.Problem = fmt.Sprintf("it has %d of %d replicas: its Distribution of %d needs more %ss",
+			copies-1, one.Replicas, one.PerNode, s.Deployment.VolumeHost())
 	case copies != 1+one.Replicas:
-		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.awaited()
+		status.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.awaited()
 	}
-	st.Awaits = s.awaits(st, ready)
-	return st
+	status.Awaits = s.awaits(status, ready)
+	return status
 }
 
 // assigned returns the units of a server's copies.
@@ -125,8 +131,8 @@ func (s state) primary(one api.RedisServer) (string, error) {
 	return "", fmt.Errorf("it does not run: %s", s.serverStatus(one).Problem)
 }
 
-// patience is how often a busy server is asked before a decision. Each attempt takes a second.
-const patience = 8
+// busyAttempts is how often a busy server is asked before a decision. Each attempt takes a second.
+const busyAttempts = 8
 
 // info returns what a server's primary says about itself.
 func (s state) info(ctx context.Context, one api.RedisServer, attempts int) (redis.Fields, error) {
