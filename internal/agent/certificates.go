@@ -42,7 +42,9 @@ func IssueCertificates(id api.Identity, authorityDir, dir string, lifetime time.
 		if reason == "" {
 			continue
 		}
-		c.profile.Server, c.profile.Client, c.profile.Validity = true, true, lifetime
+		c.profile.Server = true
+		c.profile.Client = true
+		c.profile.Validity = lifetime
 		pair, err := ca.Issue(c.profile, now)
 		if err != nil {
 			return err

@@ -42,13 +42,15 @@ func (c crashes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // answer returns the life of a unit. For a POST, it also ends that life.
 func (c crashes) answer(r *http.Request) (api.Life, error) {
-	ctx, req := r.Context(), api.Crash{Unit: r.URL.Query().Get("unit")}
+	ctx := r.Context()
+	req := api.Crash{Unit: r.URL.Query().Get("unit")}
 	if r.Method == http.MethodPost {
 		if err := httpbody.ReadJSON(r, &req); err != nil {
 			return "", err
 		}
 	}
-	unit, down := cmp.Or(req.Unit, units.AgentName), time.Duration(req.Seconds)*time.Second
+	unit := cmp.Or(req.Unit, units.AgentName)
+	down := time.Duration(req.Seconds) * time.Second
 	life, err := c.systemd.life(ctx, unit)
 	switch {
 	case err != nil, r.Method != http.MethodPost:

@@ -51,7 +51,8 @@ func (k *imageKeeper) look(ctx context.Context, all []api.UnitStatus, now time.T
 		key := u.Name + " " + u.Hash
 		if _, checked := k.checked[key]; !checked && u.Failed() && !units.IsImage(u.Name) {
 			text, _ := os.ReadFile(filepath.Join(k.unitDir, u.Name)) // it may just have been removed
-			failing, k.checked[key] = failing+string(text), now
+			failing += string(text)
+			k.checked[key] = now
 		}
 	}
 	if failing == "" {

@@ -25,7 +25,8 @@ const (
 	// instanceTimeout is for the metrics that an instance serves itself.
 	instanceTimeout = 10 * time.Second
 	// maxMeasures is how many units are asked at once, and maxScrapes is how many requests are answered at once.
-	maxMeasures, maxScrapes = 4, 32
+	maxMeasures = 4
+	maxScrapes  = 32
 )
 
 // counters is the part of systemd that metrics need.

@@ -65,7 +65,10 @@ func (b *board) change(f func() (urgent bool)) {
 func (b *board) setUnits(owned map[string]applied, base, deployed []api.UnitStatus, summary *api.Summary) {
 	b.change(func() bool {
 		changed := !slices.Equal(b.base, base) || !slices.Equal(b.deployed, deployed) || !reflect.DeepEqual(b.summary, summary)
-		b.owned, b.base, b.deployed, b.summary = owned, base, deployed, summary
+		b.owned = owned
+		b.base = base
+		b.deployed = deployed
+		b.summary = summary
 		b.seen = time.Now()
 		return changed
 	})
@@ -113,7 +116,8 @@ func (b *board) reporter() func(kind.Report) {
 
 func (b *board) setCertificates(expires time.Time, trust string) {
 	b.change(func() bool {
-		b.expires, b.trust = expires, trust
+		b.expires = expires
+		b.trust = trust
 		return false
 	})
 }

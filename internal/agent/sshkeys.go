@@ -42,7 +42,8 @@ func followSSHKeys(ctx context.Context, cli *clientv3.Client, log *slog.Logger, 
 		version := sshkeys.Version(keys)
 		if err := installSSHKeys(ctx, keys); err != nil {
 			log.Warn("cannot install the SSH keys of users, retrying", "error", err)
-			installed, version = nil, "unknown"
+			installed = nil
+			version = "unknown"
 		} else {
 			installed = &keys
 		}

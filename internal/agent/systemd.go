@@ -46,7 +46,8 @@ func (s *systemd) call(ctx context.Context, action string, f func(context.Contex
 		if err != nil {
 			return fmt.Errorf("connect to systemd: %w", err)
 		}
-		s.conn, s.steady = conn, newSteadyUnits()
+		s.conn = conn
+		s.steady = newSteadyUnits()
 		conn.SetPropertiesSubscriber(s.steady.changes, s.steady.overflow) // the private socket needs no subscription
 	}
 	if err := f(ctx, s.conn); err != nil {

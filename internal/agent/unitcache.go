@@ -73,7 +73,8 @@ func (s *steadyUnits) addStarts(states map[string]unitState, ask func(unit strin
 
 func (s *steadyUnits) forgetChanged(now time.Time) {
 	if now.Sub(s.checked) > resyncInterval {
-		s.states, s.checked = map[string]unitState{}, now
+		s.states = map[string]unitState{}
+		s.checked = now
 	}
 	for {
 		select {

@@ -71,7 +71,8 @@ func (c *controller) checkOwner(r *http.Request) error {
 
 // pages returns what a controller serves to the workers' proxies, by port: all pages, and those with TLS.
 func (c *controller) pages(router *server.Router) (all, secure map[int]http.Handler) {
-	all, secure = map[int]http.Handler{}, map[int]http.Handler{api.ConsolePort: c.consolePage(router)}
+	all = map[int]http.Handler{}
+	secure = map[int]http.Handler{api.ConsolePort: c.consolePage(router)}
 	for _, k := range c.Keepers {
 		maps.Copy(all, k.Pages)
 		maps.Copy(secure, k.SecurePages)

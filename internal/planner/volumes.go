@@ -179,7 +179,8 @@ func (r *round) givesUp(old api.Assignment, volumes []string) bool {
 
 // sameData reports whether two instances have the same volumes on the same node, or none.
 func sameData(a, b api.Assignment) bool {
-	mine, others := a.Instance.Volumes, b.Instance.Volumes
+	mine := a.Instance.Volumes
+	others := b.Instance.Volumes
 	return len(mine)+len(others) == 0 ||
 		a.Node == b.Node && slices.Equal(slices.Sorted(slices.Values(mine)), slices.Sorted(slices.Values(others)))
 }

@@ -16,25 +16,32 @@ import (
 // Ask sends one command to a cluster through any member, follows redirections to other shards, and waits for a failover
 // until ctx ends. encryption is nil for connections without TLS. The reply has the types of readValue.
 func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.Config, words ...string) (any, error) {
-	address, commands := entry, []Command{words}
+	address := entry
+	commands := []Command{words}
 	retry := backoff.Backoff{Min: 2 * time.Millisecond, Max: time.Second}
 	for {
 		reply, err := askMember(ctx, address, creds, encryption, commands)
-		refused, unreachable := ReplyError(""), (*net.OpError)(nil)
+
+		var refused ReplyError
+		var unreachable *net.OpError
 		errors.As(err, &refused)
 		kind, rest, _ := strings.Cut(string(refused), " ")
 		_, other, _ := strings.Cut(rest, " ")
 		switch {
 		case kind == "MOVED":
-			address, commands = other, []Command{words}
+			address = other
+			commands = []Command{words}
 		case kind == "ASK":
-			address, commands = other, []Command{{"ASKING"}, words}
+			address = other
+			commands = []Command{{"ASKING"}, words}
 		case kind == "CLUSTERDOWN", kind == "TRYAGAIN", kind == "LOADING",
 			address != entry && errors.As(err, &unreachable) && unreachable.Op == "dial": // nothing was sent
-			address, commands = entry, []Command{words}
+			address = entry
+			commands = []Command{words}
 		default:
 			return reply, err
 		}
+
 		if retry.Wait(ctx) != nil {
 			return nil, err
 		}

@@ -107,7 +107,8 @@ func (c *Client) Do(ctx context.Context, commands ...Command) ([]string, error) 
 		if err != nil {
 			return nil, err
 		}
-		c.conn, c.reader = conn, bufio.NewReader(conn)
+		c.conn = conn
+		c.reader = bufio.NewReader(conn)
 		if _, err := c.exchange(ctx, Command{"AUTH", c.creds.User, c.creds.Password}); err != nil {
 			c.Close()
 			return nil, fmt.Errorf("authenticate as %q: %w", c.creds.User, err)

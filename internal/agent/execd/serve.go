@@ -95,7 +95,8 @@ func start(conn *execstream.Conn, c execstream.Command, size execstream.Size) (p
 		return p, err
 	}
 	p.cmd.Env = append(os.Environ(), c.Env...)
-	p.cmd.Stdout, p.cmd.Stderr = conn.Writer(execstream.Stdout), conn.Writer(execstream.Stderr)
+	p.cmd.Stdout = conn.Writer(execstream.Stdout)
+	p.cmd.Stderr = conn.Writer(execstream.Stderr)
 	if p.input, err = p.cmd.StdinPipe(); err != nil {
 		return p, err
 	}

@@ -123,7 +123,8 @@ func (s Store) add(entries io.Reader) error {
 
 // shrink cuts the large files if all together exceed a limit.
 func (s Store) shrink(limit int) error {
-	sizes, total := map[string]int{}, 0
+	sizes := map[string]int{}
+	total := 0
 	for _, file := range s.files() {
 		info, err := os.Stat(file)
 		if err != nil {

@@ -22,10 +22,12 @@ func (s Store) Print(ctx context.Context, req api.LogsRequest, w io.Writer) erro
 	if len(req.Units) == 0 || len(s.files()) == 0 {
 		return nil
 	}
-	if req.Follow = false; req.Since.IsZero() {
+	req.Follow = false
+	if req.Since.IsZero() {
 		argv := append(req.Journalctl(), "--output=json", "--output-fields=_PID")
 		newer, _ := child.Output(ctx, argv[0], argv[1:]...) // it fails if no unit matches
-		if req.Lines -= strings.Count(newer, "\n"); req.Lines <= 0 {
+		req.Lines -= strings.Count(newer, "\n")
+		if req.Lines <= 0 {
 			return nil
 		}
 	}

@@ -54,7 +54,8 @@ func (c Crashes) Add(unit string, attempt Attempt, cause string) error {
 	crash := Crash{Attempt: attempt, Cause: cause, Count: last.Count + 1}
 	switch {
 	case units.IsRun(unit) && last.Count > 0: // later attempts often fail on what the first one has left
-		crash.Attempt, crash.Cause = last.Attempt, last.Cause
+		crash.Attempt = last.Attempt
+		crash.Cause = last.Cause
 	case attempt.Ended.Sub(attempt.Started) >= stableRun:
 		crash.Count = 1
 	}

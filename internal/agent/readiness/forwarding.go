@@ -62,7 +62,8 @@ func (f *Forwarding) Judge(a api.Assignment, u api.UnitStatus, now time.Time) ap
 	for _, target := range slices.Sorted(maps.Keys(ports.refusals)) {
 		if ports.refusals[target] >= maxRefusals {
 			const text = "%s cannot be reached: the node's firewall does not forward connections to its port %d"
-			u.Active, u.Sub = "failed", api.SubUnreachable
+			u.Active = "failed"
+			u.Sub = api.SubUnreachable
 			u.Cause = fmt.Sprintf(text, a.Service, target)
 			u.Message = u.Cause
 			break

@@ -25,10 +25,12 @@ const crashNotice = 3 * time.Second
 
 // Heartbeats carry the logs, so these must be short and change rarely.
 const (
-	crashLines, crashBytes = 2000, 1300
-	bootLines, bootWidth   = 6, 140
-	bootLogPause           = 2 * time.Second        // for one instance
-	nodeLogPause           = 500 * time.Millisecond // for all of them
+	crashLines   = 2000
+	crashBytes   = 1300
+	bootLines    = 6
+	bootWidth    = 140
+	bootLogPause = 2 * time.Second        // for one instance
+	nodeLogPause = 500 * time.Millisecond // for all of them
 )
 
 // Node is what a Watcher can find out about units.
@@ -87,28 +89,34 @@ func (w *Watcher) Forget(unit string) error {
 func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus, started, now time.Time) api.UnitStatus {
 	unit := cmp.Or(w.all[a.Unit], &watched{})
 	w.all[a.Unit] = unit
-	runs, age := !started.IsZero(), now.Sub(started)
+
+	runs := !started.IsZero()
+	age := now.Sub(started)
 	if runs {
 		w.lookAtPorts(a, &unit.boot, started, now)
 		u = unit.withPorts(a, u, now)
 	}
+
 	log := ""
 	if !u.Ready() || age < stableRun {
 		crash := w.node.Crash(a.Unit)
 		suspected := crash.Count > 0 && (!runs || age < crash.suspicion())
 		if suspected && crash.Count > 1 && !a.Once() { // a crash loop is not ready between two crashes
-			u.Active, u.Sub = "activating", "auto-restart"
+			u.Active = "activating"
+			u.Sub = "auto-restart"
 			if runs && age > crashNotice { // this attempt may work, so it has not failed
 				u.Sub = "retry"
 			}
 		}
 		if !u.Ready() && suspected {
-			u.Cause, u.Crashes = a.Service+" "+crash.Cause, crash.Count
+			u.Cause = a.Service + " " + crash.Cause
+			u.Crashes = crash.Count
 			log = w.logOfCrash(ctx, a.Unit, &unit.crashLog, crash, now)
 		} else if !u.Ready() && runs {
 			log = w.logOfBoot(ctx, a.Unit, &unit.boot, now)
 		}
 	}
+
 	u.Message = strings.Trim(log+"\n"+u.Cause, "\n")
 	return u
 }
@@ -133,7 +141,8 @@ func (w *Watcher) lookAtPorts(a api.Assignment, b *boot, started, now time.Time)
 	closed := w.closedPorts(a, b)
 	b.open = len(closed) == 0
 	if !b.open && closed[0] != b.found {
-		b.found, b.since = closed[0], now
+		b.found = closed[0]
+		b.since = now
 	}
 }
 
@@ -173,26 +182,32 @@ func (b *boot) withPorts(a api.Assignment, u api.UnitStatus, now time.Time) api.
 	if b.open {
 		return u
 	}
+
 	_, use := awaitedPorts(a.Instance)
 	age := now.Sub(b.started)
 	awaitsHealth := a.Instance.Singleton && u.Sub == "start-post" // a singleton has no ready ports
 	checked := len(a.Instance.ReadyPorts) > 0 || a.Check != nil || awaitsHealth
 	onLoopback := b.found.loopback && now.Sub(b.since) > loopbackWait
+
 	if use != forServices || !u.Ready() {
 		u.Cause = a.Service + " " + b.found.cause
 	}
 	if checked && !u.Ready() { // its check says how long it may take
 		return u
 	}
+
 	switch {
 	case use == forHosts && onLoopback:
-		u.Active, u.Sub = "failed", api.SubLoopback
+		u.Active = "failed"
+		u.Sub = api.SubLoopback
 	case use == forHosts && age > hostWait:
-		u.Active, u.Sub = "failed", api.SubPort
+		u.Active = "failed"
+		u.Sub = api.SubPort
 	case !u.Ready():
 		return u
 	case use == forHosts, use == forClients && age < publishedWait && !checked && !onLoopback:
-		u.Active, u.Sub = "activating", api.SubPort
+		u.Active = "activating"
+		u.Sub = api.SubPort
 	default:
 		u.Sub = api.SubClosed
 	}
@@ -216,7 +231,8 @@ func (w *Watcher) logOfBoot(ctx context.Context, unit string, b *boot, now time.
 	if now.Sub(cmp.Or(b.log.read, b.started)) > pause && now.Sub(w.bootLog) > nodeLogPause {
 		lines := w.output(ctx, unit, Attempt{Started: b.started}, bootLines)
 		lines = lists.Map(lines, func(line string) string { return shorten(line, bootWidth) })
-		b.log, w.bootLog = cachedLog{text: strings.Join(lines, "\n"), read: now}, now
+		b.log = cachedLog{text: strings.Join(lines, "\n"), read: now}
+		w.bootLog = now
 	}
 	return b.log.text
 }

@@ -32,11 +32,15 @@ type Kills struct {
 // KillsOf returns the Kills of an instance or a run. They are empty if it does not run.
 func KillsOf(root fs.FS, unit string) (kills Kills) {
 	r := newReader(root)
-	countFile, limitFile := "memory.events", "memory.max"
-	reachedFile, reachedKey := "memory.events", "oom"
+	countFile := "memory.events"
+	limitFile := "memory.max"
+	reachedFile := "memory.events"
+	reachedKey := "oom"
 	if r.memory == memoryV1 {
-		countFile, limitFile = "memory.oom_control", "memory.limit_in_bytes"
-		reachedFile, reachedKey = "memory.failcnt", ""
+		countFile = "memory.oom_control"
+		limitFile = "memory.limit_in_bytes"
+		reachedFile = "memory.failcnt"
+		reachedKey = ""
 	}
 	for _, group := range groupsOf(root, r.memory, unit) {
 		info, err := fs.Stat(root, group)

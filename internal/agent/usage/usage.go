@@ -73,13 +73,19 @@ func (r reader) addUnits(to map[string]api.Usage, slice string) {
 
 // group returns the use of a cgroup. Its memory is 0 if the kernel does not count it.
 func (r reader) group(name string) (api.Usage, error) {
-	cpuFile, cpuKey, unit := "cpu.stat", "usage_usec", time.Microsecond
+	cpuFile := "cpu.stat"
+	cpuKey := "usage_usec"
+	unit := time.Microsecond
 	if r.cpu == cpuV1 {
-		cpuFile, cpuKey, unit = "cpuacct.usage", "", time.Nanosecond
+		cpuFile = "cpuacct.usage"
+		cpuKey = ""
+		unit = time.Nanosecond
 	}
-	memoryFile, cacheKey := "memory.current", "inactive_file"
+	memoryFile := "memory.current"
+	cacheKey := "inactive_file"
 	if r.memory == memoryV1 {
-		memoryFile, cacheKey = "memory.usage_in_bytes", "total_inactive_file"
+		memoryFile = "memory.usage_in_bytes"
+		cacheKey = "total_inactive_file"
 	}
 	cpu, err := r.number(path.Join(cgroups, r.cpu, name, cpuFile), cpuKey)
 	memory, _ := r.number(path.Join(cgroups, r.memory, name, memoryFile), "")

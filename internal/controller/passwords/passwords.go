@@ -39,7 +39,8 @@ func (r replacement) endsAfter(old, wanted string) map[string]time.Time {
 
 // expire removes the passwords whose time in Ends is over. If they may still be needed, it gives them a little more time.
 func (r replacement) expire(now time.Time, needed bool) replacement {
-	r.Valid, r.Ends = slices.Clone(r.Valid), maps.Clone(r.Ends)
+	r.Valid = slices.Clone(r.Valid)
+	r.Ends = maps.Clone(r.Ends)
 	for hash, end := range r.Ends {
 		switch {
 		case now.Before(end):
@@ -68,11 +69,15 @@ func Replace(now, want map[string]string, keep time.Duration, at time.Time) (map
 			return nil, fmt.Errorf("decode %s: %w", discovery.PasswordsKey, err)
 		}
 	}
+
 	want = maps.Clone(want)
 	changed := false
 	for name, rule := range kinds.Passwords() {
 		key := discovery.SecretKey(name)
-		old, wanted, one := now[key], want[key], all[name]
+		old := now[key]
+		wanted := want[key]
+		one := all[name]
+
 		switch {
 		case old == "" || wanted == "" || wanted == old && one.Next == "":
 			continue // it is new, or stays
@@ -93,8 +98,10 @@ func Replace(now, want map[string]string, keep time.Duration, at time.Time) (map
 		default:
 			delete(want, key) // until the copies accept it
 		}
-		all[name], changed = one, true
+		all[name] = one
+		changed = true
 	}
+
 	if changed {
 		text, err := json.Marshal(all)
 		if err != nil {

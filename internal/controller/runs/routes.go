@@ -91,7 +91,8 @@ func (h API) putMark(w http.ResponseWriter, r *http.Request, req api.MarkRequest
 		if all.Marks == nil {
 			all.Marks = map[string]string{}
 		}
-		if all.Marks[req.Service] = req.State; req.State == api.MarkAuto {
+		all.Marks[req.Service] = req.State
+		if req.State == api.MarkAuto {
 			delete(all.Marks, req.Service)
 		}
 	})

@@ -57,7 +57,8 @@ func (b Bench) Run(ctx, hard context.Context) (Report, error) {
 		if err == nil {
 			var results []Result
 			results, err = b.measureSize(ctx, size, shares, b.FreeDisk(ctx)-reserve)
-			report.Primaries, report.Results = len(shares), append(report.Results, results...)
+			report.Primaries = len(shares)
+			report.Results = append(report.Results, results...)
 			err = errors.Join(err, b.deleteKeys(hard, shares))
 		}
 		if err != nil {
@@ -116,7 +117,8 @@ func (b Bench) measureSize(ctx context.Context, size Size, shares []share, disk 
 		if ctx.Err() != nil {
 			return results, ctx.Err()
 		}
-		if results = append(results, result); err != nil {
+		results = append(results, result)
+		if err != nil {
 			return results, fmt.Errorf("%s of %s: %w", command, size, err)
 		}
 	}

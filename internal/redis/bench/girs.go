@@ -14,9 +14,11 @@ import (
 // WriteGIRS writes the four files of GIRS' client with this number into a folder.
 func (r Report) WriteGIRS(dir string, client int) error {
 	for _, command := range []Command{Set, Get} {
-		batches, summaries := [][5]float64{}, [][5]string{}
+		batches := [][5]float64{}
+		summaries := [][5]string{}
 		for _, result := range r.of(command) {
-			batches, summaries = append(batches, result.girsBatches()...), append(summaries, result.girsSummary())
+			batches = append(batches, result.girsBatches()...)
+			summaries = append(summaries, result.girsSummary())
 		}
 		name := fmt.Sprintf("%s-client%d.txt", strings.ToLower(string(command)), client)
 		err := errors.Join(writeRows(filepath.Join(dir, "results-raw-"+name), batches), writeRows(filepath.Join(dir, "results-"+name), summaries))

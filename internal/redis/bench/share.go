@@ -36,10 +36,12 @@ func newShare(p redis.Primary, size Size, wanted int, prefix string) (share, err
 	room := min(freeMemory(p.Info)*2/3, maxMemory)
 	value := int64(size) * 5 / 4 // the allocator rounds up
 	// During a SET, Redis has the old value, the new one, and a buffer for the next.
-	perKey, perClient := value+keyOverhead, 2*value+clientOverhead
+	perKey := value + keyOverhead
+	perClient := 2*value + clientOverhead
 	connections := (p.Info.Number("maxclients") - p.Info.Number("connected_clients")) / 2
 	clients := max(1, min(int64(wanted), connections, window/int64(size)))
-	if clients = min(clients, room/(perKey+perClient)); clients < 1 {
+	clients = min(clients, room/(perKey+perClient))
+	if clients < 1 {
 		return share{}, ErrNoRoom
 	}
 	keys := max(clients, min((room-clients*perClient)/perKey, maxKeys))

@@ -44,7 +44,8 @@ func (t *tally) add(begun, ended time.Duration, failed bool) {
 		t.batches = append(t.batches, batch{soFar: full.soFar, begun: full.ended, ended: full.ended})
 	}
 	b := t.last()
-	b.soFar, b.ended = b.soFar+1, max(b.ended, ended)
+	b.soFar++
+	b.ended = max(b.ended, ended)
 	if failed {
 		b.errors++
 		t.errors++
@@ -67,7 +68,8 @@ func (t *tally) percentile(perMille int) float64 {
 
 // result may be called when all requests have ended.
 func (t *tally) result(command Command, size Size, clients int) Result {
-	requests, seconds := t.last().soFar, max(t.last().ended, 1).Seconds()
+	requests := t.last().soFar
+	seconds := max(t.last().ended, 1).Seconds()
 	rate := float64(requests-t.errors) / seconds
 	return Result{
 		Command: command, Size: size, Clients: clients, Requests: requests, Errors: t.errors, Seconds: seconds,

@@ -23,7 +23,11 @@ const (
 
 // allowChecks lets a member pass or fail the checks of load balancers.
 func allowChecks(allow bool) redis.Command {
-	return redis.Command{"ACL", "SETUSER", api.RedisUserCheck, map[bool]string{true: "+info", false: "-info"}[allow]}
+	rule := "-info"
+	if allow {
+		rule = "+info"
+	}
+	return redis.Command{"ACL", "SETUSER", api.RedisUserCheck, rule}
 }
 
 // divert takes the clients away from primaries that are about to hand over. Call restore after their replicas were asked to take

@@ -121,7 +121,8 @@ func (p *picture) copies(id string) []Member {
 		return !o.open || !o.knowsSlots(id)
 	})
 	slices.SortStableFunc(copies, func(a, b Member) int {
-		one, other := p.seen[a.Address], p.seen[b.Address]
+		one := p.seen[a.Address]
+		other := p.seen[b.Address]
 		return cmp.Or(cmp.Compare(p.lag(one.self.id), p.lag(other.self.id)), cmp.Compare(other.offset, one.offset), cmp.Compare(other.keys, one.keys))
 	})
 	return copies
@@ -196,7 +197,8 @@ func (p *picture) failover() []step {
 // A restarted primary can also know a wrong epoch. It connects to the last address of the ID. If an empty member answers
 // there, Redis 7.0 takes its epoch for that of the ID (getNodeFromLinkAndMsg in cluster.c).
 func (p *picture) electable(replica Member, id string) bool {
-	votes, known := 0, p.seen[replica.Address].node(id).epoch
+	votes := 0
+	known := p.seen[replica.Address].node(id).epoch
 	for _, m := range p.joined() {
 		if o := p.seen[m.Address]; o.owns() && o.node(id).epoch <= known {
 			votes++
@@ -345,7 +347,8 @@ func crowded(primaries, best map[int]Member) bool {
 
 // crowds counts the primaries by zone and by node.
 func crowds(primaries map[int]Member) (zones, nodes map[string]int) {
-	zones, nodes = map[string]int{}, map[string]int{}
+	zones = map[string]int{}
+	nodes = map[string]int{}
 	for _, m := range primaries {
 		zones[m.Zone]++
 		nodes[m.Node]++

@@ -136,7 +136,8 @@ func (k *Keeper) servesUnseen(p *picture, id string, now time.Time) bool {
 //     and clients cannot write meanwhile.
 func (k *Keeper) due(p *picture, steps []step, now time.Time) []step {
 	timeout := p.nodeTimeout()
-	stops, votes := 8*timeout, max(2*timeout, 2*time.Second)+timeout/2
+	stops := 8 * timeout
+	votes := max(2*timeout, 2*time.Second) + timeout/2
 	return slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
 		if s.command[1] != "FAILOVER" || slices.Contains(s.command, "TAKEOVER") {
 			return false

@@ -223,7 +223,9 @@ func (m migration) drain(ctx context.Context) error {
 			if err := cmp.Or(err, context.Cause(ctx)); err != nil {
 				return err
 			}
-			if sent, total = append(sent, todo[0]), total+bytes; left > 0 {
+			sent = append(sent, todo[0])
+			total += bytes
+			if left > 0 {
 				again = append(again, todo[0])
 			}
 		}

@@ -226,7 +226,11 @@ func (l *Local) admit(ctx context.Context, client *redis.Client, seen observatio
 		l.served = now
 	}
 	on := now.Sub(l.served) < admitTime
-	return l.admits.change(ctx, client, seen, on, redis.Command{"ACL", "SETUSER", api.RedisUserReplication, map[bool]string{true: "on", false: "off"}[on]})
+	rule := "off"
+	if on {
+		rule = "on"
+	}
+	return l.admits.change(ctx, client, seen, on, redis.Command{"ACL", "SETUSER", api.RedisUserReplication, rule})
 }
 
 // judge lets a replica take over by itself if its copy is complete and recent, and its primary is not just busy. Redis
@@ -332,7 +336,8 @@ func (l *Local) flush(log string, now time.Time) {
 	go func() { // a slow disk must not make the member look dead
 		defer l.flushes.Store(false)
 		if f, err := os.Open(log); err == nil { // otherwise Redis has just started a new log
-			_, _ = f.Sync(), f.Close() // retried in the next second
+			_ = f.Sync() // retried in the next second
+			_ = f.Close()
 		}
 	}()
 }

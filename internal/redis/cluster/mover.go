@@ -108,7 +108,8 @@ func (s *session) login(ctx context.Context, p *picture, members []Member) (news
 		if _, answers := p.answers(m); !answers || s.movers[m.Address] != nil {
 			continue
 		}
-		s.movers[m.Address], news = redis.NewClient(m.Address, s.creds), true
+		s.movers[m.Address] = redis.NewClient(m.Address, s.creds)
+		news = true
 		s.movers[m.Address].Timeout = moveTimeout
 		_, err := s.admins[m.Address].Do(ctx, append(redis.Command{"ACL", "SETUSER", moverUser, "reset", "on", ">" + s.creds.Password}, strings.Fields(moverRules)...))
 		if err == nil {

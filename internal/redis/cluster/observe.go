@@ -41,7 +41,8 @@ func observe(ctx context.Context, c *redis.Client) (observation, error) {
 	if err != nil {
 		return observation{}, err
 	}
-	cluster, info := redis.ParseInfo(replies[1]), redis.ParseInfo(replies[2])
+	cluster := redis.ParseInfo(replies[1])
+	info := redis.ParseInfo(replies[2])
 	o := observation{
 		run:    info["run_id"],
 		uptime: time.Duration(info.Number("uptime_in_seconds")) * time.Second,
@@ -57,7 +58,8 @@ func observe(ctx context.Context, c *redis.Client) (observation, error) {
 		info.Number("mem_clients_normal")-info.Number("mem_cluster_links")-info.Number("mem_aof_buffer"))
 	o.logs = info["aof_enabled"] == "1"
 	rewriting := info["aof_rewrite_in_progress"] == "1" || info["aof_rewrite_scheduled"] == "1"
-	o.logged, o.open = o.logs && !rewriting, o.logs && o.open
+	o.logged = o.logs && !rewriting
+	o.open = o.logs && o.open
 	if o.nodes, err = parseNodes(replies[0]); err != nil {
 		return observation{}, err
 	}

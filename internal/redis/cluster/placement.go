@@ -6,14 +6,17 @@ import "slices"
 // so that a majority remains to elect new ones if a zone is lost. Then it puts as few as possible on one node.
 // Afterwards Redis decides which members are primaries.
 func firstPrimaries(members []Member) map[int]Member {
-	shards, zones, nodes := map[int][]Member{}, map[string]bool{}, map[string]bool{}
+	shards := map[int][]Member{}
+	zones := map[string]bool{}
+	nodes := map[string]bool{}
 	var order []int
 	for _, m := range members {
 		if _, ok := shards[m.Shard]; !ok {
 			order = append(order, m.Shard)
 		}
 		shards[m.Shard] = append(shards[m.Shard], m)
-		zones[m.Zone], nodes[m.Node] = true, true
+		zones[m.Zone] = true
+		nodes[m.Node] = true
 	}
 	atLeast := func(places int) int { return (len(order) + places - 1) / max(places, 1) } // in the fullest of the places
 	for perZone := atLeast(len(zones)); perZone <= len(order); perZone++ {

@@ -69,7 +69,8 @@ func (p *picture) strangers() []string {
 	owners := slices.DeleteFunc(p.joined(), func(m Member) bool { return len(p.seen[m.Address].self.slots) == 0 })
 	for i, a := range owners {
 		for _, b := range owners[i+1:] {
-			one, other := p.seen[a.Address], p.seen[b.Address]
+			one := p.seen[a.Address]
+			other := p.seen[b.Address]
 			if !one.knows(other.self.id) && !other.knows(one.self.id) {
 				out = append(out, fmt.Sprintf("%s and %s own slots but belong to different clusters; nothing is changed", a, b))
 			}
@@ -87,7 +88,8 @@ func (p *picture) join() []step {
 		if !ok || o.keys > 0 || slices.Contains(joined, m) {
 			continue
 		}
-		host, why := joined[0], fmt.Sprintf("%s joins the cluster", m)
+		host := joined[0]
+		why := fmt.Sprintf("%s joins the cluster", m)
 		switch seen := p.seen[host.Address]; {
 		case !seen.meets(o, m.Address):
 			steps = append(steps, meet(host, m, why))

@@ -18,5 +18,6 @@ func (p *progress) look(now time.Time, primary, replica int64) {
 	case replica >= p.offset && !p.last.IsZero(): // it has reached the primary's last offset
 		p.synced = p.last
 	}
-	p.last, p.offset = now, primary
+	p.last = now
+	p.offset = primary
 }

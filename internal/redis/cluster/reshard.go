@@ -47,7 +47,8 @@ func (b batch) fence() int { return (b.to*batchSlots+b.last-b.first)*redis.SlotC
 
 // fencedBatch returns the batch of a fence in the given shard. It returns false for other values of fenceSetting.
 func fencedBatch(fence, shard int) (batch, bool) {
-	first, rest := fence%redis.SlotCount, fence/redis.SlotCount
+	first := fence % redis.SlotCount
+	rest := fence / redis.SlotCount
 	return batch{slotRange{first, first + rest%batchSlots}, shard, rest / batchSlots}, rest >= batchSlots
 }
 
@@ -180,7 +181,9 @@ func (p *picture) nextTask() (task, batch) {
 func (p *picture) continuation(b batch) task {
 	source, _ := p.primaryOf(b.from)
 	target, _ := p.primaryOf(b.to)
-	from, to, slots := p.seen[source.address], p.seen[target.address], []slotRange{b.slotRange}
+	from := p.seen[source.address]
+	to := p.seen[target.address]
+	slots := []slotRange{b.slotRange}
 	for shard, id := range p.heads {
 		if shard != b.from && shard != b.to && overlap(p.owned[id], slots) { // the trace is not from devctl
 			return taskWait

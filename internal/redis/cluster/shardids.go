@@ -37,10 +37,12 @@ func MendShardIDs(folder string) error {
 
 func alignShardIDs(text string) string {
 	lines := strings.Split(text, "\n")
-	shards, primaries := map[string]string{}, map[string]string{} // by member
+	shards := map[string]string{}    // by member
+	primaries := map[string]string{} // by member
 	for _, line := range lines {
 		if fields := strings.Fields(line); len(fields) > 3 {
-			shards[fields[0]], primaries[fields[0]] = shardID.FindString(fields[1]), fields[3]
+			shards[fields[0]] = shardID.FindString(fields[1])
+			primaries[fields[0]] = fields[3]
 		}
 	}
 	for i, line := range lines {

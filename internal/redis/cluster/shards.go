@@ -47,7 +47,8 @@ func (p *picture) findHeads() map[int]string {
 		case heads[shard] != "":
 		case p.assigned() < redis.SlotCount && p.unowned(shardRange(shard, p.shards())): // the cluster is being formed
 		case len(traceless) > 0:
-			heads[shard], traceless = traceless[0], traceless[1:]
+			heads[shard] = traceless[0]
+			traceless = traceless[1:]
 		default:
 			heads[shard] = p.headWithoutSlots(shard, heads)
 		}
@@ -88,7 +89,8 @@ func (p *picture) unowned(r slotRange) bool {
 // keys of its first slot. others are the primaries so far.
 func (p *picture) headWithoutSlots(shard int, others map[int]string) string {
 	var candidates []Member
-	followed, members := "", p.shard(shard)
+	followed := ""
+	members := p.shard(shard)
 	for _, m := range members {
 		switch o, answers := p.answers(m); {
 		case !answers:
@@ -157,7 +159,8 @@ func (p *picture) setAside() {
 	if _, open := p.openBatch(); first < 0 || kept < redis.SlotCount || open {
 		return
 	}
-	p.members, p.surplus = p.members[:first], p.members[first:]
+	p.surplus = p.members[first:]
+	p.members = p.members[:first]
 	maps.DeleteFunc(p.byID, func(_ string, m Member) bool { return m.Shard > p.spec.Shards })
 }
 

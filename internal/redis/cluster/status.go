@@ -31,7 +31,8 @@ func (p *picture) status() api.RedisStatus {
 		out.Shards = append(out.Shards, s)
 		out.Replicas += lists.Count(s.Replicas, func(r api.ShardMember) bool { return r.InSync })
 	}
-	out.SlotsAssigned, out.Resharding = p.assigned(), p.resharding()
+	out.SlotsAssigned = p.assigned()
+	out.Resharding = p.resharding()
 	out.Primaries = lists.Count(p.members, func(m Member) bool { return p.seen[m.Address].owns() })
 	out.State = p.state(out.SlotsAssigned, lost)
 	out.Problems = slices.Concat(p.blockers(), p.memberProblems(), p.shardProblems(), p.disagreements(), p.reshardProblems())
@@ -48,7 +49,8 @@ func (p *picture) state(slots int, lost bool) string {
 	case slots < redis.SlotCount:
 		return "forming"
 	}
-	agreed, suspected := true, false
+	agreed := true
+	suspected := false
 	for _, m := range p.members {
 		o, ok := p.answers(m)
 		if !ok {
@@ -77,7 +79,8 @@ func (p *picture) shardStatus(shard int) (s api.ShardStatus, alive bool) {
 		s.Primary = api.ShardMember{Address: owner.address, InSync: owner.alive && p.seen[owner.address].open}
 		for _, m := range p.members {
 			if m.Address == owner.address {
-				s.Primary.Node, s.Primary.Zone = m.Node, m.Zone
+				s.Primary.Node = m.Node
+				s.Primary.Zone = m.Zone
 			}
 		}
 	}

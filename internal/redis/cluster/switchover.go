@@ -48,7 +48,8 @@ func Yield(ctx context.Context, address string, creds redis.Credentials) (heir s
 		case time.Since(asked) > yieldAgain:
 			var replica string
 			if replica, err = takeOver(ctx, o, creds); replica != "" {
-				heir, asked = replica, time.Now()
+				heir = replica
+				asked = time.Now()
 			}
 		}
 		if errors.Is(err, errNoReplica) || backoff.Sleep(ctx, yieldLook) != nil {

@@ -180,7 +180,9 @@ func (p *picture) primaryOf(shard int) (primary, bool) {
 	out := primary{id: id, address: p.addressOf(id), slots: p.owned[id]}
 	if m, ok := p.byID[id]; ok {
 		o := p.seen[m.Address]
-		out.member, out.address, out.keys = m, m.Address, o.keys
+		out.member = m
+		out.address = m.Address
+		out.keys = o.keys
 		out.alive = o.owns() || o.self.primary && len(out.slots) == 0
 	}
 	return out, true

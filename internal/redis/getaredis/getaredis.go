@@ -29,9 +29,11 @@ func (l Limits) Megabytes() int64 { return l.Memory >> 20 }
 
 // Lifetime returns the time in words.
 func (l Limits) Lifetime() string {
-	n, unit := int(l.Time/time.Minute), "minute"
+	n := int(l.Time / time.Minute)
+	unit := "minute"
 	if n%60 == 0 {
-		n, unit = n/60, "hour"
+		n /= 60
+		unit = "hour"
 	}
 	if n != 1 {
 		unit += "s"

@@ -150,7 +150,8 @@ func distribution(body io.Reader) int {
 // create requests an instance. The web page waits forever after any status except 200 and 201, so refusals have 200.
 func create(name, capacity, masters, slaves string, perNode int) action {
 	return func(ctx context.Context, instances Instances) (int, string) {
-		megabytes, replicas, err := 0, 0, error(nil)
+		var megabytes, replicas int
+		var err error
 		if megabytes, err = number(capacity); err == nil {
 			if replicas, err = number(slaves); err == nil {
 				_, err = number(masters) // an instance has one

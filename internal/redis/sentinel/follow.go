@@ -49,7 +49,8 @@ func (f *Follower) Next(ctx context.Context, sentinels, groups []string, pause t
 			return f.primaries
 		}
 	}
-	f.asked, f.primaries = time.Now(), askPrimaries(ctx, sentinels, groups)
+	f.asked = time.Now()
+	f.primaries = askPrimaries(ctx, sentinels, groups)
 	return f.primaries
 }
 
@@ -60,7 +61,9 @@ func (f *Follower) subscribe(ctx context.Context, sentinels []string) {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	news := wake.New()
-	f.sentinels, f.news, f.stop = sentinels, news, stop
+	f.sentinels = sentinels
+	f.news = news
+	f.stop = stop
 	for _, address := range sentinels {
 		go func() {
 			for ctx.Err() == nil {
@@ -95,7 +98,8 @@ func askPrimaries(ctx context.Context, sentinels, groups []string) map[string]st
 			answers <- replies
 		}()
 	}
-	out, views := map[string]string{}, make([][]view, len(groups))
+	out := map[string]string{}
+	views := make([][]view, len(groups))
 	for left := len(sentinels); left > 0 && len(out) < len(groups); left-- {
 		for i, reply := range <-answers {
 			views[i] = append(views[i], view{primary: strings.Replace(reply, "\n", ":", 1)})

@@ -32,7 +32,8 @@ type ServerCopy struct {
 
 const (
 	// A copy checks less often the longer it waits, because many may wait for the same Sentinels.
-	joinLook, slowestLook = 50 * time.Millisecond, time.Second
+	joinLook    = 50 * time.Millisecond
+	slowestLook = time.Second
 	// copyLook is the shortest pause of a replica. Redis does the work, and no client waits for it.
 	copyLook = 500 * time.Millisecond
 	// joinTimeout is how long a copy may be silent before Join gives up. It answers also while it reads its data.

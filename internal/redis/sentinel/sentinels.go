@@ -236,7 +236,8 @@ func agreed(views []view, n int) string {
 // askAll sends commands to all Sentinels at once. The last command lists servers. Its answer is nil for a Sentinel that does not
 // respond.
 func askAll(ctx context.Context, sentinels []string, password string, commands ...redis.Command) ([]map[string]view, []error) {
-	known, errs := make([]map[string]view, len(sentinels)), make([]error, len(sentinels))
+	known := make([]map[string]view, len(sentinels))
+	errs := make([]error, len(sentinels))
 	var all sync.WaitGroup
 	for i, address := range sentinels {
 		if address == "" {

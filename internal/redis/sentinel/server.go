@@ -70,7 +70,8 @@ func serverText(s api.RedisServer) string {
 	if s.Copies() == 1 {
 		rules += " +" + readConfig
 	}
-	settings, whenFull := s.Effective(), "refuses writes rather than dropping data"
+	settings := s.Effective()
+	whenFull := "refuses writes rather than dropping data"
 	if settings.Eviction != api.NoEviction {
 		whenFull = "evicts keys"
 	}

@@ -106,7 +106,8 @@ func (s state) restorer(admin redis.Credentials, restored func(keys int)) *redis
 
 func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open backup.Opener, admin redis.Credentials,
 	replace bool) error {
-	done, noted := int64(0), time.Now()
+	var done int64
+	noted := time.Now()
 	progress := func() error {
 		noted = time.Now()
 		return l.note(ctx, func(b *api.BackupStatus) { b.Restore.Keys, b.Restore.Of, b.Restore.Problem = done, info.Keys(), "" })

@@ -171,7 +171,9 @@ func (p *placement) levelOnce() bool {
 func (p *placement) trim() {
 	for s := 1; s <= p.shards; s++ {
 		for {
-			alone, worst, worstScore := 0, -1, []int(nil)
+			alone := 0
+			worst := -1
+			var worstScore []int
 			for i, m := range p.members {
 				if m.shard != s {
 					continue
@@ -183,7 +185,8 @@ func (p *placement) trim() {
 				}
 				score := p.score(s, n)
 				if worst < 0 || slices.Compare(score, worstScore) > 0 {
-					worst, worstScore = i, score
+					worst = i
+					worstScore = score
 				}
 			}
 			if worst < 0 || len(p.of(s))-alone <= p.copies {
@@ -201,11 +204,13 @@ func (p *placement) useIdle() {
 		if p.load(n.Name) > 0 || p.shards == 0 {
 			continue
 		}
-		shard, shardScore := 0, []int(nil)
+		shard := 0
+		var shardScore []int
 		for s := 1; s <= p.shards; s++ {
 			score := []int{min(p.inZone(s, n.Zone), 1), len(p.of(s))}
 			if shard == 0 || slices.Compare(score, shardScore) < 0 {
-				shard, shardScore = s, score
+				shard = s
+				shardScore = score
 			}
 		}
 		reason := fmt.Sprintf("an extra replica of shard %d, for a node that would be idle", shard)

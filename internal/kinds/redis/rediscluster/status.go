@@ -19,7 +19,8 @@ func status(v kind.View) kind.Status {
 	if v.Deployment.Redis.Shards == 0 {
 		return kind.Status{}
 	}
-	lags, change := lagging(v), Key.In(v.Values).Resharding
+	lags := lagging(v)
+	change := Key.In(v.Values).Resharding
 	var outages []string
 	if Key.In(v.Values).Status().State == "fail" {
 		outages = lags[:1]
@@ -117,10 +118,12 @@ func smallNodes(v kind.View) []string {
 
 // lagging returns what keeps the cluster from serving every slot with every replica in sync.
 func lagging(v kind.View) []string {
-	members, doubt := 0, ""
+	members := 0
+	doubt := ""
 	for _, a := range v.Assignments {
 		if a.Shard > 0 {
-			members, doubt = members+1, cmp.Or(unsaved(v, a), doubt)
+			members++
+			doubt = cmp.Or(unsaved(v, a), doubt)
 		}
 	}
 	shards := v.Deployment.Redis.Shards
@@ -143,7 +146,8 @@ func lagging(v kind.View) []string {
 
 func line(v kind.View, lags bool) kind.Line {
 	replicas := lists.Count(v.Assignments, func(a api.Assignment) bool { return a.Shard > 0 }) - v.Deployment.Redis.Shards
-	level, text := kind.Info, ""
+	level := kind.Info
+	text := ""
 	switch r := Key.In(v.Values).Status(); {
 	case r.State == "none":
 		text = "waiting for its members"
@@ -156,7 +160,8 @@ func line(v kind.View, lags bool) kind.Line {
 	case r.State == "forming":
 		text = fmt.Sprintf("forming, %d of %d slots", r.SlotsAssigned, Slots)
 	default:
-		level, text = kind.Error, fmt.Sprintf("incomplete, %d of %d slots served", r.SlotsAssigned, Slots)
+		level = kind.Error
+		text = fmt.Sprintf("incomplete, %d of %d slots served", r.SlotsAssigned, Slots)
 		if len(r.Problems) > 0 {
 			text += ": " + strings.Join(r.Problems, "\n  ")
 		}

@@ -23,7 +23,8 @@ func metrics(s kind.State, _ api.Status, to metric.Subject) {
 		if server.Deleted {
 			continue
 		}
-		copies, of := ready[server.Service()], kind.Of(to, "redis", server.Name)
+		copies := ready[server.Service()]
+		of := kind.Of(to, "redis", server.Name)
 		up := slices.Contains(copies, max(1, server.Primary))
 		kind.AddPrimary(of, up)
 		kind.AddReplicas(of, len(copies)-kind.Bit(up), server.Replicas)

@@ -28,7 +28,8 @@ func Copies(d api.Deployment, current []api.Assignment, copies []scheduler.Insta
 			if !slices.ContainsFunc(out, func(o kind.Unit) bool { return o.Node == u.Node && o.Unit == image.Unit }) {
 				out = append(out, image)
 			}
-			u.Image, u.Needs = "", image.Unit
+			u.Image = ""
+			u.Needs = image.Unit
 		}
 		if awaitsReplica(server, i, current) || awaitsValkey(server, i, current) {
 			if before := slices.DeleteFunc(slices.Clone(current), func(a api.Assignment) bool { return a.Unit != u.Unit }); len(before) == 1 {

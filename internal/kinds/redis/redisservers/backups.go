@@ -172,7 +172,8 @@ func (k *keeper) recoverPassword(ctx context.Context, one *server) error {
 	var passwords map[string]string
 	err = json.Unmarshal([]byte(text), &passwords)
 	if old := passwords[one.Name]; old != "" {
-		one.Password, one.Hash = old, api.HashOf(old)
+		one.Password = old
+		one.Hash = api.HashOf(old)
 	}
 	return err
 }

@@ -26,7 +26,8 @@ type serverChange struct {
 // changeServers changes the Redis servers. All of them are in one key, so requests that wait at the same time share one write. An
 // error from apply refuses only this change.
 func (k *keeper) changeServers(ctx context.Context, apply func(*List) error) error {
-	q, own := &k.serving, &serverChange{apply: apply}
+	q := &k.serving
+	own := &serverChange{apply: apply}
 	q.mu.Lock()
 	q.waiting = append(q.waiting, own)
 	q.mu.Unlock()
@@ -47,7 +48,8 @@ func (k *keeper) storeServers(ctx context.Context, changes []*serverChange) {
 	err := Key.Change(ctx, k.Store, func(all *List) {
 		for _, change := range changes {
 			changed := *all
-			changed.All, changed.Gone = slices.Clone(all.All), slices.Clone(all.Gone)
+			changed.All = slices.Clone(all.All)
+			changed.Gone = slices.Clone(all.Gone)
 			if change.err = change.apply(&changed); change.err == nil {
 				*all = changed
 			}
@@ -57,6 +59,7 @@ func (k *keeper) storeServers(ctx context.Context, changes []*serverChange) {
 		err = k.Unavailable(ctx, err)
 	}
 	for _, change := range changes {
-		change.done, change.err = true, cmp.Or(err, change.err)
+		change.done = true
+		change.err = cmp.Or(err, change.err)
 	}
 }

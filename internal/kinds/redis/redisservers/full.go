@@ -78,6 +78,7 @@ func (s state) addMemory(ctx context.Context, st *api.RedisServerStatus) {
 		return
 	}
 	if info, err := s.info(ctx, st.RedisServer, 1); err == nil {
-		st.Used, st.Full = info.Used(), info.Full()
+		st.Used = info.Used()
+		st.Full = info.Full()
 	}
 }

@@ -96,7 +96,8 @@ func (i instances) describe(ctx context.Context, s state, one server) mrredis.In
 			out.Slaves = append(out.Slaves, found)
 		}
 	}
-	out.Master.IP, out.Master.Port = s.Deployment.Endpoint.ForClients(), strconv.Itoa(one.Port)
+	out.Master.IP = s.Deployment.Endpoint.ForClients()
+	out.Master.Port = strconv.Itoa(one.Port)
 	return out
 }
 
@@ -121,7 +122,9 @@ func numbers(ctx context.Context, address string, capacity int) mrredis.Server {
 		return s
 	}
 	number := func(field string) int { return int(info.Number(field)) }
-	s.MemoryUsed, s.Uptime, s.ClientsConnected = number("used_memory"), number("uptime_in_seconds"), number("connected_clients")
+	s.MemoryUsed = number("used_memory")
+	s.Uptime = number("uptime_in_seconds")
+	s.ClientsConnected = number("connected_clients")
 	s.LastSyncedToMaster = max(0, number("master_last_io_seconds_ago"))
 	return s
 }
@@ -139,7 +142,9 @@ func (i instances) Create(ctx context.Context, name string, megabytes, replicas,
 	}
 	// The name of the Redis server must fit devctl's rules, and the old server of the same name may still be deleted.
 	one := newServer(api.RedisServerRequest{Name: "mr-" + strings.ToLower(rand.Text()[:10])}, s.Time)
-	one.Instance, one.Open, one.PerNode = name, true, perNode
+	one.Instance = name
+	one.Open = true
+	one.PerNode = perNode
 	err = i.storeServer(ctx, s, &one, api.RedisServerRequest{Memory: int64(megabytes) << 20, Replicas: &replicas}, func(all *List, one *server) error {
 		if _, found := all.instance(name); found {
 			return mrredis.ErrExists

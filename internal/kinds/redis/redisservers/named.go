@@ -22,7 +22,8 @@ const DefaultMemory = 64 << 20
 func Arrange(d api.Deployment) []api.RedisServer {
 	var all List
 	for _, one := range d.Servers {
-		all.All, all.LastPort = append(all.All, server{RedisServer: one}), one.Port
+		all.All = append(all.All, server{RedisServer: one})
+		all.LastPort = one.Port
 	}
 	all.arrange(d, func(req api.RedisServerRequest) server {
 		one := api.RedisServer{Name: req.Name, Memory: req.Memory, Replicas: *req.Replicas, Group: req.Name}
@@ -39,7 +40,8 @@ func (all *List) arrange(d api.Deployment, create func(api.RedisServerRequest) s
 			continue
 		}
 		one := create(api.RedisServerRequest{Name: service.Server, Memory: DefaultMemory, Replicas: new(replicasFor(d, service))})
-		one.Engine, one.Environment = cmp.Or(namedEngine(d, one.Name), d.Redis.Engine).Stored(), service.OfEnvironment
+		one.Engine = cmp.Or(namedEngine(d, one.Name), d.Redis.Engine).Stored()
+		one.Environment = service.OfEnvironment
 		_ = all.add(&one) // obstacles reports a stack without a free port
 	}
 	for i, one := range all.All {
@@ -49,7 +51,8 @@ func (all *List) arrange(d api.Deployment, create func(api.RedisServerRequest) s
 		all.All[i].ServiceSettings = namedSettings(d, one.Name)
 		if gainsReplica(d, one.RedisServer) {
 			grown := create(api.RedisServerRequest{Name: one.Name, Replicas: new(1)})
-			all.All[i].Replicas, all.All[i].Group = grown.Replicas, grown.Group
+			all.All[i].Replicas = grown.Replicas
+			all.All[i].Group = grown.Group
 		}
 		keeps := func(e api.Environment) bool { return e.Owns(one.Name) && !e.Removing }
 		if one.Environment != "" && !slices.ContainsFunc(d.Environments, keeps) {

@@ -34,7 +34,8 @@ const forwardedFor = "X-Forwarded-For"
 // pages returns what needs no certificate. The load balancers pass on the requests for mr-redis unread, with any forged header.
 // So these have their own port, which does not lead to the page.
 func (k *keeper) pages() map[int]http.Handler {
-	page, old := getaredis.Handler(visitors{k}, k.callerOf), mrredis.Handler(instances{k})
+	page := getaredis.Handler(visitors{k}, k.callerOf)
+	old := mrredis.Handler(instances{k})
 	return map[int]http.Handler{
 		api.MrRedisPort: old,
 		api.PagePort: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -295,20 +295,24 @@ func (all *List) add(one *server) error {
 				"there already is a Redis server %q", one.Name)
 		}
 	}
-	if one.Port = all.freePort(one.Port); one.Port == 0 {
+	one.Port = all.freePort(one.Port)
+	if one.Port == 0 {
 		return kind.Refuse(http.StatusConflict, "`devctl redis delete NAME` deletes one.",
 			"the stack already has %d Redis servers", len(all.All))
 	}
-	all.All, all.LastPort = append(all.All, *one), one.Port
+	all.All = append(all.All, *one)
+	all.LastPort = one.Port
 	return nil
 }
 
 // freePort returns the preferred port if it is free, or else another one, or 0 if there is none. The open ports take turns, because
 // clients of a deleted server may still try its port.
 func (all List) freePort(preferred int) int {
-	taken, open := map[int]bool{}, api.EndOfBlock(api.FirstServerPort)
+	taken := map[int]bool{}
+	open := api.EndOfBlock(api.FirstServerPort)
 	for _, one := range all.All {
-		taken[one.Port], open = true, max(open, api.EndOfBlock(one.Port))
+		taken[one.Port] = true
+		open = max(open, api.EndOfBlock(one.Port))
 	}
 	for _, ports := range [][2]int{{preferred, preferred}, {all.LastPort + 1, open}, {api.FirstServerPort, api.LastServerPort}} {
 		for port := max(ports[0], api.FirstServerPort); port <= min(ports[1], api.LastServerPort); port++ {
@@ -400,7 +404,8 @@ func noServer(name string) error {
 
 // Resize sets the memory of a server, with the same checks as for a user's request.
 func Resize(ctx context.Context, c kind.Controller, now kind.State, name string, memory int64) error {
-	k, s := &keeper{Controller: c}, stateOf(now)
+	k := &keeper{Controller: c}
+	s := stateOf(now)
 	one, err := s.servers.find(name)
 	if err != nil {
 		return err
