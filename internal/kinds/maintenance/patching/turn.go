@@ -51,8 +51,8 @@ func next(m api.Maintenance, f facts) api.Maintenance {
 	case api.StepInstall:
 		return afterInstall(m, f)
 	case api.StepLeave:
-		if m.Scheduled && len(f.stuck) > 0 {
-			return finished(m, f.now, name+" does not reboot: "+disruption.Summarize(f.stuck))
+		if reasons := reasonsToStay(m, f); len(reasons) > 0 {
+			return finished(m, f.now, name+" does not reboot: "+disruption.Summarize(reasons))
 		}
 		if waits := slices.Concat(f.pendingHandovers, f.problems); len(waits) > 0 {
 			return waiting(m, f, name+" was not rebooted", waits...)
@@ -130,12 +130,23 @@ func afterInstall(m api.Maintenance, f facts) api.Maintenance {
 		return failed(m, f.now, fmt.Sprintf("%s cannot install its updates: %s", name, disruption.Summarize([]string{system.Failure})))
 	case system.RebootDue.IsZero():
 		return finished(m, f.now, installed+", and needs no reboot")
-	case m.Scheduled && !f.downtimeAllowed && len(f.downtime) > 0:
-		return finished(m, f.now, installed+", but does not reboot: "+disruption.Summarize(f.downtime))
-	case m.Scheduled && len(f.stuck) > 0:
-		return finished(m, f.now, installed+", but does not reboot: "+disruption.Summarize(f.stuck))
+	}
+
+	if reasons := reasonsToStay(m, f); len(reasons) > 0 {
+		return finished(m, f.now, installed+", but does not reboot: "+disruption.Summarize(reasons))
 	}
 	return stepped(m, f.now, api.StepLeave)
+}
+
+// reasonsToStay returns why the window leaves a reboot to the user. A service can also get stuck during the handover.
+func reasonsToStay(m api.Maintenance, f facts) []string {
+	switch {
+	case !m.Scheduled:
+		return nil
+	case m.Step == api.StepInstall && !f.downtimeAllowed && len(f.downtime) > 0:
+		return f.downtime
+	}
+	return f.stuck
 }
 
 func stepped(m api.Maintenance, now time.Time, step api.MaintenanceStep) api.Maintenance {

@@ -26,6 +26,7 @@ func TestNext(t *testing.T) {
 	installed := func(_ *api.Maintenance, f *facts) { f.server.System.Installed = "m" }
 	due := func(_ *api.Maintenance, f *facts) { f.server.System.RebootDue = sunday }
 	alone := func(_ *api.Maintenance, f *facts) { f.downtime = []string{"it is alone"} }
+	stuck := func(_ *api.Maintenance, f *facts) { f.stuck = []string{"web is partly broken"} }
 	silent := func(_ *api.Maintenance, f *facts) { f.server = api.NodeRecord{} }
 	booted := func(_ *api.Maintenance, f *facts) { f.server.System.Boot = "new" }
 	holding := func(_ *api.Maintenance, f *facts) { f.pendingHandovers = []string{"web has not moved"} }
@@ -49,6 +50,9 @@ func TestNext(t *testing.T) {
 		"downtime is not allowed":       {api.StepInstall, []change{installed, due, alone}, "main-2 wait"},
 		"the spec allows downtime":      {api.StepInstall, []change{installed, due, alone, func(_ *api.Maintenance, f *facts) { f.downtimeAllowed = true }}, "main-1 leave"},
 		"the user has confirmed it":     {api.StepInstall, []change{installed, due, alone, byUser}, "main-1 leave"},
+		"a service is stuck":            {api.StepInstall, []change{installed, due, stuck}, "main-2 wait"},
+		"a service gets stuck":          {api.StepLeave, []change{stuck}, "main-2 wait"},
+		"a user waits for a stuck one":  {api.StepLeave, []change{stuck, holding, byUser}, "main-1 leave"},
 		"a service moves":               {api.StepLeave, []change{holding}, "main-1 leave"},
 		"another server fails":          {api.StepLeave, []change{degraded}, "main-1 leave"},
 		"a service cannot move":         {api.StepLeave, []change{holding, late}, "main-1 was not rebooted"},
