@@ -81,6 +81,8 @@ type NodeRecord struct {
 	Failing []string `json:"failing,omitempty"`
 	// LastFailed are the other services whose latest answers there had such a status.
 	LastFailed []string `json:"lastFailed,omitempty"`
+	// Unchecked is set if the load balancer in front of the servers has not checked this one's health port for a minute.
+	Unchecked bool `json:"unchecked,omitempty"`
 	// OutOfMemory are the services of which the kernel has recently killed processes.
 	OutOfMemory []MemoryKills `json:"outOfMemory,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.

@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net"
@@ -13,9 +14,11 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
+	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
 )
 
@@ -128,22 +131,68 @@ func (s *shop) awaitBalancer() {
 	s.checkOrders(s.balancer.ipv4)
 }
 
-// cutLinks separates a server from the others. Its health port must fail until it has them back.
+// cutLinks separates one server from the others, and then all. Only in the first case may a health port fail.
 func (s *shop) cutLinks() {
-	server := s.nodes["main-3"]
-	awaitHealth := func(want int) {
-		s.Until(fmt.Sprint("status ", want, " at the health port"), func() error {
-			got, err := s.balancer.check(server.IPv4)
-			return wantText(fmt.Sprint(got), err, fmt.Sprint(want))
-		})
-	}
+	third := s.nodes["main-3"]
 	func() {
-		defer s.closeLinks(server)()
-		awaitHealth(http.StatusServiceUnavailable)
+		defer s.closeLinks(third)()
+		s.awaitHealthPort(third, http.StatusServiceUnavailable)
 		s.checkOrders(s.balancer.ipv4)
 	}()
-	awaitHealth(http.StatusOK)
+	s.awaitHealthPort(third, http.StatusOK)
 	s.waitHealthy()
+
+	func() {
+		for _, server := range s.nodes {
+			defer s.closeLinks(server)()
+		}
+		s.watchHealthPorts()
+	}()
+	s.waitHealthy()
+	s.stopChecks()
+}
+
+// stopChecks stops the balancer until the status warns of it.
+func (s *shop) stopChecks() {
+	warns := func(st api.Status) bool {
+		return slices.ContainsFunc(st.Notes, func(note string) bool { return strings.Contains(note, "has not checked port") })
+	}
+
+	s.balancer.stop()
+	s.waitFor("a warning about the missing checks", warns)
+
+	s.balancer.restart(true)
+	s.waitFor("the end of that warning", func(st api.Status) bool { return !warns(st) })
+	s.awaitBalancer()
+}
+
+func (s *shop) awaitHealthPort(server *machine.Server, want int) {
+	s.Until(fmt.Sprint("status ", want, " at the health port of ", server.IPv4), func() error {
+		got, err := s.balancer.check(server.IPv4)
+		return wantText(fmt.Sprint(got), err, fmt.Sprint(want))
+	})
+}
+
+// watchHealthPorts requires that one port passes at all times while no server has a link, and in the end all of them.
+func (s *shop) watchHealthPorts() {
+	// That covers a server that withdraws, waits a minute to join, and withdraws again.
+	ctx, cancel := context.WithTimeout(s.T.Context(), 90*time.Second)
+	defer cancel()
+
+	passes := func(server *machine.Server) bool {
+		status, err := s.balancer.check(server.IPv4)
+		return err == nil && status == http.StatusOK
+	}
+	servers := slices.Collect(maps.Values(s.nodes))
+	for range backoff.Ticks(ctx, 500*time.Millisecond) {
+		if !slices.ContainsFunc(servers, passes) {
+			s.T.Fatal("all health ports fail while no server has a link")
+		}
+	}
+
+	for _, server := range servers {
+		s.awaitHealthPort(server, http.StatusOK)
+	}
 }
 
 func (s *shop) resolveHosts(address string) {

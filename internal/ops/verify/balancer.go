@@ -43,8 +43,19 @@ func (t Trial) balancer(ctx context.Context) (string, error) {
 			})
 		}
 	}
+
 	all := strings.Join(lists.Map(addresses, netip.Addr.String), ", ")
-	return all + " leads to each server, checks its health, and passes on the visitor's address", tryAll(attempts)
+	result := all + " leads to each server, checks its health, and passes on the visitor's address"
+	if slices.ContainsFunc(t.Spec.Balancers(), isOnePrivateAddress) {
+		result += "; if its source address can change, list the VPC's range instead of a /32"
+	}
+	return result, tryAll(attempts)
+}
+
+// isOnePrivateAddress reports whether a range may only fit a load balancer until that gets another address.
+func isOnePrivateAddress(cidr string) bool {
+	prefix, err := netip.ParsePrefix(cidr)
+	return err == nil && prefix.IsSingleIP() && prefix.Addr().IsPrivate()
 }
 
 // balancedHosts returns a host for each address in DNS that this machine has a route to.

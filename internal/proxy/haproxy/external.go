@@ -15,19 +15,18 @@ import (
 type External struct {
 	// Ranges have its addresses. Their connections to the front must start with a header of the PROXY protocol.
 	Ranges []string
-	// Alone is set if it has no other server. A proxy then stops without waiting for it.
-	Alone bool
 }
 
 // HealthPort is where the load balancer asks whether a server takes visitors.
 const HealthPort = 7030
 
-// ProbePath is where the front says how a request has arrived. See Arrival.
+// ProbePath is where the front says how a request has arrived. See Arrival. At the HealthPort, it does not count as a check.
 const ProbePath = "/.well-known/devctl-balancer"
 
-// The state of the health port is in two maps beside the master's socket. So it survives a reload, but no reboot.
+// The state of the health port is in maps next to the master's socket. So it survives a reload, but no reboot.
 const (
 	servingMap = "serving.map" // has the name of the server, once that can serve
+	cutOffMap  = "cutoff.map"  // has 1 while the server reaches no other
 	leavingMap = "leaving.map" // exists while the proxy is about to stop
 )
 
@@ -43,9 +42,6 @@ const (
 	checkedVariable = "proc.balancer_checked"
 	visitedVariable = "proc.balancer_visited"
 )
-
-// sharedNote marks the configuration of a proxy whose visitors can go to other servers.
-const sharedNote = "# The load balancer also has other servers.\n"
 
 // connectionRules returns the front's rules for new connections. Other clients cannot claim an address.
 func (e External) connectionRules() string {
@@ -68,6 +64,7 @@ func (e External) probeRule() string {
 	}
 	fields := []string{
 		"server=%[" + serverIn(servingMap) + "]",
+		"cutoff=%[" + serverIn(cutOffMap) + "]",
 		"client=%[src]",
 		"proxied=%[fc_rcvd_proxy]",
 		"tls=%[ssl_fc]",
@@ -82,6 +79,7 @@ func (e External) probeRule() string {
 // Arrival is how a request has reached the front.
 type Arrival struct {
 	Server    string // "" until it can serve
+	CutOff    bool   // it reaches no other server
 	Client    string // the address that services get
 	Proxied   bool   // with the PROXY protocol
 	Encrypted bool
@@ -89,8 +87,8 @@ type Arrival struct {
 	Checked   bool // the load balancer asks this server's health port
 }
 
-// checksWithin is longer than the pauses between the checks of load balancers.
-const checksWithin = time.Minute
+// ChecksWithin is longer than the pauses between the checks of load balancers.
+const ChecksWithin = time.Minute
 
 // ParseArrival reads an answer from the ProbePath. It reports whether the answer is from a front.
 func ParseArrival(body string) (Arrival, bool) {
@@ -99,11 +97,12 @@ func ParseArrival(body string) (Arrival, bool) {
 	checked, _ := strconv.ParseInt(fields.Get("checked"), 10, 64) // it has no value before the first check
 	return Arrival{
 		Server:    strings.TrimPrefix(fields.Get("server"), "-"),
+		CutOff:    fields.Get("cutoff") == "1",
 		Client:    fields.Get("client"),
 		Proxied:   fields.Get("proxied") == "1",
 		Encrypted: fields.Get("tls") == "1",
 		Forwarded: fields.Get("forwarded") != "0",
-		Checked:   time.Unix(now, 0).Sub(time.Unix(checked, 0)) <= checksWithin,
+		Checked:   time.Unix(now, 0).Sub(time.Unix(checked, 0)) <= ChecksWithin,
 	}, err == nil && fields.Has("proxied")
 }
 
@@ -113,12 +112,8 @@ func (e External) sections() string {
 	if len(e.Ranges) == 0 {
 		return ""
 	}
-	note := sharedNote
-	if e.Alone {
-		note = ""
-	}
 	return fmt.Sprintf(`
-%[1]sfrontend _health
+frontend _health
     bind :%[2]d
     tcp-request inspect-delay 5s
     tcp-request content accept if { req.len ge 5 }
@@ -135,16 +130,12 @@ frontend _health.answer
     bind %[3]sproxied accept-proxy
     bind %[3]splain
     mode http
-    http-request set-var(%[4]s) date
+    http-request set-var(%[4]s) date unless { path %[1]s }
     http-after-response set-header Connection close
     http-request return status 503 content-type text/plain string "This server stops.\n" if { %[5]s -m found }
+    http-request return status 503 content-type text/plain string "This server reaches no other.\n" if { %[7]s -m found } !{ %[6]s -m found }
     http-request return status 503 content-type text/plain string "This server starts.\n" unless { %[6]s -m found }
     http-request return status 200 content-type text/plain string "This server takes visitors.\n"
-`, note, HealthPort, VersionSockets+"health-", checkedVariable, serverIn(leavingMap), serverIn(servingMap))
+`, ProbePath, HealthPort, VersionSockets+"health-", checkedVariable, serverIn(leavingMap), serverIn(servingMap),
+		serverIn(cutOffMap))
 }
-
-// HasHealthPort reports whether a configuration from ServicesFiles is for a load balancer.
-func HasHealthPort(config string) bool { return strings.Contains(config, "\nfrontend _health\n") }
-
-// HasStandIn reports whether its load balancer can lead visitors to other servers.
-func HasStandIn(config string) bool { return strings.Contains(config, sharedNote) }

@@ -1,11 +1,10 @@
 package haproxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,75 +15,80 @@ import (
 // Health controls the HealthPort of a running proxy. Its value is the socket of the master process.
 type Health string
 
-// HealthState is what the HealthPort answers.
-type HealthState int
+// HealthState is what the HealthPort knows. A check passes while the server is Serving, and not Leaving.
+type HealthState struct{ Serving, CutOff, Leaving bool }
 
-// Only Serving passes a check.
-const (
-	Starting HealthState = iota
-	Serving
-	Leaving
-)
-
-// filledMap matches the name of a map that has entries, in the answer to "show map".
-var filledMap = regexp.MustCompile(`(?m)^\S+ \(\S*/(\S+)\) .* entry_cnt=[1-9]`)
+// mapLine matches the ID, the name and the size of a map in the answer to "show map". An optional file is one map for
+// each rule that names it.
+var mapLine = regexp.MustCompile(`(?m)^(\d+) \(\S*/(\S+)\) .* entry_cnt=(\d+)`)
 
 // State asks the proxy what it answers now.
 func (h Health) State(ctx context.Context) (HealthState, error) {
 	maps, err := ask(ctx, string(h), "@1 show map;quit")
 	if err != nil {
-		return Starting, err
+		return HealthState{}, err
 	}
 	if !strings.Contains(maps, servingMap) {
-		return Starting, fmt.Errorf("ask HAProxy for its health: unexpected answer %.100q", maps)
+		return HealthState{}, fmt.Errorf("ask HAProxy for its health: unexpected answer %.100q", maps)
 	}
-	var filled []string
-	for _, found := range filledMap.FindAllStringSubmatch(maps, -1) {
-		filled = append(filled, found[1])
+
+	filled := map[string]bool{}
+	for _, found := range mapLine.FindAllStringSubmatch(maps, -1) {
+		filled[found[2]] = found[3] != "0"
 	}
-	switch {
-	case slices.Contains(filled, leavingMap):
-		return Leaving, nil
-	case slices.Contains(filled, servingMap):
-		return Serving, nil
-	}
-	return Starting, nil
+	return HealthState{Serving: filled[servingMap], CutOff: filled[cutOffMap], Leaving: filled[leavingMap]}, nil
 }
 
 // Pass lets checks pass until the next boot, except while the proxy stops.
-func (h Health) Pass(ctx context.Context, server string) error {
-	return h.fill(ctx, servingMap, server)
-}
+func (h Health) Pass(ctx context.Context, server string) error { return h.set(ctx, servingMap, server) }
 
 // Withdraw undoes Pass.
-func (h Health) Withdraw(ctx context.Context) error {
-	if err := os.RemoveAll(stateFile(string(h), servingMap)); err != nil {
-		return fmt.Errorf("store the state of the health port: %w", err)
-	}
-	return h.reload(ctx)
-}
+func (h Health) Withdraw(ctx context.Context) error { return h.set(ctx, servingMap, "") }
 
 // Fail lets checks fail until the proxy starts again.
-func (h Health) Fail(ctx context.Context) error { return h.fill(ctx, leavingMap, "leaving") }
+func (h Health) Fail(ctx context.Context) error { return h.set(ctx, leavingMap, "leaving") }
 
-func (h Health) fill(ctx context.Context, name, value string) error {
-	if err := atomicfile.Write(stateFile(string(h), name), []byte("server "+value+"\n"), 0o444); err != nil {
+// SetCutOff changes what the ProbePath says about the server's links.
+func (h Health) SetCutOff(ctx context.Context, cutOff bool) error {
+	if cutOff {
+		return h.set(ctx, cutOffMap, "1")
+	}
+	return h.set(ctx, cutOffMap, "")
+}
+
+// set gives a map its only value, or empties it. The file comes first, because a reload can come at any time.
+func (h Health) set(ctx context.Context, name, value string) error {
+	entry, verb := "", "clear"
+	if value != "" {
+		entry = "server " + value
+		verb = "add"
+	}
+	if err := atomicfile.Write(stateFile(string(h), name), []byte(entry+"\n"), 0o444); err != nil {
 		return fmt.Errorf("store the state of the health port: %w", err)
 	}
-	return h.reload(ctx)
+
+	process := "@!" + Worker(ctx, string(h)) // the IDs of maps only hold for one process
+	maps, err := ask(ctx, string(h), process+" show map;quit")
+	if err != nil {
+		return err
+	}
+
+	var commands string
+	for _, found := range mapLine.FindAllStringSubmatch(maps, -1) {
+		if found[2] == name {
+			commands += fmt.Sprintf("%s %s map #%s %s;", process, verb, found[1], entry)
+		}
+	}
+
+	answer, err := ask(ctx, string(h), commands+"quit")
+	if err == nil && (commands == "" || strings.TrimSpace(answer) != "") {
+		err = fmt.Errorf("change %s: HAProxy answered %.100q", name, cmp.Or(answer, maps))
+	}
+	return err
 }
 
 // reloadTimeout is how long a busy machine may need for a reload.
 const reloadTimeout = 15 * time.Second
-
-// reload returns when a new process has the ports.
-func (h Health) reload(ctx context.Context) error {
-	answer, err := askWithin(ctx, reloadTimeout, string(h), "reload")
-	if err == nil && !strings.HasPrefix(answer, "Success=1") {
-		err = fmt.Errorf("reload HAProxy: it answered %.200q", answer)
-	}
-	return err
-}
 
 // Contacts are two texts that change in each second in which the load balancer checks the health, or sends a visitor.
 // They are empty if it has not done so since the last reload.
@@ -108,9 +112,14 @@ func (h Health) Contacts(ctx context.Context) (Contacts, error) {
 // Drain tells the front's visitors to connect again after their next answer, and waits for the open requests.
 // It takes at least drainTime, in which a visitor with an idle connection can still get such an answer.
 func (h Health) Drain(ctx context.Context) error {
-	if err := h.reload(ctx); err != nil {
+	answer, err := askWithin(ctx, reloadTimeout, string(h), "reload") // it returns when a new process has the ports
+	if err != nil {
 		return err
 	}
+	if !strings.HasPrefix(answer, "Success=1") {
+		return fmt.Errorf("reload HAProxy: it answered %.200q", answer)
+	}
+
 	reloaded := time.Now()
 	for range backoff.Ticks(ctx, 100*time.Millisecond) {
 		open, err := h.hasOldRequests(ctx)

@@ -26,7 +26,7 @@ func (s server) handOver(ctx context.Context, c kind.Call) error {
 		return err
 	}
 	unannounced := s.mark(stoppingFile)
-	if err := externalbalancer.Leave(ctx, c.Log); err != nil {
+	if err := externalbalancer.Leave(ctx, c); err != nil {
 		c.Log.Warn("visitors of the load balancer may notice the shutdown", "error", err)
 	}
 	if unannounced != nil {

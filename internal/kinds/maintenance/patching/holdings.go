@@ -12,20 +12,28 @@ import (
 	"devctl/internal/kinds/web/externalbalancer"
 )
 
-// downtime returns what a reboot of a server interrupts, one clause each. d is what should run.
-func downtime(d api.Deployment, current []api.Assignment, server string) (out []string) {
+// downtime returns what a reboot of a server interrupts, one clause each.
+func downtime(state kind.State, server string) (out []string) {
+	d := state.Target()
+	current := state.Assignments
 	if !hasStandIn(d, server) {
 		return []string{"no other server can run its services"}
 	}
+
 	if len(d.Nodes) == 2 {
 		out = append(out, "one server alone has no quorum")
 	}
 	out = append(out, strandedClients(d)...)
+	if missing := externalbalancer.MissingChecks(state); missing != "" {
+		out = append(out, missing)
+	}
+
 	for _, a := range current {
 		if s := d.Service(a.Service); a.Node == server && s != nil && s.OfEnvironment == "" && len(s.Volumes) > 0 && !a.Once() {
 			out = append(out, fmt.Sprintf("service %s has a volume there that is not replicated", s.Name))
 		}
 	}
+
 	for _, s := range d.Postgres {
 		if len(s.Copies) == 1 && s.Copies[0].Node == server && !s.Deleted {
 			out = append(out, fmt.Sprintf("PostgreSQL server %s has no replica", s.Name))

@@ -136,35 +136,56 @@ func (l *leader) survey(ctx context.Context, s kind.State, m api.Maintenance) (f
 		windowClosed:    opened(s).IsZero(),
 		downtimeAllowed: kind.Value[bool](deployment, SettingDowntime),
 		removed:         !kind.HasNode(deployment.Nodes, name),
-		downtime:        downtime(deployment, s.Assignments, name),
+		downtime:        downtime(s, name),
 		unreadyUnits:    unreadyUnits(s, name),
 	}
 	f.server, _ = s.Node(name)
 	if m.Step == api.StepLeave {
 		f.pendingHandovers = pendingHandovers(s, f.server)
 	}
-	// An installation or a reboot that has begun ends without the stack.
-	if m.Step == api.StepInstall && f.server.System.Installed != m.ID || m.Step == api.StepReboot && !awaitsOrder(m, f.server) {
-		l.stableSince = time.Time{}
-		return f, nil
+
+	if needsStatus(m, f.server) {
+		err = l.addHealth(ctx, s, m, &f)
 	}
+
+	recovered := m.Step == api.StepReturn && err == nil && len(f.problems) == 0
+	f.stable = l.isStable(recovered, s.Time)
+	return f, err
+}
+
+// needsStatus reports whether a step depends on the stack. An installation or a reboot that has begun ends without it.
+func needsStatus(m api.Maintenance, server api.NodeRecord) bool {
+	switch m.Step {
+	case api.StepInstall:
+		return server.System.Installed == m.ID
+	case api.StepReboot:
+		return awaitsOrder(m, server)
+	}
+	return true
+}
+
+// addHealth adds the facts that come from the status of the stack.
+func (l *leader) addHealth(ctx context.Context, s kind.State, m api.Maintenance, f *facts) error {
 	st, err := l.Status(ctx)
 	if err != nil {
-		l.stableSince = time.Time{}
-		return f, err
+		return fmt.Errorf("read the status of the stack: %w", err)
 	}
+
 	f.broken = brokenBefore(m, st)
-	f.stuck = stuckServices(s, st, f.broken, name)
-	if m.Step != api.StepInstall {
-		f.problems = l.problems(ctx, s, m, without(st, f.broken))
-	}
-	if len(f.problems) > 0 || m.Step != api.StepReturn {
+	f.stuck = stuckServices(s, st, f.broken, m.Server())
+	f.problems = l.problems(ctx, s, m, without(st, f.broken))
+	return nil
+}
+
+// isStable reports whether the stack has stayed recovered for long enough.
+func (l *leader) isStable(recovered bool, now time.Time) bool {
+	if !recovered {
 		l.stableSince = time.Time{}
-		return f, nil
+		return false
 	}
-	l.stableSince = cmp.Or(l.stableSince, s.Time)
-	f.stable = s.Time.Sub(l.stableSince).Abs() >= disruption.Time
-	return f, nil
+
+	l.stableSince = cmp.Or(l.stableSince, now)
+	return now.Sub(l.stableSince).Abs() >= disruption.Time
 }
 
 // brokenBefore returns the services that were broken before the first turn. One that crashes may seem ready for a moment.

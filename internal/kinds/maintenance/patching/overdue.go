@@ -113,7 +113,7 @@ func rebootNote(s kind.State, server string) string {
 	if _, has := windowOf(*s.Deployment); !has || kind.Value[bool](*s.Deployment, SettingDowntime) {
 		return note
 	}
-	if reasons := downtime(s.Target(), s.Assignments, server); len(reasons) > 0 {
+	if reasons := downtime(s, server); len(reasons) > 0 {
 		return fmt.Sprintf("%s (the window only does that with %s: true, because %s)", note, SettingDowntime, disruption.Summarize(reasons))
 	}
 	return note

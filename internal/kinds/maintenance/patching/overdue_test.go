@@ -151,12 +151,12 @@ func TestDowntime(t *testing.T) {
 			d.Postgres = []api.PostgresServer{{Name: "shop", Copies: []api.PostgresCopy{{Node: "main-1"}}}}
 		},
 	} {
-		d := threeServers().Deployment
-		change(d)
-		current := lists.Map(d.Services, func(s api.Service) api.Assignment {
+		s := threeServers()
+		change(s.Deployment)
+		s.Assignments = lists.Map(s.Deployment.Services, func(s api.Service) api.Assignment {
 			return api.Assignment{Node: "main-1", Service: s.Name, Instance: &api.Instance{Number: 1}}
 		})
-		if got := strings.Join(downtime(*d, current, "main-1"), "; "); got != want {
+		if got := strings.Join(downtime(s, "main-1"), "; "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -168,12 +168,18 @@ func behindBalancer(d *api.Deployment) {
 	d.Services = []api.Service{{Name: "web", Sites: []api.Site{{Host: "a.test"}}}}
 }
 
-func TestNoDowntimeBehindBalancer(t *testing.T) {
+func TestOnlyABalancerThatChecksPreventsDowntime(t *testing.T) {
 	t.Parallel()
-	d := threeServers().Deployment
-	behindBalancer(d)
-	if got := downtime(*d, nil, "main-1"); len(got) > 0 {
-		t.Errorf("got %q", got)
+	s := threeServers()
+	behindBalancer(s.Deployment)
+	if got := downtime(s, "main-1"); len(got) > 0 {
+		t.Errorf("with checks: got %q", got)
+	}
+
+	s.Nodes[1].Unchecked = true
+	const want = "the load balancer has not checked port 7030 of main-2 for over a minute"
+	if got := strings.Join(downtime(s, "main-1"), "; "); got != want {
+		t.Errorf("without checks: got %q, want %q", got, want)
 	}
 }
 

@@ -30,9 +30,10 @@ func (k keeper) getPlan(w http.ResponseWriter, _ *http.Request, s kind.State) er
 	if err := checkServers(s); err != nil {
 		return err
 	}
-	d, plan := s.Target(), api.MaintenancePlan{Downtime: map[string][]string{}}
-	for _, n := range d.Nodes {
-		plan.Downtime[n.Name] = downtime(d, s.Assignments, n.Name)
+
+	plan := api.MaintenancePlan{Downtime: map[string][]string{}}
+	for _, n := range s.Target().Nodes {
+		plan.Downtime[n.Name] = downtime(s, n.Name)
 	}
 	return httpbody.OK(w, plan)
 }

@@ -57,7 +57,7 @@ func pause(ctx context.Context, c kind.Call) error {
 	if stopping, err := c.ShutsDown(ctx); err != nil || stopping {
 		return err // the handover has sent the clients away
 	}
-	if err := externalbalancer.Leave(ctx, c.Log); err != nil {
+	if err := externalbalancer.Leave(ctx, c); err != nil {
 		c.Log.Warn("visitors of the load balancer wait for the proxy", "error", err)
 	}
 	if err := refuseOtherProxies(ctx, c, n.Address); err != nil {

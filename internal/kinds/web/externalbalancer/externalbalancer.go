@@ -15,6 +15,7 @@ import (
 var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Supports: supports},
+	Health:    kind.Health{Notes: notes},
 	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent},
 }
 
@@ -55,7 +56,7 @@ func Used(d api.Deployment) bool { return len(Ranges(d)) > 0 }
 
 // ForProxies returns what the proxies must know about it.
 func ForProxies(d api.Deployment) haproxy.External {
-	return haproxy.External{Ranges: Ranges(d), Alone: len(d.Endpoint.Servers) == 1}
+	return haproxy.External{Ranges: Ranges(d)}
 }
 
 func ports(d api.Deployment) []kind.Port {

@@ -3,6 +3,7 @@ package externalbalancer
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,7 +14,9 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,11 +38,12 @@ const (
 	tlsPort   = 17443
 )
 
-// lab has two servers on loopback, whose proxies lead to the same app.
+// lab has servers on loopback, whose proxies lead to the same app.
 type lab struct {
 	t           *testing.T
 	certificate string // the file with that of the host
 	servers     []*server
+	app         *httptest.Server
 }
 
 type server struct {
@@ -47,10 +51,13 @@ type server struct {
 	name    string
 	address string
 	process *exec.Cmd
+	port    gate
+	// linkDown is set while the server has no link to the others.
+	linkDown atomic.Bool
 }
 
 // newLab starts servers in a network such as 127.0.8. Their health ports do not pass yet.
-func newLab(t *testing.T, network string, app http.HandlerFunc) *lab {
+func newLab(t *testing.T, network string, servers int, app http.HandlerFunc) *lab {
 	t.Helper()
 	ca, err := pki.NewAuthority("test", time.Now())
 	must(t, err)
@@ -68,15 +75,30 @@ func newLab(t *testing.T, network string, app http.HandlerFunc) *lab {
 		Challenges:   haproxy.Challenges{Thumbprint: "print", Tokens: "token"},
 		External:     haproxy.External{Ranges: []string{"192.0.2.0/24", balancerSource + "/32"}},
 	}
-	l := &lab{t: t, certificate: filepath.Join(t.TempDir(), "host.pem")}
+	l := &lab{t: t, app: instance, certificate: filepath.Join(t.TempDir(), "host.pem")}
 	must(t, os.WriteFile(l.certificate, []byte(pair.Cert+pair.Key), 0o600))
-	for number := 1; number <= 2; number++ {
-		l.startServer(fmt.Sprint("main-", number), fmt.Sprint(network, ".", number), front)
+
+	all := peers{Host: host}
+	for number := 1; number <= servers; number++ {
+		all.Addresses = append(all.Addresses, fmt.Sprint(network, ".", number))
+	}
+	text, err := json.Marshal(all)
+	must(t, err)
+	file := filepath.Join(t.TempDir(), "balancer.json")
+	must(t, os.WriteFile(file, text, 0o600))
+
+	for i, address := range all.Addresses {
+		s := l.startServer(fmt.Sprint("main-", i+1), address, front)
+		s.peersFile = file
+		s.balancerOf = func(string) string { return network + ".9:17401" }
+		s.isSilent = func(_ context.Context, other string) bool {
+			return s.linkDown.Load() || l.servers[slices.Index(all.Addresses, other)].linkDown.Load()
+		}
 	}
 	return l
 }
 
-func (l *lab) startServer(name, address string, front haproxy.Front) {
+func (l *lab) startServer(name, address string, front haproxy.Front) *server {
 	dir := l.t.TempDir()
 	here := strings.NewReplacer(
 		path.Dir(haproxy.ServicesConfig), dir,
@@ -90,24 +112,39 @@ func (l *lab) startServer(name, address string, front haproxy.Front) {
 		must(l.t, os.WriteFile(here.Replace(file.Path), []byte(here.Replace(file.Content)), 0o600))
 	}
 	s := &server{name: name, address: address}
-	s.sock = here.Replace(api.ServicesProxySocket)
-	s.configFile = here.Replace(haproxy.ServicesConfig)
-	s.process = program.Start(l.t, program.HAProxy(l.t), "-W", "-dW", "-db", "-S", s.sock, "-f", s.configFile)
+	s.health = haproxy.Health(here.Replace(api.ServicesProxySocket))
+	s.process = program.Start(l.t, program.HAProxy(l.t), "-W", "-dW", "-db", "-S", string(s.health), "-f", here.Replace(haproxy.ServicesConfig))
 	poll.Until(l.t, name+" runs", func() error {
-		_, err := s.health().State(l.t.Context())
+		_, err := s.health.State(l.t.Context())
 		return err
 	})
 	l.servers = append(l.servers, s)
+	return s
 }
 
-// join does what the agents do after a boot.
+// join lets all health ports pass.
 func (l *lab) join() {
-	ctx, cancel := context.WithTimeout(l.t.Context(), 2*time.Minute)
-	defer cancel()
 	for _, s := range l.servers {
-		s.join(ctx, kind.Node{Identity: api.Identity{Name: s.name}, Log: l.log()})
+		must(l.t, s.health.Pass(l.t.Context(), s.name))
 	}
-	must(l.t, ctx.Err())
+}
+
+// look does what the agent of a server does every few seconds.
+func (l *lab) look(s *server) {
+	l.t.Helper()
+	others, _ := s.others(s.address)
+	node := kind.Node{Identity: api.Identity{Name: s.name, Address: s.address}, Log: l.log()}
+	must(l.t, s.adjust(l.t.Context(), node, others, &s.port))
+}
+
+// passing returns the servers whose health port passes.
+func (l *lab) passing() (names []string) {
+	for _, s := range l.servers {
+		if (peers{Addresses: []string{s.address}}).anyServes(l.t.Context()) {
+			names = append(names, s.name)
+		}
+	}
+	return names
 }
 
 func (l *lab) log() *slog.Logger { return slog.New(slog.NewTextHandler(l.t.Output(), nil)) }

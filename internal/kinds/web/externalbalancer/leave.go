@@ -2,10 +2,12 @@ package externalbalancer
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
@@ -22,38 +24,77 @@ const (
 	maxNotice = 75 * time.Second
 )
 
-// Leave fails this server's health port. It returns when the load balancer has noticed, and the open requests have ended.
-// It returns at once if the server gets no visitors that others could take.
-func Leave(ctx context.Context, log *slog.Logger) error { return thisProxy.leave(ctx, log) }
+// noticePause is the time between two questions to the proxy.
+const noticePause = 250 * time.Millisecond
 
-func (p proxy) leave(ctx context.Context, log *slog.Logger) error {
-	if !haproxy.HasStandIn(p.config()) {
-		return nil
+// Leave fails this server's health port. It returns when the load balancer has noticed, and the open requests have ended.
+// It returns at once if no other server could take the visitors.
+func Leave(ctx context.Context, c kind.Call) error {
+	self, err := c.Node()
+	if err != nil {
+		return fmt.Errorf("find the address of this server: %w", err)
 	}
+	return thisProxy.leave(ctx, self.Address, c.Log)
+}
+
+func (p proxy) leave(ctx context.Context, address string, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, units.LeaveTime)
 	defer cancel()
-	state, err := p.health().State(ctx)
-	if err != nil || state == haproxy.Leaving {
-		return err
+
+	if others, _ := p.others(address); !others.anyServes(ctx) {
+		return nil
 	}
-	if err := p.health().Fail(ctx); err != nil || state == haproxy.Starting {
-		return err
+
+	before, err := p.fail(ctx)
+	if err != nil {
+		return fmt.Errorf("fail the health port: %w", err)
 	}
+	if before.Leaving || !before.Serving {
+		return nil
+	}
+
 	if !p.awaitNotice(ctx) {
 		log.Warn("the load balancer still sends visitors, stopping anyway; check it with devctl verify")
 	}
+
 	ctx, cancel = context.WithTimeout(ctx, units.LeaveTime-maxNotice)
 	defer cancel()
-	return p.health().Drain(ctx)
+	return p.health.Drain(ctx)
+}
+
+// fail lets the health port fail, and returns its state from before. It retries, because a proxy that reloads takes no order.
+func (p proxy) fail(ctx context.Context) (before haproxy.HealthState, err error) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+
+	retry := func(attempt func() error) error {
+		for {
+			err := attempt()
+			if err == nil || backoff.Sleep(ctx, noticePause) != nil {
+				return err
+			}
+		}
+	}
+
+	err = retry(func() (err error) {
+		before, err = p.health.State(ctx)
+		return err
+	})
+	if err != nil {
+		return before, err
+	}
+	return before, retry(func() error { return p.health.Fail(ctx) })
 }
 
 // awaitNotice reports whether the load balancer has stopped using this server in time.
 func (p proxy) awaitNotice(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, maxNotice)
 	defer cancel()
+
 	watch := newNoticeWatch(time.Now())
-	for range backoff.Ticks(ctx, lookPause/4) {
-		contacts, err := p.health().Contacts(ctx) // it fails during a reload
+	watch.last, _ = p.health.Contacts(ctx) // checks that have passed must not count; after a reload there are none
+	for range backoff.Ticks(ctx, noticePause) {
+		contacts, err := p.health.Contacts(ctx) // it fails during a reload
 		if err == nil && watch.noticed(contacts, time.Now()) {
 			return true
 		}

@@ -21,7 +21,7 @@ func tellClient(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header
 
 func TestVisitorsKeepTheirAddresses(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, "127.0.8", tellClient)
+	l := newLab(t, "127.0.8", 2, tellClient)
 	// Not every machine has IPv6 on loopback.
 	const withIPv6 = "tcp-request connection set-src ipv6(2001:db8::7)\n  tcp-request connection set-dst ipv6(2001:db8::9)"
 	l.startBalancer(
@@ -57,12 +57,12 @@ func TestVisitorsKeepTheirAddresses(t *testing.T) {
 
 func TestHealthPort(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, "127.0.9", tellClient)
+	l := newLab(t, "127.0.9", 2, tellClient)
 	first := l.servers[0]
 	want := func(state haproxy.HealthState, status string) {
 		t.Helper()
-		if got, err := first.health().State(t.Context()); got != state || err != nil {
-			t.Errorf("the state is %d, %v; want %d", got, err, state)
+		if got, err := first.health.State(t.Context()); got != state || err != nil {
+			t.Errorf("the state is %+v, %v; want %+v", got, err, state)
 		}
 		const version2 = "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
 		for _, header := range []string{"", "PROXY TCP4 192.0.2.1 192.0.2.2 1 7030\r\n", version2} {
@@ -76,20 +76,33 @@ func TestHealthPort(t *testing.T) {
 			}
 		}
 	}
-	want(haproxy.Starting, "503")
-	must(t, first.health().Pass(t.Context(), first.name))
-	want(haproxy.Serving, "200")
-	must(t, first.health().Fail(t.Context()))
-	want(haproxy.Leaving, "503")
-	must(t, first.health().Pass(t.Context(), first.name))
-	want(haproxy.Leaving, "503")
+	ctx := t.Context()
+	process := haproxy.Worker(ctx, string(first.health))
+
+	want(haproxy.HealthState{}, "503")
+	must(t, first.health.Pass(ctx, first.name))
+	want(haproxy.HealthState{Serving: true}, "200")
+	must(t, first.health.SetCutOff(ctx, true))
+	want(haproxy.HealthState{Serving: true, CutOff: true}, "200")
+	must(t, first.health.Withdraw(ctx))
+	want(haproxy.HealthState{CutOff: true}, "503")
+	must(t, first.health.SetCutOff(ctx, false))
+	must(t, first.health.Fail(ctx))
+	must(t, first.health.Pass(ctx, first.name))
+	want(haproxy.HealthState{Serving: true, Leaving: true}, "503")
+	if now := haproxy.Worker(ctx, string(first.health)); now != process {
+		t.Errorf("the proxy has reloaded: process %q became %q", process, now)
+	}
+
+	must(t, first.health.Drain(ctx)) // it reloads
+	want(haproxy.HealthState{Serving: true, Leaving: true}, "503")
 }
 
 // TestLeaveFailsNoRequest kills a proxy as soon as it has left. Clients write meanwhile, and keep their connections.
 func TestLeaveFailsNoRequest(t *testing.T) {
 	size.Long(t, "a server waits for its load balancer")
 	t.Parallel()
-	l := newLab(t, "127.0.10", func(w http.ResponseWriter, r *http.Request) {
+	l := newLab(t, "127.0.10", 2, func(w http.ResponseWriter, r *http.Request) {
 		wait, _ := time.ParseDuration(r.FormValue("wait"))
 		time.Sleep(wait) // a slow request
 	})
@@ -118,7 +131,7 @@ func TestLeaveFailsNoRequest(t *testing.T) {
 		}
 	}
 	first := l.servers[0]
-	must(t, first.leave(t.Context(), l.log()))
+	must(t, first.leave(t.Context(), first.address, l.log()))
 	program.Kill(first.process)
 	for range 10 {
 		if got := send(visitor(address, true), "https://"+host); got != "200 " {
@@ -132,7 +145,7 @@ func TestLeaveFailsNoRequest(t *testing.T) {
 func TestTrialNamesWrongSettings(t *testing.T) {
 	size.Long(t, "a missing server shows after a wait")
 	t.Parallel()
-	l := newLab(t, "127.0.11", tellClient)
+	l := newLab(t, "127.0.11", 2, tellClient)
 	l.join()
 	trial := func(port int, encrypted bool) error {
 		return Trial{
@@ -148,7 +161,8 @@ func TestTrialNamesWrongSettings(t *testing.T) {
 	}
 
 	l.startBalancer(l.listen("127.0.11.9:17400", tlsPort, fromBalancer+" send-proxy"))
-	wantFix("no checks", trial(17400, true), "HTTP and port 7030")
+	l.passing() // the questions of other servers are not checks
+	wantFix("no checks", trial(17400, true), useHealthPort)
 
 	const proxyOn = fromBalancer + " send-proxy"
 	cases := []struct {
@@ -164,7 +178,10 @@ func TestTrialNamesWrongSettings(t *testing.T) {
 		{name: "PROXY off", port: plainPort, options: fromBalancer, want: useProxy},
 		{name: "PROXY off for HTTPS", encrypted: true, port: tlsPort, options: fromBalancer, want: useProxy},
 		{name: "another address", port: plainPort, options: " send-proxy", want: Setting},
-		{name: "both", encrypted: true, port: tlsPort, options: " source 127.0.7.3", want: "add 127.0.7.3/32"},
+		{name: "both", encrypted: true, port: tlsPort, options: " source 127.0.7.3", want: useRange},
+		{name: "from its public address", port: plainPort, options: " source 127.0.11.9", want: "add 127.0.11.9/32"},
+		{name: "it keeps the visitor's address", port: plainPort, options: " send-proxy-v2", want: useOwnAddress},
+		{name: "it keeps it for HTTPS", encrypted: true, port: tlsPort, options: " send-proxy-v2", want: useOwnAddress},
 		{name: "HTTP mode", port: plainPort, options: proxyOn, more: "mode http\n  option forwardfor", want: useTCP},
 		{name: "it ends TLS", encrypted: true, bind: " ssl crt " + l.certificate, port: plainPort, options: proxyOn, want: useTCP},
 		{name: "it ends TLS, for 443", encrypted: true, bind: " ssl crt " + l.certificate, port: tlsPort, options: proxyOn,

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -63,13 +64,13 @@ func (t Trial) Run(ctx context.Context) error {
 	if missing := lists.Without(t.Servers, answered); len(missing) > 0 {
 		return &Fault{
 			Symptom: "no request reaches " + strings.Join(missing, ", "),
-			Fix:     fmt.Sprintf("give the load balancer all servers as targets, with round robin, and let it reach their port %d", HealthPort),
+			Fix:     useAllServers,
 		}
 	}
 	if unchecked := lists.Without(t.Servers, checked); len(unchecked) > 0 {
 		return &Fault{
 			Symptom: "it does not check the health port of " + strings.Join(unchecked, ", "),
-			Fix:     fmt.Sprintf("set the load balancer's health check to HTTP and port %d", HealthPort),
+			Fix:     useHealthPort,
 		}
 	}
 	return nil
@@ -80,6 +81,17 @@ const (
 	useTCP   = "set the load balancer's protocol to TCP instead of HTTP or HTTPS"
 	useProxy = "turn on the PROXY protocol at the load balancer"
 	usePorts = "let the load balancer pass port 80 to port 80, and 443 to 443"
+	// useRange does not name an observed address, because that of some companies changes.
+	useRange = "put the range that your hosting company documents for its load balancers into " + Setting +
+		" (often that of the servers' VPC)"
+	useOwnAddress = "if the load balancer has client IP preservation, turn that off"
+)
+
+var (
+	useAllServers = fmt.Sprintf("give the load balancer all servers as targets, with round robin, and let it reach their port %d; "+
+		"with several zones, turn on cross-zone load balancing", HealthPort)
+	useHealthPort = fmt.Sprintf("set the load balancer's health check to HTTP and port %d; "+
+		"if it cannot check another port, use devctl:dns instead of a load balancer", HealthPort)
 )
 
 // judge returns what is wrong with the way of a request, or nil.
@@ -92,10 +104,24 @@ func (t Trial) judge(a haproxy.Arrival) *Fault {
 	case !a.Proxied:
 		return &Fault{
 			Symptom: "services see " + a.Client + " instead of the visitor's address",
-			Fix:     fmt.Sprintf("add %s/32 to %s, and %s", a.Client, Setting, useProxy),
+			Fix:     t.fixSource(a.Client),
 		}
 	}
 	return nil
+}
+
+// fixSource returns the fix for connections from an address that the servers do not take for the load balancer's.
+func (t Trial) fixSource(source string) string {
+	public, _, _ := net.SplitHostPort(t.Address) // the trial has connected to it
+	if source == public {
+		return fmt.Sprintf("add %s/32 to %s, and %s", source, Setting, useProxy)
+	}
+
+	fix := useRange + ", and " + useProxy
+	if address, err := netip.ParseAddr(source); err == nil && !address.IsPrivate() { // it may be that of this machine
+		fix += "; " + useOwnAddress
+	}
+	return fix
 }
 
 // probe sends one request on a connection of its own.
@@ -124,7 +150,7 @@ func (t Trial) probe(ctx context.Context) (haproxy.Arrival, error) {
 // unexpectedHeader is the fault of a PROXY header that the front takes for a request.
 var unexpectedHeader = &Fault{
 	Symptom: "the servers do not expect its PROXY header",
-	Fix:     "put the address from which the load balancer connects to the servers into " + Setting,
+	Fix:     useRange + "; " + useOwnAddress,
 }
 
 // unanswered explains a connection that has ended without an answer.
@@ -134,7 +160,8 @@ func unanswered(err error) *Fault {
 	}
 	return &Fault{
 		Symptom: fmt.Sprintf("the connection ends without an answer (%s)", err),
-		Fix:     useProxy + "; if it is on, check that each port leads to the same port, and that the targets are healthy",
+		Fix: useProxy + "; if it is on, check that each port leads to the same port, and that " + Setting +
+			" has the load balancer's whole range; " + useOwnAddress,
 	}
 }
 

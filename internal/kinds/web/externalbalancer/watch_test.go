@@ -39,15 +39,18 @@ func TestNotice(t *testing.T) {
 	}
 }
 
-func TestStart(t *testing.T) {
+func TestJoin(t *testing.T) {
 	t.Parallel()
-	for name, tc := range map[string]struct{ downFrom, downUntil, want int }{ // in seconds
-		"all are reached":         {downFrom: -1, downUntil: -1, want: 3},
-		"its routes are outdated": {downFrom: 1, downUntil: 20, want: 23},
-		"a service is broken":     {downFrom: 1, downUntil: 1000, want: 60},
+	const never = 1000
+	for name, tc := range map[string]struct{ downFrom, downUntil, coveredUntil, want int }{ // in seconds
+		"all are reached":         {downFrom: -1, downUntil: -1, coveredUntil: never, want: 3},
+		"its routes are outdated": {downFrom: 1, downUntil: 20, coveredUntil: never, want: 23},
+		"a service is broken":     {downFrom: 1, downUntil: never, coveredUntil: never, want: 60},
+		"no other server serves":  {downFrom: 0, downUntil: never, want: 0},
+		"the last other one dies": {downFrom: 0, downUntil: never, coveredUntil: 10, want: 10},
 	} {
 		start := time.Now()
-		var watch startWatch
+		var port gate
 		for second := 0; ; second++ {
 			stats := haproxy.SiteStats{Servers: []haproxy.SiteServer{
 				{Service: "web", Checked: true, Down: second >= tc.downFrom && second <= tc.downUntil},
@@ -55,12 +58,62 @@ func TestStart(t *testing.T) {
 				{Service: "web"},
 				{Service: "wiki", Checked: true},
 			}}
-			if watch.ready(stats, start.Add(time.Duration(second)*time.Second)) {
+			now := start.Add(time.Duration(second) * time.Second)
+			if port.passes(observation{time: now, covered: second < tc.coveredUntil, reachesAll: reachesAll(stats)}) {
 				if second != tc.want {
 					t.Errorf("%s: it waits %d s, want %d s", name, second, tc.want)
 				}
 				break
 			}
+		}
+	}
+}
+
+func TestOneObservationChangesNothingWhileCutOff(t *testing.T) {
+	t.Parallel()
+	var port gate
+	serving := true
+	for i, step := range []struct{ covered, want bool }{
+		{covered: true, want: true},
+		{covered: false, want: true},
+		{covered: true, want: true},
+		{covered: true, want: false},
+		{covered: false, want: false},
+		{covered: true, want: false},
+		{covered: false, want: false},
+		{covered: false, want: true},
+	} {
+		serving = port.passes(observation{cutOff: true, serving: serving, covered: step.covered})
+		if serving != step.want {
+			t.Fatalf("after observation %d, the port passes: %v", i+1, serving)
+		}
+	}
+}
+
+func TestMissingChecks(t *testing.T) {
+	t.Parallel()
+	const never = 1000
+	for name, tc := range map[string]struct{ checksUntil, downUntil, want int }{ // in seconds
+		"they arrive":        {checksUntil: never, want: never},
+		"none ever arrives":  {want: 61},
+		"they stop":          {checksUntil: 100, want: 151},
+		"the proxy was down": {downUntil: 200, want: 260},
+	} {
+		start := time.Now()
+		var watch checkWatch
+		second := 0
+		for ; second < never; second++ {
+			check := ""
+			if second < tc.checksUntil && second%30 < 5 { // a reload follows each check
+				check = fmt.Sprint(second / 30)
+			}
+			watch.observe(check, second >= tc.downUntil, start.Add(time.Duration(second)*time.Second))
+			if watch.missing {
+				break
+			}
+		}
+		if second != tc.want {
+			t.Errorf("%s: it warns after %d s, want %d s", name, second, tc.want)
 		}
 	}
 }
