@@ -20,11 +20,12 @@ const foreignBackups = "the latest backup in %s, %s, is from another stack of th
 // checkBackupPlace takes a backup if a stack on the user's own servers has left all of its own behind, on a removed
 // server or in another bucket. It fails if the bucket takes no backups. It only warns of other trouble, because the
 // servers may reach a store that this machine does not.
-func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running, isNew bool) error {
+func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) error {
 	if !spec.Facts().Depot {
 		return nil
 	}
-	moved, err := fillBackupPlace(ctx, d, spec, now)
+
+	moved, err := fillBackupPlace(ctx, d, spec, running)
 	refused := errors.Is(err, backups.ErrBucketRefuses) || errors.Is(err, errFirstBackup)
 	switch {
 	case ctx.Err() != nil:
@@ -43,22 +44,24 @@ func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec
 var errFirstBackup = errors.New("the first backup there has failed")
 
 // fillBackupPlace reports whether the backups have moved to a new place.
-func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) (bool, error) {
+func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running) (bool, error) {
 	show := d.Display()
 	defer show.Close()
-	s, err := d.Connected(now.Outputs)
+
+	stack, err := d.Connected(running.Outputs)
 	if err != nil {
 		return false, err
 	}
-	defer s.API.Close()
+	defer stack.API.Close()
+
 	catalog := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}
-	place, err := catalog.InspectPlace(ctx, s)
-	moved := place.LacksOwn && now.Status.Backups.Last != nil
+	place, err := catalog.InspectPlace(ctx, stack)
+	moved := place.LacksOwn && running.Status.Backups.Last != nil
 	switch {
 	case place.Foreign != "":
 		WarnAboutBackups(d, fmt.Sprintf(foreignBackups, catalog.KeptIn(), place.Foreign))
 	case moved:
-		if _, err := backups.Create(ctx, s, time.Hour); err != nil {
+		if _, err := backups.Create(ctx, stack, time.Hour); err != nil {
 			return moved, fmt.Errorf("%w: %w", errFirstBackup, err)
 		}
 	}
@@ -71,6 +74,7 @@ func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec
 	days, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
 	ownStore := spec.Backups.Endpoint != "" // on clouds, `cloud setup` creates the rule
 	tooShort := err != nil && !errors.Is(err, backups.ErrRetentionUnknown) && !errors.Is(err, backups.ErrKeepsVersions)
+
 	switch {
 	case ctx.Err() != nil:
 	case ownStore && !isNew && !tooShort: // once is enough, because some stores only show their rules to admins

@@ -13,13 +13,18 @@ import (
 	"devctl/stacks"
 )
 
-// deployment returns the deployment of a spec.
-func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration,
-	load func() (*images.Set, error)) (deploy.Deploy, error) {
-	set, err := load()
-	work := ShownRollout(d, show, spec, timeout)
-	work.Provider = spec.Provider
-	return deploy.Deploy{Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(), Rollout: work}, err
+// newDeployment returns a deployment of the spec that shows its progress.
+func newDeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, imageSet *images.Set,
+	timeout time.Duration) deploy.Deploy {
+	deployment := deploy.Deploy{
+		Spec:     spec,
+		Latest:   d.Last(spec.Stack).Outputs,
+		Images:   imageSet,
+		Services: d.Services(),
+		Rollout:  ShownRollout(d, show, spec, timeout),
+	}
+	deployment.Rollout.Provider = spec.Provider
+	return deployment
 }
 
 // ShownRollout returns a rollout that shows its progress. spec may be nil.
@@ -28,31 +33,37 @@ func ShownRollout(d *session.Session, show *progress.Display, spec *stacks.Spec,
 	return rollout.Rollout{Timeout: timeout, Event: shown.Event, Status: shown.Status, Started: func() {}}
 }
 
-// Redeployment is deployment for a stack that is up. Its caller closes the connection to the controllers.
-func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs, timeout time.Duration) (deploy.Deploy, error) {
+// Redeployment returns a deployment for a stack that is up. Its caller closes the connection to the controllers.
+func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs,
+	timeout time.Duration) (deploy.Deploy, error) {
 	if !d.Verbose {
 		show.HideDetails()
 	}
-	work, err := deployment(d, show, spec, timeout, d.DeployImages)
+
+	imageSet, err := d.DeployImages()
 	if err != nil {
-		return work, err
+		return deploy.Deploy{}, err
 	}
-	work.Outputs = out
-	work.Stack, err = d.Connected(out)
-	return work, err
+
+	deployment := newDeployment(d, show, spec, imageSet, timeout)
+	deployment.Outputs = out
+	deployment.Stack, err = d.Connected(out)
+	return deployment, err
 }
 
-// WarnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.
-func WarnOfBroken(d *session.Session, st api.Status) {
-	for _, s := range st.Within("").Services {
-		if s.Stopped {
-			d.Say("Service %s is stopped; %s starts it.", s.Name, d.Command("service start "+s.Name))
+// WarnOfBroken names the services that do not work after a deployment. It has not waited for them,
+// because it has not changed them.
+func WarnOfBroken(d *session.Session, status api.Status) {
+	for _, service := range status.Within("").Services {
+		if service.Stopped {
+			d.Say("Service %s is stopped; %s starts it.", service.Name, d.Command("service start "+service.Name))
 		}
-		if u := s.Pending; u != nil && u.Sub == api.SubClosed {
-			d.Warnf("%s, so its published port does not answer.", u.Cause)
+		if unit := service.Pending; unit != nil && unit.Sub == api.SubClosed {
+			d.Warnf("%s, so its published port does not answer.", unit.Cause)
 		}
-		if s.Ready < s.Instances {
-			d.Warnf("service %s has %d of %d instances ready; %s shows why.", s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
+		if service.Ready < service.Instances {
+			d.Warnf("service %s has %d of %d instances ready; %s shows why.",
+				service.Name, service.Ready, service.Instances, d.Command("logs "+service.Name))
 		}
 	}
 }

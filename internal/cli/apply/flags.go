@@ -12,10 +12,12 @@ import (
 	"devctl/internal/cli/session"
 )
 
+// AddVerbose adds --verbose to a command that deploys.
 func AddVerbose(d *session.Session, cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&d.Verbose, "verbose", "v", false, "also show the units and files of services, and each event")
 }
 
+// AddTakeOver adds --take-over.
 func AddTakeOver(d *session.Session, cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&d.TakeOver, "take-over", false, "replace the services that another project or repository has deployed")
 }
@@ -26,6 +28,7 @@ func AddPull(d *session.Session, cmd *cobra.Command) {
 	addImagesFrom(d, cmd)
 }
 
+// AddPreviewFormat adds --output to a command that prints a plan.
 func AddPreviewFormat(cmd *cobra.Command, format *PreviewFormat) {
 	cmd.Flags().VarP(format, "output", "o", strings.Join(previewFormats, "|"))
 	cmdutil.MustRegister(cmd, "output", cobra.FixedCompletions(previewFormats, cobra.ShellCompDirectiveNoFileComp))

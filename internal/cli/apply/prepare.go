@@ -18,9 +18,11 @@ func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 	if err := refuseExample(ctx, d, spec); err != nil {
 		return err
 	}
+
 	if opts.rebuild != nil { // a lost stack has no machines to keep, and gets the key in its backup
 		return nil
 	}
+
 	if err := refuseExpiringState(ctx, d, spec); err != nil {
 		return err
 	}
@@ -62,14 +64,17 @@ func IsUp(ctx context.Context, d *session.Session, stack string) bool {
 
 // checkServersLeft refuses to update a stack that has lost most of its servers. It needs their survey.
 func checkServersLeft(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	away, all := len(spec.Away), len(spec.Servers)
+	away := len(spec.Away)
+	all := len(spec.Servers)
 	if away == 0 || 2*away < all {
 		return nil
 	}
+
 	return d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 		if _, err := ops.Ask(ctx, s.API.Status); err == nil || ctx.Err() != nil { // only SSH may be closed
 			return ctx.Err()
 		}
+
 		err := fmt.Errorf("nothing was changed: stack %q does not work without %s", spec.Stack, strings.Join(spec.Away, ", "))
 		const next = "start the servers; if they are lost, give their names in devctl:servers to new ones, and run "
 		if away == all {

@@ -23,9 +23,19 @@ func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable)
 	if err != nil {
 		return provision.Previewer{}, err
 	}
-	set, err := d.Images()
+	imageSet, err := d.Images()
+	if err != nil {
+		return provision.Previewer{}, err
+	}
+
 	return provision.Previewer{
-		Spec: spec, Engine: env, Project: project.Name, Images: set, Services: d.Services(), Now: d.Now, Say: d.Say,
+		Spec:     spec,
+		Engine:   env,
+		Project:  project.Name,
+		Images:   imageSet,
+		Services: d.Services(),
+		Now:      d.Now,
+		Say:      d.Say,
 		Account: func(ctx context.Context, token string) (driver.Account, error) {
 			return d.Account(ctx, spec, cmp.Or(token, d.Getenv(d.Driver(spec.Provider).Token.Env)))
 		},
@@ -35,17 +45,22 @@ func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable)
 			defer show.Close()
 			show.Start("Comparing stack " + spec.Stack + " with its spec")
 			show.Wait("the engine")
+
 			summary, err := compare()
 			return session.OperationError(d, summary, nil, err)
 		},
-	}, err
+	}, nil
 }
 
 // PlanOf returns a preview as users see it.
-func PlanOf(in planview.Input, found provision.Preview) planview.Plan {
-	in.Events, in.Secrets, in.Deployment = found.Events, found.Secrets, (*planview.Deployment)(&found.Deployment)
-	in.Outdated, in.Packages = found.Deployment.Outdated, found.Deployment.Packages
-	in.Price, in.Refusals = found.Price, found.Refusals
+func PlanOf(in planview.Input, preview provision.Preview) planview.Plan {
+	in.Events = preview.Events
+	in.Secrets = preview.Secrets
+	in.Deployment = (*planview.Deployment)(&preview.Deployment)
+	in.Outdated = preview.Deployment.Outdated
+	in.Packages = preview.Deployment.Packages
+	in.Price = preview.Price
+	in.Refusals = preview.Refusals
 	return planview.New(in)
 }
 
@@ -59,7 +74,8 @@ func PreviewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spe
 		defer stack.API.Close()
 		return d.Services().RedeployServices(ctx, spec, stack)
 	}
-	set, err := d.Images()
+
+	imageSet, err := d.Images()
 	if err != nil {
 		return deploy.Redeployment{Unknown: err.Error()}
 	}
@@ -67,15 +83,16 @@ func PreviewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spe
 	if err != nil {
 		return deploy.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
 	}
-	return d.Services().Redeploy(ctx, spec, set.Deployed(), out, d.Connected)
+	return d.Services().Redeploy(ctx, spec, imageSet.Deployed(), out, d.Connected)
 }
 
 // UnknownDeploymentError returns the error of a comparison with a stack that does not say what runs on it.
-func UnknownDeploymentError(d *session.Session, stack string, found deploy.Redeployment) error {
-	if found.Incompatible != nil {
-		return found.Incompatible
+func UnknownDeploymentError(d *session.Session, stack string, preview deploy.Redeployment) error {
+	if preview.Incompatible != nil {
+		return preview.Incompatible
 	}
-	return ops.WithNext(fmt.Errorf("cannot find out what runs on stack %q: %s", stack, found.Unknown), d.Command("status")+" and "+d.Command("doctor")+" show more")
+	err := fmt.Errorf("cannot find out what runs on stack %q: %s", stack, preview.Unknown)
+	return ops.WithNext(err, d.Command("status")+" and "+d.Command("doctor")+" show more")
 }
 
 // Folded returns the plan as --verbose wants it.
@@ -87,10 +104,12 @@ func Folded(plan planview.Plan, verbose bool) planview.Plan {
 }
 
 // PrintPlan writes the plan to stdout. command is the command that shows it again.
-func PrintPlan(d *session.Session, f PreviewFormat, plan planview.Plan, command string) error {
-	if f == previewMarkdown {
+func PrintPlan(d *session.Session, format PreviewFormat, plan planview.Plan, command string) error {
+	if format == previewMarkdown {
 		_, err := io.WriteString(d.Streams.Out, plan.Markdown(d.Command(command)))
 		return err
 	}
-	return output.Write(d.Streams.Out, output.Format(f), plan, func(w io.Writer) error { return output.WriteLines(w, plan.Lines(d.OutStyle())) })
+	return output.Write(d.Streams.Out, output.Format(format), plan, func(w io.Writer) error {
+		return output.WriteLines(w, plan.Lines(d.OutStyle()))
+	})
 }

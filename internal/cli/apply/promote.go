@@ -22,11 +22,13 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command) {
 	d.From = nil
 	from := cmd.Flags().String(flag, "", "take the images that run on `STACK`, without a build; also accepts its access file")
 	cmdutil.MustRegister(cmd, flag, completion.Stacks(d))
+
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed(flag) {
 			return run(cmd, args)
 		}
+
 		for _, other := range []string{"pull", "offline", "against"} {
 			if cmd.Flags().Changed(other) {
 				return cmdutil.Usagef(cmd, "--images-from asks a stack for its images, so it cannot be combined with --%s", other)
@@ -35,6 +37,7 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command) {
 		if *from == "" {
 			return cmdutil.Usagef(cmd, "--images-from needs the name of a stack")
 		}
+
 		project, spec, err := d.Files()
 		if err != nil {
 			return err
@@ -49,13 +52,16 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command) {
 // promotion asks another stack of the project for its images. from is its name, or an access file for it.
 func promotion(ctx context.Context, d *session.Session, project *stacks.Project, from string, to *stacks.Spec) (_ *serviceimages.Promotion, err error) {
 	other := *d
-	other.Global.Stack, other.Global.Access = from, ""
+	other.Global.Stack = from
+	other.Global.Access = ""
 	if strings.ContainsAny(from, "./") {
 		if other.Access, err = access.Read(from, d.Now()); err != nil {
 			return nil, err
 		}
-		other.Global.Stack, other.Global.Access = other.Access.Stack, from
+		other.Global.Stack = other.Access.Stack
+		other.Global.Access = from
 	}
+
 	spec, err := project.Load(other.Global.Stack)
 	if err != nil {
 		return nil, err
@@ -65,6 +71,7 @@ func promotion(ctx context.Context, d *session.Session, project *stacks.Project,
 		return nil, err
 	}
 	defer controllers.Close()
+
 	buckets := d.BucketsWith(other.AccessKey)
 	if other.Global.Access != "" || spec.Facts().Depot {
 		buckets = bundle.Through(controllers, buckets) // Close only ends idle connections

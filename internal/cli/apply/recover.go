@@ -11,18 +11,19 @@ import (
 
 // Recover is up for a lost stack that the caller has locked.
 func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild *backups.Rebuild) error {
-	now, err := BringUp(ctx, d, spec, nil, Options{Confirmed: d.Global.Yes, Brief: true, rebuild: rebuild})
+	running, err := BringUp(ctx, d, spec, nil, Options{Confirmed: d.Global.Yes, Brief: true, rebuild: rebuild})
 	if err != nil {
 		return err
 	}
 	if err := d.Services().NoteRebuild(spec.Stack, ""); err != nil {
 		return err
 	}
+
 	d.Say("Recovered stack %s from backup %s.", spec.Stack, rebuild.From.Name)
 	if len(spec.Apps) > 0 {
 		sayAppsWait(d, spec, rebuild.Backups.Spec.Stack)
 	}
-	return writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, true)
+	return writeSummary(d, spec, running.Outputs, running.Status, true)
 }
 
 // sayAppsWait says how the apps of a recovered stack run again. lost is the name of the stack that had the backup.

@@ -14,21 +14,24 @@ func Resume(ctx context.Context, d *session.Session, stack string, out *stacks.O
 	show := d.Display()
 	defer show.Close()
 	show.Start("Starting stack " + stack)
+
 	if err := d.Host.Resume(ctx, stack); err != nil {
 		return api.Status{}, err
 	}
-	s, err := d.Connected(out)
+
+	connected, err := d.Connected(out)
 	if err != nil {
 		return api.Status{}, err
 	}
-	defer s.API.Close()
-	st, err := s.WaitResumed(ctx, timeout)
+	defer connected.API.Close()
+	status, err := connected.WaitResumed(ctx, timeout)
 	if err == nil {
 		show.Done("Started stack " + stack)
 	}
-	return st, err
+	return status, err
 }
 
+// IsParked reports whether `stack stop` has stopped a local stack. spec may be nil.
 func IsParked(ctx context.Context, d *session.Session, spec *stacks.Spec) (bool, error) {
 	if spec == nil || d.Driver(spec.Provider).Host == nil {
 		return false, nil
@@ -44,6 +47,7 @@ func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) 
 	if parked, err := IsParked(ctx, d, spec); err != nil || !parked {
 		return err
 	}
+
 	out, err := session.ReadOutputs(ctx, d, spec.Stack)
 	if err != nil || out == nil { // the update refuses the machines of another state
 		return err

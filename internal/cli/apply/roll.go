@@ -29,21 +29,30 @@ import (
 const RollTimeout = 20 * time.Minute
 
 // RollNodes replaces the machines of nodes, and shows the progress.
-func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
+func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots driver.Slots, out *stacks.Outputs,
+	nodes []api.Identity, timeout time.Duration) error {
 	show := d.Display()
 	defer func() { show.Close() }()
+
 	stack, err := d.Connected(out)
 	if err != nil {
 		return err
 	}
 	defer func() { stack.API.Close() }()
+
 	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
 	show.Start("Rolling " + what)
-	began, first := d.Now(), show // Finishing runs in another goroutine
+
+	began := d.Now()
+	firstDisplay := show // Finishing runs in another goroutine
 	roll := machines.Roll{
-		Cloud: cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
-		Stack: stack, Machines: slots, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
-		Silent: len(nodes) == 1 && machines.SilentOnlyMain(ctx, stack.API, out, nodes[0].Name),
+		Cloud:    cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
+		Stack:    stack,
+		Machines: slots,
+		Configs:  out.Configs,
+		Timeout:  timeout,
+		Hard:     d.Hard,
+		Silent:   len(nodes) == 1 && machines.SilentOnlyMain(ctx, stack.API, out, nodes[0].Name),
 		Renew: func(ctx context.Context, node api.Identity) (ops.Stack, error) {
 			show.Close() // the engine shows its own steps
 			out, err := Renew(ctx, d, spec, node.Name, timeout)
@@ -52,24 +61,28 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots
 			}
 			show = d.Display()
 			show.Start("Rolling " + what)
-			moved, err := d.Connected(out)
-			if err == nil {
-				stack.API.Close()
-				stack = moved
+
+			reconnected, err := d.Connected(out)
+			if err != nil {
+				return stack, err
 			}
-			return stack, err
+			stack.API.Close()
+			stack = reconnected
+			return stack, nil
 		},
 		Replaced: func(node api.Identity, id string) {
-			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, progress.Elapsed(d.Now().Sub(began))))
+			elapsed := progress.Elapsed(d.Now().Sub(began))
+			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, elapsed))
 			began = d.Now()
 		},
 		Finishing: func(node api.Identity) {
 			text := "Interrupted: finishing " + node.Name + ". Ctrl-C again stops at once."
-			if !first.Print(progress.Warn, text) {
+			if !firstDisplay.Print(progress.Warn, text) {
 				fmt.Fprintln(d.Streams.Err, text)
 			}
 		},
 	}
+
 	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
 		show.Close()
 		return rollError(d, roll.Cloud, nodes, done, stopped && slots != nil, err)
@@ -86,9 +99,13 @@ func rollError(d *session.Session, cloud string, nodes []api.Identity, done int,
 		if done+1 < len(nodes) {
 			left = "\n  not started: " + NodeNames(nodes[done+1:])
 		}
-		return ops.WithNext(fmt.Errorf("%w%s", view.WithCopies(d, err), left), fmt.Sprintf("%s shows when the stack is healthy again, then %s continues", d.Command("status --watch"), d.Command("roll")))
+		next := fmt.Sprintf("%s shows when the stack is healthy again, then %s continues",
+			d.Command("status --watch"), d.Command("roll"))
+		return ops.WithNext(fmt.Errorf("%w%s", view.WithCopies(d, err), left), next)
 	}
-	what, rest := "replaced so far: "+NodeNames(nodes[:done]), nodes[done:]
+
+	what := "replaced so far: " + NodeNames(nodes[:done])
+	rest := nodes[done:]
 	if stopped {
 		what += "; " + cloud + " still replaces " + rest[0].Name
 		rest = rest[1:]
@@ -96,9 +113,11 @@ func rollError(d *session.Session, cloud string, nodes []api.Identity, done int,
 	if len(rest) > 0 {
 		what += "; not started: " + NodeNames(rest)
 	}
-	return ops.WithNext(&cmdutil.CancelledError{What: what}, fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll")))
+	next := fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll"))
+	return ops.WithNext(&cmdutil.CancelledError{What: what}, next)
 }
 
+// NodeNames lists nodes for a message.
 func NodeNames(nodes []api.Identity) string {
 	all := lists.Map(nodes, func(n api.Identity) string { return n.Name })
 	return view.OrNone(strings.Join(all, ", "))
@@ -110,6 +129,7 @@ func Renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node stri
 	if err != nil {
 		return nil, err
 	}
+
 	env, err := d.Renew(ctx, spec, node)
 	if err != nil {
 		return nil, err
@@ -119,9 +139,16 @@ func Renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node stri
 	if err != nil {
 		return nil, err
 	}
+
 	return provision.Renewal{
-		Up:   provision.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack)},
-		Node: node, Timeout: timeout,
+		Up: provision.Up{
+			Engine:    env,
+			Previewer: previewer,
+			Leftovers: d.LeftoversOf(spec.Stack, spec, env),
+			Last:      d.Last(spec.Stack),
+		},
+		Node:    node,
+		Timeout: timeout,
 		Ask: func(ctx context.Context) error {
 			return d.Prompt().Confirm(ctx, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
 		},
@@ -135,8 +162,12 @@ func Renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node stri
 }
 
 // Gate returns a function that waits for a node of a roll.
-func Gate(d *session.Session, outputs func() (*stacks.Outputs, error), wait func(context.Context, ops.Stack, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
-	last := ops.Last{Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() }, Connect: d.Connected}
+func Gate(d *session.Session, outputs func() (*stacks.Outputs, error),
+	wait func(context.Context, ops.Stack, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
+	last := ops.Last{
+		Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() },
+		Connect: d.Connected,
+	}
 	return func(ctx context.Context, node api.Identity) error {
 		return view.WithCopies(d, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 			_, err := wait(ctx, s, node)

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -21,61 +20,104 @@ import (
 )
 
 // PublishAndWrite lets this machine's programs reach a stack, and prints its addresses.
-func PublishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
-	unreachable := d.PublishAll(ctx, spec, now.Outputs, now.Status)
-	if unreachable == nil {
-		if err := AwaitHosts(ctx, d, spec, now.Outputs, &now.Status, ""); err != nil {
+func PublishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running) error {
+	publishErr := d.PublishAll(ctx, spec, running.Outputs, running.Status)
+	if publishErr == nil {
+		if err := AwaitHosts(ctx, d, spec, running.Outputs, &running.Status, ""); err != nil {
 			return err
 		}
 	}
-	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
-	if err := writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed); err != nil || unreachable == nil {
+
+	ops.MarkOutdated(&running.Status, running.Outputs.Configs)
+	if err := writeSummary(d, spec, running.Outputs, running.Status, running.Changed); err != nil {
 		return err
 	}
-	err := fmt.Errorf("stack %q runs, but not all of its addresses work: %w", spec.Stack, unreachable)
-	return ops.WithNext(err, "solve this, and run %s", "up")
+
+	if publishErr != nil {
+		err := fmt.Errorf("stack %q runs, but not all of its addresses work: %w", spec.Stack, publishErr)
+		return ops.WithNext(err, "solve this, and run %s", "up")
+	}
+	return nil
 }
 
-// writeUp prints the result of `up`: how to reach the stack and what to try.
-func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, changed bool) error {
-	s := d.OutStyle()
-	nodes := ops.Count(len(st.Nodes), "node", "nodes")
-	head := fmt.Sprintf("Stack %s is up: %s", s.Bold(st.Stack), nodes)
+// writeSummary prints the result of `up`: how to reach the stack, what is left to do, and what to try.
+func writeSummary(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, status api.Status, changed bool) error {
+	style := d.OutStyle()
+	nodes := ops.Count(len(status.Nodes), "node", "nodes")
+	headline := fmt.Sprintf("Stack %s is up: %s", style.Bold(status.Stack), nodes)
 	if !changed {
-		head = fmt.Sprintf("No changes: stack %s is up, %s", s.Bold(st.Stack), nodes)
+		headline = fmt.Sprintf("No changes: stack %s is up, %s", style.Bold(status.Stack), nodes)
 	}
-	reach, try := output.NewGrid(), output.NewGrid()
-	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, services and the endpoint"))
-	head += view.IntroduceKinds(d, spec, out, st, reach, try)
+
+	addresses := output.NewGrid()
+	commands := output.NewGrid()
+	commands.Row("  "+d.Command("status --watch"), style.Faint("# show nodes, services and the endpoint"))
+	headline += view.IntroduceKinds(d, spec, out, status, addresses, commands)
+
 	if closed := len(spec.Servers) > 0 && len(spec.AdminCIDRs) == 0; !closed {
-		reach.Row("  Stats page", view.ClientURL(out.StatsURL))
+		addresses.Row("  Stats page", view.ClientURL(out.StatsURL))
 	}
-	reach.Optional("  Console", st.ConsoleURL())
-	own, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
-	for _, service := range st.Services {
-		for _, address := range urls(out.Endpoint.Address, service, own) {
-			reach.Row("  "+service.Name, address)
+	addresses.Optional("  Console", status.ConsoleURL())
+	composed, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
+	for _, service := range status.Services {
+		for _, address := range urls(out.Endpoint.Address, service, composed) {
+			addresses.Row("  "+service.Name, address)
 		}
 	}
-	lines := append([]string{head + "."}, reach.Lines()...)
-	lines = append(lines, beforeBrowsing(d, spec, out, st)...)
-	if records := deploy.MissingRecords(out); len(records) > 0 && len(spec.Balancers()) == 0 {
-		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
+
+	return output.WriteLines(d.Streams.Out, slices.Concat(
+		[]string{headline + "."},
+		addresses.Lines(),
+		beforeBrowsing(d, spec, out, status),
+		missingRecords(d, spec, out),
+		afterLostServer(spec, out),
+		outdatedNodes(d, spec, status),
+		displacedNodes(d, spec, status),
+		onOneMachine(d, spec, status),
+		[]string{"", "Try:"},
+		commands.Lines(),
+	))
+}
+
+// missingRecords lists the DNS records that users must create themselves.
+func missingRecords(d *session.Session, spec *stacks.Spec, out *stacks.Outputs) []string {
+	records := deploy.MissingRecords(out)
+	if len(records) == 0 || len(spec.Balancers()) > 0 {
+		return nil
 	}
-	lines = append(lines, afterLostServer(spec, out)...)
-	if names := ops.Outdated(st.Nodes); len(names) > 0 {
-		lines = append(lines, "", s.Warn(ops.OutdatedText(names)+"."))
-		for _, line := range renewal(d, spec.Provider, st.Nodes) {
-			lines = append(lines, "  "+line)
-		}
+	return []string{
+		"",
+		d.OutStyle().Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"),
+		"  " + strings.Join(records, "\n  "),
 	}
-	if names := stackstate.Displaced(spec, st.Nodes); len(names) > 0 {
-		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
-			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
+}
+
+// outdatedNodes names the nodes with an older machine configuration, and says how to replace them.
+func outdatedNodes(d *session.Session, spec *stacks.Spec, status api.Status) []string {
+	names := ops.Outdated(status.Nodes)
+	if len(names) == 0 {
+		return nil
 	}
-	lines = append(lines, onOneMachine(d, spec, st)...)
-	lines = append(lines, "", "Try:")
-	return output.WriteLines(w, append(lines, try.Lines()...))
+
+	lines := []string{"", d.OutStyle().Warn(ops.OutdatedText(names) + ".")}
+	for _, line := range renewal(d, spec.Provider, status.Nodes) {
+		lines = append(lines, "  "+line)
+	}
+	return lines
+}
+
+// displacedNodes names the nodes outside the spec's zones, and says how to move them.
+func displacedNodes(d *session.Session, spec *stacks.Spec, status api.Status) []string {
+	names := stackstate.Displaced(spec, status.Nodes)
+	if len(names) == 0 {
+		return nil
+	}
+
+	warning := fmt.Sprintf("%s in a zone that the spec no longer lists: %s.",
+		ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))
+	advice := fmt.Sprintf("  %s moves one; continue with the next when %s says healthy",
+		d.Command("up --allow-replace "+names[0]), d.Command("status"))
+	return []string{"", d.OutStyle().Warn(warning), advice}
 }
 
 // urls returns where clients reach a service. Addresses that a browser can probably open have a scheme.
@@ -100,9 +142,11 @@ func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []stri
 	if !api.Platform(provider).Facts().Rented && len(ops.Outdated(nodes)) > 0 {
 		return []string{d.Command("up") + " replaces them one by one"}
 	}
+
 	workers := ops.NamesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role == api.RoleWorker })
 	slots := ops.NamesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role != api.RoleWorker })
 	cloud := facts.Of(provider)
+
 	var lines []string
 	if len(workers) > 0 {
 		lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
@@ -133,6 +177,7 @@ func onOneMachine(d *session.Session, spec *stacks.Spec, st api.Status) []string
 		return []string{"", "Everything runs on " + st.Nodes[0].Name + ". To keep serving without it, the stack needs " +
 			forFailover(compose.WithServices(*spec, d.Environ())) + "."}
 	}
+
 	var lines []string
 	for _, row := range st.Kinds {
 		if row.Name == api.OneCopyRow {
@@ -142,6 +187,7 @@ func onOneMachine(d *session.Session, spec *stacks.Spec, st api.Status) []string
 	if len(lines) == 0 {
 		return nil
 	}
+
 	head := "This data is still on one machine (" + d.Command("status") + " shows the current list):"
 	return append([]string{"", d.OutStyle().Warn(head)}, lines...)
 }

@@ -21,8 +21,12 @@ import (
 	"devctl/stacks"
 )
 
+// DeployTimeout is the default time limit for a deployment.
+const DeployTimeout = 5 * time.Minute
+
+// Options say how a stack is updated.
 type Options struct {
-	Timeout      time.Duration    // 0: see limit
+	Timeout      time.Duration    // 0: see Limit
 	PlanFile     string           // file of an approved plan
 	AllowReplace []string         // names that may be deleted or replaced although they hold data
 	Shrinks      bool             // see provision.Approval
@@ -40,22 +44,9 @@ func (o Options) Limit(provider string) time.Duration {
 	return DeployTimeout + facts.Of(provider).ResizePause
 }
 
-const DeployTimeout = 5 * time.Minute
-
-// readPlan reads the plan of `up --plan`. It returns nil without one.
-func readPlan(d *session.Session, path string) (*planfile.File, error) {
-	if path == "" {
-		return nil, nil
-	}
-	f, err := planfile.Read(path)
-	if err != nil {
-		return nil, ops.WithNext(fmt.Errorf("nothing was changed: %w", err), d.Command("preview --save-plan FILE")+" creates a plan")
-	}
-	return &f, nil
-}
-
+// Up is `devctl up`: it checks this machine, locks the selected stack, updates it, and prints its addresses.
 func Up(ctx context.Context, d *session.Session, opts Options) error {
-	approved, err := readPlan(d, opts.PlanFile)
+	savedPlan, err := readPlan(d, opts.PlanFile)
 	if err != nil {
 		return err
 	}
@@ -63,8 +54,50 @@ func Up(ctx context.Context, d *session.Session, opts Options) error {
 	if err != nil {
 		return err
 	}
+
 	d.SayNotes(spec)
 	isNew := !IsUp(ctx, d, spec.Stack)
+	warnBeforeUp(ctx, d, spec, isNew)
+
+	release, err := d.Hold(spec.Stack, "up")
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	d.PublishLater = true
+	running, err := BringUp(ctx, d, spec, savedPlan, opts)
+	if err != nil {
+		return err
+	}
+
+	// The stack runs, so its addresses are printed even if it cannot store backups.
+	backupErr := checkBackupPlace(ctx, d, spec, running, isNew)
+	publishErr := PublishAndWrite(ctx, d, spec, running)
+	if isNew {
+		for _, line := range view.Unprotected(d.ErrStyle(), spec) {
+			d.Say("%s", line)
+		}
+	}
+	return errors.Join(publishErr, backupErr)
+}
+
+// readPlan reads the plan of `up --plan`. It returns nil without one.
+func readPlan(d *session.Session, path string) (*planfile.File, error) {
+	if path == "" {
+		return nil, nil
+	}
+
+	plan, err := planfile.Read(path)
+	if err != nil {
+		err = fmt.Errorf("nothing was changed: %w", err)
+		return nil, ops.WithNext(err, d.Command("preview --save-plan FILE")+" creates a plan")
+	}
+	return &plan, nil
+}
+
+// warnBeforeUp prints the warnings that users should see before they confirm an update.
+func warnBeforeUp(ctx context.Context, d *session.Session, spec *stacks.Spec, isNew bool) {
 	if !spec.Facts().Depot { // see checkBackupPlace
 		warnOfBucketRule(ctx, d, spec, isNew)
 	}
@@ -75,42 +108,72 @@ func Up(ctx context.Context, d *session.Session, opts Options) error {
 		warnOfBackupsOnServer(d, spec)
 	}
 	d.WarnOfOtherProject(spec.Stack)
-	release, err := d.Hold(spec.Stack, "up")
-	if err != nil {
-		return err
-	}
-	defer release()
-	d.PublishLater = true
-	now, err := BringUp(ctx, d, spec, approved, opts)
-	if err != nil {
-		return err
-	}
-	noBackups := checkBackupPlace(ctx, d, spec, now, isNew)
-	err = PublishAndWrite(ctx, d, spec, now)
-	if isNew {
-		for _, line := range view.Unprotected(d.ErrStyle(), spec) {
-			d.Say("%s", line)
-		}
-	}
-	return errors.Join(err, noBackups)
 }
 
-// BringUp updates a stack that the caller has locked. saved is an approved plan, or nil.
-func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *planfile.File, opts Options) (now provision.Running, err error) {
+// BringUp updates a stack that the caller has locked. savedPlan is an approved plan, or nil.
+func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, savedPlan *planfile.File,
+	opts Options) (running provision.Running, err error) {
 	if err := d.Services().CheckRebuilt(spec.Stack); err != nil && opts.rebuild == nil {
-		return now, err
+		return running, err
 	}
 	if err := Prepare(ctx, d, spec, opts); err != nil {
-		return now, err
+		return running, err
 	}
 	if err := resumeIfParked(ctx, d, spec); err != nil {
-		return now, err
+		return running, err
 	}
-	approval := provision.Approval{
-		Saved: saved, Confirmed: opts.Confirmed, Allowed: opts.AllowReplace, Shrinks: opts.Shrinks,
-		Show: func(found provision.Preview) (bool, error) {
-			plan := PlanOf(planview.InputOf(spec), found)
-			if plan.Empty() && found.Deployment.Unknown == "" {
+
+	approval := newApproval(d, spec, savedPlan, opts)
+	env, err := d.Open(ctx, spec.Stack, spec, approval.Allows())
+	if err != nil {
+		return running, err
+	}
+	defer env.Close()
+	if err := checkServersLeft(ctx, d, spec); err != nil {
+		return running, err
+	}
+
+	previewer, err := Previewer(d, spec, env)
+	if err != nil {
+		return running, err
+	}
+	up := provision.Up{
+		Engine:          env,
+		Previewer:       previewer,
+		Leftovers:       d.LeftoversOf(spec.Stack, spec, env),
+		Last:            d.Last(spec.Stack),
+		Hard:            d.Hard,
+		WorkersWithData: d.Host.WithData,
+		WorkerTimeout:   cmp.Or(opts.Timeout, RollTimeout),
+	}
+	update, err := up.Approve(ctx, approval)
+	if err != nil {
+		return running, view.WithCopies(d, err)
+	}
+
+	running, err = runUpdate(ctx, d, spec, update, opts)
+	if err != nil {
+		return running, err
+	}
+
+	WarnOfBroken(d, running.Status)
+	d.KeepBackupKey(ctx, spec)
+	if running.Unsupervised != nil {
+		d.Warnf("%s.", running.Unsupervised)
+	}
+	return running, nil
+}
+
+// newApproval returns an approval that shows the plan on stderr, and asks on the terminal.
+func newApproval(d *session.Session, spec *stacks.Spec, savedPlan *planfile.File, opts Options) provision.Approval {
+	return provision.Approval{
+		Saved:     savedPlan,
+		Confirmed: opts.Confirmed,
+		Allowed:   opts.AllowReplace,
+		Shrinks:   opts.Shrinks,
+		Show: func(preview provision.Preview) (bool, error) {
+			plan := PlanOf(planview.InputOf(spec), preview)
+			if plan.Empty() && preview.Deployment.Unknown == "" {
 				return false, nil
 			}
 			return true, output.WriteLines(d.Streams.Err, Folded(plan, !opts.Brief).Lines(d.ErrStyle()))
@@ -119,51 +182,37 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 			return d.Prompt().Confirm(ctx, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
 		},
 	}
-	env, err := d.Open(ctx, spec.Stack, spec, approval.Allows())
-	if err != nil {
-		return now, err
-	}
-	defer env.Close()
-	if err := checkServersLeft(ctx, d, spec); err != nil {
-		return now, err
-	}
-	previewer, err := Previewer(d, spec, env)
-	if err != nil {
-		return now, err
-	}
-	up := provision.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack), Hard: d.Hard, WorkersWithData: d.Host.WithData}
-	up.WorkerTimeout = cmp.Or(opts.Timeout, RollTimeout)
-	update, err := up.Approve(ctx, approval)
-	if err != nil {
-		return now, view.WithCopies(d, err)
-	}
+}
+
+// runUpdate runs an approved update and its deployment, and shows their progress.
+func runUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec, update provision.Update,
+	opts Options) (provision.Running, error) {
 	show := d.Display()
 	defer show.Close()
 	if opts.Brief {
 		show.HideDetails()
 	}
-	work, err := deployment(d, show, spec, opts.Limit(spec.Provider), d.Images)
+
+	imageSet, err := d.Images()
 	if err != nil {
-		return now, err
+		return provision.Running{}, err
 	}
-	work.Built = d.ImageDates
+	deployment := newDeployment(d, show, spec, imageSet, opts.Limit(spec.Provider))
+	deployment.Built = d.ImageDates
 	if opts.rebuild != nil {
-		work.Recovery = opts.rebuild
-		if err := work.Services.NoteRebuild(spec.Stack, opts.rebuild.From.Name); err != nil {
-			return now, err
+		deployment.Recovery = opts.rebuild
+		if err := deployment.Services.NoteRebuild(spec.Stack, opts.rebuild.From.Name); err != nil {
+			return provision.Running{}, err
 		}
 	}
-	if now, err = update.Run(ctx, d.Operate(show), work); err != nil {
-		return now, err
+
+	running, err := update.Run(ctx, d.Operate(show), deployment)
+	if err != nil {
+		return running, err
 	}
-	if now.Unsupervised != nil && !errors.Is(now.Unsupervised, d.Host.ErrNoSupervisor) {
-		return now, ops.WithNext(fmt.Errorf("start the supervisor and the backup store of stack %q: %w", spec.Stack, now.Unsupervised), d.Command("up")+" tries again")
+	if running.Unsupervised != nil && !errors.Is(running.Unsupervised, d.Host.ErrNoSupervisor) {
+		err := fmt.Errorf("start the supervisor and the backup store of stack %q: %w", spec.Stack, running.Unsupervised)
+		return running, ops.WithNext(err, d.Command("up")+" tries again")
 	}
-	show.Close()
-	WarnOfBroken(d, now.Status)
-	d.KeepBackupKey(ctx, spec)
-	if now.Unsupervised != nil {
-		d.Warnf("%s.", now.Unsupervised)
-	}
-	return now, nil
+	return running, nil
 }

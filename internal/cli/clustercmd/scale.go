@@ -77,6 +77,7 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 	if cloud.Anonymous && api.Role(role) == api.RoleData {
 		return scaleData(cmd, d, asked, timeout)
 	}
+
 	ctx := cmd.Context()
 	count, err := scalable(spec, role, asked)
 	if err != nil {
@@ -87,6 +88,7 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 		return err
 	}
 	defer c.Close()
+
 	show := d.Display()
 	defer show.Close()
 	err = machines.Scale(ctx, d.Stack(c), cloud, count, cmp.Or(timeout, scaleTimeout))
@@ -105,6 +107,7 @@ func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout tim
 	if err := session.MayAsk(cmd, d); err != nil {
 		return err
 	}
+
 	if _, err := session.Preflight(cmd.Context(), d); err != nil { // before the spec changes
 		return err
 	}
@@ -115,6 +118,7 @@ func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout tim
 	if _, err := d.Outputs(cmd.Context(), spec.Stack); err != nil {
 		return err
 	}
+
 	file, err := project.SetDataCount(spec.Stack, count)
 	if err != nil {
 		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)

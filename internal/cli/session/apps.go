@@ -33,7 +33,9 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 	if d.AppFolder, err = stacks.FindAppFolder(d.Global.Dir); err != nil {
 		return err
 	}
-	given, remembered := d.Global.App, d.AppFolder.Name
+
+	given := d.Global.App
+	remembered := d.AppFolder.Name
 	switch {
 	case given == "" && remembered == "":
 		return nil
@@ -44,11 +46,13 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 	case slices.Contains(stackless, d.Arguments()):
 		return nil
 	}
+
 	if d.Global.Access == "" {
 		if d.Global.Access, err = d.findAccess(cmd); err != nil {
 			return err
 		}
 	}
+
 	switch hasProject := d.projectFolder() != ""; {
 	case d.Global.Access != "":
 		d.Global.App = cmp.Or(given, remembered)
@@ -95,7 +99,8 @@ func (d *Session) accessFiles() map[string]string {
 		text, _ := os.ReadFile(path)
 		file, _ := api.ParseAccess(path, text) // bindAccess reports mistakes
 		if !file.Expires.Before(newest[file.Stack].Expires) {
-			files[file.Stack], newest[file.Stack] = path, file
+			files[file.Stack] = path
+			newest[file.Stack] = file
 		}
 	}
 	return files
@@ -141,15 +146,17 @@ func (d *Session) appSpec(ctx context.Context) (*stacks.Spec, error) {
 		return nil, err
 	}
 	defer c.Close()
-	now, err := c.Services(ctx)
+
+	running, err := c.Services(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of stack %q: %w", d.Global.Stack, err)
 	}
-	if now.Deployment == nil || now.Deployment.Apps.Spec == "" { // older controllers ignore the app of a request
+	if running.Deployment == nil || running.Deployment.Apps.Spec == "" { // older controllers ignore the app of a request
 		return nil, ops.WithNext(errors.New("stack "+d.Global.Stack+" has no apps"),
 			"its owner must add `"+stacks.AppsKey+": ["+d.Global.App+"]` to the spec, and run `devctl up`")
 	}
-	spec, err := d.AppFolder.Spec(d.Global.App, *now.Deployment)
+
+	spec, err := d.AppFolder.Spec(d.Global.App, *running.Deployment)
 	d.Unlock(spec)
 	return spec, err
 }

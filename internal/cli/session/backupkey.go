@@ -18,11 +18,13 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 		return
 	}
 	defer c.Close()
+
 	var file string
 	home, err := host.DataDir(d.Getenv)
 	if err == nil {
 		file, err = backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
 	}
+
 	silent := errors.Is(err, context.DeadlineExceeded) // a second question would wait as long
 	switch {
 	case err == nil && file == "":

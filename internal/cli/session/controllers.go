@@ -143,10 +143,11 @@ func AskStatus(ctx context.Context, d *Session, c Cluster) (api.Status, error) {
 
 // caller says who runs which command. Events contain it.
 func (d *Session) caller() string {
-	name, host := "somebody", "an unknown machine"
+	name := "somebody"
 	if who, err := user.Current(); err == nil {
 		name = who.Username
 	}
+	host := "an unknown machine"
 	if known, err := os.Hostname(); err == nil {
 		host = known
 	}
@@ -159,7 +160,8 @@ func (d *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the stack's admin certificate: %w", err)
 	}
-	c.Caller, c.App = d.caller(), d.Global.App
+	c.Caller = d.caller()
+	c.App = d.Global.App
 	return d.throughGateway(c, o)
 }
 

@@ -24,37 +24,26 @@ func (e *explainedError) Unwrap() error { return e.cause }
 
 // Explain prints an error: what failed, then what to do next.
 func (d *Session) Explain(err error) {
-	w, style, program := d.Streams.Err, d.ErrStyle(), d.Program
+	w := d.Streams.Err
+	style := d.ErrStyle()
 	var (
 		usage *cmdutil.UsageError
 		next  *ops.NextError
 		spec  *stacks.SpecError
 	)
+
 	if errors.As(err, new(*ops.InputError)) {
 		err = &cmdutil.UsageError{Command: d.Running, Err: err}
 	}
 	if errors.As(err, new(*stacks.NotFoundError)) {
 		err = d.AdviseApp(err)
 	}
+
 	switch {
 	case err == nil, errors.As(err, new(*cmdutil.ExitError)):
 		return
 	case errors.As(err, &spec):
-		fmt.Fprintf(w, "%s%s, nothing was changed:\n", style.Bad("error: "), ops.Count(len(spec.Problems), "problem in the spec", "problems in the spec"))
-		for _, problem := range stacks.Summarize(spec.Problems) {
-			fmt.Fprintf(w, "  %s\n", problem)
-		}
-		for _, note := range stacks.Summarize(spec.Notes) {
-			fmt.Fprintf(w, "note: %s\n", note)
-		}
-		if note := d.otherSecretsNote(spec.Problems); note != "" {
-			fmt.Fprintf(w, "note: %s\n", note)
-		}
-		if spec.Next != "" {
-			fmt.Fprintln(w, style.Bold("next: ")+spec.Next)
-			return
-		}
-		fmt.Fprintf(w, "%s%[2]s config schema describes every key, %[2]s config check %[3]s checks the file again\n", style.Bold("next: "), program, shellwords.Readable(spec.Problems[0].File))
+		d.explainSpec(spec)
 		return
 	case errors.Is(err, context.Canceled):
 		fmt.Fprintln(w, style.Warn("cancelled: ")+"interrupted")
@@ -63,12 +52,38 @@ func (d *Session) Explain(err error) {
 	default:
 		fmt.Fprintln(w, style.Bad("error: ")+strings.TrimSpace(err.Error()))
 	}
+
 	if unsupported, ok := errors.AsType[*dockerfile.UnsupportedError](err); ok {
 		err = &ops.NextError{Err: err, Next: unsupported.Fix} // it says more than the step of the command
 	}
 	if errors.As(err, &next) {
 		fmt.Fprintln(w, style.Bold("next: ")+next.Text(d.Command))
 	} else if errors.As(err, &usage) {
-		fmt.Fprintln(w, style.Bold("next: ")+program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
+		fmt.Fprintln(w, style.Bold("next: ")+d.Program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
 	}
+}
+
+// explainSpec prints all problems of a spec, then what to do next.
+func (d *Session) explainSpec(spec *stacks.SpecError) {
+	w := d.Streams.Err
+	style := d.ErrStyle()
+
+	fmt.Fprintf(w, "%s%s, nothing was changed:\n",
+		style.Bad("error: "), ops.Count(len(spec.Problems), "problem in the spec", "problems in the spec"))
+	for _, problem := range stacks.Summarize(spec.Problems) {
+		fmt.Fprintf(w, "  %s\n", problem)
+	}
+	for _, note := range stacks.Summarize(spec.Notes) {
+		fmt.Fprintf(w, "note: %s\n", note)
+	}
+	if note := d.otherSecretsNote(spec.Problems); note != "" {
+		fmt.Fprintf(w, "note: %s\n", note)
+	}
+
+	if spec.Next != "" {
+		fmt.Fprintln(w, style.Bold("next: ")+spec.Next)
+		return
+	}
+	fmt.Fprintf(w, "%s%[2]s config schema describes every key, %[2]s config check %[3]s checks the file again\n",
+		style.Bold("next: "), d.Program, shellwords.Readable(spec.Problems[0].File))
 }

@@ -37,7 +37,8 @@ func bindEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 		value := getenv(name)
 		if f.Name == "no-color" {
 			// https://no-color.org: any value except an empty one.
-			name, value = "NO_COLOR", strconv.FormatBool(getenv("NO_COLOR") != "")
+			name = "NO_COLOR"
+			value = strconv.FormatBool(getenv("NO_COLOR") != "")
 		}
 		if f.Changed || value == "" {
 			return
@@ -54,20 +55,24 @@ func bindEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 
 // Bind completes the global flags from the environment and sets the selected stack.
 func (d *Session) Bind(cmd *cobra.Command) error {
-	d.Global.Selected, d.Running = DefaultStack, cmd.CommandPath()
+	d.Global.Selected = DefaultStack
+	d.Running = cmd.CommandPath()
 	d.Variables = Variables{opened: &sync.Map{}}
+
 	if err := cmdutil.RefuseEmptyFlags(cmd); err != nil {
 		return err
 	}
 	if err := bindEnvironment(cmd, d.Getenv); err != nil {
 		return err
 	}
+
 	// Otherwise, the search for a project would find the one of a parent folder, or the built-in one.
 	if _, err := os.Stat(d.Global.Dir); err != nil {
 		if around, _ := stacks.FindProject(d.Global.Dir); d.Running != "devctl stack init" || around != nil && around.Root != "" {
 			return cmdutil.Usagef(cmd, "--project-dir needs a folder that exists: %w", err)
 		}
 	}
+
 	if err := d.bindApp(cmd); err != nil {
 		return err
 	}
@@ -77,6 +82,11 @@ func (d *Session) Bind(cmd *cobra.Command) error {
 	if d.Global.Access != "" {
 		return d.bindAccess(cmd)
 	}
+	return d.bindSelectedStack(cmd)
+}
+
+// bindSelectedStack finds the stack of `stack select`, and uses it unless the command names another one.
+func (d *Session) bindSelectedStack(cmd *cobra.Command) error {
 	home, err := host.DataDir(d.Getenv)
 	if err != nil {
 		return nil // the code that needs the folder reports the error
@@ -85,6 +95,7 @@ func (d *Session) Bind(cmd *cobra.Command) error {
 	if err != nil {
 		return nil // the code that needs a project reports the error
 	}
+
 	key, err := projectKey(project)
 	if err != nil {
 		return err
@@ -96,6 +107,7 @@ func (d *Session) Bind(cmd *cobra.Command) error {
 	if selected[key] == "" {
 		selected[key] = usualStack(project)
 	}
+
 	d.Global.Selected = selected[key]
 	if !cmd.Root().PersistentFlags().Changed("stack") && d.Getenv("DEVCTL_STACK") == "" {
 		d.Global.Stack = d.Global.Selected

@@ -22,14 +22,17 @@ var stackFlags = []string{"stack", "project-dir", "access"}
 // something that exists.
 func (d *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().SetInterspersed(false)
-	check, run := cmd.Args, cmd.RunE
+	check := cmd.Args
+	run := cmd.RunE
 	var remaining []string
 	var passedOn []lateFlag
+
 	cmd.Args = func(cmd *cobra.Command, args []string) error { // Bind chooses the stack after this
 		remaining = args
 		if len(args) == 0 || cmd.ArgsLenAtDash() >= 0 {
 			return check(cmd, remaining)
 		}
+
 		own := leadingFlags(cmd, args[1:])
 		if rest := args[1+countWords(own):]; len(rest) == 0 || rest[0] != "--" {
 			own, passedOn = d.splitAtUnknown(own)
@@ -37,6 +40,7 @@ func (d *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
 		if err := d.refuseSecondChoice(cmd, own); err != nil {
 			return err
 		}
+
 		end := 1 + countWords(own)
 		if err := cmd.Flags().Parse(args[1:end]); err != nil {
 			return cmdutil.FlagError(cmd, err)
@@ -44,6 +48,7 @@ func (d *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
 		remaining = slices.Concat(args[:1], args[end:])
 		return check(cmd, remaining)
 	}
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := d.RefuseLateStack(cmd, remaining[1:]); err != nil {
 			return err

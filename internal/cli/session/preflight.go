@@ -22,16 +22,28 @@ func (d *Session) Doctor() host.Doctor {
 	if spec != nil {
 		nodes = d.Driver(spec.Provider).Host
 	}
+
 	return host.Doctor{
-		Stack: d.Global.Stack, Project: d.Global.Dir, Spec: spec, Mistakes: mistakes, Getenv: d.Getenv, Environ: d.Environ, Command: d.Command,
-		Credentials: d.Credentials, Host: nodes, Leftovers: d.Host.Leftovers, List: d.List, Exists: d.Exists,
-		Secrets: func(ctx context.Context, spec *stacks.Spec) error { return MissingSecrets(ctx, d, spec) },
-		Newest:  func(ctx context.Context) error { return d.CheckNewest(ctx, d.Global.Stack) },
+		Stack:       d.Global.Stack,
+		Project:     d.Global.Dir,
+		Spec:        spec,
+		Mistakes:    mistakes,
+		Getenv:      d.Getenv,
+		Environ:     d.Environ,
+		Command:     d.Command,
+		Credentials: d.Credentials,
+		Host:        nodes,
+		Leftovers:   d.Host.Leftovers,
+		List:        d.List,
+		Exists:      d.Exists,
+		Secrets:     func(ctx context.Context, spec *stacks.Spec) error { return MissingSecrets(ctx, d, spec) },
+		Newest:      func(ctx context.Context) error { return d.CheckNewest(ctx, d.Global.Stack) },
 		Programs: func() error {
 			_, err := d.Images()
 			return err
 		},
-		Services: d.CheckServices, Images: d.ImageStore,
+		Services: d.CheckServices,
+		Images:   d.ImageStore,
 	}
 }
 

@@ -23,23 +23,27 @@ import (
 )
 
 // RunOperation runs the engine and shows its progress. title and done name the step while it runs and afterwards. The
-// first Ctrl-C (ctx) lets current steps finish, the second (d.hard) stops the engine at once.
-func RunOperation(ctx context.Context, d *Session, show *progress.Display, op stackstate.Operation, title, done string) (engine.Summary, error) {
+// first Ctrl-C (ctx) lets current steps finish, the second (d.Hard) stops the engine at once.
+func RunOperation(ctx context.Context, d *Session, show *progress.Display, op stackstate.Operation,
+	title, done string) (engine.Summary, error) {
 	show.Start(title)
-	told := context.AfterFunc(ctx, func() {
+
+	stopWarning := context.AfterFunc(ctx, func() {
 		show.Print(progress.Warn, "Interrupted: finishing the running steps. Ctrl-C again stops at once.")
 	})
-	defer told()
-	toldHard := context.AfterFunc(d.Hard, func() {
+	defer stopWarning()
+	stopHardWarning := context.AfterFunc(d.Hard, func() {
 		show.Print(progress.Warn, "Stopping at once. Unfinished resources may be incomplete.")
 	})
-	defer toldHard()
+	defer stopHardWarning()
+
 	view := RunView{Show: show, Busy: map[string]engine.Event{}, Interrupted: func() bool { return ctx.Err() != nil }}
 	show.Wait("the engine")
 	summary, err := op(ctx, view.Event)
 	if summary.Op != "preview" {
 		d.saveCopy()
 	}
+
 	switch {
 	case err != nil:
 		show.Close()
@@ -76,37 +80,43 @@ func UpdateOnly(ctx context.Context, d *Session, spec *stacks.Spec, resourceType
 // OperationError says what a failed or interrupted run leaves behind, and what to do next. busy is what it was working
 // on when it stopped.
 func OperationError(d *Session, summary engine.Summary, busy []string, err error) error {
-	again := d.Command(summary.Op)
-	var failed *engine.FailedError
-	switch {
-	case errors.Is(err, engine.ErrCancelled):
-		if summary.Op == "preview" {
-			return &cmdutil.CancelledError{What: "nothing was changed"}
-		}
-		next := again + " continues where it stopped"
-		if summary.Op == "up" {
-			next += ", " + d.Command("destroy") + " removes the stack"
-		}
-		what := "done so far: " + changesText(summary.Changes)
-		errors.As(err, &failed)
-		switch {
-		case d.Hard.Err() != nil:
-			what = stoppedText(what, failed, busy)
-		case failed != nil:
-			what += "; not complete:" + failuresText(failed)
-		default:
-			what += "; the rest was not started"
-		}
-		return ops.WithNext(&cmdutil.CancelledError{What: what}, next)
-	case errors.As(err, &failed):
-		text := fmt.Sprintf("%s failed:%s", failed.Op, failuresText(failed))
-		next := remedy(failed) + again + " continues where it stopped; "
-		if summary.Op == "preview" {
-			next = ""
-		}
-		return ops.WithNext(&explainedError{text: text, cause: err}, fmt.Sprintf("%s%s checks this machine; the log is in %s", next, d.Command("doctor"), failed.Dir))
+	failed, _ := errors.AsType[*engine.FailedError](err)
+	if errors.Is(err, engine.ErrCancelled) {
+		return interruptedError(d, summary, busy, failed)
 	}
-	return err
+	if failed == nil {
+		return err
+	}
+
+	next := fmt.Sprintf("%s checks this machine; the log is in %s", d.Command("doctor"), failed.Dir)
+	if summary.Op != "preview" {
+		next = remedy(failed) + d.Command(summary.Op) + " continues where it stopped; " + next
+	}
+	text := fmt.Sprintf("%s failed:%s", failed.Op, failuresText(failed))
+	return ops.WithNext(&explainedError{text: text, cause: err}, next)
+}
+
+// interruptedError is OperationError after Ctrl-C. failed is nil if no step has failed.
+func interruptedError(d *Session, summary engine.Summary, busy []string, failed *engine.FailedError) error {
+	if summary.Op == "preview" {
+		return &cmdutil.CancelledError{What: "nothing was changed"}
+	}
+
+	what := "done so far: " + changesText(summary.Changes)
+	switch {
+	case d.Hard.Err() != nil:
+		what = stoppedText(what, failed, busy)
+	case failed != nil:
+		what += "; not complete:" + failuresText(failed)
+	default:
+		what += "; the rest was not started"
+	}
+
+	next := d.Command(summary.Op) + " continues where it stopped"
+	if summary.Op == "up" {
+		next += ", " + d.Command("destroy") + " removes the stack"
+	}
+	return ops.WithNext(&cmdutil.CancelledError{What: what}, next)
 }
 
 // remedy says what to do before running the command again, if running it again is not enough.
@@ -139,7 +149,7 @@ func stoppedText(done string, failed *engine.FailedError, busy []string) string 
 	half := slices.Clone(busy)
 	if failed != nil {
 		for _, f := range failed.Failures {
-			half = append(half, verbs[f.Op][0]+" "+resources.Noun(f.Type, f.Name))
+			half = append(half, verbs[f.Op].running+" "+resources.Noun(f.Type, f.Name))
 		}
 	}
 	if len(half) == 0 {
@@ -154,14 +164,14 @@ func changesText(changes map[engine.Op]int) string {
 	var parts []string
 	for _, op := range resources.Changing {
 		if n := changes[op]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, verbs[op][1]))
+			parts = append(parts, fmt.Sprintf("%d %s", n, verbs[op].done))
 		}
 	}
 	return cmp.Or(strings.Join(parts, ", "), "nothing")
 }
 
 // verbs are the words for operations: while they run, and when they are done.
-var verbs = map[engine.Op][2]string{
+var verbs = map[engine.Op]struct{ running, done string }{
 	engine.OpCreate:         {"creating", "created"},
 	engine.OpUpdate:         {"updating", "updated"},
 	engine.OpReplace:        {"replacing", "replaced"},
@@ -180,9 +190,11 @@ type RunView struct {
 	Interrupted func() bool
 }
 
+// Event shows one event of the engine.
 func (v *RunView) Event(e engine.Event) {
 	verb, changes := verbs[e.Op]
 	what := resources.Noun(e.Type, e.Name)
+
 	switch e.Kind {
 	case engine.KindStarted:
 		if !changes {
@@ -192,7 +204,7 @@ func (v *RunView) Event(e engine.Event) {
 	case engine.KindFinished:
 		delete(v.Busy, e.URN)
 		if changes {
-			line := fmt.Sprintf("%s %s in %s", verb[1], what, progress.Elapsed(e.Elapsed))
+			line := fmt.Sprintf("%s %s in %s", verb.done, what, progress.Elapsed(e.Elapsed))
 			if e.Op == engine.OpCreate && e.Elapsed < time.Second { // such as a password
 				v.Show.Detail(progress.Good, line)
 			} else {
@@ -201,26 +213,33 @@ func (v *RunView) Event(e engine.Event) {
 		}
 	case engine.KindFailed:
 		delete(v.Busy, e.URN)
-		level, end := progress.Bad, "failed" // the run's error says why
 		if v.Interrupted() {
-			level, end = progress.Warn, "is not complete"
+			v.Show.Print(progress.Warn, fmt.Sprintf("%s %s is not complete", verb.running, what))
+		} else {
+			v.Show.Print(progress.Bad, fmt.Sprintf("%s %s failed", verb.running, what)) // the run's error says why
 		}
-		v.Show.Print(level, fmt.Sprintf("%s %s %s", verb[0], what, end))
 	case engine.KindDiagnostic:
-		if e.Message == EngineCancelled && v.Interrupted() {
-			return // already reported in our words
-		}
-		level := map[string]progress.Level{engine.SeverityWarning: progress.Warn, engine.SeverityError: progress.Bad}[e.Severity]
-		if e.Type == servers.GroupType { // this one resource does all the work
-			v.Show.Print(level, e.Message)
-			return
-		}
-		v.Show.Detail(level, e.Message)
+		v.diagnostic(e)
 		return
 	default:
 		return
 	}
+
 	v.update()
+}
+
+// diagnostic shows a message of the engine or of a provider.
+func (v *RunView) diagnostic(e engine.Event) {
+	if e.Message == EngineCancelled && v.Interrupted() {
+		return // already reported in our words
+	}
+
+	level := map[string]progress.Level{engine.SeverityWarning: progress.Warn, engine.SeverityError: progress.Bad}[e.Severity]
+	if e.Type == servers.GroupType { // this one resource does all the work
+		v.Show.Print(level, e.Message)
+		return
+	}
+	v.Show.Detail(level, e.Message)
 }
 
 // busyWith lists the resources in progress, in words.
@@ -228,7 +247,7 @@ func (v *RunView) busyWith() []string {
 	var all []string
 	for _, urn := range SortedKeys(v.Busy) {
 		e := v.Busy[urn]
-		all = append(all, verbs[e.Op][0]+" "+resources.Noun(e.Type, e.Name))
+		all = append(all, verbs[e.Op].running+" "+resources.Noun(e.Type, e.Name))
 	}
 	return all
 }
@@ -236,13 +255,15 @@ func (v *RunView) busyWith() []string {
 func (v *RunView) update() {
 	busy := lists.Map(SortedKeys(v.Busy), func(urn string) engine.Event { return v.Busy[urn] })
 	slices.SortStableFunc(busy, func(a, b engine.Event) int { return a.Time.Compare(b.Time) })
+
 	var rows []progress.Row
 	var names []string
 	for _, e := range busy {
 		what := resources.Noun(e.Type, e.Name)
 		names = append(names, what)
-		rows = append(rows, progress.Row{Key: e.URN, Cells: []string{verbs[e.Op][0], what}, Line: verbs[e.Op][0] + " " + what, Since: e.Time})
+		rows = append(rows, progress.Row{Key: e.URN, Cells: []string{verbs[e.Op].running, what}, Line: verbs[e.Op].running + " " + what, Since: e.Time})
 	}
+
 	v.Show.Rows(nil, rows)
 	v.Show.Wait(strings.Join(names, ", "))
 }

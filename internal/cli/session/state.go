@@ -46,7 +46,8 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 	}
 	spec, mistakes := project.Load(o.Stack)
 	if mistakes == nil {
-		o.Backend, o.SecretsProvider = spec.State.Backend, spec.State.Secrets
+		o.Backend = spec.State.Backend
+		o.SecretsProvider = spec.State.Secrets
 		o.Migration = stackstate.Migration(spec.Provider)
 		return o, nil
 	}
@@ -142,7 +143,11 @@ func (d *Session) EngineOptions(o engine.Options) (engine.Options, error) {
 	if found := host.CheckHome(home); found.Verdict == host.VerdictFail {
 		return o, ops.WithNext(fmt.Errorf("use the data folder: %s", found.Detail), found.Fix)
 	}
-	o.Project, o.Description, o.Home, o.BinDir = project.Name, project.Description, home, host.BinDir(d.Getenv)
+
+	o.Project = project.Name
+	o.Description = project.Description
+	o.Home = home
+	o.BinDir = host.BinDir(d.Getenv)
 	o.Passphrase = d.passphrase()
 	o.Bucket = clouds.StateBucket{}
 	return backendOf(project, o)

@@ -42,6 +42,7 @@ func (d *Session) StateCopies(ctx context.Context, stack string) (*statecopy.Cop
 	if spec == nil {
 		return nil, nil
 	}
+
 	o, err := d.EngineOptions(engine.Options{Stack: stack})
 	if err != nil {
 		return nil, err
@@ -54,6 +55,7 @@ func (d *Session) StateCopies(ctx context.Context, stack string) (*statecopy.Cop
 	if err != nil {
 		return nil, err
 	}
+
 	return &statecopy.Copies{
 		Project: o.Project, Stack: stack, Servers: d.StateServers(spec), State: state, Cipher: keys.Ciphers[0],
 		BackupKeys:  backups.KeysOf(o.Home, stack),
@@ -81,13 +83,17 @@ func (d *Session) Hold(stack, command string) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	copies, err := d.StateCopies(d.Hard, stack)
-	if err == nil && copies == nil {
+	if err != nil {
+		releaseHere()
+		return nil, err
+	}
+	if copies == nil {
 		return releaseHere, nil
 	}
-	if err == nil {
-		d.held, err = copies.Hold(d.Hard, d.Locker(copies))
-	}
+
+	d.held, err = copies.Hold(d.Hard, d.Locker(copies))
 	if err != nil {
 		releaseHere()
 		return nil, err
@@ -95,6 +101,7 @@ func (d *Session) Hold(stack, command string) (release func(), err error) {
 	if d.held.Unsure != nil && d.held.HasState {
 		d.Warnf("too few servers answer to lock stack %s, and to compare and copy its state: %s.", stack, oneLine(d.held.Unsure))
 	}
+
 	return func() {
 		d.releaseServers(stack)
 		releaseHere()
@@ -116,6 +123,7 @@ func (d *Session) releaseServers(stack string) {
 	}
 	d.held = nil
 	defer held.Release()
+
 	if err := held.Save(d.Hard); err != nil {
 		d.Warnf("not all servers have the newest copy of the state: %s. %s copies it again.", oneLine(err), d.Command("up"))
 	}

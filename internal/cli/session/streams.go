@@ -38,8 +38,14 @@ func (s Streams) Terminal() bool { return s.InTerminal && s.OutTerminal && s.Err
 func StandardStreams(in, out, err *os.File) Streams {
 	terminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 	return Streams{
-		In: in, Out: out, Err: err,
-		InTerminal: terminal(in), OutTerminal: terminal(out), ErrTerminal: terminal(err),
+		In:  in,
+		Out: out,
+		Err: err,
+
+		InTerminal:  terminal(in),
+		OutTerminal: terminal(out),
+		ErrTerminal: terminal(err),
+
 		Size: func() (int, int) {
 			for _, f := range []*os.File{err, out, in} {
 				if width, height, e := term.GetSize(int(f.Fd())); e == nil {
@@ -78,7 +84,9 @@ func followSize(terminal *os.File) (sizes <-chan process.Size, stop func()) {
 	changes := make(chan os.Signal, 1)
 	signal.Notify(changes, syscall.SIGWINCH)
 	changes <- syscall.SIGWINCH // for the initial size
-	all, done := make(chan process.Size), make(chan struct{})
+
+	all := make(chan process.Size)
+	done := make(chan struct{})
 	go func() {
 		for {
 			select {

@@ -29,11 +29,13 @@ func (d *Session) VariableKeys(spec *stacks.Spec) (variables.Keys, error) {
 	if err != nil {
 		return variables.Keys{}, err
 	}
+
 	keys := variables.Keys{Owner: o.Project + "/" + spec.Stack, Ciphers: []driver.Cipher{engine.Passphrase{Options: o}}}
 	cloud := clouds.Cipher(spec.State.Secrets)
 	if cloud != nil && !d.Variables.Offline {
 		keys.Ciphers = append([]driver.Cipher{cloud}, keys.Ciphers...)
 	}
+
 	keys.Stack = func(ctx context.Context) (string, error) {
 		if d.Variables.LostKey != "" || d.Variables.Offline {
 			return d.Variables.LostKey, nil
@@ -81,25 +83,31 @@ func (d *Session) CanDecrypt(ctx context.Context, spec *stacks.Spec) bool {
 const hashTimeout = 30 * time.Second
 
 func (d *Session) openVariables(spec *stacks.Spec, file secretfile.File) (map[string]string, error) {
-	if d.Global.Access == "" {
-		keys, err := d.VariableKeys(spec)
-		if err != nil {
-			return nil, err
-		}
-		values, err := keys.Open(d.Hard, file)
-		if d.ofColleague(spec, err) {
-			err = nil
-		}
-		if err == nil {
-			d.warnOfUnset(spec, values)
-		}
+	if d.Global.Access != "" {
+		return d.openThroughControllers(file)
+	}
+
+	keys, err := d.VariableKeys(spec)
+	if err != nil {
+		return nil, err
+	}
+	values, err := keys.Open(d.Hard, file)
+	if err != nil && !d.ofColleague(spec, err) {
 		return values, err
 	}
+
+	d.warnOfUnset(spec, values)
+	return values, nil
+}
+
+// openThroughControllers decrypts variables for a user with an access file, who does not have their key.
+func (d *Session) openThroughControllers(file secretfile.File) (map[string]string, error) {
 	c, err := d.Dial(d.Access.Outputs())
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
+
 	var unanswered error
 	values, err := file.Open(func(text string) (sum string, _ error) {
 		ctx, cancel := context.WithTimeout(d.Hard, hashTimeout)

@@ -24,6 +24,7 @@ func planLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, 
 	if opts.noBackup && !backups.RunsPostgres(d.Services(), spec) {
 		return nil
 	}
+
 	var plan *backups.LastBackup
 	err := d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 		home, err := host.DataDir(d.Getenv)
