@@ -31,11 +31,11 @@ var appKeys = []key{
 		want:  "a list of names with " + wantApp + ", for example [wiki]",
 		field: func(s *Spec) any { return &s.Apps }},
 	{path: appPortsKey, example: []string{"2222"}, check: checkAppPorts,
-		doc:   "Ports that the firewall opens for these apps. Their hosts need none.",
+		doc:   "Ports that the firewall opens for these apps. Their hostnames need none.",
 		want:  wantAppPorts,
 		field: func(s *Spec) any { return &s.AppPorts }},
 	{path: appHostsKey, example: []string{"wiki.example.com"}, pattern: `^(\*\.)?[a-z0-9-]+(\.[a-z0-9-]+)+$`,
-		doc:   "Hosts of these apps, on a cloud with a hosted zone. They get DNS records.",
+		doc:   "Hostnames of these apps, on a cloud with a hosted zone. They get DNS records.",
 		want:  "a list of lower-case DNS names, for example [wiki.example.com]",
 		field: func(s *Spec) any { return &s.AppHosts }},
 }

@@ -15,7 +15,7 @@ import (
 const ArchitectureKey = "devctl:architecture"
 
 var architectureKey = key{path: ArchitectureKey, provider: ProviderServers, example: arch.ARM64, enum: arch.All(),
-	doc:   "Processor type of all your own servers. A running stack cannot change it. Default: amd64, which is x86-64.",
+	doc:   "CPU architecture of all your own servers. A running stack cannot change it. Default: amd64, which is x86-64.",
 	want:  "amd64 or arm64",
 	field: func(s *Spec) any { return &s.Architecture },
 }

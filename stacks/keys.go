@@ -86,12 +86,12 @@ func inEndpoint(k key) bool { return strings.HasPrefix(k.path, "devctl:endpoint.
 func commonKeys() []key {
 	return slices.Concat([]key{
 		{path: "devctl:provider", required: true, example: ProviderLocal,
-			doc:   "Where the environment is: containers on this machine, your own servers, or a cloud.",
+			doc:   "Where the stack runs: containers on this machine, your own servers, or a cloud.",
 			want:  "local, servers, aws or digitalocean",
 			enum:  []string{ProviderLocal, ProviderServers, ProviderAWS, ProviderDigitalOcean},
 			field: func(s *Spec) any { return &s.Provider }},
 		{path: "devctl:domain", example: "local.devctl.test",
-			doc:     "DNS domain of the environment. Default: the stack's name below devctl.test.",
+			doc:     "DNS domain of the stack. Default: the stack's name below devctl.test.",
 			want:    "a lower-case DNS name, for example local.devctl.test",
 			pattern: patternDomain,
 			field:   func(s *Spec) any { return &s.Domain }},
@@ -124,7 +124,7 @@ func commonKeys() []key {
 		{path: "devctl:nodes.worker", doc: "Worker nodes: load balancers and services.",
 			want: "a mapping with the keys min, max, machineType and autoscale"},
 		{path: "devctl:nodes.worker.min", example: 2, min: 0, max: maxWorkers,
-			doc: "Number of workers. If their number changes, it is the minimum and initial one. With 2 or more, two of them run the load balancers. With 1, clients wait while it is away. " +
+			doc: "Number of workers. If their number changes, it is the minimum and initial one. With 2 or more, two of them run the load balancers. With 1, clients wait while it is offline. " +
 				"With 0, the main nodes of a local stack run everything, as on your own servers. An existing stack cannot change to or from 0.",
 			want:  "a number from 1 to 500, or from 0 to 79 on the local provider",
 			field: func(s *Spec) any { return &s.Nodes.Worker.Min }},
@@ -133,10 +133,10 @@ func commonKeys() []key {
 			want:  "a number from min to 500, to 79 on the local provider",
 			field: func(s *Spec) any { return &s.Nodes.Worker.Max }},
 		machineType("worker", func(s *Spec) any { return &s.Nodes.Worker.MachineType }),
-		{path: autoscaleKey, doc: "Lets the number of workers follow the load, between min and max. Default: off.",
+		{path: autoscaleKey, doc: "Autoscales the workers between min and max. Default: off.",
 			want: "a mapping with the keys cpu, upAfter and downAfter"},
 		{path: autoscaleKey + ".cpu", example: 70, min: 20, max: 95,
-			doc:   "Processor use in percent above which a worker is busy. With any key of autoscale, the number of workers follows the load. Default: 70.",
+			doc:   "CPU usage in percent above which a worker is busy. Any key of autoscale turns autoscaling on. Default: 70.",
 			want:  "a number from 20 to 95",
 			field: func(s *Spec) any { return &s.Nodes.Worker.Autoscale.CPU }},
 		{path: autoscaleKey + ".upAfter", example: "2m", min: int(10 * time.Second), pattern: patternDuration,
@@ -188,20 +188,20 @@ func commonKeys() []key {
 			want:  "true or false",
 			field: func(s *Spec) any { return &s.Redis.Open }},
 		{path: "devctl:redis.engine", example: string(api.EngineValkey), want: "redis or valkey",
-			doc: "The program of the cluster and of new Redis servers: Redis 7.0 or Valkey 8. A running cluster changes " +
+			doc: "The engine of the cluster and of new Redis servers: Redis 7.0 or Valkey 8. A running cluster changes " +
 				"to Valkey in place, but only returns through a backup. Default: redis.",
 			enum:  []string{string(api.EngineRedis), string(api.EngineValkey)},
 			field: func(s *Spec) any { return &s.Redis.Engine }},
-		{path: "devctl:redis.failover", doc: "When a replica takes over from a primary that does not respond.",
+		{path: "devctl:redis.failover", doc: "When a replica is promoted if its primary does not respond.",
 			want: "a mapping with the keys maxLag and maxWait"},
 		{path: "devctl:redis.failover.maxLag", example: "30s", min: int(10 * time.Second),
-			doc: "Maximum age of a copy that takes over at once. A replica that was disconnected for longer, or has lost its position, " +
+			doc: "Maximum lag of a replica that is promoted at once. A replica that was disconnected for longer, or has lost its position, " +
 				"waits for its primary, because only the primary has the latest writes.",
 			want:    "a time of 10s or more in s, m or h, for example 30s",
 			pattern: patternDuration,
 			field:   func(s *Spec) any { return &s.Redis.Failover.MaxLag }},
 		{path: "devctl:redis.failover.maxWait", example: "3m", min: int(time.Second),
-			doc:     "How long a replica with an older copy waits for its primary before it takes over anyway.",
+			doc:     "How long a replica with older data waits for its primary before it is promoted anyway.",
 			want:    "a time of 1s or more in s, m or h, for example 3m",
 			pattern: patternDuration,
 			field:   func(s *Spec) any { return &s.Redis.Failover.MaxWait }},
@@ -255,7 +255,7 @@ func commonKeys() []key {
 			want:  "a number from 1 to 1000",
 			field: func(s *Spec) any { return &s.Backups.Keep }},
 		{path: "devctl:backups.bucket", example: "example-backups",
-			doc:     "Bucket for the backups: in the region of a cloud stack, or at devctl:backups.endpoint. You must create it. devctl only adds files, in a folder with the stack's name.",
+			doc:     "Bucket for the backups: in the region of a cloud stack, or at devctl:backups.endpoint. You must create it. devctl only adds files, under the stack's name.",
 			want:    "the name of a bucket that you have created, for example example-backups",
 			pattern: patternBucket,
 			field:   func(s *Spec) any { return &s.Backups.Bucket }},
@@ -278,7 +278,7 @@ func commonKeys() []key {
 			field: func(s *Spec) any { return &s.SSHKeys }},
 
 		{path: "devctl:services", example: []string{"team.yaml"},
-			doc:     "Compose files with your own services, in the folder of this file. The workers run them. NAME=FILE puts a file into a separate project.",
+			doc:     "Compose files with your own services, in the directory of this file. The workers run them. NAME=FILE puts a file into a separate project.",
 			want:    "a list of Compose files, for example [team.yaml]",
 			pattern: `^[^\s].*\.ya?ml$`,
 			field:   func(s *Spec) any { return &s.Services }},
@@ -292,7 +292,7 @@ func commonKeys() []key {
 		{path: "devctl:state", doc: "Where Pulumi stores the state of the stack.",
 			want: "a mapping with the keys backend and secrets"},
 		{path: "devctl:state.backend", example: "s3://example-devctl-state?region=eu-central-1",
-			doc: "Folder or bucket for the state, as the URL of a Pulumi backend. Default: devctl's data folder on this machine. " +
+			doc: "Directory or bucket for the state, as the URL of a Pulumi backend. Default: devctl's data directory on this machine. " +
 				"To share a stack with other users or CI, choose one that all of them can reach.",
 			want:    "file:// and an absolute path, or s3:// and a bucket, for example s3://example-devctl-state?region=eu-central-1",
 			pattern: `^(file:///|s3://[a-z0-9])[^\s]*$`,

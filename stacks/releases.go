@@ -17,7 +17,7 @@ func (r Releases) StartsFirst() bool { return r.Order == StartFirst }
 var releaseKeys = []key{
 	{path: "devctl:releases", doc: "How new versions of your services replace the old ones.", want: "a mapping with the key order"},
 	{path: ReleaseOrderKey, example: StartFirst,
-		doc: "The order for services with a host. With start-first, the old version serves until the new one works. " +
+		doc: "The update order of services with a hostname. With start-first, the old version serves until the new one works. " +
 			"Default: stop-first. `init` and `stack init` write start-first.",
 		want:  "start-first or stop-first",
 		enum:  []string{StartFirst, "stop-first"},

@@ -15,7 +15,7 @@ import (
 type treatment string
 
 const (
-	isObeyed  treatment = "obeyed"
+	isObeyed  treatment = "supported"
 	isAdapted treatment = "adapted"
 	isRefused treatment = "refused"
 )
@@ -132,9 +132,9 @@ const prebuild = "build the image with `docker build -t localhost/NAME`, and wri
 var serviceKeys = []rule{
 	obey("/name /include /services extends.file extends.service profiles", ""),
 	obey("image build.args.* build.context build.dockerfile build.dockerfile_inline build.target", ""),
-	obey("build.additional_contexts.*", "a folder, `service:NAME` or `docker-image://NAME`"),
+	obey("build.additional_contexts.*", "a directory, `service:NAME` or `docker-image://NAME`"),
 	obey("build.secrets.[].source build.secrets.[].target", "need [BuildKit](#builders)"),
-	obey("platform", "adapted if the nodes have another processor, and refused if it is not Linux"),
+	obey("platform", "adapted if the nodes have another architecture, and refused if it is not Linux"),
 	obey("command entrypoint user group_add working_dir init tty stdin_open", ""),
 	obey("environment.* env_file.[].format env_file.[].path env_file.[].required", "see [Variables](#variables)"),
 	obey("cap_add cap_drop read_only label_file labels.* stop_grace_period stop_signal", ""),
@@ -143,7 +143,7 @@ var serviceKeys = []rule{
 	obey("cpus cpu_period cpu_quota mem_limit deploy.resources.limits.cpus deploy.resources.limits.memory shm_size ulimits.*.hard ulimits.*.soft", ""),
 	obey("pids_limit deploy.resources.limits.pids", "the limit is 64 higher, because the threads of podman count too"),
 	obey("depends_on.*.condition depends_on.*.required scale deploy.mode deploy.replicas deploy.update_config.monitor deploy.update_config.order", ""),
-	obey("healthcheck.disable healthcheck.interval healthcheck.retries healthcheck.start_period healthcheck.test healthcheck.timeout", "see [Checks](#checks)"),
+	obey("healthcheck.disable healthcheck.interval healthcheck.retries healthcheck.start_period healthcheck.test healthcheck.timeout", "see [health checks](#health-checks)"),
 	obey("restart deploy.restart_policy.condition deploy.restart_policy.max_attempts", "adapted for a service with `ports`, `expose` or a `healthcheck`, which always restarts"),
 
 	adapt("logging attach", "has no effect: `devctl logs` shows the output of all instances"),

@@ -19,9 +19,9 @@ import (
 )
 
 var networkKeys = []rule{
-	obey("container_name hostname domainname links external_links networks.*.aliases", "see [names](../guides/network.md#names)"),
+	obey("container_name hostname domainname links external_links networks.*.aliases", "see [service discovery](../guides/network.md#service-discovery)"),
 	obey("dns dns_opt dns_search extra_hosts.*", "`host-gateway` is the service's node"),
-	obey("/networks.*.name /networks.*.internal /networks.*.external /networks.*.external.name", "see [networks](../guides/network.md#keep-services-apart)"),
+	obey("/networks.*.name /networks.*.internal /networks.*.external /networks.*.external.name", "see [networks](../guides/network.md#network-isolation)"),
 	obey("network_mode", "only `bridge` and `none`"),
 	obey("networks.*.ipv4_address", "devctl chooses the address, with a note; refused if the file uses the address elsewhere"),
 	obey("/networks.*.driver_opts.*", "only the MTU and the name of the bridge, which have no effect"),

@@ -22,7 +22,7 @@ var volumeKeys = []rule{
 	obey("volumes.[].bind.selinux volumes.[].consistency", "nodes need neither"),
 	obey("volumes_from", "for what the other service lists under `volumes`"),
 	obey("/volumes.*.name /volumes.*.external /volumes.*.external.name", "the stack's volume of that name"),
-	obey("/volumes.*.driver_opts.*", "a folder (`o: bind`) becomes a volume; other file systems are refused"),
+	obey("/volumes.*.driver_opts.*", "a directory (`o: bind`) becomes a volume; other file systems are refused"),
 	obey("tmpfs volumes.[].tmpfs.mode volumes.[].tmpfs.size", ""),
 	obey("configs.[].gid configs.[].mode configs.[].source configs.[].target configs.[].uid", ""),
 	obey("/configs.*.content /configs.*.environment /configs.*.file /configs.*.name", ""),

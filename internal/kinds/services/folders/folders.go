@@ -18,7 +18,7 @@ const image = "syncthing"
 const Setting = "devctl:folders"
 
 var specKeys = []kind.Setting{{Key: Setting, Want: "a mapping without keys: {}",
-	Doc: "Lets the nodes keep replicated folders for apps. `{}` turns it on. `replicated: true` in the stack's own Compose files does so too."}}
+	Doc: "Lets the nodes keep replicated volumes for apps. `{}` turns it on. `replicated: true` in the stack's own Compose files does so too."}}
 
 //go:embed syncthing/Containerfile
 var sources embed.FS

@@ -37,14 +37,14 @@ const Secret = "dns-token"
 
 var settings = []kind.Setting{
 	{Key: Setting, Want: "a mapping with the keys provider, zone, server and key",
-		Doc: "Keeps the A records of the domain and the hosts at the servers that answer. " +
+		Doc: "DNS failover: points the A records of the domain and the hostnames at the healthy servers. " +
 			"It needs the secret " + Secret + ". Only for the provider servers."},
 	{Key: SettingProvider, Default: "", Required: true, Pattern: "^(" + Cloudflare + "|" + RFC2136 + ")$",
 		Example: RFC2136, Want: Cloudflare + " or " + RFC2136,
 		Doc: "Who serves the zone: cloudflare, or rfc2136 for a name server that accepts dynamic updates."},
 	{Key: SettingZone, Default: "", Required: true, Pattern: `^[a-z0-9-]+(\.[a-z0-9-]+)*$`,
 		Example: "example.com", Want: "a domain in lower case, for example example.com",
-		Doc: "Name of the zone. Hosts outside it get no records."},
+		Doc: "Name of the zone. Hostnames outside it get no records."},
 	{Key: SettingServer, Default: "", Pattern: `^[A-Za-z0-9.-]+(:[0-9]{1,5})?$`,
 		Example: "ns1.example.com", Want: "a name or an IPv4 address, with an optional port",
 		Doc: "Primary name server, for rfc2136. Default port: 53."},

@@ -22,7 +22,7 @@ const (
 )
 
 var settings = []kind.Setting{
-	{Key: "devctl:acme", Want: "a mapping with the keys directory, email and ca", Doc: "Where the hosts of services get their certificates."},
+	{Key: "devctl:acme", Want: "a mapping with the keys directory, email and ca", Doc: "Where the hostnames of services get their certificates."},
 	{Key: directoryKey, Default: "", Pattern: `^(` + noDirectory + `|https://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?)$`,
 		Example: noDirectory, Want: "an https URL, or none for the stack's own CA",
 		Doc: "Directory of an ACME server, whose terms you accept, or none for the stack's own CA. Default: Let's Encrypt on servers and clouds, none for local stacks."},
@@ -30,7 +30,7 @@ var settings = []kind.Setting{
 		Doc: "Contact address in the account at the ACME server. Default: none."},
 	{Key: rootsKey, Default: "", Pattern: `-----BEGIN CERTIFICATE-----`, Example: "-----BEGIN CERTIFICATE-----…", Want: "a certificate as PEM",
 		Doc: "CA of the ACME server's own HTTPS certificate, as PEM. Default: the public CAs."},
-	{Key: "devctl:https", Want: "a mapping with the key compress", Doc: "What the proxy does for the hosts of all services."},
+	{Key: "devctl:https", Want: "a mapping with the key compress", Doc: "What the proxy does for the hostnames of all services."},
 	{Key: compressKey, Default: false, Want: "true or false",
 		Doc: "Whether the proxy compresses text with gzip, except streams. Default: false. `init` and `stack init` write true."},
 }

@@ -24,9 +24,9 @@ const groupPrefix = "group:"
 
 var consoleSettings = []kind.Setting{
 	{Key: SettingConsole, Want: "a mapping with the keys host, viewers, operators and admins",
-		Doc: "Serves the console at a host of the stack, behind the login. Default: none, so users run `devctl console`."},
+		Doc: "Serves the console at a hostname of the stack, behind the login. Default: none, so users run `devctl console`."},
 	{Key: api.SettingConsoleHost, Default: "", Example: "console.example.com", Pattern: `^[a-z0-9][a-z0-9.-]{0,252}$`, Want: wantConsoleHost,
-		Doc: "Host of the console. No service can have it too."},
+		Doc: "Hostname of the console. No service can have it too."},
 	membersSetting(api.Viewer), membersSetting(api.Operator), membersSetting(api.Admin),
 }
 

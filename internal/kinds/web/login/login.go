@@ -40,7 +40,7 @@ var settings = []kind.Setting{
 	{Key: SettingClientID, Default: "", Example: "devctl", Pattern: `^[A-Za-z0-9._~:@/+=-]{1,255}$`, Want: "up to 255 letters, digits and . _ ~ : @ / + = -",
 		Doc: "ID of the stack's client at the provider. Its secret is " + api.SecretLoginClient + "."},
 	{Key: SettingHost, Default: "", Example: "wiki.example.com", Pattern: `^[a-z0-9][a-z0-9.-]{0,252}$`, Want: "a host of a service in lower case, for example wiki.example.com",
-		Doc: "Host of one of your services, or of the console. A provider must accept the redirect URI https://HOST/.devctl/callback. " +
+		Doc: "Hostname of one of your services, or of the console. A provider must accept the redirect URI https://HOST/.devctl/callback. " +
 			"As the only key, it is the host to which links lead."},
 	{Key: settingGroups, Default: "groups", Pattern: `^[A-Za-z0-9._:/-]{1,255}$`, Want: "the name of a claim, for example groups",
 		Doc: "Claim that lists the groups of a user. Default: groups."},
