@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"os/signal"
 	"strings"
 
 	"devctl/internal/cli/output"
@@ -18,7 +20,11 @@ func show(d *session.Session, lines []string) error {
 		return output.WriteLines(d.Streams.Out, lines)
 	}
 
-	// No context cancels the pager: it handles Ctrl-C itself, and must restore the terminal.
+	// The pager handles Ctrl-C itself, and must restore the terminal before devctl exits.
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
+	defer signal.Stop(interrupts)
+
 	cmd := exec.Command("sh", "-c", pager)
 	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
 	cmd.Stdout = d.Streams.Out
