@@ -50,8 +50,8 @@ func newBackupExportCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export [NAME] --to FOLDER",
 		Short: "Write a backup as plain files",
-		Long: `Writes the latest backup, or the named one, into a new folder: an RDB file for each Redis shard and server, a tar
-file for each volume, and a data directory for each PostgreSQL server. The files are not encrypted, and include secrets.
+		Long: `Writes the latest backup, or the named one, into a new directory. Each Redis shard and server becomes an RDB file, each
+volume a tar file, and each PostgreSQL server a data directory. The files are not encrypted, and include secrets.
 
 Volumes and PostgreSQL need Docker. It does not contact the stack, which may be gone. If a part is damaged or missing,
 it writes the others and exits with 1. Without a name, PostgreSQL has its last archived commit.`,
