@@ -21,6 +21,9 @@ const (
 	fillTimeout       = 10 * time.Second
 	// quietTime is how long running transactions may take once new clients wait.
 	quietTime = time.Second
+	// yieldTimeout is how long clients are held for the planner, which restarts no primary while a replica lags.
+	yieldTimeout = 5 * time.Second
+	yieldPause   = 100 * time.Millisecond
 	// moveTimeout is how long clients are held at most.
 	moveTimeout = time.Minute
 	// afterMove and afterFailure are the pauses before the next move of a server. Patroni's reports lag, and a move
@@ -32,6 +35,11 @@ const (
 // mover takes all planned stops of primaries on one controller, one at a time for each server.
 type mover struct {
 	busy sync.Map // IDs of servers
+}
+
+func (mv *mover) moves(s Server) bool {
+	_, busy := mv.busy.Load(s.ID)
+	return busy
 }
 
 // start begins a move, unless the server has one. It reports whether it has begun.
@@ -83,6 +91,7 @@ func (m moving) run(ctx context.Context, cluster postgres.Cluster) error {
 	if err != nil {
 		return err
 	}
+
 	admin := m.server.adminIn(m.now)
 	session, err := admin.Connect(ctx, address)
 	if err != nil {
@@ -92,19 +101,42 @@ func (m moving) run(ctx context.Context, cluster postgres.Cluster) error {
 		return m.stop(ctx, address)
 	}
 	defer session.Close(ctx)
+
 	if err := m.prepare(ctx, session); err != nil {
 		m.Log.Warn("cannot prepare a PostgreSQL primary for its move", "server", m.server.Name, "error", err)
 	}
+	if err := m.checkSuccessor(ctx); err != nil {
+		return err
+	}
+	return m.stopInHold(ctx, session, address)
+}
+
+// checkSuccessor keeps clients from waiting in vain. The preparations may have taken minutes.
+func (m moving) checkSuccessor(ctx context.Context) error {
+	now, err := m.Look(ctx)
+	if err != nil {
+		return fmt.Errorf("read the stack's state: %w", err)
+	}
+	if m.next.Number > 0 && !now.Live(m.next.Node) {
+		return fmt.Errorf("%s, which should take over, no longer responds", m.next.Node)
+	}
+	return nil
+}
+
+func (m moving) stopInHold(ctx context.Context, session postgres.Session, address string) error {
 	limited, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
 	ctx, fail := context.WithCancelCause(limited)
 	defer fail(nil)
+
 	var stopping sync.WaitGroup // Patroni answers up to a second after the clients can continue
 	defer stopping.Wait()
+
 	return holds.Of(m.Controller, m.now, m.server.Port).During(ctx, func() (string, error) {
 		if err := session.AwaitQuiet(ctx, quietTime); err != nil {
 			return "", err
 		}
+
 		stopping.Go(func() {
 			if err := m.stop(ctx, address); err != nil {
 				fail(err)
@@ -113,7 +145,7 @@ func (m moving) run(ctx context.Context, cluster postgres.Cluster) error {
 		if err := session.AwaitStop(ctx); err != nil {
 			return "", fmt.Errorf("stop the primary: %w", err)
 		}
-		return m.awaitPrimary(ctx, admin)
+		return m.awaitPrimary(ctx, m.server.adminIn(m.now))
 	})
 }
 
@@ -155,7 +187,37 @@ func (m moving) stop(ctx context.Context, address string) error {
 	case !m.newUnit:
 		return admin.Restart(ctx, m.Nodes, transport, address)
 	}
-	return updateServer(ctx, m.Store, m.server.PostgresServer, func(stored *Server) { stored.Yielded = true })
+	return m.yield(ctx)
+}
+
+// yield lets the planner restart the primary. It takes that back if the planner does not, because a later restart would
+// have no hold.
+func (m moving) yield(ctx context.Context) error {
+	if err := m.setYielded(ctx, true); err != nil {
+		return err
+	}
+
+	waiting, cancel := context.WithTimeout(ctx, yieldTimeout)
+	defer cancel()
+	for range backoff.Ticks(waiting, yieldPause) {
+		if m.isRestarting(waiting) {
+			return nil
+		}
+	}
+
+	if err := m.setYielded(ctx, false); err != nil || m.isRestarting(ctx) {
+		return err
+	}
+	return errors.New("it cannot restart until all replicas are in sync")
+}
+
+func (m moving) setYielded(ctx context.Context, yielded bool) error {
+	return updateServer(ctx, m.Store, m.server.PostgresServer, func(stored *Server) { stored.Yielded = yielded })
+}
+
+func (m moving) isRestarting(ctx context.Context) bool {
+	now, err := m.Look(ctx)
+	return err == nil && !hasOldUnit(now, m.server.PostgresServer)
 }
 
 // awaitPrimary returns the node of the copy that takes writes.

@@ -42,7 +42,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 			if _, leads := s.Primary(); leads && cluster.Initialized {
 				s.Founder = 0
 			}
-			s.Yielded = s.Yielded && hasOldUnit(now, s.PostgresServer)
+			s.Yielded = s.Yielded && k.mover.moves(s) && hasOldUnit(now, s.PostgresServer) // a hold ends with its leader
 			s.Restored = s.Restored && len(s.Copies) > 1 && !replicated(s)
 			kept, clusters[s.ID] = append(kept, s), cluster
 		}
