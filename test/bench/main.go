@@ -43,6 +43,7 @@ var parts = []part{
 	{"folders", (*bench).folders},
 	{"postgres-failover", (*bench).postgresFailover},
 	{"postgres-throughput", (*bench).postgresThroughput},
+	{"queries", (*bench).queries},
 	{"postgres-backups", (*bench).postgresBackups},
 	{"idle", (*bench).idle},
 	{"peers", (*bench).peers},

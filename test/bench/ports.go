@@ -40,7 +40,7 @@ func (b *bench) ports() (section, error) {
 		}
 	}
 	for _, c := range []struct{ clients, port, line string }{{"of a server", port, "port" + port}, {"of a service", "6379", "db-1-"}} {
-		behind, err := b.onNode(st.Endpoint.Holder, fmt.Sprintf("awk '/server %s/ {print $3}' %s", c.line, haproxy.ServicesConfig))
+		behind, err := b.onNode(st.Endpoint.Holder, fmt.Sprintf("awk '/server %s/ {print $3}' %s %s", c.line, haproxy.ServicesConfig, haproxy.DatabaseProxy.Config()))
 		if err == nil {
 			err = b.startMinimal(st.Endpoint.Holder, []string{behind})
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strconv"
@@ -198,23 +197,22 @@ func (b *bench) postgresThroughput() (section, error) {
 
 var tps = regexp.MustCompile(`(?m)^tps = ([0-9.]+)`)
 
-// compareWithPgbench lets two URLs take turns, as contest does.
+// compareWithPgbench lets two URLs take turns.
 func (b *bench) compareWithPgbench(script string, clients int, urls [2]string) ([]string, error) {
 	progress("pgbench: %s, %d at a time", script, clients)
-	var measured [2][]rate
-	for turn := 0; turn < minTurns || turn < maxTurns() && !known(measured[0], measured[1]); turn++ {
-		for _, i := range rand.Perm(len(urls)) {
-			out, err := b.command("pgbench", "--no-vacuum", "--builtin="+script, fmt.Sprint("--client=", clients), fmt.Sprint("--time=", pgbenchTime), urls[i])
-			found := tps.FindStringSubmatch(out)
-			if found == nil {
-				return nil, errors.Join(err, fmt.Errorf("pgbench has printed no rate: %s", out))
-			}
-			perSecond, _ := strconv.ParseFloat(found[1], 64) // it has matched
-			measured[i] = append(measured[i], rate{perSecond: perSecond})
+	run := func(url string) func() (rate, error) {
+		return func() (rate, error) {
+			out, err := b.command("pgbench", "--no-vacuum", "--builtin="+script, fmt.Sprint("--client=", clients), fmt.Sprint("--time=", pgbenchTime), url)
+			return rateIn(out, tps, err)
 		}
 	}
-	ours, _ := split(measured[0])
-	theirs, _ := split(measured[1])
+	ourRates, theirRates, err := takeTurns(run(urls[0]), run(urls[1]))
+	if err != nil {
+		return nil, err
+	}
+
+	ours, _ := split(ourRates)
+	theirs, _ := split(theirRates)
 	ratio, deviation := quotient(ours, theirs)
 	row := []string{script, strconv.Itoa(clients), strconv.Itoa(len(ours)), fmt.Sprintf("%.0f/s", mean(ours)), fmt.Sprintf("%.0f/s", mean(theirs)),
 		fmt.Sprintf("%.2f ± %.2f", ratio, deviation)}

@@ -90,22 +90,13 @@ func minimalHAProxy(measure func(load) (rate, error)) rival { return rival{"mini
 // contest lets our proxy and another one take turns, and returns their row. least bounds the ratio.
 func contest(clients string, l load, least float64, ours func(load) (rate, error), theirs rival) ([]string, error) {
 	progress("%s clients: %s, %d at a time, pipeline %d", clients, l.op, l.clients, l.pipeline)
-	contenders := []func(load) (rate, error){ours, theirs.measure}
-	var measured [2][]rate
-	for turn := range maxTurns() {
-		if turn >= minTurns && known(measured[0], measured[1]) {
-			break
-		}
-		for _, i := range rand.Perm(len(contenders)) { // in random order, so that neither always goes first
-			m, err := contenders[i](l)
-			if err != nil {
-				return nil, err
-			}
-			measured[i] = append(measured[i], m)
-		}
+	ourRates, theirRates, err := takeTurns(func() (rate, error) { return ours(l) }, func() (rate, error) { return theirs.measure(l) })
+	if err != nil {
+		return nil, err
 	}
-	our, p99 := split(measured[0])
-	their, theirP99 := split(measured[1])
+
+	our, p99 := split(ourRates)
+	their, theirP99 := split(theirRates)
 	ratio, deviation := quotient(our, their)
 	row := []string{
 		clients, theirs.name, l.op, strconv.Itoa(l.clients), strconv.Itoa(l.pipeline), strconv.Itoa(len(our)),
@@ -114,6 +105,25 @@ func contest(clients string, l load, least float64, ours func(load) (rate, error
 		fmt.Sprintf("%.2f ± %.2f", ratio, deviation),
 	}
 	return append(row, atLeast(ratio, least)...), nil
+}
+
+// takeTurns measures two contenders until their ratio is known.
+func takeTurns(first, second func() (rate, error)) (ofFirst, ofSecond []rate, err error) {
+	contenders := [2]func() (rate, error){first, second}
+	var measured [2][]rate
+	for turn := range maxTurns() {
+		if turn >= minTurns && known(measured[0], measured[1]) {
+			break
+		}
+		for _, i := range rand.Perm(len(contenders)) { // in random order, so that neither always goes first
+			one, err := contenders[i]()
+			if err != nil {
+				return nil, nil, err
+			}
+			measured[i] = append(measured[i], one)
+		}
+	}
+	return measured[0], measured[1], nil
 }
 
 // known reports whether there were enough turns to compare two rates.

@@ -17,7 +17,11 @@ import (
 	"devctl/units"
 )
 
-const poolHost = "pool.example.test"
+const (
+	poolHost = "pool.example.test"
+	// blogHost belongs to a service without a database. It stores no orders.
+	blogHost = "blog.example.test"
+)
 
 // poolService writes to the shop's table, in one instance.
 const poolService = `  pool:
@@ -76,14 +80,14 @@ func (s *shop) moveEverything() {
 }
 
 // killPrimary cuts the power of the server with the primary and the pool. Only the requests at work there may fail.
-func (s *shop) killPrimary() visit {
+func (s *shop) killPrimary() (v visit, powerOn func()) {
 	s.balancer.afterFailure = tryAnother
 	s.balancer.restart(true)
 	s.awaitBalancer()
 	name := s.gather()
 	s.waitHealthy()
 	var died time.Time
-	v := s.watch("death", func() {
+	v = s.watch("death", func() {
 		s.Check(s.nodes[name].Kill())
 		died = time.Now()
 		s.waitFor("the loss of "+name, func(st api.Status) bool { return slices.Contains(st.Lost(), name) })
@@ -91,16 +95,16 @@ func (s *shop) killPrimary() visit {
 	if v.lastFailure.After(died) {
 		s.T.Errorf("a request has failed that has begun %s after the death", v.lastFailure.Sub(died))
 	}
-	s.Check(s.nodes[name].PowerOn())
-	return v
+	return v, func() { s.Check(s.nodes[name].PowerOn()) }
 }
 
 // visit is what the clients have noticed of an event.
 type visit struct {
-	Event    string        `json:"event"`
-	Longest  time.Duration `json:"longest"` // from the start of a request until it, or a later one, has succeeded
-	Failed   int           `json:"failed"`
-	Requests int           `json:"requests"`
+	Event    string                   `json:"event"`
+	Longest  time.Duration            `json:"longest"` // from the start of a request until it, or a later one, has succeeded
+	Waits    map[string]time.Duration `json:"waits"`   // the same for each host
+	Failed   int                      `json:"failed"`
+	Requests int                      `json:"requests"`
 
 	lastFailure time.Time // when the last request that has failed has begun
 }
@@ -119,6 +123,10 @@ func (s *shop) watch(event string, do func()) visit {
 	if s.hasPool() {
 		clients = append(clients, newCustomerOf(poolHost, s.issuer.Roots))
 	}
+	if strings.Contains(s.composeFile(), blogHost) {
+		clients = append(clients, newCustomerOf(blogHost, s.issuer.Roots))
+	}
+
 	awaitOrders := func() {
 		for _, c := range clients {
 			c := newCustomerOf(c.host, s.issuer.Roots)
@@ -129,6 +137,7 @@ func (s *shop) watch(event string, do func()) visit {
 		}
 	}
 	awaitOrders()
+
 	requests := make([][]*request, len(clients))
 	ctx, stop := context.WithCancel(s.T.Context())
 	var all sync.WaitGroup
@@ -142,12 +151,16 @@ func (s *shop) watch(event string, do func()) visit {
 		do()
 		awaitOrders()
 	}()
+
 	stored := s.Devctl("postgres", "connect", "-s", "prod", "shop", "-Atc", takeOrders)
-	total := visit{Event: event}
+	total := visit{Event: event, Waits: map[string]time.Duration{}}
 	for i, c := range clients {
-		s.checkStoredOnce(requests[i], stored)
+		if c.host != blogHost {
+			s.checkStoredOnce(requests[i], stored)
+		}
 		one := s.summarize(c.host, requests[i])
 		total.Longest = max(total.Longest, one.Longest)
+		total.Waits[c.host] = one.Longest
 		total.Failed += one.Failed
 		total.Requests += one.Requests
 		if one.lastFailure.After(total.lastFailure) {

@@ -69,7 +69,10 @@ func TestServersMove(t *testing.T) {
 			s.step("moves", s.moveEverything),
 			s.busyStep("new-build", func() { s.failsNothing("a new devctld", s.installOtherBuild) }),
 			s.step("cut-off", s.cutLinks),
-			s.step("death", func() { s.killPrimary() }),
+			s.step("death", func() {
+				_, powerOn := s.killPrimary()
+				powerOn()
+			}),
 			s.busyStep("chaos", s.chaos),
 		}
 	}, latestRelease)

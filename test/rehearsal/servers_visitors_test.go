@@ -20,10 +20,18 @@ const slowShop = `services:
     x-devctl: {host: shop.localhost, postgres: shop}
 `
 
+// blogService has the version of its release.
+const blogService = `  blog:
+    build: blog
+    environment: {VERSION: "%d"}
+    x-devctl: {host: ` + blogHost + `, port: 8080}
+`
+
 // visitors measures events on three servers behind a load balancer.
 type visitors struct {
 	*shop
-	visits []visit
+	shopFile string // the Compose file without the blog
+	visits   []visit
 }
 
 // TestVisitorFigures measures for the part "visitors" of test/bench, because only a test can run a lab.
@@ -41,8 +49,9 @@ func TestVisitorFigures(t *testing.T) {
 			v.step("resize", func() { v.measure("resize", v.resize) }),
 			v.step("reboot", func() { v.measure("reboot", func() { v.must("reboot") }) }),
 			v.step("shutdown", v.shutDown),
-			v.step("death", func() { v.record(v.killPrimary()) }),
+			v.step("death", v.loseServer),
 		}))
+		l.ShowJournals() // they show where the seconds go
 	})
 }
 
@@ -52,12 +61,24 @@ func (v *visitors) install() {
 	v.Write("Dockerfile", "FROM scratch\nCOPY app slow /\nENTRYPOINT [\"/slow\"]\n")
 	v.Write("compose.yaml", fmt.Sprintf(slowShop, "First", "0s", ""))
 	v.writePool()
+
+	program.Build(v.T, filepath.Join(v.Dir, "blog", "app"), "../e2e/testdata/app")
+	v.Write("blog/Dockerfile", "FROM scratch\nCOPY app /\nENTRYPOINT [\"/app\"]\n")
+	v.shopFile = v.composeFile()
+	v.writeCompose(1)
+
 	v.listThree()
 	v.startBalancer()
+	v.Net.Resolve(blogHost, v.entry())
+}
+
+func (v *visitors) writeCompose(blogVersion int) {
+	v.Write("compose.yaml", v.shopFile+fmt.Sprintf(blogService, blogVersion))
 }
 
 func (v *visitors) release(greeting, boot, crash string) error {
-	v.Write("compose.yaml", fmt.Sprintf(slowShop, greeting, boot, crash)+poolService)
+	v.shopFile = fmt.Sprintf(slowShop, greeting, boot, crash) + poolService
+	v.writeCompose(1)
 	_, err := v.run("deploy")
 	return err
 }
@@ -72,6 +93,16 @@ func (v *visitors) releaseCrash() {
 func (v *visitors) shutDown() {
 	server := v.nodes[v.gather()]
 	v.measure("shutdown", func() { v.Reboot(server) })
+}
+
+// loseServer also releases the blog while the server is away, and with it a member of the database.
+func (v *visitors) loseServer() {
+	death, powerOn := v.killPrimary()
+	defer powerOn()
+	v.record(death)
+
+	v.writeCompose(2)
+	v.record(v.watch("away", func() { v.must("deploy") }))
 }
 
 func (v *visitors) measure(event string, do func()) {

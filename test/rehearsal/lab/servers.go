@@ -139,10 +139,10 @@ func (l *Servers) Reboot(s *machine.Server) {
 
 var aboutLogin = regexp.MustCompile(` (sshd|sshd-session|sudo)\[`)
 
-// showJournals logs the end of each journal, and writes the whole ones to bin/logs.
-func (l *Servers) showJournals() {
+// ShowJournals logs the end of each journal, and writes the whole ones to bin/logs.
+func (l *Servers) ShowJournals() {
 	for _, s := range l.servers {
-		journal, err := s.Sh("journalctl --no-hostname")
+		journal, err := s.Sh("journalctl --no-hostname --output=short-precise")
 		if err != nil {
 			l.T.Logf("%s is off:\n%s", s.Name, s.Log())
 			continue

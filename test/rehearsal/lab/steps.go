@@ -27,7 +27,7 @@ func Holds() bool { return *hold }
 func (l *Lab) RunSteps(steps []Step) { l.runSteps(steps, l.saveJournals) }
 
 // RunSteps is that of a Lab, with the journals of the servers.
-func (l *Servers) RunSteps(steps []Step) { l.runSteps(steps, l.showJournals) }
+func (l *Servers) RunSteps(steps []Step) { l.runSteps(steps, l.ShowJournals) }
 
 func (l *Lab) runSteps(steps []Step, explain func()) {
 	for i := 0; i < len(steps); {
