@@ -288,7 +288,7 @@ const DevicePlaceholder = "${device}"
 const (
 	ServiceRedis    = "devctl/redis"    // the members of the Redis Cluster
 	ServiceBalancer = "devctl/balancer" // HAProxy in front of them, and what moves the endpoint's address
-	ServiceProxy    = "devctl/proxy"    // HAProxy in front of the services from Compose files
+	ServiceProxy    = "devctl/proxy"    // the HAProxies in front of the services from Compose files, and of databases
 	ServiceRelay    = "devctl/relay"    // leads their UDP ports to them
 	ServiceSentinel = "devctl/sentinel" // Redis Sentinels of the Redis servers with replicas
 	ServiceDisk     = "devctl/disk/"    // and a node's name: mounts its disk, and never waits for other nodes

@@ -432,6 +432,9 @@ const ServicesReachable = "nss-lookup.target"
 // ServicesProxyName is the name of the unit that ServicesProxy returns.
 const ServicesProxyName = "services-proxy.service"
 
+// DatabaseProxyName is the name of the unit of the proxy in front of PostgreSQL and Redis.
+const DatabaseProxyName = "database-proxy.service"
+
 // Networks inside the nodes. No other machine can reach them.
 const (
 	// ServiceNetwork contains an address for each service from a Compose file.

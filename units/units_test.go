@@ -54,6 +54,7 @@ func rendered() map[string]Unit {
 		Endpoint("haproxy.service"),
 		Relay(),
 		haproxy.ServicesUnit("localhost/devctl/haproxy:0123456789ab", ""),
+		haproxy.DatabaseUnit("localhost/devctl/haproxy:0123456789ab", ""),
 		Run(api.Service{
 			Name: "clean", Image: "localhost/devctl-services/clean:0123456789ab", StopGrace: 10, Command: []string{"tidy", "--all of it"},
 			Memory: 1 << 20, Trigger: &api.Trigger{Schedule: "0 3 * * *", Timeout: 600, Attempts: 3},

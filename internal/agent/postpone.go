@@ -10,7 +10,19 @@ import (
 
 // postpone leaves those tasks to a later pass that would cut off requests now.
 func (r *reconciler) postpone(tasks []task, live map[string]unitState, now time.Time) []task {
-	return r.spareLaunches(r.awaitRoutes(tasks, live, now), live, now)
+	tasks = r.awaitRoutes(tasks, live, now)
+	tasks = r.spareLaunches(tasks, live, now)
+	return r.orderProxies(tasks)
+}
+
+// orderProxies queues the job of a running proxy for databases last. If both proxies restart, systemd then keeps it
+// running while the other one lets its clients finish. A new one stays first, because it takes over ports.
+func (r *reconciler) orderProxies(tasks []task) []task {
+	at := slices.IndexFunc(tasks, func(t task) bool { return t.Unit == units.DatabaseProxyName })
+	if _, runs := r.owned[units.DatabaseProxyName]; at < 0 || !runs {
+		return tasks
+	}
+	return slices.Concat(tasks[:at], tasks[at+1:], tasks[at:at+1])
 }
 
 // rerouteTime is how long an instance that has to stop waits for the proxy, which may be broken.
@@ -46,12 +58,12 @@ const launchTime = 15 * time.Second
 // spareLaunches leaves the tasks of instances that have just begun to start to a later pass. Such an instance may already have
 // clients, but systemd skips the stop commands of a unit that is not active yet. It would cut their requests off.
 //
-// It also spares the proxy of services, which can miss a signal while it starts, and then only ends at its timeout.
-// Other installations wait with it, because instances need its new routes.
+// It also spares the proxies, which can miss a signal while they start, and then only end at their timeout.
+// Other installations wait with that of the services, because instances need its new routes.
 func (r *reconciler) spareLaunches(tasks []task, live map[string]unitState, now time.Time) []task {
 	launches := map[string]time.Time{}
 	for unit, state := range live {
-		hasClients := r.awaitsClients(unit) || unit == units.ServicesProxyName
+		hasClients := r.awaitsClients(unit) || unit == units.ServicesProxyName || unit == units.DatabaseProxyName
 		if hasClients && (state.Sub == "start" || state.Sub == "start-post") {
 			launches[unit] = cmp.Or(r.launches[unit], now)
 		}

@@ -53,6 +53,24 @@ func TestInstallationsWaitForAStartingProxy(t *testing.T) {
 	}
 }
 
+func TestDatabaseProxyStartsFirstAndRestartsLast(t *testing.T) {
+	t.Parallel()
+	databases := task{Kind: install, Unit: "database-proxy.service"}
+	services := task{Kind: install, Unit: "services-proxy.service"}
+	for name, test := range map[string]struct {
+		owned map[string]applied
+		want  []task
+	}{
+		"it is new": {nil, []task{databases, services}},
+		"it runs":   {map[string]applied{databases.Unit: {}}, []task{services, databases}},
+	} {
+		r := &reconciler{owned: test.owned}
+		if got := r.postpone([]task{databases, services}, nil, time.Now()); !slices.Equal(got, test.want) {
+			t.Errorf("%s: the tasks are %v, want %v", name, got, test.want)
+		}
+	}
+}
+
 func TestLaunchesAreNotInterrupted(t *testing.T) {
 	t.Parallel()
 	const instance = "app-web-1.service"

@@ -69,10 +69,10 @@ func TestWorkingMainsGrow(t *testing.T) {
 		}
 	}
 	d := appOnMain()
-	check(d, map[string]string{"web": "1", "shop_postgres": "1", "cache_redis": "1", api.ServiceProxy: "1"})
+	check(d, map[string]string{"web": "1", "shop_postgres": "1", "cache_redis": "1", api.ServiceProxy: "11"})
 	check(onMains(d, 1, 2, 4),
 		map[string]string{
-			"web": "1", "shop_postgres": "124", "cache_redis": "12", api.ServiceProxy: "124", api.ServiceSentinel: "124",
+			"web": "1", "shop_postgres": "124", "cache_redis": "12", api.ServiceProxy: "112244", api.ServiceSentinel: "124",
 		},
 		"volume uploads of web is on main-1; unless it has a database, give it `x-devctl: {replicated: true}`",
 		"PostgreSQL server shop is on main-1, until a replica has its data",

@@ -181,7 +181,7 @@ func TestRedisServersOnDisks(t *testing.T) {
 		case a.Service == api.ServiceProxy:
 			for _, f := range a.Files {
 				proxies[a.Node] += f.Path + f.Content
-				if a.Node == "data-2" && filepath.Base(f.Path) == "haproxy.cfg" {
+				if a.Node == "data-2" && f.Path == units.Config(units.DatabaseProxyName, "haproxy.cfg") {
 					checkHAProxy(t, t.TempDir(), a)
 				}
 			}
@@ -231,7 +231,9 @@ func TestDisksWithoutRedis(t *testing.T) {
 	t.Parallel()
 	places := func(d api.Deployment) (all []string) {
 		for _, op := range apps(Assignments(d, nil)) {
-			all = append(all, op.Assignment.Node+" "+op.Assignment.Unit)
+			if op.Assignment.Unit != units.DatabaseProxyName { // it leads to the cluster
+				all = append(all, op.Assignment.Node+" "+op.Assignment.Unit)
+			}
 		}
 		return all
 	}

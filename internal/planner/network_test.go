@@ -47,7 +47,7 @@ func TestEndpointFromServices(t *testing.T) {
 	})
 	for _, op := range Assignments(d, nil) {
 		a := op.Assignment
-		if a.Unit != units.ServicesProxyName {
+		if a.Unit != units.DatabaseProxyName {
 			continue
 		}
 		if !strings.Contains(a.Text, "ip route replace local 203.0.113.9 dev lo") {
@@ -70,7 +70,7 @@ func TestSSHPortOnClouds(t *testing.T) {
 	git, other := service("git", 1), service("other", 1)
 	git.Ports, other.Ports = []api.ServicePort{{Target: 22, Published: 2222}}, []api.ServicePort{{Target: 22}}
 	d := with(running(1, git, other), func(d *api.Deployment) { d.Endpoint.Platform = facts.AWS })
-	config := apps(Assignments(d, nil))[0].Assignment.Files[0].Content
+	config := apps(Assignments(d, nil))[1].Assignment.Files[0].Content // after the proxy for databases
 	if strings.Contains(config, ":22\n") || strings.Contains(config, "other-22") || !strings.Contains(config, "bind :2222\n") {
 		t.Errorf("the proxy has the configuration:\n%s", config)
 	}

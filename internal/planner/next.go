@@ -159,6 +159,9 @@ func (r *round) reloads(op Operation) bool {
 	if op.Kind != Put || !a.Reloads || !exists || old.Text != a.Text {
 		return false
 	}
+	if a.Service == api.ServiceProxy { // one proxy never waits for the other
+		return true
+	}
 
 	return !r.nodes[old.Node].anyOperation(func(other Operation) bool {
 		return other.Assignment.Unit != a.Unit && kinds.ServiceOf(other.Assignment) == kinds.ServiceOf(a)

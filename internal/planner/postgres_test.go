@@ -99,7 +99,7 @@ func TestPostgresOnACloud(t *testing.T) {
 		t.Fatal(err)
 	}
 	for node, bind := range map[string]string{"worker-1": "bind :32000\n", "data-1": "bind 198.18.0.10:32000\n"} {
-		proxy := find(node, "services-proxy.service")
+		proxy := find(node, "database-proxy.service")
 		checkHAProxy(t, dir, proxy)
 		config := proxy.Files[0].Content
 		if !strings.Contains(config, bind) || strings.Count(config, ":32010 check port 32020") != 3 {

@@ -189,6 +189,7 @@ func TestPostgres(t *testing.T) {
 		s.prints(t, "100MB", "postgres", "connect", "shop", "-Atc", "SHOW shared_buffers")
 		s.recovered(t)
 	})
+	s.step(t, "a release disturbs no other service", s.releasesSpareNeighbours)
 	s.step(t, "a service keeps its connection when the endpoint moves", func(t *testing.T, _ *stack) {
 		client := s.start(t, "exec", "web", "--", "psql", "-c", "SELECT pg_sleep(1000)")
 		const sleeper = " FROM pg_stat_activity WHERE wait_event = 'PgSleep'"

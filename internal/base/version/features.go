@@ -38,5 +38,6 @@ const (
 	StickyAndCompress  Feature = "0.6.0"
 	StoppedRuns        Feature = "0.6.0" // commands in a stopped service
 
+	DatabaseProxy Feature = "0.7.0"
 	RedisHandover Feature = "0.7.0" // members of Redis servers hand over before they stop, and Redis limits its clients' buffers
 )

@@ -180,6 +180,7 @@ func deploymentNotice(configs []Config, replicas int) (Notice, string) {
 			switch touched := p.Op != diff.Added; {
 			case !touched, units.IsImage(p.Name): // downloaded while services run
 			case p.Kind == diff.File && strings.Contains(p.Name, units.ServicesProxyName): // it reloads them
+			case p.Kind == diff.File && strings.Contains(p.Name, units.DatabaseProxyName):
 			case strings.Contains(p.Name, units.RelayName): // it follows the services
 			case p.Kind == diff.Unit && p.Op != diff.Removed && api.IsPostgres(p.Name):
 				notice, because = NoticeReconnect, "PostgreSQL's members restart one at a time: commits pause for some seconds, and clients reconnect"

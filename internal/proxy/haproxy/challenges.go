@@ -1,8 +1,6 @@
 package haproxy
 
 import (
-	"path"
-
 	"devctl/api"
 )
 
@@ -11,8 +9,8 @@ const ChallengePath = "/.well-known/acme-challenge/"
 
 var (
 	// TokensFile has the patterns of Challenges.Tokens.
-	TokensFile    = path.Join(path.Dir(ServicesConfig), "challenge-tokens.acl")
-	challengeFile = path.Join(path.Dir(ServicesConfig), "challenge.txt")
+	TokensFile    = ServicesProxy.file("challenge-tokens.acl")
+	challengeFile = ServicesProxy.file("challenge.txt")
 )
 
 // Challenges are the challenges of an ACME server that the front answers. Others reach the services, which may order

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"encoding/json"
 	"flag"
 	"net/netip"
 	"os"
@@ -42,17 +43,17 @@ func TestServicesFiles(t *testing.T) {
 		30002: {"", []netip.AddrPort{netip.MustParseAddrPort("198.18.0.21:20005")}},
 	}})
 	want := []api.File{
-		{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate},
+		{Path: "/etc/devctl/services/services-proxy.service/endpoint.pem", Mode: 0o400, Content: api.EndpointCertificate},
 		{Path: "/etc/devctl/services/services-proxy.service/web-tls.pem", Mode: 0o400, Content: "${secret:own}"},
-		waitingScript,
+		ServicesProxy.waitingScript(),
 		answersScript,
 	}
-	if diff := cmp.Diff(want, files[1:]); diff != "" {
+	if diff := cmp.Diff(want, files[1:len(files)-1]); diff != "" {
 		t.Errorf("certificates (-want +got):\n%s", diff)
 	}
 	compare(t, "services.cfg", files[:1], api.File{Path: "/etc/devctl/services/services-proxy.service/haproxy.cfg", Mode: 0o444})
 	for own, want := range map[string][]string{"198.18.0.21:20000": {"198.18.0.22:20006", "198.18.0.22:20001"}, "198.18.0.21:20002": nil, "198.18.0.21:2000": nil} {
-		if got := Neighbours(files[0].Content, []string{own}); !slices.Equal(got, want) {
+		if got := routesIn(t, files).Neighbours([]string{own}); !slices.Equal(got, want) {
 			t.Errorf("the neighbours of %s are %q, want %q", own, got, want)
 		}
 	}
@@ -63,6 +64,15 @@ func TestServicesFiles(t *testing.T) {
 	if out, err := exec.Command(program.HAProxy(t), "-c", "-f", conf).CombinedOutput(); err != nil || strings.Contains(string(out), "WARNING") {
 		t.Errorf("haproxy (Debian package haproxy) refuses the configuration: %v\n%s", err, out)
 	}
+}
+
+// routesIn reads the routes among the files of a proxy, as a node does.
+func routesIn(t *testing.T, files []api.File) (routes Routes) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(files[len(files)-1].Content), &routes); err != nil {
+		t.Fatal(err)
+	}
+	return routes
 }
 
 // compare checks the only file, whose content is in a golden file.

@@ -3,7 +3,6 @@ package haproxy
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -48,13 +47,13 @@ type Gate struct {
 }
 
 var (
-	sitesFile        = path.Join(path.Dir(ServicesConfig), "sites.map")
-	certificatesFile = path.Join(path.Dir(ServicesConfig), "hosts.list")
+	sitesFile        = ServicesProxy.file("sites.map")
+	certificatesFile = ServicesProxy.file("hosts.list")
 )
 
 // hostFile returns the file with the certificate of a host, and its key.
 func hostFile(host string) string {
-	return path.Join(path.Dir(ServicesConfig), "host-"+strings.ReplaceAll(host, "*", "_")+".pem")
+	return ServicesProxy.file("host-" + strings.ReplaceAll(host, "*", "_") + ".pem")
 }
 
 // serverNames returns for which names clients get the certificate of a host. A wildcard excludes the other hosts,
@@ -86,6 +85,17 @@ func (f Front) files() []api.File {
 	}
 	out = append(out, api.File{Path: certificatesFile, Mode: 0o444, Content: list.String()}, api.File{Path: sitesFile, Mode: 0o444, Content: f.routes()})
 	return slices.Concat(out, f.Challenges.files(), f.errorPages(), f.Gate.Files)
+}
+
+// ports returns those at which visitors and their load balancer arrive.
+func (f Front) ports() (ports []int) {
+	if len(f.Sites) > 0 {
+		ports = []int{api.HTTPPort, api.HTTPSPort}
+	}
+	if len(f.External.Ranges) > 0 {
+		ports = append(ports, HealthPort)
+	}
+	return ports
 }
 
 func (f Front) hosts() (out []string) {
@@ -139,6 +149,7 @@ func (f Front) sections() string {
 		return ""
 	}
 	ownAnswers := f.External.probeRule() + f.Challenges.rule() + refuseLoop + f.redirects()
+
 	var b strings.Builder
 	fmt.Fprintf(&b, `
 # Version of the sites: %.12[1]s
@@ -163,6 +174,7 @@ backend _front.unknown
 `, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(), f.forwarded(),
 		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.External.connectionRules(), idleTimeout, setHost)
 	b.WriteString(f.versionsFrontend())
+
 	written := map[string]bool{}
 	for _, s := range f.served() {
 		if !written[s.backend()] {

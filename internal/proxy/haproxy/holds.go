@@ -4,8 +4,6 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
-	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,17 +31,11 @@ type Hold struct {
 	Until time.Time
 }
 
-// HoldsFile has the holds for the processes that start with a reload.
-var HoldsFile = path.Join(path.Dir(api.ServicesProxySocket), "holds")
-
 //go:embed waiting.lua
 var waitingText string
 
-var waitingScript = api.File{Path: path.Join(path.Dir(ServicesConfig), "waiting.lua"), Mode: 0o444, Content: waitingText}
-
-// loadWaiting returns the global settings for that script.
-func loadWaiting() string {
-	return "    setenv DEVCTL_HOLDS " + HoldsFile + "\n    lua-load " + waitingScript.Path + "\n"
+func (p Proxy) waitingScript() api.File {
+	return api.File{Path: p.file("waiting.lua"), Mode: 0o444, Content: waitingText}
 }
 
 // holdRule returns the rule that lets requests wait for some databases, if they match all conditions.
@@ -65,14 +57,15 @@ func (l Listener) holdRequests() string {
 		holdRule(All, l.Databases, " "+isCall)
 }
 
-// SetHolds replaces the holds of all processes, and stores them in a file. sock is the socket of the master process.
-func SetHolds(ctx context.Context, sock, file string, holds []Hold) error {
+// SetHolds replaces the holds of all processes, and stores them for later ones. sock is the socket of the master process.
+func SetHolds(ctx context.Context, sock string, holds []Hold) error {
 	text := strings.Join(lists.Map(holds, func(h Hold) string {
 		return fmt.Sprintf("%d:%s:%d", h.Port, h.Stage, h.Until.Unix())
 	}), ",")
-	if err := atomicfile.Write(file, []byte(text), 0o444); err != nil {
+	if err := atomicfile.Write(stateFile(sock, "holds"), []byte(text), 0o444); err != nil {
 		return fmt.Errorf("store the holds: %w", err)
 	}
+
 	all, err := allWorkers(ctx, sock)
 	if err != nil {
 		return fmt.Errorf("set the holds: %w", err)
@@ -82,35 +75,22 @@ func SetHolds(ctx context.Context, sock, file string, holds []Hold) error {
 		if err != nil {
 			return err
 		}
-		if !w.old && !strings.HasPrefix(answer, "Done.") { // an old one may have ended
+		holdsNothing := w.old || strings.HasPrefix(answer, "Unknown command") // it may have ended, or has no listeners
+		if !holdsNothing && !strings.HasPrefix(answer, "Done.") {
 			return fmt.Errorf("ask HAProxy to hold clients: it answered %.100q", answer)
 		}
 	}
 	return nil
 }
 
-// holdLine matches a rule of holdRule for visitors, with its ports.
-var holdLine = regexp.MustCompile(`(?m)^    http-request lua\.hold ` + string(Visitors) + ` (\S+)`)
-
-// usersOf returns the backends of the services that use the database with a port.
-func usersOf(config string, port int) (backends []string) {
-	for section := range strings.SplitSeq(config, "\n\n") {
-		found := holdLine.FindStringSubmatch(section)
-		if found != nil && slices.Contains(strings.Split(found[1], ","), strconv.Itoa(port)) {
-			name := strings.Fields(section)[1]
-			backends = append(backends, name, name+"-h2")
-		}
-	}
-	return backends
-}
-
-// HasRequests reports whether a service that uses the database with a port works on a request that is younger than maxAge.
-func HasRequests(ctx context.Context, sock, config string, port int, maxAge time.Duration) (bool, error) {
+// HasRequests reports whether one of the Users of a database works on a request that is younger than maxAge.
+func HasRequests(ctx context.Context, sock string, users []string, maxAge time.Duration) (bool, error) {
 	all, err := workers(ctx, sock)
 	if err != nil {
 		return false, err
 	}
-	users := usersOf(config, port)
-	runs := func(s session) bool { return s.hasServer() && s.age < maxAge && slices.Contains(users, s.backend) }
-	return hasSession(ctx, all, runs)
+	return hasSession(ctx, all, func(s session) bool {
+		isOf := func(user string) bool { return strings.HasPrefix(s.backend+".", user+".") || s.backend == user+"-h2" }
+		return s.hasServer() && s.age < maxAge && slices.ContainsFunc(users, isOf)
+	})
 }

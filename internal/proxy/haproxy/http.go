@@ -81,17 +81,19 @@ const isGRPC = `{ fc_http_major 2 } { req.hdr(content-type) -m reg '^application
 
 // requests returns the rest of a listener for HTTP, and its backend for HTTP/2.
 func (l Listener) requests() string {
-	name := fmt.Sprintf("%s-%d", l.Service, l.Port)
+	name := l.backend()
 	only := " if " + isGRPC
 	if l.HTTP2 {
 		only = ""
 	}
-	var b strings.Builder
 	servers := l.servers()
 	if l.Address != "" {
 		servers += passOn
 	}
+
+	var b strings.Builder
 	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded()+l.holdRequests(), name, only, servers)
+
 	fmt.Fprintf(&b, "\nbackend %s-h2\n    mode http\n    balance roundrobin\n    option http-no-delay\n    http-reuse never\n    default-server proto h2 max-reuse 0\n", name)
 	b.WriteString(tryTwice)
 	for line := range strings.Lines(servers) {

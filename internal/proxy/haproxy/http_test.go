@@ -242,8 +242,8 @@ func TestGRPC(t *testing.T) {
 
 func TestServersLeavePublishedPorts(t *testing.T) {
 	t.Parallel()
-	got := Servers{First: 30000, Last: 30009}.listener([]Listener{{Published: []int{80, 30005, 30000, 30006, 40000}}})
-	if want := "_servers\n    bind :30001-30004\n    bind :30007-30009\n    #"; !strings.Contains(got, want) {
+	got := Servers{First: 30000, Last: 30009, Published: []int{80, 30005, 30000, 30006, 40000}}.binds()
+	if want := "    bind :30001-30004\n    bind :30007-30009\n"; got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
 }

@@ -96,14 +96,16 @@ func write(t *testing.T, path, content string) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, script := range []api.File{answersScript, waitingScript, disconnectScript} {
+	for _, script := range []api.File{answersScript, ServicesProxy.waitingScript(), DatabaseProxy.waitingScript(), disconnectScript} {
 		if strings.Contains(content, script.Path) { // a configuration needs its scripts
 			own := filepath.Join(filepath.Dir(path), filepath.Base(script.Path))
 			write(t, own, script.Content)
 			content = strings.ReplaceAll(content, script.Path, own)
 		}
 	}
-	content = strings.ReplaceAll(content, HoldsFile, filepath.Join(filepath.Dir(path), "holds"))
+	for _, p := range []Proxy{ServicesProxy, DatabaseProxy} {
+		content = strings.ReplaceAll(content, "DEVCTL_STATE "+p.stateDir(), "DEVCTL_STATE "+filepath.Dir(path))
+	}
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +188,7 @@ func get(t *testing.T, path, user string) (int, string) {
 func listed(t *testing.T, sock string) (have []slot) {
 	t.Helper()
 	poll.Until(t, "HAProxy lists its servers", func() (err error) {
-		have, err = show(t.Context(), sock)
+		have, err = show(t.Context(), sock, showSlots)
 		return err
 	})
 	return have
@@ -332,7 +334,7 @@ func TestLive(t *testing.T) {
 	_ = haproxy.Wait()
 	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf)
 	poll.Until(t, "HAProxy is back", func() error {
-		_, err := show(t.Context(), sock)
+		_, err := show(t.Context(), sock, showSlots)
 		return err
 	})
 	reconcile(want)

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
 )
 
@@ -42,17 +42,29 @@ func (l Listener) primary() string {
 	if len(l.Instances) == 1 {
 		return longWait + hold + l.single()
 	}
-	checks := fmt.Sprintf("%s-%d%s", l.Service, l.Port, checksSuffix)
-	traffic := fmt.Sprintf(waitByVersion, checks) + hold + fmt.Sprintf(`    # A client waits unless exactly one is the primary. After a reload, all count as one until their first check.
+
+	checks := l.backend() + checksSuffix
+	self := cmp.Or(l.Address, "127.0.0.1")
+	traffic := fmt.Sprintf(waitByVersion, checks) + hold + fmt.Sprintf(toPrimary, checks, again)
+	traffic += serverLine(again, self, l.Port, "backup") + successorLine(self, l.Port)
+
+	asks := "\nbackend " + checks + askForPrimary
+	for _, m := range l.members() {
+		traffic += serverLine(m.Name, m.Addr, m.Port, "track "+checks+"/"+m.Name)
+		asks += serverLine(m.Name, m.Addr, m.Port, l.checkOf(m))
+	}
+	return traffic + asks
+}
+
+const toPrimary = `    # A client waits unless exactly one is the primary.
     tcp-request content lua.await-primary %[1]s
     tcp-request content reject if !{ nbsrv(%[1]s) eq 1 } !{ stopping }
     use-server %[2]s if { stopping }
     timeout connect 500ms
     retries 60
-`, checks, again)
-	self := cmp.Or(l.Address, "127.0.0.1")
-	traffic += serverLine(again, self, l.Port, "backup") + successorLine(self, l.Port)
-	asks := "\nbackend " + checks + `
+`
+
+const askForPrimary = `
     option httpchk GET /primary
     # The status only says who has the lock. It comes last, because a member logs an error unless it can send its whole answer.
     http-check expect string '"state": "running"'
@@ -62,61 +74,57 @@ func (l Listener) primary() string {
     timeout connect 1500ms
     timeout check 3s
 `
-	// Replicas count as down, so downinter sets both the idle load and how soon a new primary is found.
-	check := fmt.Sprintf("check port %d inter 1500ms downinter 1s fall 2", l.PrimaryPort)
-	add := func(name string, i Instance, options ...string) {
-		traffic += serverLine(name, i.Addr, i.Port, "track "+checks+"/"+name)
-		asks += serverLine(name, i.Addr, i.Port, options...)
-	}
+
+// members returns the checked servers. While a stack changes to TLS, each instance has one with it, and one without.
+func (l Listener) members() (members []Instance) {
 	for _, i := range l.Instances {
-		if !l.Transport.ClientsTLS() {
-			add(i.Name, i, check)
-			continue
-		}
-		add(i.Name, i, check, "check-ssl", i.verify())
-		if l.Transport != api.TransportTLS {
-			add(i.Name+plainSuffix, i, check)
+		members = append(members, i)
+		if l.Transport.ClientsTLS() && l.Transport != api.TransportTLS {
+			i.Name += plainSuffix
+			members = append(members, i)
 		}
 	}
-	return traffic + asks
+	return members
+}
+
+// checkOf returns the options of a member's check. Replicas count as down, so downinter sets both the idle load and how
+// soon a new primary is found.
+func (l Listener) checkOf(member Instance) string {
+	check := fmt.Sprintf("check port %d inter 1500ms downinter 1s fall 2", l.PrimaryPort)
+	if l.Transport.ClientsTLS() && !strings.HasSuffix(member.Name, plainSuffix) {
+		check += " check-ssl " + member.verify(l.proxy)
+	}
+	return check
 }
 
 // Database is a listener with a PrimaryPort.
 type Database struct {
-	Port    int
-	backend string
-	members []string // names of its checked servers; none if it has only one instance
+	Port    int      `json:"port"`
+	Backend string   `json:"backend"`
+	Members []string `json:"members,omitempty"` // names of its checked servers; none if it has only one instance
 }
 
-// databaseLine matches the start of such a listener, with its name and its port.
-var databaseLine = regexp.MustCompile(`(?m)^listen (\S+-(\d+))\n(?:    .*\n)*?    tcp-request content lua\.hold .*\n(?:    .*\n)*`)
-
-var trackingLine = regexp.MustCompile(`(?m)^    server (\S+) \S+ track `)
-
-// Databases returns those in a configuration from ServicesFiles.
-func Databases(config string) (all []Database) {
-	for _, found := range databaseLine.FindAllStringSubmatch(config, -1) {
-		db := Database{backend: found[1]}
-		db.Port, _ = strconv.Atoi(found[2]) // these are digits
-		for _, server := range trackingLine.FindAllStringSubmatch(found[0], -1) {
-			db.members = append(db.members, server[1])
-		}
-		all = append(all, db)
+func (l Listener) database() Database {
+	db := Database{Port: l.Port, Backend: l.backend()}
+	if len(l.Instances) > 1 {
+		db.Members = lists.Map(l.members(), func(m Instance) string { return m.Name })
 	}
-	return all
+	return db
 }
 
 func memberOf(server string) string { return strings.TrimSuffix(server, plainSuffix) }
 
 // Primary returns the name of the only instance that has passed its check, or "". sock is the socket of the master process.
 func (db Database) Primary(ctx context.Context, sock string) (string, error) {
-	if len(db.members) == 0 {
+	if len(db.Members) == 0 {
 		return "", nil
 	}
-	rows, err := askStats(ctx, sock, db.backend+checksSuffix+" 4 -1")
+
+	rows, err := askStats(ctx, sock, db.Backend+checksSuffix+" 4 -1")
 	if err != nil {
 		return "", err
 	}
+
 	up := lists.Filter(rows, func(row statRow) bool { return strings.HasPrefix(row.text("status"), "UP") })
 	if len(up) != 1 || !strings.HasSuffix(up[0].text("check_status"), "L7OK") {
 		return "", nil
@@ -124,43 +132,56 @@ func (db Database) Primary(ctx context.Context, sock string) (string, error) {
 	return memberOf(up[0].text("svname")), nil
 }
 
-// Prefer sends new clients to an instance at once. Its checks continue.
-func (db Database) Prefer(ctx context.Context, sock, primary string) error {
-	if !slices.Contains(db.members, primary) {
+// Remember stores the primary, or "", for the process that the next reload starts.
+func (db Database) Remember(sock, primary string) error {
+	file := stateFile(sock, db.Backend+checksSuffix)
+	if known, _ := os.ReadFile(file); string(known) == primary { // without the file, none is known
 		return nil
 	}
-	var line strings.Builder
-	for _, server := range db.members {
-		if memberOf(server) != primary {
-			fmt.Fprintf(&line, "@1 set server %s%s/%s health down;", db.backend, checksSuffix, server)
-		}
+	if err := atomicfile.Write(file, []byte(primary), 0o444); err != nil {
+		return fmt.Errorf("store the primary: %w", err)
 	}
-	fmt.Fprintf(&line, "@1 set server %s%s/%s health up;quit", db.backend, checksSuffix, primary)
-	_, err := ask(ctx, sock, line.String())
-	return err
+	return nil
+}
+
+// Prefer sends new clients to an instance at once. Its checks continue.
+func (db Database) Prefer(ctx context.Context, sock, primary string) error {
+	if !slices.Contains(db.Members, primary) {
+		return nil
+	}
+
+	const command = "@1 set server %s" + checksSuffix + "/%s health %s;"
+	var line string
+	for _, server := range db.others(primary) {
+		line += fmt.Sprintf(command, db.Backend, server, "down")
+	}
+	line += fmt.Sprintf(command, db.Backend, primary, "up")
+
+	notStored := db.Remember(sock, primary)
+	_, err := ask(ctx, sock, line+"quit")
+	return errors.Join(notStored, err)
+}
+
+func (db Database) others(primary string) []string {
+	return lists.Filter(db.Members, func(server string) bool { return memberOf(server) != primary })
 }
 
 // FollowPrimary closes the connections to all other instances, also in old processes. Those to a lost machine would
-// stay silent, and a primary that is cut off still answers reads.
-func (db Database) FollowPrimary(ctx context.Context, sock, primary string) error {
-	all, err := workers(ctx, sock)
+// stay silent, and a primary that is cut off still answers reads. former is as in Lead.
+func (db Database) FollowPrimary(ctx context.Context, sock, primary string, former ...string) error {
+	all, err := allWorkers(ctx, sock)
 	if err != nil {
 		return err
 	}
-	old := lists.Filter(all, func(w worker) bool { return w.old })
-	if len(old) == len(all) {
-		return errors.New("HAProxy is reloading")
-	}
-
-	former := lists.Filter(db.members, func(server string) bool { return memberOf(server) != primary })
-	if err := disconnectServers(ctx, all[0], db.backend, former); err != nil {
+	if err := disconnectServers(ctx, all[0], db.Backend, db.others(primary)); err != nil {
 		return err
 	}
 
 	// Old processes refuse commands for whole servers, and may have members that the configuration no longer has.
+	old := slices.Concat(all[1:], formerWorkers(ctx, former))
 	stays := []string{primary, again, successor}
 	_, err = disconnect(ctx, old, func(s session) bool {
-		return s.backend == db.backend && s.connected && !slices.Contains(stays, memberOf(s.server))
+		return s.backend == db.Backend && s.connected && !slices.Contains(stays, memberOf(s.server))
 	})
 	return err
 }

@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -30,10 +31,11 @@ func Reconcile(ctx context.Context, sock string, want []netip.AddrPort, unsure .
 	if err != nil {
 		return api.LoadBalancer{}, err
 	}
-	have, err := show(ctx, sock)
+	have, err := show(ctx, sock, showSlots)
 	if err != nil {
 		return api.LoadBalancer{}, err
 	}
+
 	changes, err := plan(have, want, unsure...)
 	if err != nil {
 		return api.LoadBalancer{}, err
@@ -43,8 +45,9 @@ func Reconcile(ctx context.Context, sock string, want []netip.AddrPort, unsure .
 			return api.LoadBalancer{}, err
 		}
 	}
+
 	if len(changes) > 0 {
-		if have, err = show(ctx, sock); err != nil {
+		if have, err = show(ctx, sock, showSlots); err != nil {
 			return api.LoadBalancer{}, err
 		}
 	}
@@ -79,6 +82,7 @@ func plan(have []slot, want []netip.AddrPort, unsure ...netip.AddrPort) ([]chang
 	if len(missing) > len(have) {
 		return nil, fmt.Errorf("fill HAProxy backend %q: %d servers for %d slots", backend, len(missing), len(have))
 	}
+
 	var (
 		changes []change
 		empty   []string
@@ -87,6 +91,7 @@ func plan(have []slot, want []netip.AddrPort, unsure ...netip.AddrPort) ([]chang
 	move := func(name string, to netip.AddrPort) {
 		changes = append(changes, change{slot: name, words: fmt.Sprintf("addr %s port %d", to.Addr(), to.Port()), expects: "changed"})
 	}
+
 	for _, s := range have {
 		if i := slices.Index(missing, s.server); i >= 0 && !misplaced(s, have) {
 			missing = slices.Delete(missing, i, i+1) // a second slot with this address is emptied
@@ -103,6 +108,7 @@ func plan(have []slot, want []netip.AddrPort, unsure ...netip.AddrPort) ([]chang
 		}
 		empty = append(empty, s.name)
 	}
+
 	for _, server := range missing {
 		own := slices.IndexFunc(empty, func(name string) bool { return shardOf(name) == int(server.Port()) })
 		name := empty[max(own, 0)] // more than two servers of a shard get the slots of others
@@ -140,9 +146,11 @@ func up(have []slot, want []netip.AddrPort) int {
 	return count
 }
 
-// show returns the slots, in the order of the configuration.
-func show(ctx context.Context, sock string) ([]slot, error) {
-	text, err := ask(ctx, sock, "show servers state "+backend)
+const showSlots = "show servers state " + backend
+
+// show returns the slots that a command lists, in the order of the configuration.
+func show(ctx context.Context, sock, command string) ([]slot, error) {
+	text, err := ask(ctx, sock, command)
 	if err != nil {
 		return nil, err
 	}
@@ -162,34 +170,29 @@ func parseSlots(text string) ([]slot, error) {
 	if strings.TrimSpace(version) != "1" || len(columns) == 0 {
 		return nil, fmt.Errorf("unexpected answer %.100q", text)
 	}
+
 	var slots []slot
 	for line := range strings.Lines(rest) {
-		fields := strings.Fields(line)
-		if len(fields) == 0 {
-			continue
-		}
-		column := func(name string) string {
-			if i := slices.Index(columns, name); i >= 0 && i < len(fields) {
-				return fields[i]
-			}
-			return ""
-		}
-		server, err1 := netip.ParseAddrPort(column("srv_addr") + ":" + column("srv_port"))
-		admin, err2 := strconv.Atoi(column("srv_admin_state"))
-		operational, err3 := strconv.Atoi(column("srv_op_state"))
-		if err1 != nil || err2 != nil || err3 != nil || column("srv_name") == "" {
+		s, err := statRow{columns, strings.Fields(line)}.slot()
+		if err != nil {
 			return nil, fmt.Errorf("unexpected line %.100q", line)
 		}
-		const (
-			configured = 0x04 // "disabled" in the configuration, which is not the current state
-			running    = 2
-		)
-		slots = append(slots, slot{
-			server: server, name: column("srv_name"),
-			ready: admin&^configured == 0, up: operational == running,
-		})
+		slots = append(slots, s)
 	}
 	return slots, nil
+}
+
+func (r statRow) slot() (slot, error) {
+	const (
+		configured = 0x04 // "disabled" in the configuration, which is not the current state
+		running    = 2
+	)
+	server, errServer := netip.ParseAddrPort(r.text("srv_addr") + ":" + r.text("srv_port"))
+	admin, errAdmin := strconv.Atoi(r.text("srv_admin_state"))
+	operational, errOperational := strconv.Atoi(r.text("srv_op_state"))
+
+	s := slot{server: server, name: r.text("srv_name"), ready: admin&^configured == 0, up: operational == running}
+	return s, errors.Join(errServer, errAdmin, errOperational)
 }
 
 // set sends one change and checks HAProxy's answer.
@@ -219,6 +222,7 @@ func askWithin(ctx context.Context, timeout time.Duration, sock, line string) (s
 		return "", fmt.Errorf("connect to HAProxy's runtime API: %w", err)
 	}
 	defer conn.Close()
+
 	deadline, _ := ctx.Deadline()
 	if err := conn.SetDeadline(deadline); err != nil {
 		return "", fmt.Errorf("ask HAProxy to %s: %w", line, err)
@@ -226,6 +230,7 @@ func askWithin(ctx context.Context, timeout time.Duration, sock, line string) (s
 	if _, err := io.WriteString(conn, line+"\n"); err != nil {
 		return "", fmt.Errorf("ask HAProxy to %s: %w", line, err)
 	}
+
 	answer, err := io.ReadAll(conn)
 	if err != nil {
 		return "", fmt.Errorf("ask HAProxy to %s: %w", line, err)
@@ -233,11 +238,11 @@ func askWithin(ctx context.Context, timeout time.Duration, sock, line string) (s
 	return string(answer), nil
 }
 
-// The probes of a load balancer, and of the HAProxy in front of the services. The master of that one passes the question on.
-var (
-	Probe         = liveness.Ask("unix", Socket, "show info\n")
-	ServicesProbe = liveness.Ask("unix", api.ServicesProxySocket, "@1 show info;quit\n")
-)
+// Probe is that of a load balancer.
+var Probe = liveness.Ask("unix", Socket, "show info\n")
+
+// Probe returns that of the proxy. Its master passes the question on.
+func (p Proxy) Probe() liveness.Probe { return liveness.Ask("unix", p.Socket(), "@1 show info;quit\n") }
 
 // serveTimeout is how long a load balancer may take to answer a check. On a busy machine, one that works may need seconds.
 const serveTimeout = 5 * time.Second

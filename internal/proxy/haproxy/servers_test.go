@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -43,12 +44,15 @@ func TestLead(t *testing.T) {
 	t.Parallel()
 	const port = 17060
 	one, two, neighbour := greeter(t), greeter(t), greeter(t)
-	config := func(r Route) string {
-		return ServicesFiles(nil, Servers{First: port, Last: port + 1, Routes: map[int]Route{port: r, port + 1: {Copies: []netip.AddrPort{neighbour}}}})[0].Content
+	files := func(r Route) []api.File {
+		return DatabaseFiles(nil, Servers{First: port, Last: port + 1, Routes: map[int]Route{port: r, port + 1: {Copies: []netip.AddrPort{neighbour}}}})
 	}
+	config := func(r Route) string { return files(r)[0].Content }
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, config(Route{}))
 	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
+
+	poll.Until(t, "a proxy without the script ignores holds", func() error { return SetHolds(t.Context(), sock, nil) })
 
 	both := Route{"cache", []netip.AddrPort{one, two}}
 	var last net.Conn
@@ -69,7 +73,7 @@ func TestLead(t *testing.T) {
 			t.Errorf("%s needs a reload", step.name)
 		}
 		poll.Until(t, step.name, func() error {
-			return Lead(t.Context(), sock, Routes(config(step.route)), map[string]string{"cache": step.primary})
+			return Lead(t.Context(), sock, routesIn(t, files(step.route)).Slots, map[string]string{"cache": step.primary})
 		})
 		if last != nil && reached != step.want {
 			if _, err := io.ReadAll(last); errors.Is(err, os.ErrDeadlineExceeded) {
@@ -96,7 +100,7 @@ func TestFailoverAfterAReload(t *testing.T) {
 	const port = 17064
 	one, two, neighbour := greeter(t), greeter(t), greeter(t)
 	routes := map[int]Route{port: {"cache", []netip.AddrPort{one, two}}, port + 1: {Copies: []netip.AddrPort{neighbour}}}
-	config := ServicesFiles(nil, Servers{First: port, Last: port + 1, Routes: routes})[0].Content
+	config := DatabaseFiles(nil, Servers{First: port, Last: port + 1, Routes: routes})[0].Content
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, config)
 	proxy := program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
@@ -140,7 +144,7 @@ func TestFailoverAfterAReload(t *testing.T) {
 	})
 	poll.Until(t, "a failover leaves only the neighbour's client", func() error {
 		one, two = two, one // another reload may have interrupted the last one
-		_ = Lead(t.Context(), sock, Routes(config), map[string]string{"cache": one.String()})
+		_ = Lead(t.Context(), sock, routes, map[string]string{"cache": one.String()})
 		return oldClients(fmt.Sprint(port + 1))
 	})
 	if _, err := io.ReadAll(client); errors.Is(err, os.ErrDeadlineExceeded) {

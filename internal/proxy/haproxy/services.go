@@ -2,18 +2,11 @@ package haproxy
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path"
-	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"devctl/api"
-	"devctl/internal/base/backoff"
 )
 
 // Listener is a port of a service, with the instances that serve it.
@@ -38,6 +31,7 @@ type Listener struct {
 	// Databases are the ports of those that the service uses. Its requests wait while one of them is held.
 	Databases []int
 
+	proxy      Proxy
 	rareChecks bool // see manyChecks
 }
 
@@ -75,12 +69,14 @@ func (l Listener) servers() string {
 	if len(l.Instances) == 1 {
 		return l.single()
 	}
+
 	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
 	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
 	check := checkConnections
 	if l.rareChecks {
 		check += " inter 30s"
 	}
+
 	for _, i := range l.Instances {
 		text += serverLine(i.Name, i.Addr, i.checkedPort(), check)
 		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
@@ -126,38 +122,79 @@ func countChecks(listeners []Listener) (count int) {
 
 // CertificateFile returns the file with the certificate of a service's published ports, and its key.
 func CertificateFile(service string) string {
-	return path.Join(path.Dir(ServicesConfig), service+"-tls.pem")
+	return ServicesProxy.file(service + "-tls.pem")
 }
 
-// servicesCertificate is the file with the certificate for clients and its key.
-const servicesCertificate = api.ServicesDir + "/services-proxy.service/endpoint.pem"
+// endpointCertificate is the file with the certificate for the clients of Redis servers, and its key.
+func (p Proxy) endpointCertificate() api.File {
+	return api.File{Path: p.file("endpoint.pem"), Mode: 0o400, Content: api.EndpointCertificate}
+}
 
-// ServicesFiles returns the configuration of the HAProxy in front of the services from Compose files. It is a separate
-// process, so a mistake in a service cannot affect the clients of Redis.
+// ServicesFiles returns the files of a ServicesProxy without a front. Its configuration is the first.
 func ServicesFiles(listeners []Listener, servers Servers) []api.File {
 	return Front{}.ServicesFiles(listeners, servers)
 }
 
 // ServicesFiles is the function of this name for a proxy with a front.
 func (f Front) ServicesFiles(listeners []Listener, servers Servers) []api.File {
-	global := httpLimits(listeners, f)
-	var scripts []api.File
+	return ServicesProxy.files(f, listeners, servers)
+}
+
+// DatabaseFiles is ServicesFiles for the DatabaseProxy.
+func DatabaseFiles(listeners []Listener, servers Servers) []api.File {
+	return DatabaseProxy.files(Front{}, listeners, servers)
+}
+
+func (p Proxy) files(f Front, listeners []Listener, servers Servers) []api.File {
+	var certificates []api.File
+	if servers.TLS != "" {
+		certificates = append(certificates, p.endpointCertificate())
+	}
+
+	rareChecks := countChecks(listeners) > manyChecks
+	var sections strings.Builder
+	for _, l := range listeners {
+		l.proxy = p
+		l.rareChecks = rareChecks
+		sections.WriteString(l.section())
+		if l.Certificate != "" && !slices.Contains(certificates, l.certificateFile()) {
+			certificates = append(certificates, l.certificateFile())
+		}
+	}
+	sections.WriteString(f.sections() + f.External.sections() + servers.listener(p))
+
+	scripts := p.scripts(f, listeners)
+	global := httpLimits(listeners, f) + spreadChecks(rareChecks) + "    setenv DEVCTL_STATE " + p.stateDir() + "\n"
+	for _, script := range scripts {
+		global += "    lua-load " + script.Path + "\n"
+	}
+
+	config := withID(fmt.Sprintf(preamble, UID, GID, global) + sections.String())
+	config += servers.slots() // they change without a reload
+	main := api.File{Path: p.Config(), Mode: 0o444, Content: config}
+	routes := routesOf(f, listeners, servers).file(p)
+	return slices.Concat([]api.File{main}, certificates, f.files(), p.authorities(config), scripts, []api.File{routes})
+}
+
+func (p Proxy) scripts(f Front, listeners []Listener) (scripts []api.File) {
 	if len(f.Sites)+len(listeners) > 0 {
-		global += loadWaiting()
-		scripts = append(scripts, waitingScript)
+		scripts = append(scripts, p.waitingScript())
 	}
 	if len(f.Sites) > 0 || slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP }) {
-		global += "    lua-load " + answersScript.Path + "\n"
 		scripts = append(scripts, answersScript)
 	}
-	rareChecks := countChecks(listeners) > manyChecks
-	spread := "50ms" // a reload forgets which instances are down, so the first checks must not wait
-	if rareChecks {
-		spread = "1s"
+	return scripts
+}
+
+// spreadChecks starts the first checks soon, because a reload forgets which instances are down.
+func spreadChecks(rare bool) string {
+	if rare {
+		return "    max-spread-checks 1s\n"
 	}
-	global += "    max-spread-checks " + spread + "\n"
-	var b strings.Builder
-	fmt.Fprintf(&b, `# HAProxy in front of the services from Compose files. Rendered by devctl.
+	return "    max-spread-checks 50ms\n"
+}
+
+const preamble = `# HAProxy in front of services or databases. Rendered by devctl.
 global
     uid %[1]d
     gid %[2]d
@@ -190,154 +227,43 @@ defaults
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
     default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
-`, UID, GID, global)
-	var certificates []api.File
-	if servers.TLS != "" {
-		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
-	}
-	for _, l := range listeners {
-		l.rareChecks = rareChecks
-		fmt.Fprintf(&b, "\nlisten %s-%d\n", l.Service, l.Port)
-		switch {
-		case l.Last > 0:
-			fmt.Fprintf(&b, "    bind %s:%d-%d\n    balance roundrobin\n", l.Address, l.Port, l.Last)
-			for _, i := range l.Instances {
-				b.WriteString(serverLine(i.Name, i.Addr, 0))
-			}
-			continue
-		case l.Address != "":
-			fmt.Fprintf(&b, "    bind %s:%d\n", l.Address, l.Port)
-		}
-		own := ""
-		if l.Certificate != "" {
-			file := api.File{Path: CertificateFile(l.Service), Mode: 0o400, Content: l.Certificate}
-			own = " ssl crt " + file.Path + " alpn " + l.protocols()
-			if !slices.Contains(certificates, file) {
-				certificates = append(certificates, file)
-			}
-		}
-		for _, port := range l.Published {
-			fmt.Fprintf(&b, "    bind :%d%s\n", port, own)
-		}
-		b.WriteString("    balance roundrobin\n")
-		if l.HTTP {
-			b.WriteString(l.requests())
-		} else {
-			b.WriteString(l.servers())
-		}
-	}
-	config := withID(b.String()+f.sections()+f.External.sections()+servers.listener(listeners)) + servers.slots() // the slots change without a reload
-	main := api.File{Path: ServicesConfig, Mode: 0o444, Content: config}
-	return slices.Concat([]api.File{main}, certificates, f.files(), authorities(config), scripts)
+`
+
+func (l Listener) backend() string { return fmt.Sprintf("%s-%d", l.Service, l.Port) }
+
+func (l Listener) certificateFile() api.File {
+	return api.File{Path: CertificateFile(l.Service), Mode: 0o400, Content: l.Certificate}
 }
 
-// published matches the line of a published port.
-var published = regexp.MustCompile(`(?m)^    bind :(\d+)( |$)`)
-
-// Published returns the published ports in a configuration from ServicesFiles.
-func Published(config string) (ports []string) {
-	for _, found := range published.FindAllStringSubmatch(config, -1) {
-		ports = append(ports, found[1])
+// section returns the listener's part of the configuration.
+func (l Listener) section() string {
+	text := "\nlisten " + l.backend() + "\n" + l.binds() + "    balance roundrobin\n"
+	switch {
+	case l.Last > 0:
+		for _, i := range l.Instances {
+			text += serverLine(i.Name, i.Addr, 0)
+		}
+		return text
+	case l.HTTP:
+		return text + l.requests()
 	}
-	return ports
+	return text + l.servers()
 }
 
-// serverAddress matches the line of a server, with its name and its address.
-var serverAddress = regexp.MustCompile(`(?m)^    server (\S+) (\S+)`)
+func (l Listener) binds() (text string) {
+	if l.Last > 0 {
+		return fmt.Sprintf("    bind %s:%d-%d\n", l.Address, l.Port, l.Last)
+	}
+	if l.Address != "" {
+		text = fmt.Sprintf("    bind %s:%d\n", l.Address, l.Port)
+	}
 
-// Neighbours returns the other addresses (host:port) that share their clients with one of these, in a configuration from ServicesFiles.
-func Neighbours(config string, own []string) (out []string) {
-	isOwn := func(address string) bool { return slices.Contains(own, address) }
-	for listener := range strings.SplitSeq(config, "\n\n") {
-		var all []string
-		for _, found := range serverAddress.FindAllStringSubmatch(listener, -1) {
-			if found[1] != successor {
-				all = append(all, found[2])
-			}
-		}
-		if strings.HasPrefix(listener, "listen ") && slices.ContainsFunc(all, isOwn) {
-			out = append(out, slices.DeleteFunc(all, isOwn)...)
-		}
+	encryption := ""
+	if l.Certificate != "" {
+		encryption = " ssl crt " + l.certificateFile().Path + " alpn " + l.protocols()
 	}
-	return slices.Compact(out)
-}
-
-// HTTPPorts returns the ports at an address to which a configuration from ServicesFiles sends HTTP requests.
-func HTTPPorts(config, address string) (ports []string) {
-	for section := range strings.SplitSeq(config, "\n\n") {
-		if !strings.Contains(section, "\n    mode http\n") {
-			continue
-		}
-		for _, found := range serverAddress.FindAllStringSubmatch(section, -1) {
-			if port, here := strings.CutPrefix(found[2], address+":"); here {
-				ports = append(ports, port)
-			}
-		}
+	for _, port := range l.Published {
+		text += fmt.Sprintf("    bind :%d%s\n", port, encryption)
 	}
-	slices.Sort(ports)
-	return slices.Compact(ports)
-}
-
-// ServicesConfig is the configuration of the HAProxy in front of the services.
-const ServicesConfig = api.ServicesDir + "/services-proxy.service/haproxy.cfg"
-
-// drainTime is how long requests of the old configuration may take before they no longer hold up a change.
-const drainTime = 3 * time.Second
-
-// Loaded waits until the HAProxy in front of the services works with its latest configuration, and only with this one. After a
-// reload, this takes a moment: the old workers still lead to instances that are about to end.
-func Loaded(ctx context.Context) error {
-	text, err := os.ReadFile(ServicesConfig)
-	if err != nil {
-		return err
-	}
-	return loaded(ctx, api.ServicesProxySocket, string(text))
-}
-
-// loaded does the work of Loaded. sock is the socket of HAProxy's master process.
-func loaded(ctx context.Context, sock, config string) error {
-	want := ConfigID(config)
-	var since time.Time // the old workers accept no connections
-	for {
-		busy, err := switched(ctx, sock, want)
-		switch {
-		case err == nil && since.IsZero():
-			since = time.Now()
-		case err != nil:
-			since = time.Time{}
-		}
-		if err == nil && (!busy || time.Since(since) > drainTime) {
-			return nil
-		}
-		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
-			return errors.Join(fmt.Errorf("HAProxy has not loaded its new configuration: %w", context.Cause(ctx)), err)
-		}
-	}
-}
-
-// switched returns an error unless only a worker with the wanted configuration accepts connections. busy means that an old one
-// still has connections.
-func switched(ctx context.Context, sock, want string) (busy bool, err error) {
-	info, err := ask(ctx, sock, "@1 show info;quit")
-	if err != nil {
-		return false, err
-	}
-	if loadedID(info) != want {
-		return false, errors.New("its worker has another configuration")
-	}
-	old, err := oldWorkers(ctx, sock)
-	if err != nil {
-		return false, err
-	}
-	for _, w := range old {
-		info, err := w.ask(ctx, "show info")
-		switch {
-		case err != nil || !strings.Contains(info, "\nStopping: "): // it has ended
-		case !strings.Contains(info, "\nStopping: 1\n"):
-			return false, fmt.Errorf("the old worker %s still accepts connections", w.pid)
-		case !strings.Contains(info, "\nCurrConns: 0\n"):
-			busy = true
-		}
-	}
-	return busy, nil
+	return text
 }

@@ -67,7 +67,7 @@ func TestFailoverWhileClientsConnect(t *testing.T) {
 			old := netip.MustParseAddrPort(program.FreeAddress(t, program.Loopback()+".1"))
 			next := greeter(t)
 			routes := map[int]Route{tt.port: {"cache", []netip.AddrPort{old, next}}}
-			config := ServicesFiles(nil, Servers{First: tt.port, Last: tt.port, Routes: routes})[0].Content
+			config := DatabaseFiles(nil, Servers{First: tt.port, Last: tt.port, Routes: routes})[0].Content
 			conf := filepath.Join(t.TempDir(), "haproxy.cfg")
 			sock := filepath.Join(t.TempDir(), "master")
 			write(t, conf, config)
@@ -76,7 +76,7 @@ func TestFailoverWhileClientsConnect(t *testing.T) {
 			var clients []net.Conn
 			awaitConnecting(t, sock, func() { clients = append(clients, connectAndSend(t, fmt.Sprint("127.0.0.1:", tt.port))) })
 			poll.Until(t, "the failover", func() error {
-				return Lead(t.Context(), sock, Routes(config), map[string]string{"cache": next.String()})
+				return Lead(t.Context(), sock, routes, map[string]string{"cache": next.String()})
 			})
 			if tt.returns { // and never responds, so only the proxy can end these connections
 				l, err := net.Listen("tcp", old.String())
@@ -97,7 +97,7 @@ func TestCloseSparesANewSession(t *testing.T) {
 	routes := map[int]Route{port: {Copies: []netip.AddrPort{greeter(t)}}}
 	conf := filepath.Join(t.TempDir(), "haproxy.cfg")
 	sock := filepath.Join(t.TempDir(), "master")
-	write(t, conf, ServicesFiles(nil, Servers{First: port, Last: port, Routes: routes})[0].Content)
+	write(t, conf, DatabaseFiles(nil, Servers{First: port, Last: port, Routes: routes})[0].Content)
 	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 	client := connectAndSend(t, fmt.Sprint("127.0.0.1:", port))
 

@@ -31,9 +31,6 @@ type SiteServer struct {
 	Failures int // answers with a status of 5xx
 }
 
-// HasSites reports whether a configuration from ServicesFiles has sites.
-func HasSites(config string) bool { return strings.Contains(config, "\nbackend _front.") }
-
 // AskSiteStats asks the HAProxy in front of the services. sock is the socket of its master process.
 func AskSiteStats(ctx context.Context, sock string) (SiteStats, error) {
 	rows, err := askStats(ctx, sock, "-1 6 -1 no-maint") // backends and servers

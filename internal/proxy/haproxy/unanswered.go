@@ -2,7 +2,6 @@ package haproxy
 
 import (
 	_ "embed"
-	"path"
 
 	"devctl/api"
 )
@@ -39,7 +38,7 @@ var answersText string
 
 // answersScript defines the actions that run before HAProxy has read an answer. No built-in action works at that stage.
 var answersScript = api.File{
-	Path:    path.Join(path.Dir(ServicesConfig), "answers.lua"),
+	Path:    ServicesProxy.file("answers.lua"),
 	Mode:    0o444,
 	Content: answersText,
 }

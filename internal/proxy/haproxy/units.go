@@ -35,18 +35,11 @@ const PauseTable = "inet devctl_pause"
 // makes all addresses in ServiceNetwork lead to itself, and also the endpoint's address if this is not in the stack's network.
 // Its haproxy.cfg is in api.ServicesDir. After a reload, open connections continue.
 func ServicesUnit(image, endpoint string) units.Unit {
-	own := "ip route replace local " + units.ServiceNetwork + " dev lo"
-	if endpoint != "" {
-		own += " && ip route replace local " + endpoint + " dev lo"
-	}
-	sockets := path.Dir(api.ServicesProxySocket)
-	s := container(units.ServicesProxyName, image, sockets)
+	s := ServicesProxy.container(image, "loaded")
 	s.Description = "HAProxy in front of the stack's own services"
-	s.Directory = strings.TrimPrefix(sockets, "/run/")
-	s.Start = append(s.Start, "-S", api.ServicesProxySocket+",mode,600")
 	s.Before = []string{units.ServicesReachable}
-	// HAProxy ignores the signal while it starts. If it rejects the file, the old configuration stays, and the loop waits for a better one.
-	s.Reload = units.Command{"/bin/sh", "-c", "'until " + s.Reload.String() + " && " + api.Daemon + " loaded; do sleep 1; done'"}
+
+	own := "ip route replace local " + units.ServiceNetwork + " dev lo" + ownEndpoint(endpoint)
 	returns := " && rm -f " + stateFile(api.ServicesProxySocket, leavingMap)
 	// While no container runs, podman's bridge and its route do not exist. Without the second route, packets for a
 	// container that has just ended would leave the node.
@@ -54,9 +47,41 @@ func ServicesUnit(image, endpoint string) units.Unit {
 	// The bridge has the hardware address of one of its containers. When this one ends, the address changes, and the others
 	// would send to the old one for half a minute. With arp_notify, the kernel tells them.
 	s.StartPre = units.Command{"/bin/sh", "-c", "'echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + units.ContainerNetwork + " metric 4096" + returns + "'"}
+
 	s.Admit = units.Command{"/usr/sbin/nft", "'table " + PauseTable + "; delete table " + PauseTable + "'"}
 	s = s.Yielding(units.Command{api.Daemon, "pause"}, units.LeaveTime+units.PauseTime)
 	return s.Unit(units.ServicesProxyName)
+}
+
+// DatabaseUnit is ServicesUnit for the DatabaseProxy. systemd starts it before the other proxy, and stops it after that.
+// So the other one's pause also covers its restart, and gives up the ports of databases only when this one has them.
+func DatabaseUnit(image, endpoint string) units.Unit {
+	s := DatabaseProxy.container(image, "databases-loaded")
+	s.Description = "HAProxy in front of PostgreSQL and Redis"
+	s.Before = []string{units.ServicesProxyName}
+
+	// With tcp_migrate_req, the kernel passes on the connections that the other proxy has not accepted by then.
+	const migrate = "{ echo 1 >/proc/sys/net/ipv4/tcp_migrate_req || true; }"
+	s.StartPre = units.Command{"/bin/sh", "-c", "'" + migrate + ownEndpoint(endpoint) + "'"}
+	return s.Unit(DatabaseProxy.Unit())
+}
+
+func ownEndpoint(endpoint string) string {
+	if endpoint == "" {
+		return ""
+	}
+	return " && ip route replace local " + endpoint + " dev lo"
+}
+
+// container returns the service of a proxy. loaded is the subcommand of devctld that waits for the end of a reload.
+func (p Proxy) container(image, loaded string) units.Service {
+	s := container(p.Unit(), image, p.stateDir())
+	s.Directory = strings.TrimPrefix(p.stateDir(), "/run/")
+	s.Start = append(s.Start, "-S", p.Socket()+",mode,600")
+
+	// HAProxy ignores the signal while it starts. If it rejects the file, the old configuration stays, and the loop waits for a better one.
+	s.Reload = units.Command{"/bin/sh", "-c", "'until " + s.Reload.String() + " && " + api.Daemon + " " + loaded + "; do sleep 1; done'"}
+	return s
 }
 
 // container returns a service that runs HAProxy with the haproxy.cfg of the unit.

@@ -1,17 +1,16 @@
 package haproxy
 
 import (
-	"path"
 	"strings"
 
 	"devctl/api"
 )
 
-var authoritiesFile = path.Join(path.Dir(ServicesConfig), "authorities.crt")
+const authoritiesFile = "authorities.crt"
 
 // verify returns the options that only accept the instance's certificate from the stack's CA.
-func (i Instance) verify() string {
-	return "verify required ca-file " + authoritiesFile + " verifyhost " + i.Certified
+func (i Instance) verify(p Proxy) string {
+	return "verify required ca-file " + p.file(authoritiesFile) + " verifyhost " + i.Certified
 }
 
 // TLS returns the end of a server's line that encrypts its traffic, or "" if the instance has no certificate.
@@ -19,13 +18,13 @@ func (i Instance) TLS() string {
 	if i.Certified == "" {
 		return ""
 	}
-	return " ssl " + i.verify()
+	return " ssl " + i.verify(ServicesProxy)
 }
 
 // authorities returns the file with the stack's CA, if a configuration needs it. Older agents cannot write it.
-func authorities(config string) []api.File {
+func (p Proxy) authorities(config string) []api.File {
 	if !strings.Contains(config, authoritiesFile) {
 		return nil
 	}
-	return []api.File{{Path: authoritiesFile, Mode: 0o444, Content: api.Authorities}}
+	return []api.File{{Path: p.file(authoritiesFile), Mode: 0o444, Content: api.Authorities}}
 }

@@ -3,6 +3,7 @@ package haproxy
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/metric"
 	"devctl/test/poll"
 )
 
@@ -245,13 +247,15 @@ func TestReleaseCountsRequestsOnce(t *testing.T) {
 	front := runFront(t, 17344, 17345, Front{Sites: []Site{siteOf("web.test", 1, before.outdated(), after.Instance)}})
 	visit(front.client(), "https://web.test/app-v1.js")
 	poll.Until(t, "the proxy has counted one success", func() error {
-		text, err := ask(t.Context(), front.socket, "@1 "+showBackends+";quit")
-		if err != nil {
+		var set metric.Set
+		var text strings.Builder
+		if err := errors.Join(MeasureServices(t.Context(), front.socket, set.Subject()), set.Write(&text)); err != nil {
 			return err
 		}
-		all, err := parseTraffic(text)
-		if web := all["web"]; web.sessions != 1 || web.responses != [...]float64{1, 0, 0, 0} {
-			return fmt.Errorf("it has %+v, %v", web, err)
+		for _, want := range []string{`sessions_total{service="web"} 1`, `"2xx"} 1`, `"3xx"} 0`, `"4xx"} 0`, `"5xx"} 0`} {
+			if !strings.Contains(text.String(), want+"\n") {
+				return fmt.Errorf("it lacks %s:\n%s", want, &text)
+			}
 		}
 		return nil
 	})

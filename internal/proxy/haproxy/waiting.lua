@@ -1,6 +1,7 @@
 -- Lets clients wait while a database or an instance moves. Rendered by devctl.
 
 local max_wait = 30 -- seconds for one client
+local crowded = 6000 -- connections of one frontend; the rest of maxconn is for other apps and the health port
 
 -- The holds by the port of their database. Each has a stage, and the Unix time at which it ends.
 local holds = {}
@@ -15,11 +16,18 @@ local function read_holds(text)
     end
 end
 
-local file = io.open(os.getenv("DEVCTL_HOLDS")) -- so holds survive a reload
-if file ~= nil then
-    read_holds(file:read("a"))
+-- The agent leaves files for the process that the next reload starts.
+local function read_state(name)
+    local file = io.open(os.getenv("DEVCTL_STATE") .. "/" .. name)
+    if file == nil then
+        return ""
+    end
+    local text = file:read("a")
     file:close()
+    return text
 end
+
+read_holds(read_state("holds"))
 
 core.register_cli({"set", "holds"}, "set holds PORT:STAGE:TIME,... : replace the holds", function(applet, _, _, text)
     read_holds(text or "")
@@ -50,29 +58,39 @@ end
 
 core.register_action("hold", {"http-req", "tcp-req"}, function(txn, stage, ports)
     txn:set_var("proc.holds_end", holds_end) -- after this time, no request pays for this action
+    if stage == "visitors" and is_held(txn, stage, ports) and txn.f:fe_conn(txn.f:fe_name()) > crowded then
+        txn:done({status = 503, headers = {["connection"] = {"close"}, ["retry-after"] = {"5"}}})
+    end
     return wait_while(function() return is_held(txn, stage, ports) end)
 end, 2)
 
--- The backends that have passed is_checked, so that later clients do not pay for the statistics.
-local checked = {}
+-- The last known primaries, by the backend of their checks. Files can only be read this early.
+local known = {}
 
--- In a new process, a server is up until its first check ends. So the last one to be checked looks like the primary.
-local function is_checked(backend)
-    if checked[backend] then
-        return true
-    end
-    for _, server in pairs(core.backends[backend].servers) do
-        local stats = server:get_stats()
-        if stats.status:find("^UP") and (stats.check_status or ""):find("INI") then
-            return false
+core.register_init(function()
+    for name in pairs(core.backends) do
+        if name:find("%.checks$") then
+            known[name] = read_state(name)
         end
     end
-    checked[backend] = true
-    return true
-end
+end)
+
+-- In a new process, each member is up until its first check ends. So clients would wait for a dead one.
+core.register_task(function()
+    for checks, primary in pairs(known) do
+        for name, server in pairs(core.backends[checks].servers) do
+            if name == primary then
+                server:check_force_up()
+            else
+                server:check_force_down()
+            end
+        end
+    end
+    known = nil
+end)
 
 local function has_primary(txn, checks)
-    return is_checked(checks) and txn.f:nbsrv(checks) == 1
+    return known == nil and txn.f:nbsrv(checks) == 1
 end
 
 core.register_action("await-primary", {"tcp-req"}, function(txn, checks)

@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // reloadAgain reloads, and waits for the new process, although the configuration is the same.
@@ -44,19 +45,19 @@ func listenAt(t *testing.T, address string) net.Listener {
 	return l
 }
 
-func (r *runningFront) config(t *testing.T) string {
+func (r *runningFront) routes(t *testing.T) Routes {
 	t.Helper()
-	text, err := os.ReadFile(r.here.Replace(ServicesConfig))
+	text, err := os.ReadFile(r.here.Replace(ServicesProxy.RoutesFile()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(text)
+	return routesIn(t, []api.File{{Content: string(text)}})
 }
 
 func (r *runningFront) hold(t *testing.T, holds ...Hold) {
 	t.Helper()
 	poll.Until(t, "HAProxy has the holds", func() error {
-		return SetHolds(t.Context(), r.socket, filepath.Join(filepath.Dir(r.socket), "holds"), holds)
+		return SetHolds(t.Context(), r.socket, holds)
 	})
 }
 
@@ -116,7 +117,7 @@ func TestHoldsLetRequestsWait(t *testing.T) {
 	hasRequests := func(want bool) {
 		t.Helper()
 		poll.Until(t, fmt.Sprint("requests run: ", want), func() error {
-			if got, err := HasRequests(t.Context(), r.socket, r.config(t), database, time.Hour); err != nil || got != want {
+			if got, err := HasRequests(t.Context(), r.socket, r.routes(t).Users[database], time.Hour); err != nil || got != want {
 				return fmt.Errorf("got %t: %w", got, err)
 			}
 			return nil
@@ -269,7 +270,7 @@ func TestConnectionsFollowThePrimary(t *testing.T) {
 	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
 	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
 	r := runFront(t, 17620, 17621, Front{}, l)
-	db := Databases(r.config(t))[0]
+	db := r.routes(t).Databases[0]
 	awaitPrimary := func(want string) {
 		t.Helper()
 		poll.Until(t, "the proxy knows the primary "+want, func() error {
@@ -337,6 +338,29 @@ func TestUncheckedMemberGetsNoClients(t *testing.T) {
 	client.expectMember(t, "one")
 }
 
+// TestReloadKeepsThePrimary reloads while no check can end, so only the known primary can get the client.
+func TestReloadKeepsThePrimary(t *testing.T) {
+	t.Parallel()
+	const port, checkPort = 17652, 17653
+	one := startMember(t, "one", "127.0.0.2", checkPort, asSilent)
+	two := startMember(t, "two", "127.0.0.3", checkPort, asPrimary)
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	r := runFront(t, 17650, 17651, Front{}, l)
+	pool := dialDatabase(t, port).expectMember(t, "two")
+
+	if err := r.routes(t).Databases[0].Remember(r.socket, "two"); err != nil {
+		t.Fatal(err)
+	}
+	two.answer.Store(new(asSilent))
+	r.listeners[0].Instances = append(l.Instances, startMember(t, "three", "127.0.0.4", checkPort, asSilent).Instance)
+	r.reload(t, Front{})
+
+	dialDatabase(t, port).expectMember(t, "two")
+	if !pool.works() {
+		t.Error("a new member has closed a connection")
+	}
+}
+
 func TestPreferNeedsNoCheck(t *testing.T) {
 	t.Parallel()
 	const port, checkPort = 17632, 17633
@@ -349,7 +373,7 @@ func TestPreferNeedsNoCheck(t *testing.T) {
 	if _, err := ask(t.Context(), r.socket, stopChecks); err != nil {
 		t.Fatal(err)
 	}
-	if err := Databases(r.config(t))[0].Prefer(t.Context(), r.socket, "two"); err != nil {
+	if err := r.routes(t).Databases[0].Prefer(t.Context(), r.socket, "two"); err != nil {
 		t.Fatal(err)
 	}
 	dialDatabase(t, port).expectMember(t, "two")
@@ -368,7 +392,7 @@ func TestOldProcessesKeepDatabases(t *testing.T) {
 	var retirement Retirement
 	step := func(after time.Duration) {
 		t.Helper()
-		if err := retirement.Step(t.Context(), r.socket, r.config(t), time.Now().Add(after)); err != nil {
+		if err := retirement.Step(t.Context(), r.socket, r.routes(t).Databases, time.Now().Add(after)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -382,4 +406,92 @@ func TestOldProcessesKeepDatabases(t *testing.T) {
 	if !pool.works() {
 		t.Error("a connection to a database has ended with its process")
 	}
+}
+
+// TestDatabasesChangeTheirProxy does what an upgrade does: a second proxy gets the port, and the first one gives it up.
+func TestDatabasesChangeTheirProxy(t *testing.T) {
+	t.Parallel()
+	const port, checkPort = 17662, 17663
+	one := startMember(t, "one", "127.0.0.2", checkPort, asPrimary)
+	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	services := runFront(t, 17660, 17661, Front{}, l)
+	pool := dialDatabase(t, port).expectMember(t, "one")
+
+	files := DatabaseFiles([]Listener{l}, Servers{})
+	conf := filepath.Join(t.TempDir(), "haproxy.cfg")
+	sock := filepath.Join(filepath.Dir(conf), "master")
+	write(t, conf, files[0].Content)
+	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
+	if err := loaded(t.Context(), sock, files[0].Content); err != nil {
+		t.Fatal(err)
+	}
+	services.listeners = nil
+	services.reloadAgain(t, Front{})
+
+	later := dialDatabase(t, port).expectMember(t, "one")
+	if !pool.works() {
+		t.Error("the change has closed a connection")
+	}
+
+	one.answer.Store(new(asReplica))
+	two.answer.Store(new(asPrimary))
+	if err := routesIn(t, files).Databases[0].FollowPrimary(t.Context(), sock, "two", services.socket); err != nil {
+		t.Fatal(err)
+	}
+	pool.expectClosed(t)
+	later.expectClosed(t)
+}
+
+// TestVisitorsEndBeforeDatabases leaves more old processes than the limit. Only the oldest has a connection that must last.
+func TestVisitorsEndBeforeDatabases(t *testing.T) {
+	t.Parallel()
+	const port = 17672
+	only := []Instance{startMember(t, "one", "127.0.0.2", 17673, asPrimary).Instance}
+	r := runFront(t, 17670, 17671, Front{},
+		Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: 17673, Instances: only},
+		Listener{Service: "chat", Port: 80, Published: []int{port + 2}, Instances: only})
+	pool := dialDatabase(t, port).expectMember(t, "one")
+	r.reloadAgain(t, Front{})
+	var visitors []databaseClient
+	for range maxOldWorkers {
+		visitors = append(visitors, dialDatabase(t, port+2).expectMember(t, "one"))
+		r.reloadAgain(t, Front{})
+	}
+
+	var retirement Retirement
+	for _, after := range []time.Duration{0, idleStay} {
+		if err := retirement.Step(t.Context(), r.socket, r.routes(t).Databases, time.Now().Add(after)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	visitors[0].expectClosed(t)
+	if !pool.works() || !visitors[1].works() {
+		t.Error("more than the oldest visitor's connection has ended")
+	}
+}
+
+// TestCrowdedHoldRefusesVisitors lowers the script's limit, above which a held app leaves the connections to others.
+func TestCrowdedHoldRefusesVisitors(t *testing.T) {
+	t.Parallel()
+	const database = 32000
+	shop := siteWith(t, "shop", "shop.test", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "sold") })
+	shop.Databases = []int{database}
+	wiki := siteWith(t, "wiki", "wiki.test", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "saved") })
+	r := runFront(t, 17680, 17681, Front{Sites: []Site{shop, wiki}})
+	script := r.here.Replace(ServicesProxy.waitingScript().Path)
+	write(t, script, strings.Replace(waitingText, "crowded = 6000", "crowded = 1", 1))
+	if answer, err := askWithin(t.Context(), poll.Limit, r.socket, "reload"); !strings.HasPrefix(answer, "Success=1") {
+		t.Fatalf("HAProxy has not reloaded: %q, %v", answer, err)
+	}
+
+	r.hold(t, Hold{Port: database, Stage: Visitors, Until: time.Now().Add(time.Hour)})
+	first := post(r.client(), "https://shop.test/")
+	r.awaitSessions(t, "a visitor waits", 1, waitsAt("_front.shop"))
+	expectAnswer(t, "one too many", post(r.client(), "https://shop.test/"), "503 ")
+	expectAnswer(t, "another app", post(r.client(), "https://wiki.test/"), "200 saved")
+
+	r.hold(t)
+	expectAnswer(t, "the first visitor", first, "200 sold")
 }

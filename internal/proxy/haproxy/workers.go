@@ -1,11 +1,13 @@
 package haproxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +15,7 @@ import (
 	"devctl/units"
 )
 
-// worker is a process of the HAProxy in front of the services. An old one is from before a reload, and runs until its
+// worker is a process of a Proxy. An old one is from before a reload, and runs until its
 // last connection ends.
 type worker struct {
 	sock string // of the master process
@@ -54,6 +56,15 @@ func oldWorkers(ctx context.Context, sock string) ([]worker, error) {
 	return lists.Filter(all, func(w worker) bool { return w.old }), err
 }
 
+// formerWorkers returns the old processes of other proxies. One that does not answer must not delay a failover.
+func formerWorkers(ctx context.Context, socks []string) (all []worker) {
+	for _, sock := range socks {
+		old, _ := oldWorkers(ctx, sock)
+		all = append(all, old...)
+	}
+	return all
+}
+
 // ask sends one command. If the process has ended, the master answers with a message.
 func (w worker) ask(ctx context.Context, command string) (string, error) {
 	return ask(ctx, w.sock, "@!"+w.pid+" "+command+";quit")
@@ -77,31 +88,54 @@ type Retirement struct {
 }
 
 // Step closes the sessions that have had their time. sock is the socket of the master process.
-func (r *Retirement) Step(ctx context.Context, sock, config string, now time.Time) error {
+func (r *Retirement) Step(ctx context.Context, sock string, databases []Database, now time.Time) error {
 	old, err := oldWorkers(ctx, sock)
 	if err != nil {
 		return err
 	}
+
 	since := map[string]time.Time{}
 	for _, w := range old {
-		since[w.pid] = now
-		if first, known := r.since[w.pid]; known {
-			since[w.pid] = first
-		}
+		since[w.pid] = cmp.Or(r.since[w.pid], now)
 	}
 	r.since = since
-	staying := lists.Filter(old, func(w worker) bool { return now.Sub(since[w.pid]) >= idleStay })
-	surplus := staying[min(len(staying), maxOldWorkers):]
-	if _, err := disconnect(ctx, surplus, func(session) bool { return true }); err != nil {
+	olderThan := func(age time.Duration) []worker {
+		return lists.Filter(old, func(w worker) bool { return now.Sub(since[w.pid]) >= age })
+	}
+
+	lasting := append(lists.Map(databases, func(db Database) string { return db.Backend }), serversBackend, "encrypted", "decrypted")
+	lasts := func(s session) bool { return slices.Contains(lasting, s.backend) || isOfService(s.source) }
+	if _, err := disconnect(ctx, olderThan(visitorsStay), func(s session) bool { return !lasts(s) }); err != nil {
 		return err
 	}
-	overdue := lists.Filter(old, func(w worker) bool { return now.Sub(since[w.pid]) >= visitorsStay })
-	lasting := map[string]bool{serversBackend: true, "encrypted": true, "decrypted": true}
-	for _, db := range Databases(config) {
-		lasting[db.backend] = true
+
+	ending, err := surplus(ctx, olderThan(idleStay), lasts)
+	if err != nil {
+		return err
 	}
-	_, err = disconnect(ctx, overdue, func(s session) bool { return !lasting[s.backend] && !isOfService(s.source) })
+	_, err = disconnect(ctx, ending, func(session) bool { return true })
 	return err
+}
+
+// surplus returns the processes above the limit. It chooses those without lasting sessions first, and then the oldest.
+func surplus(ctx context.Context, old []worker, lasts func(session) bool) ([]worker, error) {
+	if len(old) <= maxOldWorkers {
+		return nil, nil
+	}
+
+	var needed, others []worker
+	for _, w := range old {
+		isNeeded, err := hasSession(ctx, []worker{w}, lasts)
+		if err != nil {
+			return nil, err
+		}
+		if isNeeded {
+			needed = append(needed, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+	return append(needed, others...)[maxOldWorkers:], nil
 }
 
 func isOfService(source netip.Addr) bool {

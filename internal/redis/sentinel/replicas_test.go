@@ -88,7 +88,8 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 		c.run(t)
 	}
 	proxy := filepath.Join(t.TempDir(), "haproxy.cfg")
-	config := haproxy.ServicesFiles(nil, haproxy.Servers{First: ServerPort, Last: ServerPort, Routes: map[int]haproxy.Route{ServerPort: route}})[0].Content
+	routes := map[int]haproxy.Route{ServerPort: route}
+	config := haproxy.DatabaseFiles(nil, haproxy.Servers{First: ServerPort, Last: ServerPort, Routes: routes})[0].Content
 	if err := os.WriteFile(proxy, []byte(strings.Replace(config, "bind :", "bind "+network+".21:", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +97,7 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 	go func() { // as the agent does, which also retries after errors
 		var f Follower
 		for ctx := t.Context(); ctx.Err() == nil; {
-			_ = haproxy.Lead(ctx, proxy+".s", haproxy.Routes(config), f.Next(ctx, r.sentinels, []string{"unknown", spec.Name}, time.Second))
+			_ = haproxy.Lead(ctx, proxy+".s", routes, f.Next(ctx, r.sentinels, []string{"unknown", spec.Name}, time.Second))
 		}
 	}()
 	r.balancer = fmt.Sprintf("%s.21:%d", network, ServerPort)

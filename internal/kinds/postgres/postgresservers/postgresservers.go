@@ -128,7 +128,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{Controller: c, lacking: wake.New(), present: wake.New(), moving: wake.New(), mover: new(mover)}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work, Guard: k.guard,
-		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},
+		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|database-proxy|services-proxy)\.service`},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Handle: httpbody.WithJSON(k.post)},
 			{Method: http.MethodPut, Path: api.PathPostgres, Role: api.Operator, Handle: httpbody.WithJSON(k.put)},

@@ -11,7 +11,6 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/redis/cluster"
-	"devctl/units"
 )
 
 // fitPercent is the share of maxmemory that a shard may be expected to use after a shrink. Slots differ in size.
@@ -22,7 +21,8 @@ func overflow(d api.Deployment) []string {
 	var data, slots, fullest int64
 	for shard, use := range d.ShardUses {
 		if shard > d.Redis.Shards {
-			data, slots = data+use.Data, slots+int64(use.Slots)
+			data += use.Data
+			slots += int64(use.Slots)
 		}
 	}
 	for shard, use := range d.ShardUses {
@@ -80,7 +80,7 @@ func move(ctx context.Context, l kind.Leader) (more bool, err error) {
 func reachable(s kind.State) bool {
 	return s.Deployment.Balancer.Shards == 0 || !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
 		n, live := s.Node(a.Node)
-		return live && (a.Unit == units.ServicesProxyName && !s.Units.Done(a) || balancer.Runs(a) && !balancer.ServesShards(n, *s.Deployment, s.Assignments))
+		return live && (a.Service == api.ServiceProxy && !s.Units.Done(a) || balancer.Runs(a) && !balancer.ServesShards(n, *s.Deployment, s.Assignments))
 	})
 }
 

@@ -44,7 +44,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	return kind.Keeper{
 		Key: Key, Secrets: []string{api.SecretServers}, Wakes: true, Pages: k.pages(), Pass: k.pass,
 		Work: k.watchMemory, Warnings: warnOfFull,
-		Latest: &kind.Latest{Volumes: api.CopyVolumes, Units: `(.*_redis.*|sentinel|services-proxy)\.service`},
+		Latest: &kind.Latest{Volumes: api.CopyVolumes, Units: `(.*_redis.*|sentinel|database-proxy|services-proxy)\.service`},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},
 			{Method: http.MethodPut, Path: api.PathRedis, Role: api.Operator, Handle: k.putServer},

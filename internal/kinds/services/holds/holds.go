@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
+	"devctl/units"
 )
 
 // Path is where an agent takes an Order.
@@ -54,7 +55,7 @@ type Proxies struct {
 func Of(c kind.Controller, now kind.State, port int) Proxies {
 	p := Proxies{Controller: c, port: port}
 	for _, a := range now.Assignments {
-		if n, live := now.Node(a.Node); live && a.Service == api.ServiceProxy {
+		if n, live := now.Node(a.Node); live && a.Unit == units.ServicesProxyName {
 			p.nodes = append(p.nodes, n)
 		}
 	}
@@ -63,7 +64,10 @@ func Of(c kind.Controller, now kind.State, port int) Proxies {
 
 // During holds the clients while change runs. change returns the node of the primary, if it knows that.
 func (p Proxies) During(ctx context.Context, change func() (primary string, err error)) error {
+	begun := time.Now()
 	p.Hold(ctx)
+	drained := time.Since(begun)
+
 	var primary string
 	changed := make(chan struct{})
 	var renewing sync.WaitGroup
@@ -80,8 +84,10 @@ func (p Proxies) During(ctx context.Context, change func() (primary string, err 
 			}
 		})
 	}
+
 	primary, err := change()
 	close(changed)
+	p.Log.Info("releasing the clients of a database", "port", p.port, "held", time.Since(begun), "drain", drained)
 	renewing.Wait()
 	return err
 }

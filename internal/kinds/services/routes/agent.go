@@ -3,33 +3,35 @@ package routes
 import (
 	"context"
 	"errors"
-	"io/fs"
-	"os"
 	"sync"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis/sentinel"
-	"devctl/units"
 )
 
-// Kind is what nodes do for the proxy. Package containers orders its units among those of the services.
+// Kind is what nodes do for the proxies. Package containers orders their units among those of the services.
 var Kind = kind.Kind{
 	Spec:   kind.Spec{Ports: endpointPorts},
 	Health: kind.Health{Status: status},
 	Agent: kind.Agent{
 		Roles:   []api.Role{api.RoleWorker},
-		Run:     nodeRouter.runAgent,
+		Run:     nodeRouter.run,
 		Probe:   probe,
 		Measure: measure,
 		Renews:  renews,
 		Renew:   nodeRouter.renew,
 	},
-	Commands: []kind.Command{relayCommand},
+	Commands: []kind.Command{
+		relayCommand,
+		loadedCommand("loaded", "services", haproxy.ServicesProxy),
+		loadedCommand("databases-loaded", "databases", haproxy.DatabaseProxy),
+	},
 }
 
 var nodeRouter router
@@ -44,14 +46,11 @@ const leadPause = time.Second
 
 // router leads the ports of the Redis servers on request to their primaries. It needs neither etcd nor the controllers.
 type router struct {
-	mu     sync.Mutex
-	config string // of the node's proxy
-	routes map[string]haproxy.Route
-	groups []string // of the routes
+	mu sync.Mutex
 }
 
-// runAgent follows the Sentinels until ctx ends.
-func (r *router) runAgent(ctx context.Context, n kind.Node) error {
+// run follows the Sentinels until ctx ends.
+func (r *router) run(ctx context.Context, n kind.Node) error {
 	var primaries map[string]string
 	var follower sentinel.Follower
 	for failing := false; ctx.Err() == nil; {
@@ -60,6 +59,7 @@ func (r *router) runAgent(ctx context.Context, n kind.Node) error {
 			n.Log.Warn("cannot update the ports of Redis servers, retrying", "error", err)
 		}
 		failing = err != nil
+
 		sentinels, _ := sentinel.NodeSentinels() // without them, the ports stay as they are
 		primaries = follower.Next(ctx, sentinels, groups, leadPause)
 	}
@@ -67,43 +67,45 @@ func (r *router) runAgent(ctx context.Context, n kind.Node) error {
 }
 
 func probe(_ api.Identity, a api.Assignment) liveness.Probe {
-	if a.Unit == units.ServicesProxyName {
-		return haproxy.ServicesProbe
+	if p, found := proxyOf(a); found {
+		return p.Probe()
 	}
 	return nil
 }
 
 // renews reports whether two versions of a proxy's file only differ in routes or Sentinels.
 func renews(a api.Assignment, before string, after api.File) bool {
-	id := haproxy.ConfigID(after.Content)
-	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == sentinel.SentinelsPath || id != "" && id == haproxy.ConfigID(before))
+	p, found := proxyOf(a)
+	switch {
+	case !found:
+		return false
+	case after.Path == p.Config():
+		return haproxy.ConfigID(after.Content) == haproxy.ConfigID(before)
+	}
+	return before == after.Content || after.Path == p.RoutesFile() || after.Path == sentinel.SentinelsPath
 }
 
-// renew gives the proxy its new routes.
+// renew gives the proxies their new routes.
 func (r *router) renew(ctx context.Context, _ kind.Node, _ api.Assignment, _ []api.File) error {
-	_, _ = r.lead(ctx, nil) // if it does not answer, runAgent does this later
+	_, _ = r.lead(ctx, nil) // if one does not answer, run does this later
 	return nil
 }
 
-// lead gives the proxy the routes in its file, and returns their groups.
+// lead gives each proxy the slots in its routes, and returns their groups.
 func (r *router) lead(ctx context.Context, primaries map[string]string) (groups []string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	text, err := os.ReadFile(haproxy.ServicesConfig)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if string(text) != r.config {
-		r.config = string(text)
-		r.routes, r.groups = haproxy.Routes(r.config), nil
-		for _, route := range r.routes {
+
+	for _, p := range runningProxies() {
+		if p.Slots == nil {
+			continue
+		}
+		for _, route := range p.Slots {
 			if route.Group != "" {
-				r.groups = append(r.groups, route.Group)
+				groups = append(groups, route.Group)
 			}
 		}
+		err = errors.Join(err, haproxy.Lead(ctx, p.Socket(), p.Slots, primaries, p.former()...))
 	}
-	if len(r.routes) == 0 {
-		return nil, nil
-	}
-	return r.groups, haproxy.Lead(ctx, api.ServicesProxySocket, r.routes, primaries)
+	return lists.Union(groups), err
 }

@@ -10,8 +10,11 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/holds"
 	"devctl/internal/proxy/haproxy"
@@ -33,25 +36,12 @@ const (
 
 // watchConnections closes the connections that have lost their purpose, until ctx ends. It needs no controller.
 func watchConnections(ctx context.Context, n kind.Node) error {
-	var config string
-	var databases []haproxy.Database
-	var retirement haproxy.Retirement
-	var retired time.Time
-	followed := map[int]string{} // primaries by port
-	failures := 0                // in a row
+	w := connectionWatch{followed: map[followed]string{}, retirements: map[haproxy.Proxy]*haproxy.Retirement{}}
+	failures := 0 // in a row
 	for range backoff.Ticks(ctx, followPause) {
-		if text := runningConfig(); text != config {
-			config = text
-			databases = haproxy.Databases(config)
-		}
-		var err error
-		for _, db := range databases {
-			err = errors.Join(err, follow(ctx, db, followed))
-		}
-		if config != "" && time.Since(retired) >= retireEvery {
-			retired = time.Now()
-			err = errors.Join(err, retirement.Step(ctx, api.ServicesProxySocket, config, retired))
-		}
+		proxies := runningProxies()
+		err := errors.Join(w.followAll(ctx, proxies), w.retire(ctx, proxies, time.Now()))
+
 		failures++
 		if err == nil {
 			failures = 0
@@ -63,17 +53,66 @@ func watchConnections(ctx context.Context, n kind.Node) error {
 	return context.Cause(ctx)
 }
 
-// follow closes the connections to other members once a database has another primary.
-func follow(ctx context.Context, db haproxy.Database, followed map[int]string) error {
-	primary, err := db.Primary(ctx, api.ServicesProxySocket)
-	if err != nil || primary == "" || primary == followed[db.Port] {
-		return err
+type connectionWatch struct {
+	followed    map[followed]string // the primaries
+	retirements map[haproxy.Proxy]*haproxy.Retirement
+	retired     time.Time
+}
+
+// followed is a database in a proxy.
+type followed struct {
+	proxy haproxy.Proxy
+	port  int
+}
+
+func (w *connectionWatch) followAll(ctx context.Context, proxies []running) (err error) {
+	for _, p := range proxies {
+		for _, db := range p.Databases {
+			err = errors.Join(err, w.follow(ctx, p, db))
+		}
 	}
-	if err := db.FollowPrimary(ctx, api.ServicesProxySocket, primary); err != nil {
+	return err
+}
+
+// follow closes the connections to other members once a database has another primary.
+func (w *connectionWatch) follow(ctx context.Context, p running, db haproxy.Database) error {
+	primary, err := db.Primary(ctx, p.Socket())
+	if err != nil {
+		return fmt.Errorf("ask the proxy for a primary: %w", err)
+	}
+
+	notStored := db.Remember(p.Socket(), primary)
+	key := followed{p.Proxy, db.Port}
+	if primary == "" || primary == w.followed[key] {
+		return notStored
+	}
+
+	if err := db.FollowPrimary(ctx, p.Socket(), primary, p.former()...); err != nil {
 		return fmt.Errorf("close the connections to a former primary: %w", err)
 	}
-	followed[db.Port] = primary
-	return nil
+	w.followed[key] = primary
+	return notStored
+}
+
+// retire ends the old processes that have had their time. Since an upgrade, those of one proxy may have connections to
+// the databases of the other.
+func (w *connectionWatch) retire(ctx context.Context, proxies []running, now time.Time) (err error) {
+	if now.Sub(w.retired) < retireEvery {
+		return nil
+	}
+	w.retired = now
+
+	var databases []haproxy.Database
+	for _, p := range proxies {
+		databases = append(databases, p.Databases...)
+	}
+	for _, p := range proxies {
+		if w.retirements[p.Proxy] == nil {
+			w.retirements[p.Proxy] = &haproxy.Retirement{}
+		}
+		err = errors.Join(err, w.retirements[p.Proxy].Step(ctx, p.Socket(), databases, now))
+	}
+	return err
 }
 
 // holder carries out the orders of controllers.
@@ -104,14 +143,25 @@ func (h *holder) obey(ctx context.Context, o holds.Order) error {
 	return fmt.Errorf("unknown step %.40q", o.Step)
 }
 
-// set replaces the hold of a database. It tries until ctx ends, because the proxy does not answer during a reload.
+// set replaces the hold of a database in all proxies. One that fails does not delay the other.
 func (h *holder) set(ctx context.Context, hold haproxy.Hold) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.holds[hold.Port] = hold
 	maps.DeleteFunc(h.holds, func(_ int, one haproxy.Hold) bool { return time.Now().After(one.Until) })
+
+	current := slices.Collect(maps.Values(h.holds))
+	var all errgroup.Group
+	for _, p := range runningProxies() {
+		all.Go(func() error { return setHolds(ctx, p.Socket(), current) })
+	}
+	return all.Wait()
+}
+
+// setHolds tries until ctx ends, because a proxy does not answer during a reload.
+func setHolds(ctx context.Context, sock string, current []haproxy.Hold) error {
 	for {
-		err := haproxy.SetHolds(ctx, api.ServicesProxySocket, haproxy.HoldsFile, slices.Collect(maps.Values(h.holds)))
+		err := haproxy.SetHolds(ctx, sock, current)
 		if err == nil || backoff.Sleep(ctx, proxyPause) != nil {
 			return err
 		}
@@ -120,9 +170,13 @@ func (h *holder) set(ctx context.Context, hold haproxy.Hold) error {
 
 // awaitRequests waits for a limited time until the services that use a database have answered their short requests.
 func awaitRequests(ctx context.Context, port int) error {
-	config := runningConfig()
+	p := servicesProxy.read()
+	if p.older { // it does not know these services
+		return backoff.Sleep(ctx, holds.DrainTime)
+	}
+
 	for begun := time.Now(); time.Since(begun) < holds.DrainTime; {
-		busy, err := haproxy.HasRequests(ctx, api.ServicesProxySocket, config, port, holds.DrainTime)
+		busy, err := haproxy.HasRequests(ctx, api.ServicesProxySocket, p.Users[port], holds.DrainTime)
 		if err == nil && !busy {
 			break
 		}
@@ -134,11 +188,11 @@ func awaitRequests(ctx context.Context, port int) error {
 }
 
 // prefer spares the clients of a database the wait for the proxy's next check.
-func prefer(ctx context.Context, o holds.Order) error {
-	for _, db := range haproxy.Databases(runningConfig()) {
-		if db.Port == o.Port {
-			return db.Prefer(ctx, api.ServicesProxySocket, o.Primary)
+func prefer(ctx context.Context, o holds.Order) (err error) {
+	for _, p := range runningProxies() {
+		if db, found := lists.Find(p.Databases, func(db haproxy.Database) bool { return db.Port == o.Port }); found {
+			err = errors.Join(err, db.Prefer(ctx, p.Socket(), o.Primary))
 		}
 	}
-	return nil
+	return err
 }

@@ -7,12 +7,12 @@ import (
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
-	"devctl/units"
 )
 
 func measure(ctx context.Context, _ kind.Node, a api.Assignment, to metric.Subject) error {
-	if a.Unit != units.ServicesProxyName {
+	p, found := proxyOf(a)
+	if !found {
 		return nil
 	}
-	return haproxy.MeasureServices(ctx, api.ServicesProxySocket, to)
+	return haproxy.MeasureServices(ctx, p.Socket(), to)
 }

@@ -37,14 +37,16 @@ func watchProxy(ctx context.Context, n kind.Node) error {
 	for pause := idlePause; backoff.Sleep(ctx, pause) == nil; {
 		var stats haproxy.SiteStats
 		var err error
-		if haproxy.HasSites(runningConfig()) {
+		if slices.Contains(servicesProxy.read().Published, api.HTTPSPort) {
 			stats, err = haproxy.AskSiteStats(ctx, api.ServicesProxySocket)
 		}
+
 		now := time.Now()
 		if err == nil { // it does not answer during a reload, and its unit shows if it does not run
 			answers.observe(stats, now)
 		}
 		lasting := unreached.observe(stats.Unreached(), now)
+
 		failing, lastFailed := answers.failing(now)
 		news := !slices.Equal(failing, last.Failing) || !slices.Equal(lastFailed, last.LastFailed) // `deploy` waits for it
 		report := kind.Report{News: news, Fill: func(r *api.NodeRecord) {
@@ -54,6 +56,7 @@ func watchProxy(ctx context.Context, n kind.Node) error {
 		}}
 		report.Fill(&last)
 		n.Report(report)
+
 		pause = idlePause
 		if answers.visited() || len(unreached.since) > 0 {
 			pause = n.Pace()
@@ -103,6 +106,7 @@ func reachStatus(v kind.View) (st kind.Status) {
 	if len(reporting) == 0 {
 		return st
 	}
+
 	for _, a := range v.Assignments {
 		node, live := v.Node(a.Node)
 		if a.Instance == nil || a.Once() || !live || !v.Units.Done(a) {
@@ -113,6 +117,7 @@ func reachStatus(v kind.View) (st kind.Status) {
 		if len(failing) == 0 {
 			continue
 		}
+
 		const text = "the proxy on %s does not reach %s on %s; check the firewalls and the network of these nodes"
 		st.Warnings = append(st.Warnings, fmt.Sprintf(text, strings.Join(failing, ", "), a.Service, a.Node))
 		if lists.Count(entries, fails) == len(entries) {

@@ -23,37 +23,34 @@ const SSHPort = 22
 
 // Units returns the proxies. They lead to the instances of the stack's own services, and to those copies of Redis servers that the
 // sentinels (host:port) name. wanted are the units of the own instances.
-func Units(d api.Deployment, current []api.Assignment, own, copies []scheduler.Instance, wanted []kind.Unit, sentinels []string) (out []kind.Unit) {
-	ports := serverPorts(d, copies)
+func Units(d api.Deployment, current []api.Assignment, own, copies []scheduler.Instance, wanted []kind.Unit, sentinels []string) []kind.Unit {
 	old := leaving(d, own, current)
 	reachable := slices.Concat(withoutHeldPorts(own, old), old)
 	slices.SortStableFunc(reachable, func(a, b scheduler.Instance) int {
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
 	})
-	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
+
+	services := listeners(reachable, d.Endpoint.TrustedProxies)
+	services = withoutFrontPorts(d, withoutNodePorts(services, current))
 	services = withDatabases(d, services)
-	front := frontOf(d, services, outdatedServers(d, current, wanted))
-	routes := slices.Concat(withoutMachinePorts(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
-	out = relays(d, reachable)
-	shared := slices.Concat(hosts(reachable), networkMap(d, current, own, routes), drainFiles(d, current), externalbalancer.Files(d))
-	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
-		shared = append(shared, sentinel.SentinelsFile(sentinels))
+
+	worker := setup{front: frontOf(d, services, outdatedServers(d, current, wanted))}
+	worker.services = slices.Concat(withoutMachinePorts(d, services), ofKinds(d))
+	worker.databases = slices.Concat(toEndpoint(d, current), toPrimaries(d))
+	worker.servers = serverPorts(d, copies)
+	for _, l := range worker.services {
+		worker.servers.Published = append(worker.servers.Published, l.Published...)
 	}
-	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(front.ServicesFiles(routes, ports), shared)}
+
+	network := networkMap(d, current, own, worker.services)
+	worker.shared = slices.Concat(hosts(reachable), network, drainFiles(d, current), externalbalancer.Files(d))
+	if worker.servers.Routes != nil { // also without Sentinels, because a new file takes a reload
+		worker.shared = append(worker.shared, sentinel.SentinelsFile(sentinels))
+	}
+
+	out := slices.Concat(relays(d, reachable), worker.units(d, current, kind.Group(d.Nodes, api.RoleWorker)))
 	if d.HasDataDisks() {
-		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(slices.Concat(unpublished(routes), toServers(d, current, ports), atEndpoint(d, toPrimaries(d))), haproxy.Servers{}), shared)
-	}
-	hashes := map[api.Role]map[string]string{api.RoleWorker: api.Share(proxy[api.RoleWorker]), api.RoleData: api.Share(proxy[api.RoleData])}
-	public := ""
-	essentials := []string{haproxy.InText(d.Images.HAProxy)}
-	if d.Facts().MappedEndpoint {
-		public = d.Endpoint.Address
-		essentials = append(essentials, haproxy.InText(public))
-	}
-	unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
-	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
-		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[hostRole(w)], Shared: hashes[hostRole(w)], Service: api.ServiceProxy, Reloads: true}
-		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Essentials: essentials, Reason: "leads to the stack's own services"})
+		out = append(out, worker.forDataNodes(d, current).units(d, current, kind.Group(d.VolumeNodes(), api.RoleData))...)
 	}
 	return out
 }

@@ -54,7 +54,7 @@ func challenged(s kind.State) (addresses []string) {
 	for _, a := range s.Assignments {
 		n, _ := s.Node(a.Node)
 		switch {
-		case !n.HoldsEndpoint || a.Service != api.ServiceProxy || units.IsImage(a.Unit):
+		case !n.HoldsEndpoint || a.Unit != units.ServicesProxyName:
 		case s.Done(a) && needs(a, thumbprintSecret):
 			addresses = append(addresses, n.Address)
 		case s.Deployment.Endpoint.Everywhere(): // the issuer may ask any of them

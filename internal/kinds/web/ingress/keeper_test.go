@@ -26,6 +26,7 @@ import (
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
+	"devctl/units"
 )
 
 const (
@@ -131,8 +132,8 @@ func (s *stack) state() kind.State {
 		Time: s.Now(), Deployment: &s.d, Values: values,
 		Secrets:     map[string]string{thumbprintSecret: s.secret(thumbprintSecret), tokensSecret: s.secret(tokensSecret)},
 		Nodes:       kind.Nodes{{Identity: api.Identity{Name: "worker-1", Address: s.holder}, HoldsEndpoint: true}},
-		Assignments: []api.Assignment{{Node: "worker-1", Unit: "proxy", Service: api.ServiceProxy, Files: s.files()}},
-		Units:       kind.Units{"worker-1": {"proxy": {Active: "active"}}},
+		Assignments: []api.Assignment{{Node: "worker-1", Unit: units.ServicesProxyName, Service: api.ServiceProxy, Files: s.files()}},
+		Units:       kind.Units{"worker-1": {units.ServicesProxyName: {Active: "active"}}},
 	}
 }
 

@@ -1,0 +1,95 @@
+package planner
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/units"
+)
+
+// proxyRounds returns the operations on proxies in each round, until nothing changes.
+func proxyRounds(d api.Deployment, current []api.Assignment) (out []string) {
+	names := strings.NewReplacer("-proxy", "", "worker-", "@")
+	for {
+		now := healthy(current)
+		due := Next(Assignments(d, current), current, now)
+		if len(due) == 0 {
+			return out
+		}
+		current = apply(current, due)
+
+		ofProxies := lists.Filter(due, func(op Operation) bool { return op.Assignment.Service == api.ServiceProxy })
+		if len(ofProxies) > 0 {
+			out = append(out, names.Replace(strings.Join(short(ofProxies), ", ")))
+		}
+	}
+}
+
+func TestWhichProxyChanges(t *testing.T) {
+	t.Parallel()
+	_, current := rounds(withShop(running(2)), nil)
+	for name, c := range map[string]struct {
+		change func(*api.Deployment)
+		want   []string
+	}{
+		"a service grows": {
+			change: func(d *api.Deployment) { d.Services[0].Instances = 2 },
+			want:   []string{"put services @1, put services @2"},
+		},
+		"a member and a service change": {
+			change: func(d *api.Deployment) {
+				d.Services[0].Instances = 2
+				d.Postgres[0].Copies = d.Postgres[0].Copies[:1]
+			},
+			want: []string{"put database @1, put services @1, put database @2, put services @2"},
+		},
+		"HAProxy has a new image": {
+			change: func(d *api.Deployment) { d.Images.HAProxy += "-new" },
+			want:   []string{"put database @1, put services @1", "put database @2, put services @2"},
+		},
+	} {
+		got := proxyRounds(with(withShop(running(2)), c.change), current)
+		if diff := cmp.Diff(c.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+// TestDatabaseProxyFollowsTheUpgrade gives each node its proxy for databases when its agent can look after one.
+func TestDatabaseProxyFollowsTheUpgrade(t *testing.T) {
+	t.Parallel()
+	d := withShop(running(2))
+	var current []api.Assignment
+	for _, step := range []struct {
+		name     string
+		releases map[string]string
+		silent   []string
+		want     string // the proxies with the database's port
+	}{
+		{"both are old", map[string]string{"worker-1": "0.6.0", "worker-2": "0.6.0"}, nil, "services services"},
+		{"one is silent", map[string]string{"worker-2": "0.6.0"}, []string{"worker-1"}, "services services"},
+		{"it is new", map[string]string{"worker-1": "0.7.0", "worker-2": "0.6.0"}, nil, "database services"},
+		{"it is silent again", map[string]string{"worker-2": "0.7.0"}, []string{"worker-1"}, "database database"},
+	} {
+		d.Releases = step.releases
+		d.Silent = step.silent
+		_, current = rounds(d, current)
+		_, current = Sorted(d, current)
+
+		hasPort := func(f api.File) bool { return strings.Contains(f.Content, "bind :32000\n") }
+		var got []string
+		for _, a := range current {
+			if slices.ContainsFunc(a.Files, hasPort) {
+				got = append(got, map[string]string{units.DatabaseProxyName: "database", units.ServicesProxyName: "services"}[a.Unit])
+			}
+		}
+		if strings.Join(got, " ") != step.want {
+			t.Errorf("%s: got %q, want %s", step.name, got, step.want)
+		}
+	}
+}

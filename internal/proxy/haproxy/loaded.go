@@ -1,0 +1,74 @@
+package haproxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"devctl/internal/base/backoff"
+)
+
+// drainTime is how long requests of the old configuration may take before they no longer hold up a change.
+const drainTime = 3 * time.Second
+
+// Loaded waits until the proxy works with its latest configuration, and only with this one. After a reload, this takes
+// a moment: the old workers still lead to instances that are about to end.
+func (p Proxy) Loaded(ctx context.Context) error {
+	text, err := os.ReadFile(p.Config())
+	if err != nil {
+		return fmt.Errorf("read the proxy's configuration: %w", err)
+	}
+	return loaded(ctx, p.Socket(), string(text))
+}
+
+// loaded does the work of Loaded. sock is the socket of HAProxy's master process.
+func loaded(ctx context.Context, sock, config string) error {
+	want := ConfigID(config)
+	var since time.Time // the old workers accept no connections
+	for {
+		busy, err := switched(ctx, sock, want)
+		switch {
+		case err == nil && since.IsZero():
+			since = time.Now()
+		case err != nil:
+			since = time.Time{}
+		}
+		if err == nil && (!busy || time.Since(since) > drainTime) {
+			return nil
+		}
+		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
+			return errors.Join(fmt.Errorf("HAProxy has not loaded its new configuration: %w", context.Cause(ctx)), err)
+		}
+	}
+}
+
+// switched returns an error unless only a worker with the wanted configuration accepts connections. busy means that an old one
+// still has connections.
+func switched(ctx context.Context, sock, want string) (busy bool, err error) {
+	info, err := ask(ctx, sock, "@1 show info;quit")
+	if err != nil {
+		return false, err
+	}
+	if loadedID(info) != want {
+		return false, errors.New("its worker has another configuration")
+	}
+
+	old, err := oldWorkers(ctx, sock)
+	if err != nil {
+		return false, err
+	}
+	for _, w := range old {
+		info, err := w.ask(ctx, "show info")
+		switch {
+		case err != nil || !strings.Contains(info, "\nStopping: "): // it has ended
+		case !strings.Contains(info, "\nStopping: 1\n"):
+			return false, fmt.Errorf("the old worker %s still accepts connections", w.pid)
+		case !strings.Contains(info, "\nCurrConns: 0\n"):
+			busy = true
+		}
+	}
+	return busy, nil
+}
