@@ -54,16 +54,20 @@ func (*remote) unlock(string) error { return nil }
 // that has the stack, so a mistyped one can be corrected.
 func (s *Stack) ask(ctx context.Context, r *remote) error {
 	state, found, err := s.peek(ctx)
-	if r.found = found; err != nil || !found {
+	r.found = found
+	if err != nil || !found {
 		return err
 	}
+
 	if err := s.checkPassphrase(ctx, state); err != nil {
 		if len(state.Deployment.Resources) > 0 {
 			return err
 		}
-		r.found, r.unusable = false, true
+		r.found = false
+		r.unusable = true
 		return nil
 	}
+
 	o := s.options
 	if _, known, _ := s.home.backend(o.Project, o.Stack); known && o.Moved { // the move may not happen
 		return nil

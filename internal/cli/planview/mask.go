@@ -92,7 +92,10 @@ func maskKeys(m redact.Mask, changes []KeyChange) {
 }
 
 func (p *Part) mask(m redact.Mask) {
-	p.Before, p.After = "", "" // Diff contains the difference
+	// Diff contains the difference.
+	p.Before = ""
+	p.After = ""
+
 	p.Name = m.Text(p.Name)
 	for i := range p.Attributes {
 		a := &p.Attributes[i]

@@ -196,12 +196,15 @@ func (r *risks) ofSpec(before, after stacks.Values) {
 
 // ofProject compares Pulumi.yaml. The rest of the plan cannot show its effects, because one devctl has computed both sides.
 func (r *risks) ofProject(before, after stacks.Values) {
-	if old, name := before[stacks.ProjectNameKey], after[stacks.ProjectNameKey]; old != name {
+	oldName := before[stacks.ProjectNameKey]
+	newName := after[stacks.ProjectNameKey]
+	if oldName != newName {
 		r.add(NoticeProtection, "The project's name changes from %s to %s, which selects another state. "+
-			"The stack then looks new, and up would create it again. Keep the name while the project has stacks.", old, name)
+			"The stack then looks new, and up would create it again. Keep the name while the project has stacks.", oldName, newName)
 	}
 
-	old, pinned := before[stacks.ProjectVersionKey], after[stacks.ProjectVersionKey]
+	old := before[stacks.ProjectVersionKey]
+	pinned := after[stacks.ProjectVersionKey]
 	switch {
 	case old == pinned:
 	case pinned == "":

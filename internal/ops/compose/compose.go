@@ -85,10 +85,22 @@ const implicit = "networks: {default: {}}"
 
 // load reads the files of one project.
 func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
-	stack := spec.Stack
-	l.remote, l.releases = spec.Facts().Remote, spec.Releases
+	l.remote = spec.Facts().Remote
+	l.releases = spec.Releases
 	l.architecture = spec.NodeArchitecture()
-	var details types.ConfigDetails
+
+	details, err := l.readFiles(spec)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.parse(spec.Stack, details); err != nil {
+		return nil, err
+	}
+	return l.translate(spec, details)
+}
+
+// readFiles reads the project's Compose files and variables, as input for Compose's library.
+func (l *reader) readFiles(spec *stacks.Spec) (details types.ConfigDetails, _ error) {
 	var first string
 	for i := range spec.Services {
 		name, project := spec.ComposeFile(i)
@@ -96,33 +108,43 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 			continue
 		}
 		first = cmp.Or(first, name)
+
 		content, err := textfile.HeadOf(name)
 		if err != nil {
 			l.problems = append(l.problems, spec.UnreadableComposeFile(i, err))
-			return nil, l.err()
+			return details, l.err()
 		}
 		path, err := filepath.Abs(name) // Compose's library resolves relative paths more than once
 		if err != nil {
-			return nil, fmt.Errorf("find the Compose file of stack %q: %w", stack, err)
+			return details, fmt.Errorf("find the Compose file of stack %q: %w", spec.Stack, err)
 		}
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: path, Content: content})
 		l.read(document{file: filepath.Clean(name)}, content)
 	}
+
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
 	l.environment(spec, filepath.Dir(first))
 	details.Environment = l.env
 	l.refuseFloods()
-	details.ConfigFiles = slices.Insert(details.ConfigFiles, 0, types.ConfigFile{Filename: details.ConfigFiles[0].Filename, Content: []byte(implicit)})
+
+	defaults := types.ConfigFile{Filename: details.ConfigFiles[0].Filename, Content: []byte(implicit)}
+	details.ConfigFiles = slices.Insert(details.ConfigFiles, 0, defaults)
 	if len(l.problems) > 0 {
-		return nil, l.err()
+		return details, l.err()
 	}
-	var unsupported []loader.UnsupportedAttribute
+	return details, nil
+}
+
+// parse lets Compose's library merge and interpolate the files. It sets l.project.
+func (l *reader) parse(stack string, details types.ConfigDetails) error {
 	read := func(more ...func(*loader.Options)) (*types.Project, error) {
 		options := append(more, asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
 			func(o *loader.Options) { o.Interpolate.Substitute = l.substitute })
 		return loadProject(details, options...)
 	}
 	l.findReferences(read)
+
+	var unsupported []loader.UnsupportedAttribute
 	project, err := read(loader.WithSupportedAttributes(obeyed(), func(found []loader.UnsupportedAttribute) {
 		unsupported = append(unsupported, found...)
 	}))
@@ -137,8 +159,13 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	if err != nil {
 		l.lacks = l.lacks || errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*template.MissingRequiredError))
 		l.invalid(err, details)
-		return nil, l.err()
+		return l.err()
 	}
+	return nil
+}
+
+// translate turns l.project into services, and checks them against each other and against the spec.
+func (l *reader) translate(spec *stacks.Spec, details types.ConfigDetails) ([]Service, error) {
 	for _, d := range l.documents {
 		l.refuseMisplaced(d, d.root, nil)
 	}
@@ -146,22 +173,25 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	l.egress = l.stackEgress()
 	l.connect()
 	l.findSources(details)
-	var out []Service
+
+	var services []Service
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
-		out = append(out, l.checked(l.project.Services[name]))
+		services = append(services, l.checked(l.project.Services[name]))
 	}
-	l.nameConflicts(out)
-	l.projectConflicts(out)
-	l.claim(out, spec)
-	l.portConflicts(out, spec)
-	l.refuseVolumes(out, spec)
-	l.refuseAuths(out, spec)
+
+	l.nameConflicts(services)
+	l.projectConflicts(services)
+	l.claim(services, spec)
+	l.portConflicts(services, spec)
+	l.refuseVolumes(services, spec)
+	l.refuseAuths(services, spec)
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
-	l.markSecrets(out)
-	l.warnOfShell(out)
-	return l.withoutLeftOut(out), l.vault.failed
+
+	l.markSecrets(services)
+	l.warnOfShell(services)
+	return l.withoutLeftOut(services), l.vault.failed
 }
 
 // loadProject calls Compose's library, which panics at some values of the wrong type.

@@ -22,15 +22,31 @@ const defaultGrace = 10 * time.Second // as in Compose
 func (l *reader) service(s types.ServiceConfig) Service {
 	path := "services." + s.Name
 	out := Service{Service: api.Service{
-		Name: s.Name, Instances: s.GetScale(), Entrypoint: s.Entrypoint, Command: s.Command, Environment: map[string]string{},
-		User: s.User, WorkingDir: s.WorkingDir, Labels: s.Labels, Init: s.Init != nil && *s.Init, ReadOnly: s.ReadOnly,
-		Tmpfs: s.Tmpfs, ShmSize: int64(s.ShmSize), StopSignal: s.StopSignal, StopGrace: seconds(s.StopGracePeriod, defaultGrace),
-		CapAdd: s.CapAdd, CapDrop: s.CapDrop, Memory: int64(s.MemLimit), CPUs: float64(s.CPUS),
+		Name:        s.Name,
+		Instances:   s.GetScale(),
+		Entrypoint:  s.Entrypoint,
+		Command:     s.Command,
+		Environment: map[string]string{},
+		User:        s.User,
+		WorkingDir:  s.WorkingDir,
+		Labels:      s.Labels,
+		Init:        s.Init != nil && *s.Init,
+		ReadOnly:    s.ReadOnly,
+		Tmpfs:       s.Tmpfs,
+		ShmSize:     int64(s.ShmSize),
+		StopSignal:  s.StopSignal,
+		StopGrace:   seconds(s.StopGracePeriod, defaultGrace),
+		CapAdd:      s.CapAdd,
+		CapDrop:     s.CapDrop,
+		Memory:      int64(s.MemLimit),
+		CPUs:        float64(s.CPUS),
 	}}
 	if s.Deploy != nil && s.Deploy.Resources.Limits != nil {
 		limits := s.Deploy.Resources.Limits
-		out.Memory, out.CPUs = cmp.Or(out.Memory, int64(limits.MemoryBytes)), cmp.Or(out.CPUs, float64(limits.NanoCPUs))
+		out.Memory = cmp.Or(out.Memory, int64(limits.MemoryBytes))
+		out.CPUs = cmp.Or(out.CPUs, float64(limits.NanoCPUs))
 	}
+
 	l.names(&out, s)
 	l.checkProcess(path, s)
 	l.process(&out, s)
@@ -42,9 +58,41 @@ func (l *reader) service(s types.ServiceConfig) Service {
 		limit := s.Ulimits[name]
 		out.Ulimits = append(out.Ulimits, fmt.Sprintf("%s=%d:%d", name, cmp.Or(limit.Single, limit.Soft), cmp.Or(limit.Single, limit.Hard)))
 	}
+	l.dependencies(path, &out, s)
+	l.ports(&out, s)
+	out.Health = l.health(path+".healthcheck", s.HealthCheck)
+	l.extend(&out, s)
+	if out.Trigger == nil {
+		l.policies(path, &out, s)
+	}
+
+	l.checkVolumes(path, out)
+	l.checkOverlap(path, out, s)
+	if out.Autoscale != nil && !containers.Scalable(out.Service) {
+		l.report(path+"."+extensionKey+".autoscale", "only works for a service that runs all the time, has no volumes, and is neither global nor a singleton")
+	}
+	if out.Singleton && (out.Trigger != nil || out.Instances > 1 || out.Global || out.StartFirst) {
+		l.report(path+"."+extensionKey+".singleton", "only works for a service that runs all the time, in one instance, and without start-first")
+	}
+
+	if l.releases.StartsFirst() && out.Order == "" && len(out.Sites) > 0 {
+		out.StartFirst = out.MayStartFirst()
+		out.Order = api.OrderOfStack
+	}
+	return out
+}
+
+// dependencies translates depends_on. It reports conditions that would never be met.
+func (l *reader) dependencies(path string, out *Service, s types.ServiceConfig) {
 	for _, name := range slices.Sorted(maps.Keys(s.DependsOn)) {
-		condition, other := s.DependsOn[name].Condition, l.project.Services[name]
-		d := api.Dependency{Service: name, Healthy: condition == types.ServiceConditionHealthy, Ended: condition == types.ServiceConditionCompletedSuccessfully}
+		condition := s.DependsOn[name].Condition
+		other := l.project.Services[name]
+		d := api.Dependency{
+			Service: name,
+			Healthy: condition == types.ServiceConditionHealthy,
+			Ended:   condition == types.ServiceConditionCompletedSuccessfully,
+		}
+
 		switch {
 		case l.triggered(name):
 			l.report(path+".depends_on."+name, "has a schedule or watch, so nothing can wait for it: remove it from depends_on")
@@ -55,23 +103,6 @@ func (l *reader) service(s types.ServiceConfig) Service {
 			out.DependsOn = append(out.DependsOn, d)
 		}
 	}
-	l.ports(&out, s)
-	out.Health = l.health(path+".healthcheck", s.HealthCheck)
-	if l.extend(&out, s); out.Trigger == nil {
-		l.policies(path, &out, s)
-	}
-	l.checkVolumes(path, out)
-	l.checkOverlap(path, out, s)
-	if out.Autoscale != nil && !containers.Scalable(out.Service) {
-		l.report(path+"."+extensionKey+".autoscale", "only works for a service that runs all the time, has no volumes, and is neither global nor a singleton")
-	}
-	if out.Singleton && (out.Trigger != nil || out.Instances > 1 || out.Global || out.StartFirst) {
-		l.report(path+"."+extensionKey+".singleton", "only works for a service that runs all the time, in one instance, and without start-first")
-	}
-	if l.releases.StartsFirst() && out.Order == "" && len(out.Sites) > 0 {
-		out.StartFirst, out.Order = out.MayStartFirst(), api.OrderOfStack
-	}
-	return out
 }
 
 // policies finds out how a service wants to be run. It reports where devctl does it in another way.

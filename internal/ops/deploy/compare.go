@@ -60,9 +60,12 @@ func (r *Redeployment) compareWithRunning(want api.Deployment, now api.Assigned)
 	if running.MainsWork() != want.MainsWork() {
 		r.Incompatible = errOtherShape
 	}
-	r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
-	r.ValuesBefore, r.ValuesAfter = stacks.DeployedValues(*now.Deployment), stacks.DeployedValues(want)
-	r.SettingsBefore, r.SettingsAfter = stacks.ControllerSettings(*now.Deployment), stacks.ControllerSettings(want)
+	r.EntranceBefore = entranceOf(*now.Deployment)
+	r.EntranceAfter = entranceOf(want)
+	r.ValuesBefore = stacks.DeployedValues(*now.Deployment)
+	r.ValuesAfter = stacks.DeployedValues(want)
+	r.SettingsBefore = stacks.ControllerSettings(*now.Deployment)
+	r.SettingsAfter = stacks.ControllerSettings(want)
 }
 
 // withoutForeign removes the operations that are pending anyway, unless they are those of the owner. Shared units, such
@@ -89,10 +92,13 @@ func withoutForeign(ops, pending []planner.Operation, owners owner.Directory, wh
 func asPlanned(d api.Deployment, now api.Assigned) api.Deployment {
 	d.Scaled = now.Scaled
 	d = planner.Expected(d.WithSpares(now.Spares), now.Live, now.Silent, now.Assignments)
-	d.Volumes, d.Passwords = now.Volumes, now.Passwords
-	d.Sizes, d.Drained = now.Sizes, now.Drained
+	d.Volumes = now.Volumes
+	d.Passwords = now.Passwords
+	d.Sizes = now.Sizes
+	d.Drained = now.Drained
 	addProducts(&d, now)
-	d.Lost, d.Silent = now.Lost, slices.Clone(now.Lost)
+	d.Lost = now.Lost
+	d.Silent = slices.Clone(now.Lost)
 	for _, n := range now.Silent {
 		d.Silent = append(d.Silent, n.Name)
 	}

@@ -13,7 +13,9 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
 	"devctl/internal/ops/rollout"
+	"devctl/internal/ops/serviceimages"
 	"devctl/stacks"
 )
 
@@ -43,78 +45,47 @@ type Recovery interface {
 // Run waits until the stack is settled. It returns the last status and whether anything had to change.
 func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err error) {
 	d.Stack.Show.Start("Deploying on stack " + d.Spec.Stack)
-	req := api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), d.Outputs), Secrets: maps.Clone(d.Outputs.Secrets)}
+	req, running, err := d.newRequest(ctx)
+	if err != nil {
+		return last, false, err
+	}
+
 	vault := VaultOf(d.Outputs)
 	var sources []images.Service
-	var now api.Assigned
-	if len(d.Spec.Services) > 0 || d.Previewed != nil {
-		if now, err = d.Running(ctx, d.Stack.API.Assignments); err != nil {
-			return last, false, err
-		}
-		req.Base = now.Deployed
-	} else {
-		now, _ = ops.Ask(ctx, d.Stack.API.Assignments) // new controllers may still start, and Send waits for them
-	}
-	if err := d.Services.checkOwner(d.Spec, now); err != nil {
-		return last, false, err
-	}
-	req.Project = d.Services.ProjectName
-	req.RemovedApps = d.Services.droppedApps(d.Spec, now)
-	if err := d.Services.Removal.checkShown(d.Spec.Stack, req.RemovedApps, d.Shown); err != nil {
-		return last, false, err
-	}
-	if commit := d.Services.Removal.Commit; commit != nil && len(d.Services.Only) == 0 {
-		req.Commit = string(commit())
-	}
-	if d.Built != nil {
-		req.Built = d.Built(ctx)
-	}
 	if len(d.Spec.Services) > 0 {
 		store, err := d.Services.Images(d.Spec.NodeArchitecture())
 		if err != nil {
 			return last, false, err
 		}
 		defer store.Close()
-		check := func(services []api.Service) error {
-			if err := checkPorts(d.Spec, services, d.Outputs); err != nil {
-				return err
-			}
-			return sign(services, d.Spec, d.Outputs, vault)
-		}
-		if req.Deployment.Services, sources, err = d.provide(ctx, store, d.Stack.API.Assignments, vault, check); err != nil {
-			return last, false, err
-		}
-		services, err := d.Services.withOthers(d.Spec, req.Deployment.Services, now.Deployment, vault)
+		sources, err = d.addServices(ctx, &req, store, running.Deployment, vault)
 		if err != nil {
 			return last, false, err
 		}
-		if len(d.Services.Only) > 0 {
-			req.Deployment = *now.Deployment
-		}
-		d.Spec.AddServices(&req.Deployment, services)
-		if err := d.checkPasswords(ctx); err != nil { // images may take minutes
-			return last, false, err
-		}
-		d.warnOfNewHosts(d.Spec.AppList().Only("", services), slices.Collect(maps.Keys(d.Outputs.Records)))
-		maps.Copy(req.Secrets, vault.Values)
-		req.Secrets[api.SecretServiceKey] = string(vault.Key)
 	}
-	req.Deployment.Services = d.Services.withApps(d.Spec, req.Deployment.Services, now.Deployment) // also without Compose files
-	if err := d.checkNotOvertaken(ctx, now, req.Deployment.Services); err != nil {
+
+	// Apps stay, also without Compose files.
+	req.Deployment.Services = d.Services.withApps(d.Spec, req.Deployment.Services, running.Deployment)
+	if err := d.checkNotOvertaken(ctx, running, req.Deployment.Services); err != nil {
 		return last, false, err
 	}
+
 	if d.Recovery != nil {
 		d.Whole = true
-		if req, err = d.Recovery.Run(ctx, d.Rollout, d.Outputs, req); err != nil {
+		req, err = d.Recovery.Run(ctx, d.Rollout, d.Outputs, req)
+		if err != nil {
 			return last, false, err
 		}
 	}
-	d.sayRemoved(now, req.Deployment.Services)
-	d.sayWaits(now, req.Deployment.Services)
-	last, changed, err = d.send(ctx, req, now.Deployment)
+
+	d.sayRemoved(running, req.Deployment.Services)
+	d.sayWaits(running, req.Deployment.Services)
+	last, changed, err = d.send(ctx, req, running.Deployment)
 	if err != nil {
 		return last, changed, err
 	}
+
+	// The deployment has worked, so the rest only warns.
 	if err := d.saveRecord(ctx, sources, vault); err != nil {
 		d.Stack.Say("Offline previews will not know this deployment: %s", err)
 	}
@@ -122,6 +93,74 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		d.Stack.Say("warning: old images stay in the bucket for now: %s", err)
 	}
 	return last, changed, nil
+}
+
+// newRequest returns the spec's request without services, and what runs now. It refuses the stack of another project,
+// and the removal of an app that the preview did not show.
+func (d Deploy) newRequest(ctx context.Context) (req api.DeployRequest, running api.Assigned, err error) {
+	req.Deployment = d.Spec.Deployment(d.Images.Deployed(), d.Outputs)
+	req.Secrets = maps.Clone(d.Outputs.Secrets)
+
+	if len(d.Spec.Services) > 0 || d.Previewed != nil {
+		running, err = d.Running(ctx, d.Stack.API.Assignments)
+		if err != nil {
+			return req, running, err
+		}
+		req.Base = running.Deployed
+	} else {
+		running, _ = ops.Ask(ctx, d.Stack.API.Assignments) // new controllers may still start, and Send waits for them
+	}
+
+	if err := d.Services.checkOwner(d.Spec, running); err != nil {
+		return req, running, err
+	}
+	req.Project = d.Services.ProjectName
+	req.RemovedApps = d.Services.droppedApps(d.Spec, running)
+	if err := d.Services.Removal.checkShown(d.Spec.Stack, req.RemovedApps, d.Shown); err != nil {
+		return req, running, err
+	}
+
+	if commit := d.Services.Removal.Commit; commit != nil && len(d.Services.Only) == 0 {
+		req.Commit = string(commit())
+	}
+	if d.Built != nil {
+		req.Built = d.Built(ctx)
+	}
+	return req, running, nil
+}
+
+// addServices builds and ships the images of the Compose files, and adds their services and secrets to req. It returns
+// the source of each image. running may be nil.
+func (d Deploy) addServices(ctx context.Context, req *api.DeployRequest, store serviceimages.Store, running *api.Deployment,
+	vault *compose.Vault) (sources []images.Service, err error) {
+	checkAndSign := func(services []api.Service) error {
+		if err := checkPorts(d.Spec, services, d.Outputs); err != nil {
+			return err
+		}
+		return sign(services, d.Spec, d.Outputs, vault)
+	}
+	req.Deployment.Services, sources, err = d.provide(ctx, store, d.Stack.API.Assignments, vault, checkAndSign)
+	if err != nil {
+		return nil, err
+	}
+
+	services, err := d.Services.withOthers(d.Spec, req.Deployment.Services, running, vault)
+	if err != nil {
+		return nil, err
+	}
+	if len(d.Services.Only) > 0 {
+		req.Deployment = *running
+	}
+	d.Spec.AddServices(&req.Deployment, services)
+
+	if err := d.checkPasswords(ctx); err != nil { // images may take minutes
+		return nil, err
+	}
+	d.warnOfNewHosts(d.Spec.AppList().Only("", services), slices.Collect(maps.Keys(d.Outputs.Records)))
+
+	maps.Copy(req.Secrets, vault.Values)
+	req.Secrets[api.SecretServiceKey] = string(vault.Key)
+	return sources, nil
 }
 
 // RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines, images or egress.
@@ -132,18 +171,20 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 	if err := d.checkSettings(ctx); err != nil {
 		return last, false, err
 	}
-	now, err := d.Running(ctx, d.Stack.API.Assignments)
+
+	running, err := d.Running(ctx, d.Stack.API.Assignments)
 	if err != nil {
 		return last, false, err
 	}
-	if err := d.Services.checkOwner(d.Spec, now); err != nil { // first, because an older branch may also lack machines
+	if err := d.Services.checkOwner(d.Spec, running); err != nil { // first, because an older branch may also lack machines
 		return last, false, err
 	}
-	if now.Deployment != nil && d.Spec.ManagesMachines() {
-		d.Outputs = withAddresses(*d.Outputs, now.Deployment)
+
+	if running.Deployment != nil && d.Spec.ManagesMachines() {
+		d.Outputs = withAddresses(*d.Outputs, running.Deployment)
 	}
-	if now.Deployment != nil && len(d.Services.Only) == 0 {
-		if err := d.checkMachines(now); err != nil {
+	if running.Deployment != nil && len(d.Services.Only) == 0 {
+		if err := d.checkMachines(running); err != nil {
 			return last, false, err
 		}
 	}
@@ -154,16 +195,17 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 // keep.
 func (d Deploy) Passwords(ctx context.Context, keep time.Duration) error {
 	d.Stack.Show.Start("Changing passwords on stack " + d.Spec.Stack)
-	now, err := d.Stack.API.Assignments(ctx)
-	if err == nil && now.Deployment == nil {
+	running, err := d.Stack.API.Assignments(ctx)
+	if err == nil && running.Deployment == nil {
 		err = errors.New("nothing is deployed yet")
 	}
 	if err != nil {
 		return ops.WithNext(fmt.Errorf("change passwords on stack %q: %w", d.Spec.Stack, err), "%s continues", "up")
 	}
+
 	d.Whole = true // a lost node would still accept only the old ones
 	seconds := int(keep / time.Second)
-	req := api.DeployRequest{Deployment: *now.Deployment, Secrets: d.Outputs.Secrets, Keep: &seconds, Base: now.Deployed}
+	req := api.DeployRequest{Deployment: *running.Deployment, Secrets: d.Outputs.Secrets, Keep: &seconds, Base: running.Deployed}
 	_, _, err = d.Send(ctx, req)
 	return err
 }

@@ -32,29 +32,35 @@ func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	defer func() { err = vault.Mask.Error(err) }()
 
 	d.Services = d.Services.withDepot(d.Spec, d.Stack)
-	own, stack, spec := d.Services, d.Stack, d.Spec
+	own := d.Services
+	stack := d.Stack
+	spec := d.Spec
 	stack.Show.Wait("the images of the stack's own services")
 	before, err := d.Running(ctx, running)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	chooser := own.chooser(spec, store, before.Deployment)
 	chooser.Preview = false
 	var promoting renamer
 	if own.From != nil {
 		into := own.From.Into(spec, store, own.Buckets)
-		store, promoting = into, into
+		store = into
+		promoting = into
 	}
+
 	services, sources, err := own.prepare(ctx, spec, chooser, promoting, vault)
 	for _, warning := range chooser.Warnings {
 		stack.Say("warning: %s", warning)
 	}
-	if err == nil {
-		err = check(services)
-	}
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := check(services); err != nil {
+		return nil, nil, err
+	}
+
 	if err := store.LeaseImages(ctx, refsOf(distinct(sources))); err != nil {
 		return nil, nil, err
 	}
@@ -67,14 +73,16 @@ func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	for _, note := range notes {
 		d.log(note)
 	}
+
 	fitOrders(ctx, stack, before, services)
 	if err := inherited.CheckWatchers(ctx, services, sources); err != nil {
 		return nil, nil, err
 	}
 	serviceimages.WarnOfServers(ctx, store, services, d.log)
+
 	used := func() ([]string, error) { // another user may deploy while images are built
-		now, err := d.Running(ctx, running)
-		return bundle.Needed(now), err
+		current, err := d.Running(ctx, running)
+		return bundle.Needed(current), err
 	}
 	return services, sources, d.ship(ctx, store, sources, used, vault.Hash != nil)
 }
@@ -161,29 +169,36 @@ func (d Deploy) upload(ctx context.Context, store serviceimages.Store, wanted []
 	if len(wanted) == 0 {
 		return nil
 	}
-	own, spec := d.Services, d.Spec
+	own := d.Services
+	spec := d.Spec
+
 	var signer func(key string) string
 	if reader := d.Outputs.Reader; reader != nil && facts.Of(spec.Provider).Anonymous {
 		signer = func(key string) string {
-			_, query, _ := strings.Cut(clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), key, reader.ID, reader.Secret), "?")
+			url := clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), key, reader.ID, reader.Secret)
+			_, query, _ := strings.Cut(url, "?")
 			return query
 		}
 	}
+
 	upload := (*bundle.Store).Upload
 	if spec.Facts().Depot || (signer != nil || !facts.Of(spec.Provider).Anonymous) && d.nodesLoadLayers(ctx) {
 		upload = (*bundle.Store).UploadLayers
 	}
+
 	folder, err := own.Bundles()
 	if err != nil {
 		return err
 	}
 	for _, image := range wanted {
 		bundles := bundle.Store{
-			Dir: folder, Images: []string{image.Ref},
+			Dir:    folder,
+			Images: []string{image.Ref},
 			Save: func(ctx context.Context, _ string, w io.Writer, log func(string)) error {
 				return store.SaveImage(ctx, image, w, log)
 			},
-			Buckets: own.Buckets, Sign: signer,
+			Buckets: own.Buckets,
+			Sign:    signer,
 		}
 		if err := upload(&bundles, ctx, serviceimages.BundleOf(spec, image.Ref), image.Ref, d.log); err != nil {
 			return fmt.Errorf("%w: %w", errUpload, err)

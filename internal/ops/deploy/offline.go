@@ -24,7 +24,8 @@ import (
 )
 
 // RedeployRecorded is Redeploy without the controllers and without Docker. It compares with the last deployment from this machine.
-func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages, outputs func() (*stacks.Outputs, error)) Redeployment {
+func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages,
+	outputs func() (*stacks.Outputs, error)) Redeployment {
 	last, err := own.readRecord(spec.Stack)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Redeployment{Unknown: "no controller was asked"}
@@ -40,8 +41,10 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	if err != nil {
 		return Redeployment{Unknown: fmt.Sprintf("cannot read the last deployment: %s", err)}
 	}
+
 	want := spec.Deployment(refs, out)
-	vault.Offline, vault.Deployed = true, last.Secrets
+	vault.Offline = true
+	vault.Deployed = last.Secrets
 	services, sources, unreadable := own.render(ctx, spec, own.chooser(spec, nil, last.Deployment), vault)
 	for i := range services {
 		services[i].Image = cmp.Or(last.Images[services[i].Image], services[i].Image)
@@ -53,14 +56,19 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	if unreadable != nil && last.Deployment != nil {
 		services = last.Deployment.Services
 	}
+
 	vault.AssumeUnchanged(services, vault.Running)
 	spec.AddServices(&want, own.withApps(spec, services, last.Deployment))
-	last.ShardData, last.ShardUses = 0, nil // keys come and go
+	last.ShardData = 0 // keys come and go
+	last.ShardUses = nil
 	r := Compare(want, last.Assigned).lacking(vault, unreadable)
+
 	r.Recorded = true
-	r.Unknowns = append(r.Unknowns, "Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked.")
+	r.Unknowns = append(r.Unknowns,
+		"Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked.")
 	if len(services) > 0 {
-		r.Unknowns = append(r.Unknowns, "New local images with the same name, the ports of new images, and new secrets from commands: Docker was not asked, and no command ran.")
+		r.Unknowns = append(r.Unknowns,
+			"New local images with the same name, the ports of new images, and new secrets from commands: Docker was not asked, and no command ran.")
 	}
 	return r
 }
@@ -70,30 +78,38 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec, refs, baseRefs api.ServiceImages) Redeployment {
 	vault := &compose.Vault{Key: []byte(rand.Text()), Offline: true} // for both, so that the same secret has the same name
 	vault.Partial = base != nil
-	after, now := withUnnamed(spec.Deployment(refs, nil)), api.Assigned{}
+
+	after := withUnnamed(spec.Deployment(refs, nil))
 	var unreadable error
 	after.Services, unreadable = own.renderToCompare(ctx, spec, vault)
 	spec.AddServices(&after, after.Services)
+
+	var assumed api.Assigned
 	if base != nil {
 		before := withUnnamed(base.Deployment(baseRefs, nil))
 		if unreadable == nil {
 			before.Services, unreadable = own.renderToCompare(ctx, base, vault)
 		}
 		if unreadable != nil {
-			before.Services, after.Services = nil, nil
+			before.Services = nil
+			after.Services = nil
 		}
+
 		vault.AssumeUnchanged(before.Services, after.Services) // a new worktree has no .env
 		vault.AssumeUnchanged(after.Services, before.Services)
 		base.AddServices(&before, before.Services)
 		spec.AddServices(&after, after.Services)
-		now = assumeDeployed(now, &before)
+
+		assumed = assumeDeployed(assumed, &before)
 		for _, op := range planner.Assignments(before, nil) {
-			now.Assignments = append(now.Assignments, op.Assignment)
+			assumed.Assignments = append(assumed.Assignments, op.Assignment)
 		}
 	}
-	r := withinLimits(spec, after, now, nil).lacking(vault, unreadable)
+
+	r := withinLimits(spec, after, assumed, nil).lacking(vault, unreadable)
 	if base != nil {
-		r.ValuesBefore, r.ValuesAfter = base.ValuesWithProject(), spec.ValuesWithProject()
+		r.ValuesBefore = base.ValuesWithProject()
+		r.ValuesAfter = spec.ValuesWithProject()
 	}
 	return r
 }
@@ -138,7 +154,8 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 	}
 	var all []stacks.Difference
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {
-		l, r := pairs[name][0], pairs[name][1]
+		l := pairs[name][0]
+		r := pairs[name][1]
 		for _, key := range l.Differences(r) {
 			if l != nil && r != nil || slices.Contains(servicediff.MainKeys, key) {
 				all = append(all, stacks.Difference{Key: "services." + name + "." + mask.Text(key), Left: diffValue(l, key, mask), Right: diffValue(r, key, mask)})

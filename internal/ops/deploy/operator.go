@@ -23,15 +23,17 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	if err := checkOwn(d.Spec); err != nil {
 		return last, false, err
 	}
+
 	d.Stack.Show.Start("Deploying the services of stack " + d.Spec.Stack)
-	now, err := d.Running(ctx, d.Stack.API.Services)
+	running, err := d.Running(ctx, d.Stack.API.Services)
 	if err != nil {
 		return last, false, err
 	}
 	d.Services.operator = true
-	if err := d.Services.checkOwner(d.Spec, now); err != nil {
+	if err := d.Services.checkOwner(d.Spec, running); err != nil {
 		return last, false, err
 	}
+
 	d.Services.Buckets = bundle.Through(d.Stack.API, d.Services.Buckets)
 	vault := remoteVault(ctx, d.Stack)
 	store, err := d.Services.Images(d.Spec.NodeArchitecture())
@@ -39,26 +41,34 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return last, false, err
 	}
 	defer store.Close()
-	services, _, err := d.provide(ctx, store, d.Stack.API.Services, vault, func(services []api.Service) error {
-		keepArchives(now, services)
-		return cmp.Or(d.Services.checkCheckout(d.Spec, now, services), d.checkOperator(now, services))
-	})
-	if err == nil {
-		services, err = d.Services.withOthers(d.Spec, services, now.Deployment, vault)
+
+	check := func(services []api.Service) error {
+		keepArchives(running, services)
+		return cmp.Or(d.Services.checkCheckout(d.Spec, running, services), d.checkOperator(running, services))
 	}
+	services, _, err := d.provide(ctx, store, d.Stack.API.Services, vault, check)
 	if errors.Is(err, errUpload) && d.Spec.Facts().OwnBucket && ctx.Err() == nil {
 		err = ops.WithNext(err, "an admin can deploy this image; once the stack is upgraded, you need no credentials for its cloud")
 	}
 	if err != nil {
 		return last, false, err
 	}
-	d.warnOfNewHosts(services, append(api.Hosts(now.Deployment.Services), d.Spec.AppHosts...)) // without a deployment, there was a refusal
-	d.sayRemoved(now, services)
-	d.sayWaits(now, services)
-	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: now.Deployed}
+	services, err = d.Services.withOthers(d.Spec, services, running.Deployment, vault)
+	if err != nil {
+		return last, false, err
+	}
+
+	knownHosts := append(api.Hosts(running.Deployment.Services), d.Spec.AppHosts...) // check refuses a nil deployment
+	d.warnOfNewHosts(services, knownHosts)
+	d.sayRemoved(running, services)
+	d.sayWaits(running, services)
+
+	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: running.Deployed}
 	req.Project = d.Services.ProjectName
 	req.Repository = string(d.Services.Checkout.Repository)
-	return d.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.DeployServices(ctx, req) })
+	return d.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) {
+		return d.Stack.API.DeployServices(ctx, req)
+	})
 }
 
 // RedeployServices is Redeploy for an operator, who only changes the stack's own services.
@@ -66,38 +76,42 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	if err := checkOwn(spec); err != nil {
 		return Redeployment{Unknown: err.Error()}
 	}
-	now, err := ops.Ask(ctx, stack.API.Services)
+	running, err := ops.Ask(ctx, stack.API.Services)
 	if err != nil {
 		return Redeployment{Unknown: err.Error()}
 	}
+
 	own.operator = true
 	own.Buckets = bundle.Through(stack.API, own.Buckets)
 	vault := remoteVault(ctx, stack)
-	services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
+	services, unknowns, err := own.planned(ctx, spec, vault, running.Deployment)
 	if err != nil {
 		return unplanned(err)
 	}
-	keepArchives(now, services)
-	fitOrders(ctx, stack, now, services)
-	if now.Deployment == nil {
-		return Redeployment{Obstacles: refusals(now, services)}
+	keepArchives(running, services)
+	fitOrders(ctx, stack, running, services)
+	if running.Deployment == nil {
+		return Redeployment{Obstacles: refusals(running, services)}
 	}
-	want := *now.Deployment
+
+	want := *running.Deployment
 	want.Services = slices.Clone(services)
 	for i := range services {
 		services[i].Image = images.ServiceRef(services[i].Name, strings.Repeat("0", 12)) // it may get its name later
 	}
-	r := withinLimits(spec, want, now, unknowns).lacking(vault, nil)
-	if r.Incompatible != nil {
-		return r
+	result := withinLimits(spec, want, running, unknowns).lacking(vault, nil)
+	if result.Incompatible != nil {
+		return result
 	}
+
 	// The controllers do not show the copies of shards to operators, so all of them seem to be new.
-	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
-	r.Operations = slices.DeleteFunc(r.Operations, func(op planner.Operation) bool { return op.Assignment.Shard > 0 })
-	r.Obstacles = append(r.Obstacles, refusals(now, want.Apps.Only(spec.App, services))...)
-	r.Obstacles = append(r.Obstacles, lossRefusals(now, want)...)
-	r.Incompatible = cmp.Or(own.checkOwner(spec, now), own.checkCheckout(spec, now, services))
-	return r
+	result.After = slices.DeleteFunc(result.After, func(a api.Assignment) bool { return a.Shard > 0 })
+	result.Operations = slices.DeleteFunc(result.Operations, func(op planner.Operation) bool { return op.Assignment.Shard > 0 })
+
+	result.Obstacles = append(result.Obstacles, refusals(running, want.Apps.Only(spec.App, services))...)
+	result.Obstacles = append(result.Obstacles, lossRefusals(running, want)...)
+	result.Incompatible = cmp.Or(own.checkOwner(spec, running), own.checkCheckout(spec, running, services))
+	return result
 }
 
 // remoteVault returns a vault for an operator. Only the controllers have its key.
@@ -110,7 +124,8 @@ func checkOwn(spec *stacks.Spec) error {
 	if len(spec.Services) > 0 {
 		return nil
 	}
-	return ops.WithNext(fmt.Errorf("the spec of stack %q names no Compose files, and an operator can only deploy services", spec.Stack), "add devctl:services to the spec")
+	err := fmt.Errorf("the spec of stack %q names no Compose files, and an operator can only deploy services", spec.Stack)
+	return ops.WithNext(err, "add devctl:services to the spec")
 }
 
 // keepArchives gives services the URLs of images that run already. An operator cannot create others.

@@ -49,7 +49,8 @@ func fitOrders(ctx context.Context, stack ops.Stack, now api.Assigned, services 
 		if after, fits := withSecondVersion(s.Name, now.Assignments, usage); fits {
 			usage = after
 		} else {
-			services[i].StartFirst, services[i].Order = false, api.OrderOfMemory
+			services[i].StartFirst = false
+			services[i].Order = api.OrderOfMemory
 		}
 	}
 }

@@ -18,8 +18,11 @@ import (
 
 // addProducts gives a deployment what the controllers know about the products. It is the reverse of kinds.Describe.
 func addProducts(d *api.Deployment, now api.Assigned) {
-	d.Folders, d.Servers, d.Postgres = now.Folders, now.Servers, now.Postgres
-	d.ShardData, d.ShardUses = now.ShardData, now.ShardUses
+	d.Folders = now.Folders
+	d.Servers = now.Servers
+	d.Postgres = now.Postgres
+	d.ShardData = now.ShardData
+	d.ShardUses = now.ShardUses
 }
 
 // arrangeServers adds the servers that the services of a deployment would create.
@@ -31,7 +34,9 @@ func arrangeServers(d *api.Deployment) {
 // assumeDeployed arranges the servers of a deployment, and returns now as if the stack ran both.
 func assumeDeployed(now api.Assigned, d *api.Deployment) api.Assigned {
 	arrangeServers(d)
-	now.Deployment, now.Postgres, now.Servers = d, d.Postgres, d.Servers
+	now.Deployment = d
+	now.Postgres = d.Postgres
+	now.Servers = d.Servers
 	return now
 }
 

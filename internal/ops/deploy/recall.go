@@ -27,11 +27,13 @@ func (own Services) Recall(ctx context.Context, spec *stacks.Spec, ran []backup.
 	if err != nil || len(services) == 0 {
 		return r, err
 	}
+
 	store, err := own.Images(spec.NodeArchitecture())
 	if err != nil {
 		return r, err
 	}
 	defer store.Close()
+
 	chooser := own.chooser(spec, store, nil)
 	for _, s := range services {
 		image, known := lists.Find(ran, func(i backup.Image) bool { return i.Service == s.Name })
@@ -39,6 +41,7 @@ func (own Services) Recall(ctx context.Context, spec *stacks.Spec, ran []backup.
 			r.Changes = append(r.Changes, ImageChange{s.Name, "as in the Compose files, because the backup names no image"})
 			continue
 		}
+
 		s.Source.Login = s.Login
 		saved, change, err := chooser.Recall(ctx, pins.Saved(image), s.Source)
 		if err != nil {

@@ -101,72 +101,86 @@ func (r Redeployment) Check() error {
 	case slices.ContainsFunc(r.Obstacles, containers.IsLostDisk):
 		next = "undo the change in the spec; if the disk is lost, do what the brackets say, and run the command again"
 	}
-	return ops.WithNext(fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "\n  ")), next)
+	err := fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "\n  "))
+	return ops.WithNext(err, next)
 }
 
 // Redeploy compares the spec's deployment with the assignments that the controllers report. It never fails. Without
 // outputs, the stack is not up.
-func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages, out *stacks.Outputs, connect func(*stacks.Outputs) (ops.Stack, error)) (r Redeployment) {
+func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages, out *stacks.Outputs,
+	connect func(*stacks.Outputs) (ops.Stack, error)) (r Redeployment) {
 	if out != nil {
 		defer func() {
-			r.Packages, r.Secrets = ChangedPackages(spec, out.Packages), slices.Collect(maps.Values(out.Secrets))
+			r.Packages = ChangedPackages(spec, out.Packages)
+			r.Secrets = slices.Collect(maps.Values(out.Secrets))
 		}()
 	}
+
 	want := spec.Deployment(refs, out)
 	var stack ops.Stack // only asked about services that run
-	compare := func(want api.Deployment, now api.Assigned) Redeployment {
+	compare := func(want api.Deployment, running api.Assigned) Redeployment {
 		vault := VaultOf(out)
-		services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
+		services, unknowns, err := own.planned(ctx, spec, vault, running.Deployment)
 		if err != nil {
 			return unplanned(err)
 		}
-		_ = sign(services, spec, out, vault)                    // without an access key, up creates it
-		services = own.withApps(spec, services, now.Deployment) // as they are signed now
-		fitOrders(ctx, stack, now, services)
-		if out != nil && now.Deployment != nil && spec.ManagesMachines() {
-			want = spec.Deployment(refs, withAddresses(*out, now.Deployment))
+		_ = sign(services, spec, out, vault)                        // without an access key, up creates it
+		services = own.withApps(spec, services, running.Deployment) // as they are signed now
+		fitOrders(ctx, stack, running, services)
+
+		if out != nil && running.Deployment != nil && spec.ManagesMachines() {
+			want = spec.Deployment(refs, withAddresses(*out, running.Deployment))
 		}
-		if len(own.Only) > 0 && now.Deployment != nil {
-			want = *now.Deployment
+		if len(own.Only) > 0 && running.Deployment != nil {
+			want = *running.Deployment
 		}
 		spec.AddServices(&want, services)
-		return withinLimits(spec, want, now, unknowns).lacking(vault, nil)
+		return withinLimits(spec, want, running, unknowns).lacking(vault, nil)
 	}
 	if out == nil {
 		return compare(withUnnamed(want), api.Assigned{})
 	}
+
 	stack, err := connect(out)
 	if err != nil {
 		return Redeployment{Unknown: err.Error()}
 	}
 	defer stack.API.Close()
 	own = own.withDepot(spec, stack)
-	now, err := ops.Ask(ctx, stack.API.Assignments)
-	refusal := &api.Error{}
-	switch {
-	case ops.Refused(err, http.StatusNotFound):
-		return Redeployment{Unknown: "the controllers run an older devctl"}
-	case errors.As(err, &refusal) && refusal.Status == http.StatusUpgradeRequired:
-		return Redeployment{Unknown: refusal.Message, Incompatible: fmt.Errorf("nothing was changed: %w", refusal)}
-	case err != nil:
-		return Redeployment{Unknown: "the controllers do not respond"}
+	running, err := ops.Ask(ctx, stack.API.Assignments)
+	if err != nil {
+		return unanswered(err)
 	}
-	r = compare(want, now)
-	r.Running = &now
-	r.Incompatible = cmp.Or(own.checkOwner(spec, now), r.Incompatible)
+
+	r = compare(want, running)
+	r.Running = &running
+	r.Incompatible = cmp.Or(own.checkOwner(spec, running), r.Incompatible)
+
 	if !clouds.Driver(spec.Provider).Rolls { // there, up replaces outdated nodes
-		if st, err := ops.Ask(ctx, stack.API.Status); err == nil {
-			ops.MarkOutdated(&st, out.Configs)
-			r.Outdated = ops.Outdated(st.Nodes)
+		if status, err := ops.Ask(ctx, stack.API.Status); err == nil {
+			ops.MarkOutdated(&status, out.Configs)
+			r.Outdated = ops.Outdated(status.Nodes)
 		}
+
 		want.Services = r.ServicesAfter
-		asked, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
+		limited, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
 		defer cancel()
-		if field := stack.API.UnknownField(asked, want); field != "" {
+		if field := stack.API.UnknownField(limited, want); field != "" {
 			r.Incompatible = fmt.Errorf("nothing was changed: %w", rollout.TooOld(spec.Stack, spec.Provider, field))
 		}
 	}
 	return r
+}
+
+// unanswered returns the comparison with controllers that do not say what runs.
+func unanswered(err error) Redeployment {
+	if ops.Refused(err, http.StatusNotFound) {
+		return Redeployment{Unknown: "the controllers run an older devctl"}
+	}
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusUpgradeRequired {
+		return Redeployment{Unknown: refusal.Message, Incompatible: fmt.Errorf("nothing was changed: %w", refusal)}
+	}
+	return Redeployment{Unknown: "the controllers do not respond"}
 }
 
 // ChangedPackages compares the packages in a spec's images with those of the last update, as in its outputs.
@@ -191,7 +205,8 @@ func withinLimits(spec *stacks.Spec, want api.Deployment, now api.Assigned, unkn
 
 // lacking adds what this machine could not read. unreadable is why the services are left out, or nil.
 func (r Redeployment) lacking(vault *compose.Vault, unreadable error) Redeployment {
-	r.Missing, r.Unreadable = vault.Missing, unreadable
+	r.Missing = vault.Missing
+	r.Unreadable = unreadable
 	if len(r.Missing) > 0 {
 		r.Unknowns = append(r.Unknowns, "The values of "+strings.Join(r.Missing, ", ")+": this machine lacks them.")
 	}
@@ -227,15 +242,18 @@ func unplanned(err error) Redeployment {
 }
 
 // planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.
-func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, err error) {
+func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault,
+	running *api.Deployment) (_ []api.Service, unknowns []string, err error) {
 	if len(spec.Services) == 0 {
 		return own.withApps(spec, nil, running), nil, nil
 	}
+
 	store, err := own.Images(spec.NodeArchitecture())
 	if err != nil {
 		return nil, nil, err
 	}
 	defer store.Close()
+
 	chooser := own.chooser(spec, store, running)
 	vault.Partial = true
 	defer func() { err = vault.Mask.Error(err) }()
@@ -252,6 +270,7 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 			return nil, nil, err
 		}
 	}
+
 	vault.AssumeUnchanged(services, chooser.Running)
 	notes, err := serviceimages.Inheritance{Spec: spec, Running: running, Store: store}.Apply(ctx, services, sources)
 	if err != nil {

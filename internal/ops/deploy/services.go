@@ -70,38 +70,52 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 
 func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
 	services, err := compose.Load(spec, own.Environ(), vault)
+
 	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return !n.Has(api.RoleWorker) })
-	var plain []api.Service
 	for i := range services {
 		if services[i].Global {
 			services[i].Instances = len(workers)
 		}
-		plain = append(plain, services[i].Service)
 	}
-	secrets, size := len(vault.Values), 0
-	for _, value := range vault.Values {
-		size += len(value)
+	if err != nil {
+		return services, err
 	}
+
+	err = checkLimits(spec, services, vault)
+	if err != nil && len(services) > 0 {
+		problem := stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()}
+		return services, &stacks.SpecError{Problems: []stacks.Problem{problem}, Next: "devctl docs limits lists the limits"}
+	}
+	return services, err
+}
+
+// checkLimits refuses services and secrets that are too many or too large for etcd.
+func checkLimits(spec *stacks.Spec, services []compose.Service, vault *compose.Vault) error {
+	plain := lists.Map(services, func(s compose.Service) api.Service { return s.Service })
+	if err := containers.CheckLimits(plain); err != nil {
+		return err
+	}
+
+	secrets := len(vault.Values)
 	if facts.Of(spec.Provider).Anonymous {
 		for _, s := range services {
 			secrets += 1 + min(1, len(s.Parts)) // see sign
 		}
 	}
-	loaded := err == nil && len(services) > 0
-	switch err = cmp.Or(err, containers.CheckLimits(plain)); {
-	case err != nil:
+	size := 0
+	for _, value := range vault.Values {
+		size += len(value)
+	}
+
+	switch {
 	case secrets > maxServiceSecrets:
-		err = fmt.Errorf("the services have %d secrets and hidden variables, must be at most %d: each line of an env_file counts for each "+
+		return fmt.Errorf("the services have %d secrets and hidden variables, must be at most %d: each line of an env_file counts for each "+
 			"service, so move those that are not secret to environment", secrets, maxServiceSecrets)
 	case size > containers.MaxServicesSize:
-		err = fmt.Errorf("the secrets of the services have %d KiB, must be at most %d KiB: make them smaller, or give them to fewer services",
+		return fmt.Errorf("the secrets of the services have %d KiB, must be at most %d KiB: make them smaller, or give them to fewer services",
 			size>>10, containers.MaxServicesSize>>10)
 	}
-	if loaded && err != nil {
-		problem := stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()}
-		err = &stacks.SpecError{Problems: []stacks.Problem{problem}, Next: "devctl docs limits lists the limits"}
-	}
-	return services, err
+	return nil
 }
 
 // maxServiceSecrets leaves room for devctl's own secrets. All of them change in one transaction.
@@ -134,42 +148,61 @@ func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.De
 
 // render returns the services as the nodes run them, and the source of each one's image. In a preview, an unknown image keeps its
 // name, and the chooser gets a warning.
-func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins.Chooser, vault *compose.Vault) (services []api.Service, sources []images.Service, _ error) {
+func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins.Chooser,
+	vault *compose.Vault) (services []api.Service, sources []images.Service, _ error) {
 	vault.Running = chooser.Running
-	found, err := own.load(spec, vault)
-	if err == nil {
-		found, err = own.selected(found, chooser.Running)
-	}
+	composed, err := own.load(spec, vault)
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, s := range found {
+	composed, err = own.selected(composed, chooser.Running)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, s := range composed {
 		s.Control = planner.ControlOf(s.Service, chooser.Running)
-		s.Source.Stack, s.Source.Name, s.Source.Login = spec.Stack, s.Name, s.Login
-		err := chooser.Choose(ctx, s.Service, &s.Source)
-		switch _, unknown := errors.AsType[pins.UnknownError](err); {
-		case unknown && chooser.Preview:
-			chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Which image %s gets: %s.", s.Name, err))
-		case unknown:
-			login := "`docker login`"
-			if s.Login != "" {
-				login = "the secret in x-devctl.login"
-			}
-			return nil, nil, ops.WithNext(err, "check the image's name and "+login+", or give service "+s.Name+" an image that `docker images` lists; then run the command again")
-		case err != nil:
+		s.Source.Stack = spec.Stack
+		s.Source.Name = s.Name
+		s.Source.Login = s.Login
+		if err := chooseImage(ctx, chooser, &s); err != nil {
 			return nil, nil, err
 		}
+
 		for _, folder := range s.Uncopied {
-			chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Service %s does not get the files in %s, because the stack has its own data there. Add :ro for a copy instead.", s.Name, folder))
+			chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Service %s does not get the files in %s, "+
+				"because the stack has its own data there. Add :ro for a copy instead.", s.Name, folder))
 		}
 		if err := serviceimages.NameCopies(ctx, &s); err != nil {
 			return nil, nil, err
 		}
-		s.Image, s.Origin = s.Source.Ref, s.Source.Origin
+
+		s.Image = s.Source.Ref
+		s.Origin = s.Source.Origin
 		s.SecretTexts = append([]string{}, s.SecretTexts...) // nil would mean that they are unknown
-		services, sources = append(services, s.Service), append(sources, s.Source)
+		services = append(services, s.Service)
+		sources = append(sources, s.Source)
 	}
 	return services, sources, nil
+}
+
+// chooseImage sets the image in s.Source. In a preview, an unknown image is only a warning.
+func chooseImage(ctx context.Context, chooser *pins.Chooser, s *compose.Service) error {
+	err := chooser.Choose(ctx, s.Service, &s.Source)
+	switch _, unknown := errors.AsType[pins.UnknownError](err); {
+	case unknown && chooser.Preview:
+		chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Which image %s gets: %s.", s.Name, err))
+	case unknown:
+		login := "`docker login`"
+		if s.Login != "" {
+			login = "the secret in x-devctl.login"
+		}
+		return ops.WithNext(err, "check the image's name and "+login+", or give service "+s.Name+
+			" an image that `docker images` lists; then run the command again")
+	case err != nil:
+		return err
+	}
+	return nil
 }
 
 // renamer gives services the images of another stack.
@@ -243,6 +276,7 @@ func (own Services) withOthers(spec *stacks.Spec, services []api.Service, runnin
 	if running == nil {
 		return nil, ops.WithNext(errors.New("cannot deploy single services: nothing is deployed yet"), "%s deploys everything", "up")
 	}
+
 	tcp, udp := api.PublishedPorts(services)
 	for _, other := range running.Services {
 		if hasService(services, other.Name) {
@@ -252,11 +286,13 @@ func (own Services) withOthers(spec *stacks.Spec, services []api.Service, runnin
 			return slices.ContainsFunc(ports, func(p api.ServicePort) bool { return slices.Contains(taken, p.Published) })
 		}
 		if uses(other.Ports, tcp) || uses(other.UDP, udp) {
-			return nil, ops.WithNext(fmt.Errorf("cannot deploy only %s: service %s still publishes the same port", strings.Join(own.Only, ", "), other.Name), "%s changes all services", "deploy")
+			err := fmt.Errorf("cannot deploy only %s: service %s still publishes the same port", strings.Join(own.Only, ", "), other.Name)
+			return nil, ops.WithNext(err, "%s changes all services", "deploy")
 		}
 		services = append(services, other)
 	}
 	slices.SortFunc(services, func(a, b api.Service) int { return cmp.Compare(a.Name, b.Name) })
+
 	encoded, _ := json.Marshal(services) // it is plain data
 	text := string(encoded)
 	maps.DeleteFunc(vault.Values, func(name, _ string) bool { return !strings.Contains(text, name) })

@@ -51,30 +51,35 @@ func Check(spec *stacks.Spec, losses []Loss, allowed []string) error {
 	if err := CheckAllowed(spec, losses, allowed); err != nil {
 		return err
 	}
-	missing := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return slices.Contains(allowed, l.Name) })
+
+	forbidden := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return slices.Contains(allowed, l.Name) })
 	switch {
 	case MovesBucket(losses):
 		return ops.WithNext(errors.New("a stack cannot get another region or bucket, nothing was changed"),
 			"change the spec back, or create another stack: %s and %s move the data", "backup save", "backup restore")
 	case len(spec.Mains()) == 1 && losesEtcdDisk(losses):
 		return errOnlyEtcd
-	case len(missing) > 0:
-		return notAllowed(missing, allowed)
+	case len(forbidden) > 0:
+		return notAllowed(forbidden, allowed)
 	case NetworkGoes(losses):
 		return nil
 	}
-	left, gone := len(spec.Mains()), len(Deleted(losses, api.RoleMain))
-	if left == 1 && gone > 0 {
-		return ops.WithNext(errors.New("a stack cannot go back to one main node, nothing was changed"), "set nodes.main.count to 3 or more")
+
+	mainsLeft := len(spec.Mains())
+	mainsDeleted := len(Deleted(losses, api.RoleMain))
+	if mainsLeft == 1 && mainsDeleted > 0 {
+		err := errors.New("a stack cannot go back to one main node, nothing was changed")
+		return ops.WithNext(err, "set nodes.main.count to 3 or more")
 	}
-	if before := left + gone; left <= before/2 {
-		return ops.WithNext(fmt.Errorf("removing %d of %d main nodes would break the etcd quorum, nothing was changed", gone, before),
-			fmt.Sprintf("set nodes.main.count to %d first, and continue when the stack is healthy", (before/2+1)|1)) // the next odd number
+	if before := mainsLeft + mainsDeleted; mainsLeft <= before/2 {
+		err := fmt.Errorf("removing %d of %d main nodes would break the etcd quorum, nothing was changed", mainsDeleted, before)
+		return ops.WithNext(err, fmt.Sprintf("set nodes.main.count to %d first, and continue when the stack is healthy", (before/2+1)|1)) // the next odd number
 	}
+
 	together := Names(losses, func(l Loss) bool { return l.Together })
 	if len(together) > 1 {
-		return ops.WithNext(fmt.Errorf("%s would be replaced at the same time, nothing was changed", strings.Join(together, ", ")),
-			"%s replaces one, and the others are not changed yet", "up --allow-replace "+together[0])
+		err := fmt.Errorf("%s would be replaced at the same time, nothing was changed", strings.Join(together, ", "))
+		return ops.WithNext(err, "%s replaces one, and the others are not changed yet", "up --allow-replace "+together[0])
 	}
 	return nil
 }
@@ -94,7 +99,8 @@ func MovesBucket(losses []Loss) bool {
 
 // notAllowed says what would be lost and how to allow it.
 func notAllowed(missing []Loss, allowed []string) error {
-	text, names := "this would delete resources that cannot be restored, nothing was changed:", slices.Clone(allowed)
+	text := "this would delete resources that cannot be restored, nothing was changed:"
+	names := slices.Clone(allowed)
 	for _, l := range missing {
 		text += "\n  " + l.String()
 		names = append(names, l.Name)

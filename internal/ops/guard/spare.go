@@ -22,41 +22,51 @@ import (
 
 // WaitSpared waits until the other nodes can do without the machine that the engine is about to replace. The engine itself
 // does not wait. configs are the machine configurations of the last update.
-func WaitSpared(ctx context.Context, s ops.Stack, spec *stacks.Spec, configs map[api.Role]string, losses []Loss) error {
+func WaitSpared(ctx context.Context, stack ops.Stack, spec *stacks.Spec, configs map[api.Role]string, losses []Loss) error {
 	if NetworkGoes(losses) {
-		return checkNoVolumes(ctx, s, spec)
+		return checkNoVolumes(ctx, stack, spec)
 	}
-	if err := checkDisksUnused(ctx, s, losses); err != nil {
+	if err := checkDisksUnused(ctx, stack, losses); err != nil {
 		return err
 	}
+
 	if clouds.Driver(spec.Provider).InPlace {
 		leaving := lists.Map(losses, func(l Loss) string { return l.Name })
-		if err := machines.CheckVolumesStay(ctx, s, leaving); err != nil {
+		if err := machines.CheckVolumesStay(ctx, stack, leaving); err != nil {
 			return err
 		}
-		return checkDatabasesStay(ctx, s, leaving)
+		return checkDatabasesStay(ctx, stack, leaving)
 	}
+
 	if losesEtcdDisk(losses) { // the same update may only create the other main nodes
-		if st, err := s.Status(ctx); err != nil || st.Etcd.Members == 1 {
+		if status, err := stack.Status(ctx); err != nil || status.Etcd.Members == 1 {
 			return cmp.Or(err, errOnlyEtcd)
 		}
 	}
-	if err := checkQuorumStays(ctx, s, spec, losses); err != nil {
+	if err := checkQuorumStays(ctx, stack, spec, losses); err != nil {
 		return err
 	}
+
 	i := slices.IndexFunc(losses, func(l Loss) bool { return l.Together })
 	if i < 0 {
 		return nil
 	}
-	role, _, _ := strings.Cut(losses[i].Name, "-")
-	node := api.Identity{Stack: spec.Stack, Name: losses[i].Name, Role: api.Role(role), Works: spec.MainsWork()}
+	return handOver(ctx, stack, spec, configs, losses[i].Name)
+}
+
+// handOver moves the work of a node that is about to be replaced to the others.
+func handOver(ctx context.Context, stack ops.Stack, spec *stacks.Spec, configs map[api.Role]string, name string) error {
+	role, _, _ := strings.Cut(name, "-")
+	node := api.Identity{Stack: spec.Stack, Name: name, Role: api.Role(role), Works: spec.MainsWork()}
+
 	if facts.Of(spec.Provider).FixedMains && node.Role == api.RoleMain {
-		if err := checkAddressesKnown(ctx, s, configs, node); err != nil {
+		if err := checkAddressesKnown(ctx, stack, configs, node); err != nil {
 			return fmt.Errorf("move %s, nothing was changed: %w", node.Name, err)
 		}
 	}
-	if _, err := machines.HandOver(ctx, s, node); err != nil {
-		return ops.WithNext(fmt.Errorf("replace %s, nothing was changed: %w", node.Name, err), "%s shows what is missing", "status")
+	if _, err := machines.HandOver(ctx, stack, node); err != nil {
+		err := fmt.Errorf("replace %s, nothing was changed: %w", node.Name, err)
+		return ops.WithNext(err, "%s shows what is missing", "status")
 	}
 	return nil
 }

@@ -51,7 +51,8 @@ func (a Approval) Allows() []string {
 
 // guard refuses losses that are not allowed.
 func (a Approval) guard(spec *stacks.Spec, losses []guard.Loss) error {
-	allowed, staying := slices.Clip(a.Allows()), guard.Losable(spec, nil)
+	allowed := slices.Clip(a.Allows())
+	staying := guard.Losable(spec, nil)
 	for _, l := range losses {
 		node := strings.TrimPrefix(l.Name, api.DiskPrefix)
 		if a.Shrinks && strings.HasPrefix(node, string(api.RoleData)) && !slices.Contains(staying, node) && !engine.IsExtra(node) {
@@ -62,58 +63,69 @@ func (a Approval) guard(spec *stacks.Spec, losses []guard.Loss) error {
 }
 
 // check returns the changes of the resources if they are approved.
-func (a Approval) check(ctx context.Context, p Previewer, isNew bool) (found Preview, err error) {
+func (a Approval) check(ctx context.Context, p Previewer, isNew bool) (Preview, error) {
 	if a.Saved == nil && a.Confirmed {
 		return a.checkConfirmed(ctx, p, isNew)
 	}
-	if found, err = p.Run(ctx); err != nil {
-		return found, err
+
+	preview, err := p.Run(ctx)
+	if err != nil {
+		return preview, err
 	}
-	ask := false
+
+	mustAsk := false
 	if a.Saved != nil {
-		err = p.checkSaved(ctx, found, *a.Saved)
+		err = p.checkSaved(ctx, preview, *a.Saved)
 	} else {
-		ask, err = a.Show(found)
+		mustAsk, err = a.Show(preview)
 	}
-	if err = cmp.Or(err, a.guard(p.Spec, guard.Losses(found.Events)), found.Deployment.Check(), found.CheckAccount()); err != nil || !ask {
-		return found, err
+	if err != nil {
+		return preview, err
 	}
-	return found, a.Ask(ctx)
+
+	refusal := cmp.Or(a.guard(p.Spec, guard.Losses(preview.Events)), preview.Deployment.Check(), preview.CheckAccount())
+	if refusal != nil || !mustAsk {
+		return preview, refusal
+	}
+	return preview, a.Ask(ctx)
 }
 
 // shown returns what the user has seen of a preview, or nil if the update was confirmed without one.
-func (a Approval) shown(found Preview) *deploy.Shown {
+func (a Approval) shown(preview Preview) *deploy.Shown {
 	switch {
 	case a.Saved != nil:
 		return &deploy.Shown{RemovedApps: a.Saved.RemovedApps}
 	case a.Confirmed:
 		return nil
 	}
-	return &deploy.Shown{RemovedApps: found.Deployment.RemovedApps}
+	return &deploy.Shown{RemovedApps: preview.Deployment.RemovedApps}
 }
 
 // checkConfirmed is check for an update whose changes nobody sees. It only compares what it has to.
-func (a Approval) checkConfirmed(ctx context.Context, p Previewer, isNew bool) (found Preview, err error) {
+func (a Approval) checkConfirmed(ctx context.Context, p Previewer, isNew bool) (preview Preview, err error) {
 	if isNew && p.Spec.Facts().Remote { // its images may not fit its processors
 		if err := p.Deployment(ctx).Incompatible; err != nil {
-			return found, err
+			return preview, err
 		}
 	}
 	if isNew && !p.onCloud() { // it cannot lose anything, and no account can refuse it
-		return found, a.guard(p.Spec, nil)
+		return preview, a.guard(p.Spec, nil)
 	}
-	if err := p.Step(func() (engine.Summary, error) { return p.resources(ctx, &found) }); err != nil {
-		return found, err
+
+	if err := p.Step(func() (engine.Summary, error) { return p.resources(ctx, &preview) }); err != nil {
+		return preview, err
 	}
-	if err := p.inspect(ctx, &found); err != nil {
-		return found, err
+	if err := p.inspect(ctx, &preview); err != nil {
+		return preview, err
 	}
-	losses := guard.Losses(found.Events)
-	if err := cmp.Or(a.guard(p.Spec, losses), found.CheckAccount()); err != nil || found.Idle || isNew {
-		return found, err
+
+	losses := guard.Losses(preview.Events)
+	if err := cmp.Or(a.guard(p.Spec, losses), preview.CheckAccount()); err != nil || preview.Idle || isNew {
+		return preview, err
 	}
-	found.Deployment = p.Deployment(ctx)
-	return found, checkUnseen(found.Deployment, p.Spec, losses)
+
+	preview.Deployment = p.Deployment(ctx)
+	return preview, checkUnseen(preview.Deployment, p.Spec, losses)
 }
 
 // checkUnseen is Check for an update that was confirmed without a preview. Obstacles only stop it if it can lose data.
@@ -134,57 +146,85 @@ func checkCompared(r deploy.Redeployment, spec *stacks.Spec, losses []guard.Loss
 }
 
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
-func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err error) {
-	update = Update{up: u, isNew: !u.Engine.Exists()}
-	if err := deploy.CheckLoginProvider(ctx, u.Previewer.Spec); err != nil {
+func (u Up) Approve(ctx context.Context, approval Approval) (Update, error) {
+	spec := u.Previewer.Spec
+	isNew := !u.Engine.Exists()
+	if err := deploy.CheckLoginProvider(ctx, spec); err != nil {
 		return Update{}, err
 	}
+
+	// Complete the state first, so that the preview compares the spec with all that exists.
 	if _, err := u.Leftovers.AdoptSuccessors(ctx); err != nil {
 		return Update{}, err
 	}
 	if _, err := u.Leftovers.Adopt(ctx, false); err != nil {
 		return Update{}, err
 	}
-	if update.basis, err = u.Previewer.Engine.Basis(ctx, stackstate.KeyOutput); err != nil {
-		return Update{}, err
-	}
-	found, err := approval.check(ctx, u.Previewer, update.isNew)
+	basis, err := u.Previewer.Engine.Basis(ctx, stackstate.KeyOutput)
 	if err != nil {
 		return Update{}, err
 	}
-	if !update.isNew {
-		if err := u.checkReach(ctx, found); err != nil {
+
+	preview, err := approval.check(ctx, u.Previewer, isNew)
+	if err != nil {
+		return Update{}, err
+	}
+	if !isNew {
+		if err := u.checkReach(ctx, preview); err != nil {
 			return Update{}, err
 		}
 	}
-	if err := checkCompared(found.Deployment, u.Previewer.Spec, guard.Losses(found.Events)); err != nil {
+	losses := guard.Losses(preview.Events)
+	if err := checkCompared(preview.Deployment, spec, losses); err != nil {
 		return Update{}, err
 	}
-	op, strays, err := u.Leftovers.Sweeping(ctx, u.Engine.Up, func(strays []driver.Stray) error {
-		return u.Last.With(ctx, func(s ops.Stack, last *stacks.Outputs) error {
-			node, _, _ := strings.Cut(strays[0].Title, " ")
-			if len(strays) == 1 && machines.SilentOnlyMain(ctx, s.API, last, node) {
-				return nil
-			}
-			return orphans.CheckUnused(ctx, s.API, strays)
-		})
+
+	op, hasStrays, err := u.Leftovers.Sweeping(ctx, u.Engine.Up, func(strays []driver.Stray) error {
+		return u.checkStraysUnused(ctx, strays)
 	})
 	if err != nil {
 		return Update{}, err
 	}
-	update.op, update.losses, update.idle = op, guard.Losses(found.Events), found.Idle && !strays
-	update.events, update.ran, update.cloud = found.Events, found.Deployment.Running, found.cloud
-	update.shown = approval.shown(found)
-	return update, update.makeWay(ctx, func(s ops.Stack, last *stacks.Outputs) error {
-		if len(update.losses) == 1 && machines.SilentOnlyMain(ctx, s.API, last, update.losses[0].Name) {
+
+	update := Update{
+		up:     u,
+		op:     op,
+		events: preview.Events,
+		losses: losses,
+		cloud:  preview.cloud,
+		basis:  basis,
+		ran:    preview.Deployment.Running,
+		shown:  approval.shown(preview),
+		isNew:  isNew,
+		idle:   preview.Idle && !hasStrays,
+	}
+	return update, update.makeWay(ctx, func(stack ops.Stack, last *stacks.Outputs) error {
+		return u.waitSpared(ctx, stack, last, losses)
+	})
+}
+
+// checkStraysUnused refuses to delete machines that the state lacks while the stack still uses them.
+func (u Up) checkStraysUnused(ctx context.Context, strays []driver.Stray) error {
+	return u.Last.With(ctx, func(stack ops.Stack, last *stacks.Outputs) error {
+		node, _, _ := strings.Cut(strays[0].Title, " ")
+		if len(strays) == 1 && machines.SilentOnlyMain(ctx, stack.API, last, node) {
 			return nil
 		}
-		err := guard.WaitSpared(ctx, s, u.Previewer.Spec, last.Configs, update.losses)
-		if errors.Is(err, guard.ErrVolumesUnknown) {
-			return u.checkNoData(ctx, err)
-		}
-		return err
+		return orphans.CheckUnused(ctx, stack.API, strays)
 	})
+}
+
+// waitSpared waits until the stack can do without the losses.
+func (u Up) waitSpared(ctx context.Context, stack ops.Stack, last *stacks.Outputs, losses []guard.Loss) error {
+	if len(losses) == 1 && machines.SilentOnlyMain(ctx, stack.API, last, losses[0].Name) {
+		return nil
+	}
+
+	err := guard.WaitSpared(ctx, stack, u.Previewer.Spec, last.Configs, losses)
+	if errors.Is(err, guard.ErrVolumesUnknown) {
+		return u.checkNoData(ctx, err)
+	}
+	return err
 }
 
 // checkNoData lets a local stack get a new network without its controllers, if its disks are empty. An interrupted update may have
@@ -202,10 +242,10 @@ func (u Up) checkNoData(ctx context.Context, unknown error) error {
 }
 
 // checkReach refuses an update that would change a cloud's resources, and then wait in vain for the controllers.
-func (u Up) checkReach(ctx context.Context, found Preview) error {
+func (u Up) checkReach(ctx context.Context, preview Preview) error {
 	spec := u.Previewer.Spec
-	answered := found.Deployment.Running != nil
-	if answered || clouds.Driver(spec.Provider).OpenPorts || slices.ContainsFunc(found.Events, mayRestoreReach) {
+	answered := preview.Deployment.Running != nil
+	if answered || clouds.Driver(spec.Provider).OpenPorts || slices.ContainsFunc(preview.Events, mayRestoreReach) {
 		return nil
 	}
 	return u.Last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
@@ -229,6 +269,7 @@ func unreachable(spec *stacks.Spec) error {
 	if len(fixes) == 0 {
 		fixes = append(fixes, fmt.Sprintf("check that your network lets you connect to TCP port %d", api.ControllerPort))
 	}
+
 	err := fmt.Errorf("this machine cannot reach the controllers of stack %q, so nothing was changed: "+
 		"their API is open to %s", spec.Stack, strings.Join(ranges, ", "))
 	return ops.WithNext(err, strings.Join(fixes, ", ")+", or wait if the main nodes are starting; then run %s", "up")
@@ -261,10 +302,11 @@ func CheckBuild(stack string, last *stacks.Outputs, set *images.Set) error {
 	if last == nil || !strings.HasPrefix(last.Build, version.Version+" ") {
 		return nil // the project's pin decides about other versions
 	}
+
 	own := BuildOf(set)
 	if programs, _, _ := strings.Cut(own, ","); strings.HasPrefix(last.Build, programs) {
 		return nil
 	}
-	return ops.WithNext(fmt.Errorf("stack %q runs devctl %s, and this is %s, which would replace all machines", stack, last.Build, own),
-		"use the stack's build; %s changes only services, and %s replaces the machines", "deploy", "up --new-build")
+	err := fmt.Errorf("stack %q runs devctl %s, and this is %s, which would replace all machines", stack, last.Build, own)
+	return ops.WithNext(err, "use the stack's build; %s changes only services, and %s replaces the machines", "deploy", "up --new-build")
 }

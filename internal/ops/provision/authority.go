@@ -71,37 +71,45 @@ func resumable(err error, finishing bool) error {
 
 // spread gives all nodes the bundle in the stack's state, and returns it. checked is set if clients check a certificate from it.
 func (r Rotation) spread(ctx context.Context) (trusted pki.Bundle, checked bool, err error) {
-	now, err := r.Up(ctx, nil)
+	running, err := r.Up(ctx, nil)
 	if err != nil {
 		return "", false, err
 	}
-	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
-	if err := r.replace(ctx, now.Outputs, machines.ToRoll(r.Spec, now.Status, nil)); err != nil {
+	ops.MarkOutdated(&running.Status, running.Outputs.Configs)
+	if err := r.replace(ctx, running.Outputs, machines.ToRoll(r.Spec, running.Status, nil)); err != nil {
 		return "", false, err
 	}
-	s, err := r.Connect(now.Outputs)
+
+	stack, err := r.Connect(running.Outputs)
 	if err != nil {
 		return "", false, err
 	}
-	defer s.API.Close()
-	trusted = pki.Bundle(now.Outputs.CACert)
-	behind := func(st api.Status) []string {
-		return ops.NamesOf(st.Nodes, func(n api.NodeStatus) bool { return n.Trust != trusted.Fingerprint() })
+	defer stack.API.Close()
+
+	trusted = pki.Bundle(running.Outputs.CACert)
+	behind := func(status api.Status) []string {
+		return ops.NamesOf(status.Nodes, func(n api.NodeStatus) bool { return n.Trust != trusted.Fingerprint() })
 	}
-	st, err := s.Wait(ctx, ops.Condition{
-		Who: "rotation", Until: "the stack is healthy and all nodes have its current certificates", Timeout: r.Timeout,
-		Fits: func(st api.Status) bool { return st.Healthy && len(behind(st)) == 0 },
+	status, err := stack.Wait(ctx, ops.Condition{
+		Who:     "rotation",
+		Until:   "the stack is healthy and all nodes have its current certificates",
+		Timeout: r.Timeout,
+		Fits:    func(status api.Status) bool { return status.Healthy && len(behind(status)) == 0 },
 	})
-	if names := behind(st); errors.Is(err, ops.ErrLate) && len(names) > 0 {
+	if names := behind(status); errors.Is(err, ops.ErrLate) && len(names) > 0 {
 		err = fmt.Errorf("%w\n  older certificates are still on %s", err, strings.Join(names, ", "))
 	}
 	if err != nil {
 		return "", false, err
 	}
+
 	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	assigned, err := s.API.Assignments(limited)
-	return trusted, assigned.Certified(), err
+	assigned, err := stack.API.Assignments(limited)
+	if err != nil {
+		return "", false, fmt.Errorf("find out whether clients check the stack's certificates: %w", err)
+	}
+	return trusted, assigned.Certified(), nil
 }
 
 // replace replaces the main and data nodes that an update has left outdated. It has replaced the workers.

@@ -59,10 +59,11 @@ func (x Destroy) Check(ctx context.Context) error {
 }
 
 // Run removes a stack that the caller has locked. It keeps the backups, and can be repeated after an error.
-func (x Destroy) Run(ctx context.Context, state Destroyable, left orphans.Finder, operate stackstate.Operate) (done Destroyed, err error) {
+func (x Destroy) Run(ctx context.Context, state Destroyable, leftovers orphans.Finder,
+	operate stackstate.Operate) (done Destroyed, err error) {
 	exists := state.Exists()
 	if exists {
-		if done, err = x.resources(ctx, state, left, operate); err != nil {
+		if done, err = x.resources(ctx, state, leftovers, operate); err != nil {
 			return done, err
 		}
 	}
@@ -73,21 +74,27 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left orphans.Finder
 		}
 		done.Found = done.Found || swept
 	}
+
 	if exists { // not earlier: without a state, nobody would look for the rest
 		if err := state.Remove(ctx); err != nil {
 			return done, ops.WithNext(err, "%s tries again", "destroy")
 		}
 	}
-	if err := x.Forget(x.Stack); err != nil || x.Host == nil {
-		return done, err
+	if err := x.Forget(x.Stack); err != nil {
+		return done, fmt.Errorf("delete the record of the last deployment of stack %q: %w", x.Stack, err)
 	}
+	if x.Host == nil {
+		return done, nil
+	}
+
 	done.Backups, err = x.Host.Backups.List(ctx, x.Stack)
 	if err == nil {
 		done.Archives, err = x.hasArchives(ctx)
 	}
 	switch {
 	case err != nil:
-		err = ops.WithNext(fmt.Errorf("the stack is destroyed, but backups may be in %s: %w", x.Host.Backups.Where(x.Stack), err), "%s shows them", "backup list")
+		err = fmt.Errorf("the stack is destroyed, but backups may be in %s: %w", x.Host.Backups.Where(x.Stack), err)
+		err = ops.WithNext(err, "%s shows them", "backup list")
 	case len(done.Backups) == 0 && !done.Archives:
 		err = x.Host.Backups.Remove(ctx, x.Stack)
 	}
@@ -95,30 +102,36 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left orphans.Finder
 }
 
 // resources destroys the resources in the stack's state, and those on a cloud that are missing there.
-func (x Destroy) resources(ctx context.Context, state Destroyable, left orphans.Finder, operate stackstate.Operate) (done Destroyed, err error) {
-	done.Found, done.Unsearched = true, left.Unsearchable(ctx)
-	if err := left.MarkBackups(ctx); err != nil {
+func (x Destroy) resources(ctx context.Context, state Destroyable, leftovers orphans.Finder,
+	operate stackstate.Operate) (done Destroyed, err error) {
+	done.Found = true
+	done.Unsearched = leftovers.Unsearchable(ctx)
+
+	if err := leftovers.MarkBackups(ctx); err != nil {
 		return done, err
 	}
-	if _, err := left.AdoptSuccessors(ctx); err != nil {
+	if _, err := leftovers.AdoptSuccessors(ctx); err != nil {
 		return done, err
 	}
-	if done.Unmarked, err = left.Adopt(ctx, true); err != nil {
+	if done.Unmarked, err = leftovers.Adopt(ctx, true); err != nil {
 		return done, err
 	}
-	if err := left.RemoveWorkers(ctx); err != nil {
+
+	if err := leftovers.RemoveWorkers(ctx); err != nil {
 		return done, ops.WithNext(err, "%s tries again", "destroy")
 	}
-	op, _, err := left.Sweeping(ctx, state.Destroy, nil)
+	op, _, err := leftovers.Sweeping(ctx, state.Destroy, nil)
 	if err != nil {
 		return done, err
 	}
-	tags := left.Tags(ctx)
+
+	tags := leftovers.Tags(ctx)
 	destroy := func() error {
 		_, err := operate(ctx, op, "Destroying stack "+x.Stack, "Destroyed stack "+x.Stack)
 		return err
 	}
-	if err = destroy(); x.Host != nil && errors.Is(err, syscall.ENOSPC) { // the engine needs some space, and the stack may have all of it
+	err = destroy()
+	if x.Host != nil && errors.Is(err, syscall.ENOSPC) { // the engine needs some space, and the stack may have all of it
 		if _, err = x.sweep(ctx); err == nil {
 			err = destroy()
 		}
@@ -126,6 +139,7 @@ func (x Destroy) resources(ctx context.Context, state Destroyable, left orphans.
 	if err != nil {
 		return done, err
 	}
+
 	done.Console = tags.Console
 	done.UsedTags, done.UncheckedTags, err = tags.Remove(ctx)
 	return done, err

@@ -66,77 +66,89 @@ type Preview struct {
 }
 
 // Run returns the changes of the resources and of the deployment.
-func (p Previewer) Run(ctx context.Context) (found Preview, err error) {
+func (p Previewer) Run(ctx context.Context) (preview Preview, err error) {
 	err = p.Step(func() (summary engine.Summary, err error) {
 		// While the engine works, read the secrets from the state and ask the controllers.
-		all, ctx := errgroup.WithContext(ctx)
-		all.Go(func() (err error) {
-			found.Secrets, err = p.Engine.SecretValues(ctx)
+		group, ctx := errgroup.WithContext(ctx)
+		group.Go(func() (err error) {
+			preview.Secrets, err = p.Engine.SecretValues(ctx)
 			return err
 		})
-		all.Go(func() error {
-			found.Deployment = p.Deployment(ctx)
+		group.Go(func() error {
+			preview.Deployment = p.Deployment(ctx)
 			return nil
 		})
-		all.Go(func() (err error) {
-			summary, err = p.resources(ctx, &found)
+		group.Go(func() (err error) {
+			summary, err = p.resources(ctx, &preview)
 			return err
 		})
-		err = all.Wait()
+		err = group.Wait()
 		return summary, err
 	})
-	if err == nil {
-		err = p.inspect(ctx, &found)
+	if err != nil {
+		return preview, err
 	}
-	if err == nil && p.onCloud() {
-		found.Price = found.cloud.Price(ctx)
+
+	if err := p.inspect(ctx, &preview); err != nil {
+		return preview, err
 	}
-	return found, err
+	if p.onCloud() {
+		preview.Price = preview.cloud.Price(ctx)
+	}
+	return preview, nil
 }
 
 // resources adds the changes of the resources to a preview.
-func (p Previewer) resources(ctx context.Context, found *Preview) (engine.Summary, error) {
-	summary, err := p.Engine.Preview(ctx, func(e engine.Event) { found.Events = append(found.Events, e) })
-	found.Idle = !summary.Changed()
+func (p Previewer) resources(ctx context.Context, preview *Preview) (engine.Summary, error) {
+	summary, err := p.Engine.Preview(ctx, func(e engine.Event) { preview.Events = append(preview.Events, e) })
+	preview.Idle = !summary.Changed()
 	return summary, err
 }
 
 func (p Previewer) onCloud() bool { return clouds.Driver(p.Spec.Provider).Account != nil }
 
 // inspect adds what a cloud's account says about the planned resources.
-func (p Previewer) inspect(ctx context.Context, found *Preview) error {
+func (p Previewer) inspect(ctx context.Context, preview *Preview) error {
 	if !p.onCloud() {
 		return nil
 	}
+
 	basis, err := p.Engine.Basis(ctx, stackstate.KeyOutput)
 	if err != nil {
 		return err
 	}
+
 	state := stackstate.CloudIn(basis)
-	found.cloud = cloudaccount.Update{
-		Project: p.Project, New: basis.Key == "", Say: p.Say,
+	preview.cloud = cloudaccount.Update{
+		Project: p.Project,
+		New:     basis.Key == "",
+		Say:     p.Say,
 		Change: driver.Change{
-			Spec: p.Spec, ID: state.Id, Saved: state.Resources, Planned: plannedResources(found.Events),
-			Workers: workersBefore(found.Deployment, p.Spec.Nodes.Worker.Min),
+			Spec:    p.Spec,
+			ID:      state.Id,
+			Saved:   state.Resources,
+			Planned: plannedResources(preview.Events),
+			Workers: workersBefore(preview.Deployment, p.Spec.Nodes.Worker.Min),
 		},
 	}
+
 	if p.Account != nil {
-		if found.cloud.Account, err = p.Account(ctx, state.Token(p.Spec.Provider)); err != nil {
+		if preview.cloud.Account, err = p.Account(ctx, state.Token(p.Spec.Provider)); err != nil {
 			return err
 		}
 	}
-	if err := found.cloud.Check(ctx); err != nil {
-		found.Refusals = strings.Split(err.Error(), "\n")
+	if err := preview.cloud.Check(ctx); err != nil {
+		preview.Refusals = strings.Split(err.Error(), "\n")
 	}
 	return ctx.Err()
 }
 
 // CheckAccount returns the Refusals as an error.
-func (found Preview) CheckAccount() error {
-	if len(found.Refusals) == 0 {
+func (preview Preview) CheckAccount() error {
+	if len(preview.Refusals) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the cloud account cannot take this update, nothing was changed:\n  %s", strings.Join(found.Refusals, "\n  "))
+	return fmt.Errorf("the cloud account cannot take this update, nothing was changed:\n  %s", strings.Join(preview.Refusals, "\n  "))
 }
 
 // plannedResources returns all resources that a stack has after an update.

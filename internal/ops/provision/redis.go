@@ -55,13 +55,15 @@ func (u Update) removeShards(ctx context.Context, d deploy.Deploy) error {
 		return err
 	}
 	return u.up.Last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
-		d.Stack, d.Whole = s, true
+		d.Stack = s
+		d.Whole = true
 		now, err := d.Running(ctx, s.API.Assignments)
 		if err != nil || now.Deployment == nil {
 			return err
 		}
 		fewer := *now.Deployment
-		fewer.Redis.Shards, fewer.Redis.MaxMemory = want.Shards, int64(want.MaxMemory)
+		fewer.Redis.Shards = want.Shards
+		fewer.Redis.MaxMemory = int64(want.MaxMemory)
 		fewer.Balancer.Shards = min(fewer.Balancer.Shards, want.Shards)
 		s.Show.Start(fmt.Sprintf("Changing Redis from %d to %d shards", api.AssignedShards(u.ran.Assignments), want.Shards))
 		if _, _, err := d.Send(ctx, api.DeployRequest{Deployment: fewer, Base: now.Deployed}); err != nil {

@@ -59,7 +59,7 @@ func (p Previewer) checkSaved(ctx context.Context, found Preview, saved planfile
 }
 
 // plan returns the plan file of a preview, with everything that the preview depends on.
-func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, error) {
+func (p Previewer) plan(ctx context.Context, preview Preview) (planfile.File, error) {
 	basis, err := p.Engine.Basis(ctx, stackstate.KeyOutput)
 	if err != nil {
 		return planfile.File{}, err
@@ -68,26 +68,36 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 	if err != nil {
 		return planfile.File{}, err
 	}
-	f := planfile.File{
-		Project: p.Project, Stack: p.Spec.Stack, Created: p.Now().UTC(), Source: planfile.Live,
-		Spec: values, Program: programBasis(p.Images), Secrets: map[string]string{}, State: map[string]planfile.Resource{},
-		Operations: operations(found.Events, found.Placeholders), Services: p.Services.Digests(ctx, p.Spec, basis.Key),
+
+	file := planfile.File{
+		Project:    p.Project,
+		Stack:      p.Spec.Stack,
+		Created:    p.Now().UTC(),
+		Source:     planfile.Live,
+		Spec:       values,
+		Program:    programBasis(p.Images),
+		Secrets:    map[string]string{},
+		State:      map[string]planfile.Resource{},
+		Operations: operations(preview.Events, preview.Placeholders),
+		Services:   p.Services.Digests(ctx, p.Spec, basis.Key),
 		// A new stack has no key yet, so its secrets get other names in each preview.
-		DeploymentKnown: len(found.Deployment.Before) > 0 && !found.Deployment.Recorded && !found.Deployment.Shared,
-		Compared:        compared(found.Deployment, basis.Key),
-		RemovedApps:     found.Deployment.RemovedApps,
+		DeploymentKnown: len(preview.Deployment.Before) > 0 && !preview.Deployment.Recorded && !preview.Deployment.Shared,
+		Compared:        compared(preview.Deployment, basis.Key),
+		RemovedApps:     preview.Deployment.RemovedApps,
 	}
 	if from := p.Services.From; from != nil {
-		f.Program["--images-from"] = from.Stack
+		file.Program["--images-from"] = from.Stack
 	}
-	if found.Offline {
-		f.Source = planfile.Offline
+	if preview.Offline {
+		file.Source = planfile.Offline
 	}
+
 	for name, value := range basis.Secrets {
 		if name, imported := strings.CutPrefix(name, stacks.SecretNamespace+":"); imported {
-			f.Secrets[name] = planfile.SecretDigest(basis.Key, value)
+			file.Secrets[name] = planfile.SecretDigest(basis.Key, value)
 		}
 	}
+
 	for _, r := range basis.Resources {
 		digests := map[string]string{}
 		for name, property := range r.Properties {
@@ -96,13 +106,14 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 				digests[name] = planfile.SecretDigest(basis.Key, property.Value)
 			}
 		}
-		f.State[r.URN] = planfile.Resource{Label: resources.Noun(r.Type, r.Name), Properties: digests}
+		file.State[r.URN] = planfile.Resource{Label: resources.Noun(r.Type, r.Name), Properties: digests}
 	}
-	for _, op := range found.Deployment.Operations {
+
+	for _, op := range preview.Deployment.Operations {
 		a := op.Assignment
-		f.Deployment = append(f.Deployment, planfile.Deployed{Op: string(op.Kind), Node: a.Node, Unit: a.Unit, Hash: a.Hash})
+		file.Deployment = append(file.Deployment, planfile.Deployed{Op: string(op.Kind), Node: a.Node, Unit: a.Unit, Hash: a.Hash})
 	}
-	return f, nil
+	return file, nil
 }
 
 // compared returns the digests of a comparison with a stack that runs, or nil. key is the stack's.

@@ -74,12 +74,12 @@ func (u Update) makeWay(ctx context.Context, step func(ops.Stack, *stacks.Output
 
 // checkState refuses an update whose state has changed since its preview. The caller's lock does not stop other machines.
 func (u Update) checkState(ctx context.Context) error {
-	now, err := u.up.Previewer.Engine.Basis(ctx, stackstate.KeyOutput)
-	if err != nil || reflect.DeepEqual(now.Resources, u.basis.Resources) {
+	current, err := u.up.Previewer.Engine.Basis(ctx, stackstate.KeyOutput)
+	if err != nil || reflect.DeepEqual(current.Resources, u.basis.Resources) {
 		return err
 	}
-	return ops.WithNext(fmt.Errorf("somebody else has changed stack %q since the preview, so no machine was changed", u.up.Previewer.Spec.Stack),
-		"get their changes of the spec; then %s shows what is left to do", "preview")
+	err = fmt.Errorf("somebody else has changed stack %q since the preview, so no machine was changed", u.up.Previewer.Spec.Stack)
+	return ops.WithNext(err, "get their changes of the spec; then %s shows what is left to do", "preview")
 }
 
 // Running is a stack after an update.
@@ -91,99 +91,131 @@ type Running struct {
 }
 
 // Run updates the stack and waits until it is settled. The deployment needs no Stack and no Outputs.
-func (u Update) Run(ctx context.Context, operate stackstate.Operate, d deploy.Deploy) (now Running, err error) {
+func (u Update) Run(ctx context.Context, operate stackstate.Operate, d deploy.Deploy) (running Running, err error) {
 	if err := u.cloud.Prepare(ctx); err != nil {
-		return now, ops.WithNext(err, "check the permissions of your credentials; %s tries again", again(u.losses))
+		return running, ops.WithNext(err, "check the permissions of your credentials; %s tries again", retryCommand(u.losses))
 	}
 	u.takeOver(ctx)
-	if err := u.removeShards(ctx, d); err != nil {
-		return now, err
+	if err := u.evacuate(ctx, d); err != nil {
+		return running, err
 	}
-	if err := u.makeWay(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+
+	if u.idle {
+		running.Outputs = u.upToDate(ctx)
+	}
+	if running.Outputs == nil {
+		if err := u.checkState(ctx); err != nil {
+			return running, err
+		}
+		if err := u.up.Leftovers.Prepare(ctx, u.events); err != nil {
+			return running, ops.WithNext(err, "%s tries again", retryCommand(u.losses))
+		}
+		running.Changed, running.Outputs, err = u.provision(ctx, operate, d)
+		if err != nil {
+			return running, err
+		}
+	}
+
+	// Do not start the supervisor earlier, because it would take processor time from the deployment. It only takes a
+	// moment, and machines must heal even after an interrupt.
+	supervisorErr := make(chan error, 1)
+	startSupervisor := sync.OnceFunc(func() {
+		go func() { supervisorErr <- u.up.Engine.Supervise(u.up.Hard) }()
+	})
+
+	deployed, err := u.deploy(ctx, d, &running, startSupervisor)
+	running.Changed = running.Changed || deployed
+
+	startSupervisor() // machines must heal even if services do not start
+	running.Unsupervised = <-supervisorErr
+	return running, err
+}
+
+// evacuate moves data off the nodes that the update removes.
+func (u Update) evacuate(ctx context.Context, d deploy.Deploy) error {
+	if err := u.removeShards(ctx, d); err != nil {
+		return err
+	}
+	return u.makeWay(ctx, func(stack ops.Stack, _ *stacks.Outputs) error {
 		if err := u.checkState(ctx); err != nil {
 			return err
 		}
-		return drainData(ctx, s, u.losses)
-	}); err != nil {
-		return now, err
-	}
-	if u.idle {
-		now.Outputs = u.upToDate(ctx)
-	}
-	if now.Outputs == nil {
-		if err := u.checkState(ctx); err != nil {
-			return now, err
-		}
-		if err := u.up.Leftovers.Prepare(ctx, u.events); err != nil {
-			return now, ops.WithNext(err, "%s tries again", again(u.losses))
-		}
-		if now.Changed, now.Outputs, err = u.provision(ctx, operate, d); err != nil {
-			return now, err
-		}
-	}
-	// Do not start the supervisor earlier, because it would take processor time from the deployment. It only takes a
-	// moment, and machines must heal even after an interrupt.
-	supervising := make(chan error, 1)
-	supervise := sync.OnceFunc(func() { go func() { supervising <- u.up.Engine.Supervise(u.up.Hard) }() })
-	deployed, err := u.deploy(ctx, d, &now, supervise)
-	now.Changed = now.Changed || deployed
-	supervise() // machines must heal even if services do not start
-	now.Unsupervised = <-supervising
-	return now, err
+		return drainData(ctx, stack, u.losses)
+	})
 }
 
-func (u Update) deploy(ctx context.Context, d deploy.Deploy, now *Running, started func()) (changed bool, err error) {
-	if d.Stack, err = u.up.Last.Connect(now.Outputs); err != nil {
+// deploy runs the deployment on the updated machines, replaces a cloud's outdated workers, and waits for the databases.
+// It sets running.Status.
+func (u Update) deploy(ctx context.Context, d deploy.Deploy, running *Running, started func()) (changed bool, err error) {
+	d.Stack, err = u.up.Last.Connect(running.Outputs)
+	if err != nil {
 		return false, err
 	}
 	defer d.Stack.API.Close()
-	d.Outputs, d.Started, d.Previewed = now.Outputs, started, u.ran
+
+	d.Outputs = running.Outputs
+	d.Started = started
+	d.Previewed = u.ran
 	d.Shown = u.shown
 	d.Whole = u.changesMachines() && len(d.Spec.Away) == 0
+
 	workers, err := u.up.Leftovers.Workers(ctx)
 	if err != nil {
 		return false, err
 	}
 	if workers == nil {
-		now.Status, changed, err = d.Run(ctx)
-		if err == nil {
-			now.Status, err = u.awaitDatabases(ctx, d, now.Status)
-		}
+		running.Status, changed, err = d.Run(ctx)
+	} else {
+		running.Status, changed, err = u.deployAndRoll(ctx, d, workers)
+	}
+	if err != nil {
 		return changed, err
 	}
-	// Deploy first: a roll needs a healthy stack, and the deployment may be the repair.
-	roll := machines.WorkerRoll{Stack: d.Stack, Spec: d.Spec, Workers: workers, Config: now.Outputs.Configs[api.RoleWorker], Timeout: u.up.WorkerTimeout}
+
+	running.Status, err = u.awaitDatabases(ctx, d, running.Status)
+	return changed, err
+}
+
+// deployAndRoll deploys before it replaces the workers: a roll needs a healthy stack, and the deployment may be the repair.
+func (u Update) deployAndRoll(ctx context.Context, d deploy.Deploy, workers driver.Workers) (api.Status, bool, error) {
+	roll := machines.WorkerRoll{
+		Stack:   d.Stack,
+		Spec:    d.Spec,
+		Workers: workers,
+		Config:  d.Outputs.Configs[api.RoleWorker],
+		Timeout: u.up.WorkerTimeout,
+	}
 	if err := roll.Prepare(ctx); err != nil {
-		return false, err
+		return api.Status{}, false, err
 	}
+
 	_, deployed, err := d.Run(ctx)
-	if err == nil {
-		now.Status, changed, err = roll.Run(ctx)
+	if err != nil {
+		return api.Status{}, deployed, err
 	}
-	if err == nil {
-		now.Status, err = u.awaitDatabases(ctx, d, now.Status)
-	}
-	return deployed || changed, err
+
+	status, rolled, err := roll.Run(ctx)
+	return status, deployed || rolled, err
 }
 
 // awaitDatabases waits for their primaries, and for the replicas and restarts that follow a change of machines.
-func (u Update) awaitDatabases(ctx context.Context, d deploy.Deploy, st api.Status) (api.Status, error) {
-	st, err := d.AwaitPrimaries(ctx, st)
+func (u Update) awaitDatabases(ctx context.Context, d deploy.Deploy, status api.Status) (api.Status, error) {
+	status, err := d.AwaitPrimaries(ctx, status)
 	if err != nil || !d.Whole {
-		return st, err
+		return status, err
 	}
-	st, err = machines.AwaitReplicas(ctx, d.Stack, st, u.up.WorkerTimeout)
+	status, err = machines.AwaitReplicas(ctx, d.Stack, status, u.up.WorkerTimeout)
 	if err != nil || u.isNew {
-		return st, err
+		return status, err
 	}
-	return d.AwaitServers(ctx, st)
+	return d.AwaitServers(ctx, status)
 }
 
 // upToDate returns the outputs if they are the same as after the last update. Otherwise it returns nil.
 func (u Update) upToDate(ctx context.Context) *stacks.Outputs {
 	select {
-	case now := <-u.up.Engine.Made():
-		if last, err := u.up.Last.Outputs(ctx); err == nil && reflect.DeepEqual(now, last) {
+	case current := <-u.up.Engine.Made():
+		if last, err := u.up.Last.Outputs(ctx); err == nil && reflect.DeepEqual(current, last) {
 			return last
 		}
 	default:
@@ -192,48 +224,59 @@ func (u Update) upToDate(ctx context.Context) *stacks.Outputs {
 }
 
 // provision creates or updates the machines, and returns the outputs.
-func (u Update) provision(ctx context.Context, operate stackstate.Operate, d deploy.Deploy) (changed bool, out *stacks.Outputs, err error) {
-	early, stop := context.WithCancel(ctx)
-	begun, done := make(chan struct{}), make(chan struct{})
+func (u Update) provision(ctx context.Context, operate stackstate.Operate,
+	d deploy.Deploy) (changed bool, out *stacks.Outputs, err error) {
+	// While the engine runs, receive its outputs, and hand the deployment over as soon as a main node is being created.
+	handOverCtx, stopHandOver := context.WithCancel(ctx)
+	mainBegun := make(chan struct{})
+	handOverDone := make(chan struct{})
 	go func() {
-		defer close(done)
+		defer close(handOverDone)
 		select {
 		case out = <-u.up.Engine.Made():
-		case <-early.Done():
+		case <-handOverCtx.Done():
 			return
 		}
 		select {
-		case <-begun:
-			u.handOver(early, d, out)
-		case <-early.Done():
+		case <-mainBegun:
+			u.handOver(handOverCtx, d, out)
+		case <-handOverCtx.Done():
 		}
 	}()
-	begin := sync.OnceFunc(func() { close(begun) })
-	summary, err := operate(ctx, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		return u.op.ContinuedBy(again(u.losses))(ctx, func(e engine.Event) {
+
+	noteMainBegun := sync.OnceFunc(func() { close(mainBegun) })
+	update := func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		return u.op.ContinuedBy(retryCommand(u.losses))(ctx, func(e engine.Event) {
 			if u.isNew && resources.BeginsMachine(e, api.RoleMain) {
-				begin()
+				noteMainBegun()
 			}
 			each(e)
 		})
-	}, "Bringing up stack "+d.Spec.Stack, "Brought up stack "+d.Spec.Stack)
-	stop()
-	<-done
-	if err == nil {
-		err = ops.WithNext(ctx.Err(), "%s continues where it stopped", again(u.losses))
 	}
+	summary, err := operate(ctx, update, "Bringing up stack "+d.Spec.Stack, "Brought up stack "+d.Spec.Stack)
+	stopHandOver()
+	<-handOverDone
+
+	changed = summary.Changed()
+	switch {
+	case err != nil:
+		return changed, out, err
+	case ctx.Err() != nil:
+		return changed, out, ops.WithNext(ctx.Err(), "%s continues where it stopped", retryCommand(u.losses))
+	case out != nil:
+		return changed, out, nil
+	}
+
+	out, err = u.up.Last.Outputs(ctx)
 	if err == nil && out == nil {
-		if out, err = u.up.Last.Outputs(ctx); err == nil && out == nil {
-			err = errors.New("the update has left no outputs")
-		}
-		err = ops.WithNext(err, "%s continues where it stopped", "up")
+		err = errors.New("the update has left no outputs")
 	}
-	return summary.Changed(), out, err
+	return changed, out, ops.WithNext(err, "%s continues where it stopped", "up")
 }
 
-// again returns the command that continues an update. It must allow the same replacements again. What the update was to
+// retryCommand returns the command that continues an update. It must allow the same replacements again. What the update was to
 // delete may be gone, and then its name is unknown.
-func again(losses []guard.Loss) string {
+func retryCommand(losses []guard.Loss) string {
 	names := guard.Names(losses, func(l guard.Loss) bool { return l.Action == engine.OpReplace })
 	if len(names) == 0 {
 		return "up"
@@ -248,18 +291,20 @@ func again(losses []guard.Loss) string {
 // An existing stack is provisioned first, because some machines may need to be replaced before they can run the new
 // deployment.
 func (u Update) handOver(ctx context.Context, d deploy.Deploy, out *stacks.Outputs) {
-	s, err := u.up.Last.Connect(out)
+	stack, err := u.up.Last.Connect(out)
 	if err != nil {
 		return
 	}
-	defer s.API.Close()
+	defer stack.API.Close()
+
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout) // a machine may need minutes to boot
 	defer cancel()
+
 	req := api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), out), Secrets: out.Secrets}
 	if d.Recovery != nil {
 		req = d.Recovery.Waiting(req)
 	}
-	_, _ = s.API.Deploy(ctx, req)
+	_, _ = stack.API.Deploy(ctx, req)
 }
 
 // changesMachines reports whether the update creates, changes or deletes machines.
@@ -275,6 +320,7 @@ func (u Update) changesMachines() bool {
 func (u Update) takeOver(ctx context.Context) {
 	spec := u.up.Previewer.Spec
 	watched := spec.Settings[api.SettingMonitoring] != nil || spec.Settings[chaos.Setting] != nil
+
 	var nodes []string
 	for _, e := range u.events {
 		changes := e.Op == engine.OpCreate || e.Op == engine.OpReplace || e.Op == engine.OpDelete && watched
@@ -285,7 +331,11 @@ func (u Update) takeOver(ctx context.Context) {
 	if u.isNew || len(nodes) == 0 || !spec.ManagesMachines() && !watched {
 		return
 	}
-	if err := u.up.Last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return machines.TakeOver(ctx, s, nodes) }); err != nil && ctx.Err() == nil {
+
+	err := u.up.Last.With(ctx, func(stack ops.Stack, _ *stacks.Outputs) error {
+		return machines.TakeOver(ctx, stack, nodes)
+	})
+	if err != nil && ctx.Err() == nil {
 		u.up.Leftovers.Say("Cannot tell the controllers to leave %s to this update: %v", strings.Join(nodes, ", "), err)
 	}
 }

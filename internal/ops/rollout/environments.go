@@ -28,33 +28,36 @@ func Environments(ctx context.Context, s ops.Stack) ([]api.EnvironmentStatus, er
 func (r Rollout) RunEnvironment(ctx context.Context, name string, life time.Duration,
 	provide func() ([]api.Service, map[string]string, error)) (api.EnvironmentStatus, error) {
 	r.Stack.Show.Start(fmt.Sprintf("Deploying environment %s on stack %s", name, r.Stack.Name))
-	st, err := r.awaitEnvironment(ctx, name, notRemoving)
+	environment, err := r.awaitEnvironment(ctx, name, notRemoving)
 	if err != nil {
-		return st, err
+		return environment, err
 	}
+
 	req := api.EnvironmentRequest{Name: name, Seconds: int(life / time.Second)}
 	if req.Services, req.Secrets, err = provide(); err != nil {
-		return st, err
+		return environment, err
 	}
+
 	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	if err := r.Stack.API.DeployEnvironment(limited, req); err != nil {
 		if field := api.RefusedField(err); field != "" {
-			return st, TooOld(r.Stack.Name, r.Provider, field)
+			return environment, TooOld(r.Stack.Name, r.Provider, field)
 		}
-		return st, err
+		return environment, err
 	}
+
 	trial := newEnvironmentTrial(req.Services)
-	st, err = r.awaitEnvironment(ctx, name, func(st api.EnvironmentStatus) (bool, error) {
-		if whole, err := ops.Ask(ctx, r.Stack.API.Status); err == nil { // it is only for the progress
-			r.Status(whole.Within(name))
+	environment, err = r.awaitEnvironment(ctx, name, func(environment api.EnvironmentStatus) (bool, error) {
+		if status, err := ops.Ask(ctx, r.Stack.API.Status); err == nil { // it is only for the progress
+			r.Status(status.Within(name))
 		}
-		return trial.judge(st, time.Now())
+		return trial.judge(environment, time.Now())
 	})
 	if err == nil {
 		r.Stack.Show.Done(fmt.Sprintf("Deployed environment %s on stack %s", name, r.Stack.Name))
 	}
-	return st, err
+	return environment, err
 }
 
 // RemoveEnvironment removes an environment, and waits until its data is gone.

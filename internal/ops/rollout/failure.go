@@ -27,35 +27,46 @@ func (s *settling) failure(err error) error {
 		return s.rolledBack(errors.Is(err, errUndone))
 	}
 	if errors.Is(err, errReplaced) {
-		return ops.WithNext(fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, err), "%s shows how it differs from yours", "deploy --preview")
+		err := fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, err)
+		return ops.WithNext(err, "%s shows how it differs from yours", "deploy --preview")
 	}
-	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Status == http.StatusConflict || refusal.Status == http.StatusForbidden) { // it says what to do
+
+	refusal, refused := errors.AsType[*api.Error](err)
+	if refused && (refusal.Status == http.StatusConflict || refusal.Status == http.StatusForbidden) { // it says what to do
 		return fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, refusal)
 	}
 	if field := api.RefusedField(err); field != "" {
 		return fmt.Errorf("deploy: %w", TooOld(s.Stack.Name, s.Provider, field))
 	}
-	var b strings.Builder
+	return s.notReady(err)
+}
+
+// notReady returns the error of a deployment that was neither refused nor undone. It lists what is unfinished.
+func (s *settling) notReady(err error) error {
+	var text strings.Builder
 	if errors.Is(err, context.DeadlineExceeded) {
-		fmt.Fprintf(&b, "deploy on stack %q: not ready after %s", s.Stack.Name, s.Timeout)
+		fmt.Fprintf(&text, "deploy on stack %q: not ready after %s", s.Stack.Name, s.Timeout)
 	} else {
-		fmt.Fprintf(&b, "deploy on stack %q: %s", s.Stack.Name, err)
+		fmt.Fprintf(&text, "deploy on stack %q: %s", s.Stack.Name, err)
 	}
+
 	if s.last.Stack == "" {
 		if errors.Is(err, context.DeadlineExceeded) {
-			fmt.Fprintf(&b, ": %s", err)
+			fmt.Fprintf(&text, ": %s", err)
 		}
 		next := "%s and %s show why. Then run %s"
 		if facts.For(s.Provider).Installed {
 			next = fmt.Sprintf("open TCP port %d in the firewall of your hosting company. If it is open, ", api.ControllerPort) + next
 		}
-		return &ops.NextError{Err: errors.New(b.String()), Next: next, Commands: []string{"logs devctl-controller", "logs etcd", "deploy"}}
+		commands := []string{"logs devctl-controller", "logs etcd", "deploy"}
+		return &ops.NextError{Err: errors.New(text.String()), Next: next, Commands: commands}
 	}
+
 	items, more := unfinished(s.last)
 	for _, item := range items {
-		b.WriteString("\n  " + indent(item))
+		text.WriteString("\n  " + indent(item))
 	}
-	return ops.WithNext(errors.New(b.String()), "%s shows more, and %s tries again", more, "deploy")
+	return ops.WithNext(errors.New(text.String()), "%s shows more, and %s tries again", more, "deploy")
 }
 
 // unanswered returns the error of a deployment whose controllers have stopped answering. Their last status is too old

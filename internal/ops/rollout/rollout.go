@@ -36,11 +36,12 @@ func (r Rollout) Send(ctx context.Context, req api.DeployRequest) (last api.Stat
 func (r Rollout) Running(ctx context.Context, question func(context.Context) (api.Assigned, error)) (api.Assigned, error) {
 	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	now, err := question(limited)
+
+	running, err := question(limited)
 	if err != nil && ctx.Err() == nil {
 		err = ops.WithNext(fmt.Errorf("find out what runs on stack %q: %w", r.Stack.Name, err), "%s shows more", "status")
 	}
-	return now, err
+	return running, err
 }
 
 // Settle is Send for any request that starts a deployment.
@@ -48,6 +49,7 @@ func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.Dep
 	now := time.Now()
 	s := settling{Rollout: r, wake: wake.New(), begun: now, deadline: now.Add(r.Timeout)}
 	changed, err = s.run(ctx, send)
+
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return s.last, changed, ops.WithNext(ctx.Err(), "the controllers continue: %s shows their progress", "status --watch")
@@ -88,16 +90,18 @@ var errReplaced = errors.New("somebody has deployed another version before this 
 // run sends the deployment and follows it until it is settled. It reports whether anything had to change.
 func (s *settling) run(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (changed bool, err error) {
 	s.Stack.Show.Wait("a controller to answer")
+
 	limited, cancel := context.WithDeadline(ctx, s.deadline)
 	defer cancel()
-	answer, err := send(limited)
+	sent, err := send(limited)
 	if err != nil {
 		return false, err
 	}
+
 	s.Stack.Show.Wait("the nodes to apply it")
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		return s.Stack.API.Events(ctx, answer.Seq, func(e api.Event) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		return s.Stack.API.Events(ctx, sent.Seq, func(e api.Event) error {
 			s.Event(e)
 			if e.Node == "" {
 				s.wake.Send()
@@ -105,15 +109,15 @@ func (s *settling) run(ctx context.Context, send func(context.Context) (api.Depl
 			return nil
 		})
 	})
-	g.Go(func() error {
-		if err := s.poll(ctx, answer); err != nil {
+	group.Go(func() error {
+		if err := s.poll(ctx, sent); err != nil {
 			return err
 		}
 		return errSettled // stops the event stream too
 	})
-	// The same deployment may still have needed repairs.
-	err = g.Wait()
-	changed = answer.Changed || s.waited
+
+	err = group.Wait()
+	changed = sent.Changed || s.waited // the same deployment may still have needed repairs
 	if errors.Is(err, errSettled) {
 		err = nil
 	}
@@ -122,64 +126,82 @@ func (s *settling) run(ctx context.Context, send func(context.Context) (api.Depl
 
 // poll asks for the status until the deployment is finished.
 func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
-	revision := sent.Revision
-	seen := false // the stack has had this deployment
+	wasOurs := false // the stack has had this deployment
 	for polls := 0; ; polls++ {
-		st, err := s.nextStatus(ctx)
+		status, err := s.nextStatus(ctx)
 		if err != nil {
 			return err
 		}
-		if st.Deployed == revision && s.finished(st, sent) {
+
+		isDeployed := status.Deployed == sent.Revision
+		if isDeployed && s.finished(status, sent) {
 			if s.waited {
-				s.Status(st.Within(""))
+				s.Status(status.Within(""))
 			}
 			return nil
 		}
-		undone := st.Rollback != nil && st.Rollback.Deployed == revision
-		if undone && st.Deployed != revision && s.undone == nil {
-			s.undone = st.Rollback
-			s.Stack.Show.Start("Rolling back, because " + failedService(st) + " failed")
+
+		isRolledBack := status.Rollback != nil && status.Rollback.Deployed == sent.Revision
+		if isRolledBack && !isDeployed {
+			if s.undone == nil {
+				s.undone = status.Rollback
+				s.Stack.Show.Start("Rolling back, because " + failedService(status) + " failed")
+			}
+			if status.Settled || s.finished(status, sent) {
+				s.Status(status.Within(""))
+				return errUndone
+			}
 		}
-		if undone && st.Deployed != revision && (st.Settled || s.finished(st, sent)) {
-			s.Status(st.Within(""))
-			return errUndone
-		}
-		ours := undone || st.Deployed == revision
-		if seen && !ours {
+
+		isOurs := isDeployed || isRolledBack
+		if wasOurs && !isOurs {
 			return errReplaced
 		}
-		seen = ours
-		if st.Deployed == revision && !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.State == api.NodeDegraded }) {
+		wasOurs = isOurs
+
+		degraded := func(n api.NodeStatus) bool { return n.State == api.NodeDegraded }
+		if isDeployed && !slices.ContainsFunc(status.Nodes, degraded) {
 			s.Started()
 		}
 		s.waited = true
-		s.Status(st.Within(""))
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(time.Until(s.deadline)):
-			return context.DeadlineExceeded
-		case <-s.Stack.After(ops.PollEvery * time.Duration(min(1+polls/20, 5))): // a long deployment needs the processors
-		case <-s.wake:
+		s.Status(status.Within(""))
+
+		if err := s.pause(ctx, polls); err != nil {
+			return err
 		}
 	}
+}
+
+// pause waits until the next poll is due. The interval grows, because a long deployment needs the CPUs.
+func (s *settling) pause(ctx context.Context, polls int) error {
+	interval := ops.PollEvery * time.Duration(min(1+polls/20, 5))
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(time.Until(s.deadline)):
+		return context.DeadlineExceeded
+	case <-s.Stack.After(interval):
+	case <-s.wake:
+	}
+	return nil
 }
 
 // nextStatus asks for the status until the deadline, and notes what has changed.
 func (s *settling) nextStatus(ctx context.Context) (api.Status, error) {
 	limited, cancel := context.WithDeadline(ctx, s.deadline)
 	defer cancel()
-	st, err := s.Stack.NextStatus(limited, s.last)
+	status, err := s.Stack.NextStatus(limited, s.last)
 	if err != nil {
 		s.silence, _ = errors.AsType[*ops.SilenceError](err)
-		return st, err
+		return status, err
 	}
-	s.warnOfLost(st)
-	if s.progress.add(st) {
+
+	s.warnOfLost(status)
+	if s.progress.add(status) {
 		s.deadline = time.Now().Add(s.Timeout)
 	}
-	s.last = st
-	return st, nil
+	s.last = status
+	return status, nil
 }
 
 // warnOfLost names the nodes that have stopped answering since the last status.
