@@ -44,6 +44,7 @@ func runDrain(ctx context.Context, d *session.Session, node string, undo bool, t
 		return err
 	}
 	defer c.Close()
+
 	if undo {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -52,6 +53,7 @@ func runDrain(ctx context.Context, d *session.Session, node string, undo bool, t
 		}
 		return err
 	}
+
 	show := d.Display()
 	defer show.Close()
 	show.Start("Draining " + node)
@@ -60,6 +62,7 @@ func runDrain(ctx context.Context, d *session.Session, node string, undo bool, t
 		return err
 	}
 	show.Done("Drained " + node)
+
 	if len(staying) > 0 {
 		d.Say("These services cannot move, and still run there: %s.", strings.Join(staying, ", "))
 	}

@@ -58,6 +58,7 @@ func runReboot(cmd *cobra.Command, d *session.Session, opts rebootOptions, serve
 		return err
 	}
 	defer c.Close()
+
 	downtime, err := machines.Downtime(ctx, d.Stack(c), servers)
 	if err != nil {
 		return err
@@ -65,6 +66,7 @@ func runReboot(cmd *cobra.Command, d *session.Session, opts rebootOptions, serve
 	if opts.cancel {
 		return cancelReboot(ctx, d, c)
 	}
+
 	if len(downtime) > 0 {
 		d.Say("Visitors will notice a reboot:")
 		for _, line := range downtime {
@@ -77,6 +79,7 @@ func runReboot(cmd *cobra.Command, d *session.Session, opts rebootOptions, serve
 			return err
 		}
 	}
+
 	show := d.Display()
 	defer show.Close()
 	return machines.Reboot(ctx, d.Stack(c), api.MaintenanceRequest{Servers: servers, Update: opts.update}, opts.timeout)

@@ -80,6 +80,7 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	if err != nil {
 		return err
 	}
+
 	workers := slices.Equal(opts.nodes, []string{"workers"})
 	if d.Driver(spec.Provider).Rolls && (workers || len(opts.nodes) == 0) {
 		return finishUpdate(ctx, d, spec)
@@ -94,33 +95,39 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	if err := rollable(spec, opts.nodes); err != nil {
 		return err
 	}
+
 	release, err := d.Hold(spec.Stack, "roll")
 	if err != nil {
 		return err
 	}
 	defer release()
-	st, out, err := beforeRoll(ctx, d, spec, opts)
+
+	status, out, err := beforeRoll(ctx, d, spec, opts)
 	if err != nil {
 		return err
 	}
-	ops.MarkOutdated(&st, out.Configs)
-	nodes := machines.ToRoll(spec, st, opts.nodes)
+	ops.MarkOutdated(&status, out.Configs)
+	nodes := machines.ToRoll(spec, status, opts.nodes)
 	if len(nodes) == 0 {
 		d.Say("No changes: no main or data node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
 		return nil
 	}
+
 	var slots driver.Slots
 	if !machines.NeedsRenewal(spec) {
 		if slots, err = d.Slots(ctx, spec); err != nil {
 			return err
 		}
 	}
+
 	for _, line := range rollPlan(spec, nodes, d.ErrStyle()) {
 		d.Say("%s", line)
 	}
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
+	question := fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)
+	if err := d.Prompt().Confirm(ctx, question); err != nil {
 		return err
 	}
+
 	return apply.RollNodes(ctx, d, spec, slots, out, nodes, opts.timeout)
 }
 
@@ -131,11 +138,13 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 		return err
 	}
 	defer release()
-	c, out, err := d.Reach(ctx, spec.Stack)
+
+	controllers, out, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
+	defer controllers.Close()
+
 	env, err := d.Open(ctx, spec.Stack, nil, nil)
 	if err != nil {
 		return err
@@ -145,12 +154,20 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 	if workers == nil {
 		return cmp.Or(err, ops.WithNext(fmt.Errorf("stack %q is not up", spec.Stack), d.Command("up")))
 	}
+
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace the outdated workers of stack %s, new ones first?", spec.Stack)); err != nil {
 		return err
 	}
+
 	show := d.Display()
 	defer show.Close()
-	roll := machines.WorkerRoll{Stack: d.Stack(c), Spec: spec, Workers: workers, Config: out.Configs[api.RoleWorker], Timeout: timeout}
+	roll := machines.WorkerRoll{
+		Stack:   d.Stack(controllers),
+		Spec:    spec,
+		Workers: workers,
+		Config:  out.Configs[api.RoleWorker],
+		Timeout: timeout,
+	}
 	if err := roll.Prepare(ctx); err != nil {
 		return err
 	}
@@ -212,12 +229,16 @@ func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts
 		return st, nil, err
 	}
 	defer c.Close()
+
 	if machines.NeedsRenewal(spec) {
-		err = apply.Prepare(ctx, d, spec, apply.Options{})
+		if err := apply.Prepare(ctx, d, spec, apply.Options{}); err != nil {
+			return st, out, err
+		}
 	}
-	if err != nil || len(opts.nodes) == 1 && machines.SilentOnlyMain(ctx, c, out, opts.nodes[0]) {
-		return st, out, err
+	if len(opts.nodes) == 1 && machines.SilentOnlyMain(ctx, c, out, opts.nodes[0]) {
+		return st, out, nil
 	}
+
 	if machines.NeedsRenewal(spec) {
 		if out, err = apply.Renew(ctx, d, spec, "", opts.timeout); err != nil {
 			return st, nil, err
@@ -227,6 +248,7 @@ func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts
 		}
 		defer c.Close()
 	}
+
 	st, err = machines.StatusToRoll(ctx, d.Stack(c), spec, opts.timeout)
 	if err == nil && len(opts.nodes) == 0 {
 		st, err = machines.AwaitMissing(ctx, d.Stack(c), st, opts.timeout)
@@ -241,6 +263,7 @@ func finishUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec) er
 		return err
 	}
 	defer c.Close()
+
 	st, err := session.AskStatus(ctx, d, c)
 	if err != nil {
 		return err
@@ -250,6 +273,7 @@ func finishUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec) er
 		d.Say("No changes: no node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
 		return nil
 	}
+
 	d.Say("An update has replaced only some nodes of stack %s. Continuing it.", spec.Stack)
 	return apply.Up(ctx, d, apply.Options{Confirmed: d.Global.Yes, Brief: true})
 }

@@ -66,11 +66,14 @@ repository, it needs --take-over.`,
 			if cmd.Flags().Changed("as") || cmd.Flags().Changed("for") {
 				return runDeployAs(cmd, args, d, opts)
 			}
-			if d.Only = d.ServiceNamesOf(args); len(args) > 0 {
+
+			d.Only = d.ServiceNamesOf(args)
+			if len(args) > 0 {
 				if _, spec, err := d.Files(); err == nil && len(spec.Services) == 0 {
 					return cmdutil.Usagef(cmd, "stack %q has no service %q: its spec names no Compose files", spec.Stack, args[0])
 				}
 			}
+
 			switch {
 			case opts.preview:
 				return runDeployPreview(cmd.Context(), d, opts)
@@ -80,6 +83,7 @@ repository, it needs --take-over.`,
 			return runDeploy(cmd.Context(), d, opts)
 		},
 	}
+
 	cmdutil.AddTimeout(cmd, &opts.timeout, apply.DeployTimeout, "time limit for the deployment")
 	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
 	apply.AddVerbose(d, cmd)
@@ -90,6 +94,7 @@ repository, it needs --take-over.`,
 	return cmd
 }
 
+// runDeploy is `devctl deploy`: it locks the stack, deploys, and waits until the hostnames respond.
 func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) error {
 	spec, out, release, err := deployable(ctx, d)
 	if err != nil {
@@ -97,30 +102,33 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 	}
 	defer release()
 	d.SayNotes(spec)
+
 	show := d.Display()
 	defer show.Close()
-	work, err := apply.Redeployment(d, show, spec, out, opts.timeout)
+	deployment, err := apply.Redeployment(d, show, spec, out, opts.timeout)
 	if err != nil {
 		return err
 	}
-	defer work.Stack.API.Close()
-	run := work.RunAlone
+	defer deployment.Stack.API.Close()
+
+	run := deployment.RunAlone
 	if d.Global.Access != "" {
-		run = work.RunServices
+		run = deployment.RunServices
 	}
-	st, changed, err := run(ctx)
+	status, changed, err := run(ctx)
 	if err != nil {
 		return err
 	}
 	show.Close()
+
 	if err := d.RememberApp(); err != nil {
 		return err
 	}
 	if !changed {
-		d.Say("No changes: deployment %s of stack %s runs.", st.Deployed, spec.Stack)
+		d.Say("No changes: deployment %s of stack %s runs.", status.Deployed, spec.Stack)
 	}
-	apply.WarnOfBroken(d, st)
-	return apply.AwaitHosts(ctx, d, spec, out, &st, "")
+	apply.WarnOfBroken(d, status)
+	return apply.AwaitHosts(ctx, d, spec, out, &status, "")
 }
 
 // deployable returns the spec and the outputs of a stack that is up, and locks it. Without its state there is no lock: the
@@ -132,6 +140,7 @@ func deployable(ctx context.Context, d *session.Session) (spec *stacks.Spec, out
 		}
 		return spec, d.Access.Outputs(), func() {}, err
 	}
+
 	if spec, err = d.Spec(); err != nil {
 		return nil, nil, nil, err
 	}
@@ -155,16 +164,19 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 		return err
 	}
 	d.SayNotes(spec)
-	in := planview.InputOf(spec)
-	found := apply.PreviewDeployment(ctx, d, spec)
-	if found.Unknown != "" {
-		return apply.UnknownDeploymentError(d, spec.Stack, found)
+
+	preview := apply.PreviewDeployment(ctx, d, spec)
+	if preview.Unknown != "" {
+		return apply.UnknownDeploymentError(d, spec.Stack, preview)
 	}
-	in.Deployment = (*planview.Deployment)(&found)
-	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), d.Verbose), "deploy --preview --verbose"); err != nil {
+
+	in := planview.InputOf(spec)
+	in.Deployment = (*planview.Deployment)(&preview)
+	plan := apply.Folded(planview.New(in), d.Verbose)
+	if err := apply.PrintPlan(d, opts.format, plan, "deploy --preview --verbose"); err != nil {
 		return err
 	}
-	return found.Check()
+	return preview.Check()
 }
 
 // checkNewest refuses an outdated state. An app has none.

@@ -62,6 +62,7 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 	if err := opts.as.check(cmd, args); err != nil {
 		return err
 	}
+
 	spec, out, err := standing(cmd.Context(), d)
 	if err != nil {
 		return err
@@ -69,50 +70,58 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 	if len(spec.Services) == 0 {
 		return cmdutil.Usagef(cmd, "--as needs services, and the spec of stack %q names no Compose files", spec.Stack)
 	}
+
 	show := d.Display()
 	defer show.Close()
-	work, err := apply.Redeployment(d, show, spec, out, opts.timeout)
+	deployment, err := apply.Redeployment(d, show, spec, out, opts.timeout)
 	if err != nil {
 		return err
 	}
-	defer work.Stack.API.Close()
+	defer deployment.Stack.API.Close()
+
 	if opts.preview {
 		show.Close()
-		return previewAs(cmd.Context(), d, work, opts)
+		return previewAs(cmd.Context(), d, deployment, opts)
 	}
-	st, err := work.RunAs(cmd.Context(), opts.as.name, opts.as.life, d.Global.Access != "")
+
+	environment, err := deployment.RunAs(cmd.Context(), opts.as.name, opts.as.life, d.Global.Access != "")
 	if err != nil {
 		return err
 	}
 	show.Close()
-	whole, err := work.Stack.Status(cmd.Context()) // on a local stack, this also gives the router the new hosts
+
+	status, err := deployment.Stack.Status(cmd.Context()) // on a local stack, this also gives the router the new hosts
 	if err != nil {
 		return err
 	}
-	if err := apply.AwaitHosts(cmd.Context(), d, spec, out, &whole, st.Name); err != nil {
+	if err := apply.AwaitHosts(cmd.Context(), d, spec, out, &status, environment.Name); err != nil {
 		return err
 	}
-	for _, url := range st.URLs {
+
+	for _, url := range environment.URLs {
 		fmt.Fprintln(d.Streams.Out, url)
 	}
-	sayHowToReach(d, spec, st)
-	d.Say("It expires on %s UTC. %s removes it earlier.", st.Expires.UTC().Format("2006-01-02 at 15:04"), d.Command("env delete "+st.Name))
+	sayHowToReach(d, spec, environment)
+	d.Say("It expires on %s UTC. %s removes it earlier.",
+		environment.Expires.UTC().Format("2006-01-02 at 15:04"), d.Command("env delete "+environment.Name))
 	return nil
 }
 
-func previewAs(ctx context.Context, d *session.Session, work deploy.Deploy, opts deployOptions) error {
-	found, err := work.PreviewAs(ctx, opts.as.name, d.Global.Access != "")
+func previewAs(ctx context.Context, d *session.Session, deployment deploy.Deploy, opts deployOptions) error {
+	preview, err := deployment.PreviewAs(ctx, opts.as.name, d.Global.Access != "")
 	if err != nil {
 		return err
 	}
-	in := planview.InputOf(work.Spec)
-	in.Deployment = (*planview.Deployment)(&found)
-	whole := "deploy --as " + opts.as.name + " --preview --verbose"
-	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), d.Verbose), whole); err != nil {
+
+	in := planview.InputOf(deployment.Spec)
+	in.Deployment = (*planview.Deployment)(&preview)
+	command := "deploy --as " + opts.as.name + " --preview --verbose"
+	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), d.Verbose), command); err != nil {
 		return err
 	}
-	if len(found.Obstacles) > 0 {
-		return fmt.Errorf("the stack would refuse environment %s:\n  %s", opts.as.name, strings.Join(found.Obstacles, "\n  "))
+
+	if len(preview.Obstacles) > 0 {
+		return fmt.Errorf("the stack would refuse environment %s:\n  %s", opts.as.name, strings.Join(preview.Obstacles, "\n  "))
 	}
 	return nil
 }
@@ -192,7 +201,8 @@ func readEnvironments(ctx context.Context, d *session.Session) ([]api.Environmen
 func environmentGrid(d *session.Session, all []api.EnvironmentStatus) *output.Grid {
 	g := output.NewGrid("NAME", "STATE", "EXPIRES IN", "URLS")
 	for _, e := range all {
-		state, left := string(e.State), view.Age(max(0, e.Expires.Sub(d.Now())))
+		state := string(e.State)
+		left := view.Age(max(0, e.Expires.Sub(d.Now())))
 		if e.Failure != nil {
 			state += ": " + e.Failure.Service
 		}
@@ -235,6 +245,7 @@ func runEnvRemove(ctx context.Context, d *session.Session, name string, timeout 
 		d.Say("No changes: stack %s has no environment %s.", d.Global.Stack, name)
 		return nil
 	}
+
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
 		return err
 	}

@@ -53,30 +53,35 @@ func readHistory(ctx context.Context, d *session.Session) (api.History, error) {
 }
 
 func runHistory(ctx context.Context, d *session.Session, format output.Format) error {
-	h, err := readHistory(ctx, d)
+	history, err := readHistory(ctx, d)
 	if err != nil {
 		return err
 	}
-	all, before := []releaseView{}, api.Release{}
-	for i, r := range h.Releases {
-		v := releaseView{Release: r, Current: i == len(h.Releases)-1 && maps.Equal(r.Services, h.Services), Changes: []string{}}
+
+	all := []releaseView{}
+	var before api.Release
+	for i, r := range history.Releases {
+		v := releaseView{Release: r, Current: i == len(history.Releases)-1 && maps.Equal(r.Services, history.Services), Changes: []string{}}
 		if before.Number == r.Number-1 {
 			v.Changes = r.Services.Since(before.Services)
 		}
-		all, before = append(all, v), r
+		all = append(all, v)
+		before = r
 	}
-	g := output.NewGrid("RELEASE", "AGE", "CHANGES")
+
+	table := output.NewGrid("RELEASE", "AGE", "CHANGES")
 	for _, r := range all {
-		number, age := strconv.Itoa(r.Number), "unknown"
+		number := strconv.Itoa(r.Number)
+		age := "unknown"
 		if r.Current {
 			number += " (current)"
 		}
 		if !r.Time.IsZero() {
 			age = view.Age(d.Now().Sub(r.Time))
 		}
-		g.Row(number, age, strings.Join(r.Changes, ", "))
+		table.Row(number, age, strings.Join(r.Changes, ", "))
 	}
-	return d.WriteList(format, all, g, "Stack %s has no releases yet.", d.Global.Stack)
+	return d.WriteList(format, all, table, "Stack %s has no releases yet.", d.Global.Stack)
 }
 
 // NewRollbackCommand returns `devctl rollback`.
@@ -116,30 +121,32 @@ The data in volumes does not return. Your Compose files stay as they are, so the
 }
 
 func runRollback(ctx context.Context, d *session.Session, number int, runTasks bool, timeout time.Duration) error {
-	h, err := readHistory(ctx, d)
+	history, err := readHistory(ctx, d)
 	if err != nil {
 		return err
 	}
-	to, err := rollout.ChooseRelease(h, number)
+	release, err := rollout.ChooseRelease(history, number)
 	if err != nil {
 		return err
 	}
-	changes := to.Services.Since(h.Services)
+	changes := release.Services.Since(history.Services)
 	if len(changes) == 0 {
-		d.Say("No changes: the services are those of release %d.", to.Number)
+		d.Say("No changes: the services are those of release %d.", release.Number)
 		return nil
 	}
+
 	d.Say("The rollback %s.", strings.Join(changes, ", "))
-	tasks := strings.Join(rollout.ChangedTasks(h, to), ", ")
+	tasks := strings.Join(rollout.ChangedTasks(history, release), ", ")
 	if tasks != "" && !runTasks {
 		d.Say("It does not run %s again, unless you add --run-tasks.", tasks)
 	}
 	d.Say("Data stays as it is, so check that the older images can use it. Secrets return to their old values.")
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", d.Subject(), to.Number)); err != nil {
+	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", d.Subject(), release.Number)); err != nil {
 		return err
 	}
+
 	// Older controllers name no tasks, and would refuse the field.
-	req := api.RollbackRequest{Number: to.Number, Base: h.Deployed, RunTasks: runTasks && tasks != ""}
+	req := api.RollbackRequest{Number: release.Number, Base: history.Deployed, RunTasks: runTasks && tasks != ""}
 	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {
 		return work.RollBack(ctx, req)
 	})

@@ -106,7 +106,7 @@ func (d *Session) CheckedSpec() (*stacks.Spec, error) {
 	return spec, nil
 }
 
-// Files is project for commands that do not need the stack's state.
+// Files is Project for commands that do not need the stack's state.
 func (d *Session) Files() (*stacks.Project, *stacks.Spec, error) {
 	project, err := stacks.FindProject(d.Global.Dir)
 	if err != nil {
@@ -171,9 +171,20 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 // Services returns the stack's own services, for operations on them.
 func (d *Session) Services() deploy.Services {
 	return deploy.Services{
-		Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record,
-		Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only, Saved: d.Saved, ProjectName: d.projectName(), TakeOver: d.TakeOver,
-		Checkout: d.checkout(), Removal: d.removal(),
+		Environ:     d.Environ,
+		Images:      d.ImageStore,
+		Bundles:     d.Bundles,
+		Project:     d.projectFolder,
+		Record:      d.Record,
+		Buckets:     d.Buckets,
+		Pull:        d.Pull,
+		From:        d.From,
+		Only:        d.Only,
+		Saved:       d.Saved,
+		ProjectName: d.projectName(),
+		TakeOver:    d.TakeOver,
+		Checkout:    d.checkout(),
+		Removal:     d.removal(),
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)
 		},
@@ -209,17 +220,29 @@ func (d *Session) Command(rest string) string {
 	if d.Global.App != "" && d.AppFolder.Name == "" {
 		words = append(words, "--app", d.Global.App)
 	}
-	if d.hasAccessInFolder() {
+
+	switch {
+	case d.hasAccessInFolder():
 		words = append(words, "-s", shellwords.Readable(d.Global.Stack))
-	} else if d.Global.Access != "" {
+	case d.Global.Access != "":
 		words = append(words, "--access", shellwords.Readable(d.Global.Access))
-	} else if usual := cmp.Or(d.Global.Selected, DefaultStack); d.Global.Stack != "" && (d.Global.Stack != usual || cmp.Or(d.Getenv("DEVCTL_STACK"), usual) != usual) {
+	case d.needsStackFlag():
 		words = append(words, "-s", shellwords.Readable(d.Global.Stack))
 	}
+
 	if d.Global.Dir != "" && d.Global.Dir != "." {
 		words = append(words, "-C", shellwords.Readable(d.Global.Dir))
 	}
 	return strings.Join(append(words, rest), " ")
+}
+
+// needsStackFlag reports whether a command without --stack could use another stack than the running one.
+func (d *Session) needsStackFlag() bool {
+	if d.Global.Stack == "" {
+		return false
+	}
+	selected := cmp.Or(d.Global.Selected, DefaultStack)
+	return d.Global.Stack != selected || cmp.Or(d.Getenv("DEVCTL_STACK"), selected) != selected
 }
 
 // Arguments returns the running command without the program, to run it again.

@@ -66,11 +66,12 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err := d.CheckHasState(ctx, stack); err != nil {
 		return err
 	}
-	work := provision.Destroy{Stack: stack, Forget: d.Services().Forget, Host: d.Host, Say: d.Say}
+
+	destroy := provision.Destroy{Stack: stack, Forget: d.Services().Forget, Host: d.Host, Say: d.Say}
 	if spec != nil {
-		work.Host = d.Driver(spec.Provider).Host
+		destroy.Host = d.Driver(spec.Provider).Host
 	}
-	if err := work.Check(ctx); err != nil {
+	if err := destroy.Check(ctx); err != nil {
 		return err
 	}
 	if err := d.CheckNameFree(ctx, stack); err != nil {
@@ -80,28 +81,28 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err := checkCanBackUp(ctx, d, spec, opts); err != nil {
 		return err
 	}
-	what := "everything that is left of it"
+
 	if spec != nil {
-		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 		d.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
-	}
-	if spec != nil && len(spec.Services) > 0 && !backups.BacksUpVolumes(spec) {
-		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume export") + " saves one"
 	}
 	lastBackup := planLastBackup(ctx, d, spec, opts)
 	var unsaved []backup.Part
 	if spec != nil && (lastBackup == nil || lastBackup.Obstacle != nil) {
 		unsaved = warnOfUnsaved(ctx, d, spec)
 	}
-	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ", stack, what)
+
+	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ",
+		stack, describeLoss(d, spec))
 	if err := d.Prompt().ConfirmName(ctx, question, stack); err != nil {
 		return err
 	}
+
 	release, err := d.Hold(stack, "destroy")
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	if lastBackup != nil {
 		failed, err := takeLastBackup(ctx, d, spec, *lastBackup, opts)
 		if err != nil {
@@ -109,6 +110,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		}
 		unsaved = append(unsaved, failed...)
 	}
+
 	removeRecords := planRecordRemoval(ctx, d, spec)
 	env, err := d.Open(ctx, stack, nil, nil)
 	if err != nil {
@@ -118,45 +120,31 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if spec != nil { // an interrupted update may have created records for its hosts
 		spec = compose.WithPorts(*spec, d.Environ())
 	}
-	left, err := work.Run(ctx, env, d.LeftoversOf(stack, spec, env), func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
+
+	operate := func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
 		show := d.Display()
 		defer show.Close()
 		return session.RunOperation(ctx, d, show, op, title, done)
-	})
+	}
+	left, err := destroy.Run(ctx, env, d.LeftoversOf(stack, spec, env), operate)
 	if err != nil {
 		return err
 	}
 	if err := checkGone(ctx, d, spec); err != nil {
 		return err
 	}
+
 	removeRecords()
 	if err := d.Host.ReleaseImages(ctx, stack, nil); err != nil {
 		d.Warnf("the images of its services stay in Docker: %s.", err)
 	}
-	switch {
-	case len(left.Backups) > 0:
-		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups, unsaved))
-	case left.Archives:
-		d.Say("Removed stack %s. Its PostgreSQL servers are in %s.\n  %s and %s restore one.\n  docker volume rm %s removes all backups.",
-			stack, d.Host.Backups.Where(stack), d.Command("up"), d.Command("postgres restore NAME --to latest"), d.Host.BackupVolume(stack))
-	case len(left.UsedTags) > 0:
-		d.Say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(left.UsedTags, ", "))
-	case len(left.UncheckedTags) > 0:
-		d.Say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in %s.",
-			stack, strings.Join(left.UncheckedTags, ", "), left.Console)
-	case len(left.Unmarked) > 0:
-		d.Say("Removed stack %s. These resources stay, because their owner is not known: %s.", stack, strings.Join(left.Unmarked, ", "))
-	case left.Unsearched:
-		d.Say("Removed stack %s. Without a valid spec, devctl could not look for resources of an interrupted update: check the cloud's console.", stack)
-	case left.Found:
-		d.Say("Removed stack %s completely.", stack)
-	default:
-		d.Say("Nothing to destroy: stack %s is not up.", stack)
-	}
+
+	sayWhatIsLeft(d, stack, left, unsaved)
 	if spec != nil && (spec.BackupFolder() != "" || spec.Facts().Depot) && left.Found {
 		tellOfBucket(ctx, d, spec)
 	}
 	remindOfTrust(d, stack)
+
 	if opts.purgeCache {
 		if err := d.Host.Purge(ctx); err != nil {
 			return fmt.Errorf("remove cached images: %w", err)
@@ -164,6 +152,45 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		d.Say("Removed cached images and volumes. The next up builds them again.")
 	}
 	return nil
+}
+
+// describeLoss says what destroy removes. spec may be nil.
+func describeLoss(d *session.Session, spec *stacks.Spec) string {
+	if spec == nil {
+		return "everything that is left of it"
+	}
+
+	text := ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
+	if len(spec.Services) > 0 && !backups.BacksUpVolumes(spec) {
+		text += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume export") + " saves one"
+	}
+	return text
+}
+
+// sayWhatIsLeft reports the result of destroy. unsaved is the data that was in no backup.
+func sayWhatIsLeft(d *session.Session, stack string, left provision.Destroyed, unsaved []backup.Part) {
+	switch {
+	case len(left.Backups) > 0:
+		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups, unsaved))
+	case left.Archives:
+		d.Say("Removed stack %s. Its PostgreSQL servers are in %s.\n  %s and %s restore one.\n  docker volume rm %s removes all backups.",
+			stack, d.Host.Backups.Where(stack), d.Command("up"), d.Command("postgres restore NAME --to latest"), d.Host.BackupVolume(stack))
+	case len(left.UsedTags) > 0:
+		d.Say("Removed stack %s. These tags stay, because other resources have them: %s.",
+			stack, strings.Join(left.UsedTags, ", "))
+	case len(left.UncheckedTags) > 0:
+		d.Say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in %s.",
+			stack, strings.Join(left.UncheckedTags, ", "), left.Console)
+	case len(left.Unmarked) > 0:
+		d.Say("Removed stack %s. These resources stay, because their owner is not known: %s.",
+			stack, strings.Join(left.Unmarked, ", "))
+	case left.Unsearched:
+		d.Say("Removed stack %s. Without a valid spec, devctl could not look for resources of an interrupted update: check the cloud's console.", stack)
+	case left.Found:
+		d.Say("Removed stack %s completely.", stack)
+	default:
+		d.Say("Nothing to destroy: stack %s is not up.", stack)
+	}
 }
 
 // checkGone keeps destroy from reporting success for a stack whose state is lost. spec may be nil.
@@ -181,6 +208,7 @@ func destroyable(ctx context.Context, d *session.Session) (stack string, spec *s
 	if err == nil {
 		return spec.Stack, spec, nil
 	}
+
 	source := "the state"
 	if !d.Exists(d.Global.Stack) {
 		left, _ := d.Host.Leftovers(ctx, d.Global.Stack) // without an answer, only the spec's error is left to report

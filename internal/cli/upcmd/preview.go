@@ -96,26 +96,29 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	if err := d.CheckNewest(ctx, spec.Stack); err != nil {
 		return err
 	}
+
 	d.SayNotes(spec)
 	warnOfBuild(ctx, d, spec.Stack)
 	if spec.Facts().Remote && !apply.IsUp(ctx, d, spec.Stack) {
 		d.WarnOfOldCoreOS(spec)
 		d.WarnOfOldImages(ctx)
 	}
+
 	env, err := d.Open(ctx, spec.Stack, spec, opts.allowReplace)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
+
 	previewer, err := apply.Previewer(d, spec, env)
 	if err != nil {
 		return err
 	}
-	found, err := previewer.Run(ctx)
+	preview, err := previewer.Run(ctx)
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, previewer, found, apply.PlanOf(planview.InputOf(spec), found), opts)
+	return showPlan(ctx, d, previewer, preview, apply.PlanOf(planview.InputOf(spec), preview), opts)
 }
 
 // runOfflinePreview is runPreview without the cloud and the controllers.
@@ -129,6 +132,7 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 		return err
 	}
 	d.SayNotes(spec)
+
 	base, err := offline.Base(opts.against, spec.Stack)
 	if err != nil {
 		return err
@@ -139,20 +143,27 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 		return err
 	}
 	defer env.Close()
+
 	previewer, err := apply.Previewer(d, spec, env)
 	if err != nil {
 		return err
 	}
-	found, err := env.Compare(ctx, previewer)
+	preview, err := env.Compare(ctx, previewer)
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, previewer, found, apply.PlanOf(OfflineInput(spec, env), found), opts)
+	return showPlan(ctx, d, previewer, preview, apply.PlanOf(OfflineInput(spec, env), preview), opts)
 }
 
 // OpenOffline prepares a stack for an offline preview, see offline.Options.
-func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spec, against string, allowed []string) (*offline.Stack, error) {
-	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack, Kill: d.Hard.Done(), Backend: spec.State.Backend, SecretsProvider: spec.State.Secrets})
+func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spec, against string,
+	allowed []string) (*offline.Stack, error) {
+	engineOptions, err := d.EngineOptions(engine.Options{
+		Stack:           spec.Stack,
+		Kill:            d.Hard.Done(),
+		Backend:         spec.State.Backend,
+		SecretsProvider: spec.State.Secrets,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -160,72 +171,91 @@ func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spe
 	if err != nil {
 		return nil, err
 	}
+
 	return offline.Open(ctx, offline.Options{
-		Spec: spec, Base: base, Against: against, Allowed: allowed, Engine: o, Images: set, Services: d.Services(), Hard: d.Hard,
-		Cloud:   func(spec *stacks.Spec, set *images.Set) components.Cloud { return d.CloudOf(spec, set, allowed) },
-		Outputs: func() (*stacks.Outputs, error) { return d.Outputs(ctx, spec.Stack) },
+		Spec:     spec,
+		Base:     base,
+		Against:  against,
+		Allowed:  allowed,
+		Engine:   engineOptions,
+		Images:   set,
+		Services: d.Services(),
+		Hard:     d.Hard,
+		Cloud:    func(spec *stacks.Spec, set *images.Set) components.Cloud { return d.CloudOf(spec, set, allowed) },
+		Outputs:  func() (*stacks.Outputs, error) { return d.Outputs(ctx, spec.Stack) },
 	})
 }
 
 // showPlan prints the plan and saves it. With --detailed-exitcode it also sets the exit code.
-func showPlan(ctx context.Context, d *session.Session, p provision.Previewer, found provision.Preview, plan planview.Plan, opts previewOptions) error {
-	if err := guard.CheckAllowed(p.Spec, plan.Losses, opts.allowReplace); err != nil {
+func showPlan(ctx context.Context, d *session.Session, previewer provision.Previewer, preview provision.Preview,
+	plan planview.Plan, opts previewOptions) error {
+	if err := guard.CheckAllowed(previewer.Spec, plan.Losses, opts.allowReplace); err != nil {
 		return err
 	}
 	if err := apply.PrintPlan(d, opts.format, apply.Folded(plan, opts.verbose), "preview --verbose"); err != nil {
 		return err
 	}
-	if err := cmp.Or(found.Deployment.Check(), found.CheckAccount()); err != nil {
+
+	if err := cmp.Or(preview.Deployment.Check(), preview.CheckAccount()); err != nil {
 		return err
 	}
 	if opts.savePlan != "" {
-		if err := savePlan(ctx, d, p, found, opts); err != nil {
+		if err := savePlan(ctx, d, previewer, preview, opts); err != nil {
 			return err
 		}
 	}
+
 	switch {
 	case !opts.detailedExitCode:
 		return nil
 	case !plan.Empty():
 		return &cmdutil.ExitError{Code: cmdutil.ExitChanges}
-	case found.Deployment.Unreadable != nil: // there may be changes
-		return ops.WithNext(errors.New("cannot tell whether your services change"), d.Command("config check")+" shows what this machine lacks")
-	case found.Deployment.Unknown != "" && found.Offline && len(p.Spec.Services) > 0:
-		return ops.WithNext(fmt.Errorf("cannot tell whether your services change: %s", found.Deployment.Unknown), "%s asks the stack", "preview")
-	case found.Deployment.Unknown != "" && !found.Offline:
-		return apply.UnknownDeploymentError(d, p.Spec.Stack, found.Deployment)
+	case preview.Deployment.Unreadable != nil: // there may be changes
+		err := errors.New("cannot tell whether your services change")
+		return ops.WithNext(err, d.Command("config check")+" shows what this machine lacks")
+	case preview.Deployment.Unknown != "" && preview.Offline && len(previewer.Spec.Services) > 0:
+		err := fmt.Errorf("cannot tell whether your services change: %s", preview.Deployment.Unknown)
+		return ops.WithNext(err, "%s asks the stack", "preview")
+	case preview.Deployment.Unknown != "" && !preview.Offline:
+		return apply.UnknownDeploymentError(d, previewer.Spec.Stack, preview.Deployment)
 	}
 	return nil
 }
 
-func savePlan(ctx context.Context, d *session.Session, p provision.Previewer, found provision.Preview, opts previewOptions) error {
-	err := p.Save(ctx, found, opts.allowReplace, opts.savePlan)
-	if refusal, ok := errors.AsType[*ops.NextError](err); ok {
-		for i, command := range refusal.Commands {
-			if flags, isUp := strings.CutPrefix(command, "up "); isUp {
-				refusal.Commands[i] = "preview --save-plan " + shellwords.Readable(opts.savePlan) + " " + flags
+// savePlan writes the file of --save-plan, and says how to apply it.
+func savePlan(ctx context.Context, d *session.Session, previewer provision.Previewer, preview provision.Preview,
+	opts previewOptions) error {
+	file := shellwords.Readable(opts.savePlan)
+	if err := previewer.Save(ctx, preview, opts.allowReplace, opts.savePlan); err != nil {
+		if refusal, ok := errors.AsType[*ops.NextError](err); ok { // the flags that it advises for up belong into the plan
+			for i, command := range refusal.Commands {
+				if flags, isUp := strings.CutPrefix(command, "up "); isUp {
+					refusal.Commands[i] = "preview --save-plan " + file + " " + flags
+				}
 			}
 		}
+		return err
 	}
-	if err == nil && (len(found.Deployment.Missing) > 0 || found.Deployment.Unreadable != nil) {
+
+	if len(preview.Deployment.Missing) > 0 || preview.Deployment.Unreadable != nil {
 		d.Warnf("the plan does not cover your services, because this machine lacks some of their values.")
 	}
-	if err == nil {
-		up := "up --plan " + shellwords.Readable(opts.savePlan)
-		if d.From != nil {
-			up += " --images-from " + d.From.Stack
-		}
-		if d.TakeOver {
-			up += " --take-over"
-		}
-		d.Say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, d.Command(up))
+
+	up := "up --plan " + file
+	if d.From != nil {
+		up += " --images-from " + d.From.Stack
 	}
-	return err
+	if d.TakeOver {
+		up += " --take-over"
+	}
+	d.Say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, d.Command(up))
+	return nil
 }
 
 // OfflineInput is planview.InputOf for an offline preview that has run.
 func OfflineInput(spec *stacks.Spec, s *offline.Stack) planview.Input {
 	in := planview.InputOf(spec)
-	in.Against, in.Unknowns = s.Against, s.Unknowns()
+	in.Against = s.Against
+	in.Unknowns = s.Unknowns()
 	return in
 }

@@ -33,6 +33,7 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 		return err
 	}
 	defer release()
+
 	env, err := d.Open(ctx, spec.Stack, spec, nil)
 	if err != nil {
 		return err
@@ -41,6 +42,7 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	if !env.Exists() {
 		return d.NotUp(ctx, spec.Stack)
 	}
+
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
 		return err
 	}
@@ -48,8 +50,10 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	if err != nil {
 		return err
 	}
+
 	show := d.Display()
 	defer show.Close()
+
 	var drift []engine.Event
 	refresh := func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
 		return env.Refresh(ctx, func(e engine.Event) {
@@ -64,6 +68,7 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 		return err
 	}
 	show.Close()
+
 	for _, e := range drift {
 		found := map[engine.Op]string{engine.OpUpdate: "changed", engine.OpDelete: "deleted"}[e.Op]
 		d.Say("%s: %s", resources.Noun(e.Type, e.Name), found)

@@ -68,6 +68,7 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	if err != nil {
 		return err
 	}
+
 	sites := apply.SitesOf(spec, out, st)
 	if len(sites.Hosts) == 0 {
 		return ops.WithNext(fmt.Errorf("no service of stack %q has a host", spec.Stack), "add x-devctl: {host: NAME.localhost} to a service, and run %s", "up")
@@ -76,6 +77,7 @@ func runTrust(ctx context.Context, d *session.Session) error {
 		return err
 	}
 	warnOfWildcards(d, st, sites.Address)
+
 	switch err := d.Trust.Set(ctx, sites); {
 	case inWSL(d) && (err == nil || errors.Is(err, host.ErrNoCertutil)):
 		d.Say("%s", windowsAdvice(d.Trust.File(spec.Stack), sites))

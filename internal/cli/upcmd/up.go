@@ -73,11 +73,14 @@ stops at once.`,
 					return err
 				}
 			}
-			opts.Confirmed, opts.Brief = d.Global.Yes, !verbose
+
+			opts.Confirmed = d.Global.Yes
+			opts.Brief = !verbose
 			d.Unasked = opts.Confirmed || opts.PlanFile != ""
 			return apply.Up(cmd.Context(), d, opts)
 		},
 	}
+
 	cmdutil.AddTimeout(cmd, &opts.Timeout, 0, "time limit for the deployment ("+defaultLimits()+")")
 	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the units and files of changed services, and each event")

@@ -71,58 +71,65 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 		return ops.WithNext(errors.New("the versions belong next to the spec, and this folder is not a project"),
 			"%s creates one for the same stack", "stack init "+spec.Stack+" --from "+spec.Provider)
 	}
-	set, err := d.Images()
+	imageSet, err := d.Images()
 	if err != nil {
 		return err
 	}
+
 	show := d.Display()
 	defer show.Close()
 	show.Start("Looking for newer versions of what stack " + spec.Stack + " runs")
 	show.Wait("Debian")
-	found, err := outdated.Updates{Spec: spec, Images: set, Store: d.ImageStore, Newest: d.Newest, Say: d.Say}.Find(ctx, opts.update)
+	found, err := outdated.Updates{Spec: spec, Images: imageSet, Store: d.ImageStore, Newest: d.Newest, Say: d.Say}.Find(ctx, opts.update)
 	if err != nil {
 		return err
 	}
-	v := outdatedView{Stack: spec.Stack, Outdated: append([]images.Package{}, found.Outdated...), Changed: []string{}}
+
+	report := outdatedView{Stack: spec.Stack, Outdated: append([]images.Package{}, found.Outdated...), Changed: []string{}}
 	if major := found.NewMajorRelease(); major != "" {
-		v.Caution = "Fedora CoreOS " + major + " is a new major release, which can change how containers run. " +
+		report.Caution = "Fedora CoreOS " + major + " is a new major release, which can change how containers run. " +
 			"Try it on staging first."
 	}
+
 	if len(spec.Services) > 0 {
 		show.Wait("the registries")
-		if v.Images, v.Unknowns, err = newerImages(ctx, d, spec); err != nil {
-			v.Unknowns = []string{fmt.Sprintf("The images of your services were not checked: %s.", err)}
+		if report.Images, report.Unknowns, err = newerImages(ctx, d, spec); err != nil {
+			report.Unknowns = []string{fmt.Sprintf("The images of your services were not checked: %s.", err)}
 		}
 	}
 	show.Close()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	if opts.update {
 		changed, err := project.Update(spec, found.Packages, found.CoreOS)
 		if err != nil {
 			return err
 		}
-		v.Changed = append(v.Changed, changed...)
+		report.Changed = append(report.Changed, changed...)
 	}
-	err = output.Write(d.Streams.Out, opts.format, v, v.writeTables)
-	switch {
-	case err != nil:
+
+	if err := output.Write(d.Streams.Out, opts.format, report, report.writeTables); err != nil {
 		return err
-	case len(v.Changed) > 0:
-		d.Say("Wrote %s. %s shows what changes, and %s installs it.", strings.Join(v.Changed, " and "), d.Command("preview"), d.Command("up"))
-	case len(v.Outdated) > 0:
+	}
+
+	switch {
+	case len(report.Changed) > 0:
+		d.Say("Wrote %s. %s shows what changes, and %s installs it.", strings.Join(report.Changed, " and "), d.Command("preview"), d.Command("up"))
+	case len(report.Outdated) > 0:
 		d.Say("%s uses them from the next up on.", d.Command("outdated --update"))
-	case len(v.Images) == 0:
+	case len(report.Images) == 0:
 		d.Say("There are no newer versions than in the images for stack %s.", spec.Stack)
 	}
-	if len(v.Images) > 0 {
+	if len(report.Images) > 0 {
 		d.Say("%s gives your services the newer images.", d.Command("deploy --pull"))
 	}
-	for _, unknown := range v.Unknowns {
+	for _, unknown := range report.Unknowns {
 		d.Warnf("%s", unknown)
 	}
-	if opts.detailedExitCode && len(v.Outdated)+len(v.Images) > 0 {
+
+	if opts.detailedExitCode && len(report.Outdated)+len(report.Images) > 0 {
 		return &cmdutil.ExitError{Code: cmdutil.ExitChanges}
 	}
 	return nil
