@@ -103,11 +103,17 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 	if err != nil {
 		return err
 	}
-	all, err := catalog.List(ctx)
+	all, unreadable, err := catalog.Survey(ctx)
 	if err != nil {
 		return err
 	}
-	return d.WriteList(format, all, backupGrid(all, d.Now()), "There is no backup of stack %s.", catalog.Spec.Stack)
+
+	none := "There is no backup of stack %s."
+	if len(unreadable) > 0 {
+		none = "There is no readable backup of stack %s."
+		d.Warnf("the list is incomplete, because %s.", unreadable)
+	}
+	return d.WriteList(format, all, backupGrid(all, d.Now()), none, catalog.Spec.Stack)
 }
 
 // backupGrid only has the column of missing parts if a backup lacks some.

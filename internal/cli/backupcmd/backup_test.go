@@ -40,6 +40,28 @@ func TestBackupList(t *testing.T) {
 	clitest.Golden(t, "backup/list.json", w.Run("backup", "list", "-o", "json").Want(t, 0).Out)
 }
 
+func TestBackupListNamesADamagedDescription(t *testing.T) {
+	t.Parallel()
+	damaged := backup.Name(clitest.Time)
+	for name, tc := range map[string]struct {
+		intact []backup.Info
+		want   string
+	}{
+		"others are intact":  {intact: testBackups(), want: testBackups()[0].Name},
+		"it is the only one": {want: "There is no readable backup of stack local."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := clitest.NewWorld(t)
+			w.Session.Host.Backups = &clitest.FakeBackups{All: tc.intact, Err: backup.Unreadable{damaged}}
+
+			result := w.Run("backup", "list").Want(t, 0)
+			clitest.WantWords(t, result.Out, tc.want)
+			clitest.WantWords(t, result.Err, "warning: ", "the description of "+damaged+" is damaged")
+		})
+	}
+}
+
 // during returns the statuses while a task runs and after it has ended.
 func during(set func(*api.BackupStatus, *api.BackupTask), task api.BackupTask, ended api.BackupTask) []api.Status {
 	var all []api.Status

@@ -40,11 +40,12 @@ func fakeLocal() *driver.Driver {
 // FakeBackups are the backups of a local stack.
 type FakeBackups struct {
 	All []backup.Info
+	Err error // of List
 }
 
 func (f *FakeBackups) Where(stack string) string { return localdriver.New().Host.Backups.Where(stack) }
 
-func (f *FakeBackups) List(context.Context, string) ([]backup.Info, error) { return f.All, nil }
+func (f *FakeBackups) List(context.Context, string) ([]backup.Info, error) { return f.All, f.Err }
 func (f *FakeBackups) Remove(context.Context, string) error                { return nil }
 
 // FakeNodes answers commands on nodes.
