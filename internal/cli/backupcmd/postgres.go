@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
@@ -107,7 +108,7 @@ func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string,
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if err := confirmReplace(cmd, d, plan); err != nil {
+	if err := confirmReplace(cmd, d, c, plan); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
@@ -126,11 +127,11 @@ func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string,
 }
 
 // confirmReplace asks before a restore replaces the data of a server.
-func confirmReplace(cmd *cobra.Command, d *session.Session, plan backups.PostgresRestore) error {
+func confirmReplace(cmd *cobra.Command, d *session.Session, c session.Cluster, plan backups.PostgresRestore) error {
 	if plan.Replace == "" {
 		return nil
 	}
-	users, err := d.MayChange(cmd.Context(), kinds.Data{Kind: kinds.PostgresServer, Name: plan.Name})
+	users, err := d.MayChange(cmd.Context(), c, kinds.Data{Kind: kinds.PostgresServer, Name: plan.Name})
 	if err != nil {
 		return err
 	}
@@ -140,7 +141,8 @@ func confirmReplace(cmd *cobra.Command, d *session.Session, plan backups.Postgre
 	if plan.Unsaved != nil {
 		d.Warnf("the backups may lack the last commits of the present data: %s.", plan.Unsaved)
 	}
-	const question = "Replace all databases of PostgreSQL server %s with the data of %s, and restart it?%s " +
-		"The present data stays in the backups."
-	return d.Prompt().Confirm(cmd.Context(), fmt.Sprintf(question, plan.Name, api.ExactTime(plan.From.Time), users))
+
+	question := fmt.Sprintf("Replace all databases of PostgreSQL server %s with the data of %s, and restart it?",
+		plan.Name, api.ExactTime(plan.From.Time))
+	return d.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users)+" The present data stays in the backups.")
 }

@@ -32,7 +32,11 @@ owner, and needs an admin if that user cannot read a table.`,
 			return cobra.MatchAll(cmdutil.Exactly("NAME", "FILE"), namedFirst)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := runDump(cmd.Context(), d, args[0], append(args, "-")[1]); err != nil {
+			path := "-"
+			if len(args) > 1 {
+				path = args[1]
+			}
+			if err := runDump(cmd.Context(), d, args[0], path); err != nil {
 				return fmt.Errorf("dump %s: %w", args[0], err)
 			}
 			return nil
@@ -44,8 +48,15 @@ func runDump(ctx context.Context, d *session.Session, name, path string) error {
 	if stat, err := os.Lstat(path); err == nil && !stat.Mode().IsRegular() && path != "-" {
 		return fmt.Errorf("%s is not a regular file; without FILE, the dump goes to the standard output", path)
 	}
+
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+
 	d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
-	db, err := openDatabase(ctx, d, name)
+	db, err := openDatabase(ctx, d, c, name)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/postgres"
@@ -77,11 +78,17 @@ func importFile(cmd *cobra.Command, d *session.Session, name, path string) error
 // runImport gets the size of the source, or 0.
 func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.Source, size int64) error {
 	ctx := cmd.Context()
-	users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.Database, Name: name})
+	c, _, err := d.Controllers(ctx)
 	if err != nil {
 		return err
 	}
-	db, err := openDatabase(ctx, d, name)
+	defer c.Close()
+
+	users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.Database, Name: name})
+	if err != nil {
+		return err
+	}
+	db, err := openDatabase(ctx, d, c, name)
 	if err != nil {
 		return err
 	}
@@ -95,7 +102,7 @@ func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.So
 			return err
 		}
 		question := fmt.Sprintf("Replace database %s, with all data in its %s?", name, ops.Count(tables, "table", "tables"))
-		if err := d.Prompt().Confirm(ctx, question+users); err != nil {
+		if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
 			return err
 		}
 	}
@@ -132,8 +139,8 @@ func explain(err error, name string) error {
 	return err
 }
 
-func openDatabase(ctx context.Context, d *session.Session, name string) (dump.Database, error) {
-	server, primary, err := findPrimary(ctx, d, name)
+func openDatabase(ctx context.Context, d *session.Session, c session.Cluster, name string) (dump.Database, error) {
+	server, primary, err := findPrimary(ctx, c, name)
 	enter := []string{"podman", "exec", "--interactive", postgres.Container(server.PostgresServer, primary.Number)}
 	exec := func(ctx context.Context, p dump.Program, in io.Reader, out, errs io.Writer) (int, error) {
 		return nodecmd.ExecOn(d)(ctx, primary.Node, slices.Concat(enter, p.Argv), in, out, errs)

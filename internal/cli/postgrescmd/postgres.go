@@ -12,10 +12,10 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/cmdutil"
-	"devctl/internal/cli/completion"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
@@ -144,12 +144,7 @@ runs on the primary's node. --superuser needs the role admin.`,
 }
 
 // findPrimary fails unless a SERVER or a SERVER/DATABASE can be used now.
-func findPrimary(ctx context.Context, d *session.Session, name string) (server api.PostgresAccess, primary api.PostgresCopy, err error) {
-	c, _, err := d.Controllers(ctx)
-	if err != nil {
-		return server, primary, err
-	}
-	defer c.Close()
+func findPrimary(ctx context.Context, c session.Cluster, name string) (server api.PostgresAccess, primary api.PostgresCopy, err error) {
 	if server, err = c.Postgres(ctx, name); err != nil {
 		return server, primary, err
 	}
@@ -169,7 +164,13 @@ func runConnect(ctx context.Context, d *session.Session, name string, superuser 
 			"leave it out to log in as the database's owner, or ask an admin")
 	}
 	d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
-	server, primary, err := findPrimary(ctx, d, name)
+
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	server, primary, err := findPrimary(ctx, c, name)
 	if err != nil {
 		return err
 	}
@@ -209,8 +210,7 @@ becomes a replica.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&node, "to", "", "`node` of the new primary; without it, any replica that is in sync")
-	cmdutil.MustRegister(cmd, "to", completion.FromSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
+	nodecmd.AddSwitchoverTarget(d, cmd, &node, "any replica that is in sync")
 	cmdutil.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait for the new primary")
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
@@ -247,13 +247,13 @@ func runDelete(ctx context.Context, d *session.Session, name string, timeout tim
 	if err != nil {
 		return err
 	}
-	users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.PostgresServer, Name: name})
+	users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.PostgresServer, Name: name})
 	if err != nil {
 		return err
 	}
 	gone := newServerView(out.Endpoint.Address, server, false)
 	question := fmt.Sprintf("Delete PostgreSQL server %s, with all data in %s?", name, strings.Join(gone.Databases, ", "))
-	if err := d.Prompt().Confirm(ctx, question+users); err != nil {
+	if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
 		return err
 	}
 	show := d.Display()

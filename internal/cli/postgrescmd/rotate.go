@@ -8,8 +8,8 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
-	"devctl/internal/ops"
 	"devctl/internal/ops/postgresops"
 	"devctl/stacks"
 )
@@ -28,17 +28,20 @@ connections stay. Services that name the database then restart with the new URL,
 		Args:              named(true),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			ctx, name := cmd.Context(), args[0]
-			users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.Database, Name: name})
-			if err != nil {
-				return err
-			}
-			question := "Replace the password of " + name + "? Its services restart, and other clients need the new URL."
-			if err := d.Prompt().Confirm(ctx, question+users); err != nil {
-				return err
-			}
-			return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
-				server, err := postgresops.Rotate(ctx, s, name, timeout)
+			ctx := cmd.Context()
+			name := args[0]
+			return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
+				users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.Database, Name: name})
+				if err != nil {
+					return err
+				}
+				question := "Replace the password of " + name + "? Its services restart, and other clients need the new URL."
+				if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
+					return err
+				}
+
+				defer d.Display().Close()
+				server, err := postgresops.Rotate(ctx, d.Stack(c), name, timeout)
 				if err != nil {
 					return err
 				}

@@ -123,13 +123,12 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import) (er
 		return err
 	}
 
-	users, err := d.MayChange(ctx, dataOf(work.To))
-	if err != nil {
-		return err
-	}
-
 	var done redisops.Result
 	err = d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+		users, err := d.MayChange(ctx, c, dataOf(work.To))
+		if err != nil {
+			return err
+		}
 		usage, err := redisops.Usage(ctx, d.Stack(c), work.To)
 		if err != nil {
 			return fmt.Errorf("import into %s: %w", work.To, err)
@@ -158,7 +157,7 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import) (er
 	return nil
 }
 
-func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, keys int64, users string) error {
+func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, keys int64, users []string) error {
 	if keys == 0 {
 		return nil
 	}
@@ -167,7 +166,7 @@ func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, k
 	}
 	question := fmt.Sprintf("Import into %s, which has %s? Keys with the same names are replaced, and the others stay.",
 		to, view.KeyCount(keys))
-	return d.Prompt().Confirm(cmd.Context(), question+users)
+	return d.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users))
 }
 
 func describeContents(r redisops.Result) string {

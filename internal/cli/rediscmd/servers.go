@@ -337,11 +337,12 @@ func runRedisDelete(ctx context.Context, d *session.Session, name string, timeou
 		if err != nil {
 			return err
 		}
-		users, err := d.MayChange(ctx, kinds.Data{Kind: kinds.RedisServer, Name: name})
+		users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.RedisServer, Name: name})
 		if err != nil {
 			return err
 		}
-		if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Delete Redis server %s, with all its data?%s", name, users)); err != nil {
+		question := fmt.Sprintf("Delete Redis server %s, with all its data?", name)
+		if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
 			return err
 		}
 		show := d.Display()

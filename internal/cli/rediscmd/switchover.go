@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/cmdutil"
-	"devctl/internal/cli/completion"
+	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -39,8 +39,7 @@ moment, until the old primary follows the new one.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&node, "to", "", "`node` of the new primary; without it, any replica")
-	cmdutil.MustRegister(cmd, "to", completion.FromSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
+	nodecmd.AddSwitchoverTarget(d, cmd, &node, "any replica")
 	cmdutil.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait for the new primary")
 	cmdutil.AddFormat(cmd, &format)
 	return cmd

@@ -86,3 +86,14 @@ func Strengthen(healthy, of int, s output.Style) string {
 	}
 	return text
 }
+
+// WithUsers adds to a question about data which services use that data, if any do.
+func WithUsers(question string, services []string) string {
+	switch len(services) {
+	case 0:
+		return question
+	case 1:
+		return question + " The service " + services[0] + " uses it."
+	}
+	return question + " The services " + strings.Join(services, ", ") + " use it."
+}
