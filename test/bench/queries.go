@@ -89,22 +89,27 @@ func (b *bench) startQueryClients() ([]queryClient, error) {
 	}}, nil
 }
 
-// startQueryStack starts one worker with both databases.
+// startQueryStack starts one worker with both databases. The clients use their images, which up builds first.
 func (b *bench) startQueryStack() error {
 	const file = "bench-queries.yaml"
-	images := b.images.Deployed()
-	services := fmt.Appendf(nil, queryServices, images.Postgres, images.Redis)
-
-	err := errors.Join(
-		b.destroy(),
-		b.spec("main:\n      count: 3", "main:\n      count: 1", "min: 2", "min: 1", "max: 2", "max: 1",
-			"count: 3                 # Redis", "count: 0", "shards: 3", "shards: 0", "config:\n", "config:\n  devctl:services: ["+file+"]\n"),
-		os.WriteFile(filepath.Join(b.dir, "stacks", file), services, 0o644))
-	if err != nil {
+	spec := func(keys string) error {
+		return b.spec("main:\n      count: 3", "main:\n      count: 1", "min: 2", "min: 1", "max: 2", "max: 1",
+			"count: 3                 # Redis", "count: 0", "shards: 3", "shards: 0", "config:\n", "config:\n  devctl:postgres: {}\n"+keys)
+	}
+	if err := errors.Join(b.destroy(), spec("")); err != nil {
 		return err
 	}
 
 	progress("starting a stack with PostgreSQL and Redis")
+	if _, err := b.devctl("up", "--yes"); err != nil {
+		return err
+	}
+
+	services := fmt.Appendf(nil, queryServices, b.images.Ref("postgres"), b.images.Ref("redis"))
+	err := errors.Join(spec("  devctl:services: ["+file+"]\n"), os.WriteFile(filepath.Join(b.dir, "stacks", file), services, 0o644))
+	if err != nil {
+		return err
+	}
 	_, err = b.devctl("up", "--yes")
 	return err
 }
