@@ -143,6 +143,7 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 		}
 	}
 	mask := redact.Of(secrettext.Of(slices.Concat(sides[0], sides[1])...)...)
+
 	pairs := map[string][2]servicediff.Description{}
 	for i, services := range sides {
 		vault.AssumeUnchanged(services, sides[1-i])
@@ -152,6 +153,7 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 			pairs[s.Name] = pair
 		}
 	}
+
 	var all []stacks.Difference
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {
 		l := pairs[name][0]
