@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/liveness"
@@ -25,6 +23,7 @@ import (
 func runAgent(ctx context.Context, n kind.Node) error {
 	tick := time.NewTicker(n.Pace())
 	defer tick.Stop()
+
 	w := worker{Node: n}
 	for {
 		tick.Reset(n.Pace())
@@ -33,7 +32,8 @@ func runAgent(ctx context.Context, n kind.Node) error {
 				return err
 			}
 		}
-		w.report(sight{holds: holdsEndpoint(n.Assigned())})
+		w.report(observation{holds: holdsEndpoint(n.Assigned())})
+
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -50,152 +50,46 @@ func probe(_ api.Identity, a api.Assignment) liveness.Probe {
 	return haproxy.Probe
 }
 
-const (
-	// maxSilence is how long the node records count after etcd has last sent any.
-	maxSilence = 10 * time.Second
-	// reloadPatience is how long HAProxy has to load a new configuration. It ignores a reload while it is busy with another one.
-	reloadPatience = 10 * time.Second
-)
-
 // worker is a node that may run HAProxy.
 type worker struct {
 	kind.Node
-	last   sight // what was reported
+	last   observation // what was reported
 	losses losses
 }
 
-// sight is what a worker sees.
-type sight struct {
+// observation is what a worker sees.
+type observation struct {
 	lb     *api.LoadBalancer // nil if HAProxy does not answer
 	holds  bool              // this node has the endpoint's address
 	unheld bool              // no node reports that it has it
 	losses int               // how often the address has left this node lately
 }
 
-func (w *worker) report(now sight) {
+func (w *worker) report(now observation) {
 	now.losses = w.losses.count(time.Now(), w.last.holds && !now.holds)
 	w.Report(now.after(w.last))
 	w.last = now
 }
 
-// after returns what to report after an earlier sight.
-func (s sight) after(last sight) kind.Report {
+// after returns what to report after an earlier observation.
+func (o observation) after(last observation) kind.Report {
+	lbChanged := (o.lb == nil) != (last.lb == nil) || o.lb != nil && *o.lb != *last.lb
+	lacksServers := o.lb != nil && o.lb.Up < o.lb.Backends
+	lacksHolder := o.unheld && !o.holds
+
 	return kind.Report{
-		Fill:  func(r *api.NodeRecord) { r.LoadBalancer, r.HoldsEndpoint, r.EndpointLosses = s.lb, s.holds, s.losses },
-		News:  s.holds != last.holds || (s.lb == nil) != (last.lb == nil) || s.lb != nil && *s.lb != *last.lb,
-		Moves: s.lb != nil && s.lb.Up < s.lb.Backends || s.unheld && !s.holds,
+		Fill: func(r *api.NodeRecord) {
+			r.LoadBalancer = o.lb
+			r.HoldsEndpoint = o.holds
+			r.EndpointLosses = o.losses
+		},
+		News:  o.holds != last.holds || lbChanged,
+		Moves: lacksServers || lacksHolder,
 	}
 }
 
 // balances reports whether HAProxy is assigned to the node.
 func (w *worker) balances() bool { return slices.ContainsFunc(w.Assigned(), Runs) }
-
-// follow follows the node records while HAProxy is assigned to the node.
-func (w *worker) follow(ctx context.Context) error {
-	g, gctx := errgroup.WithContext(ctx)
-	gctx, done := context.WithCancel(gctx)
-	records, placements := make(chan []api.NodeRecord), make(chan *api.Placement)
-	follow := func(f func() error) {
-		g.Go(func() error {
-			defer done()
-			err := f()
-			if ctx.Err() == nil && gctx.Err() != nil {
-				return nil // the unit is no longer assigned
-			}
-			return err
-		})
-	}
-	follow(func() error {
-		return w.Records(gctx, func(nodes []api.NodeRecord) { send(gctx, records, nodes) })
-	})
-	follow(func() error {
-		return w.Placement(gctx, func(p *api.Placement) { send(gctx, placements, p) })
-	})
-	g.Go(func() error {
-		defer done()
-		tick := time.NewTicker(w.Pace())
-		defer tick.Stop()
-		var (
-			nodes  []api.NodeRecord // nil until etcd has answered
-			placed *api.Placement   // nil if the controllers write none
-			asked  bool             // whether they do is known
-			want   []netip.AddrPort
-			unsure []netip.AddrPort
-			now    sight
-			holder string    // another node that reports that it has the address
-			heard  time.Time // when etcd last sent records
-		)
-		var failing bool
-		written := "nothing yet"
-		current := time.Now() // when HAProxy last had the configuration that is on the disk, or was asked to load it
-		for {
-			due, wanted := false, want
-			select {
-			case <-gctx.Done():
-				return nil // the other goroutine returns the reason
-			case nodes = <-records:
-				heard = time.Now()
-			case placed = <-placements:
-				asked = true
-			case <-tick.C:
-				due = true // even if no record has changed: HAProxy may have restarted
-			}
-			if asked && nodes != nil {
-				p := placed
-				if p == nil {
-					p = claimed(nodes)
-				}
-				fresh := nodes
-				if time.Since(heard) > maxSilence {
-					fresh = nil
-				}
-				want, unsure = servers(*p, fresh, want)
-				holding := holders(*p, nodes)
-				now.unheld = len(holding) == 0
-				holder = other(holding, w.Name)
-			}
-			if rival := endpoint.Rival(holder, heard); rival != written {
-				written = rival
-				if err := endpoint.Report(api.EndpointHolderFile, rival); err != nil {
-					w.Log.Error("cannot write who holds the endpoint", "error", err)
-				}
-			}
-			if !w.balances() {
-				return nil
-			}
-			now.holds = holdsEndpoint(w.Assigned())
-			w.report(now)
-			if !due && slices.Equal(want, wanted) { // as after most heartbeats
-				continue
-			}
-			lb, err := haproxy.Reconcile(gctx, haproxy.Socket, want, unsure...)
-			now.lb = &lb
-			if err != nil {
-				now.lb = nil
-				if !failing && gctx.Err() == nil {
-					w.Log.Warn("cannot update HAProxy's servers, retrying", "error", err)
-				}
-			}
-			failing = err != nil
-			w.report(now)
-			tick.Reset(w.Pace())
-			if failing || !behind(lb) {
-				current = time.Now()
-			} else if time.Since(current) > reloadPatience {
-				current = time.Now()
-				w.Log.Warn("HAProxy has missed its new configuration, reloading it", "error", w.Reload(gctx, haproxy.UnitName))
-			}
-		}
-	})
-	return g.Wait()
-}
-
-func send[T any](ctx context.Context, to chan<- T, value T) {
-	select {
-	case to <- value:
-	case <-ctx.Done():
-	}
-}
 
 // claimed returns the placement that the nodes claim. It is for older controllers. Etcd lets a node write only the record
 // of its own name, so a worker cannot claim to have Redis.
@@ -227,11 +121,14 @@ func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) (o
 		}
 	}
 	reported := slices.Clone(out)
-	for _, m := range p.Redis { // an agent that has just started knows no server; without any, HAProxy keeps those that it has
+
+	// An agent that has just started knows no server. Without any, HAProxy keeps those that it has.
+	for _, m := range p.Redis {
 		if len(reported) > 0 && ofShard(known, m.Address) == 0 && mayLead(m, nodes) {
 			known = append(slices.Clip(known), m.Address)
 		}
 	}
+
 	members := slices.Clone(known)
 	for _, m := range p.Redis {
 		members = append(members, m.Address)

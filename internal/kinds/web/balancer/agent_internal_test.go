@@ -127,20 +127,20 @@ func TestHoldsEndpoint(t *testing.T) {
 
 func TestReport(t *testing.T) {
 	t.Parallel()
-	var last sight
+	var last observation
 	for _, step := range []struct {
 		name        string
-		now         sight
+		now         observation
 		news, moves bool
 	}{
-		{"no HAProxy", sight{}, false, false},
-		{"HAProxy answers", sight{lb: &api.LoadBalancer{Backends: 3, Up: 2}}, true, true},
-		{"the same", sight{lb: &api.LoadBalancer{Backends: 3, Up: 2}}, false, true},
-		{"all servers are up", sight{lb: &api.LoadBalancer{Backends: 3, Up: 3}}, true, false},
-		{"nobody holds the address", sight{lb: &api.LoadBalancer{Backends: 3, Up: 3}, unheld: true}, false, true},
-		{"it came here", sight{lb: &api.LoadBalancer{Backends: 3, Up: 3}, unheld: true, holds: true}, true, false},
-		{"it stays", sight{lb: &api.LoadBalancer{Backends: 3, Up: 3}, holds: true}, false, false},
-		{"HAProxy is gone", sight{holds: true}, true, false},
+		{"no HAProxy", observation{}, false, false},
+		{"HAProxy answers", observation{lb: &api.LoadBalancer{Backends: 3, Up: 2}}, true, true},
+		{"the same", observation{lb: &api.LoadBalancer{Backends: 3, Up: 2}}, false, true},
+		{"all servers are up", observation{lb: &api.LoadBalancer{Backends: 3, Up: 3}}, true, false},
+		{"nobody holds the address", observation{lb: &api.LoadBalancer{Backends: 3, Up: 3}, unheld: true}, false, true},
+		{"it came here", observation{lb: &api.LoadBalancer{Backends: 3, Up: 3}, unheld: true, holds: true}, true, false},
+		{"it stays", observation{lb: &api.LoadBalancer{Backends: 3, Up: 3}, holds: true}, false, false},
+		{"HAProxy is gone", observation{holds: true}, true, false},
 	} {
 		r := step.now.after(last)
 		last = step.now

@@ -80,7 +80,10 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	for _, b := range balancers {
 		unit := haproxy.Unit(d.Images.HAProxy)
-		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: haproxy.Files(Spec(d, current), b), Dirs: haproxy.Dirs(), Service: api.ServiceBalancer, Reloads: true}
+		a := api.Assignment{
+			Node: b.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServiceBalancer,
+			Files: haproxy.Files(Spec(d, current), b), Dirs: haproxy.Dirs(), Reloads: true,
+		}
 		if d.Endpoint.Everywhere() {
 			a.Endpoint = d.Endpoint.Address
 		}
@@ -91,6 +94,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 			Reason:     fmt.Sprintf("one of %d load balancers", len(balancers)),
 		})
 	}
+
 	if d.Endpoint.Address == "" || d.Endpoint.Everywhere() {
 		return out
 	}
@@ -103,6 +107,7 @@ func Nodes(d api.Deployment, current []api.Assignment) []api.Identity {
 	if d.Workers == nil {
 		return choose(d.Balancer.Instances, workers, current)
 	}
+
 	var open, drained []api.Identity
 	for _, w := range workers {
 		if slices.Contains(d.Drained, w.Name) {
@@ -111,6 +116,7 @@ func Nodes(d api.Deployment, current []api.Assignment) []api.Identity {
 			open = append(open, w)
 		}
 	}
+
 	chosen := choose(d.Balancer.Instances, open, current)
 	chosen = append(chosen, choose(d.Balancer.Instances-len(chosen), drained, current)...)
 	return slices.DeleteFunc(workers, func(w api.Identity) bool { return !slices.Contains(chosen, w) })
@@ -138,12 +144,14 @@ func choose(count int, workers []api.Identity, current []api.Assignment) []api.I
 			serves[a.Node] = true
 		}
 	}
+
 	missing := count
 	for _, w := range workers {
 		if serves[w.Name] {
 			missing--
 		}
 	}
+
 	var out []api.Identity
 	for _, w := range workers {
 		switch {
@@ -162,32 +170,45 @@ func choose(count int, workers []api.Identity, current []api.Assignment) []api.I
 // clouds that move the address themselves, a unit that asks the cloud. On DigitalOcean that unit also chooses the node,
 // because firewalls there block VRRP.
 func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
-	var out []kind.Unit
 	reason := "keeps " + d.Endpoint.ForClients() + " available"
-	stays := func(b api.Identity) bool {
+	anyStays := slices.ContainsFunc(balancers, func(b api.Identity) bool {
 		return !slices.Contains(d.Resting, b.Name) && !slices.Contains(d.Silent, b.Name)
-	}
+	})
+
+	var out []kind.Unit
 	for _, b := range balancers {
-		if slices.Contains(d.Resting, b.Name) && slices.ContainsFunc(balancers, stays) {
+		if slices.Contains(d.Resting, b.Name) && anyStays {
 			continue // its peers still list it, so they need no restart
 		}
 		if d.Facts().MappedEndpoint {
-			unit := units.Endpoint(unitName)
-			files := endpoint.Files(d.Endpoint, d.Balancer.StatsPort)
-			a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Endpoint: d.Endpoint.Address, Service: api.ServiceBalancer}
-			out = append(out, kind.Unit{Assignment: a, Reason: reason})
+			out = append(out, kind.Unit{Assignment: cloudMoverOn(d, b), Reason: reason})
 		}
-		if facts.Of(d.Endpoint.Platform).BlocksVRRP {
-			continue
+		if !facts.Of(d.Endpoint.Platform).BlocksVRRP {
+			a := keepalivedOn(d, b, balancers)
+			out = append(out, kind.Unit{Assignment: a, Image: d.Images.Keepalived, Reason: reason})
 		}
-		unit := keepalived.Unit(d.Images.Keepalived)
-		peers := slices.DeleteFunc(slices.Clone(balancers), func(p api.Identity) bool { return p.Name == b.Name })
-		files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, b, peers)
-		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Service: api.ServiceBalancer}
-		if !d.Facts().MappedEndpoint {
-			a.Endpoint = d.Endpoint.ForClients()
-		}
-		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Keepalived, Reason: reason})
 	}
 	return out
+}
+
+// cloudMoverOn returns the unit that asks the cloud to move the address to a load balancer.
+func cloudMoverOn(d api.Deployment, self api.Identity) api.Assignment {
+	unit := units.Endpoint(unitName)
+	return api.Assignment{
+		Node: self.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServiceBalancer,
+		Files: endpoint.Files(d.Endpoint, d.Balancer.StatsPort), Endpoint: d.Endpoint.Address,
+	}
+}
+
+// keepalivedOn returns the keepalived of one of the load balancers.
+func keepalivedOn(d api.Deployment, self api.Identity, balancers []api.Identity) api.Assignment {
+	unit := keepalived.Unit(d.Images.Keepalived)
+	peers := slices.DeleteFunc(slices.Clone(balancers), func(p api.Identity) bool { return p.Name == self.Name })
+	files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, self, peers)
+
+	a := api.Assignment{Node: self.Name, Unit: unit.Name, Text: unit.Text, Files: files, Service: api.ServiceBalancer}
+	if !d.Facts().MappedEndpoint {
+		a.Endpoint = d.Endpoint.ForClients()
+	}
+	return a
 }

@@ -38,7 +38,7 @@ func TestRepeatedMoves(t *testing.T) {
 		} {
 			time.Sleep(step.after)
 			for name, w := range workers {
-				w.report(sight{lb: &api.LoadBalancer{}, holds: name == step.holder})
+				w.report(observation{lb: &api.LoadBalancer{}, holds: name == step.holder})
 			}
 			v.Holders = []string{step.holder}
 			if got := status(v); len(got.Problems) > 0 || !slices.Equal(got.Warnings, step.want) {
