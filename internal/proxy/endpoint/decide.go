@@ -19,11 +19,11 @@ const markInterval = 250 * time.Millisecond
 // adds and removes. A notification could get lost while this program restarts, but a mark cannot.
 func WhileMarked(ctx context.Context, marked func() (bool, error), hold func(context.Context) error) error {
 	for {
-		yes, err := marked()
+		isMarked, err := marked()
 		if err != nil {
 			return err
 		}
-		if yes {
+		if isMarked {
 			if err := holdWhileMarked(ctx, marked, hold); err != nil {
 				return err
 			}
@@ -39,6 +39,7 @@ var errUnmarked = errors.New("this machine should no longer hold the address")
 func holdWhileMarked(ctx context.Context, marked func() (bool, error), hold func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return hold(ctx) })
 	g.Go(func() error {
@@ -46,23 +47,28 @@ func holdWhileMarked(ctx context.Context, marked func() (bool, error), hold func
 			if err := backoff.Sleep(ctx, markInterval); err != nil {
 				return err
 			}
-			yes, err := marked()
+			isMarked, err := marked()
 			if err != nil {
 				return err
 			}
-			if !yes {
+			if !isMarked {
 				cancel(errUnmarked)
 			}
 		}
 	})
+
 	if err := g.Wait(); !errors.Is(err, errUnmarked) {
 		return err
 	}
 	return nil
 }
 
-// serveInterval is how often a load balancer is checked. After the second failure in a row, it counts as dead.
-const serveInterval = 500 * time.Millisecond
+const (
+	// serveInterval is how often a load balancer is checked.
+	serveInterval = 500 * time.Millisecond
+	// maxFailedChecks is after how many failures in a row it counts as dead.
+	maxFailedChecks = 2
+)
 
 var errDead = errors.New("this machine's load balancer does not work")
 
@@ -97,6 +103,7 @@ func (k Keeper) HolderFirst(elect Election) Election {
 		if !errors.Is(err, errYielded) {
 			return err
 		}
+
 		if err := backoff.Sleep(ctx, headStart); err != nil {
 			return err
 		}
@@ -110,27 +117,31 @@ func (k Keeper) HolderFirst(elect Election) Election {
 // Without a quorum of etcd no node is elected, and the address stays where it is.
 func WhileElected(ctx context.Context, elect Election, serves func(context.Context) error, hold func(context.Context) error, log *slog.Logger) error {
 	retry := backoff.Backoff{Min: 200 * time.Millisecond, Max: maxRetry}
-	var last string
+	holdWhileServing := func(ctx context.Context) error {
+		if err := serves(ctx); err != nil { // it may have failed while this machine waited
+			return fmt.Errorf("%w: %w", errDead, err)
+		}
+		retry.Reset()
+
+		g, ctx := errgroup.WithContext(ctx)
+		g.Go(func() error { return hold(ctx) })
+		g.Go(func() error { return watchServing(ctx, serves) })
+		return g.Wait()
+	}
+
+	var lastError string
 	for {
 		err := serves(ctx)
 		if err == nil {
-			err = elect(ctx, func(ctx context.Context) error {
-				if err := serves(ctx); err != nil { // it may have failed while this machine waited
-					return fmt.Errorf("%w: %w", errDead, err)
-				}
-				retry.Reset()
-				g, ctx := errgroup.WithContext(ctx)
-				g.Go(func() error { return hold(ctx) })
-				g.Go(func() error { return watchServing(ctx, serves) })
-				return g.Wait()
-			})
+			err = elect(ctx, holdWhileServing)
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err != nil && err.Error() != last {
+
+		if err != nil && err.Error() != lastError {
 			log.Warn("not holding the endpoint", "reason", err)
-			last = err.Error()
+			lastError = err.Error()
 		}
 		if err := retry.Wait(ctx); err != nil {
 			return err
@@ -145,9 +156,14 @@ func watchServing(ctx context.Context, serves func(context.Context) error) error
 		if err := backoff.Sleep(ctx, serveInterval); err != nil {
 			return err
 		}
-		if err := serves(ctx); err == nil {
+
+		err := serves(ctx)
+		if err == nil {
 			failures = 0
-		} else if failures++; failures == 2 {
+			continue
+		}
+		failures++
+		if failures == maxFailedChecks {
 			return fmt.Errorf("%w: %w", errDead, err)
 		}
 	}

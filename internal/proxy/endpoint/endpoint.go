@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"devctl/internal/base/atomicfile"
-	"devctl/internal/base/backoff"
 )
 
 const (
@@ -20,9 +19,9 @@ const (
 	lookInterval = 500 * time.Millisecond
 	// guardInterval is how often it checks whether the address is still there.
 	guardInterval = 2 * time.Second
-	// patience is how long an accepted move may take before the machine requests it again.
-	patience = 15 * time.Second
-	// maxSilence is how long the last news from etcd count. Heartbeats arrive every second. It is shorter than patience, so a
+	// moveTimeout is how long an accepted move may take before the machine requests it again.
+	moveTimeout = 15 * time.Second
+	// maxSilence is how long the last news from etcd count. Heartbeats arrive every second. It is shorter than moveTimeout, so a
 	// machine notices the silence before it takes the address back.
 	maxSilence = 10 * time.Second
 )
@@ -49,72 +48,6 @@ type Keeper struct {
 	// this is true. Otherwise two machines that cannot hear each other would take it from each other forever. Nil if only
 	// one machine can be chosen.
 	Elsewhere func() bool
-}
-
-// Hold keeps the address on this machine until ctx ends, and returns the cause. It retries after every failure, because
-// no other node takes care of the address meanwhile. It does not give the address back: the next holder takes it.
-func (k Keeper) Hold(ctx context.Context) error {
-	defer k.release()
-	started := time.Now()
-	retry := backoff.Backoff{Min: lookInterval, Max: 5 * time.Second}
-	var here bool
-	var asked time.Time // when a move was accepted
-	var last string
-	failures, moved := 0, false
-	for {
-		if k.Serves != nil && k.Serves(ctx) != nil {
-			failures++
-		} else {
-			failures = 0
-		}
-		pause, err := lookInterval, error(nil)
-		var address string
-		switch address, err = k.Cloud.Address(ctx); {
-		case failures > 1: // like watchServing
-			if here {
-				k.Log.Warn("this machine's load balancer does not work, another machine may take the address", "address", k.Address)
-				k.release()
-			}
-			here = false
-		case err != nil: // no answer does not mean that the address is elsewhere
-		case address == k.Address:
-			if !here {
-				k.Log.Info("this machine holds the address", "address", k.Address, "after", time.Since(started).Round(time.Millisecond))
-				err = Report(k.File, k.Address)
-			}
-			here, moved, pause, asked = err == nil, true, guardInterval, time.Time{}
-		default:
-			if here {
-				k.Log.Warn("the address was moved away", "address", k.Address)
-				k.release()
-				here, started = false, time.Now()
-				if k.Elsewhere != nil {
-					asked = started // the new holder needs time to report it
-				}
-			}
-			if time.Since(asked) >= patience && !(moved && k.Elsewhere != nil && k.Elsewhere()) {
-				if err = k.Cloud.Move(ctx); err == nil {
-					asked, moved = time.Now(), true
-				}
-			}
-		}
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		switch {
-		case err == nil:
-			retry.Reset()
-			last = ""
-		default:
-			if err.Error() != last {
-				k.Log.Warn("cannot move the address to this machine yet, retrying", "address", k.Address, "error", err)
-			}
-			last, pause = err.Error(), retry.Next()
-		}
-		if err := backoff.Sleep(ctx, pause); err != nil {
-			return err
-		}
-	}
 }
 
 // Rival returns the other machine that may hold the address, or "" if there is none. reported is the one that said so in
