@@ -45,12 +45,15 @@ func (t translator) serve(ctx context.Context, p Port, accepted bufferedConn) {
 	if err != nil {
 		return
 	}
+
 	var client net.Conn = accepted
 	var encryption *tls.Config
 	if first[0] == tlsHandshake && t.toClient != nil {
-		client, encryption = tls.Server(accepted, t.toClient), t.toServer
+		client = tls.Server(accepted, t.toClient)
+		encryption = t.toServer
 	}
 	defer client.Close()
+
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	server, err := dial.TLS(ctx, p.Address.String(), encryption)
@@ -58,6 +61,7 @@ func (t translator) serve(ctx context.Context, p Port, accepted bufferedConn) {
 		return
 	}
 	defer server.Close()
+
 	t.pass(client, server)
 }
 
@@ -73,6 +77,7 @@ func (t translator) pass(client, server net.Conn) {
 		})
 		_ = closeWrite(server)
 	}()
+
 	copyValues(client, server, func(reply []byte) []byte {
 		if reply[0] == '-' {
 			return t.addresses.inRedirect(reply)
@@ -90,7 +95,8 @@ func (t translator) pass(client, server net.Conn) {
 
 // copyValues copies values of Redis' protocol until either side fails.
 func copyValues(to io.Writer, from io.Reader, change func(value []byte) []byte) {
-	r, w := bufio.NewReader(from), bufio.NewWriter(to)
+	r := bufio.NewReader(from)
+	w := bufio.NewWriter(to)
 	defer w.Flush()
 	for {
 		value, err := readValue(r)
@@ -115,6 +121,7 @@ func readValue(r *bufio.Reader) ([]byte, error) {
 			return nil, err
 		}
 		value.Write(line)
+
 		size, err := strconv.ParseInt(string(bytes.TrimSpace(line[1:])), 10, 32)
 		if err != nil || size < 0 {
 			continue

@@ -42,7 +42,7 @@ type Setup struct {
 func Serve(ctx context.Context, haproxy, file string, log *slog.Logger) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the gateway's setup: %w", err)
 	}
 	var s Setup
 	if err := json.Unmarshal(text, &s); err != nil {
@@ -52,17 +52,18 @@ func Serve(ctx context.Context, haproxy, file string, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
+
+	dir := filepath.Dir(file)
 	parts, running := errgroup.WithContext(ctx)
-	parts.Go(func() error {
-		return s.serveTCP(running, haproxy, filepath.Join(filepath.Dir(file), "gateway-tcp.cfg"))
-	})
-	parts.Go(func() error { return s.serveUDP(running, filepath.Join(filepath.Dir(file), "gateway-udp.json"), log) })
+	parts.Go(func() error { return s.serveTCP(running, haproxy, filepath.Join(dir, "gateway-tcp.cfg")) })
+	parts.Go(func() error { return s.serveUDP(running, filepath.Join(dir, "gateway-udp.json"), log) })
 	handlers := map[Protocol]handler{Tunnel: s.tunnel, Cluster: cluster.serve}
 	for _, p := range s.Ports {
 		if handle := handlers[p.Protocol]; handle != nil {
 			parts.Go(func() error { return s.accept(running, p, handle) })
 		}
 	}
+
 	if err := parts.Wait(); ctx.Err() == nil {
 		return err
 	}
@@ -75,11 +76,13 @@ func (c Config) serveTCP(ctx context.Context, haproxy, file string) error {
 		return nil
 	}
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-		return err
+		return fmt.Errorf("write HAProxy's configuration: %w", err)
 	}
+
 	proxy := exec.CommandContext(ctx, haproxy, "-db", "-f", file)
 	proxy.Stderr = os.Stderr
-	return fmt.Errorf("HAProxy has exited: %v", proxy.Run())
+	err := proxy.Run()
+	return fmt.Errorf("HAProxy has exited: %v", err)
 }
 
 func (c Config) serveUDP(ctx context.Context, file string, log *slog.Logger) error {
@@ -90,7 +93,7 @@ func (c Config) serveUDP(ctx context.Context, file string, log *slog.Logger) err
 		}
 	}
 	if err := os.WriteFile(file, []byte(routes.File().Content), 0o600); err != nil {
-		return err
+		return fmt.Errorf("write the UDP routes: %w", err)
 	}
 	return relay.Run(ctx, file, nil, log)
 }
@@ -122,6 +125,7 @@ func (c Config) accept(ctx context.Context, p Port, handle handler) error {
 	}
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
+
 	for {
 		client, err := listener.Accept()
 		if err != nil {
@@ -145,17 +149,20 @@ func (c Config) tunnel(ctx context.Context, _ Port, client bufferedConn) {
 	if err != nil {
 		return
 	}
+
 	given := request.Header.Get("Proxy-Authorization")
 	if subtle.ConstantTimeCompare([]byte(given), []byte("Bearer "+c.Token)) != 1 {
 		answer(http.StatusProxyAuthRequired, "this port is only for devctl")
 		return
 	}
+
 	target, _ := netip.ParseAddrPort(request.Host) // an invalid one is in no network
 	inStack := c.Network.Prefix.Contains(target.Addr()) && target.Addr() != c.Network.Engine()
 	if request.Method != http.MethodConnect || !inStack {
 		answer(http.StatusForbidden, "this port only connects to the nodes in "+c.Network.Prefix.String())
 		return
 	}
+
 	server, err := dial.Timeout(ctx, target.String(), connectTimeout)
 	if err != nil {
 		answer(http.StatusBadGateway, err.Error())

@@ -57,6 +57,7 @@ func (w *Wants) AddStatus(st api.Status) {
 			w.AddPort(p.Published, UDP)
 		}
 	}
+
 	for _, text := range st.URLs() {
 		if u, err := url.Parse(text); err == nil && hostName.MatchString(u.Host) && !slices.Contains(w.Hosts, u.Host) {
 			w.Hosts = append(w.Hosts, u.Host)
@@ -65,11 +66,13 @@ func (w *Wants) AddStatus(st api.Status) {
 	if stats, err := url.Parse(st.Endpoint.StatsURL); err == nil {
 		w.AddAddress(stats.Host, TCP)
 	}
+
 	w.AddServer(api.FirstServerPort)
 	w.AddServer(api.FirstPostgresPort)
 	for _, server := range st.Postgres {
 		w.AddServer(server.Port)
 	}
+
 	w.AddPort(st.Endpoint.Port, Cluster)
 	for i, shard := range st.Redis.Shards {
 		if w.CA != "" { // the members send their clients to the endpoint

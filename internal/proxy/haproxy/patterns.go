@@ -3,8 +3,9 @@ package haproxy
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // SetPatterns gives all processes of HAProxy other patterns for the ACLs from a file. Patterns contain no spaces. sock is
@@ -27,6 +28,7 @@ func (w worker) setPatterns(ctx context.Context, file string, want []string) err
 	if err != nil {
 		return err
 	}
+
 	var have []string
 	for line := range strings.Lines(strings.TrimSpace(text)) {
 		address, pattern, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -35,23 +37,23 @@ func (w worker) setPatterns(ctx context.Context, file string, want []string) err
 		}
 		have = append(have, pattern)
 	}
-	change := func(verb string, patterns, except []string) error {
-		for _, pattern := range patterns {
-			if slices.Contains(except, pattern) {
-				continue
-			}
-			answer, err := w.ask(ctx, fmt.Sprintf("%s acl %s %s", verb, file, pattern))
-			if answer = strings.TrimSpace(answer); err == nil && answer != "" {
-				err = fmt.Errorf("%s a pattern in %s: HAProxy answered %.100q", verb, file, answer)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if err := change("add", want, have); err != nil {
+
+	if err := w.changePatterns(ctx, "add", file, lists.Without(want, have)); err != nil {
 		return err
 	}
-	return change("del", have, want)
+	return w.changePatterns(ctx, "del", file, lists.Without(have, want))
+}
+
+// changePatterns adds or deletes patterns. verb is "add" or "del".
+func (w worker) changePatterns(ctx context.Context, verb, file string, patterns []string) error {
+	for _, pattern := range patterns {
+		answer, err := w.ask(ctx, fmt.Sprintf("%s acl %s %s", verb, file, pattern))
+		if err != nil {
+			return err
+		}
+		if refusal := strings.TrimSpace(answer); refusal != "" {
+			return fmt.Errorf("%s a pattern in %s: HAProxy answered %.100q", verb, file, refusal)
+		}
+	}
+	return nil
 }

@@ -47,11 +47,16 @@ func onLAN(ep api.EndpointSpec, self api.Identity, peers []api.Identity) (api.En
 
 func config(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity) string {
 	device := cmp.Or(ep.Interface, "eth0")
-	interval, address, place := "0.2", ep.Address, fmt.Sprintf("/%d dev %s", ep.Prefix, device)
+	interval := "0.2"
+	address := ep.Address
+	place := fmt.Sprintf("/%d dev %s", ep.Prefix, device)
 	if ep.Platform.Facts().MappedEndpoint {
 		device = api.DevicePlaceholder
-		interval, address, place = "1", api.EndpointMarker, "/32 dev lo scope host"
+		interval = "1"
+		address = api.EndpointMarker
+		place = "/32 dev lo scope host"
 	}
+
 	return fmt.Sprintf(`# The stack's virtual IP on %[1]s. Rendered by devctl.
 global_defs {
     router_id %[1]s

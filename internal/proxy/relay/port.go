@@ -58,7 +58,8 @@ func listen(at netip.AddrPort, instances []netip.AddrPort) (*port, error) {
 func (p *port) lead(instances []netip.AddrPort) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.instances, p.refused = instances, map[netip.AddrPort]time.Time{}
+	p.instances = instances
+	p.refused = map[netip.AddrPort]time.Time{}
 	for _, f := range p.flows {
 		if !slices.Contains(instances, f.instance) {
 			p.remove(f)
@@ -73,13 +74,16 @@ func (p *port) close() {
 
 // serve passes on what clients send, until the port is closed.
 func (p *port) serve() {
-	for buffer := new(datagram); ; {
+	buffer := new(datagram)
+	for {
 		n, client, err := p.conn.ReadFromUDPAddrPort(buffer[:])
 		if errors.Is(err, net.ErrClosed) {
 			return
-		} else if err != nil {
+		}
+		if err != nil {
 			continue
 		}
+
 		if f := p.flowOf(client); f != nil {
 			if _, err := f.Write(buffer[:n]); err != nil && !errors.Is(err, syscall.ENOBUFS) {
 				p.end(f, err)
@@ -92,24 +96,29 @@ func (p *port) serve() {
 func (p *port) flowOf(client netip.AddrPort) *flow {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if f := p.flows[client]; f != nil {
 		p.recent.MoveToFront(f.place)
 		return f
 	}
+
 	if len(p.instances) == 0 {
 		return nil
 	}
 	if len(p.flows) == maxFlows {
 		p.remove(p.recent.Back().Value.(*flow))
 	}
+
 	instance := p.choose(client)
 	conn, err := (&net.Dialer{Control: forInstances}).Dial("udp4", instance.String())
 	if err != nil {
 		p.refused[instance] = time.Now()
 		return nil
 	}
+
 	f := &flow{UDPConn: conn.(*net.UDPConn), client: client, instance: instance}
-	p.flows[client], f.place = f, p.recent.PushFront(f)
+	f.place = p.recent.PushFront(f)
+	p.flows[client] = f
 	go func() { p.end(f, p.answer(f)) }()
 	return f
 }
@@ -128,7 +137,7 @@ func (p *port) answer(f *flow) error {
 	raw, err := f.SyscallConn()
 	for err == nil {
 		_ = f.SetReadDeadline(time.Now().Add(flowTime))
-		var failed error
+		var readErr error
 		err = raw.Read(func(fd uintptr) bool {
 			buffer := buffers.Get().(*datagram)
 			defer buffers.Put(buffer)
@@ -136,12 +145,13 @@ func (p *port) answer(f *flow) error {
 			if errors.Is(err, syscall.EAGAIN) {
 				return false
 			}
-			if failed = err; err == nil {
+			readErr = err
+			if err == nil {
 				_, _ = p.conn.WriteToUDPAddrPort(buffer[:n], f.client) // UDP may lose it
 			}
 			return true
 		})
-		err = errors.Join(err, failed)
+		err = errors.Join(err, readErr)
 	}
 	return err
 }
@@ -153,7 +163,9 @@ func (p *port) end(f *flow, cause error) {
 	if p.flows[f.client] != f {
 		return
 	}
-	if p.remove(f); !errors.Is(cause, os.ErrDeadlineExceeded) {
+
+	p.remove(f)
+	if !errors.Is(cause, os.ErrDeadlineExceeded) {
 		p.refused[f.instance] = time.Now()
 	}
 }

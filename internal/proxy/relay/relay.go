@@ -43,6 +43,7 @@ func Run(ctx context.Context, file string, reload <-chan os.Signal, log *slog.Lo
 		if err == nil {
 			err = open.update(routes)
 		}
+
 		var retry <-chan time.Time
 		if err != nil {
 			log.Error("cannot serve all UDP ports, retrying", "error", err)
@@ -62,12 +63,17 @@ func Run(ctx context.Context, file string, reload <-chan os.Signal, log *slog.Lo
 func read(file string) (routes Routes, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read the UDP routes: %w", err)
 	}
 	if err := json.Unmarshal(text, &routes); err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
+
 	own, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, fmt.Errorf("list the machine's addresses: %w", err)
+	}
+
 	inside := netip.MustParsePrefix(units.ContainerNetwork)
 	for at, instances := range routes {
 		if !at.Addr().IsUnspecified() {
@@ -81,7 +87,7 @@ func read(file string) (routes Routes, err error) {
 			}
 		}
 	}
-	return routes, err
+	return routes, nil
 }
 
 // ports are the open ports by their address.
@@ -95,14 +101,18 @@ func (open ports) update(routes Routes) (failed error) {
 			delete(open, at)
 		}
 	}
+
 	for at, instances := range routes {
 		if p := open[at]; p != nil {
 			p.lead(instances)
-		} else if p, err := listen(at, instances); err == nil {
-			open[at] = p
-		} else {
-			failed = errors.Join(failed, err)
+			continue
 		}
+		p, err := listen(at, instances)
+		if err != nil {
+			failed = errors.Join(failed, err)
+			continue
+		}
+		open[at] = p
 	}
 	return failed
 }
