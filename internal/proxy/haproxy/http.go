@@ -117,11 +117,13 @@ func (l Listener) forwarded() string {
 	for _, cidr := range l.Trusted {
 		sources = append(sources, "src "+cidr)
 	}
+
 	b.WriteString("    acl trusted always_false\n")
 	for _, source := range sources {
 		b.WriteString("    acl trusted " + source + "\n")
 	}
 	b.WriteString("    http-request del-header X-Forwarded-For unless trusted\n    http-request del-header X-Forwarded-Proto unless trusted\n")
+
 	if len(l.Trusted) > 0 { // many programs only read the first line of a header
 		outside := ""
 		if l.Address != "" {
@@ -131,6 +133,7 @@ func (l Listener) forwarded() string {
     http-request add-header X-Forwarded-For %%[src] if { req.fhdr_cnt(X-Forwarded-For) gt 1 }%[1]s
 `, outside)
 	}
+
 	return b.String() + `    http-request set-header X-Forwarded-For %[src] unless { req.fhdr(X-Forwarded-For) -m found }
     http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)] unless { req.fhdr(X-Forwarded-Proto) -m found }
 `
