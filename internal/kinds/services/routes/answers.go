@@ -64,6 +64,7 @@ func (i instanceAnswers) after(before instanceAnswers, now time.Time) instanceAn
 	if added.failures < 0 || added.answers < added.failures { // a reload has reset the counters
 		added = i.total
 	}
+
 	i.latest = slices.DeleteFunc(before.latest, func(s sample) bool { return now.Sub(s.at) > answerAge })
 	return i.with(sample{added, now})
 }
@@ -107,6 +108,7 @@ func (w *answerWatch) observe(stats haproxy.SiteStats, now time.Time) {
 	}
 	w.instances = instances
 	w.ownErrors = stats.OwnErrors
+
 	failingSince := map[string]time.Time{}
 	for service, latest := range w.byService() {
 		if latest.mostlyFailed() {
@@ -122,6 +124,7 @@ func blame(instances map[string]instanceAnswers, service string, errors int, now
 	if errors <= 0 {
 		return
 	}
+
 	var next string
 	for address, i := range instances {
 		if i.service == service && i.up && (next == "" || i.last().at.Before(instances[next].last().at)) {
@@ -141,6 +144,7 @@ func countByInstance(servers []haproxy.SiteServer) map[string]instanceAnswers {
 			instances[s.Address] = instanceAnswers{service: s.Service}
 		}
 	}
+
 	for _, s := range servers {
 		if i, found := instances[s.Address]; found {
 			i.total = i.total.plus(tally{s.Answers, s.Failures})
@@ -174,6 +178,7 @@ func (w *answerWatch) failing(now time.Time) (failing, lastFailed []string) {
 			failing = append(failing, service)
 		}
 	}
+
 	for _, i := range w.instances {
 		last := i.last()
 		if last.mostlyFailed() && now.Sub(last.at) < lastAge && !slices.Contains(failing, i.service) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/kinds/web/login"
@@ -12,39 +13,55 @@ import (
 
 // frontOf returns the sites of the deployment, each with the instances of its service's listener. outdated has names of instances.
 func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool) haproxy.Front {
-	external := externalbalancer.ForProxies(d)
+	out := haproxy.Front{External: externalbalancer.ForProxies(d)}
 	if !ingress.Used(d) {
-		return haproxy.Front{External: external}
+		return out
 	}
-	out := haproxy.Front{Certificates: ingress.Certificates(d), Challenges: ingress.Challenges(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
-	out.External = external
+
+	out.Certificates = ingress.Certificates(d)
+	out.Challenges = ingress.Challenges(d)
+	out.Trusted = d.Endpoint.TrustedProxies
+	out.Gate = login.Gate(d)
+
 	console := d.ConsoleHost()
 	if console != "" { // the gate leads its requests to the controllers
 		out.Sites = []haproxy.Site{{Site: api.Site{Host: console, Port: api.ConsolePort}, Service: login.ConsoleService}}
 	}
+
 	compress := ingress.Compresses(d)
 	for _, s := range d.Services {
 		for _, wanted := range s.Sites {
 			if wanted.Host == console { // a failed deployment has returned to services from before the console
 				continue
 			}
+
 			wanted.Port = s.PortOf(wanted)
 			site := haproxy.Site{Site: wanted, Service: s.Name, StopGrace: s.StopGrace, Front: s.Front}
 			site.Compress = compress
 			site.Replicas = s.Instances
 			site.Databases = databasePorts(d, s)
-			at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port })
-			if at >= 0 && !s.Control.Stopped { // visitors must not wait for an instance that stops for good
-				site.HTTP2 = all[at].HTTP2
-				site.Instances = slices.Clone(all[at].Instances)
-			}
-			for n, i := range site.Instances {
-				site.Instances[n].Outdated = outdated[i.Name]
+			if !s.Control.Stopped { // visitors must not wait for an instance that stops for good
+				site = withInstances(site, all, outdated)
 			}
 			out.Sites = append(out.Sites, site)
 		}
 	}
 	return out
+}
+
+// withInstances returns a site with the instances of its service's listener, if that has one.
+func withInstances(site haproxy.Site, all []haproxy.Listener, outdated map[string]bool) haproxy.Site {
+	listener, found := lists.Find(all, func(l haproxy.Listener) bool { return l.Service == site.Service && l.Port == site.Port })
+	if !found {
+		return site
+	}
+
+	site.HTTP2 = listener.HTTP2
+	site.Instances = slices.Clone(listener.Instances)
+	for n, i := range site.Instances {
+		site.Instances[n].Outdated = outdated[i.Name]
+	}
+	return site
 }
 
 // withoutFrontPorts takes the ports of the front from the instances that still publish them. The kernel would divide the clients between both.

@@ -31,28 +31,30 @@ func address(text string) netip.Addr {
 
 // networkMap returns the file with the map of the wanted instances, and of those that still run. Without services, there is none.
 func networkMap(d api.Deployment, current []api.Assignment, wanted []scheduler.Instance, proxied []haproxy.Listener) []api.File {
-	older, services, nodes := currentMaps(current), map[string]*mesh.Service{}, map[string]netip.Addr{}
+	older := currentMaps(current)
+	nodes := map[string]netip.Addr{}
 	for _, n := range slices.Concat(d.ServiceWorkers(), kind.Group(d.Regular(d.VolumeNodes()), api.RoleData)) {
 		nodes[n.Name] = address(n.Address)
 	}
+
+	services := map[string]*mesh.Service{}
 	for _, s := range d.Services {
 		services[s.Name] = &mesh.Service{Name: s.Name, Aliases: s.Aliases, Network: s.Network}
 	}
 	for _, i := range wanted {
 		addInstance(services[i.Service.Name], i.Unit(), address(i.Node.Address), i.Reach)
 	}
+
 	for _, a := range current {
 		if a.Instance == nil || a.Once() || capacity.IsServer(a.Service) || !nodes[a.Node].IsValid() {
 			continue
 		}
-		if services[a.Service] == nil { // it keeps its networks until it ends
-			services[a.Service] = &mesh.Service{Name: a.Service}
-			if at := slices.IndexFunc(older, func(m mesh.Map) bool { return m.Service(a.Service) != nil }); at >= 0 {
-				services[a.Service].Network = older[at].Service(a.Service).Network
-			}
+		if services[a.Service] == nil {
+			services[a.Service] = removedService(a.Service, older)
 		}
 		addInstance(services[a.Service], a.Unit, nodes[a.Node], *a.Instance)
 	}
+
 	for _, l := range proxied {
 		if s := services[l.Service]; s != nil && l.Address != "" {
 			s.TCP = append(s.TCP, l.Port)
@@ -61,6 +63,7 @@ func networkMap(d api.Deployment, current []api.Assignment, wanted []scheduler.I
 	if len(services) == 0 {
 		return nil
 	}
+
 	m := mesh.Map{Stack: StackNetwork(d), Egress: d.Egress}
 	m.Local = localDatabases(d)
 	for _, name := range slices.Sorted(maps.Keys(services)) {
@@ -70,16 +73,29 @@ func networkMap(d api.Deployment, current []api.Assignment, wanted []scheduler.I
 	return []api.File{m.File()}
 }
 
+// removedService returns a service that has left the deployment. It keeps its networks until it ends.
+func removedService(name string, older []mesh.Map) *mesh.Service {
+	for _, m := range older {
+		if known := m.Service(name); known != nil {
+			return &mesh.Service{Name: name, Network: known.Network}
+		}
+	}
+	return &mesh.Service{Name: name}
+}
+
 // addInstance adds an instance to a service, or only its ports if the service has it already.
 func addInstance(s *mesh.Service, unit string, node netip.Addr, reach api.Instance) {
 	at := slices.IndexFunc(s.Instances, func(i mesh.Instance) bool { return i.Unit == unit && i.Node == node })
 	if at < 0 {
-		at, s.Instances = len(s.Instances), append(s.Instances, mesh.Instance{Number: reach.Number, Unit: unit, Node: node})
+		at = len(s.Instances)
+		s.Instances = append(s.Instances, mesh.Instance{Number: reach.Number, Unit: unit, Node: node})
 	}
+
 	ports := s.Instances[at].Ports
 	for _, more := range []map[int]int{reach.Ports, reach.ReadyPorts, reach.UDP} {
 		ports = slices.AppendSeq(ports, maps.Values(more))
 	}
+
 	s.Address = address(reach.Address)
 	s.UDP = lists.Union(s.UDP, slices.Collect(maps.Keys(reach.UDP)))
 	s.Instances[at].Ports = lists.Union(ports)

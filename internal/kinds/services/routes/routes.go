@@ -70,16 +70,19 @@ func leaving(d api.Deployment, wanted []scheduler.Instance, current []api.Assign
 	for _, i := range wanted {
 		stays[[2]string{i.Node.Name, i.Unit()}] = i.Reach.Ports
 	}
-	nodes, files := map[string]api.Identity{}, proxyFiles(current)
+	nodes := map[string]api.Identity{}
 	for _, n := range d.Nodes {
 		nodes[n.Name] = n
 	}
+
+	files := proxyFiles(current)
 	var out []scheduler.Instance
 	for _, a := range current {
 		node, expected := nodes[a.Node]
 		if a.Instance == nil || a.Once() || !expected || capacity.IsServer(a.Service) {
 			continue
 		}
+
 		ports, found := stays[[2]string{a.Node, a.Unit}]
 		lost := slices.DeleteFunc(slices.Clone(a.Instance.Listens), func(p api.ServicePort) bool { return ports[p.Target] > 0 })
 		if s := d.Service(a.Service); s != nil && s.Auth != nil { // such a port would also lead to its new instances
@@ -104,6 +107,7 @@ func withoutHeldPorts(wanted, old []scheduler.Instance) []scheduler.Instance {
 			}
 		}
 	}
+
 	wanted = slices.Clone(wanted)
 	for n, i := range wanted {
 		ports := slices.Clone(i.Service.Ports)
@@ -126,53 +130,6 @@ func proxyFiles(current []api.Assignment) map[string]string {
 		}
 		for _, f := range a.Files {
 			out[f.Path] = cmp.Or(out[f.Path], f.Content)
-		}
-	}
-	return out
-}
-
-// listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
-// leads to the instances of both.
-func listeners(all []scheduler.Instance, trusted []string) []haproxy.Listener {
-	type target struct {
-		service string
-		port    int
-	}
-	type route struct {
-		listener int
-		server   haproxy.Instance
-	}
-	var out []haproxy.Listener
-	targets, published, routes := map[target]int{}, map[int]int{}, map[route]bool{} // with indexes of out
-	lead := func(at int, server haproxy.Instance, certificate string) {
-		l := &out[at]
-		if !routes[route{at, server}] {
-			l.Instances, routes[route{at, server}] = append(l.Instances, server), true
-		}
-		l.Certificate = cmp.Or(l.Certificate, certificate)
-	}
-	for _, i := range all {
-		for _, port := range i.Service.Ports {
-			reached := i.Reach.Ports[port.Target]
-			server := haproxy.Instance{Name: serverName(i.Service.Name, i.Number, i.Node.Name, reached), Addr: i.Node.Address, Port: reached}
-			if !i.Unchecked {
-				server.ReadyPort = i.Reach.ReadyPorts[port.Target]
-			}
-			at, found := targets[target{i.Service.Name, port.Target}]
-			if !found {
-				at, targets[target{i.Service.Name, port.Target}] = len(out), len(out)
-				out = append(out, haproxy.Listener{Service: i.Service.Name, Address: i.Reach.Address, Port: port.Target, Trusted: trusted})
-			}
-			l := &out[at]
-			l.HTTP = l.HTTP || port.HTTP || onlyServesSites(i.Service, port.Target)
-			l.HTTP2 = l.HTTP2 || port.HTTP2
-			l.StopGrace = max(l.StopGrace, i.Service.StopGrace)
-			lead(at, server, i.Service.Certificate)
-			if heir, taken := published[port.Published]; taken {
-				lead(heir, server, i.Service.Certificate)
-			} else if port.Published > 0 {
-				l.Published, published[port.Published] = append(l.Published, port.Published), at
-			}
 		}
 	}
 	return out
@@ -229,6 +186,7 @@ func toBalancers(d api.Deployment, current []api.Assignment, ports []int) []hapr
 			balancers = append(balancers, n)
 		}
 	}
+
 	for _, port := range ports {
 		l := haproxy.Listener{Service: "_endpoint", Address: d.Endpoint.Address, Port: port}
 		for _, b := range balancers {
@@ -243,7 +201,8 @@ func toBalancers(d api.Deployment, current []api.Assignment, ports []int) []hapr
 func unpublished(all []haproxy.Listener) []haproxy.Listener {
 	all = slices.DeleteFunc(slices.Clone(all), func(l haproxy.Listener) bool { return l.Address == "" && len(l.Published) > 0 })
 	for i := range all {
-		all[i].Published, all[i].Certificate = nil, ""
+		all[i].Published = nil
+		all[i].Certificate = ""
 	}
 	return all
 }
@@ -275,7 +234,13 @@ func serverPorts(d api.Deployment, copies []scheduler.Instance) haproxy.Servers 
 	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
 		return haproxy.Servers{}
 	}
-	out := haproxy.Servers{First: api.FirstServerPort, Last: api.EndOfBlock(api.FirstServerPort), TLS: cmp.Or(d.Balancer.TLS, api.TLSOptional), Routes: map[int]haproxy.Route{}}
+
+	out := haproxy.Servers{
+		First:  api.FirstServerPort,
+		Last:   api.EndOfBlock(api.FirstServerPort),
+		TLS:    cmp.Or(d.Balancer.TLS, api.TLSOptional),
+		Routes: map[int]haproxy.Route{},
+	}
 	for _, i := range copies {
 		s := &d.Servers[i.Server.Index]
 		r := out.Routes[s.Port]
@@ -283,18 +248,22 @@ func serverPorts(d api.Deployment, copies []scheduler.Instance) haproxy.Servers 
 		if i.Number == s.Primary {
 			at = 0
 		}
-		if r.Copies = slices.Insert(r.Copies, at, i.Address()); s.Copies() > 1 {
+		r.Copies = slices.Insert(r.Copies, at, i.Address())
+		if s.Copies() > 1 {
 			r.Group = s.Group
 		}
-		out.Routes[s.Port], out.Last = r, max(out.Last, api.EndOfBlock(s.Port))
+		out.Routes[s.Port] = r
+		out.Last = max(out.Last, api.EndOfBlock(s.Port))
+
 		if i.Number == 1 && s.TLSWith(d.Balancer) != out.TLS {
 			out.Plain = append(out.Plain, s.Port)
 		}
-		names := func(service api.Service) bool { return service.Server == s.Name }
-		if i.Number == 1 && (s.Linked || slices.ContainsFunc(d.Services, names)) {
+		usesServer := func(service api.Service) bool { return service.Server == s.Name }
+		if i.Number == 1 && (s.Linked || slices.ContainsFunc(d.Services, usesServer)) {
 			out.Internal = append(out.Internal, s.Port)
 		}
 	}
+
 	out.Insiders = serviceSources(d)
 	return out
 }
