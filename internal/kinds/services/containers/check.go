@@ -3,6 +3,7 @@ package containers
 import (
 	"fmt"
 	"maps"
+	"math"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -39,71 +40,112 @@ var harmless = []string{
 // anything. So Refusals checks all that could give a service rights on its node, show it the secrets of others, or stop a
 // controller. Only internal/ops/compose checks what harms nothing but the services themselves. taken are the kinds' ports.
 func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]string) []string {
-	var out []string
 	open, openUDP := api.PublishedPorts(d.Services)
-	ports := 0
-	has := map[string][]string{} // capabilities, by service
-	for _, s := range d.Services {
-		has[s.Name] = s.CapAdd
-	}
+
+	review := operatorReview{current: d}
 	for n, s := range services {
-		no := func(format string, args ...any) {
-			out = append(out, fmt.Sprintf("service %q ", s.Name)+fmt.Sprintf(format, args...))
-		}
 		if !ServiceName.MatchString(s.Name) || s.Name == "localhost" || n > 0 && services[n-1].Name >= s.Name {
-			no("has an invalid name, or is not in the order of the names")
+			review.refuse(s, "has an invalid name, or is not in the order of the names")
 		}
-		if s.Archive != "" && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return now.Archive == s.Archive && now.Image == s.Image }) {
-			no("has another archive than its image")
-		}
-		if !safeCopies(s, d.Services) {
-			no("has invalid copies of files")
-		}
-		for _, problem := range unsafe(s) {
-			no("has an invalid %s", problem)
-		}
-		for _, v := range s.Stored() {
-			// A server runs the commands in its files with all rights.
-			if old := d.Service(s.Name); ofServer.MatchString(v.Name) && (old == nil || !scheduler.Mounts(old.Volumes, v.Name)) {
-				no("mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
-			}
-		}
-		for _, problem := range processRefusals(s.Process, d.Service(s.Name)) {
-			no("%s", problem)
-		}
-		for _, name := range s.CapAdd {
-			if !slices.Contains(has[s.Name], name) && !slices.Contains(harmless, Capability(name)) {
-				no("needs the capability %s, with which a program may control its worker: an admin must deploy this", name)
-			}
-		}
-		check := func(wanted []api.ServicePort, suffix string, taken map[int]string, open []int) {
-			for _, p := range wanted {
-				switch {
-				case p.Published == 0:
-				case taken[p.Published] != "":
-					no("publishes port %d%s, as %s does", p.Published, suffix, taken[p.Published])
-				case d.Facts().Firewall && !slices.Contains(open, p.Published) && d.Apps.Of(s.Name) == "": // see needsOfApp
-					no("publishes the new port %d%s: an admin must run `devctl up`, which opens it in the firewall", p.Published, suffix)
-				case p.Published >= api.FirstInstancePort && p.Published <= api.LastInstancePort:
-					ports++ // no instance can have it
-				}
-			}
-		}
-		check(s.Ports, "", taken, open)
-		check(s.UDP, "/udp", takenUDP, openUDP)
-		closed := d.Facts().Firewall && len(d.Apps.Names) == 0 // with apps, the firewall is ready for hosts and for UDP
-		if closed && len(s.UDP) > 0 && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return len(now.UDP) > 0 }) {
-			no("has the stack's first UDP port: an admin must run `devctl up`, which allows UDP in the firewall")
-		}
-		if closed && len(s.Sites) > 0 && len(d.Hosts()) == 0 {
-			no("has the stack's first host: an admin must run `devctl up`, which opens its ports in the firewall")
-		}
-		ports += min(max(s.MaxInstances(), 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(scheduler.ChecksFirst(s)))
+		review.checkContent(s)
+		review.checkRights(s)
+		review.checkPublished(s, s.Ports, "", taken, open)
+		review.checkPublished(s, s.UDP, "/udp", takenUDP, openUDP)
+		review.checkFirewall(s)
+		review.nodePorts += nodePortsOf(s)
 	}
-	if ports > maxInstances {
-		out = append(out, fmt.Sprintf("the instances need %d ports of the nodes, must be at most %d", ports, maxInstances))
+
+	if review.nodePorts > maxInstances {
+		const text = "the instances need %d ports of the nodes, must be at most %d"
+		return append(review.refusals, fmt.Sprintf(text, review.nodePorts, maxInstances))
 	}
-	return out
+	return review.refusals
+}
+
+// operatorReview collects what Refusals finds.
+type operatorReview struct {
+	current   api.Deployment
+	refusals  []string
+	nodePorts int // how many of the ports for instances are needed
+}
+
+func (r *operatorReview) refuse(s api.Service, format string, args ...any) {
+	r.refusals = append(r.refusals, fmt.Sprintf("service %q ", s.Name)+fmt.Sprintf(format, args...))
+}
+
+// checkContent refuses archives and values that the nodes must not get.
+func (r *operatorReview) checkContent(s api.Service) {
+	sameArchive := func(now api.Service) bool { return now.Archive == s.Archive && now.Image == s.Image }
+	if s.Archive != "" && !slices.ContainsFunc(r.current.Services, sameArchive) {
+		r.refuse(s, "has another archive than its image")
+	}
+	if !safeCopies(s, r.current.Services) {
+		r.refuse(s, "has invalid copies of files")
+	}
+	for _, problem := range unsafe(s) {
+		r.refuse(s, "has an invalid %s", problem)
+	}
+}
+
+// checkRights refuses rights that an admin has not given to the service before.
+func (r *operatorReview) checkRights(s api.Service) {
+	old := r.current.Service(s.Name)
+	for _, v := range s.Stored() {
+		// A server runs the commands in its files with all rights.
+		if ofServer.MatchString(v.Name) && (old == nil || !scheduler.Mounts(old.Volumes, v.Name)) {
+			r.refuse(s, "mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
+		}
+	}
+
+	for _, problem := range processRefusals(s.Process, old) {
+		r.refuse(s, "%s", problem)
+	}
+
+	for _, name := range s.CapAdd {
+		granted := old != nil && slices.Contains(old.CapAdd, name)
+		if !granted && !slices.Contains(harmless, Capability(name)) {
+			r.refuse(s, "needs the capability %s, with which a program may control its worker: an admin must deploy this", name)
+		}
+	}
+}
+
+// checkPublished refuses the ports of one protocol that are taken, or closed in the firewall.
+func (r *operatorReview) checkPublished(s api.Service, wanted []api.ServicePort, suffix string, taken map[int]string, open []int) {
+	d := r.current
+	for _, p := range wanted {
+		switch {
+		case p.Published == 0:
+		case taken[p.Published] != "":
+			r.refuse(s, "publishes port %d%s, as %s does", p.Published, suffix, taken[p.Published])
+		case d.Facts().Firewall && !slices.Contains(open, p.Published) && d.Apps.Of(s.Name) == "": // see needsOfApp
+			r.refuse(s, "publishes the new port %d%s: an admin must run `devctl up`, which opens it in the firewall", p.Published, suffix)
+		case p.Published >= api.FirstInstancePort && p.Published <= api.LastInstancePort:
+			r.nodePorts++ // no instance can have it
+		}
+	}
+}
+
+// checkFirewall refuses the stack's first host and its first UDP port. With apps, the firewall is ready for both.
+func (r *operatorReview) checkFirewall(s api.Service) {
+	d := r.current
+	if !d.Facts().Firewall || len(d.Apps.Names) > 0 {
+		return
+	}
+
+	hasUDP := func(one api.Service) bool { return len(one.UDP) > 0 }
+	if hasUDP(s) && !slices.ContainsFunc(d.Services, hasUDP) {
+		r.refuse(s, "has the stack's first UDP port: an admin must run `devctl up`, which allows UDP in the firewall")
+	}
+	if len(s.Sites) > 0 && len(d.Hosts()) == 0 {
+		r.refuse(s, "has the stack's first host: an admin must run `devctl up`, which opens its ports in the firewall")
+	}
+}
+
+// nodePortsOf returns how many ports of the nodes the instances of a service need at most.
+func nodePortsOf(s api.Service) int {
+	instances := min(max(s.MaxInstances(), 0), maxInstances)
+	ports := max(1, len(s.Ports)+len(s.UDP))
+	return instances * ports * (1 + kind.Bit(scheduler.ChecksFirst(s)))
 }
 
 // FolderName reports whether a volume of this name can be replicated.
@@ -124,31 +166,41 @@ const maxInstances = api.LastInstancePort - api.FirstInstancePort + 1
 
 // unsafe returns the keys of a service whose values the nodes and the controllers must not get.
 func unsafe(s api.Service) []string {
-	const port = 1<<16 - 1
 	bad := map[string]bool{
-		"image":     !imageName.MatchString(s.Image) || ownImage.MatchString(s.Image),
-		"instances": s.Instances < 0 || s.Instances > maxInstances || s.Trigger != nil && s.Instances > 0,
-		"host name": unsafeNetwork(s.Network),
-		"reference": unsafeReferences(s),
-		"alias":     slices.ContainsFunc(s.Aliases, func(name string) bool { return !HostName.MatchString(name) }),
-		"port": s.Trigger != nil && len(s.Ports)+len(s.UDP) > 0 || slices.ContainsFunc(slices.Concat(s.Ports, s.UDP), func(p api.ServicePort) bool {
-			return p.Target < 1 || p.Target > port || p.Published < 0 || p.Published > port
-		}),
-		"volume": slices.ContainsFunc(s.Stored(), func(v api.Volume) bool {
-			return !VolumeName.MatchString(v.Name) || !inFile.MatchString(v.Target)
-		}),
-		"replicated folder": slices.ContainsFunc(s.Folders, func(v api.Volume) bool { return s.Global || v.PerInstance || v.Part != 0 || !FolderName(v.Name) }),
-		"name server":       slices.ContainsFunc(s.DNS, func(a netip.Addr) bool { return !a.Is4() }), // the zone of an IPv6 address is any text
-		"file":              slices.ContainsFunc(s.Files, func(f api.File) bool { return !inFile.MatchString(f.Path) || !ownSecrets(f.Content) }),
-		"certificate":       s.Certificate != api.EndpointCertificate && !ownSecrets(s.Certificate),
-		"range of addresses": slices.ContainsFunc(s.Egress, func(cidr string) bool {
-			p, err := netip.ParsePrefix(cidr)
-			return err != nil || !p.Addr().Is4() || p.Masked().String() != cidr
-		}),
+		"image":       !imageName.MatchString(s.Image) || ownImage.MatchString(s.Image),
+		"instances":   s.Instances < 0 || s.Instances > maxInstances || s.Trigger != nil && s.Instances > 0,
+		"host name":   unsafeNetwork(s.Network),
+		"reference":   unsafeReferences(s),
+		"alias":       slices.ContainsFunc(s.Aliases, func(name string) bool { return !HostName.MatchString(name) }),
+		"certificate": s.Certificate != api.EndpointCertificate && !ownSecrets(s.Certificate),
 	}
+
+	ports := slices.Concat(s.Ports, s.UDP)
+	bad["port"] = s.Trigger != nil && len(ports) > 0 || slices.ContainsFunc(ports, func(p api.ServicePort) bool {
+		return p.Target < 1 || p.Target > math.MaxUint16 || p.Published < 0 || p.Published > math.MaxUint16
+	})
+	bad["name server"] = slices.ContainsFunc(s.DNS, func(a netip.Addr) bool {
+		return !a.Is4() // the zone of an IPv6 address is any text
+	})
+	bad["range of addresses"] = slices.ContainsFunc(s.Egress, func(cidr string) bool {
+		p, err := netip.ParsePrefix(cidr)
+		return err != nil || !p.Addr().Is4() || p.Masked().String() != cidr
+	})
+
+	bad["volume"] = slices.ContainsFunc(s.Stored(), func(v api.Volume) bool {
+		return !VolumeName.MatchString(v.Name) || !inFile.MatchString(v.Target)
+	})
+	bad["replicated folder"] = slices.ContainsFunc(s.Folders, func(v api.Volume) bool {
+		return s.Global || v.PerInstance || v.Part != 0 || !FolderName(v.Name)
+	})
+	bad["file"] = slices.ContainsFunc(s.Files, func(f api.File) bool {
+		return !inFile.MatchString(f.Path) || !ownSecrets(f.Content)
+	})
+
 	for name, value := range s.Environment {
 		bad["variable"] = bad["variable"] || !VariableName.MatchString(name) || strings.ContainsAny(value, "\r\n") || !ownSecrets(value)
 	}
+
 	if a := s.Autoscale; a != nil {
 		bad["autoscale"] = !a.Valid() || a.Max > maxInstances || a.Min != s.Instances || !Scalable(s)
 	}
@@ -164,6 +216,7 @@ func unsafe(s api.Service) []string {
 		_, err := ParseSchedule(t.Schedule, t.TimeZone)
 		bad["trigger"] = t.Schedule != "" && err != nil || t.Timeout < 1 || t.Attempts < 1
 	}
+
 	maps.DeleteFunc(bad, func(_ string, is bool) bool { return !is })
 	return slices.Sorted(maps.Keys(bad))
 }

@@ -77,12 +77,14 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	if err := CheckLimits(d.Services); err != nil {
 		return []string{err.Error()} // the other checks look at each instance
 	}
+
 	out := slices.Concat(tooLarge(d, current), tooPrivileged(d), appObstacles(d))
 	for _, s := range d.Servers {
 		if volume := redishost.Borrowed(d.Services, s); volume != "" {
 			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))
 		}
 	}
+
 	users := api.VolumeUsers(d.Services)
 	all := slices.Clone(users)
 	for _, s := range capacity.Servers(d) {
@@ -91,26 +93,34 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 		}
 	}
 	for _, s := range all {
-		owner, first := "", ""
-		for _, v := range s.Volumes {
-			node, disk := api.SplitLocation(scheduler.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are
-			switch {
-			case d.Facts().Disks && len(d.Disks) == 0:
-				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
-			case node == "", redishost.Refillable(d, v.Name):
-			case owner != "" && owner != node:
-				out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, first, owner, v.Name, node))
-			case d.Volumes[v.Name] == "":
-				owner, first = node, v.Name
-			case d.IsSpare(node) && !api.IsRedisServer(s.Name):
-				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and a spare node only runs Redis servers", s.Name, v.Name, node))
-			case !kind.HasNode(d.AllNodes(), node):
-				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
-			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
-				out = append(out, fmt.Sprintf(lostServer, api.ServerOf(s.Name), disk, node))
-			default: // a lost volume only stops its own services
-				owner, first = node, v.Name
-			}
+		out = append(out, volumeObstacles(d, s, users)...)
+	}
+	return out
+}
+
+// volumeObstacles returns why no node can have all volumes of a service. users are the services with volumes.
+func volumeObstacles(d api.Deployment, s api.Service, users []api.Service) (out []string) {
+	var home, homeVolume string // the node that the service needs, and a volume that is there
+	for _, v := range s.Volumes {
+		node, disk := api.SplitLocation(scheduler.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are
+		switch {
+		case d.Facts().Disks && len(d.Disks) == 0:
+			out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
+		case node == "", redishost.Refillable(d, v.Name):
+		case home != "" && home != node:
+			out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, homeVolume, home, v.Name, node))
+		case d.Volumes[v.Name] == "":
+			home = node
+			homeVolume = v.Name
+		case d.IsSpare(node) && !api.IsRedisServer(s.Name):
+			out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and a spare node only runs Redis servers", s.Name, v.Name, node))
+		case !kind.HasNode(d.AllNodes(), node):
+			out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
+		case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
+			out = append(out, fmt.Sprintf(lostServer, api.ServerOf(s.Name), disk, node))
+		default: // a lost volume only stops its own services
+			home = node
+			homeVolume = v.Name
 		}
 	}
 	return out

@@ -26,6 +26,7 @@ func attach(ctx context.Context, c kind.Call) error {
 	if err != nil {
 		return fmt.Errorf("read the container's config: %w", err)
 	}
+
 	podman := strings.Split(string(line), "\x00")
 	unit, ofService := mesh.UnitOf(podman)
 	if ofService {
@@ -33,13 +34,18 @@ func attach(ctx context.Context, c kind.Call) error {
 			c.Log.Warn("cannot create the working directory", "error", err) // podman reports it if it matters
 		}
 	}
+
 	if config, err = withLimits(config, limitsOf(os.DirFS("/"), unit)); err != nil {
 		return fmt.Errorf("give the container its limits: %w", err)
 	}
-	if config, err = mesh.Attach(ctx, units.NetworkSocket, config, podman); err == nil {
-		_, err = os.Stdout.Write(config)
+	if config, err = mesh.Attach(ctx, units.NetworkSocket, config, podman); err != nil {
+		return err
 	}
-	return err
+
+	if _, err := os.Stdout.Write(config); err != nil {
+		return fmt.Errorf("write the container's config: %w", err)
+	}
+	return nil
 }
 
 // limits are those of a cgroup. 0 means none.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/scheduler"
 	"devctl/units"
@@ -25,33 +26,42 @@ func runs(d api.Deployment, p *scheduler.Schedule, current []api.Assignment) []k
 			continue
 		}
 		busy[run.Service] = true
+
 		i, placed := p.Run(asTask(*service), run)
 		if !placed {
 			continue
 		}
-		if at := slices.IndexFunc(current, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 && current[at].Node == i.Node.Name {
-			begun := current[at]
-			for _, image := range downloads(begun, current) {
-				out = append(out, kind.Unit{Assignment: image, Reason: run.Reason})
+
+		begun, found := lists.Find(current, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
+		if found && begun.Node == i.Node.Name {
+			for _, a := range append(downloads(begun, current), begun) {
+				out = append(out, kind.Unit{Assignment: a, Reason: run.Reason})
 			}
-			out = append(out, kind.Unit{Assignment: begun, Reason: run.Reason})
 			continue
 		}
-		if len(run.Args) > 0 {
-			i.Service.Command = slices.Concat(i.Service.Command, run.Args)
-		}
-		i.Service.Environment = map[string]string{}
-		maps.Copy(i.Service.Environment, service.Environment)
-		for name, value := range variables(d.Stack, run) {
-			// They contain log lines and labels of other services. The agent must not fill in secrets there.
-			i.Service.Environment[name] = strings.ReplaceAll(value, "${", "$ {")
-		}
-		i.Reach.Folders = api.FolderNames(i.Service)
-		unit := units.Run(i.Service, run.Number, run.Hold)
-		ended := api.File{Path: path.Join(api.ServicesDir, unit.Name, units.EndedFile), Mode: 0o600}
-		out = append(out, kind.Unit{Assignment: i.Assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.Service.Image, Reason: run.Reason})
+		out = append(out, runUnit(d, i, run, service.Environment))
 	}
 	return out
+}
+
+// runUnit returns the unit that begins a run. environment has the variables of its service.
+func runUnit(d api.Deployment, i scheduler.Instance, run api.Run, environment map[string]string) kind.Unit {
+	if len(run.Args) > 0 {
+		i.Service.Command = slices.Concat(i.Service.Command, run.Args)
+	}
+
+	i.Service.Environment = map[string]string{}
+	maps.Copy(i.Service.Environment, environment)
+	for name, value := range variables(d.Stack, run) {
+		// They contain log lines and labels of other services. The agent must not fill in secrets there.
+		i.Service.Environment[name] = strings.ReplaceAll(value, "${", "$ {")
+	}
+
+	i.Reach.Folders = api.FolderNames(i.Service)
+	unit := units.Run(i.Service, run.Number, run.Hold)
+	ended := api.File{Path: path.Join(api.ServicesDir, unit.Name, units.EndedFile), Mode: 0o600}
+	assignment := i.Assignment(unit, append(files(d, i, unit.Name), ended))
+	return kind.Unit{Assignment: assignment, Image: i.Service.Image, Reason: run.Reason}
 }
 
 // asTask returns a service for the unit of a run. One that runs all the time only gets such a unit to hold the image,
@@ -73,8 +83,10 @@ func variables(stack string, run api.Run) map[string]string {
 		"DEVCTL_REASON": run.Reason, "DEVCTL_ZONE": run.Zone,
 	}
 	if a := run.Alarm; a != nil {
-		out["DEVCTL_ALARM"], out["DEVCTL_ALARM_STATE"] = a.Name, a.State()
-		out["DEVCTL_ALARM_SEVERITY"], out["DEVCTL_ALARM_SUMMARY"] = a.Severity, a.Summary
+		out["DEVCTL_ALARM"] = a.Name
+		out["DEVCTL_ALARM_STATE"] = a.State()
+		out["DEVCTL_ALARM_SEVERITY"] = a.Severity
+		out["DEVCTL_ALARM_SUMMARY"] = a.Summary
 		for _, name := range slices.Sorted(maps.Keys(a.Labels)) { // two names may only differ in case
 			out["DEVCTL_LABEL_"+strings.ToUpper(name)] = a.Labels[name]
 		}

@@ -24,16 +24,21 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	if len(d.Services)+len(capacity.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 && d.ConsoleHost() == "" {
 		return append(out, disks(d, "")...)
 	}
+
 	d.Services = withoutLostDependencies(d)
 	d.Services = postgreshost.Connect(d)
 	d.Services = redishost.Connect(d)
 	d.Services = lists.Map(d.Services, withURL)
+
 	p := capacity.Schedule(d, current)
 	all := p.Instances
-	own, copies := all, []scheduler.Instance(nil) // the servers are the last services
+	own := all
+	var copies []scheduler.Instance // the servers are the last services
 	if first := slices.IndexFunc(all, func(i scheduler.Instance) bool { return i.Server != nil }); first >= 0 {
-		own, copies = all[:first], all[first:]
+		own = all[:first]
+		copies = all[first:]
 	}
+
 	watchers, watching := redishost.Sentinels(d, current)
 	var instances []kind.Unit
 	for _, i := range own {
@@ -42,6 +47,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		reason := fmt.Sprintf("instance %d of %d", i.Number, i.Service.Instances)
 		instances = append(instances, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
 	}
+
 	proxies := routes.Units(d, current, own, copies, instances, watching)
 	out = slices.Concat(out, watchers, proxies, disks(d, units.ServicesProxyName), instances)
 	return slices.Concat(out, redishost.Copies(d, current, copies), runs(d, p, current))

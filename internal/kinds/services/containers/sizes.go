@@ -26,11 +26,16 @@ func CheckLimits(services []api.Service) error {
 		if s.MaxInstances() > maxInstancesSize { // its size could overflow
 			return CheckCounts(nil, api.Deployment{Services: services})
 		}
+
 		size := len(text) * max(s.MaxInstances(), 1)
-		if once, copies = once+len(text), copies+size; size > most {
-			most, largest = size, s.Name
+		once += len(text)
+		copies += size
+		if size > most {
+			most = size
+			largest = s.Name
 		}
 	}
+
 	const text = "%s have %d KiB of settings and files, must be at most %d KiB: copy large files into the images, first those of %s"
 	switch {
 	case once > MaxServicesSize:
