@@ -69,25 +69,39 @@ func (h API) assigned(ctx context.Context, s state.State) (api.Assigned, error) 
 	})
 	live, silent := s.Around()
 	out := api.Assigned{
-		Deployed: s.Base(), Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
-		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes,
-		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(), Succeeded: s.Runs.Succeeded,
-		Project: s.Project, Repository: string(s.AppRecords[s.App()].Repository), Commit: string(s.AppRecords[s.App()].Commit),
+		Deployed:    s.Base(),
+		Deployment:  s.Deployment,
+		Assignments: append([]api.Assignment{}, assigned...),
+		Live:        append([]api.Identity{}, live...),
+		Silent:      silent,
+		Volumes:     s.Volumes,
+		Passwords:   s.Passwords.Valid(),
+		Spares:      s.ExpectedSpares(),
+		Scaled:      s.Scaled(),
+		Succeeded:   s.Runs.Succeeded,
+		Project:     s.Project,
+		Repository:  string(s.AppRecords[s.App()].Repository),
+		Commit:      string(s.AppRecords[s.App()].Commit),
 	}
+
 	target := kind.Complete(api.Deployment{}, s.Values)
 	if s.Deployment != nil {
 		target = s.Target()
-		out.Sizes, out.Drained, out.Lost = target.Sizes, target.Drained, target.Lost
+		out.Sizes = target.Sizes
+		out.Drained = target.Drained
+		out.Lost = target.Lost
 	}
 	kinds.Describe(&out, target, s.Nodes)
 	if s.Worked != nil {
 		out.Worked = s.Worked.Services
 	}
+
 	releases, err := history.OfAllApps(ctx, h.Store, s)
 	if err != nil {
 		return out, h.Unavailable(ctx, err)
 	}
-	out.Kept, out.Environments = history.ImagesOf(releases), s.Environments()
+	out.Kept = history.ImagesOf(releases)
+	out.Environments = s.Environments()
 	for _, e := range out.Environments { // an older devctl then keeps their images too
 		out.Kept = append(out.Kept, history.ImagesOf([]history.Release{{Services: e.Services}})...)
 	}
@@ -106,6 +120,7 @@ func sendAssigned(w http.ResponseWriter, r *http.Request, out api.Assigned) erro
 		return &api.Error{Status: http.StatusBadRequest, Message: "the stack is too large for a response with a copy of all files for each node",
 			Hint: "Upgrade devctl, or add ?" + api.SharedQuery + " to the request."}
 	}
+
 	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		return server.Reply(w, out)
 	}

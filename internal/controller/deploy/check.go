@@ -24,6 +24,7 @@ func checkDeployment(stack string, req api.DeployRequest) error {
 	if req.Deployment.Stack != stack {
 		return bad("the deployment is for stack %q, but this is stack %q", req.Deployment.Stack, stack)
 	}
+
 	if len(req.Deployment.Nodes) == 0 {
 		return bad("the deployment has no nodes")
 	}
@@ -40,6 +41,7 @@ func checkDeployment(stack string, req api.DeployRequest) error {
 			return bad("the deployment has elastic workers, so it must not list %q", n.Name)
 		}
 	}
+
 	if e := req.Deployment.Workers; e != nil {
 		if _, err := netip.ParsePrefix(e.Network); err != nil {
 			return bad("invalid network of elastic workers %q", e.Network)
@@ -48,6 +50,7 @@ func checkDeployment(stack string, req api.DeployRequest) error {
 	if a := req.Deployment.Autoscale; a != nil && !a.Valid() {
 		return bad("invalid limits for the number of workers: %+v", *a)
 	}
+
 	for name := range req.Secrets {
 		if name == "" || strings.Contains(name, "/") {
 			return bad("invalid secret name %q", name)
@@ -60,7 +63,9 @@ func countNodes(d *api.Deployment) (workers, all int) {
 	if d == nil {
 		return 0, 0
 	}
-	listed, elastic := slices.Concat(d.Nodes, d.Spares), 0
+
+	listed := slices.Concat(d.Nodes, d.Spares)
+	elastic := 0
 	if d.Workers != nil {
 		elastic = max(0, d.Workers.Min)
 	}

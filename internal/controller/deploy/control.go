@@ -28,6 +28,7 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 	if ofOthers && s.App() != "" { // the owner's console may control all
 		return kind.Refuse(http.StatusConflict, "", "service %s does not belong to app %s", foreign, s.App())
 	}
+
 	if slices.ContainsFunc(req.Services, s.InEnvironment) {
 		if req.Base != s.Base() {
 			return errOvertaken
@@ -40,10 +41,12 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 	if !slices.ContainsFunc(req.Services, func(name string) bool { return !s.InEnvironment(name) }) {
 		return server.Reply(w, api.DeployResponse{Revision: s.Base(), Seq: s.Told.Seq})
 	}
-	d, restart := *s.Deployment, req.Base // so a repeated request restarts nothing
+
+	restart := req.Base // so a repeated request restarts nothing
 	if ofOthers {
 		restart = s.Deployed // the base stays the same
 	}
+	d := *s.Deployment
 	d.Services = controlled(d.Services, req, restart)
 	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
 }

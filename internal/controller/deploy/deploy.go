@@ -58,6 +58,7 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 	if err := checkDeployment(h.Self.Stack, req); err != nil {
 		return err
 	}
+
 	s, err := h.Read(r.Context())
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
@@ -65,16 +66,20 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 	if err := checkKeepsApps(r, s, req.Deployment); err != nil {
 		return err
 	}
-	if s = s.Of(""); s.Deployment != nil {
+
+	s = s.Of("")
+	if s.Deployment != nil {
 		req.Deployment.Services = withApps(req.Deployment, s.Deployment.Services)
 	}
 	if err := checkKeepsFields(r, s.Deployment, req.Deployment); err != nil {
 		return err
 	}
+
 	if h.HasFleet {
 		fleet.ForgetToken(req.Secrets)
 	}
-	req.Base, req.Project = r.URL.Query().Get("base"), r.URL.Query().Get("project")
+	req.Base = r.URL.Query().Get("base")
+	req.Project = r.URL.Query().Get("project")
 	return h.deploy(w, r, s, req)
 }
 
@@ -86,35 +91,15 @@ func (h API) deploy(w http.ResponseWriter, r *http.Request, s state.State, req a
 // deploySkipping is deploy with tasks that count as finished.
 func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.State, req api.DeployRequest,
 	skipped state.Tasks) error {
-	if err := checkSize(s.Deployment, req.Deployment); err != nil {
-		return &api.Error{Status: http.StatusBadRequest, Message: err.Error()}
-	}
-	if err := checkProjectName(req.Project); err != nil {
+	ctx := r.Context()
+	if err := h.checkRequest(ctx, s, req); err != nil {
 		return err
 	}
-	if err := checkRecovery(req, s.Deployment); err != nil {
+	req.Deployment = completed(req.Deployment, s)
+	if err := checkFeasible(s, req.Deployment); err != nil {
 		return err
 	}
-	if err := h.checkCertificates(r.Context(), req); err != nil {
-		return err
-	}
-	req.Deployment = kind.Complete(req.Deployment, s.Values)
-	req.Deployment.Volumes = s.Volumes
-	if s.Deployment != nil {
-		req.Deployment.Sizes = s.Target().Sizes
-		kinds.AddUsage(&req.Deployment, *s.Deployment, s.Nodes)
-	}
-	if obstacles := obstaclesFor(s, req.Deployment.WithEnvironments()); len(obstacles) > 0 {
-		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
-			Hint: "Do what the brackets say, if there are any, or undo the change in " + filesOf(s) + "."}
-	}
-	if err := kinds.CheckLostVolumes(s.Deployment, req.Deployment); err != nil {
-		return err
-	}
-	if err := kinds.CheckSupported(s.Deployment, req.Deployment, s.Nodes); err != nil {
-		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
-			Hint: "Undo the change in the stack's file until all nodes are upgraded. `devctl outdated` lists the old ones."}
-	}
+
 	text, err := json.Marshal(req.Deployment)
 	if err != nil {
 		return fmt.Errorf("encode deployment: %w", err)
@@ -126,55 +111,123 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	if overtaken(req.Base, s.Base(), revision) {
 		return errOvertaken
 	}
-	shared := len(s.Apps().Names) > 0
-	if shared { // the new deployment has the services of other apps as s knows them
-		req.Base = s.Deployed
-	}
-	if err := h.forgive(r.Context(), s); err != nil {
-		return h.Unavailable(r.Context(), err)
-	}
-	if s.Deployment == nil {
-		if err := kinds.Init(r.Context(), h.Keys()); err != nil {
-			return h.Unavailable(r.Context(), err)
-		}
-	}
-	keep := api.KeepPasswords
-	if req.Keep != nil {
-		keep = time.Duration(*req.Keep) * time.Second
-	}
-	want := map[string]string{discovery.DeploymentKey: string(text)}
-	for name, secret := range req.Secrets {
-		want[discovery.SecretKey(name)] = secret
-	}
-	if state.RevisionOf(text) != s.Deployed && !maps.Equal(skipped, s.Skipped) {
-		want[discovery.SkippedKey] = state.Encode(skipped)
-	}
-	if req.Project != "" && s.App() == "" { // an older devctl names none
-		want[discovery.ProjectKey] = state.Encode(req.Project)
-	}
-	changed, err := h.save(r.Context(), want, keep, req.Base)
-	switch {
-	case errors.Is(err, errOvertaken) && shared:
-		return errRaced
-	case errors.Is(err, errOvertaken):
+
+	changed, err := h.storeDeployment(ctx, s, req, deploymentKeys(s, req, text, skipped))
+	if err != nil {
 		return err
-	case err != nil:
-		return h.Unavailable(r.Context(), err)
 	}
 	if changed {
 		h.Record(r, "deployment %s%s requested", revision, ofApp(s))
-		err := h.keepHistories(r.Context(), s, req.Deployment.Apps, time.Now())
-		if err := errors.Join(err, h.forgetSecrets(r.Context(), string(text), s)); err != nil {
-			h.Log.Warn("cannot delete old secrets or releases, trying again after the next deployment", "error", err)
-		}
+		h.cleanUp(ctx, s, req.Deployment.Apps, string(text))
 	}
-	err = kinds.NoteBuilds(r.Context(), h.Keys(), req.Deployment, buildsOf(r))
-	if err := errors.Join(err, h.noteCheckout(r, s)); err != nil {
-		return h.Unavailable(r.Context(), err)
+
+	buildsErr := kinds.NoteBuilds(ctx, h.Keys(), req.Deployment, buildsOf(r))
+	checkoutErr := h.noteCheckout(r, s)
+	if err := errors.Join(buildsErr, checkoutErr); err != nil {
+		return h.Unavailable(ctx, err)
 	}
+
 	answer := api.DeployResponse{Revision: revision, Changed: changed, Seq: s.Told.Seq}
 	answer.Degraded = changesOnlyServices(s, req.Deployment) && !status.Of(s, h.Self.Stack, time.Now()).Healthy
 	return server.Reply(w, answer)
+}
+
+// checkRequest makes the checks that all ways to deploy share, on the request as it was sent.
+func (h API) checkRequest(ctx context.Context, s state.State, req api.DeployRequest) error {
+	if err := checkSize(s.Deployment, req.Deployment); err != nil {
+		return &api.Error{Status: http.StatusBadRequest, Message: err.Error()}
+	}
+	if err := checkProjectName(req.Project); err != nil {
+		return err
+	}
+	if err := checkRecovery(req, s.Deployment); err != nil {
+		return err
+	}
+	return h.checkCertificates(ctx, req)
+}
+
+// completed returns a deployment with what only the controllers know.
+func completed(next api.Deployment, s state.State) api.Deployment {
+	next = kind.Complete(next, s.Values)
+	next.Volumes = s.Volumes
+	if s.Deployment != nil {
+		next.Sizes = s.Target().Sizes
+		kinds.AddUsage(&next, *s.Deployment, s.Nodes)
+	}
+	return next
+}
+
+// checkFeasible refuses a completed deployment that the stack's nodes cannot run.
+func checkFeasible(s state.State, next api.Deployment) error {
+	if obstacles := obstaclesFor(s, next.WithEnvironments()); len(obstacles) > 0 {
+		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
+			Hint: "Do what the brackets say, if there are any, or undo the change in " + filesOf(s) + "."}
+	}
+	if err := kinds.CheckLostVolumes(s.Deployment, next); err != nil {
+		return err
+	}
+	if err := kinds.CheckSupported(s.Deployment, next, s.Nodes); err != nil {
+		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
+			Hint: "Undo the change in the stack's file until all nodes are upgraded. `devctl outdated` lists the old ones."}
+	}
+	return nil
+}
+
+// deploymentKeys returns what a request writes to etcd. text is its encoded deployment.
+func deploymentKeys(s state.State, req api.DeployRequest, text []byte, skipped state.Tasks) map[string]string {
+	keys := map[string]string{discovery.DeploymentKey: string(text)}
+	for name, secret := range req.Secrets {
+		keys[discovery.SecretKey(name)] = secret
+	}
+	if state.RevisionOf(text) != s.Deployed && !maps.Equal(skipped, s.Skipped) {
+		keys[discovery.SkippedKey] = state.Encode(skipped)
+	}
+	if req.Project != "" && s.App() == "" { // an older devctl names none
+		keys[discovery.ProjectKey] = state.Encode(req.Project)
+	}
+	return keys
+}
+
+// storeDeployment writes the keys of a request, and reports whether any has changed. Its errors are for the client.
+func (h API) storeDeployment(ctx context.Context, s state.State, req api.DeployRequest, keys map[string]string) (bool, error) {
+	if err := h.forgive(ctx, s); err != nil {
+		return false, h.Unavailable(ctx, err)
+	}
+	if s.Deployment == nil {
+		if err := kinds.Init(ctx, h.Keys()); err != nil {
+			return false, h.Unavailable(ctx, err)
+		}
+	}
+
+	base := req.Base
+	hasApps := len(s.Apps().Names) > 0
+	if hasApps { // the new deployment has the services of other apps as s knows them
+		base = s.Deployed
+	}
+	keepPasswords := api.KeepPasswords
+	if req.Keep != nil {
+		keepPasswords = time.Duration(*req.Keep) * time.Second
+	}
+
+	changed, err := h.save(ctx, keys, keepPasswords, base)
+	switch {
+	case errors.Is(err, errOvertaken) && hasApps:
+		return false, errRaced
+	case errors.Is(err, errOvertaken):
+		return false, err
+	case err != nil:
+		return false, h.Unavailable(ctx, err)
+	}
+	return changed, nil
+}
+
+// cleanUp deletes the releases and secrets that a stored deployment has made obsolete. s is the state before it.
+func (h API) cleanUp(ctx context.Context, s state.State, listed api.Apps, deployment string) {
+	historiesErr := h.keepHistories(ctx, s, listed, time.Now())
+	secretsErr := h.forgetSecrets(ctx, deployment, s)
+	if err := errors.Join(historiesErr, secretsErr); err != nil {
+		h.Log.Warn("cannot delete old secrets or releases, trying again after the next deployment", "error", err)
+	}
 }
 
 // buildsOf returns when the sender has built devctl's images. An older devctl does not say that.
@@ -222,6 +275,7 @@ func (h API) forgive(ctx context.Context, s state.State) error {
 	if s.Worked == nil || s.OwnWorked().Undone == nil {
 		return nil
 	}
+
 	forgiven := *s.OwnWorked()
 	forgiven.Undone = nil
 	put := clientv3.OpPut(discovery.ServicesKey, state.Encode(s.WithOwnWorked(forgiven)))
@@ -246,40 +300,54 @@ func (h API) save(ctx context.Context, want map[string]string, keep time.Duratio
 func (h API) saveOnce(ctx context.Context, want map[string]string, keep time.Duration, base string) (done, changed bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	keys := append(slices.Sorted(maps.Keys(want)), discovery.PasswordsKey)
-	gets := lists.Map(keys, func(key string) clientv3.Op { return clientv3.OpGet(key) })
-	have, err := h.Etcd.Txn(ctx).Then(gets...).Commit()
+
+	stored, unchanged, err := h.readKeys(ctx, append(slices.Sorted(maps.Keys(want)), discovery.PasswordsKey))
 	if err != nil {
 		return false, false, fmt.Errorf("read deployment: %w", err)
 	}
-	var unchanged []clientv3.Cmp
-	now := map[string]string{}
-	for i, key := range keys {
-		revision := int64(0)
-		if kvs := have.Responses[i].GetResponseRange().Kvs; len(kvs) > 0 {
-			revision, now[key] = kvs[0].ModRevision, string(kvs[0].Value)
-		}
-		unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(key), "=", revision))
-	}
-	if overtaken(base, state.RevisionOf([]byte(now[discovery.DeploymentKey])), state.RevisionOf([]byte(want[discovery.DeploymentKey]))) {
+	storedRevision := state.RevisionOf([]byte(stored[discovery.DeploymentKey]))
+	wantedRevision := state.RevisionOf([]byte(want[discovery.DeploymentKey]))
+	if overtaken(base, storedRevision, wantedRevision) {
 		return false, false, errOvertaken
 	}
-	if want, err = passwords.Replace(now, want, keep, time.Now()); err != nil {
+
+	if want, err = passwords.Replace(stored, want, keep, time.Now()); err != nil {
 		return false, false, err
 	}
 	var puts []clientv3.Op
 	for _, key := range slices.Sorted(maps.Keys(want)) {
-		if value, found := now[key]; !found || value != want[key] {
+		if value, found := stored[key]; !found || value != want[key] {
 			puts = append(puts, clientv3.OpPut(key, want[key]))
 		}
 	}
 	if len(puts) == 0 {
 		return true, false, nil
 	}
+
 	if done, err = h.Commit(ctx, unchanged, puts...); err != nil {
 		return false, false, fmt.Errorf("store deployment: %w", err)
 	}
 	return done, done, nil
+}
+
+// readKeys returns the values of those keys that exist, and the conditions that none of the keys has changed since.
+func (h API) readKeys(ctx context.Context, keys []string) (values map[string]string, unchanged []clientv3.Cmp, err error) {
+	gets := lists.Map(keys, func(key string) clientv3.Op { return clientv3.OpGet(key) })
+	answer, err := h.Etcd.Txn(ctx).Then(gets...).Commit()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	values = map[string]string{}
+	for i, key := range keys {
+		var revision int64
+		if kvs := answer.Responses[i].GetResponseRange().Kvs; len(kvs) > 0 {
+			revision = kvs[0].ModRevision
+			values[key] = string(kvs[0].Value)
+		}
+		unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(key), "=", revision))
+	}
+	return values, unchanged, nil
 }
 
 // forgetSecrets deletes the secrets of services that neither the deployment nor a current assignment uses, nor a release
@@ -287,35 +355,44 @@ func (h API) saveOnce(ctx context.Context, want map[string]string, keep time.Dur
 func (h API) forgetSecrets(ctx context.Context, deployment string, s state.State) error {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
+
 	all, err := h.Etcd.Get(ctx, discovery.SecretKey(api.InstancePrefix), clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
-		return err
+		return fmt.Errorf("list the secrets of services: %w", err)
 	}
 	releases, err := history.OfAllApps(ctx, h.Store, s)
 	if err != nil {
 		return err
 	}
+
 	assigned := api.Assigned{Assignments: s.Assignments}
 	assigned.Pack()
-	used := map[string]bool{}
-	for _, rest := range strings.Split(deployment+state.Encode([]any{assigned, s.Worked, releases, s.Environments()}), "${secret:")[1:] {
-		name, _, _ := strings.Cut(rest, "}")
-		used[discovery.SecretKey(name)] = true
-	}
-	var old []clientv3.Op
+	used := secretKeysIn(deployment + state.Encode([]any{assigned, s.Worked, releases, s.Environments()}))
+
+	var deletes []clientv3.Op
 	for _, kv := range all.Kvs {
-		if strings.HasPrefix(string(kv.Key), discovery.SecretKey(api.InstancePrefix+"_")) { // the controllers created it
-			continue
-		}
-		if !used[string(kv.Key)] {
-			old = append(old, clientv3.OpDelete(string(kv.Key)))
+		key := string(kv.Key)
+		ofControllers := strings.HasPrefix(key, discovery.SecretKey(api.InstancePrefix+"_"))
+		if !ofControllers && !used[key] {
+			deletes = append(deletes, clientv3.OpDelete(key))
 		}
 	}
-	for some := range slices.Chunk(old, store.MaxChanges) { // each request contains the deployment, so few are better
+
+	for some := range slices.Chunk(deletes, store.MaxChanges) { // each request contains the deployment, so few are better
 		latest := clientv3.Compare(clientv3.Value(discovery.DeploymentKey), "=", deployment)
 		if _, err := h.Commit(ctx, []clientv3.Cmp{latest, sameEnvironments(s)}, some...); err != nil {
-			return err
+			return fmt.Errorf("delete unused secrets: %w", err)
 		}
 	}
 	return nil
+}
+
+// secretKeysIn returns the keys of the secrets for which a text has placeholders.
+func secretKeysIn(text string) map[string]bool {
+	keys := map[string]bool{}
+	for _, rest := range strings.Split(text, "${secret:")[1:] {
+		name, _, _ := strings.Cut(rest, "}")
+		keys[discovery.SecretKey(name)] = true
+	}
+	return keys
 }

@@ -49,21 +49,25 @@ func (h API) tryEnvironment(ctx context.Context, req api.EnvironmentRequest, rol
 	if err := kinds.CheckDeployer(*s.Deployment, role); err != nil {
 		return false, err
 	}
+
 	if role != api.Admin {
 		req.Services = slices.Clone(req.Services)
 		if req.Secrets, err = h.admit(ctx, s, api.ServicesRequest{Services: req.Services, Secrets: req.Secrets}); err != nil {
 			return false, err
 		}
 	}
-	all, e, err := kinds.WithEnvironment(s.Target(), req, s.Now(h.Self.Name, time.Now()))
-	if err == nil {
-		err = checkEnvironment(s, req, all)
-	}
+
+	all, environment, err := kinds.WithEnvironment(s.Target(), req, s.Now(h.Self.Name, time.Now()))
 	if err != nil {
 		return false, err
 	}
-	if stored, err = h.storeEnvironments(ctx, s, all, req.Secrets); stored {
-		err = h.retryTasks(ctx, e)
+	if err := checkEnvironment(s, req, all); err != nil {
+		return false, err
+	}
+
+	stored, err = h.storeEnvironments(ctx, s, all, req.Secrets)
+	if stored {
+		err = h.retryTasks(ctx, environment)
 	}
 	if err != nil {
 		return false, h.Unavailable(ctx, err)
@@ -84,13 +88,17 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 			return kind.Refuse(http.StatusBadRequest, "", "%.80q is not a secret of a service", name)
 		}
 	}
+
 	before := s.Target()
 	if err := kinds.CheckEnvironment(before, req.Services); err != nil {
 		return err
 	}
+
 	after := before
-	after.Services, after.Environments = before.OwnServices(), all
+	after.Services = before.OwnServices()
+	after.Environments = all
 	after = after.WithEnvironments()
+
 	if err := kinds.CheckCounts(&before, after); err != nil {
 		return kind.Refuse(http.StatusConflict, "`devctl env list` shows the other environments.", "%v", err)
 	}
@@ -100,6 +108,7 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 	if err := kinds.CheckSupported(&before, after, s.Nodes); err != nil {
 		return kind.Refuse(http.StatusConflict, "Finish the upgrade first. `devctl outdated` lists the old nodes.", "%v", err)
 	}
+
 	after.Services = slices.DeleteFunc(after.Services, func(s api.Service) bool { return s.OfEnvironment != req.Name })
 	return kinds.CheckLostVolumes(nil, after)
 }
@@ -109,6 +118,7 @@ func (h API) storeEnvironments(ctx context.Context, s state.State, all []api.Env
 	if err := h.forgetSecrets(ctx, state.Encode(s.Deployment), s); err != nil {
 		return false, err
 	}
+
 	puts := []clientv3.Op{clientv3.OpPut(kind.EnvironmentsKey, state.Encode(all))}
 	for name, value := range secrets {
 		// A new value has a new name. So a secret that exists stays as it is: the stack's own services may use it.

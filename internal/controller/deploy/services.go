@@ -33,16 +33,19 @@ func (h API) putServices(w http.ResponseWriter, r *http.Request, req api.Service
 	if err := checkBase(s, req.Base); err != nil {
 		return err
 	}
+
 	req.Services = s.Own(req.Services)
 	secrets, err := h.admit(r.Context(), s, req)
 	if err != nil {
 		return err
 	}
+
 	d := *s.Deployment // save checks that it is still the latest one
 	d.Services = s.WithOwn(req.Services, d.Services)
 	if err := checkKeepsFields(r, s.Deployment, d); err != nil {
 		return err
 	}
+
 	project := r.URL.Query().Get("project")
 	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Secrets: secrets, Base: req.Base, Project: project})
 }
@@ -61,6 +64,7 @@ func (h API) admit(ctx context.Context, s state.State, req api.ServicesRequest) 
 	if len(problems) > 0 {
 		return nil, &api.Error{Status: http.StatusForbidden, Message: "an operator cannot deploy this" + state.Because(strings.Join(problems, "\n"))}
 	}
+
 	secrets := map[string]string{}
 	maps.Copy(secrets, req.Secrets)
 	if facts.Of(string(s.Deployment.Endpoint.Platform)).Anonymous && h.Images.Open != nil {
@@ -88,6 +92,7 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 	if err := checkBase(s, req.Base); err != nil {
 		return err
 	}
+
 	all, err := history.Releases(r.Context(), h.Store, s)
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
@@ -96,6 +101,7 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 	if at < 0 {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no release %d", req.Number), Hint: "`devctl history` lists them."}
 	}
+
 	d := *s.Deployment
 	own := planner.OnEachWorker(kinds.RollBack(all[at].Services, s.Own(d.Services)), d.Nodes)
 	for i, old := range own {
@@ -105,6 +111,7 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 	if problems := rollbackRefusals(*s.Deployment, own, server.RoleOf(r)); len(problems) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "\n  "))}
 	}
+
 	skipped := s.StillSkipped(d.Services)
 	if !req.RunTasks {
 		maps.Copy(skipped, state.TasksOf(own)) // they have all finished, or it would not be a release
