@@ -122,6 +122,11 @@ $(BIN)/pebble: tools/pebble/go.mod tools/pebble/go.sum
 	$(STEP) "build pebble" go build -C tools/pebble -o $(abspath $@) -ldflags '-s -w' tool
 	@touch $@
 
+# Only slow tests and the benchmarks send their logs to it, so `make test` does not build it.
+$(BIN)/victoria-logs: tools/victorialogs/go.mod tools/victorialogs/go.sum
+	$(STEP) "build VictoriaLogs" go build -C tools/victorialogs -o $(abspath $@) -ldflags '-s -w' tool
+	@touch $@
+
 # Debian has no package of ioredis. A test compares the console's libraries with their packages.
 tools/node_modules: tools/package-lock.json
 	$(STEP) "install npm packages" npm ci --prefix tools --ignore-scripts --no-audit
@@ -193,17 +198,17 @@ test: ## Install missing packages, and run the quick tests and one short end-to-
 
 test-changed: ## Run the quick tests, and the slow ones that own your changes; BASE=main is what it compares with
 	@scripts/prerequisites test
-	@$(MAKE) --silent build test-tools
+	@$(MAKE) --silent build test-tools $(BIN)/victoria-logs
 	@BASE='$(BASE)' scripts/test changed $(RUN)
 
 test-all: ## Test each behaviour and fault once; RUN=redis picks an area, and RUN=TestDrain a test
 	@scripts/prerequisites $(if $(filter kernel TestKernel%,$(RUN)),soak,test)
-	@$(MAKE) --silent build test-tools
+	@$(MAKE) --silent build test-tools $(BIN)/victoria-logs
 	@scripts/test '$(or $(RUN),all)'
 
 soak: ## Run all tests with their long forms and repeats; it takes RUN, FOR=10m instead of 2h, and SEED=N
 	@scripts/prerequisites soak
-	@$(MAKE) --silent build test-tools
+	@$(MAKE) --silent build test-tools $(BIN)/victoria-logs
 	@scripts/test soak '$(or $(RUN),all)'
 
 lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
@@ -218,7 +223,7 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 
 bench: ## Measure the main figures for docs/reference/benchmarks.md; PARTS=all measures all
 	@scripts/prerequisites bench
-	@$(MAKE) --silent build $(BIN)/pebble
+	@$(MAKE) --silent build $(BIN)/pebble $(BIN)/victoria-logs
 	go run ./test/bench -o docs/reference/benchmarks.md $(PARTS)
 
 docs: ## Generate the command reference, docs/reference/cli.md, and the golden files of the help

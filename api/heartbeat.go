@@ -87,6 +87,8 @@ type NodeRecord struct {
 	OutOfMemory []MemoryKills `json:"outOfMemory,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.
 	Repairs []Repair `json:"repairs,omitempty"`
+	// Logs is only set while the node ships its logs.
+	Logs *LogShipping `json:"logs,omitempty"`
 	// System is only set on the user's own servers.
 	System System `json:"system,omitzero"`
 }
@@ -100,6 +102,9 @@ type Repair struct {
 // ClearCounters removes what changes with every heartbeat.
 func (r *NodeRecord) ClearCounters() {
 	r.LastHeartbeat = time.Time{}
+	if r.Logs != nil {
+		r.Logs = &LogShipping{Problem: r.Logs.Problem}
+	}
 	for i := range r.Redis {
 		r.Redis[i].Offset, r.Redis[i].Used, r.Redis[i].Data = 0, 0, 0
 	}

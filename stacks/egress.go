@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/kinds/web/login"
 )
 
 const egressKey = "devctl:egress"
@@ -28,6 +29,18 @@ func (s *Spec) destinations() (out []api.Destination) {
 		}
 		out = append(out, d)
 	}
+	return out
+}
+
+// mainEgress returns where the main nodes connect besides HTTPS: to the login's provider, and to the receiver of logs.
+func (s *Spec) mainEgress() (out []api.Destination) {
+	anywhere := []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
+	for _, port := range lists.Union([]int{login.IssuerPort(s.LoginIssuer()), s.LogsPort()}) {
+		if port != 0 && port != api.HTTPSPort {
+			out = append(out, api.Destination{Ports: api.PortRange{First: port, Last: port}, To: anywhere})
+		}
+	}
+
 	return out
 }
 

@@ -1,7 +1,6 @@
 package stacks
 
 import (
-	"net/netip"
 	"regexp"
 	"strings"
 
@@ -25,16 +24,6 @@ func (s *Spec) LoginIssuer() string {
 		return ""
 	}
 	return *issuer
-}
-
-// loginEgress returns where the main nodes connect for the login, besides HTTPS.
-func (s *Spec) loginEgress() []api.Destination {
-	port := login.IssuerPort(s.LoginIssuer())
-	if port == api.HTTPSPort {
-		return nil
-	}
-	anywhere := []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
-	return []api.Destination{{Ports: api.PortRange{First: port, Last: port}, To: anywhere}}
 }
 
 // loginHasOnlyHost reports whether the spec says where links lead, and nothing about a provider.

@@ -35,6 +35,8 @@ type Secret struct {
 	Env []string
 	// Generated is set if the secret does not have to be imported, because devctl can generate it.
 	Generated bool
+	// Optional is set if the stack also works without a value.
+	Optional bool
 
 	want    string // completes the sentence "must be …"
 	pattern *regexp.Regexp
@@ -78,6 +80,7 @@ func Secrets() []Secret {
 		storeSecretKey,
 		dnsSecret,
 		loginSecret,
+		logsSecret,
 	}, alarmSecrets()...)
 }
 
@@ -110,6 +113,9 @@ func (s *Spec) Secrets() []Secret {
 	return slices.DeleteFunc(Secrets(), func(secret Secret) bool {
 		if secret.Key == storeAccessKey.Key || secret.Key == storeSecretKey.Key {
 			return s.Backups.Endpoint == ""
+		}
+		if secret.Key == logsSecret.Key {
+			return !s.ShipsLogs()
 		}
 		if secret.Key == dnsSecret.Key {
 			return !s.KeepsRecords()
@@ -256,6 +262,8 @@ func SecretsExample() []byte {
 		heading := "Passwords, for every provider. devctl generates those that you leave out."
 		if s.Key == loginSecret.Key {
 			heading = "The login, for every provider."
+		} else if s.Key == logsSecret.Key {
+			heading = "The receiver of logs, for every provider."
 		} else if slices.Contains(alarms.Secrets, s.Key) {
 			heading = "Receivers of alarms, for every provider."
 		} else if !s.Generated && !s.on(ProviderDigitalOcean) {

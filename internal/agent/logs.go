@@ -7,12 +7,12 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
-	"regexp"
 	"strings"
 
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/base/journald"
+	"devctl/internal/base/redact"
 )
 
 // maxReaders is how many clients can read the node's journal at once.
@@ -63,9 +63,6 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// signature matches the secret part of a signed URL. Ignition logs the URLs of a machine's keys.
-var signature = regexp.MustCompile(`(Signature=)[^&\s"]+`)
-
 // censor writes whole lines, without signatures.
 type censor struct {
 	w    io.Writer
@@ -78,7 +75,7 @@ func (c *censor) Write(p []byte) (int, error) {
 	if end == 0 {
 		return len(p), nil
 	}
-	_, err := c.w.Write(signature.ReplaceAll(c.rest[:end], []byte("${1}[secret]")))
+	_, err := io.WriteString(c.w, redact.Signatures(string(c.rest[:end])))
 	c.rest = bytes.Clone(c.rest[end:])
 	return len(p), err
 }

@@ -44,8 +44,23 @@ func commandOfKinds(args []string) (kind.Command, bool) {
 }
 
 func newCall(args []string, get getter, log *slog.Logger) kind.Call {
-	return kind.Call{Args: args, Log: log, Getenv: get, Output: output, Node: func() (api.Identity, error) {
-		n, err := parseNode(get)
-		return n.Identity, err
-	}}
+	return kind.Call{
+		Args: args, Log: log, Getenv: get, Output: output, Mains: allMains,
+		Idle: func() { shrink(log) },
+		Busy: unsettle,
+		Node: func() (api.Identity, error) {
+			n, err := parseNode(get)
+			return n.Identity, err
+		},
+	}
+}
+
+// allMains reads the environment again. Unlike currentMains, it also returns the main nodes with fixed addresses.
+func allMains() ([]api.Peer, error) {
+	get, err := environment()
+	if err != nil {
+		return nil, err
+	}
+
+	return parseMains(get(keyMains))
 }

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/kinds/maintenance/chaos"
 	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/kinds/observability/alarms"
+	"devctl/internal/kinds/observability/logshipping"
 	"devctl/internal/kinds/observability/monitoring"
 	"devctl/internal/kinds/postgres/postgresbackups"
 	"devctl/internal/kinds/postgres/postgreshost"
@@ -30,11 +31,13 @@ import (
 	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/kinds/web/tlsmigration"
+	"devctl/units"
 )
 
 // All contains each kind, in the order in which new services start.
 var All = []kind.Kind{
 	tlsmigration.Kind,
+	logshipping.Kind,
 	rediscluster.Kind,
 	balancer.Kind,
 	containers.Kind,
@@ -104,7 +107,9 @@ func CheckLostVolumes(before *api.Deployment, after api.Deployment) error {
 func Reserves(d *api.Deployment, a api.Assignment) int64 { return rediscluster.Reserves(d, a) }
 
 // Dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
-func Dispensable(unit string) bool { return api.IsInstance(unit) || monitoring.IsUnit(unit) }
+func Dispensable(unit string) bool {
+	return api.IsInstance(unit) || monitoring.IsUnit(unit) || unit == units.LogSenderName
+}
 
 // Grown returns how many instances a service has after alarms have added some.
 func Grown(d api.Deployment, s api.Service) int {

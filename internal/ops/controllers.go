@@ -29,6 +29,7 @@ type Controllers interface {
 	PlanMaintenance(ctx context.Context) (api.MaintenancePlan, error)
 	StartMaintenance(ctx context.Context, req api.MaintenanceRequest) (api.Maintenance, error)
 	CancelMaintenance(ctx context.Context) error
+	TestLog(ctx context.Context) (api.TestLogResponse, error)
 	Close()
 }
 

@@ -45,6 +45,7 @@ var parts = []part{
 	{"postgres-throughput", (*bench).postgresThroughput},
 	{"queries", (*bench).queries},
 	{"postgres-backups", (*bench).postgresBackups},
+	{"logs", (*bench).logShipping},
 	{"idle", (*bench).idle},
 	{"peers", (*bench).peers},
 	{"up", (*bench).up},

@@ -62,3 +62,32 @@ func TestDigitalOceanEgress(t *testing.T) {
 		t.Errorf("outgoing rules (-want +got):\n%s", diff)
 	}
 }
+
+// TestLogShippingFirewall checks that only the main nodes connect to a receiver of logs, and that no machine changes.
+// The other nodes already reach the controllers, also without internet.
+func TestLogShippingFirewall(t *testing.T) {
+	size.Long(t, "it runs the engine several times")
+	t.Parallel()
+	withLogs := func(t *testing.T, v setting, url string) setting {
+		return v.edit(t, "config:\n", "config:\n  devctl:logs: {url: '"+url+"/v1/logs'}\n")
+	}
+	const secret = "create Password logs-headers"
+
+	t.Run("aws", func(t *testing.T) {
+		t.Parallel()
+		s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
+		v := shipped(t, "aws")
+		s.ups(v)
+		s.plans("HTTPS", withLogs(t, v, "https://otlp.example.com"), secret)
+		s.plans("a service", withLogs(t, v, "http://victorialogs:9428"), secret)
+		s.plans("another port", withLogs(t, v, "https://otlp.example.com:4318"), secret, "create SecurityGroupRule main-tcp-4318-to-0.0.0.0/0")
+	})
+	t.Run("digitalocean", func(t *testing.T) {
+		t.Parallel()
+		s := newStack(t, "digitalocean", nil, digitalOcean)
+		v := shipped(t, "digitalocean")
+		s.ups(v)
+		s.plans("HTTPS", withLogs(t, v, "https://otlp.example.com"), secret)
+		s.plans("another port", withLogs(t, v, "https://otlp.example.com:4318"), secret, "update Firewall main: outboundRules[]")
+	})
+}

@@ -62,6 +62,7 @@ var owners = []owner{
 	{area: "services", steps: "cut-off", paths: "internal/kinds/web/externalbalancer"},
 	{area: "services", tests: "Drain SpareWorkers", packages: "internal/controller",
 		paths: "internal/controller/scaling internal/controller/autoscale internal/kinds/capacity"},
+	{area: "services", tests: "Drain", paths: "internal/kinds/observability/logshipping/..."},
 	{area: "services", tests: "VolumeBackups",
 		paths: "internal/kinds/services/volumebackups/... internal/ops/volumes internal/controller/volumes"},
 	{area: "services", tests: "ReplicatedFolders", paths: "internal/kinds/services/folders/..."},

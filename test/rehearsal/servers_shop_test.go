@@ -38,6 +38,7 @@ type shop struct {
 	wiki     *wikiApp     // nil before its step
 	balancer *balancer    // nil unless visitors come through it
 	uploads  atomic.Int64 // to the bucket
+	logs     logReceiver
 
 	nodes         map[string]*machine.Server // as in the spec
 	ownFiles      map[*machine.Server]string // checksums from before devctl

@@ -184,8 +184,14 @@ func (s *shop) rebootTheOnlyServer() {
 	s.Sh(server, "touch /run/before-reboot")
 	said, err := s.run("reboot", "--yes=false")
 	s.wantRefusal(said, err, "main-1: no other server can run its services", "--yes")
+
+	s.shipLogs()
+	awaitEarlierLine := s.writeLogLine("main-1")
 	s.must("reboot")
 	s.Sh(server, "test ! -e /run/before-reboot")
+	awaitLaterLine := s.writeLogLine("main-1")
+	awaitEarlierLine()
+	awaitLaterLine()
 }
 
 func primaryNode(st api.Status) string {

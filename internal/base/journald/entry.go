@@ -2,6 +2,7 @@
 package journald
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"strings"
@@ -31,6 +32,12 @@ type Entry struct {
 	Object     field `json:"OBJECT_SYSTEMD_UNIT"`       // in those of journald and of the agent
 	Partial    field `json:"CONTAINER_PARTIAL_MESSAGE"` // "true" if podman has not seen the line's end
 	LineBreak  field `json:"_LINE_BREAK"`               // "line-max" if journald has cut the line
+	Cursor     field `json:"__CURSOR"`
+
+	// Options leave these out.
+	Container field `json:"CONTAINER_ID"`
+	Transport field `json:"_TRANSPORT"`
+	Dropped   field `json:"N_DROPPED"` // how many lines journald's rate limit has suppressed
 }
 
 // field is a value in journalctl's JSON: a string, or a list of bytes if it has colours or a part of a character.
@@ -38,6 +45,11 @@ type field string
 
 // UnmarshalJSON leaves a field with several values empty.
 func (f *field) UnmarshalJSON(text []byte) error {
+	if text[0] == '"' && bytes.IndexByte(text, '\\') < 0 { // nearly all are, and decoding would double the time
+		*f = field(text[1 : len(text)-1])
+		return nil
+	}
+
 	var raw []byte
 	if json.Unmarshal(text, (*string)(f)) != nil && json.Unmarshal(text, &raw) == nil {
 		*f = field(raw)

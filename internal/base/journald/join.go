@@ -15,11 +15,12 @@ type Joiner struct {
 	unfinished []Entry // one for each stream, the one that was continued last at the end
 }
 
-// Add takes the next entry, and returns those that are complete now.
+// Add takes the next entry, and returns those that are complete now. A joined line has the cursor of its first part.
 func (j *Joiner) Add(e Entry) (complete []Entry) {
 	continues := e.continues()
 	if at := slices.IndexFunc(j.unfinished, e.sameStream); at >= 0 {
 		e.Message = j.unfinished[at].Message + e.Message
+		e.Cursor = j.unfinished[at].Cursor
 		j.unfinished = slices.Delete(j.unfinished, at, at+1)
 	}
 	if !continues {
@@ -31,6 +32,15 @@ func (j *Joiner) Add(e Entry) (complete []Entry) {
 		j.unfinished = slices.Delete(j.unfinished, 0, 1)
 	}
 	return complete
+}
+
+// Expire removes and returns the unfinished lines that have got no part after a Time.
+func (j *Joiner) Expire(micros int64) (expired []Entry) {
+	for len(j.unfinished) > 0 && j.unfinished[0].Time <= micros {
+		expired = append(expired, j.unfinished[0])
+		j.unfinished = slices.Delete(j.unfinished, 0, 1)
+	}
+	return expired
 }
 
 // Rest returns the lines whose end has not come.

@@ -39,5 +39,6 @@ const (
 	StoppedRuns        Feature = "0.6.0" // commands in a stopped service
 
 	DatabaseProxy Feature = "0.7.0"
+	LogShipping   Feature = "0.7.0"
 	RedisHandover Feature = "0.7.0" // members of Redis servers hand over before they stop, and Redis limits its clients' buffers
 )

@@ -20,6 +20,7 @@ type fakeCluster struct {
 	fakeDatabases
 	fakeArchives
 	fakeAlarms
+	fakeLogShipping
 	fakeUsage
 	fakeMaintenance
 	fakeImports

@@ -81,7 +81,7 @@ func (i *interview) askSecret(ctx context.Context, secret stacks.Secret, prompt 
 func unsetSecrets(spec *stacks.Spec, known []stacks.SecretValue) []stacks.Secret {
 	return lists.Filter(spec.Secrets(), func(secret stacks.Secret) bool {
 		isKnown := slices.ContainsFunc(known, func(v stacks.SecretValue) bool { return v.Secret.Key == secret.Key })
-		return !secret.Generated && !isKnown
+		return !secret.Generated && !secret.Optional && !isKnown
 	})
 }
 

@@ -30,6 +30,7 @@ func NewVerifyCommand(d *session.Session) *cobra.Command {
 container on each node, requests each host, and writes to each database server and Redis shard. It also creates a
 Redis server with a volume, and tries its backup and restore. Run it from a machine that the spec admits as admin
 and as client. If a load balancer is in front of your servers, it names the wrong settings there.
+With devctl:logs, it sends one line to the receiver, and shows the response.
 
 It stops nothing, and does not touch your data. Its own keys and its server start with "devctl-verify-". It
 deletes them at the end, and the server also after Ctrl-C. In PostgreSQL it writes to a temporary table.

@@ -36,7 +36,12 @@ func (h API) putDrain(w http.ResponseWriter, r *http.Request, req api.DrainReque
 		}
 		h.Record(r, "drain of %s %s", n.Name, map[bool]string{false: "started", true: "ended"}[req.Undo])
 	}
-	return server.Reply(w, left(s, n.Name))
+
+	remaining := left(s, n.Name)
+	if len(remaining.Moving) == 0 && h.awaitsLogs(r.Context(), s.Nodes, n.ID) {
+		remaining.Moving = []string{"the last log lines"}
+	}
+	return server.Reply(w, remaining)
 }
 
 // isClaimed reports whether an update is about to take the machine of a node down.
@@ -111,6 +116,9 @@ func (h API) vacate(ctx context.Context, s state.State, machines []string) error
 	}
 	if err := checkVacated(s, machines); err != nil {
 		return err
+	}
+	if h.awaitsLogs(ctx, s.Nodes, machines...) {
+		return &api.Error{Status: http.StatusServiceUnavailable, Message: "a worker has not sent all its logs yet", Hint: "`devctl status` shows why."}
 	}
 	return checkMayEnd(s, machines)
 }

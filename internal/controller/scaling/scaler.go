@@ -223,6 +223,8 @@ func (sc *Scaler) scaleWorkers(ctx context.Context, m measured, next *state.Scal
 		change = func() error { return group.Resize(ctx, step.Grow) }
 	case step.Remove && checkMayEnd(m.State, []string{leaving.ID}) != nil:
 		return nil, nil // it stays drained, and a later round asks again
+	case step.Remove && hasUnsentLogs(ctx, sc.Store, leaving):
+		return nil, nil // likewise
 	case step.Remove:
 		change = func() error { return group.End(ctx, leaving.ID) }
 	case step.Limited:

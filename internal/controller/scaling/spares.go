@@ -16,6 +16,7 @@ import (
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/planner"
+	"devctl/units"
 )
 
 // Spares starts and stops the machines of spare nodes. Their volumes always stay.
@@ -74,11 +75,13 @@ func nextSpares(cluster state.State, lastNeeded map[string]time.Time, now time.T
 }
 
 // spareMachines returns the argument of Spares.Set. A machine only stops after its last assignment is gone.
+// The log sender does not count: it runs until the machine has stopped.
 func spareMachines(s state.State, mayStop bool) map[string]bool {
 	out := map[string]bool{}
 	for _, n := range s.Deployment.Spares {
 		on := slices.Contains(s.Spares, n.Name)
-		if on || mayStop && !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Node == n.Name }) {
+		keeps := func(a api.Assignment) bool { return a.Node == n.Name && a.Unit != units.LogSenderName }
+		if on || mayStop && !slices.ContainsFunc(s.Assignments, keeps) {
 			out[n.Name] = on
 		}
 	}

@@ -93,10 +93,14 @@ func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // dispatch makes the checks that all requests need, and calls the handler.
 func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 	holder, org := HolderOf(r)
-	if org != OrgAdmin && org != OrgUser && org != OrgBootstrap && org != api.OrgMonitoring {
+	routes := slices.DeleteFunc(slices.Clone(m.Routes), func(rt kind.Route) bool { return !rt.Has(r.URL.Path) })
+	admitted := org == OrgAdmin || org == OrgUser || org == OrgBootstrap || org == api.OrgMonitoring
+	if len(routes) > 0 && routes[0].ForNodes {
+		admitted = isNode(org)
+	}
+	if !admitted {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use this API", holder)}
 	}
-	routes := slices.DeleteFunc(slices.Clone(m.Routes), func(rt kind.Route) bool { return !rt.Has(r.URL.Path) })
 	if len(routes) == 0 || !routes[0].Foreign {
 		if err := api.CheckVersion("the controller", version.Version, "devctl", api.VersionOf(r.Header)); err != nil {
 			return err
@@ -118,7 +122,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 		r, end = m.whileAllowed(r)
 		defer end()
 	}
-	if (org == OrgBootstrap) != (rt.Role == "") || org == api.OrgMonitoring && !rt.Scraped {
+	if (org == OrgBootstrap || isNode(org)) != (rt.Role == "") || org == api.OrgMonitoring && !rt.Scraped {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use %s", holder, rt.Path)}
 	}
 	if rt.Role != "" && !role.Includes(rt.Role) {
@@ -143,6 +147,11 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	return rt.Handle(w, r)
+}
+
+// isNode reports whether an organisation is that of a node's own certificate.
+func isNode(org string) bool {
+	return slices.ContainsFunc(api.Roles(), func(role api.Role) bool { return org == "devctl:"+string(role) })
 }
 
 // accessCheck is how often a controller checks that a user still has access while a request lasts.

@@ -21,6 +21,10 @@ type Call struct {
 	// Getenv returns a value of the unit's or the node's environment, or "".
 	Getenv func(key string) string
 	Node   func() (api.Identity, error)
+	// Mains returns the main nodes as the node knows them now.
+	Mains func() ([]api.Peer, error)
+	// Idle frees memory before a long wait, and slows the process down until it calls Busy.
+	Idle, Busy func()
 	// Output runs a program and returns what it prints, also if it fails.
 	Output func(ctx context.Context, name string, args ...string) (string, error)
 }

@@ -76,6 +76,7 @@ type Route struct {
 	Stream       bool           // the request is a file of any size, not JSON
 	Foreign      bool           // other programs than devctl use it, so requests need no version
 	Scraped      bool           // the stack's own monitoring may use it
+	ForNodes     bool           // only nodes may use it, with their own certificates; it has no Role
 	Handle       func(http.ResponseWriter, *http.Request) error
 }
 

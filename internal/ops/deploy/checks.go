@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
+	"devctl/internal/kinds/observability/logshipping"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/kinds/web/login"
@@ -88,7 +89,7 @@ func CheckLoginProvider(ctx context.Context, spec *stacks.Spec) error {
 	return nil
 }
 
-// checkSettings refuses a deployment of the whole spec whose alarms or login need an update first.
+// checkSettings refuses a deployment of the whole spec whose alarms, logs or login need an update first.
 func (d Deploy) checkSettings(ctx context.Context) error {
 	if len(d.Services.Only) > 0 {
 		return nil
@@ -102,6 +103,9 @@ func (d Deploy) checkSettings(ctx context.Context) error {
 		if err := d.checkSecret("devctl:backups", api.SecretStoreAccessKey); err != nil {
 			return err
 		}
+	}
+	if err := d.checkLogShipping(ctx); err != nil {
+		return err
 	}
 	if err := d.checkIssuerPort(ctx); err != nil {
 		return err
@@ -137,6 +141,24 @@ func (d Deploy) checkIssuerPort(ctx context.Context) error {
 	}
 	err = d.refusal("%s has a new port", login.SettingIssuer)
 	return ops.WithNext(err, "%s opens the firewall for it", "up")
+}
+
+// checkLogShipping refuses a receiver of logs whose secret or firewall rule no update has created yet.
+func (d Deploy) checkLogShipping(ctx context.Context) error {
+	if d.Spec.ShipsLogs() && d.Outputs.Secrets[logshipping.Secret] == "" {
+		return ops.WithNext(d.refusal("%s is new", logshipping.Setting), "%s turns it on", "up")
+	}
+
+	port := d.Spec.LogsPort()
+	if port == 0 || port == api.HTTPSPort || !d.Spec.Facts().LimitsEgress {
+		return nil
+	}
+	now, err := d.Running(ctx, d.Stack.API.Assignments)
+	if err != nil || now.Deployment == nil || port == logshipping.OutsidePort(*now.Deployment) {
+		return err
+	}
+
+	return ops.WithNext(d.refusal("%s has a new port", logshipping.SettingURL), "%s opens the firewall for it", "up")
 }
 
 // checkSecret refuses a key of the spec whose secret no update has stored yet.

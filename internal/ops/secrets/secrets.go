@@ -30,6 +30,7 @@ const (
 	FromImported    = "imported"    // by import or set, on this machine or another one
 	FromEnvironment = "environment" // the provider reads it from an environment variable
 	FromNowhere     = "missing"
+	FromOptional    = "optional" // this machine has not set it, and the stack works without it
 )
 
 // PasswordType is the resource that keeps a password.
@@ -45,7 +46,7 @@ type Secrets struct {
 // Secret describes a secret. It never contains the value.
 type Secret struct {
 	Key  string     `json:"key"`
-	From string     `json:"from"` // generated | imported | environment | missing
+	From string     `json:"from"` // generated | imported | environment | missing | optional
 	Set  *time.Time `json:"set"`  // null if it is not set or the time is unknown
 	Doc  string     `json:"doc"`
 }
@@ -80,6 +81,8 @@ func (s Secrets) List(ctx context.Context) ([]Secret, error) {
 		switch {
 		case isImported:
 			v.From, when = FromImported, imported
+		case secret.Optional && !wasGiven:
+			v.From = FromOptional
 		case isMade && (wasGiven || !secret.Generated): // an update on another machine drops the input, and keeps the value
 			v.From, when = FromImported, password.Modified
 		case secret.Generated:

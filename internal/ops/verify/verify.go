@@ -62,6 +62,9 @@ func (t Trial) Run(ctx context.Context) (results []Result, err error) {
 	if len(t.Spec.Balancers()) > 0 {
 		steps = append(steps, step{"balancer", t.balancer})
 	}
+	if t.Spec.ShipsLogs() {
+		steps = append(steps, step{"shipping", t.shipping})
+	}
 	if t.Spec.BackupFolder() != "" {
 		steps = append(steps, step{"retention", t.retention})
 	}

@@ -96,3 +96,13 @@ var builtIn = []Rule{
 		Expr:    `max by (integration) (increase(alertmanager_notifications_failed_total{job="devctl-alertmanager"}[5m])) > 0`,
 		Summary: "Messages by {{ $labels.integration }} fail; `devctl logs alertmanager` says why"},
 }
+
+// logRules are the rules of a stack that ships its logs.
+var logRules = []Rule{
+	Rule{Name: "LogsNotSent", Severity: api.SeverityWarning, For: time.Minute, // a new sender starts with older lines
+		Expr:    `max by (node) (devctl_logs_backlog_seconds) > 540`,
+		Summary: "{{ $labels.node }} is over ten minutes behind with its logs; `devctl status` says why"}.held("node"),
+	{Name: "LogsLost", Severity: api.SeverityWarning,
+		Expr:    `max by (node) (increase(devctl_logs_lost_total[15m])) > 0`,
+		Summary: "Log lines of {{ $labels.node }} are lost; `devctl status` says how many"},
+}

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/observability/logshipping"
 )
 
 // Alarms that do not mean trouble.
@@ -30,7 +31,12 @@ const maxResults = 50
 // rulesOf returns the built-in rules that users have not replaced, and their own.
 func rulesOf(d api.Deployment) (kept, own []Rule) {
 	own = kind.Value[[]Rule](d, SettingRules)
-	return slices.DeleteFunc(slices.Clone(builtIn), func(r Rule) bool {
+	kept = slices.Clone(builtIn)
+	if logshipping.On(d) {
+		kept = append(kept, logRules...)
+	}
+
+	return slices.DeleteFunc(kept, func(r Rule) bool {
 		return slices.ContainsFunc(own, func(other Rule) bool { return other.Name == r.Name })
 	}), own
 }

@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/kinds/observability/logshipping"
 	"devctl/test/program"
 )
 
@@ -33,6 +35,7 @@ func TestRules(t *testing.T) {
 	t.Parallel()
 	d, dir := monitored(), t.TempDir()
 	set(d, settingPing, true)
+	set(d, logshipping.Setting, true)
 	set(d, SettingRules, []Rule{{
 		Name: "Own", Expr: "queue # a comment\n> 5", Severity: "warning", Summary: `"{{ $labels.name }}": {{ $value }} ${secret:redis-app} \ #`,
 	}})
@@ -43,13 +46,20 @@ func TestRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range builtIn {
+	for _, r := range slices.Concat(builtIn, logRules) {
 		if !strings.Contains(string(cases), "- alertname: "+r.Name+"\n") {
 			t.Errorf("%s fires in no case", r.Name)
 		}
 	}
 	write(t, dir, "rules.yml", Rules(d))
 	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", string(cases)))
+}
+
+func TestLogRulesNeedLogShipping(t *testing.T) {
+	t.Parallel()
+	if text := Rules(monitored()); strings.Contains(text, "devctl_logs") {
+		t.Errorf("the rules are:\n%s", text)
+	}
 }
 
 func TestOwnRuleReplacesBuiltIn(t *testing.T) {

@@ -241,6 +241,25 @@ tests:
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, name: main-2, reason: needs a reboot}
             exp_annotations: {summary: 'main-2 needs a reboot; `devctl status` says what to do'}
+  - name: log shipping
+    interval: 1m
+    input_series:
+      - {series: 'devctl_logs_backlog_seconds{node="worker-1"}', values: 1+60x20}
+      - {series: 'devctl_logs_backlog_seconds{node="catches-up"}', values: 3600 0x19}
+      - {series: 'devctl_logs_lost_total{node="worker-2"}', values: 0x4 70x30}
+    alert_rule_test:
+      - {alertname: LogsNotSent, eval_time: 9m}
+      - alertname: LogsNotSent
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, node: worker-1}
+            exp_annotations: {summary: 'worker-1 is over ten minutes behind with its logs; `devctl status` says why'}
+      - alertname: LogsLost
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, node: worker-2}
+            exp_annotations: {summary: 'Log lines of worker-2 are lost; `devctl status` says how many'}
+      - {alertname: LogsLost, eval_time: 30m}
   - name: alarms themselves fail
     interval: 1m
     input_series:
