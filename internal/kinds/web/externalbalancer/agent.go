@@ -27,7 +27,7 @@ func (p proxy) run(ctx context.Context, n kind.Node) {
 	var port gate
 	var checks checkWatch
 	for range backoff.Ticks(ctx, lookPause) {
-		wasMissing := checks.missing
+		wasMissing := checks.missing()
 		if others, used := p.others(n.Address); used {
 			if err := p.adjust(ctx, n, others, &port); err != nil && ctx.Err() == nil {
 				n.Log.Warn("cannot set the health port, retrying", "error", err)
@@ -38,7 +38,7 @@ func (p proxy) run(ctx context.Context, n kind.Node) {
 			checks = checkWatch{}
 		}
 
-		if missing := checks.missing; missing != wasMissing {
+		if missing := checks.missing(); missing != wasMissing {
 			n.Report(kind.Report{Fill: func(r *api.NodeRecord) { r.Unchecked = missing }})
 		}
 	}

@@ -11,22 +11,24 @@ import (
 
 // checkWatch notices that the checks of the load balancer no longer arrive. The proxy forgets them at each reload.
 type checkWatch struct {
-	last    string    // what the proxy has said about the latest check
-	arrived time.Time // when that was new, or when the watch began
-	missing bool
+	last     string // what the proxy has said about the latest check
+	observed time.Time
+	silence  time.Duration // since that check, without the time in which the proxy has not responded
 }
 
-// observe takes what the proxy says about the latest check. The time in which it does not respond raises no warning.
+// observe takes what the proxy says about the latest check.
 func (w *checkWatch) observe(check string, responds bool, now time.Time) {
-	isNew := check != "" && check != w.last
-	if isNew {
+	switch {
+	case check != "" && check != w.last:
 		w.last = check
+		w.silence = 0
+	case responds && !w.observed.IsZero():
+		w.silence += now.Sub(w.observed)
 	}
-	if isNew || w.arrived.IsZero() || !responds && !w.missing {
-		w.arrived = now
-	}
-	w.missing = now.Sub(w.arrived) > haproxy.ChecksWithin
+	w.observed = now
 }
+
+func (w *checkWatch) missing() bool { return w.silence > haproxy.ChecksWithin }
 
 // MissingChecks names the servers at which no health check has arrived for a minute. It returns "" if there are none.
 func MissingChecks(s kind.State) string {

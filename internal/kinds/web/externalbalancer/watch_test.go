@@ -93,11 +93,12 @@ func TestOneObservationChangesNothingWhileCutOff(t *testing.T) {
 func TestMissingChecks(t *testing.T) {
 	t.Parallel()
 	const never = 1000
-	for name, tc := range map[string]struct{ checksUntil, downUntil, want int }{ // in seconds
+	for name, tc := range map[string]struct{ checksUntil, downUntil, timeoutEvery, want int }{ // in seconds
 		"they arrive":        {checksUntil: never, want: never},
 		"none ever arrives":  {want: 61},
 		"they stop":          {checksUntil: 100, want: 151},
 		"the proxy was down": {downUntil: 200, want: 260},
+		"the proxy is slow":  {timeoutEvery: 10, want: 67},
 	} {
 		start := time.Now()
 		var watch checkWatch
@@ -107,8 +108,9 @@ func TestMissingChecks(t *testing.T) {
 			if second < tc.checksUntil && second%30 < 5 { // a reload follows each check
 				check = fmt.Sprint(second / 30)
 			}
-			watch.observe(check, second >= tc.downUntil, start.Add(time.Duration(second)*time.Second))
-			if watch.missing {
+			timesOut := tc.timeoutEvery > 0 && second%tc.timeoutEvery == 0
+			watch.observe(check, second >= tc.downUntil && !timesOut, start.Add(time.Duration(second)*time.Second))
+			if watch.missing() {
 				break
 			}
 		}
