@@ -57,7 +57,7 @@ func ServicesUnit(image, endpoint string) units.Unit {
 // So the other one's pause also covers its restart, and gives up the ports of databases only when this one has them.
 func DatabaseUnit(image, endpoint string) units.Unit {
 	s := DatabaseProxy.container(image, "databases-loaded")
-	s.Description = "HAProxy in front of PostgreSQL and Redis"
+	s.Description = "HAProxy in front of the databases"
 	s.Before = []string{units.ServicesProxyName}
 
 	// With tcp_migrate_req, the kernel passes on the connections that the other proxy has not accepted by then.
