@@ -94,6 +94,7 @@ func (d Deploy) checkSettings(ctx context.Context) error {
 	if len(d.Services.Only) > 0 {
 		return nil
 	}
+
 	for _, name := range d.Spec.AlarmSecrets() {
 		if err := d.checkSecret("devctl:alarms", name); err != nil {
 			return err
@@ -107,17 +108,20 @@ func (d Deploy) checkSettings(ctx context.Context) error {
 	if err := d.checkLogShipping(ctx); err != nil {
 		return err
 	}
+
 	if err := d.checkIssuerPort(ctx); err != nil {
 		return err
 	}
 	if err := CheckLoginProvider(ctx, d.Spec); err != nil {
 		return err
 	}
+
 	host := d.Spec.ConsoleHost()
 	if _, known := d.Outputs.Records[host]; host != "" && !known && d.Spec.Facts().Firewall {
 		return ops.WithNext(d.refusal("%s is new", api.SettingConsoleHost),
 			"%s opens the firewall for it, and looks after its DNS record", "up")
 	}
+
 	if d.Spec.KeepsRecords() {
 		if err := d.checkSecret(dnsrecords.Setting, dnsrecords.Secret); err != nil {
 			return err
