@@ -100,18 +100,18 @@ func (r Receiver) mask() (mask redact.Mask) {
 func read(resp *http.Response) (receipt Receipt, detail string) {
 	receipt = Receipt{Status: resp.StatusCode, RetryAfter: retryAfter(resp.Header.Get("Retry-After"))}
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponse)) // the status says enough
-	contentType := resp.Header.Get("Content-Type")
+	isPage := strings.HasPrefix(http.DetectContentType(body), "text/html")
 
 	var success collector.ExportLogsServiceResponse
 	var failure status.Status
 	switch {
-	case receipt.Accepted() && strings.HasPrefix(contentType, "text/html"):
+	case receipt.Accepted() && isPage:
 		receipt.Status = 0 // a wrong path often leads to the service's user interface
 		return receipt, "this is a web page, not an OTLP endpoint"
 	case receipt.Accepted() && proto.Unmarshal(body, &success) == nil:
 		receipt.Rejected = success.GetPartialSuccess().GetRejectedLogRecords()
 		return receipt, success.GetPartialSuccess().GetErrorMessage()
-	case receipt.Accepted(), strings.HasPrefix(contentType, "text/html"):
+	case receipt.Accepted(), isPage:
 		return receipt, ""
 	case proto.Unmarshal(body, &failure) == nil && failure.GetMessage() != "":
 		return receipt, failure.GetMessage()

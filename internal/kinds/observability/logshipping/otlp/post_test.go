@@ -31,7 +31,7 @@ func TestReceipts(t *testing.T) {
 		"rate limit": {status: 429, header: "Retry-After", value: "7",
 			want: Receipt{Status: 429, Message: "429 Too Many Requests", RetryAfter: 7 * time.Second}},
 		"redirect": {status: 307, header: "Location", value: "/login", want: Receipt{Status: 307, Message: "307 Temporary Redirect"}},
-		"web page": {status: 200, header: "Content-Type", value: "text/html", body: "<html>",
+		"web page": {status: 200, body: "<!DOCTYPE html><html>",
 			want: Receipt{Message: "200 OK: this is a web page, not an OTLP endpoint"}},
 	} {
 		t.Run(name, func(t *testing.T) {

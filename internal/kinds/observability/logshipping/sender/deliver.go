@@ -33,6 +33,7 @@ func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record) error
 	}
 
 	retry := backoff.Backoff{Min: 250 * time.Millisecond, Max: maxPause}
+	receiverWorks := false
 	for {
 		receipt := s.Post(ctx, body)
 		if receipt.Accepted() {
@@ -45,7 +46,10 @@ func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record) error
 		switch {
 		case tooLarge && len(records) > 1:
 			return s.deliverHalves(ctx, stop, records)
-		case refused && !s.acceptsNotice(ctx, receipt):
+		case refused && !receiverWorks:
+			if receiverWorks = s.acceptsNotice(ctx, receipt); receiverWorks {
+				continue // a user may have corrected the settings just now
+			}
 		case refused && slices.ContainsFunc(records, isLong):
 			return s.deliver(ctx, stop, split(records))
 		case refused:
@@ -53,6 +57,7 @@ func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record) error
 			return nil
 		}
 
+		receiverWorks = false
 		s.noteFailure(records[0].Time, receipt)
 		if err := backoff.Sleep(stop, max(retry.Next(), min(receipt.RetryAfter, maxRetryAfter))); err != nil {
 			return err

@@ -91,7 +91,7 @@ func (s *Sender) send(ctx, stop context.Context, batches <-chan batch) error {
 			stopping = nil
 			last, err = s.Journal.Newest(ctx)
 		case <-idle.C:
-			s.Idle()
+			s.rest()
 		case b := <-batches:
 			if len(b.lines) >= busyLines {
 				s.Busy()
@@ -132,6 +132,16 @@ func (s *Sender) sendBatch(ctx, stop context.Context, b batch) error {
 	s.save()
 
 	return nil
+}
+
+// rest frees memory. It also ends a backlog whose last batch was exactly full.
+func (s *Sender) rest() {
+	if !s.state.Waiting.IsZero() {
+		s.state.Waiting = time.Time{}
+		s.save()
+	}
+
+	s.Idle()
 }
 
 // save only warns, because the logs of a node with a full disk are the most wanted.

@@ -74,6 +74,21 @@ func TestFailuresKeepTheLines(t *testing.T) {
 	}
 }
 
+func TestOneRefusalDropsNothing(t *testing.T) {
+	l := newLab(t)
+	requests := 0
+	l.respondWith(func(w http.ResponseWriter, _ []string) bool {
+		requests++
+		if requests == 1 {
+			http.Error(w, "unsupported path", http.StatusBadRequest)
+		}
+		return requests > 1
+	})
+	l.print(1, 20)
+	l.start()
+	l.expect(numbers(1, 20)...)
+}
+
 func TestLargeBatchesAreHalved(t *testing.T) {
 	l := newLab(t)
 	l.refuseIf(http.StatusRequestEntityTooLarge, func(lines []string) bool { return len(lines) > 30 })
