@@ -6,16 +6,23 @@ import (
 	"errors"
 	"os"
 	"path"
+	"strings"
 	"time"
 
 	"devctl/internal/etcd/jsongateway"
 	"devctl/units"
 )
 
-// Account returns how a copy on this node logs in to the bridge. It implements bridge.Accounts.
+// Account returns how a copy on this node logs in to the bridge. It implements jsongateway.Accounts.
 func Account(unit string) (a jsongateway.Account, found bool) {
 	text, err := os.ReadFile(units.Config(path.Base(unit), accountFile))
-	return a, err == nil && json.Unmarshal(text, &a) == nil && a.Name == unit
+	if err != nil || json.Unmarshal(text, &a) != nil || a.Name != unit {
+		return a, false
+	}
+
+	number := strings.TrimSuffix(unit[strings.LastIndex(unit, "-")+1:], ".service") // see UnitName
+	a.Member = memberPrefix + number
+	return a, true
 }
 
 // releaseTimeout is how long one member of etcd may take. The copy's next start waits for it.

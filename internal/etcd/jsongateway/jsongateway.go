@@ -34,6 +34,7 @@ type Account struct {
 	Name     string `json:"name"`
 	Password string `json:"password"`
 	Prefix   string `json:"prefix"`
+	Member   string `json:"-"` // its name for Patroni
 }
 
 // token needs no state, so it stays valid when the bridge restarts.
@@ -151,18 +152,25 @@ func (b bridge) watch(w http.ResponseWriter, r *http.Request) error {
 	if err := b.admit(r, &req); err != nil {
 		return err
 	}
+
 	stream, err := pb.NewWatchClient(b.members.ActiveConnection()).Watch(r.Context())
 	if err != nil {
 		return err
 	}
 	_ = stream.Send(&req) // a failure ends the stream
-	for {
-		answer, err := stream.Recv()
-		if err != nil {
-			return nil // after the end, the client reads all keys again
+
+	answers := make(chan *pb.WatchResponse)
+	go func() {
+		defer close(answers)
+		for answer, err := stream.Recv(); err == nil; answer, err = stream.Recv() {
+			answers <- answer
 		}
-		relay(w, answer)
-	}
+	}()
+
+	account, _ := b.accounts.owner(r.Header.Get("Authorization")) // it was admitted
+	filter := switchoverFilter{Account: account}
+	filter.pass(answers, func(answer *pb.WatchResponse) { relay(w, answer) })
+	return nil
 }
 
 // relay passes an answer of a stream on.
