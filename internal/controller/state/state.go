@@ -119,7 +119,7 @@ func (s State) WithEnvironments() State {
 func (s State) ForKeepers(now time.Time) kind.State {
 	return kind.State{
 		Time: now, Deployment: s.WithEnvironments().Deployment, Nodes: s.Nodes, Assignments: s.Assignments, Units: s.Units, Volumes: s.Volumes,
-		Spares: s.Spares, Values: s.Values, Secrets: s.Secrets, Target: s.Target,
+		Spares: s.Spares, Values: s.Values, Secrets: s.Secrets, Suspects: s.Suspects, Target: s.Target,
 		Sorted: func() (api.Deployment, []api.Assignment) { return planner.Sorted(s.Target(), s.Assignments) },
 		Pending: func() []api.Assignment {
 			return lists.Map(s.Operations(), func(op planner.Operation) api.Assignment { return op.Assignment })

@@ -123,14 +123,15 @@ func storePrimaries(ctx context.Context, l kind.Leader, s *state, moved map[stri
 	})
 }
 
-// sentinels returns the addresses of the Sentinels (host:port), with "" for each one that does not run.
+// sentinels returns the addresses of the Sentinels (host:port), with "" for each one that does not run. Asking that of a
+// suspect would delay each pass by a second, and with it the instances that leave that node.
 func (s state) sentinels() (out []string) {
 	for _, a := range s.Assignments {
 		if a.Service != api.ServiceSentinel {
 			continue
 		}
 		address := ""
-		if n, live := s.Node(a.Node); live && s.Units[a.Node][a.Unit].Ready() {
+		if n, live := s.Node(a.Node); live && s.Units[a.Node][a.Unit].Ready() && !slices.Contains(s.Suspects, a.Node) {
 			address = kind.HostPort(n.Address, api.SentinelPort)
 		}
 		out = append(out, address)
