@@ -52,6 +52,9 @@ func shipLogs(t *testing.T, s *stack) {
 	if r := s.run(t, "verify"); r.code == 0 || !strings.Contains(r.stdout+r.stderr, "responds 401") {
 		t.Errorf("with a wrong token, verify exits with %d:\n%s%s", r.code, r.stdout, r.stderr)
 	}
+	if !strings.Contains(s.must(t, "metrics", "show").stdout, `devctl_logs_backlog_seconds{node="worker-2"}`) {
+		t.Error("the metrics lack the backlog")
+	}
 	s.upWithLogsPassword(t, logsPassword)
 	nodes := len(s.status(t).Nodes)
 	st := s.healthy(t, nodes)
@@ -83,6 +86,14 @@ func shipLogs(t *testing.T, s *stack) {
 	poll.Until(t, "the receiver has the line of verify", func() error {
 		if found, err := s.queryLogs(line); len(found) != 1 {
 			return fmt.Errorf("the search for %s finds %v: %w", line, found, err)
+		}
+		return nil
+	})
+
+	s.must(t, "deploy", "--as", "pr7", "--yes")
+	poll.Until(t, "the first line of an environment has its name", func() error {
+		if found, err := s.queryLogs("service.name:=counter deployment.environment.name:=pr7 long"); len(found) == 0 {
+			return fmt.Errorf("the receiver does not have it: %w", err)
 		}
 		return nil
 	})
