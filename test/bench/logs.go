@@ -35,9 +35,10 @@ func (b *bench) logShipping() (s section, err error) {
 	s = section{
 		title: "Log shipping",
 		text: fmt.Sprintf("A stack of one main node and one worker sends its logs to VictoriaLogs on the same machine.\n"+
-			"The delay is the worst of %d lines, until a query finds them. The rate is that of a backlog of %d lines of 100 bytes,\n"+
-			"written without journald's rate limit. Memory is the resident size of the sender and its `journalctl` together.\n"+
-			"It includes pages that they share with the agent, and the mapped files of the journal.", delaySamples, backlogLines),
+			"The delay is the worst of %d lines, until a query finds them, which includes the receiver's buffering.\n"+
+			"The rate is that of a backlog of %d thousand lines of 100 bytes,\n"+
+			"written without journald's rate limit. Memory is that of the sender and its `journalctl` together.\n"+
+			"Resident memory includes pages that they share with the agent, and the mapped files of the journal.", delaySamples, backlogLines/1000),
 		head: []string{"figure", "value", "bound", ""},
 	}
 
@@ -53,7 +54,7 @@ func (b *bench) logShipping() (s section, err error) {
 	}
 	progress("waiting until the sender is idle")
 	time.Sleep(senderIdle)
-	idle, err := b.senderMemory()
+	idle, err := b.senderMemory("Rss:")
 	if err != nil {
 		return s, err
 	}
@@ -61,13 +62,13 @@ func (b *bench) logShipping() (s section, err error) {
 	if err != nil {
 		return s, err
 	}
-	busy, err := b.senderMemory()
+	busy, err := b.senderMemory("Anonymous:")
 
 	s.rows = [][]string{
 		append([]string{"seconds until a line is found", fmt.Sprintf("%.2f", delay.Seconds())}, atMost(delay.Seconds(), maxLogDelay)...),
 		append([]string{"thousand lines a second", fmt.Sprintf("%.1f", rate/1000)}, atLeast(rate/1000, minLogRate/1000)...),
-		append([]string{"MB while idle", fmt.Sprintf("%.1f", idle)}, atMost(idle, maxSenderMemory)...),
-		append([]string{"MB right after the backlog", fmt.Sprintf("%.1f", busy)}, unbounded()...),
+		append([]string{"resident MB while idle", fmt.Sprintf("%.1f", idle)}, atMost(idle, maxSenderMemory)...),
+		append([]string{"anonymous MB right after the backlog", fmt.Sprintf("%.1f", busy)}, unbounded()...),
 	}
 
 	return s, err
@@ -129,7 +130,7 @@ func (b *bench) timeLine(word string) (time.Duration, error) {
 
 // logRate returns the lines a second with which the sender works off a backlog.
 func (b *bench) logRate() (float64, error) {
-	const format = "systemctl stop devctl-logs && systemd-run --wait --quiet -p LogRateLimitIntervalSec=0 -p SyslogIdentifier=flood " +
+	const format = "systemctl stop devctl-logs && systemd-run --wait --quiet -p LogRateLimitBurst=1000000 -p SyslogIdentifier=flood " +
 		"seq --format='%%08g GET /orders/7 200 12ms %s' %d && journalctl --sync && systemctl start devctl-logs"
 	progress("writing the backlog")
 	if _, err := b.onNode(logsNode, fmt.Sprintf(format, strings.Repeat("x", 68), backlogLines)); err != nil {
@@ -137,12 +138,17 @@ func (b *bench) logRate() (float64, error) {
 	}
 
 	started := time.Now()
+	var count string
 	err := b.until("the receiver has each line", func() bool {
 		time.Sleep(200 * time.Millisecond) // queries share the processors with the sender
-		return countLogs("service.name:=flood") == fmt.Sprint(backlogLines)
+		count = countLogs("service.name:=flood")
+		return count == fmt.Sprint(backlogLines)
 	})
+	if err != nil {
+		return 0, fmt.Errorf("%w; it has %s", err, count)
+	}
 
-	return backlogLines / time.Since(started).Seconds(), err
+	return backlogLines / time.Since(started).Seconds(), nil
 }
 
 // countLogs returns the number of lines that a query finds, or "" if the receiver does not respond.
@@ -157,14 +163,15 @@ func countLogs(query string) string {
 	return strings.Trim(string(text), "{\"n:}\n")
 }
 
-func (b *bench) senderMemory() (total float64, err error) {
+// senderMemory adds up one field of the kernel's figures for both processes.
+func (b *bench) senderMemory(field string) (total float64, err error) {
 	rollups, err := b.onNode(logsNode, senderMemory)
 	if err != nil {
 		return 0, err
 	}
 
 	for rollup := range strings.SplitSeq(strings.TrimSuffix(rollups, "next"), "next") {
-		total += megabytes(rollup, "Rss:")
+		total += megabytes(rollup, field)
 	}
 
 	return total, nil

@@ -15,7 +15,7 @@ const (
 	maxLines = 1000
 	maxBytes = 512 << 10
 	// linger is how long a line waits for others to share its request.
-	linger = 500 * time.Millisecond
+	linger = 250 * time.Millisecond
 	// partTimeout is how long the start of a long line waits for its next part.
 	partTimeout = 3 * time.Second
 )
