@@ -105,8 +105,14 @@ func (b *bench) startQueryStack() error {
 		return err
 	}
 
-	services := fmt.Appendf(nil, queryServices, b.images.Ref("postgres"), b.images.Ref("redis"))
-	err := errors.Join(spec("  devctl:services: ["+file+"]\n"), os.WriteFile(filepath.Join(b.dir, "stacks", file), services, 0o644))
+	built, err := b.command("docker", "images", "--format={{.Repository}}:{{.Tag}}", "localhost/devctl/postgres")
+	if err != nil {
+		return err
+	}
+	newest, _, _ := strings.Cut(built, "\n")
+
+	services := fmt.Appendf(nil, queryServices, newest, b.images.Ref("redis"))
+	err = errors.Join(spec("  devctl:services: ["+file+"]\n"), os.WriteFile(filepath.Join(b.dir, "stacks", file), services, 0o644))
 	if err != nil {
 		return err
 	}
