@@ -16,7 +16,9 @@ import (
 
 const queriesText = `What a service gets through its URL, and so through the proxy for databases, against a direct connection to the primary, as with Docker Compose or Kamal.
 The service, the proxy and the database share one node and two CPUs. The queries are the shortest ones: ` + "`pgbench --select-only` with TLS, and `GET` of `redis-benchmark`" + `.
-The times are for one query of one client. The two ways take turns, and the ratio is that of their rates, with its standard error.`
+The times are for one query of one client. The two ways take turns, and the ratio is that of their rates, with its standard error.
+
+The proxy doubles the system calls and wake-ups of a query, on the same CPUs. In a trial with Redis, one thread, edge-triggered polling and splicing each changed its rate by at most 6 %.`
 
 const queryServices = `services:
   sql: {image: %s, init: true, entrypoint: [sleep, infinity], x-devctl: {postgres: shop}}

@@ -8,14 +8,19 @@ import (
 const visitorsText = `Three apps run on three [servers](../guides/servers.md), in one instance each. The tutorial's shop connects to PostgreSQL for each request, the second app has a pool and also uses Redis, and the blog has no database.
 The spec is from ` + "`stack init`" + `. The servers are containers, and HAProxy is their [load balancer](../guides/servers.md#use-a-load-balancer). In planned events, it tries no second server.
 Each app gets a POST on a new connection every 200 ms. A wait lasts from the start of a request until it, or a later one, has succeeded. The table has the longest wait of each app, from one run.
+In the last row, the bound is for the blog's neighbours.
 
-In a switchover, Patroni sleeps for a second after the old primary has stopped. All three servers share two CPUs with the clients, and WireGuard runs outside the kernel.
+In a switchover, Patroni sleeps for a second after the old primary has stopped, and the drain and the promotion take the rest. All three servers share two CPUs with the clients, and WireGuard runs outside the kernel.
 
-When a server dies, the load balancer sends it every third visitor until its health checks fail. Here it tries another server after a second. Without that setting, those requests fail.
+The server that dies has just got the primary, and may still lead etcd and the controllers. Their elections then take about six seconds, and only the next leader reschedules the apps.
+Meanwhile, the load balancer sends it every third visitor until its health checks fail. Here it tries another server after a second. Without that setting, those requests fail.
 The in-flight requests on that server always fail. So does one query for each idle connection that a pool elsewhere had to the failed primary. A proxy cannot know whether they have arrived, so it must not repeat them.`
 
-// visitorHosts are those of the shop, the pool and the blog.
-var visitorHosts = []string{"shop.example.test", "pool.example.test", "blog.example.test"}
+const (
+	shopHost = "shop.example.test"
+	poolHost = "pool.example.test"
+	blogHost = "blog.example.test"
+)
 
 // visitorEvents has the words of each event of TestVisitorFigures, and the target for its longest wait in seconds.
 var visitorEvents = map[string]struct {
@@ -34,9 +39,16 @@ var visitorEvents = map[string]struct {
 // visit is what the clients have noticed of an event.
 type visit struct {
 	Event            string
-	Longest          time.Duration
 	Waits            map[string]time.Duration // by host
 	Failed, Requests int
+}
+
+// judged returns the wait to which the event's bound applies.
+func (v visit) judged() time.Duration {
+	if v.Event == "away" {
+		return max(v.Waits[shopHost], v.Waits[poolHost])
+	}
+	return max(v.Waits[shopHost], v.Waits[poolHost], v.Waits[blogHost])
 }
 
 // visitors measures what a visitor notices of releases, reboots and a lost server.
@@ -51,10 +63,10 @@ func visitorsSection(visits []visit) section {
 	for _, v := range visits {
 		event := visitorEvents[v.Event]
 		row := []string{event.what, fmt.Sprintf("%d of %d", v.Failed, v.Requests)}
-		for _, host := range visitorHosts {
+		for _, host := range []string{shopHost, poolHost, blogHost} {
 			row = append(row, seconds(v.Waits[host]))
 		}
-		s.rows = append(s.rows, append(row, atMost(v.Longest.Seconds(), event.bound)...))
+		s.rows = append(s.rows, append(row, atMost(v.judged().Seconds(), event.bound)...))
 	}
 	return s
 }
