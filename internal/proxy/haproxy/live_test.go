@@ -497,7 +497,7 @@ func TestLoaded(t *testing.T) {
 	}
 	first := configure(Listener{Service: "web", Address: "127.0.0.1", Port: 17031})
 	proxy := program.Start(t, program.HAProxy(t), "-W", "-f", file, "-S", sock+",mode,600")
-	if err := loaded(t.Context(), sock, first); err != nil {
+	if err := loaded(t.Context(), sock, first, drainTime); err != nil {
 		t.Fatal(err)
 	}
 	second := configure(Listener{Service: "web", Address: "127.0.0.1", Port: 17030})
@@ -508,7 +508,7 @@ func TestLoaded(t *testing.T) {
 	t.Cleanup(func() { open.Close() })
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := loaded(ended, sock, second); err == nil {
+	if err := loaded(ended, sock, second, drainTime); err == nil {
 		t.Error("a configuration counts as loaded that HAProxy has not read")
 	}
 	poll.Until(t, "HAProxy works with the second configuration", func() error {
@@ -517,6 +517,6 @@ func TestLoaded(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*drainTime)
 		defer cancel()
-		return loaded(ctx, sock, second)
+		return loaded(ctx, sock, second, drainTime)
 	})
 }

@@ -21,11 +21,14 @@ func (p Proxy) Loaded(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the proxy's configuration: %w", err)
 	}
-	return loaded(ctx, p.Socket(), string(text))
+	if p == DatabaseProxy { // its connections last, and the other proxy's reload waits for this one
+		return loaded(ctx, p.Socket(), string(text), 0)
+	}
+	return loaded(ctx, p.Socket(), string(text), drainTime)
 }
 
 // loaded does the work of Loaded. sock is the socket of HAProxy's master process.
-func loaded(ctx context.Context, sock, config string) error {
+func loaded(ctx context.Context, sock, config string, drain time.Duration) error {
 	want := ConfigID(config)
 	var since time.Time // the old workers accept no connections
 	for {
@@ -36,7 +39,7 @@ func loaded(ctx context.Context, sock, config string) error {
 		case err != nil:
 			since = time.Time{}
 		}
-		if err == nil && (!busy || time.Since(since) > drainTime) {
+		if err == nil && (!busy || time.Since(since) >= drain) {
 			return nil
 		}
 		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {

@@ -423,7 +423,7 @@ func TestDatabasesChangeTheirProxy(t *testing.T) {
 	sock := filepath.Join(filepath.Dir(conf), "master")
 	write(t, conf, files[0].Content)
 	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
-	if err := loaded(t.Context(), sock, files[0].Content); err != nil {
+	if err := loaded(t.Context(), sock, files[0].Content, drainTime); err != nil {
 		t.Fatal(err)
 	}
 	services.listeners = nil
