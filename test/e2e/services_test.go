@@ -136,7 +136,7 @@ func TestServices(t *testing.T) {
 	if soaking() { // it takes two minutes
 		t.Run("agents restart the servers that hang", func(t *testing.T) {
 			s.must(t, "redis", "create", "hung", "--replicas", "1")
-			s.hang(t, hung{"worker-2", "^haproxy ", `haproxy|services-proxy`}, hung{"worker-1", "^redis-server ", `sentinel|app-hung`},
+			s.hang(t, hung{"worker-2", "^haproxy ", `haproxy|services-proxy|database-proxy`}, hung{"worker-1", "^redis-server ", `sentinel|app-hung`},
 				hung{"data-1", "^redis-server ", `redis-|sentinel`}, hung{"main-1", "^/usr/local/bin/devctld (controller|etcd-gate)", `controller|gate`},
 				hung{"main-2", "^/usr/local/bin/etcd ", `etcd`})
 			s.must(t, "redis", "delete", "hung", "--yes")

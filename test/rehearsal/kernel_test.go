@@ -55,6 +55,10 @@ func TestKernelServer(t *testing.T) {
 			s.step("lock", func() { s.Check(awaitRowLock(s.T.Context(), s.sql)) }),
 			s.step("new-host", s.addHost),
 			s.step("proxy", s.restartProxy),
+			s.step("logs", func() {
+				s.shipLogs()
+				s.writeLogLine("main-1")()
+			}),
 			s.step("nftables", s.reloadFirewall),
 			s.step("power-cut", s.cutPowerAfterDeploy),
 			s.step("restore", s.restoreBackup),
@@ -229,7 +233,8 @@ func (s *guestShop) addHost() {
 
 // restartProxy checks that the kernel takes the rules that let clients wait, and that the next start removes them.
 func (s *guestShop) restartProxy() {
-	s.Sh(s.server, "systemctl restart "+units.ServicesProxyName)
+	s.Sh(s.server, restartProxies)
+	s.Sh(s.server, "systemctl reload "+units.DatabaseProxyName)
 	const findFaults = "nft list tables | grep -F '%s'; journalctl --quiet --unit %s | grep -F 'pause failed'; true"
 	s.Check(wantText(s.Sh(s.server, fmt.Sprintf("set +e; "+findFaults, haproxy.PauseTable, units.ServicesProxyName)), nil, ""))
 	s.checkOrders(s.server.IPv4)

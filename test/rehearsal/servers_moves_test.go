@@ -61,12 +61,17 @@ func (s *shop) entry() string {
 	return cmp.Or(s.address, s.nodes["main-1"].IPv4)
 }
 
-// restartOnlyPrimary gives PostgreSQL a new unit, and then a setting that needs a restart.
+// restartOnlyPrimary gives PostgreSQL a new unit, and then a setting that needs a restart. It also restarts the proxies.
 func (s *shop) restartOnlyPrimary() {
 	s.deployPool()
 	s.failsNothing("a new unit", s.resize)
 	s.failsNothing("a setting", func() { s.must("postgres", "update", "shop", "--set", "track_activity_query_size=2048") })
+	s.failsNothing("a restart of the proxies", func() { s.Sh(s.nodes["main-1"], restartProxies) })
 }
+
+// restartProxies queues the jobs as the agent does for a new image, and waits for them.
+const restartProxies = "systemctl restart --no-block " + units.ServicesProxyName + "; systemctl restart " + units.DatabaseProxyName +
+	"; systemctl start " + units.ServicesProxyName
 
 // moveEverything moves the primary, the instances and the visitors in each planned way.
 func (s *shop) moveEverything() {
