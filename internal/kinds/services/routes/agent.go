@@ -67,7 +67,7 @@ func (r *router) run(ctx context.Context, n kind.Node) error {
 }
 
 func probe(_ api.Identity, a api.Assignment) liveness.Probe {
-	if p, found := proxyOf(a); found {
+	if p, found := proxyOf(a.Unit); found {
 		return p.Probe()
 	}
 	return nil
@@ -75,12 +75,13 @@ func probe(_ api.Identity, a api.Assignment) liveness.Probe {
 
 // renews reports whether two versions of a proxy's file only differ in routes or Sentinels.
 func renews(a api.Assignment, before string, after api.File) bool {
-	p, found := proxyOf(a)
+	p, found := proxyOf(a.Unit)
 	switch {
 	case !found:
 		return false
 	case after.Path == p.Config():
-		return haproxy.ConfigID(after.Content) == haproxy.ConfigID(before)
+		id := haproxy.ConfigID(after.Content)
+		return before == after.Content || id != "" && id == haproxy.ConfigID(before)
 	}
 	return before == after.Content || after.Path == p.RoutesFile() || after.Path == sentinel.SentinelsPath
 }

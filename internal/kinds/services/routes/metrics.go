@@ -10,7 +10,7 @@ import (
 )
 
 func measure(ctx context.Context, _ kind.Node, a api.Assignment, to metric.Subject) error {
-	p, found := proxyOf(a)
+	p, found := proxyOf(a.Unit)
 	if !found {
 		return nil
 	}

@@ -101,8 +101,8 @@ func HTTPPorts(address string) []string { return servicesProxy.read().HTTPPorts(
 // Worker identifies the process of this node's proxy that accepts connections. It is "" if the proxy does not answer.
 func Worker(ctx context.Context) string { return haproxy.Worker(ctx, api.ServicesProxySocket) }
 
-// proxyOf returns the proxy that an assignment runs.
-func proxyOf(a api.Assignment) (p haproxy.Proxy, found bool) {
-	p = haproxy.Proxy(a.Unit)
+// proxyOf returns the proxy that a unit runs.
+func proxyOf(unit string) (p haproxy.Proxy, found bool) {
+	p = haproxy.Proxy(unit)
 	return p, p == haproxy.ServicesProxy || p == haproxy.DatabaseProxy
 }

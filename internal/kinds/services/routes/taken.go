@@ -15,8 +15,13 @@ const takenPort = "another program listens on port "
 
 // Adapt leaves the ports that are taken on this node out of a proxy's configuration.
 func Adapt(a api.Assignment) (api.Assignment, string) {
-	i := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == haproxy.Proxy(a.Unit).Config() })
-	if _, isProxy := proxyOf(a); !isProxy || i < 0 {
+	p, isProxy := proxyOf(a.Unit)
+	if !isProxy {
+		return a, ""
+	}
+
+	i := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == p.Config() })
+	if i < 0 {
 		return a, ""
 	}
 	config, ports := haproxy.WithoutTaken(a.Files[i].Content)
@@ -33,7 +38,8 @@ func Adapt(a api.Assignment) (api.Assignment, string) {
 func status(v kind.View) (st kind.Status) {
 	for _, n := range v.Nodes {
 		for _, u := range n.Units {
-			if u.Ready() && strings.HasPrefix(u.Message, takenPort) {
+			_, isProxy := proxyOf(u.Name)
+			if isProxy && u.Ready() && strings.HasPrefix(u.Message, takenPort) {
 				const text = "%s of %s, so clients do not reach the service there: stop that program, or choose another port"
 				st.Warnings = append(st.Warnings, fmt.Sprintf(text, u.Message, n.Name))
 			}
