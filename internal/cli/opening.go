@@ -54,9 +54,12 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// After the first Ctrl-C (ctx) the provider finishes its current work and starts nothing new. The second one stops
 	// it.
-	cloud.Stop, cloud.EtcdData = ctx.Done(), o.etcdData
+	cloud.Stop = ctx.Done()
+	cloud.EtcdData = o.etcdData
+
 	serving, stopServing := context.WithCancel(o.d.Hard)
 	var served <-chan struct{}
 	stop := func() {
@@ -69,10 +72,12 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 			stop()
 		}
 	}()
+
 	work, err := o.prepare(ctx, cloud)
 	if err != nil {
 		return nil, err
 	}
+
 	run := engine.Options{
 		Stack: o.stack, Refresh: o.spec != nil, Kill: o.d.Hard.Done(), Download: true,
 		PassphraseCreated: o.d.TellPassphrase, Only: o.only,
@@ -84,11 +89,13 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 		}
 		run.Program = stacks.Program(o.spec, o.d.CloudOf(o.spec, work.Images, o.allowed), work.Images.Etcd(), offerTo(made))
 	}
+
 	port, served, err := provider.Serve(serving, provider.Options{Cloud: cloud, Images: work.Images, Bundles: work.Bundles, Servers: work.Servers})
 	if err != nil {
 		return nil, err
 	}
 	run.Providers = map[string]int{provider.Name: port}
+
 	opened, err := o.d.Engine(ctx, run)
 	if err != nil {
 		return nil, err
@@ -99,6 +106,7 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 	if o.spec != nil && opened.Exists() {
 		o.addGates(serving, work)
 	}
+
 	supervise := func(ctx context.Context) error {
 		supervised := cloud.Supervise(ctx, o.stack)
 		return cmp.Or(cloud.StoreBackups(ctx, o.stack, o.spec.BackupSchedule()), supervised)

@@ -66,6 +66,7 @@ func (b *bench) postgresFailover() (section, error) {
 			"and synchronous commits. A lost machine comes back after the failover. The table shows the median and the worst of %d runs.", askPause, runs),
 		head: []string{"fault", "commits resume: median", "worst", "bound", ""},
 	}
+
 	supervisor := container("supervisor")
 	err := b.withPostgres(func(db database) error {
 		asking, stop := context.WithCancel(b.ctx)
@@ -73,6 +74,7 @@ func (b *bench) postgresFailover() (section, error) {
 		defer client.wait.Wait()
 		defer stop()
 		client.start(asking, "commits", committer(asking, db.URL))
+
 		for _, f := range []struct {
 			name  string
 			bound time.Duration
@@ -99,6 +101,7 @@ func (b *bench) postgresFailover() (section, error) {
 				if err != nil {
 					return err
 				}
+
 				if _, err := b.command("docker", "stop", supervisor); err != nil {
 					return err
 				}
@@ -106,16 +109,19 @@ func (b *bench) postgresFailover() (section, error) {
 				if _, err := f.cause(db.Primary, st.Etcd.Leader); err != nil {
 					return err
 				}
+
 				caused := time.Now().Add(10 * askPause) // a commit may be on its way
 				if err := b.until("commits resume", func() bool { return client.servedSince(caused) }); err != nil {
 					return err
 				}
 				pauses = append(pauses, client.longest())
 				progress("%s: commits resume after %s", f.name, seconds(client.longest()))
+
 				if _, err := b.command("docker", "start", supervisor); err != nil {
 					return err
 				}
 			}
+
 			row := []string{f.name, seconds(median(pauses)), seconds(slices.Max(pauses))}
 			s.rows = append(s.rows, append(row, bounded("at most "+f.bound.String(), slices.Max(pauses) <= f.bound)...))
 		}

@@ -86,7 +86,8 @@ func (d *Reader) text() []byte {
 	case size == 2:
 		return strconv.AppendInt(nil, int64(int32(binary.LittleEndian.Uint32(d.take(4)))), 10)
 	case size == packedLZF:
-		size, plain := d.length(), d.length()
+		size := d.length()
+		plain := d.length()
 		key, err := decompress(d.collect(size), plain)
 		if err != nil {
 			d.fail(errDamaged)
@@ -99,7 +100,8 @@ func (d *Reader) text() []byte {
 
 // collect reads n bytes into new memory. It allocates no more memory than there is data.
 func (d *Reader) collect(n uint64) []byte {
-	d.kept, d.keep = d.kept[:0], true
+	d.kept = d.kept[:0]
+	d.keep = true
 	d.pass(n)
 	d.keep = false
 	return append([]byte{}, d.kept...)
@@ -140,6 +142,7 @@ func decompress(p []byte, size uint64) ([]byte, error) {
 	if size > uint64(len(p))*maxRatio {
 		return nil, errDamaged
 	}
+
 	out := make([]byte, 0, size)
 	for len(p) > 0 {
 		control := int(p[0])
@@ -148,16 +151,20 @@ func decompress(p []byte, size uint64) ([]byte, error) {
 			if control+1 > len(p) {
 				return nil, errDamaged
 			}
-			out, p = append(out, p[:control+1]...), p[control+1:]
+			out = append(out, p[:control+1]...)
+			p = p[control+1:]
 			continue
 		}
+
 		length := control >> 5
 		if length == 7 {
 			if len(p) == 0 {
 				return nil, errDamaged
 			}
-			length, p = length+int(p[0]), p[1:]
+			length += int(p[0])
+			p = p[1:]
 		}
+
 		if len(p) == 0 {
 			return nil, errDamaged
 		}
@@ -170,6 +177,7 @@ func decompress(p []byte, size uint64) ([]byte, error) {
 			out = append(out, out[from+i])
 		}
 	}
+
 	if uint64(len(out)) != size {
 		return nil, errDamaged
 	}

@@ -81,11 +81,13 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	if err != nil {
 		return err
 	}
+
 	release, err := d.Hold(spec.Stack, restoreOp)
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	out, err := d.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return err
@@ -94,12 +96,14 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	if err != nil {
 		return err
 	}
+
 	connect := func() (ops.Stack, error) { return d.Connected(out) }
 	if opts.force == "" {
 		if err := snapshots.CheckLost(ctx, connect); err != nil {
 			return err
 		}
 	}
+
 	question := fmt.Sprintf("This replaces the %d main nodes of stack %s and restores etcd from snapshot %s (%s old). Continue?",
 		len(spec.Mains()), spec.Stack, chosen.Name, d.Now().Sub(chosen.Time).Round(time.Second))
 	onCloud := snapshots.Cloud.Restorer == nil
@@ -109,6 +113,7 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	if err := d.Prompt().Confirm(ctx, question); err != nil { // ask first: the latest keys may change while the question is open
 		return err
 	}
+
 	show := d.Display()
 	defer show.Close()
 	recovery := etcdrestore.Recovery{
@@ -121,6 +126,7 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 		},
 		Status: func(st api.Status) { view.ShowNodes(d, show, spec, st) },
 	}
+
 	run := recovery.Run
 	if onCloud {
 		run = etcdrestore.CloudRecovery{
@@ -134,10 +140,12 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 			},
 		}.Run
 	}
+
 	st, err := run(ctx, chosen)
 	if err != nil {
 		return err
 	}
+
 	show.Close()
 	d.Say("Restored the main nodes of stack %s from snapshot %s: %s, %s, deployment %s.",
 		spec.Stack, chosen.Name, ops.Count(len(st.Nodes), "node", "nodes"), view.ShardCount(st), st.Deployed)

@@ -244,10 +244,12 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		g        sync.WaitGroup
 	)
 	warn := func(err error) { fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+err.Error()) }
+
 	width := 0
 	for _, node := range from.nodes {
 		width = max(width, len(node))
 	}
+
 	pages := make([]bytes.Buffer, len(from.nodes)) // by node, printed in this order
 	for i, node := range from.nodes {
 		var page io.Writer = &pages[i]
@@ -260,6 +262,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 			var complaint bytes.Buffer
 			code, err := from.read(ctx, from.request(opts, node, units), out, &complaint)
 			out.flush()
+
 			if failures[i] = logsError(ctx, d, node, code, err); failures[i] != nil && complaint.Len() > 0 {
 				failures[i] = fmt.Errorf("%w: %s", failures[i], strings.TrimSpace(complaint.String()))
 			}
@@ -271,6 +274,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		})
 	}
 	g.Wait() // failures are kept by node, so that the logs of the others are shown
+
 	for i := range pages {
 		if _, err := d.Streams.Out.Write(opts.newest(pages[i].Bytes())); err != nil {
 			return err
@@ -279,6 +283,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 	if ctx.Err() != nil {
 		return logsError(ctx, d, "", 0, nil)
 	}
+
 	failed := slices.DeleteFunc(failures, func(err error) bool { return err == nil })
 	switch {
 	case opts.follow && len(failed) > 0:

@@ -52,10 +52,12 @@ func newBuilder(in Input) *builder {
 		in: in, before: map[string]string{}, after: map[string]string{}, kept: map[api.Role][]string{}, mains: map[string]bool{},
 		fates: map[string][]Machines{}, configs: map[string][]Config{}, secrets: map[string][]string{}, opens: map[string]bool{},
 	}
+
 	for _, e := range in.Events {
 		if e.Kind != engine.KindPlanned {
 			continue
 		}
+
 		if resources.TypeOf(e.Type).One == "object" {
 			remember(b.before, e.Old)
 			remember(b.after, e.New)
@@ -64,6 +66,7 @@ func newBuilder(in Input) *builder {
 			role, node := resources.Owner(e)
 			b.kept[role] = append(b.kept[role], node)
 		}
+
 		if role, node := resources.Owner(e); role == api.RoleMain && node != "" && e.Op != engine.OpCreate {
 			b.mains[node] = true
 		}
@@ -72,6 +75,7 @@ func newBuilder(in Input) *builder {
 				b.mains[node] = true
 			}
 		}
+
 		b.disks = b.disks || resources.TypeOf(e.Type).Part == driver.PartDisk && e.Op != engine.OpCreate
 		b.delegated = b.delegated || e.Name == facts.FleetObject && e.Op != engine.OpDelete
 	}
@@ -111,11 +115,13 @@ func (b *builder) change(e engine.Event) Change {
 	role, node := resources.Owner(e)
 	c := Change{Op: e.Op, Type: e.Type, Name: e.Name, URN: e.URN, Role: role, Node: node, Diff: []engine.PropertyChange{}}
 	c.Group = groupOf(e.Type, e.Name, role)
+
 	known := resources.TypeOf(e.Type)
 	for _, p := range e.Diff {
 		// The machines already show which nodes are added or removed.
 		slots := resources.TypeOf(e.Type).Part == driver.PartLocalNodes && p.Path == "nodes" && len(movedNodes(e)) == 0
 		c.follow = append(c.follow, slots || followsOnly(known, p.Path) || p.Path == "key" && known.One == "object" && holdsConfig(e))
+
 		config, isConfig := b.config(e, c, p)
 		switch {
 		case isConfig:
@@ -132,17 +138,20 @@ func (b *builder) change(e engine.Event) Change {
 		default:
 			p.Old, p.New = readable(p.Old), readable(p.New)
 		}
+
 		if hidesSecret(p) && e.Op != engine.OpCreate && e.Op != engine.OpDelete {
 			b.secrets[c.Group] = append(b.secrets[c.Group], p.Path+" of "+resources.Noun(e.Type, e.Name))
 		}
 		c.Diff = append(c.Diff, p)
 	}
+
 	switch e.Op {
 	case engine.OpCreate:
 		c.extent = extent(e.New)
 	case engine.OpDelete:
 		c.extent = extent(e.Old)
 	}
+
 	b.fates[c.Group] = append(b.fates[c.Group], b.machines(e, c)...)
 	b.opens[c.Group] = b.opens[c.Group] || known.Opens
 	return c
@@ -181,10 +190,12 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 			found = true
 		}
 	}
+
 	g.Machines = sum(b.fates[name])
 	g.Configs = once(b.configs[name])
 	g.Secrets = lists.Union(b.secrets[name])
 	g.Notice, g.Why = b.notice(api.Role(name), g.Machines)
+
 	changed := g.Resources[engine.OpCreate] + g.Resources[engine.OpUpdate] + g.Resources[engine.OpReplace] + g.Resources[engine.OpDelete]
 	var replaced []string
 	for _, m := range g.Machines {
@@ -193,6 +204,7 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 		}
 	}
 	pinned := b.in.Deployment.pinned(api.Role(name), replaced)
+
 	switch {
 	case name == driver.GroupNetwork && slices.ContainsFunc(changes, replacedNetwork):
 		g.Notice, g.Why = NoticeOutage, "everything in the network is deleted and created again"
@@ -212,6 +224,7 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 	case name == driver.GroupEndpoint && g.Resources[engine.OpReplace]+g.Resources[engine.OpDelete] > 0:
 		g.Notice, g.Why = NoticeOutage, "clients need the endpoint's new address"
 	}
+
 	if servers := b.in.Deployment.switching(api.Role(name), replaced); len(servers) > 0 && g.Notice != NoticeDataLoss {
 		why := "on " + firstFew(servers) + ", commits pause for some seconds while another member takes over"
 		g.Why = strings.TrimPrefix(g.Why+"; "+why, "; ")
@@ -219,6 +232,7 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 			g.Notice = NoticeFailover
 		}
 	}
+
 	if name == string(api.RoleData) && slices.ContainsFunc(changes, newDataAddress) {
 		g.Why = strings.TrimPrefix(g.Why+"; for devctl:egress, each data node gets a public address, which costs money and counts against your account's quota", "; ")
 	}

@@ -93,6 +93,7 @@ func once(configs []Config) []Config {
 			having[key] = append(having[key], c.Nodes...)
 		}
 	}
+
 	var out []Config
 	at := map[string]int{} // by nodes
 	for _, key := range order {
@@ -105,6 +106,7 @@ func once(configs []Config) []Config {
 		}
 		out[i].Parts = append(out[i].Parts, parts[key])
 	}
+
 	slices.SortStableFunc(out, func(a, b Config) int {
 		return cmp.Or(cmp.Compare(len(b.Nodes), len(a.Nodes)), resources.ByNumber(a.Nodes[0], b.Nodes[0]))
 	})

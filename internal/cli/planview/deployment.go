@@ -29,6 +29,7 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	if d == nil || d.Unknown != "" {
 		return g, false
 	}
+
 	successors := d.successors()
 	old := renamed(d.Before, successors)
 	before, after := byNode(old, d.After), byNode(d.After, old)
@@ -38,19 +39,23 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 			key := [4]string{change.Name, fmt.Sprint(change.Op, change.Kind, change.Attributes), change.Before, change.After}
 			at, found := listed[key]
 			if !found {
-				at, listed[key] = len(g.Configs), len(g.Configs)
+				at = len(g.Configs)
+				listed[key] = at
 				g.Configs = append(g.Configs, newConfig(nil, []diff.Change{change}, false))
 			}
 			g.Configs[at].Nodes = append(g.Configs[at].Nodes, node)
 		}
 	}
+
 	g.Configs = append(once(g.Configs), once(d.serviceConfigs())...)
 	if changes := diff.Compare(asSettings(d.SettingsBefore), asSettings(d.SettingsAfter)); len(changes) > 0 {
 		g.Configs = append(g.Configs, newConfig([]string{"the controllers"}, changes, false))
 	}
+
 	if len(d.Before) > 0 { // a new stack only starts units
 		g.Steps = d.steps(successors)
 	}
+
 	g.Notice, g.Why = deploymentNotice(g.Configs, replicas)
 	if notice, why := d.interruption(); notice.worse(g.Notice) {
 		g.Notice, g.Why = notice, why
@@ -58,6 +63,7 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	if why := cmp.Or(lockout(d.EntranceBefore, d.EntranceAfter), closedPort(d.ServicesBefore, d.ServicesAfter), closedHost(d.ServicesBefore, d.ServicesAfter)); why != "" {
 		g.Notice, g.Why = NoticeOutage, why
 	}
+
 	d.addResharding(&g)
 	return g, len(g.Configs)+len(g.Steps) > 0
 }

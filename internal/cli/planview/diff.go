@@ -30,6 +30,7 @@ func unified(before, after string) []string {
 			keep[j] = true
 		}
 	}
+
 	var shown []string
 	oldLine, newLine, section := 1, 1, ""
 	for i := 0; i < len(all); {
@@ -38,14 +39,17 @@ func unified(before, after string) []string {
 			oldLine, newLine, i = oldLine+1, newLine+1, i+1
 			continue
 		}
+
 		end := i
 		for end < len(all) && keep[end] {
 			end++
 		}
 		hunk := all[i:end]
 		olds, news := count(hunk, '+'), count(hunk, '-')
+
 		shown = append(shown, strings.TrimRight(fmt.Sprintf("@@ -%s +%s @@ %s", span(oldLine, olds), span(newLine, news), section), " "))
 		shown = append(shown, hunk...)
+
 		for _, line := range hunk {
 			section = heading(line, section)
 		}
@@ -104,6 +108,7 @@ func middle(a, b []string) []string {
 		}
 		return lines
 	}
+
 	// common[i][j] is the length of the longest common subsequence of a[i:] and b[j:].
 	common := make([][]int, len(a)+1)
 	for i := range common {
@@ -118,6 +123,7 @@ func middle(a, b []string) []string {
 			}
 		}
 	}
+
 	i, j := 0, 0
 	for i < len(a) || j < len(b) {
 		switch {

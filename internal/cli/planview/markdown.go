@@ -30,6 +30,7 @@ func (p Plan) Markdown(command string) string {
 	for _, g := range p.Groups {
 		all = append(all, p.sections(g)...)
 	}
+
 	room := maxMarkdown - len(head) - 400 // for the last sentence
 	var b strings.Builder
 	b.WriteString(head)
@@ -42,6 +43,7 @@ func (p Plan) Markdown(command string) string {
 			room -= size
 			continue
 		}
+
 		left := len(s.lines)
 		if cutSections == 0 { // of the first section that does not fit, include as much as possible
 			if shorter := s.cut(room); len(shorter.lines) > 0 {
@@ -52,6 +54,7 @@ func (p Plan) Markdown(command string) string {
 		cutLines += left
 		cutSections++
 	}
+
 	if cutSections > 0 {
 		fmt.Fprintf(&b, "\n> [!WARNING]\n> This comment is cut: %s of %s do not fit. `%s` shows all of it.\n",
 			ops.Count(cutLines, "line", "lines"), ops.Count(cutSections, "section", "sections"), command)
@@ -64,6 +67,7 @@ func (p Plan) markdownHead() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "### devctl preview of stack `%s` (%s)\n\n", p.Stack, p.Provider)
 	b.WriteString(p.cautionMarkdown())
+
 	verdict := p.Line()
 	if len(p.Groups) > 0 {
 		verdict = fmt.Sprintf("**%s** Users notice: **%s**.", strings.TrimPrefix(verdict, "Stack "+p.Stack+": "), p.Notice.text())
@@ -72,6 +76,7 @@ func (p Plan) markdownHead() string {
 		verdict += " **" + literal(caveat) + "**"
 	}
 	fmt.Fprintln(&b, verdict)
+
 	if summary := p.summaryMarkdown(); summary != "" || len(p.Groups) > 0 {
 		b.WriteString("\n" + summary)
 	}
@@ -84,6 +89,7 @@ func (p Plan) markdownHead() string {
 			fmt.Fprintf(&b, "| **%s** | %s | %s | %s |\n", g.Name, cell(changed), cell(machines), cell(notice))
 		}
 	}
+
 	b.WriteString(p.priceMarkdown())
 	b.WriteString(p.packagesText())
 	if p.Against != "" {
@@ -116,6 +122,7 @@ func (p Plan) sections(g Group) []section {
 	for _, c := range configs {
 		all = append(all, c.section(g.Name == groupDeployment))
 	}
+
 	if len(g.Steps) > 0 {
 		steps := section{title: stepsTitle}
 		for i, step := range g.Steps {
@@ -123,6 +130,7 @@ func (p Plan) sections(g Group) []section {
 		}
 		all = append(all, steps)
 	}
+
 	listed := section{title: g.Name + ": resources"}
 	rows := p.rows(g)
 	if len(rows) == 1 && len(rows[0].lines) == 0 {
@@ -139,6 +147,7 @@ func (p Plan) sections(g Group) []section {
 			listed.lines = append(listed.lines, line[:1]+"   "+line[1:])
 		}
 	}
+
 	all = titled(g, all)
 	if len(listed.lines) > 0 {
 		all = append(all, listed)

@@ -49,6 +49,7 @@ func (p Plan) rows(g Group) []row {
 		}
 		members[key] = append(members[key], c)
 	}
+
 	for _, key := range keys {
 		all := members[key]
 		rows = append(rows, row{all[0].Op, string(all[0].Op) + " " + named(all), all[0].lines()})
@@ -83,6 +84,7 @@ func summed(op engine.Op, all []Change, machines bool) []row {
 			parts = append(parts, ops.Count(len(same), resources.TypeOf(first.Type).One, resources.TypeOf(first.Type).Many))
 		}
 	}
+
 	if len(parts) > 0 {
 		lead := string(op) + " "
 		if op == engine.OpUpdate || op == engine.OpReplace {
@@ -158,6 +160,7 @@ func propertyLines(p engine.PropertyChange) []string {
 	if p.Replaces {
 		because = " (replaces)"
 	}
+
 	switch {
 	case p.Old == secret && p.New == "":
 		return []string{" " + p.Path + ": a secret is no longer set" + because}
@@ -179,6 +182,7 @@ func propertyLines(p engine.PropertyChange) []string {
 	case p.Kind == engine.ChangeDelete:
 		return []string{"-" + p.Path + ": " + shown(p.Old) + because}
 	}
+
 	if len(p.Path)+len(p.Old)+len(p.New)+len(because) > columns-16 {
 		return []string{"-" + p.Path + ": " + shown(p.Old), "+" + p.Path + ": " + shown(p.New) + because}
 	}

@@ -117,6 +117,7 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 		set := func(name string, value any) {
 			part.Attributes = append(part.Attributes, diff.Attribute{Name: name, Value: fmt.Sprint(value)})
 		}
+
 		for _, other := range s.DependsOn {
 			set("depends_on."+other.Service, servicediff.Condition(other))
 		}
@@ -143,6 +144,7 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 				set("x-devctl.check.url", fmt.Sprintf("http://127.0.0.1:%d%s", c.Port, c.Path))
 			}
 		}
+
 		isNew := !slices.ContainsFunc(d.ServicesBefore, func(old api.Service) bool { return old.Name == s.Name })
 		if isNew { // YAML would have whole files, and times in nanoseconds
 			for _, f := range s.Files {
@@ -154,6 +156,7 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 			}
 			s.Files, s.Health, s.Front.ErrorPage = nil, nil, ""
 		}
+
 		if isNew || s.Trigger != nil {
 			s.DependsOn, s.Check = nil, nil
 			part.Text = asYAML(s)

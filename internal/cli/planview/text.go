@@ -24,36 +24,10 @@ func (p Plan) Folded() Plan {
 func (p Plan) Lines(s output.Style) []string {
 	lines := p.summaryLines(s)
 	for _, g := range p.Groups {
-		lines = append(lines, s.Bold(g.Name))
-		for _, m := range g.Machines {
-			lines = append(lines, wrap("  "+machineMark(m.Action, s)+" ", m.title())...)
-		}
-		if g.disturbs() {
-			lines = append(lines, wrap("    ", noticed(g, s))...)
-		}
-		if p.folded && g.Name == groupDeployment {
-			lines = append(lines, s.Faint("    --verbose shows the units, their files and the planned order"), "")
-			continue
-		}
-		starting, configs := g.starting()
-		if starting != "" {
-			lines = append(lines, wrap("  "+s.Good("+")+" ", "start "+starting)...)
-		}
-		for _, c := range configs {
-			lines = append(lines, c.text(s, g.Name == groupDeployment)...)
-		}
-		if len(g.Steps) > 0 {
-			lines = append(lines, "  "+stepsTitle)
-		}
-		for i, step := range g.Steps {
-			lines = append(lines, wrap(fmt.Sprintf("    %2d. ", i+1), step)...)
-		}
-		for _, r := range p.rows(g) {
-			lines = append(lines, wrap("  "+mark(r.op, s)+" ", r.title)...)
-			lines = append(lines, diffText("      ", r.lines, s)...)
-		}
+		lines = append(lines, p.groupLines(g, s)...)
 		lines = append(lines, "")
 	}
+
 	if len(p.Packages) > 0 {
 		lines = append(lines, s.Bold("Debian packages"))
 		for _, line := range p.packageLines() {
@@ -69,6 +43,7 @@ func (p Plan) Lines(s output.Style) []string {
 		}
 		lines = append(lines, "")
 	}
+
 	if len(p.Losses) > 0 {
 		lines = append(append(lines, wrap(s.Bad("! "), p.LossText()+".")...), "")
 	}
@@ -82,6 +57,40 @@ func (p Plan) Lines(s output.Style) []string {
 		lines = append(lines, wrap("", caveat)...)
 	}
 	return append(lines, p.Line())
+}
+
+func (p Plan) groupLines(g Group, s output.Style) []string {
+	lines := []string{s.Bold(g.Name)}
+	for _, m := range g.Machines {
+		lines = append(lines, wrap("  "+machineMark(m.Action, s)+" ", m.title())...)
+	}
+	if g.disturbs() {
+		lines = append(lines, wrap("    ", noticed(g, s))...)
+	}
+	if p.folded && g.Name == groupDeployment {
+		return append(lines, s.Faint("    --verbose shows the units, their files and the planned order"))
+	}
+
+	starting, configs := g.starting()
+	if starting != "" {
+		lines = append(lines, wrap("  "+s.Good("+")+" ", "start "+starting)...)
+	}
+	for _, c := range configs {
+		lines = append(lines, c.text(s, g.Name == groupDeployment)...)
+	}
+
+	if len(g.Steps) > 0 {
+		lines = append(lines, "  "+stepsTitle)
+	}
+	for i, step := range g.Steps {
+		lines = append(lines, wrap(fmt.Sprintf("    %2d. ", i+1), step)...)
+	}
+
+	for _, r := range p.rows(g) {
+		lines = append(lines, wrap("  "+mark(r.op, s)+" ", r.title)...)
+		lines = append(lines, diffText("      ", r.lines, s)...)
+	}
+	return lines
 }
 
 // noticed returns the group's sentence in a colour that shows how severe it is.

@@ -318,6 +318,7 @@ func (d *Display) live(width, height int) []string {
 	if d.title == "" {
 		return nil
 	}
+
 	now := d.opts.Now()
 	var lines []string
 	if len(d.rows) > 0 {
@@ -337,12 +338,14 @@ func (d *Display) live(width, height int) []string {
 		hidden := len(lines) - room + 1
 		lines = append(lines[:room-1], fmt.Sprintf("  … and %d more", hidden))
 	}
+
 	spinner := []rune("⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏")
 	footer := string(spinner[d.frame%len(spinner)]) + " " + d.title
 	if d.wait != "" {
 		footer += ": waiting for " + d.wait
 	}
 	lines = append(lines, footer+" "+d.opts.Style.Faint(Elapsed(now.Sub(d.started))))
+
 	for i, line := range lines {
 		lines[i] = output.Cut(line, width-1) // some terminals wrap a full line
 	}

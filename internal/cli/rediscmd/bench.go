@@ -122,18 +122,21 @@ func runRedisBench(ctx context.Context, d *session.Session, b bench.Bench, o ben
 	if err := o.prepareFiles(); err != nil {
 		return err
 	}
+
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	b.FreeDisk = freeDisk(c)
+
 	b.Name = "the Redis Cluster of stack " + d.Global.Stack
 	state, grow := d.Command("status"), "raise devctl:redis.maxmemory"
 	if o.to != "" {
 		b.Name = "Redis server " + o.to
 		state, grow = d.Command("redis show "+o.to), "run "+d.Command("redis update "+o.to+" --memory SIZE")
 	}
+
 	report, err := measureWithProgress(ctx, d, b)
 	switch {
 	case errors.Is(err, bench.ErrNoRoom):
@@ -143,6 +146,7 @@ func runRedisBench(ctx context.Context, d *session.Session, b bench.Bench, o ben
 	case ctx.Err() == nil:
 		err = ops.WithNext(err, state+" shows its state")
 	}
+
 	if len(report.Results) == 0 {
 		return err
 	}

@@ -67,6 +67,7 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 	if err != nil {
 		return err
 	}
+
 	views := map[string]stackView{}
 	for _, name := range names {
 		v := stackView{Name: name, State: "not created", Spec: "ok"}
@@ -81,6 +82,7 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 		}
 		views[name] = v
 	}
+
 	for _, info := range existing {
 		v, hasSpec := views[info.Name]
 		if (!hasSpec || v.State == engine.StateUnknown) && info.State() == engine.NotCreated {
@@ -101,12 +103,14 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 		}
 		views[info.Name] = v
 	}
+
 	all := []stackView{}
 	for _, name := range session.SortedKeys(views) {
 		v := views[name]
 		v.Selected = name == d.Global.Selected
 		all = append(all, v)
 	}
+
 	g := output.NewGrid("STACK", "PROVIDER", "STATE", "NODES", "LAST UPDATE", "SPEC")
 	for _, v := range all {
 		updated := ""

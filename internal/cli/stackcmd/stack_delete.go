@@ -40,6 +40,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if err := project.CheckOwn(stack); err != nil {
 		return err
 	}
+
 	hasSpec := slices.Contains(names, stack)
 	state, err := d.State(ctx, stack, false)
 	if err != nil {
@@ -48,11 +49,13 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if !hasSpec && !state.Exists() {
 		return &stacks.NotFoundError{Stack: stack, Project: project, Existing: names}
 	}
+
 	release, err := d.States.Hold(stack, "stack delete")
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	leftovers := d.Host.Leftovers
 	if spec, err := project.Load(stack); err == nil && d.Driver(spec.Provider).Host == nil {
 		leftovers = nil
@@ -61,6 +64,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 		d.Global.Stack = stack // for the commands in the error
 		return err
 	}
+
 	removesSpec := hasSpec && !keepSpec && project.Root != ""
 	what := "the state and secrets of stack " + stack
 	if removesSpec {
@@ -69,6 +73,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if err := d.Prompt().ConfirmName(ctx, fmt.Sprintf("This removes %s.\nType the stack's name to continue: ", what), stack); err != nil {
 		return err
 	}
+
 	if state.Exists() {
 		if err := state.Remove(ctx); err != nil {
 			return err
@@ -77,6 +82,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if err := state.Forget(); err != nil {
 		return err
 	}
+
 	if removesSpec {
 		file, err := project.Delete(stack)
 		if err != nil {
@@ -84,12 +90,14 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 		}
 		d.Say("Removed %s.", file)
 	}
+
 	if d.Global.Selected == stack && stack != session.DefaultStack {
 		if err := d.Remember(project, session.DefaultStack); err != nil {
 			return err
 		}
 		d.Say("Commands in this project use stack %s again.", session.DefaultStack)
 	}
+
 	d.Say("Removed stack %s.", stack)
 	return nil
 }

@@ -90,12 +90,14 @@ type relief struct {
 
 // relieve takes instances from the due workers, until their use is at most limit and their memory is enough.
 func relieve(have []Worker, limit float64, due func(Worker) bool) relief {
-	r, workers := relief{moves: map[string]string{}}, slices.Clone(have)
+	r := relief{moves: map[string]string{}}
+	workers := slices.Clone(have)
 	lacked := map[int]bool{} // workers that get an instance without room elsewhere
 	for from, before := range have {
 		if !due(before) || before.use() <= limit && !before.overbooked() {
 			continue
 		}
+
 		empty := Worker{Processors: before.Processors, Memory: before.Memory, CPU: before.Global, Reserved: before.GlobalMemory}
 		for _, i := range before.largestFirst() {
 			w := workers[from]
@@ -103,6 +105,7 @@ func relieve(have []Worker, limit float64, due func(Worker) bool) relief {
 			if !lacks && (w.use() <= limit || i.CPU < worthMoving*w.Processors) {
 				continue
 			}
+
 			accepts := func(at int) bool { // an instance that exceeds the limit alone may still be better off alone
 				to := &workers[at]
 				return at != from && (to.useWith(i) <= limit || len(to.Instances) == 0 && (lacks || to.useWith(i) <= w.use()-worthWorker))
@@ -119,7 +122,9 @@ func relieve(have []Worker, limit float64, due func(Worker) bool) relief {
 				workers[from] = w
 				continue
 			}
-			workers[to], lacked[to] = workers[to].with(i), lacked[to] || lacks
+
+			workers[to] = workers[to].with(i)
+			lacked[to] = lacked[to] || lacks
 			if r.cause.Name == "" {
 				r.cause = before
 			}
@@ -128,14 +133,17 @@ func relieve(have []Worker, limit float64, due func(Worker) bool) relief {
 			}
 		}
 	}
+
 	for at := len(have); at < len(workers); at++ {
 		if lacked[at] || workers[at].use() >= worthWorker {
 			r.added++
 		}
 	}
+
 	// Global services spread without a move.
 	if r.added == 0 && !slices.ContainsFunc(have, func(w Worker) bool { return !due(w) || w.use() <= limit || !w.mostlyGlobal() }) {
-		r.added, r.cause = 1, have[0]
+		r.added = 1
+		r.cause = have[0]
 	}
 	return r
 }

@@ -84,6 +84,7 @@ func WholeState() state.State {
 	for _, op := range planner.Assignments(d, nil) {
 		s.Assignments = append(s.Assignments, op.Assignment)
 	}
+
 	for _, n := range d.Nodes {
 		r := api.NodeRecord{Identity: n, ID: "machine-of-" + n.Name, LastHeartbeat: Noon, HoldsEndpoint: n.Name == "worker-1"}
 		r.Version = version.Version
@@ -93,9 +94,11 @@ func WholeState() state.State {
 		s.Nodes = append(s.Nodes, r)
 		s.Units[n.Name] = map[string]api.UnitStatus{"devctl-agent.service": {Name: "devctl-agent.service", Active: "active"}}
 	}
+
 	for _, a := range s.Assignments {
 		s.Units[a.Node][a.Unit] = api.UnitStatus{Name: a.Unit, Active: "active", Sub: "running", Hash: a.Hash}
 	}
+
 	seen := rediscluster.Observation{
 		RedisStatus: api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 3},
 		Machines:    map[string]string{},
@@ -104,6 +107,7 @@ func WholeState() state.State {
 		seen.Machines[n.Name] = n.ID
 	}
 	s.Values = kind.Values{rediscluster.Key.String(): seen}
+
 	_, s.Told = events.Narrate(s, status.Of(s, Stack, Noon), nil, Noon)
 	s.Told.Deployed = s.Deployed
 	return s

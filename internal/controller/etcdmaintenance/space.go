@@ -62,6 +62,7 @@ func makeRoom(ctx context.Context, db *store.Store) (leads bool, err error) {
 		if !slices.ContainsFunc(members, func(m store.Member) bool { return m.Leader && m.Name == db.Self.Name }) {
 			return false, nil
 		}
+
 		full := slices.ContainsFunc(members, func(m store.Member) bool { return m.Full })
 		if !compacted && (full || slices.ContainsFunc(members, func(m store.Member) bool { return m.Used > m.Quota/historyShare })) {
 			if err := compact(ctx, db); err != nil {
@@ -70,6 +71,7 @@ func makeRoom(ctx context.Context, db *store.Store) (leads bool, err error) {
 			compacted = true
 			continue
 		}
+
 		m, found := fragmented(members, len(db.Mains))
 		switch {
 		case found && m.Leader && len(members) > 1:
@@ -170,6 +172,7 @@ func disarm(ctx context.Context, db *store.Store) error {
 func revokeUnused(ctx context.Context, db *store.Store, before map[clientv3.LeaseID]bool) (map[clientv3.LeaseID]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
 	defer cancel()
+
 	leases, err := db.Etcd.Leases(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list etcd's leases: %w", err)
@@ -177,6 +180,7 @@ func revokeUnused(ctx context.Context, db *store.Store, before map[clientv3.Leas
 	if len(leases.Leases) <= leasesKept {
 		return nil, nil
 	}
+
 	keys, err := db.Etcd.Get(ctx, "", clientv3.WithPrefix()) // with keys only, etcd would leave out the leases
 	if err != nil {
 		return nil, fmt.Errorf("list the keys of etcd's leases: %w", err)
@@ -188,6 +192,7 @@ func revokeUnused(ctx context.Context, db *store.Store, before map[clientv3.Leas
 	for _, kv := range keys.Kvs {
 		delete(unused, clientv3.LeaseID(kv.Lease))
 	}
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(64)
 	revoked := 0
@@ -208,6 +213,7 @@ func revokeUnused(ctx context.Context, db *store.Store, before map[clientv3.Leas
 	if err := g.Wait(); err != nil {
 		return unused, fmt.Errorf("revoke unused leases: %w", err)
 	}
+
 	if revoked > 0 {
 		db.Log.Warn("revoked leases without keys", "leases", revoked)
 	}

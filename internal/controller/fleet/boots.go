@@ -87,6 +87,7 @@ func (b *boots) next(running, live []string, since map[string]time.Time, now tim
 	}
 	slices.Sort(joined)
 	b.Joined = joined
+
 	hung := ""
 	maps.DeleteFunc(since, func(id string, _ time.Time) bool { return !slices.Contains(missing, id) })
 	for _, id := range missing {
@@ -97,6 +98,7 @@ func (b *boots) next(running, live []string, since map[string]time.Time, now tim
 			hung = id
 		}
 	}
+
 	pause := bootLimit << min(b.Reported, maxBootDoublings)
 	switch {
 	case b.Reported > 0 && now.Sub(b.Last) < pause:
@@ -107,6 +109,8 @@ func (b *boots) next(running, live []string, since map[string]time.Time, now tim
 	case now.Sub(since[hung]) < bootLimit:
 		return ""
 	}
-	b.Reported, b.Last = b.Reported+1, now
+
+	b.Reported++
+	b.Last = now
 	return hung
 }

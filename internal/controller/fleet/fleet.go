@@ -188,12 +188,14 @@ func (r *repair) node(ctx context.Context, f Fleet, s state.State, n api.Identit
 	if _, live := s.Node(n.Name); live || len(found) > 0 {
 		return nil
 	}
+
 	id := s.Told.Nodes[n.Name].ID
 	if id != "" { // a user may only have changed its name or its tags
 		if gone, err := f.Gone(ctx, id); !gone {
 			return err
 		}
 	}
+
 	taken, _, _, err := discovery.GetRaw(ctx, r.Etcd, discovery.SecretKey(takeover.Secret))
 	if err != nil {
 		return err
@@ -205,6 +207,7 @@ func (r *repair) node(ctx context.Context, f Fleet, s state.State, n api.Identit
 	if !r.due(n.Name, grace) {
 		return nil
 	}
+
 	if err := r.announce(ctx, "the machine of "+n.Name+" no longer exists, creating another one"); err != nil {
 		return err
 	}

@@ -48,16 +48,21 @@ func (m Merge) Lines(ctx context.Context, nodes []string) <-chan api.JournalLine
 func (m Merge) run(ctx context.Context, wanted []string, send func(api.JournalLine)) {
 	var readers sync.WaitGroup
 	defer readers.Wait()
-	stops, lost := map[string]context.CancelFunc{}, map[string]time.Time{}
+
+	stops := map[string]context.CancelFunc{}
+	lost := map[string]time.Time{}
 	for {
 		for _, node := range wanted {
 			if stops[node] == nil {
 				reading, stop := context.WithCancel(ctx)
+				stops[node] = stop
 				req := m.Request
-				req.Node, req.Since, stops[node] = node, lost[node], stop
+				req.Node = node
+				req.Since = lost[node]
 				readers.Go(func() { m.follow(reading, req, send) })
 			}
 		}
+
 		if !m.Request.Follow || backoff.Sleep(ctx, m.Pause) != nil {
 			return
 		}
@@ -66,6 +71,7 @@ func (m Merge) run(ctx context.Context, wanted []string, send func(api.JournalLi
 			continue
 		}
 		wanted = now
+
 		for node, stop := range stops {
 			if !slices.Contains(live, node) { // a lost machine does not close its connection
 				stop()

@@ -79,6 +79,7 @@ func (f Files) KeepBackups(ctx context.Context) error {
 	next := checks{since: time.Now().Add(-catchUpEvery), allDue: time.Now().Add(repairAgain)} // not during a boot
 	var asked []string
 	var due time.Time
+
 	for {
 		s, err := f.Look(ctx)
 		live, _ := s.Around()
@@ -92,8 +93,10 @@ func (f Files) KeepBackups(ctx context.Context) error {
 				pause = retry.Next()
 				f.Log.Warn("cannot copy all backups to this node, retrying", "error", err)
 			}
-			asked, due = peers, time.Now().Add(pause)
+			asked = peers
+			due = time.Now().Add(pause)
 		}
+
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -117,6 +117,7 @@ func (h Agents) getForward(w http.ResponseWriter, r *http.Request) error {
 	if req.Name == "" {
 		return h.forwardToDatabase(w, r, req.Port)
 	}
+
 	s, err := h.Read(r.Context())
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
@@ -125,8 +126,10 @@ func (h Agents) getForward(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	node, _ := s.Node(instance.Node)
-	query, connected := api.ForwardRequest{Name: instance.Unit, Port: req.Port}.Query(), false
+	query := api.ForwardRequest{Name: instance.Unit, Port: req.Port}.Query()
+	connected := false
 	failed := h.proxy(w, r, node.Address, query, func(resp *http.Response) error {
 		switch resp.StatusCode {
 		case http.StatusSwitchingProtocols:

@@ -27,6 +27,7 @@ func (h Agents) getLogs(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	s, err := h.Read(r.Context())
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
@@ -36,10 +37,12 @@ func (h Agents) getLogs(w http.ResponseWriter, r *http.Request) error {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("%q sends no heartbeats, so nobody can read its journal", req.Node),
 			Hint: "`devctl status` shows the nodes."}
 	}
+
 	// A stream lasts as long as the client wants.
 	if err := http.NewResponseController(w).SetWriteDeadline(time.Time{}); err != nil {
 		return fmt.Errorf("prepare to send a journal: %w", err)
 	}
+
 	failed := h.proxy(w, r, node.Address, r.URL.Query().Encode(), func(resp *http.Response) error {
 		if resp.StatusCode == http.StatusOK {
 			return nil

@@ -47,6 +47,7 @@ func (b Backend) Serve(ctx context.Context, l net.Listener, handler http.Handler
 	if config != nil {
 		l = listeners.BoundHandshakes(srv, l, config, b.Self.Address)
 	}
+
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -94,6 +95,7 @@ func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 	holder, org := HolderOf(r)
 	routes := slices.DeleteFunc(slices.Clone(m.Routes), func(rt kind.Route) bool { return !rt.Has(r.URL.Path) })
+
 	admitted := org == OrgAdmin || org == OrgUser || org == OrgBootstrap || org == api.OrgMonitoring
 	if len(routes) > 0 && routes[0].ForNodes {
 		admitted = isNode(org)
@@ -101,6 +103,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 	if !admitted {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use this API", holder)}
 	}
+
 	if len(routes) == 0 || !routes[0].Foreign {
 		if err := api.CheckVersion("the controller", version.Version, "devctl", api.VersionOf(r.Header)); err != nil {
 			return err
@@ -109,9 +112,11 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 	if len(routes) == 0 {
 		return &api.Error{Status: http.StatusNotFound, Message: "there is no " + r.URL.Path}
 	}
+
 	methods := lists.Map(routes, func(rt kind.Route) string { return rt.Method })
 	at := slices.Index(methods, r.Method)
 	rt := routes[max(at, 0)]
+
 	role := api.Admin
 	if org == OrgUser {
 		var err error
@@ -122,12 +127,14 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 		r, end = m.whileAllowed(r)
 		defer end()
 	}
+
 	if (org == OrgBootstrap || isNode(org)) != (rt.Role == "") || org == api.OrgMonitoring && !rt.Scraped {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use %s", holder, rt.Path)}
 	}
 	if rt.Role != "" && !role.Includes(rt.Role) {
 		return kind.RefuseRole(role, "%s has the role %s, but this needs the role %s", strings.TrimPrefix(holder, api.UserPrefix), role, rt.Role)
 	}
+
 	if at < 0 {
 		w.Header().Set("Allow", strings.Join(methods, ", "))
 		return &api.Error{Status: http.StatusMethodNotAllowed, Message: fmt.Sprintf("%s takes %s, not %s", rt.Path, strings.Join(methods, " or "), r.Method)}
@@ -138,6 +145,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, MaxBody)
 	}
+
 	if org == OrgAdmin || org == OrgUser {
 		r = r.WithContext(context.WithValue(r.Context(), roleKey{}, role))
 	}

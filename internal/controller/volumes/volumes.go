@@ -142,9 +142,11 @@ func checkMove(s state.State, req api.MoveRequest) error {
 	if req.From == req.To { // no service moves, so what else is lost does not matter
 		return nil
 	}
+
 	if name, lost := lists.Find(req.Names, func(name string) bool { return isLost(s, name) }); lost {
 		return fmt.Errorf("volume %s is lost, so it cannot move; `devctl status` says how to restore it", name)
 	}
+
 	after.Volumes = maps.Clone(s.Volumes)
 	for _, name := range req.Names {
 		after.Volumes[name] = api.Location(req.To, after.Disks[req.To].ID)
@@ -154,6 +156,7 @@ func checkMove(s state.State, req api.MoveRequest) error {
 			}
 		}
 	}
+
 	if obstacles := planner.Obstacles(after, s.Assignments); len(obstacles) > 0 {
 		return errors.New(strings.Join(obstacles, "\n  "))
 	}

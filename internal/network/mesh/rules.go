@@ -83,12 +83,14 @@ func (m Map) rules(node netip.Addr, containers []container, down map[netip.Addr]
 	add := func(what, format string, args ...any) {
 		fmt.Fprintf(&b, "add "+what+" ip devctl_network "+format+"\n", args...)
 	}
+
 	if own := m.Nodes[node]; own.IsValid() {
 		add("rule", fill("source ip saddr $bridged ip daddr $instances snat to %s"), own)
 	}
 	for _, ports := range m.Local {
 		add("rule", fill("direct iifname $bridge ip daddr %s tcp dport %d-%d dnat to $gateway"), ports.Address, ports.First, ports.Last)
 	}
+
 	if len(m.Egress) > 0 { // what this table accepts must still pass that of units.Firewall
 		for _, d := range m.Egress {
 			for _, to := range d.To {
@@ -97,6 +99,7 @@ func (m Map) rules(node netip.Addr, containers []container, down map[netip.Addr]
 		}
 		add("rule", fill("forward iifname $bridge ip daddr != { %s, $instances, $bridged } goto refuse"), m.Stack)
 	}
+
 	for n, s := range m.Services {
 		if len(s.Instances) == 0 {
 			continue
@@ -114,6 +117,7 @@ func (m Map) rules(node netip.Addr, containers []container, down map[netip.Addr]
 			add("element", "proxied { %s . udp . %d }", s.Address, port)
 		}
 	}
+
 	if !m.divided() {
 		return b.String()
 	}
@@ -124,6 +128,7 @@ func (m Map) rules(node netip.Addr, containers []container, down map[netip.Addr]
 			}
 		}
 	}
+
 	groups := map[string]int{} // of containers with the same networks
 	for _, c := range containers {
 		if c.Service == nil {
@@ -141,6 +146,7 @@ func (m Map) rules(node netip.Addr, containers []container, down map[netip.Addr]
 			}
 		}
 	}
+
 	add("rule", "containers ip saddr vmap @members")
 	add("rule", "containers goto closed")
 	return b.String() + closeBridge

@@ -161,19 +161,24 @@ func (l *reader) decide(s *source) {
 	var err error
 	s.info, err = os.Stat(s.Source)
 	writer := slices.IndexFunc(s.mounts, func(m mount) bool { return !m.ReadOnly })
-	m, regular := s.mounts[max(0, writer)], err == nil && s.info.Mode().IsRegular()
+	m := s.mounts[max(0, writer)]
+	regular := err == nil && s.info.Mode().IsRegular()
+
 	var running []api.Volume
 	for _, service := range l.vault.Running {
 		running = append(running, service.Volumes...)
 	}
+
 	wasFile := slices.ContainsFunc(running, func(v api.Volume) bool { return v.Name == s.volume()+api.FileVolumeMark })
 	if wasFile && err == nil && s.info.IsDir() && !hasFiles(s.Copy) { // Docker creates one in place of a missing file
 		err = fmt.Errorf("%s is an empty folder", s.Source)
 	}
 	s.isFile = err == nil && !s.info.IsDir() || err != nil && wasFile
+
 	running = slices.DeleteFunc(running, func(v api.Volume) bool { return v.Name != s.volume() })
 	wasCopy := slices.ContainsFunc(running, func(v api.Volume) bool { return v.Part > 0 })
 	wasRead := slices.ContainsFunc(running, func(v api.Volume) bool { return v.ReadOnly })
+
 	switch {
 	case engineSocket.MatchString(s.written):
 		l.report(m.key(), "has %s, but nodes run no Docker, and such a socket would let the service control its node: remove it, or run this service outside the stack", s.written)
@@ -193,7 +198,8 @@ func (l *reader) decide(s *source) {
 		l.lacks = l.lacks || errors.Is(err, fs.ErrPermission)
 		l.report(m.key(), "has a file that cannot be read: %s", err)
 	case writer < 0:
-		s.copied, s.kept = l.checkCopy(m.key(), s.Copy), wasRead // its readers still see what a removed service wrote
+		s.copied = l.checkCopy(m.key(), s.Copy)
+		s.kept = wasRead // its readers still see what a removed service wrote
 		if !regular {
 			l.note(m.key(), "%s is a copy, which each deployment updates", s.written)
 		}

@@ -19,11 +19,13 @@ func (l *reader) hostCertificates(out *Service, e extension) {
 	if e.HostCertificate == nil || e.HostCertificate == "" || l.vault.Environment != "" {
 		return
 	}
+
 	path := "services." + out.Name + "." + ingress.CertificateKey
 	if e.Host == nil {
 		l.report(path, "only works with host")
 		return
 	}
+
 	hosts := api.Hosts([]api.Service{out.Service})
 	secrets := map[string]string{}
 	if name, forAll := e.HostCertificate.(string); forAll {
@@ -34,6 +36,7 @@ func (l *reader) hostCertificates(out *Service, e extension) {
 		l.report(path, "must be the name of a secret, or like {example.com: SECRET}")
 		return
 	}
+
 	for _, host := range slices.Sorted(maps.Keys(secrets)) {
 		if !slices.Contains(hosts, host) {
 			l.report(path, "has %.80q, must be one of the service's hosts: %s", host, strings.Join(hosts, ", "))

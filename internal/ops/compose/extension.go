@@ -95,6 +95,7 @@ const (
 func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	service := "services." + s.Name
 	path := service + "." + extensionKey
+
 	var e extension
 	if err := decode(s.Extensions[extensionKey], &e); err != nil {
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && examples[wrong.Field] != "" {
@@ -104,6 +105,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 		}
 		return
 	}
+
 	if e.Watch != nil && len(e.Watch) == 0 {
 		l.report(path+".watch", "is empty: name a service, or turn this one off with profiles")
 	}
@@ -113,6 +115,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	l.hostCertificates(out, e)
 	out.Auth = l.auth(path+".auth", e.Auth)
 	out.Metrics = l.metrics(s.Name, e.Metrics)
+
 	if e.Check != nil {
 		out.Check = l.check(path+".check", *out, *e.Check)
 		if l.ends(s.Name) || out.Health != nil {
@@ -123,7 +126,9 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 		out.Autoscale = l.autoscale(path+".autoscale", *out, *e.Autoscale)
 		out.Instances = out.Autoscale.Min
 	}
-	out.Singleton, out.Claims.Shares = e.Singleton.value, e.Shares
+
+	out.Singleton = e.Singleton.value
+	out.Claims.Shares = e.Shares
 	if e.Certificate != "" {
 		out.Certificate = l.certificate(path+".certificate", *out, e.Certificate)
 	}
@@ -136,14 +141,18 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	if e.Login != "" {
 		out.Login = l.login(path+".login", s, e.Login)
 	}
-	if out.Egress = l.defaultEgress(s); e.Egress != nil {
+
+	out.Egress = l.defaultEgress(s)
+	if e.Egress != nil {
 		out.Egress = l.ranges(path+".egress", e.Egress)
 	}
 	if out.Egress != nil && slices.ContainsFunc(s.CapAdd, forges) {
 		l.report(service+".cap_add", "has %s, which lets a program evade x-devctl.egress: remove one of the two", strings.Join(s.CapAdd, ", "))
 	}
+
 	if l.ends(s.Name) {
-		out.Instances, out.Trigger = 0, l.trigger(s, e)
+		out.Instances = 0
+		out.Trigger = l.trigger(s, e)
 	} else if e.Timeout != "" {
 		l.report(path+".timeout", "only works with schedule, watch or alarm")
 	}

@@ -113,6 +113,7 @@ func (l *reader) content(path, source string, object types.FileObjectConfig) (te
 		}
 		content = value
 	}
+
 	if !utf8.ValidString(content) {
 		l.report(path, "names %s, which is not text: copy the file into the image, or encode it as base64", source)
 	}

@@ -56,7 +56,9 @@ func signOfData(s *source, target string) (sign string) {
 	case !strings.HasPrefix(s.written, "."):
 		return "it has files, and is outside the project"
 	}
-	tracked, named := gitFiles(s.Source), dataFolder.MatchString(s.written) || dataFolder.MatchString(filepath.Clean(target))
+
+	tracked := gitFiles(s.Source)
+	named := dataFolder.MatchString(s.written) || dataFolder.MatchString(filepath.Clean(target))
 	var code bool
 	err := bindmounts.Walk(s.Copy, func(name string, info fs.FileInfo) error {
 		switch {
@@ -71,6 +73,7 @@ func signOfData(s *source, target string) (sign string) {
 		}
 		return nil
 	})
+
 	switch {
 	case err != nil:
 		return "you cannot read all of it"

@@ -167,7 +167,7 @@ const dockersResolver = "127.0.0.11"
 
 // resolver finds the names that only this service knows, and its name servers.
 func (l *reader) resolver(out *Service, s types.ServiceConfig) {
-	path, n := "services."+s.Name, &out.Network
+	path := "services." + s.Name
 	for _, server := range s.DNS {
 		if server == "" || server == dockersResolver { // both mean the usual name servers
 			continue
@@ -178,31 +178,52 @@ func (l *reader) resolver(out *Service, s types.ServiceConfig) {
 		}
 		out.DNS = append(out.DNS, address)
 	}
-	n.Search, n.Options = s.DNSSearch, s.DNSOpts
-	links, hosts := map[string]string{}, map[string][]netip.Addr{}
+
+	out.Network.Search = s.DNSSearch
+	out.Network.Options = s.DNSOpts
+	if links := l.links(path, s); len(links) > 0 {
+		out.Network.Links = links
+	}
+	if hosts := l.extraHosts(path, s); len(hosts) > 0 {
+		out.Network.Hosts = hosts
+	}
+}
+
+// links returns the services that this one knows under other names, by these names.
+func (l *reader) links(path string, s types.ServiceConfig) map[string]string {
+	links := map[string]string{}
 	for at, link := range slices.Concat(s.Links, s.ExternalLinks) {
 		target, name, _ := strings.Cut(link, ":")
 		if name == "" || name == target {
 			continue
 		}
-		if links[name], n.Links = target, links; at < len(s.Links) {
+
+		links[name] = target
+		if at < len(s.Links) {
 			links[name] = l.stackName(target)
 		}
 		if !containers.HostName.MatchString(name) {
 			l.report(path+".links", "has the name %q, must be a host name", name)
 		}
 	}
+	return links
+}
+
+func (l *reader) extraHosts(path string, s types.ServiceConfig) map[string][]netip.Addr {
+	hosts := map[string][]netip.Addr{}
 	for _, name := range slices.Sorted(maps.Keys(s.ExtraHosts)) {
 		for _, text := range slices.Sorted(slices.Values(s.ExtraHosts[name])) {
 			if text == "host-gateway" {
 				text = units.Gateway
 				l.note(path+".extra_hosts", "leads %s to the service's node, not to your machine", name)
 			}
+
 			address, err := parseAddress(text)
 			if err != nil || address.Zone() != "" || !containers.HostName.MatchString(name) {
 				l.report(path+".extra_hosts", "has %s=%s, must be a host name and an IP address", name, text)
 			}
-			hosts[name], n.Hosts = append(hosts[name], address), hosts
+			hosts[name] = append(hosts[name], address)
 		}
 	}
+	return hosts
 }

@@ -94,8 +94,10 @@ func (l *reader) ports(out *Service, s types.ServiceConfig) {
 	if l.tooMany(path, len(s.Ports)) {
 		return
 	}
+
 	for _, p := range s.Ports {
-		list, port := out.portsFor(p.Protocol), api.ServicePort{Target: int(p.Target)}
+		list := out.portsFor(p.Protocol)
+		port := api.ServicePort{Target: int(p.Target)}
 		switch at, ok := wanted(p); {
 		case list == nil:
 			l.report(path, "has a port for %s, must be tcp or udp", p.Protocol)
@@ -109,20 +111,24 @@ func (l *reader) ports(out *Service, s types.ServiceConfig) {
 		case at.size() == 1:
 			port.Published = at.first
 		}
+
 		if p.Mode == "host" {
 			l.note(path, "the mode host has no effect: clients use the stack's endpoint")
 		}
 		switch protocol := strings.ToLower(p.AppProtocol); {
 		case protocol == "":
 		case list == &out.Ports && slices.Contains([]string{"http", "grpc", "h2c"}, protocol):
-			port.HTTP, port.HTTP2 = true, protocol == "h2c"
+			port.HTTP = true
+			port.HTTP2 = protocol == "h2c"
 		default:
 			l.note(path, "the app_protocol %s has no effect: the data passes unchanged", protocol)
 		}
+
 		if !slices.Contains(*list, port) { // it may be there for IPv4 and for IPv6
 			*list = append(*list, port)
 		}
 	}
+
 	l.expose(out, s)
 }
 
@@ -167,6 +173,7 @@ func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 	publish(&moved, both)
 	d := moved.Deployment(api.ServiceImages{}, nil)
 	d.Services = moved.Composed
+
 	for _, protocol := range []string{"tcp", "udp"} {
 		owners, suffix := kinds.TakenPorts(d), ""
 		if protocol == "udp" {
@@ -185,10 +192,12 @@ func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 				}
 			}
 		}
+
 		for i := range all {
 			l.choosePorts(&all[i], protocol, owners)
 		}
 	}
+
 	l.siteConflicts(all, spec)
 	l.noteMoves(all, spec)
 }

@@ -60,6 +60,7 @@ func (l *reader) read(d document, content []byte) {
 		return
 	}
 	l.suspects = append(l.suspects, stacks.OddSpaces(d.file, content)...)
+
 	var root yaml.Node
 	if err := yaml.Unmarshal(content, &root); err != nil {
 		l.problems = append(l.problems, stacks.SyntaxProblem(d.file, content, err))
@@ -69,17 +70,21 @@ func (l *reader) read(d document, content []byte) {
 		l.problems = append(l.problems, stacks.Problem{File: d.file, Message: "is empty, must be a mapping with the key services"})
 		return
 	}
+
 	d.root = root.Content[0]
 	l.documents = append(l.documents, d)
+
 	if n := len(valueAt(d.root, "services").Content) / 2; n > maxServices {
 		at, _, _ := find(d.root, []string{"services"})
 		l.add(stacks.Problem{File: d.file, Line: at.Line, Column: at.Column, Path: "services",
 			Message: fmt.Sprintf("has %d services, must be at most %d: use several stacks", n, maxServices)})
 		return
 	}
+
 	l.refuseRepeated(d.file, d.root)
 	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
 	l.noteUsesInFile(d.root)
+
 	for _, item := range valueAt(d.root, "include").Content {
 		if item.Kind == yaml.MappingNode {
 			item = valueAt(item, "path")

@@ -54,30 +54,42 @@ func (l *reader) checkProcess(path string, s types.ServiceConfig) {
 
 // process translates how the program of a service runs.
 func (l *reader) process(out *Service, s types.ServiceConfig) {
-	path, p := "services."+s.Name, &out.Process
-	p.Terminal, p.OpenStdin, p.Groups, p.Pids = s.Tty, s.StdinOpen, append(p.Groups, s.GroupAdd...), max(s.PidsLimit, 0)
+	path := "services." + s.Name
+	p := &out.Process
+	p.Terminal = s.Tty
+	p.OpenStdin = s.StdinOpen
+
+	p.Pids = max(s.PidsLimit, 0)
 	if s.Deploy != nil && s.Deploy.Resources.Limits != nil {
 		p.Pids = max(p.Pids, s.Deploy.Resources.Limits.Pids)
 	}
 	if out.CPUs == 0 && s.CPUQuota > 0 {
 		out.CPUs = float64(s.CPUQuota) / float64(cmp.Or(s.CPUPeriod, defaultCPUPeriod))
 	}
+
 	if s.Entrypoint != nil && len(s.Entrypoint) == 0 {
 		out.Entrypoint = []string{""} // for podman, this is none
 	}
 	if s.Command != nil && len(s.Command) == 0 && len(s.Entrypoint) == 0 {
 		l.report(path+".command", "is empty: leave it out to use the image's own, or write entrypoint: [PROGRAM]")
 	}
+
+	p.Groups = append(p.Groups, s.GroupAdd...)
 	for _, group := range p.Groups {
 		if !containers.Group.MatchString(group) {
 			l.report(path+".group_add", "has %q, must be the name or the number of a group", group)
 		}
 	}
+
+	if len(s.Sysctls) > 0 {
+		p.Sysctls = s.Sysctls
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Sysctls)) {
-		if p.Sysctls = s.Sysctls; !containers.Sysctl.MatchString(name + "=" + s.Sysctls[name]) {
+		if !containers.Sysctl.MatchString(name + "=" + s.Sysctls[name]) {
 			l.report(path+".sysctls", "has %s=%s, must be one value for a setting that each container has for itself, for example net.core.somaxconn=1024", name, s.Sysctls[name])
 		}
 	}
+
 	for _, option := range s.SecurityOpt {
 		switch name, value, _ := strings.Cut(strings.Replace(option, "=", ":", 1), ":"); {
 		case name == "no-new-privileges" && slices.Contains([]string{"", "true", "false"}, value):
@@ -89,6 +101,7 @@ func (l *reader) process(out *Service, s types.ServiceConfig) {
 			l.report(path+".security_opt", "has %s, which needs a profile of one machine%s", option, oneMachine)
 		}
 	}
+
 	l.platform(path+".platform", s.Platform)
 }
 

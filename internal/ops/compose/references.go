@@ -215,10 +215,12 @@ func (r *references) resolve(project *types.Project) (*types.Project, error) {
 			}
 		}
 	}
+
 	resolved, err := project.WithServicesEnvironmentResolved(true)
 	if err != nil {
 		return nil, err
 	}
+
 	withMarks := *project
 	withMarks.Environment = r.indirect.Clone().Merge(project.Environment)
 	for _, variable := range databaseVariables {
@@ -228,6 +230,7 @@ func (r *references) resolve(project *types.Project) (*types.Project, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for name, s := range resolved.Services {
 		for variable, value := range s.Environment.ToMapping() {
 			// In an env_file, a mark only replaces an empty text. Otherwise the file has a value or a default.

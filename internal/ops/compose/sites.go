@@ -53,24 +53,29 @@ func (l *reader) sites(out *Service, e extension) {
 	case e.Host.ports != nil && e.Port != nil:
 		l.report(path+".port", "has no effect, because host names the ports: remove it")
 	}
+
 	for _, text := range e.Host.sites {
 		site, err := ingress.ParseSite(text)
 		if err != nil {
 			l.report(path+".host", "has %.80q, which %s", text, err)
 			continue
 		}
+
 		port, named := e.Host.ports[text]
 		if !named && e.Port != nil {
 			port, named = *e.Port, true
 		}
-		if site.Port = port.value; named && !l.portsExist(out.Name, site.Port) {
+		site.Port = port.value
+		if named && !l.portsExist(out.Name, site.Port) {
 			continue
 		}
+
 		if !named && ambiguous(out.Service) {
 			l.report(path+".host", "could lead to several ports of the service: choose one with x-devctl.port")
 		}
 		out.Sites = append(out.Sites, site)
 	}
+
 	if slices.ContainsFunc(out.Sites, func(s api.Site) bool { return s.Port > 0 }) {
 		out.AddSitePorts()
 	}

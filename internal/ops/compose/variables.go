@@ -86,6 +86,7 @@ var alternative = regexp.MustCompile(`^\$\{(\w+)(:?)([-+])(.*)\}$`)
 // substitute replaces the variables in a text. It reports those that have neither a value nor a default.
 func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
 	lookup = l.withAddresses(lookup)
+
 	var replace template.ReplacementFunc
 	all := func(text string) (string, error) {
 		return template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))
@@ -95,6 +96,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 		if name := l.missingVariable(part, lookup); name != "" && l.vault.partial() {
 			lookup = types.Mapping{name: l.standIn(name)}.Resolve
 		}
+
 		if match := plain.FindStringSubmatch(part); match != nil {
 			if _, set := lookup(match[1] + match[2]); !set {
 				l.lacks = true
@@ -104,6 +106,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 				l.unset(text, lost)
 			}
 		}
+
 		first, rest := cutVariable(part) // after a variable with a default, part reaches to the last brace of the text
 		if match := alternative.FindStringSubmatch(first); match != nil {
 			value, set := lookup(match[1])
@@ -115,6 +118,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 				}
 			}
 		}
+
 		value, err := template.DefaultReplacementFunc(first, lookup, cfg)
 		if err != nil {
 			return "", err
@@ -122,6 +126,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 		rest, err = all(rest)
 		return value + rest, err
 	}
+
 	result, err := all(text)
 	if result != strings.ReplaceAll(text, "$$", "$") {
 		l.computed[result] = true

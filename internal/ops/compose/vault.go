@@ -103,12 +103,14 @@ func (v *Vault) external(name string, extension any) (string, error) {
 			return "", fmt.Errorf("has an invalid %s, must be {command: [PROGRAM, ARGUMENT]}", extensionKey)
 		}
 	}
+
 	switch {
 	case len(v.Key) == 0 && v.Hash == nil:
 		return "", nil
 	case len(e.Command) == 0:
 		return v.hash(v.Environment + "generated\x00" + name)[:generatedLength], nil
 	}
+
 	line := strings.Join(e.Command, "\x00")
 	if v.Offline {
 		v.skipped = append(v.skipped, line)
@@ -117,12 +119,14 @@ func (v *Vault) external(name string, extension any) (string, error) {
 	if known, found := printed.Load(line); found {
 		return known.(string), nil
 	}
+
 	cmd := exec.Command(e.Command[0], e.Command[1:]...)
 	cmd.Stdin = os.Stdin // it may ask for a passphrase on the terminal
 	out, err := child.OutputOf(cmd)
 	if err != nil {
 		return "", fmt.Errorf("cannot be read: %w", err)
 	}
+
 	text := strings.TrimRight(out, "\r\n")
 	printed.Store(line, text)
 	return text, nil

@@ -83,7 +83,8 @@ func (l *reader) volumes(out *Service, s types.ServiceConfig) {
 		case m.Type != types.VolumeTypeVolume:
 			l.report(m.key(), "has the type %s, must be volume, bind or tmpfs", m.Type)
 		case m.Source == "":
-			v.Name, v.PerInstance = VolumeFor(m.service, m.Target), m.service == s.Name
+			v.Name = VolumeFor(m.service, m.Target)
+			v.PerInstance = m.service == s.Name
 			l.note(m.key(), "%s is the volume %s", m.Target, v.Name)
 			l.addVolume(out, m, v, m.service+":"+path.Clean(m.Target))
 		default:
@@ -95,6 +96,7 @@ func (l *reader) volumes(out *Service, s types.ServiceConfig) {
 			}
 		}
 	}
+
 	for _, mount := range s.Tmpfs {
 		_, options, _ := strings.Cut(mount, ":")
 		for option := range strings.SplitSeq(options, ",") {
@@ -118,15 +120,19 @@ func (l *reader) addVolume(out *Service, m mount, v api.Volume, origin string) {
 
 // declaredVolume reads a volume at the top level.
 func (l *reader) declaredVolume(key string) (name string, perInstance, replicated bool) {
-	v, at := l.project.Volumes[key], "volumes."+key
+	v := l.project.Volumes[key]
+	at := "volumes." + key
 	if !v.External {
 		key = l.ownVolume(key)
 	}
-	if name = cmp.Or(v.Name, key); strings.Contains(name, "{{") {
+
+	name = cmp.Or(v.Name, key)
+	if strings.Contains(name, "{{") {
 		l.report(at+".name", "is a template: write %s: {per_instance: true} instead, and each instance gets its own volume", extensionKey)
 	} else if !containers.VolumeName.MatchString(name) {
 		l.report(at, "has the name %q, must be letters, digits, dots, hyphens and underscores", name)
 	}
+
 	if v.External {
 		l.note(at+".external", "is the stack's volume %s, which starts empty unless `devctl volume import` has filled it", name)
 	}
@@ -136,6 +142,7 @@ func (l *reader) declaredVolume(key string) (name string, perInstance, replicate
 		l.report(at+".driver_opts", "is not supported, because nodes mount no other file systems: remove it for a volume on a node's disk, "+
 			"or write tmpfs: [/FOLDER] in the service for one in memory")
 	}
+
 	var e struct {
 		PerInstance loose[bool] `json:"per_instance"`
 		Replicated  loose[bool] `json:"replicated"`

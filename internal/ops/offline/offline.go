@@ -81,10 +81,12 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 			s.Close()
 		}
 	}()
+
 	unreadable := compose.PublishOffline(spec, in.Services.Environ()) != nil
 	if base != nil && compose.PublishOffline(base, in.Services.Environ()) != nil || unreadable {
 		s.unknown = append(s.unknown, "Which ports the firewall opens for your own services: their files cannot be read.")
 	}
+
 	missing := fmt.Sprintf("there is no stack %s in %s", spec.Stack, in.Against)
 	if in.Against == "" {
 		if missing, err = noState(ctx, o); err != nil {
@@ -96,13 +98,18 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 	} else {
 		s.unknown = append(s.unknown, unknownOf(spec.Provider, missing))
 	}
-	if s.own = base != nil || missing != ""; s.own {
+
+	s.own = base != nil || missing != ""
+	if s.own {
 		if o.Home, err = os.MkdirTemp("", "devctl-preview-"); err != nil {
 			return nil, fmt.Errorf("create a folder for the preview: %w", err)
 		}
-		o.Backend, o.SecretsProvider, o.SaveOnce = "", "", true
+		o.Backend = ""
+		o.SecretsProvider = ""
+		o.SaveOnce = true
 	}
 	s.Home = o.Home
+
 	baseSet, err := in.baseImages()
 	if err != nil {
 		return nil, err
@@ -110,6 +117,7 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 	if o.Providers, err = s.serve(ctx, serving, o, baseSet, base != nil); err != nil {
 		return nil, err
 	}
+
 	program := func(spec *stacks.Spec, set *images.Set) engine.Options {
 		o.Program = stacks.Program(spec, in.Cloud(spec, set), set.Etcd(), nil)
 		return o
@@ -119,9 +127,11 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 			return nil, err
 		}
 	}
+
 	if err := stackstate.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, in.Allowed); err != nil {
 		return nil, err
 	}
+
 	if s.own {
 		s.deployment = in.Services.RedeployOffline(ctx, spec, base, set.Deployed(), baseSet.Deployed())
 	} else {
@@ -139,6 +149,7 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 		last, _ := outputs["packages"].(string)
 		s.deployment.Packages = deploy.ChangedPackages(spec, last)
 	}
+
 	s.Stack, err = engine.Open(ctx, program(spec, set))
 	return s, err
 }

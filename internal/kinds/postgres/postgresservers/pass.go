@@ -19,11 +19,13 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 	if len(Key.In(now.Values).All) == 0 && !postgreshost.On(*now.Deployment) {
 		return nil, nil
 	}
+
 	d, _ := now.Sorted()
 	owns := func(volume string) bool { // a copy whose disk is lost starts empty on the new one
 		return slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Owns(volume) })
 	}
 	errs := []error{l.ForgetGoneVolumes(ctx, now, d, owns), keepCertificates(ctx, l, postgreshost.Hosts(d))}
+
 	var stored List
 	clusters := map[string]postgres.Cluster{} // by ID
 	err := Key.Update(ctx, l.Store, func(all *List) error {
@@ -35,6 +37,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 				}
 				continue
 			}
+
 			cluster, err := observe(ctx, l.Controller, now, &s)
 			if err != nil {
 				return err
@@ -44,8 +47,10 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 			}
 			s.Yielded = s.Yielded && k.mover.moves(s) && hasOldUnit(now, s.PostgresServer) // a hold ends with its leader
 			s.Restored = s.Restored && len(s.Copies) > 1 && !replicated(s)
-			kept, clusters[s.ID] = append(kept, s), cluster
+			kept = append(kept, s)
+			clusters[s.ID] = cluster
 		}
+
 		all.All = kept
 		all.arrange(d, now.Time)
 		stored = *all
@@ -55,6 +60,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 		return nil, fmt.Errorf("update the PostgreSQL servers: %w", err)
 	}
 	Key.Set(now.Values, stored)
+
 	if len(stored.All) > 0 && now.Secrets[usedSecret] == "" {
 		errs = append(errs, l.CreateSecret(ctx, usedSecret))
 	}
