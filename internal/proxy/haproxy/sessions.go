@@ -40,9 +40,14 @@ const (
 	established = 8
 )
 
+// sessions returns those of clients. It leaves out questions to the runtime API, such as this one.
 func (w worker) sessions(ctx context.Context) (all []session, err error) {
 	text, err := w.ask(ctx, "show sess")
 	for _, found := range sessionLine.FindAllStringSubmatch(text, -1) {
+		if strings.Contains(found[0], " fe=GLOBAL ") {
+			continue
+		}
+
 		source, _ := netip.ParseAddrPort(found[2])
 		age, unknownUnit := time.ParseDuration(found[5])
 		if unknownUnit != nil { // days

@@ -11,8 +11,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -228,6 +230,23 @@ func startMember(t *testing.T, name, address string, checkPort int, answer strin
 	return m
 }
 
+// refuseClients closes the member's port. It stays open for a moment if another test is just starting a program, because
+// that child has a copy of each socket until its exec.
+func (m *member) refuseClients(t *testing.T) {
+	t.Helper()
+	m.clients.Close()
+	poll.Until(t, "the member refuses clients", func() error {
+		conn, err := net.Dial("tcp", m.clients.Addr().String())
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return nil
+		}
+		if err == nil {
+			conn.Close()
+		}
+		return fmt.Errorf("its port is open: %v", err)
+	})
+}
+
 // databaseClient is a connection that has sent its first bytes, as clients of PostgreSQL do.
 type databaseClient struct {
 	net.Conn
@@ -285,7 +304,7 @@ func TestConnectionsFollowThePrimary(t *testing.T) {
 	idle := dialDatabase(t, port).expectMember(t, "one")
 
 	// The primary is lost. One client is already connecting, and the others find no primary, before and after a reload.
-	one.clients.Close()
+	one.refuseClients(t)
 	waiting := []databaseClient{dialDatabase(t, port)}
 	r.awaitSessions(t, "a client tries the lost primary", 1, func(s session) bool { return s.server == "one" && !s.connected })
 	one.answer.Store(new(asStopping))
@@ -469,6 +488,39 @@ func TestVisitorsEndBeforeDatabases(t *testing.T) {
 	visitors[0].expectClosed(t)
 	if !pool.works() || !visitors[1].works() {
 		t.Error("more than the oldest visitor's connection has ended")
+	}
+}
+
+// TestOldProcessEndsWhileItIsAsked freezes a process, so that it ends with an unread question.
+func TestOldProcessEndsWhileItIsAsked(t *testing.T) {
+	t.Parallel()
+	const port = 17692
+	only := []Instance{startMember(t, "one", "127.0.0.2", 17693, asPrimary).Instance}
+	r := runFront(t, 17690, 17691, Front{}, Listener{Service: "chat", Port: 80, Published: []int{port}, Instances: only})
+	dialDatabase(t, port).expectMember(t, "one")
+	r.reloadAgain(t, Front{})
+	old, err := oldWorkers(t.Context(), r.socket)
+	if err != nil || len(old) != 1 {
+		t.Fatalf("the old processes are %v: %v", old, err)
+	}
+	if sessions, err := old[0].sessions(t.Context()); err != nil || len(sessions) != 1 {
+		t.Fatalf("got %+v and %v, want only the visitor's session", sessions, err)
+	}
+
+	pid, _ := strconv.Atoi(old[0].pid)
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := old[0].sessions(t.Context()); err == nil {
+		t.Error("a process that hangs seems to have ended")
+	}
+
+	time.AfterFunc(100*time.Millisecond, func() {
+		_ = syscall.Kill(pid, syscall.SIGTERM)
+		_ = syscall.Kill(pid, syscall.SIGCONT)
+	})
+	if sessions, err := old[0].sessions(t.Context()); err != nil || len(sessions) > 0 {
+		t.Errorf("got %+v and %v, want no sessions", sessions, err)
 	}
 }
 

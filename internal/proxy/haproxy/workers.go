@@ -65,9 +65,18 @@ func formerWorkers(ctx context.Context, socks []string) (all []worker) {
 	return all
 }
 
-// ask sends one command. If the process has ended, the master answers with a message.
+// ask sends one command. It is no error if the process has ended: the answer is then a message of the master, or empty.
 func (w worker) ask(ctx context.Context, command string) (string, error) {
-	return ask(ctx, w.sock, "@!"+w.pid+" "+command+";quit")
+	answer, err := ask(ctx, w.sock, "@!"+w.pid+" "+command+";quit")
+	if err != nil && w.hasEnded(ctx) { // the master never answers a question that the process has not read
+		return "", nil
+	}
+	return answer, err
+}
+
+func (w worker) hasEnded(ctx context.Context) bool {
+	all, err := allWorkers(ctx, w.sock)
+	return err == nil && !slices.ContainsFunc(all, func(other worker) bool { return other.pid == w.pid })
 }
 
 // Limits for the processes from before a reload. Each takes memory.
