@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/etcd/jsongateway"
 )
 
 // Prefix returns the start of all keys of a server in etcd.
@@ -18,7 +19,7 @@ func Keys(s api.PostgresServer) string { return Prefix(s) + s.Archive + "/" }
 // Names of Patroni's keys, after Keys.
 const (
 	SettingsKey = "config"
-	leaderKey   = "leader"
+	leaderKey   = jsongateway.LeaderKey
 	syncKey     = "sync"
 	membersKey  = "members/"
 )

@@ -22,18 +22,21 @@ const (
 	blogHost = "blog.example.test"
 )
 
+var allHosts = []string{shopHost, poolHost, blogHost}
+
 // visitorEvents has the words of each event of TestVisitorFigures, and the target for its longest wait in seconds.
 var visitorEvents = map[string]struct {
 	what  string
 	bound float64
+	apps  []string // to which the bound applies
 }{
-	"good":     {"a good release of the shop, which boots in 15 s", 1},
-	"crash":    {"a release of the shop that crashes after 15 s", 2},
-	"resize":   {"`postgres update --memory`", 2},
-	"reboot":   {"`devctl reboot` of all three servers", 2},
-	"shutdown": {"a plain `reboot` on the server with the pool and the primary", 4},
-	"death":    {"that server dies", 8},
-	"away":     {"a release of the blog while that server is offline", 0.2},
+	"good":     {"a good release of the shop, which boots in 15 s", 1, allHosts},
+	"crash":    {"a release of the shop that crashes after 15 s", 2, allHosts},
+	"resize":   {"`postgres update --memory`", 2, allHosts},
+	"reboot":   {"`devctl reboot` of all three servers", 2, allHosts},
+	"shutdown": {"a plain `reboot` on the server with the pool and the primary", 4, allHosts},
+	"death":    {"that server dies", 8, allHosts},
+	"away":     {"a release of the blog while that server is offline", 0.2, []string{shopHost, poolHost}},
 }
 
 // visit is what the clients have noticed of an event.
@@ -43,12 +46,11 @@ type visit struct {
 	Failed, Requests int
 }
 
-// judged returns the wait to which the event's bound applies.
-func (v visit) judged() time.Duration {
-	if v.Event == "away" {
-		return max(v.Waits[shopHost], v.Waits[poolHost])
+func (v visit) longestWait(hosts []string) (longest time.Duration) {
+	for _, host := range hosts {
+		longest = max(longest, v.Waits[host])
 	}
-	return max(v.Waits[shopHost], v.Waits[poolHost], v.Waits[blogHost])
+	return longest
 }
 
 // visitors measures what a visitor notices of releases, reboots and a lost server.
@@ -63,10 +65,10 @@ func visitorsSection(visits []visit) section {
 	for _, v := range visits {
 		event := visitorEvents[v.Event]
 		row := []string{event.what, fmt.Sprintf("%d of %d", v.Failed, v.Requests)}
-		for _, host := range []string{shopHost, poolHost, blogHost} {
+		for _, host := range allHosts {
 			row = append(row, seconds(v.Waits[host]))
 		}
-		s.rows = append(s.rows, append(row, atMost(v.judged().Seconds(), event.bound)...))
+		s.rows = append(s.rows, append(row, atMost(v.longestWait(event.apps).Seconds(), event.bound)...))
 	}
 	return s
 }

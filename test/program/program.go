@@ -80,7 +80,7 @@ func Built(t testing.TB, name string) string {
 	t.Helper()
 	path := filepath.Join(root(t), "bin", name)
 	if _, err := os.Stat(path); err != nil {
-		t.Fatalf("%v: run `make build test-tools` first", err)
+		t.Fatalf("%v: `make test-all RUN=%s` builds it, and runs this test", err, t.Name())
 	}
 	return path
 }

@@ -98,19 +98,19 @@ func (b bridge) authenticate(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// admit reads a request, and refuses it unless its sender may use all its keys.
-func (b bridge) admit(r *http.Request, req proto.Message) error {
+// admit reads a request, and returns its sender. It refuses the request unless the sender may use all its keys.
+func (b bridge) admit(r *http.Request, req proto.Message) (Account, error) {
 	a, known := b.accounts.owner(r.Header.Get("Authorization"))
 	if !known {
-		return rpctypes.ErrGRPCInvalidAuthToken
+		return Account{}, rpctypes.ErrGRPCInvalidAuthToken
 	}
 	if err := decode(r, req); err != nil {
-		return err
+		return Account{}, err
 	}
 	if !within(a.Prefix, req) {
-		return rpctypes.ErrGRPCPermissionDenied
+		return Account{}, rpctypes.ErrGRPCPermissionDenied
 	}
-	return nil
+	return a, nil
 }
 
 // message is a pointer to a request.
@@ -123,7 +123,7 @@ type message[T any] interface {
 func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(context.Context, Request, ...grpc.CallOption) (Answer, error)) http.HandlerFunc {
 	return handler(func(w http.ResponseWriter, r *http.Request) error {
 		req := Request(new(T))
-		if err := b.admit(r, req); err != nil {
+		if _, err := b.admit(r, req); err != nil {
 			return err
 		}
 		requireFresh(req)
@@ -137,7 +137,7 @@ func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(
 
 func (b bridge) keepAlive(w http.ResponseWriter, r *http.Request) error {
 	var req pb.LeaseKeepAliveRequest
-	if err := b.admit(r, &req); err != nil {
+	if _, err := b.admit(r, &req); err != nil {
 		return err
 	}
 	answer, err := discovery.RenewLease(r.Context(), b.members, clientv3.LeaseID(req.ID))
@@ -149,7 +149,8 @@ func (b bridge) keepAlive(w http.ResponseWriter, r *http.Request) error {
 
 func (b bridge) watch(w http.ResponseWriter, r *http.Request) error {
 	var req pb.WatchRequest
-	if err := b.admit(r, &req); err != nil {
+	account, err := b.admit(r, &req)
+	if err != nil {
 		return err
 	}
 
@@ -167,7 +168,6 @@ func (b bridge) watch(w http.ResponseWriter, r *http.Request) error {
 		}
 	}()
 
-	account, _ := b.accounts.owner(r.Header.Get("Authorization")) // it was admitted
 	filter := switchoverFilter{Account: account}
 	filter.pass(answers, func(answer *pb.WatchResponse) { relay(w, answer) })
 	return nil

@@ -11,7 +11,7 @@ import (
 
 // Patroni's keys below an account's prefix.
 const (
-	lockKey       = "leader"
+	LeaderKey     = "leader"
 	switchoverKey = "failover"
 )
 
@@ -61,7 +61,7 @@ func (f *switchoverFilter) delays(answer *pb.WatchResponse) bool {
 			f.candidate = candidateIn(event.Kv.Value)
 		case f.freesLock(event) && f.candidate != "" && f.candidate != f.Member:
 			f.timeout = time.After(maxVacancy)
-		case key == f.Prefix+lockKey && f.timeout != nil:
+		case key == f.Prefix+LeaderKey && f.timeout != nil:
 			f.delayed[0].Events = slices.DeleteFunc(slices.Clone(f.delayed[0].Events), f.freesLock)
 			f.timeout = nil
 		}
@@ -70,7 +70,7 @@ func (f *switchoverFilter) delays(answer *pb.WatchResponse) bool {
 }
 
 func (f *switchoverFilter) freesLock(event *mvccpb.Event) bool {
-	return event.Type == mvccpb.DELETE && string(event.Kv.Key) == f.Prefix+lockKey
+	return event.Type == mvccpb.DELETE && string(event.Kv.Key) == f.Prefix+LeaderKey
 }
 
 // candidateIn returns "" for a deleted request, and for one that lets any member take over.

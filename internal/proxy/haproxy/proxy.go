@@ -4,6 +4,7 @@ import (
 	"path"
 	"strings"
 
+	"devctl/api"
 	"devctl/units"
 )
 
@@ -27,11 +28,16 @@ func (p Proxy) Unit() string { return string(p) }
 func (p Proxy) Config() string { return p.file("haproxy.cfg") }
 
 // Socket returns the socket of the proxy's master process.
-func (p Proxy) Socket() string { return path.Join(p.stateDir(), "master.sock") }
+func (p Proxy) Socket() string {
+	if p == DatabaseProxy {
+		return "/run/devctl/database-proxy/master.sock"
+	}
+	return api.ServicesProxySocket
+}
 
 func (p Proxy) name() string { return strings.TrimSuffix(p.Unit(), ".service") }
 
 func (p Proxy) file(name string) string { return units.Config(p.Unit(), name) }
 
 // stateDir has the files from which a new process learns what the agent has told the old one. A reboot deletes them.
-func (p Proxy) stateDir() string { return "/run/devctl/" + p.name() }
+func (p Proxy) stateDir() string { return path.Dir(p.Socket()) }
