@@ -207,7 +207,7 @@ const secondService = `  second:
 
 // describeSecond prints the limits and the folder that the program of secondService sees.
 const describeSecond = `cd /proc/$(pgrep --parent "$(pgrep --exact podman-init)")
-cat root/sys/fs/cgroup/memory.max root/sys/fs/cgroup/cpu.max; readlink cwd`
+cat root/sys/fs/cgroup/memory.max root/sys/fs/cgroup/cpu.max oom_score_adj; readlink cwd`
 
 func (s *guestShop) addHost() {
 	s.Net.Resolve(secondHost, s.server.IPv4)
@@ -228,7 +228,7 @@ func (s *guestShop) addHost() {
 		children, err := s.server.Sh("ps -C haproxy -o ppid= | sort | uniq --repeated")
 		return wantText(children, err, "")
 	})
-	s.Check(wantText(s.Sh(s.server, describeSecond), nil, fmt.Sprint(96<<20, "\n100000 100000\n/not/in/the/image")))
+	s.Check(wantText(s.Sh(s.server, describeSecond), nil, fmt.Sprint(96<<20, "\n100000 100000\n500\n/not/in/the/image")))
 }
 
 // restartProxy checks that the kernel takes the rules that let clients wait, and that the next start removes them.

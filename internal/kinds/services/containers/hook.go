@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"strconv"
 	"strings"
 
 	"devctl/internal/kinds/kind"
@@ -37,6 +38,9 @@ func attach(ctx context.Context, c kind.Call) error {
 
 	if config, err = withLimits(config, limitsOf(os.DirFS("/"), unit)); err != nil {
 		return fmt.Errorf("give the container its limits: %w", err)
+	}
+	if config, err = withOOMScore(config, os.DirFS("/")); err != nil {
+		return fmt.Errorf("give the container the OOM score of its unit: %w", err)
 	}
 	if config, err = mesh.Attach(ctx, units.NetworkSocket, config, podman); err != nil {
 		return err
@@ -87,6 +91,17 @@ func withLimits(config []byte, l limits) (_ []byte, err error) {
 		config, err = setField(config, l.period, "linux", "resources", "cpu", "period")
 	}
 	return config, err
+}
+
+// withOOMScore lets a container inherit a raised OOM score, which podman 4.3 resets. Without memory, the kernel would
+// kill a small process of podman that still has this score, and not the largest one.
+func withOOMScore(config []byte, root fs.FS) ([]byte, error) {
+	text, _ := fs.ReadFile(root, "proc/self/oom_score_adj") // without it, podman's choice stays
+	score, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	if score <= 0 {
+		return config, nil
+	}
+	return setField(config, score, "process", "oomScoreAdj")
 }
 
 // setField sets a number in nested JSON objects, and keeps all other fields as they are.

@@ -32,6 +32,21 @@ func TestProgramsSeeTheLimitsOfTheirUnit(t *testing.T) {
 	}
 }
 
+func TestContainersInheritARaisedOOMScore(t *testing.T) {
+	t.Parallel()
+	const config = `{"process":{"cwd":"/","oomScoreAdj":0}}`
+	for name, tc := range map[string]struct{ score, want string }{
+		"the unit of a service":  {"500\n", `{"process":{"cwd":"/","oomScoreAdj":500}}`},
+		"a command of the agent": {"-500\n", config},
+		"another unit":           {"0\n", config},
+	} {
+		root := fstest.MapFS{"proc/self/oom_score_adj": {Data: []byte(tc.score)}}
+		if got, err := withOOMScore([]byte(config), root); err != nil || string(got) != tc.want {
+			t.Errorf("%s: got %s, %v", name, got, err)
+		}
+	}
+}
+
 func TestWorkingDirStaysInTheContainer(t *testing.T) {
 	t.Parallel()
 	root, outside := t.TempDir(), t.TempDir()
