@@ -13,10 +13,15 @@ func (s *shop) rotateCA() {
 		s.Check(err)
 		return strings.TrimSpace(out.CA)
 	}
+
 	old := trusted()
 	if said := s.must("ca", "rotate"); strings.Contains(said, "--finish") {
 		s.mustFollow(said, "ca rotate --finish")
 	}
+	if s.wiki != nil {
+		s.wiki.grantAccess()
+	}
+
 	now := trusted()
 	if now == old || strings.Count(now, "BEGIN CERTIFICATE") != 1 {
 		s.T.Errorf("the stack does not trust only a new CA:\n%s", now)
