@@ -177,8 +177,14 @@ func (c ServerCopy) makeWay(ctx context.Context, sentinels []string, views []vie
 	if err != nil || holder == "" {
 		return err
 	}
-	at := slices.IndexFunc(views, func(v view) bool { return v.primary == c.Address })
-	err = failover(ctx, sentinels[at], Manager(c.Password), c.Server)
+
+	var naming []string // the others would replace another primary
+	for i, v := range views {
+		if v.primary == c.Address {
+			naming = append(naming, sentinels[i])
+		}
+	}
+	err = failover(ctx, naming, Manager(c.Password), c.Server)
 	return cmp.Or(err, fmt.Errorf("it has lost its data, and %s has a copy", holder))
 }
 

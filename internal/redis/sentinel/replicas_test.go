@@ -439,6 +439,40 @@ func TestEmptyPrimaryReturnsLate(t *testing.T) {
 	}
 }
 
+// TestOnlyTheLastSentinelKnowsTheReplica is what follows the loss of two nodes. Their new Sentinels have never seen the
+// primary, and can win each election.
+func TestOnlyTheLastSentinelKnowsTheReplica(t *testing.T) {
+	size.Long(t, "it waits for a failover")
+	t.Parallel()
+	r, primary := serving(t, 1)
+	replica := r.copies[1-slices.Index(r.copies, primary)]
+	poll.Until(t, "the replica has the key", func() error {
+		if info, err := redis.Info(t.Context(), replica.Address, Manager(managerPassword)); !info.HasKeys() {
+			return fmt.Errorf("it is empty: %v", err)
+		}
+		return nil
+	})
+	tell := func(sentinels []string, command ...string) {
+		if _, errs := askAll(t.Context(), sentinels, managerPassword, command); len(errs) > 0 {
+			t.Fatal(errs)
+		}
+	}
+
+	tell(r.sentinels, "SENTINEL", "SET", r.spec.Name, "quorum", "9") // so no election helps
+	primary.kill(t)
+	if err := os.RemoveAll(filepath.Join(primary.dir, "appendonlydir")); err != nil {
+		t.Fatal(err)
+	}
+	tell(r.sentinels[:2], "SENTINEL", "RESET", r.spec.Name)
+	primary.start(t)
+
+	client := r.client()
+	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
+	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
+		t.Errorf("the key has %q: %v", got, err)
+	}
+}
+
 func (r *replicated) signalSentinels(s syscall.Signal) {
 	r.t.Helper()
 	for _, p := range r.watchers {

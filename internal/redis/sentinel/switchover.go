@@ -207,15 +207,11 @@ func pauseAndFailOver(ctx context.Context, sentinels []string, password, name, p
 	}
 	_, err := caughtUp(ctx, creds, primary, staying)
 	if err == nil {
-		for _, address := range sentinels {
-			if address == "" {
-				continue
-			}
-			if err = failover(ctx, address, creds, name); err == nil {
-				return nil
-			}
+		if err = failover(ctx, sentinels, creds, name); err == nil {
+			return nil
 		}
 	}
+
 	// The failover of an earlier call may have begun meanwhile. The old primary would confirm writes that the new one never gets.
 	replaced, unpause := Replaced(ctx, sentinels, password, name, primary)
 	if !replaced && unpause == nil {
@@ -268,11 +264,19 @@ func caughtUp(ctx context.Context, creds redis.Credentials, primary string, copi
 	return ready, nil
 }
 
-// failover asks a Sentinel for another primary. It also returns nil if the Sentinels replace it already.
-func failover(ctx context.Context, sentinel string, creds redis.Credentials, name string) error {
-	_, err := redis.Once(ctx, sentinel, creds, redis.Command{"SENTINEL", "FAILOVER", name})
-	if refused := redis.ReplyError(""); errors.As(err, &refused) && strings.HasPrefix(string(refused), "INPROG") {
-		return nil
+// failover asks one Sentinel after the other to replace the primary, until one does or already has begun.
+// Some may know no replica.
+func failover(ctx context.Context, sentinels []string, creds redis.Credentials, name string) error {
+	err := errors.New("no Sentinel runs")
+	for _, address := range sentinels {
+		if address == "" {
+			continue
+		}
+		_, err = redis.Once(ctx, address, creds, redis.Command{"SENTINEL", "FAILOVER", name})
+		refusal, _ := errors.AsType[redis.ReplyError](err)
+		if err == nil || strings.HasPrefix(string(refusal), "INPROG") {
+			return nil
+		}
 	}
 	return err
 }
