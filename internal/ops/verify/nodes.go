@@ -22,8 +22,23 @@ import (
 // dialTimeout is how long a port may be silent. Firewalls of clouds drop packets without an answer.
 const dialTimeout = 5 * time.Second
 
-func (t Trial) health(context.Context) (string, error) {
+// reloadTimeout is how long the health step waits for units that reload, as they do after a new certificate.
+const reloadTimeout = 30 * time.Second
+
+func noneReloads(st api.Status) bool {
+	reloads := func(u api.UnitStatus) bool { return u.Active == "reloading" }
+	return !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, reloads) })
+}
+
+func (t Trial) health(ctx context.Context) (_ string, err error) {
 	st := t.status
+	if !noneReloads(st) {
+		reloaded := ops.Condition{Who: "verify", Until: "all reloads have ended", Timeout: reloadTimeout, Fits: noneReloads}
+		if st, err = t.Stack.Wait(ctx, reloaded); err != nil {
+			return "", ops.WithNext(err, "%s shows more", "status")
+		}
+	}
+
 	if !st.Healthy || st.WithVerdict().Verdict == api.VerdictDown {
 		return "", ops.WithNext(errors.New(cmp.Or(strings.Join(st.Problems, "\n"), "the stack is not healthy")), "%s shows more", "status")
 	}
