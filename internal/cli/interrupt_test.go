@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,10 +16,14 @@ import (
 
 // TestClosedTerminal signals the process of all tests, so it does not run in parallel.
 func TestClosedTerminal(t *testing.T) {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP) // under nohup, the tests start with this signal ignored
+	defer signal.Stop(hangups)
+
 	soft, hard, stop := interruptible(t.Context())
 	defer stop()
-	send := func(signal syscall.Signal) {
-		if err := syscall.Kill(os.Getpid(), signal); err != nil {
+	send := func(s syscall.Signal) {
+		if err := syscall.Kill(os.Getpid(), s); err != nil {
 			t.Fatal(err)
 		}
 	}
