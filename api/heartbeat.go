@@ -32,6 +32,12 @@ const (
 // Ready reports whether the unit is active.
 func (u UnitStatus) Ready() bool { return u.Active == "active" }
 
+// Reloading reports whether the unit reads its files again.
+func (u UnitStatus) Reloading() bool { return u.Active == "reloading" }
+
+// Serves reports whether the unit answers its clients, which a reload does not interrupt.
+func (u UnitStatus) Serves() bool { return u.Ready() || u.Reloading() }
+
 // Failed reports whether the unit has ended by itself. It may start again.
 func (u UnitStatus) Failed() bool { return u.Active == "failed" || u.Sub == "auto-restart" }
 

@@ -225,8 +225,7 @@ func (r *round) unprepared(op Operation) bool {
 	case !exists:
 		return needs.unit != ""
 	case a.Reloads: // a change does not interrupt it
-		u := r.now.Units[a.Node][a.Unit]
-		return !r.now.Live[a.Node] || !u.Ready() && u.Active != "reloading"
+		return !r.now.Live[a.Node] || !r.now.Units[a.Node][a.Unit].Serves()
 	default:
 		return r.operations[needs].Kind == Put || !r.now.Done(a)
 	}

@@ -169,12 +169,15 @@ func (b *bench) postgresThroughput() (section, error) {
 			"Both lead to the same three members. A turn takes %d seconds. The ratio is that of all turns, with its standard error.", pgbenchTime),
 		head: []string{"transactions", "clients at once", "turns", "ours", "minimal HAProxy", "ratio", "bound", ""},
 	}
+
 	err := b.withPostgres(func(db database) error {
 		st, err := b.status()
 		if err != nil {
 			return err
 		}
-		server, config := st.Postgres[0], fmt.Sprintf(minimalPostgres, minimalPort)
+
+		server := st.Postgres[0]
+		config := fmt.Sprintf(minimalPostgres, minimalPort)
 		for _, n := range st.Nodes {
 			if _, has := server.CopyOn(n.Name); has {
 				config += fmt.Sprintf("    server %s %s:%d check port %d\n", n.Name, n.Address, postgres.Port(server), postgres.APIPort(server))
@@ -183,10 +186,12 @@ func (b *bench) postgresThroughput() (section, error) {
 		if err := b.startHAProxy(st.Endpoint.Holder, config); err != nil {
 			return err
 		}
+
 		urls := [2]string{db.URL, strings.Replace(db.URL, fmt.Sprint(":", db.Port, "/"), fmt.Sprint(":", minimalPort, "/"), 1)}
 		if _, err := b.command("pgbench", "--initialize", "--scale=10", db.URL); err != nil { // meanwhile, the other HAProxy finds the primary
 			return err
 		}
+
 		for _, script := range []string{"select-only", "tpcb-like"} {
 			for _, count := range []int{1, 10} {
 				row, err := b.compareWithPgbench(script, count, urls)

@@ -192,6 +192,7 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 	if err != nil {
 		return from, err
 	}
+
 	from.stack = st.Stack
 	for _, n := range slices.Concat(st.Nodes, st.Missing) {
 		from.nodes = append(from.nodes, n.Name)
@@ -201,6 +202,7 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 	}
 	slices.Sort(from.units)
 	from.units = slices.Compact(from.units)
+
 	for _, s := range st.Services {
 		service := api.Service{Name: s.Name, Instances: s.Instances, Trigger: s.Trigger, Sites: sitesAt(s.URLs)}
 		from.services = append(from.services, compose.Service{Service: service})
@@ -208,6 +210,7 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 	for _, s := range st.Postgres {
 		from.services = append(from.services, compose.Service{Service: api.Service{Name: s.Service()}})
 	}
+
 	from.read = func(ctx context.Context, req api.LogsRequest, stdout, _ io.Writer) (int, error) {
 		return 0, c.Logs(ctx, req, stdout)
 	}

@@ -26,17 +26,23 @@ const dialTimeout = 5 * time.Second
 const reloadTimeout = 30 * time.Second
 
 func noneReloads(st api.Status) bool {
-	reloads := func(u api.UnitStatus) bool { return u.Active == "reloading" }
-	return !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, reloads) })
+	reloads := func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, api.UnitStatus.Reloading) }
+	return !slices.ContainsFunc(st.Nodes, reloads)
 }
 
-func (t Trial) health(ctx context.Context) (_ string, err error) {
-	st := t.status
-	if !noneReloads(st) {
-		reloaded := ops.Condition{Who: "verify", Until: "all reloads have ended", Timeout: reloadTimeout, Fits: noneReloads}
-		if st, err = t.Stack.Wait(ctx, reloaded); err != nil {
-			return "", ops.WithNext(err, "%s shows more", "status")
-		}
+// settledStatus returns a status in which no unit reloads.
+func (t Trial) settledStatus(ctx context.Context) (api.Status, error) {
+	if noneReloads(t.status) {
+		return t.status, nil
+	}
+	reloaded := ops.Condition{Who: "verify", Until: "all reloads have ended", Timeout: reloadTimeout, Fits: noneReloads}
+	return t.Stack.Wait(ctx, reloaded)
+}
+
+func (t Trial) health(ctx context.Context) (string, error) {
+	st, err := t.settledStatus(ctx)
+	if err != nil {
+		return "", ops.WithNext(err, "%s shows more", "status")
 	}
 
 	if !st.Healthy || st.WithVerdict().Verdict == api.VerdictDown {

@@ -157,7 +157,7 @@ func observe(ctx context.Context, c kind.Controller, now kind.State, s *Server) 
 		switch {                                                     // Patroni's last report outlives its copy by some seconds
 		case !now.Live(one.Node), unit.Failed():
 			state = api.CopyDown
-		case !unit.Ready() && unit.Active != "reloading" && !waitsToStop && state != api.CopyDown:
+		case !unit.Serves() && !waitsToStop && state != api.CopyDown:
 			state = api.CopySyncing
 		}
 		s.Copies[i].State = state

@@ -39,7 +39,7 @@ func whyDown(v kind.View, one server, primary api.Assignment) string {
 	switch {
 	case !live:
 		return primary.Node + " has its primary, and does not respond"
-	case unit.Ready(), unit.Active == "reloading", isNew && !unit.Failed():
+	case unit.Serves(), isNew && !unit.Failed():
 		return ""
 	}
 	return "its primary on " + primary.Node + " does not run"

@@ -146,9 +146,6 @@ func entries(v kind.View) []api.NodeRecord {
 func lacksProxy(v kind.View, entries []api.NodeRecord) bool {
 	isPublished := func(p api.ServicePort) bool { return p.Published > 0 }
 	isPublic := func(s api.Service) bool { return len(s.Sites) > 0 || slices.ContainsFunc(s.Ports, isPublished) }
-	serves := func(n api.NodeRecord) bool {
-		proxy := v.Units[n.Name][units.ServicesProxyName]
-		return proxy.Ready() || proxy.Active == "reloading"
-	}
+	serves := func(n api.NodeRecord) bool { return v.Units[n.Name][units.ServicesProxyName].Serves() }
 	return slices.ContainsFunc(v.Deployment.Services, isPublic) && !slices.ContainsFunc(entries, serves)
 }
