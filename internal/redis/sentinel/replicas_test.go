@@ -146,6 +146,15 @@ func (c *serverCopy) kill(t *testing.T) {
 	program.Kill(c.process)
 }
 
+// loseDisk kills the copy, and deletes its data.
+func (c *serverCopy) loseDisk(t *testing.T) {
+	t.Helper()
+	c.kill(t)
+	if err := os.RemoveAll(filepath.Join(c.dir, "appendonlydir")); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // watch does what the leading controller does. It returns the copy that most Sentinels name as the primary.
 func (r *replicated) watch() (*serverCopy, error) {
 	primaries, err := Watch(r.t.Context(), r.sentinels, managerPassword, []Group{{Name: r.spec.Name, Primary: r.copies[0].Address, Replicas: r.spec.Replicas}},
@@ -233,10 +242,7 @@ func TestOnlyReplicaTakesOver(t *testing.T) {
 	if n, err := client.Wait(t.Context(), 1, time.Minute).Result(); n != 1 || err != nil {
 		t.Fatalf("%d replicas have the key: %v", n, err)
 	}
-	primary.kill(t)
-	if err := os.RemoveAll(filepath.Join(primary.dir, "appendonlydir")); err != nil {
-		t.Fatal(err)
-	}
+	primary.loseDisk(t)
 	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
 	if err := primary.StepAside(ctx, primary.dir, r.sentinels); err != nil {
@@ -262,10 +268,7 @@ func TestOnlyReplicaTakesOver(t *testing.T) {
 		}
 		return nil
 	})
-	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
-	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
-		t.Errorf("the key has %q: %v", got, err)
-	}
+	wantWritesAndOldKey(t, client)
 }
 
 // TestReplicas kills the primary of a Redis server, first with its data on disk and then without. Clients must find all data at the
@@ -426,17 +429,11 @@ func TestEmptyPrimaryReturnsLate(t *testing.T) {
 		return errors.Join(err, client.Set(t.Context(), "key", "value", 0).Err())
 	})
 	r.signalSentinels(syscall.SIGSTOP)
-	primary.kill(t)
-	if err := os.RemoveAll(filepath.Join(primary.dir, "appendonlydir")); err != nil {
-		t.Fatal(err)
-	}
+	primary.loseDisk(t)
 	time.Sleep(16 * time.Second) // the fault: more than ten times downAfter
 	r.signalSentinels(syscall.SIGCONT)
 	primary.start(t)
-	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
-	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
-		t.Errorf("the key has %q: %v", got, err)
-	}
+	wantWritesAndOldKey(t, client)
 }
 
 // TestOnlyTheLastSentinelKnowsTheReplica is what follows the loss of two nodes. Their new Sentinels have never seen the
@@ -459,14 +456,14 @@ func TestOnlyTheLastSentinelKnowsTheReplica(t *testing.T) {
 	}
 
 	tell(r.sentinels, "SENTINEL", "SET", r.spec.Name, "quorum", "9") // so no election helps
-	primary.kill(t)
-	if err := os.RemoveAll(filepath.Join(primary.dir, "appendonlydir")); err != nil {
-		t.Fatal(err)
-	}
+	primary.loseDisk(t)
 	tell(r.sentinels[:2], "SENTINEL", "RESET", r.spec.Name)
 	primary.start(t)
+	wantWritesAndOldKey(t, r.client())
+}
 
-	client := r.client()
+func wantWritesAndOldKey(t *testing.T, client *goredis.Client) {
+	t.Helper()
 	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
 	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
 		t.Errorf("the key has %q: %v", got, err)
@@ -551,8 +548,5 @@ func TestOnlyCopyTakesOver(t *testing.T) {
 	for _, c := range r.copies {
 		c.start(t)
 	}
-	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
-	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
-		t.Errorf("the key has %q: %v", got, err)
-	}
+	wantWritesAndOldKey(t, client)
 }
