@@ -249,9 +249,6 @@ func (s *shop) loseAll() {
 	key := s.takeKeyAway()
 
 	refusal, err := s.follow(said, "recover")
-	s.wantRefusal(refusal, err, "secrets set", "backup-access-key")
-	s.setBucketKey()
-	refusal, err = s.run("recover")
 	s.wantRefusal(refusal, err, "--key")
 	if said := s.must("recover", "--key", key); !strings.Contains(said, "Image") {
 		s.T.Error("recover does not say which image the shop gets")

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"devctl/api"
@@ -172,11 +173,20 @@ func (s *shop) recoverElsewhere() {
 	s.set("endpoint", nil)
 	s.Net.Resolve(shopHost, server.IPv4)
 	s.issuer.Resolve(s.T, server.IPv4)
-	said, err := s.run("recover")
-	s.wantRefusal(said, err, "secrets set", "backup-access-key")
-	s.setBucketKey()
-	said = s.must("recover")
+
+	s.refuseRecoveryOnNewLaptop()
+	said := s.must("recover")
 	s.waitHealthy()
 	s.checkData()
 	s.redeployWiki(said)
+}
+
+// refuseRecoveryOnNewLaptop lacks the bucket's key, which outlives destroy on the first laptop.
+func (s *shop) refuseRecoveryOnNewLaptop() {
+	first := s.Env
+	defer func() { s.Env = first }()
+
+	s.Env = append(slices.Clone(first), "DEVCTL_HOME="+s.T.TempDir())
+	said, err := s.run("recover")
+	s.wantRefusal(said, err, "secrets set", "backup-access-key")
 }

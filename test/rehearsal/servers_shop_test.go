@@ -98,10 +98,6 @@ func (s *shop) initStack(c machine.ServerConfig, moreKeys string) {
 	s.set("updates", nil) // a test may run in the usual window
 	s.set("acme", map[string]string{"directory": s.issuer.Directory, "ca": s.issuer.CA})
 	s.set("backups", map[string]string{"bucket": backups, "endpoint": "https://" + s3Host})
-	s.setBucketKey()
-}
-
-func (s *shop) setBucketKey() {
 	s.setSecret("backup-access-key", s3Key)
 	s.setSecret("backup-secret-key", "only-for-tests-only-for-tests")
 }
