@@ -37,7 +37,6 @@ var parts = []part{
 	{"moves", (*bench).moves},
 	{"redis-servers", (*bench).servers},
 	{"server-failover", (*bench).serversFailover},
-	{"ports", (*bench).ports},
 	{"sites", (*bench).sites},
 	{"valkey", (*bench).engines},
 	{"folders", (*bench).folders},
@@ -52,7 +51,6 @@ var parts = []part{
 	{"servers", (*bench).ownServer},
 	{"visitors", (*bench).visitors},
 	{"fleet", (*bench).fleet},
-	{"compile", (*bench).compile},
 }
 
 // usualParts run if none is named. They have the figures that users notice most, and are short enough to run often.
