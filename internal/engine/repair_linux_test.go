@@ -23,11 +23,17 @@ func TestDiskFillsDuringARun(t *testing.T) {
 	defer release()
 	things := declare(thingNamed("a"), thingNamed("b"), thingNamed("c"))
 	result := make(chan error, 1)
+	kept := make(chan struct{})
 	go func() {
-		_, err := b.open(t, things).Up(t.Context(), nil)
+		_, err := b.open(t, things).Up(t.Context(), func(e engine.Event) {
+			if e.Kind == engine.KindFinished && e.Name == "b" {
+				close(kept)
+			}
+		})
 		result <- err
 	}()
 	<-b.reached
+	<-kept // the event can arrive after the next resource has started
 
 	listed, err := engine.List(t.Context(), b.options)
 	if err != nil || len(listed[0].Locks) != 1 {
