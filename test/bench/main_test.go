@@ -7,7 +7,7 @@ import (
 )
 
 func TestChoiceOfParts(t *testing.T) {
-	for names, want := range map[string]int{"": len(usualParts), "all": len(parts), "compile up": 2, "all upp": 0} {
+	for names, want := range map[string]int{"": len(usualParts), "all": len(parts), "heal up": 2, "all upp": 0} {
 		got, err := choose(strings.Fields(names))
 		if len(got) != want || (err != nil) != (want == 0) {
 			t.Errorf("%q chooses %d parts, want %d: %v", names, len(got), want, err)
