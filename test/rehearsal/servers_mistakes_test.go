@@ -45,10 +45,16 @@ func (s *shop) useOthersData() {
 	if said := s.wiki.must("postgres", "export", "shop/wiki", dump); strings.Contains(said, "has data of") {
 		s.T.Errorf("the wiki is warned of its own database:\n%s", said)
 	}
+
+	firstUser := "web"
+	if s.hasPool() {
+		firstUser = "pool"
+	}
 	for _, args := range [][]string{{"postgres", "import", "shop", dump}, {"postgres", "rotate", "shop"}} {
 		said, err := s.wiki.run(args...)
-		s.wantRefusal(said, err, "has data of the stack's owner (service web)", "own database is shop/wiki")
+		s.wantRefusal(said, err, "has data of the stack's owner (service "+firstUser+")", "own database is shop/wiki")
 	}
+
 	if said := s.wiki.must("postgres", "export", "shop", dump); !strings.Contains(said, "has data of the stack's owner") {
 		s.T.Errorf("the export has no warning:\n%s", said)
 	}
