@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -109,7 +108,7 @@ func (b *bench) old(method, path string) (string, error) {
 	return string(text), err
 }
 
-// request creates a server, and waits until it works.
+// request creates the only server, and waits until it works.
 func (b *bench) request(replicas int) error {
 	name := fmt.Sprint("bench", b.requested)
 	b.requested++
@@ -122,11 +121,10 @@ func (b *bench) request(replicas int) error {
 		return err
 	}
 
-	at := slices.IndexFunc(servers, func(one listed) bool { return one.Name == name })
-	if at < 0 {
-		return fmt.Errorf("the new server %s is not in the list %v", name, servers)
+	if len(servers) != 1 { // the list has another name for it than mr-redis
+		return fmt.Errorf("find the new server %s in the list %v", name, servers)
 	}
-	return b.works(servers[at].address(), replicas)
+	return b.works(servers[0].address(), replicas)
 }
 
 // works waits until a server confirms a write and has all its replicas in sync.
