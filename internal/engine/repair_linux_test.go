@@ -26,14 +26,14 @@ func TestDiskFillsDuringARun(t *testing.T) {
 	kept := make(chan struct{})
 	go func() {
 		_, err := b.open(t, things).Up(t.Context(), func(e engine.Event) {
-			if e.Kind == engine.KindFinished && e.Name == "b" {
+			if e.Kind == engine.KindStarted && e.Name == "c" {
 				close(kept)
 			}
 		})
 		result <- err
 	}()
 	<-b.reached
-	<-kept // the event can arrive after the next resource has started
+	<-kept // the provider may get its call before devctl gets the event
 
 	listed, err := engine.List(t.Context(), b.options)
 	if err != nil || len(listed[0].Locks) != 1 {

@@ -147,7 +147,8 @@ func (s *Stack) run(ctx context.Context, op string, each func(Event), call runFu
 		defer close(drained)
 		drain(stream, ended, func(e events.EngineEvent) {
 			if ours, ok := t.translate(e); ok {
-				if changesState && ours.Kind == KindFinished {
+				// Pulumi reports a result before it saves it, so the state may only have it when the next step starts.
+				if changesState && (ours.Kind == KindStarted || ours.Kind == KindFinished) {
 					s.keepState()
 				}
 				log.write(ours)
