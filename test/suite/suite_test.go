@@ -70,6 +70,9 @@ func ran(t *testing.T) {
 // longest matches the script's list of the longest tests, which changes with their times.
 var longest = regexp.MustCompile(`longest=\([^)]*\)`)
 
+// together matches the script's number of packages at a time. With two, the order of their tests is random.
+var together = regexp.MustCompile(`together=\(.*\)`)
+
 // project is a module with scripts/test and tests that do nothing.
 type project struct {
 	t        *testing.T
@@ -93,7 +96,9 @@ func newProject(t *testing.T) project {
 	}
 	text, err := os.ReadFile(script)
 	check(t, err)
-	p.write("scripts/test", longest.ReplaceAllString(string(text), "longest=(Test{Trouble,Services,Chaos})"))
+	text = longest.ReplaceAll(text, []byte("longest=(Test{Trouble,Services,Chaos})"))
+	text = together.ReplaceAll(text, []byte("together=(-p 1)"))
+	p.write("scripts/test", string(text))
 	p.write("go.mod", "module devctl\n\ngo 1.26\n")
 	p.write("docs/start.md", "")
 	p.copyOwners()
