@@ -86,6 +86,7 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	dir, err := os.MkdirTemp("", "devctl-bench-")
 	if err != nil {
 		return err
@@ -95,11 +96,13 @@ func run(ctx context.Context) (err error) {
 	if err := b.prepare(); err != nil {
 		return err
 	}
+
 	method, err := b.method()
 	if err != nil {
 		return err
 	}
 	fmt.Print(method)
+
 	return b.runParts(chosen, func(s section) error {
 		fmt.Print(s.markdown())
 		if *file == "" {

@@ -116,15 +116,23 @@ func (b *bench) request(replicas int) error {
 		return err
 	}
 
-	servers, err := b.listServers() // it has its address from the start
+	one, err := b.onlyServer() // it has its address from the start
 	if err != nil {
 		return err
 	}
+	return b.works(one.address(), replicas)
+}
 
-	if len(servers) != 1 { // the list has another name for it than mr-redis
-		return fmt.Errorf("find the new server %s in the list %v", name, servers)
+// onlyServer returns the server of the last request. The list has another name for it than mr-redis.
+func (b *bench) onlyServer() (listed, error) {
+	servers, err := b.listServers()
+	if err != nil {
+		return listed{}, fmt.Errorf("list the Redis servers: %w", err)
 	}
-	return b.works(servers[0].address(), replicas)
+	if len(servers) != 1 {
+		return listed{}, fmt.Errorf("find the new server in the list %v", servers)
+	}
+	return servers[0], nil
 }
 
 // works waits until a server confirms a write and has all its replicas in sync.
@@ -208,23 +216,25 @@ func (b *bench) podmanStop() error {
 func (b *bench) takeovers() ([]time.Duration, error) {
 	const wipe = `for v in $(podman volume ls --quiet | grep ^%[1]s_redis); do rm -rf $(podman volume inspect --format {{.Mountpoint}} $v)/appendonlydir; done
 podman inspect --format {{.State.Pid}} $(podman ps --quiet --filter name=app-%[1]s_redis)`
+
 	var took []time.Duration
 	for range serverTurns {
 		if err := b.request(1); err != nil {
 			return nil, err
 		}
-		list, err := b.listServers()
-		for err == nil && len(list) == 1 && list[0].Problem != "" { // as `redis create` does
-			list, err = b.listServers()
+		one, err := b.onlyServer()
+		for err == nil && one.Problem != "" { // as `redis create` does
+			one, err = b.onlyServer()
 		}
-		if err != nil || len(list) != 1 {
-			return nil, fmt.Errorf("find the server in %v: %w", list, err)
+		if err != nil {
+			return nil, err
 		}
-		one := list[0]
+
 		pid, err := b.onNode(one.Node, fmt.Sprintf(wipe, one.Name))
 		if err != nil {
 			return nil, err
 		}
+
 		begun := time.Now()
 		if _, err := b.onNode(one.Node, "kill -KILL "+pid); err != nil {
 			return nil, err
@@ -234,6 +244,7 @@ podman inspect --format {{.State.Pid}} $(podman ps --quiet --filter name=app-%[1
 		}
 		took = append(took, time.Since(begun))
 		progress("taken over after %s", seconds(took[len(took)-1]))
+
 		if err := b.dismiss(); err != nil {
 			return nil, err
 		}
