@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,7 +16,8 @@ import (
 )
 
 const (
-	serverTurns = 5
+	serverTurns  = 5
+	takeoverRuns = 20 // some takeovers take a second longer, and a few runs can miss them
 
 	maxOne      = 3.0
 	maxTakeover = 3 * time.Second
@@ -52,17 +54,21 @@ func (b *bench) serversFailover() (section, error) {
 	s := section{
 		title: "Redis servers on request: failover",
 		text: fmt.Sprintf("*Taken over* is the time from `kill -9` of a primary, whose data is gone, until the same address confirms a `SET`.\n"+
-			"The table shows the median of %d runs.", serverTurns),
-		head: []string{"what", "value", "bound", ""},
+			"The table shows the median and the worst of %d runs. The bound is for the worst.", takeoverRuns),
+		head: []string{"what", "median", "worst", "bound", ""},
 	}
 	if err := b.serveOld(); err != nil {
 		return s, err
 	}
+
 	took, err := b.takeovers()
 	if err != nil {
 		return s, err
 	}
-	s.rows = append(s.rows, append([]string{"taken over", seconds(median(took))}, bounded("at most "+maxTakeover.String(), median(took) <= maxTakeover)...))
+
+	worst := slices.Max(took)
+	row := []string{"taken over", seconds(median(took)), seconds(worst)}
+	s.rows = [][]string{append(row, bounded("at most "+maxTakeover.String(), worst <= maxTakeover)...)}
 	return s, nil
 }
 
@@ -218,7 +224,7 @@ func (b *bench) takeovers() ([]time.Duration, error) {
 podman inspect --format {{.State.Pid}} $(podman ps --quiet --filter name=app-%[1]s_redis)`
 
 	var took []time.Duration
-	for range serverTurns {
+	for range takeoverRuns {
 		if err := b.request(1); err != nil {
 			return nil, err
 		}
