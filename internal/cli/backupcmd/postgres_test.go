@@ -39,6 +39,7 @@ func TestPostgresRestore(t *testing.T) {
 	restore("wiki/pages", "--to", "latest").Want(t, 2, "a whole server")
 	restore("wiki", "--to", "90m ago").Want(t, 2, "needs confirmation")
 	restore("wiki", "--to", "3h ago", "--yes").Want(t, 1, "nothing was changed", "is outside its backups", w.Cluster.Ranges[0].String())
+	restore("wiki", "--to", "1m ago", "--yes").Want(t, 1, "is outside its backups", "may lack its last commits: it has no primary")
 	restore("shop", "--to", "latest", "--yes").Want(t, 1, "has no backups")
 	restore("shop", "--to", "latest", "--as", "wiki", "--yes").Want(t, 1, "there already is")
 	if len(w.Cluster.PostgresRestores) > 0 {

@@ -93,7 +93,12 @@ func PlanPostgresRestore(ctx context.Context, s ops.Stack, name, as string, to t
 	if err != nil {
 		return none, err
 	}
-	if r.From, err = postgresbackups.PointAt(ranges, to); err != nil {
+
+	r.From, err = postgresbackups.PointAt(ranges, to)
+	if err != nil && r.Unsaved != nil {
+		err = fmt.Errorf("%w\nThe backups may lack its last commits: %w", err, r.Unsaved)
+	}
+	if err != nil {
 		return none, fmt.Errorf("cannot restore PostgreSQL server %s: %w", name, err)
 	}
 	if to.IsZero() && r.From.ID == r.Replace && r.Unsaved == nil {

@@ -277,7 +277,7 @@ func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers
 		go func() { done <- addBase(ctx, a.Controller, s, one, codec, place) }()
 	}
 	if now.Sub(latest.Until) > markAfter && !a.lastBase.IsZero() && time.Since(a.marked) > markAfter {
-		if _, err := mark(ctx, a.Controller, s, one.PostgresServer); err != nil {
+		if _, err := mark(ctx, a.Controller, s, one); err != nil {
 			return err
 		}
 		a.marked = time.Now()
@@ -294,7 +294,7 @@ const baseTimeout = 12 * time.Hour
 func addBase(ctx context.Context, c kind.Controller, s kind.State, one postgresservers.Server, codec Codec, to backup.Place) error {
 	ctx, cancel := context.WithTimeout(ctx, baseTimeout)
 	defer cancel()
-	err := onPrimary(ctx, c, s, one.PostgresServer, takeBase, func(r result, data io.Reader) error {
+	err := onPrimary(ctx, c, s, one, takeBase, func(r result, data io.Reader) error {
 		_, err := codec.addBase(ctx, to, newHandover(one, r.File), data)
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/postgres"
 	"devctl/internal/postgres/pgbackrest"
 )
@@ -86,18 +87,22 @@ func (j job) run(ctx context.Context, c kind.Controller, s kind.State, data func
 	return use(r, rest)
 }
 
-// onPrimary does a job on a server's primary.
-func onPrimary(ctx context.Context, c kind.Controller, s kind.State, server api.PostgresServer, do step, use func(result, io.Reader) error) error {
-	primary, found := server.Primary()
-	if !found {
-		return errors.New("it has no primary; " + postgres.WayToPrimary(server, postgres.Devctl))
+// onPrimary does a job on the copy that is a server's primary now.
+func onPrimary(ctx context.Context, c kind.Controller, s kind.State, one postgresservers.Server, do step, use func(result, io.Reader) error) error {
+	if _, err := postgresservers.Observe(ctx, c, s, &one); err != nil {
+		return fmt.Errorf("find its primary: %w", err)
 	}
-	return job{Step: do, Server: server, Copy: primary}.run(ctx, c, s, nil, use)
+
+	primary, found := one.Primary()
+	if !found {
+		return errors.New("it has no primary; " + postgres.WayToPrimary(one.PostgresServer, postgres.Devctl))
+	}
+	return job{Step: do, Server: one.PostgresServer, Copy: primary}.run(ctx, c, s, nil, use)
 }
 
 // mark lets a server archive its commits now, and returns the time on its primary.
-func mark(ctx context.Context, c kind.Controller, s kind.State, server api.PostgresServer) (at time.Time, err error) {
-	err = onPrimary(ctx, c, s, server, markLog, func(r result, _ io.Reader) error {
+func mark(ctx context.Context, c kind.Controller, s kind.State, one postgresservers.Server) (at time.Time, err error) {
+	err = onPrimary(ctx, c, s, one, markLog, func(r result, _ io.Reader) error {
 		at = r.Time
 		return nil
 	})

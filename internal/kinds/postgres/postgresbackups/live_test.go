@@ -104,7 +104,7 @@ func newRig(t *testing.T) *rig {
 	r.texts = map[string][]byte{postgresservers.Key.String(): must(json.Marshal(postgresservers.List{All: []postgresservers.Server{one}}))}
 	web := httptest.NewServer(r.node)
 	r.k.Controller = kind.Controller{
-		Log: log, Look: r.state, Store: r.store, Nodes: redirect(web.Listener.Addr().String()),
+		Log: log, Look: r.state, Store: r.store, List: r.patroni, Nodes: redirect(web.Listener.Addr().String()),
 		Backups:      func(*api.Deployment) backup.Place { return r.place },
 		CreateSecret: func(context.Context, string) error { return nil },
 		Secret:       func(context.Context, string) (string, error) { return "key", nil },
@@ -147,7 +147,17 @@ func (r *rig) state(context.Context) (kind.State, error) {
 		Time: time.Now(), Values: kind.Values{}, Deployment: &api.Deployment{Images: api.ServiceImages{Others: r.image}},
 		Nodes: kind.Nodes{{Identity: api.Identity{Name: "worker-1", Address: "127.0.0.1"}}},
 	}
-	return s, errors.Join(key.Decode(s.Values, r.texts[key.String()]), postgresservers.Key.Decode(s.Values, r.texts[postgresservers.Key.String()]))
+	err := errors.Join(key.Decode(s.Values, r.texts[key.String()]), postgresservers.Key.Decode(s.Values, r.texts[postgresservers.Key.String()]))
+	s.Units = readyUnits(running(s)[0].PostgresServer)
+	return s, err
+}
+
+// patroni reports the copy as the primary while start has last said so.
+func (r *rig) patroni(context.Context, string) (map[string][]byte, error) {
+	if _, leads := r.server().Primary(); !leads {
+		return nil, nil
+	}
+	return ledBy("copy1"), nil
 }
 
 func (r *rig) server() api.PostgresServer {

@@ -57,7 +57,7 @@ func (k keeper) mark(ctx context.Context, name string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	return mark(ctx, k.Controller, s, one.PostgresServer)
+	return mark(ctx, k.Controller, s, one)
 }
 
 func (k keeper) postMark(w http.ResponseWriter, r *http.Request) error {
@@ -77,7 +77,7 @@ func (k keeper) getBase(w http.ResponseWriter, r *http.Request) error {
 	if err := httpbody.Unlimited(w); err != nil {
 		return err
 	}
-	return refuse(onPrimary(r.Context(), k.Controller, s, one.PostgresServer, takeBase, func(taken result, data io.Reader) error {
+	return refuse(onPrimary(r.Context(), k.Controller, s, one, takeBase, func(taken result, data io.Reader) error {
 		httpbody.SendFile(w, r, nodejob.Body(newHandover(one, taken.File), func(w io.Writer) error {
 			_, err := io.Copy(w, data)
 			return err

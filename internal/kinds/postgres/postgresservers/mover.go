@@ -67,7 +67,7 @@ func (k keeper) startDue(ctx context.Context, l kind.Leader) {
 		return // the next pass asks again
 	}
 	for _, s := range Key.In(now.Values).All {
-		cluster, err := observe(ctx, l.Controller, now, &s)
+		cluster, err := Observe(ctx, l.Controller, now, &s)
 		if err != nil || s.Deleted {
 			continue
 		}

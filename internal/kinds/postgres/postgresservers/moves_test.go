@@ -122,7 +122,7 @@ func TestPrimaryLeadsUntilItStops(t *testing.T) {
 			Nodes: kind.Nodes{{Identity: api.Identity{Name: "main-1"}, System: api.System{Stopping: shutsDown}}},
 			Units: kind.Units{"main-1": {postgres.UnitName(s.PostgresServer, 1): {Active: "deactivating", Sub: "running"}}},
 		}
-		if _, err := observe(t.Context(), patroni, now, &s); err != nil || s.Copies[0].State != want {
+		if _, err := Observe(t.Context(), patroni, now, &s); err != nil || s.Copies[0].State != want {
 			t.Errorf("shutdown: %t; got %s and %v, want %s", shutsDown, s.Copies[0].State, err, want)
 		}
 	}

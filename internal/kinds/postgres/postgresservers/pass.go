@@ -38,7 +38,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 				continue
 			}
 
-			cluster, err := observe(ctx, l.Controller, now, &s)
+			cluster, err := Observe(ctx, l.Controller, now, &s)
 			if err != nil {
 				return err
 			}

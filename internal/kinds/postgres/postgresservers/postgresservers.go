@@ -142,8 +142,9 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	}
 }
 
-// observe reads what the Patronis of a server know, and sets the states of its copies.
-func observe(ctx context.Context, c kind.Controller, now kind.State, s *Server) (postgres.Cluster, error) {
+// Observe reads what the Patronis of a server know, and sets the states of its copies. The stored states are those of
+// the last pass, so they lag for some seconds after a switchover.
+func Observe(ctx context.Context, c kind.Controller, now kind.State, s *Server) (postgres.Cluster, error) {
 	values, err := c.List(ctx, postgres.Keys(s.PostgresServer))
 	if err != nil {
 		return postgres.Cluster{}, err

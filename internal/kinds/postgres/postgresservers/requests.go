@@ -205,7 +205,7 @@ func (k keeper) look(ctx context.Context, name string) (now kind.State, s Server
 		return now, s, cluster, err
 	}
 	s = *found
-	cluster, err = observe(ctx, k.Controller, now, &s)
+	cluster, err = Observe(ctx, k.Controller, now, &s)
 	return now, s, cluster, k.Explain(ctx, err)
 }
 

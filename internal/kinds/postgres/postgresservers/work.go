@@ -86,7 +86,7 @@ func (r repairs) round(ctx context.Context) (again bool) {
 func (r repairs) mend(ctx context.Context, now kind.State, s Server) error {
 	ctx, cancel := context.WithTimeout(ctx, workTimeout)
 	defer cancel()
-	cluster, err := observe(ctx, r.Controller, now, &s)
+	cluster, err := Observe(ctx, r.Controller, now, &s)
 	primary, leads := s.Primary()
 	if err != nil || !leads || s.Founder > 0 {
 		return err
