@@ -23,15 +23,25 @@ const (
 	maxReplicas = 4
 )
 
-// change stores a change of the list, unless apply refuses it.
+// change stores a change of the list, unless apply refuses it. apply gets the present states of the copies, so that it
+// does not take a new primary for a replica.
 func change(ctx context.Context, c kind.Controller, apply func(now kind.State, all *List) error) error {
 	now, err := c.Look(ctx)
-	if err == nil && now.Deployment == nil {
-		err = kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
+	if err != nil {
+		return c.Explain(ctx, err)
 	}
-	if err == nil {
-		err = Key.Update(ctx, c.Store, func(all *List) error { return apply(now, all) })
+	if now.Deployment == nil {
+		return kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
 	}
+
+	err = Key.Update(ctx, c.Store, func(all *List) error {
+		for i := range all.All {
+			if _, err := Observe(ctx, c, now, &all.All[i]); err != nil {
+				return err
+			}
+		}
+		return apply(now, all)
+	})
 	return c.Explain(ctx, err)
 }
 
