@@ -29,8 +29,8 @@ func TestSSHKeysFollowAccess(t *testing.T) {
 	}
 	pair, _ := c.join(worker)
 	node := c.etcd(pair)
-	beat := func(release, keys string) {
-		record := fmt.Sprintf(`{"name": %q, "role": "worker", "address": %q, "memory": 1, "version": %q, "sshKeys": %q}`, worker.Name, worker.Address, release, keys)
+	beat := func(keys string) {
+		record := fmt.Sprintf(`{"name": %q, "role": "worker", "address": %q, "memory": 1, "version": %q, "sshKeys": %q}`, worker.Name, worker.Address, version.Version, keys)
 		poll.Until(t, "a heartbeat", func() error {
 			_, err := node.Put(t.Context(), discovery.NodeKey(worker.Name), record)
 			return err
@@ -60,11 +60,9 @@ func TestSSHKeysFollowAccess(t *testing.T) {
 		}
 	}
 
-	beat(api.FirstVersion, "")
 	for want, err := range map[string]error{
-		"the role operator cannot have SSH keys":      grant(api.Operator, testSSHKey),
-		"line 1 has options":                          grant(api.Admin, "no-pty "+testSSHKey),
-		"too old for the SSH keys of users: worker-1": grant(api.Admin, testSSHKey),
+		"the role operator cannot have SSH keys": grant(api.Operator, testSSHKey),
+		"line 1 has options":                     grant(api.Admin, "no-pty "+testSSHKey),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -74,7 +72,7 @@ func TestSSHKeysFollowAccess(t *testing.T) {
 		t.Errorf("refused requests have left %v: %v", all, err)
 	}
 
-	beat(version.Version, "")
+	beat("")
 	for name, end := range map[string]func() error{
 		"a revocation": func() error { return admin.Revoke(t.Context(), "alice", false) },
 		"another role": func() error { return grant(api.Viewer, "") },
@@ -85,13 +83,13 @@ func TestSSHKeysFollowAccess(t *testing.T) {
 		}
 		keys := published(true)
 		warns(true)
-		beat(version.Version, sshkeys.Version(keys))
+		beat(sshkeys.Version(keys))
 		warns(false)
 		if err := end(); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		published(false)
 		warns(true)
-		beat(version.Version, "")
+		beat("")
 	}
 }

@@ -26,19 +26,6 @@ func Agents() []kind.Agent {
 	return lists.Map(All, func(k kind.Kind) kind.Agent { return k.Agent })
 }
 
-// CheckSupported refuses a change of the deployment for which a node is too old. before is nil for a new stack.
-func CheckSupported(before *api.Deployment, after api.Deployment, nodes kind.Nodes) error {
-	for _, k := range All {
-		if before == nil || k.Admission.Supports == nil {
-			continue
-		}
-		if err := k.Admission.Supports(*before, after, nodes); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Independent reports whether no deployment contains a service, or waits for it.
 func Independent(service string) bool {
 	for i := range All {

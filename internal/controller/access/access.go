@@ -16,7 +16,6 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/api/sshkeys"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/nodeauth"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -127,7 +126,7 @@ func (h API) postAccess(w http.ResponseWriter, r *http.Request) error {
 		return bad("access cannot last %v: use at least %v, and at most %v", validity, shortestAccess, longestAccess)
 	}
 
-	keys, err := h.sshKeysOf(r.Context(), req)
+	keys, err := sshKeysOf(req)
 	if err != nil {
 		return err
 	}
@@ -210,7 +209,7 @@ func (h API) Users(ctx context.Context) ([]api.Access, error) {
 }
 
 // sshKeysOf returns the checked keys of a request for access.
-func (h API) sshKeysOf(ctx context.Context, req api.AccessRequest) (string, error) {
+func sshKeysOf(req api.AccessRequest) (string, error) {
 	if req.SSHKeys == "" {
 		return "", nil
 	}
@@ -221,20 +220,6 @@ func (h API) sshKeysOf(ctx context.Context, req api.AccessRequest) (string, erro
 	keys, err := sshkeys.Parse(req.SSHKeys)
 	if err != nil {
 		return "", kind.Refuse(http.StatusBadRequest, "", "the SSH keys of %s are invalid: %v", req.Name, err)
-	}
-	s, err := h.Read(ctx)
-	if err != nil {
-		return "", h.Unavailable(ctx, err)
-	}
-	var old []string
-	for _, n := range s.Nodes {
-		if version.UserSSHKeys.MissingIn(n.Version) { // its agent would not install a key, and its controller would not remove one
-			old = append(old, n.Name)
-		}
-	}
-	if len(old) > 0 {
-		return "", kind.Refuse(http.StatusConflict, "`devctl up` says how to replace them.",
-			"these nodes are too old for the SSH keys of users: %s", store.Listed(old))
 	}
 	return keys, nil
 }

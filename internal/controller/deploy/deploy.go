@@ -163,14 +163,7 @@ func checkFeasible(s state.State, next api.Deployment) error {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
 			Hint: "Do what the brackets say, if there are any, or undo the change in " + filesOf(s) + "."}
 	}
-	if err := kinds.CheckLostVolumes(s.Deployment, next); err != nil {
-		return err
-	}
-	if err := kinds.CheckSupported(s.Deployment, next, s.Nodes); err != nil {
-		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
-			Hint: "Undo the change in the stack's file until all nodes are upgraded. `devctl outdated` lists the old ones."}
-	}
-	return nil
+	return kinds.CheckLostVolumes(s.Deployment, next)
 }
 
 // deploymentKeys returns what a request writes to etcd. text is its encoded deployment.

@@ -12,7 +12,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -77,12 +76,6 @@ func (h API) tryEnvironment(ctx context.Context, req api.EnvironmentRequest, rol
 
 // checkEnvironment refuses a request after which the stack cannot run all environments.
 func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Environment) error {
-	for _, n := range s.Nodes {
-		if version.EnvironmentUnits.MissingIn(n.Version) || n.Role == api.RoleMain && version.Environments.MissingIn(n.Version) {
-			return kind.Refuse(http.StatusConflict, "Finish the upgrade first. `devctl outdated` lists the old nodes.",
-				"%s runs devctl %s, which cannot run environments", n.Name, n.Version)
-		}
-	}
 	for name := range req.Secrets {
 		if !kinds.IsServiceSecret(name) {
 			return kind.Refuse(http.StatusBadRequest, "", "%.80q is not a secret of a service", name)
@@ -104,9 +97,6 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 	}
 	if obstacles := obstaclesFor(s.For(s.Owners().Environment(req.Name)), after); len(obstacles) > 0 {
 		return kind.Refuse(http.StatusConflict, "", "%s", strings.Join(obstacles, "\n  "))
-	}
-	if err := kinds.CheckSupported(&before, after, s.Nodes); err != nil {
-		return kind.Refuse(http.StatusConflict, "Finish the upgrade first. `devctl outdated` lists the old nodes.", "%v", err)
 	}
 
 	after.Services = slices.DeleteFunc(after.Services, func(s api.Service) bool { return s.OfEnvironment != req.Name })

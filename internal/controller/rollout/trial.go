@@ -9,7 +9,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/state"
 	"devctl/internal/planner"
 )
@@ -155,10 +154,8 @@ func endsOldPages(a api.Assignment, ops []planner.Operation) bool {
 
 // probation returns how long an instance without a check must be ready until it counts as working.
 func (j *Judge) probation(cluster state.State, a api.Assignment, ops []planner.Operation) time.Duration {
-	node, _ := cluster.Node(a.Node)
-	reportsPorts := !version.PortReports.MissingIn(node.Version)
 	hasPorts := a.Instance != nil && len(a.Instance.Ports) > 0
-	listens := reportsPorts && hasPorts && cluster.Units[a.Node][a.Unit].Sub != api.SubClosed
+	listens := hasPorts && cluster.Units[a.Node][a.Unit].Sub != api.SubClosed
 	stopsAnother := func(op planner.Operation) bool { return op.Assignment.Service == a.Service && !op.Creates() }
 
 	switch {

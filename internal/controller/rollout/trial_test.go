@@ -51,27 +51,19 @@ func TestLengthOfProbation(t *testing.T) {
 	web := s.State.Assignments[1]
 	web.Instance.Ports = map[int]int{80: 20000}
 	for _, c := range []struct {
-		agent, sub string
-		left       []planner.Operation
-		want       time.Duration
+		sub  string
+		left []planner.Operation
+		want time.Duration
 	}{
-		{"0.4.0", "running", nil, planner.ShortProbation},
-		{"0.4.0", "running", []planner.Operation{{Kind: planner.Delete, Assignment: web}}, planner.ServingProbation},
-		{"0.4.0", api.SubClosed, nil, planner.Probation},
-		{"0.3.0", "running", nil, planner.Probation},
+		{"running", nil, planner.ShortProbation},
+		{"running", []planner.Operation{{Kind: planner.Delete, Assignment: web}}, planner.ServingProbation},
+		{api.SubClosed, nil, planner.Probation},
 	} {
-		for i := range s.State.Nodes {
-			s.State.Nodes[i].Version = c.agent
-		}
 		s.Report("web", "active", c.sub, "")
 		if got := new(Judge).probation(s.State, web, c.left); got != c.want {
-			t.Errorf("agent %s, %s, %d changes left: got %s, want %s", c.agent, c.sub, len(c.left), got, c.want)
+			t.Errorf("%s, %d changes left: got %s, want %s", c.sub, len(c.left), got, c.want)
 		}
 	}
-	s.State.Nodes = lists.Map(s.State.Nodes, func(n api.NodeRecord) api.NodeRecord {
-		n.Version = "0.4.0"
-		return n
-	})
 	web.Instance.SitePorts = []int{80}
 	if got := new(Judge).probation(s.State, web, nil); got != planner.ServingProbation {
 		t.Errorf("with a host: got %s", got)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -35,9 +34,6 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest,
 	service := cluster.Deployment.Service(req.Service)
 	if service == nil || service.Trigger == nil && !req.Hold {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that ends by itself", req.Service)}
-	}
-	if old := olderMain(cluster.Nodes); service.Trigger == nil && old != nil {
-		return kind.Refuse(http.StatusConflict, "Finish the upgrade with `devctl up`.", "%v", old)
 	}
 
 	alone := *cluster.Deployment
@@ -70,13 +66,6 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest,
 
 	h.Record(r, "run of %s requested", req.Service)
 	return server.Reply(w, run)
-}
-
-// olderMain returns an error if a main node would drop the run of a stopped service when it leads.
-func olderMain(nodes kind.Nodes) error {
-	return nodes.RefuseOld("runs no commands in a stopped service", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.StoppedRuns.MissingIn(n.Version)
-	})
 }
 
 // putMark sets the state of a service that its watchers get.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
@@ -85,16 +84,11 @@ func left(s state.State, node string) (out api.DrainResponse) {
 	if live && len(out.Moving) == 0 && stopping(s, n) {
 		out.Moving = []string{"services that are stopping"}
 	}
-	if live && isClaimed(s, n) && !slices.ContainsFunc(s.Nodes, leavesPrimaries) {
+	if live && isClaimed(s, n) {
 		out.Moving = append(out.Moving, kinds.Primaries(s.Target(), s.Assignments, n.Identity)...)
 	}
 	out.Moving, out.Staying = slices.Compact(out.Moving), slices.Compact(out.Staying)
 	return out
-}
-
-// leavesPrimaries reports whether a node has a controller that, as the leader, moves no primary off a drained node.
-func leavesPrimaries(n api.NodeRecord) bool {
-	return n.Role == api.RoleMain && version.DrainedPrimaries.MissingIn(n.Version)
 }
 
 // stopping reports whether a node still has an instance that is no longer assigned to it.

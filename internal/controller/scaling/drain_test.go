@@ -7,7 +7,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/takeover"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/web/balancer"
@@ -80,13 +79,12 @@ func TestOnlyAReplacedNodeHandsOverItsPrimaries(t *testing.T) {
 	t.Parallel()
 	const node, machine = "data-1", "machine-of-data-1"
 	for name, c := range map[string]struct {
-		claim, drained, controller string
-		moves, waits               bool
+		claim, drained string
+		moves, waits   bool
 	}{
-		"claimed and drained": {machine, machine, version.Version, true, true},
-		"only drained":        {"", machine, version.Version, false, false},
-		"only claimed":        {machine, "", version.Version, false, true},
-		"an older controller": {machine, machine, "0.5.0", true, false},
+		"claimed and drained": {machine, machine, true, true},
+		"only drained":        {"", machine, false, false},
+		"only claimed":        {machine, "", false, true},
 	} {
 		s := controllertest.WholeState()
 		s.Deployment.Postgres = []api.PostgresServer{{Name: "shop", Replicas: 1, Copies: []api.PostgresCopy{
@@ -94,7 +92,6 @@ func TestOnlyAReplacedNodeHandsOverItsPrimaries(t *testing.T) {
 		}}}
 		s.Secrets = map[string]string{takeover.Secret: c.claim}
 		s.Drains = map[string]string{node: c.drained}
-		controllertest.Record(&s, "main-1").Version = c.controller
 		if vacated := s.ForKeepers(controllertest.Noon).Vacated(); slices.Contains(vacated, node) != c.moves {
 			t.Errorf("%s: the primaries of %q move", name, vacated)
 		}

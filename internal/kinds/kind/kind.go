@@ -5,13 +5,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 )
 
 // Kind is a kind of service: what runs where, and what the controllers do for it. Any field may be missing, also in
@@ -85,14 +83,6 @@ func (all Nodes) Node(name string) (record api.NodeRecord, live bool) {
 func (all Nodes) Live(name string) bool {
 	_, live := all.Node(name)
 	return live
-}
-
-// RefuseOld returns an error for the first node that is too old. lack says what its devctl cannot do.
-func (all Nodes) RefuseOld(lack string, tooOld func(api.NodeRecord) bool) error {
-	if n, found := lists.Find(all, tooOld); found {
-		return fmt.Errorf("%s runs devctl %s, which %s", n.Name, n.Version, lack)
-	}
-	return nil
 }
 
 // Units are the states of units by live node, then by name. A missing unit is unknown, which is not the same as down.

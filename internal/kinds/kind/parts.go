@@ -24,8 +24,6 @@ type Spec struct {
 type Admission struct {
 	// Obstacles returns why d would lose data, one sentence each. It gets sorted nodes and assignments.
 	Obstacles func(d api.Deployment, current []api.Assignment) []string
-	// Supports refuses a change for which a node is too old.
-	Supports func(before, after api.Deployment, nodes Nodes) error
 }
 
 // Rollout tells the planner how the changes of a service differ from those of a service from a Compose file.

@@ -17,13 +17,12 @@ import (
 type guard struct {
 	disruption.Stack
 	assignments []api.Assignment
-	old         []string // nodes whose agents cannot cause faults
-	fleet       bool     // the controllers have a token with which they create machines
+	fleet       bool // the controllers have a token with which they create machines
 }
 
 // plan returns all targets, and why they must not end.
 func (g guard) plan() api.ChaosPlan {
-	p := api.ChaosPlan{Problems: append(g.Objections(disruption.Fault), g.oldControllers()...), Targets: g.instances()}
+	p := api.ChaosPlan{Problems: g.Objections(disruption.Fault), Targets: g.instances()}
 	held, zones := g.holdings(), map[string][]string{}
 	add := func(t api.ChaosTarget) {
 		t.Refusals = g.refusals(t, held)
@@ -39,15 +38,6 @@ func (g guard) plan() api.ChaosPlan {
 	return p
 }
 
-func (g guard) oldControllers() (out []string) {
-	for _, n := range g.Status.Nodes {
-		if n.Role == api.RoleMain && slices.Contains(g.old, n.Name) {
-			out = append(out, n.Name+" runs an older devctl, whose controller cannot follow a fault")
-		}
-	}
-	return out
-}
-
 // instances returns the instances of services from Compose files. A kill may damage the files that one is writing.
 func (g guard) instances() []api.ChaosTarget {
 	out := []api.ChaosTarget{}
@@ -61,7 +51,7 @@ func (g guard) instances() []api.ChaosTarget {
 		for _, volume := range a.Instance.Volumes {
 			t.Refusals = append(t.Refusals, lastCopy("volume "+volume))
 		}
-		t.Refusals = slices.Concat(t.Refusals, g.lastFolders(t, a.Instance.Mounts), g.tooOld(t))
+		t.Refusals = append(t.Refusals, g.lastFolders(t, a.Instance.Mounts)...)
 		out = append(out, t)
 	}
 	slices.SortStableFunc(out, func(a, b api.ChaosTarget) int {
@@ -77,7 +67,7 @@ func (g guard) refusals(t api.ChaosTarget, held []holding) (out []string) {
 			out = append(out, h.loss)
 		}
 	}
-	out = slices.Concat(out, g.lastFolders(t, func(string) bool { return true }), g.tooOld(t))
+	out = append(out, g.lastFolders(t, func(string) bool { return true })...)
 	cloud := facts.Of(g.Deployment.Endpoint.Platform)
 	var nodes []api.Identity
 	for _, name := range t.Nodes {
@@ -99,15 +89,6 @@ func (g guard) lastFolders(t api.ChaosTarget, atRisk func(name string) bool) (ou
 	for _, f := range g.Status.Folders {
 		if atRisk(f.Name) && f.Needs(t.Nodes...) {
 			out = append(out, lastCopy("files in folder "+f.Name))
-		}
-	}
-	return out
-}
-
-func (g guard) tooOld(t api.ChaosTarget) (out []string) {
-	for _, node := range g.old {
-		if t.On(node) {
-			out = append(out, node+" runs an older devctl")
 		}
 	}
 	return out

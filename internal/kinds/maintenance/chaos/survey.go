@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,8 +28,6 @@ const (
 	settlePause   = 250 * time.Millisecond
 )
 
-var errOld = errors.New("it runs an older devctl")
-
 // survey collects what the guard must know. It asks each agent, because a lost node keeps its heartbeat for some seconds.
 func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	st, err := k.Status(ctx)
@@ -55,9 +52,7 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	g.Found = disruption.Copies(ctx, s)
 	all.Wait()
 	for i, n := range s.Nodes {
-		if errors.Is(failures[i], errOld) {
-			g.old = append(g.old, n.Name)
-		} else if failures[i] != nil {
+		if failures[i] != nil {
 			g.Found = append(g.Found, fmt.Sprintf("%s does not respond: %v", n.Name, failures[i]))
 		}
 	}
@@ -92,9 +87,6 @@ func (k keeper) crash(ctx context.Context, n api.NodeRecord, req api.Crash) erro
 }
 
 func (k keeper) ask(ctx context.Context, n api.NodeRecord, method, query string, body []byte) (life api.Life, err error) {
-	if n.OfFirstRelease() {
-		return "", errOld
-	}
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	url := nodecall.AgentURL(n.Address, api.PathChaos+query)
@@ -104,11 +96,11 @@ func (k keeper) ask(ctx context.Context, n api.NodeRecord, method, query string,
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	switch {
-	case err != nil, resp.StatusCode == http.StatusConflict:
-		return "", cmp.Or(err, fmt.Errorf("its agent says %q", bytes.TrimSpace(text)))
-	case resp.StatusCode != http.StatusOK, json.Unmarshal(text, &life) != nil: // some old agents send their journal
-		return "", errOld
+	if err != nil {
+		return "", err
+	}
+	if resp.StatusCode != http.StatusOK || json.Unmarshal(text, &life) != nil {
+		return "", fmt.Errorf("its agent says %q", bytes.TrimSpace(text))
 	}
 	return life, nil
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/observability/logshipping/sender"
 	"devctl/units"
@@ -37,26 +36,15 @@ var Kind = kind.Kind{
 		{Key: SettingURL, Default: "", Required: true, Example: exampleURL, Check: checkURL, Want: wantURL,
 			Doc: "The receiver's full URL for logs. A host without dots is a service of the stack."},
 	}},
-	Admission: kind.Admission{Supports: supports},
-	Rollout:   kind.Rollout{Independent: func(name string) bool { return name == service }},
-	Access:    kind.Access{Correct: correct},
-	Health:    kind.Health{Status: status, Notes: notes, Metrics: metrics},
-	Agent:     kind.Agent{Roles: api.Roles(), Run: report, Routes: agentRoutes},
-	Commands:  []kind.Command{{Use: "send-logs", Help: "send the node's journal to the controllers", Run: sendLogs}},
+	Rollout:  kind.Rollout{Independent: func(name string) bool { return name == service }},
+	Access:   kind.Access{Correct: correct},
+	Health:   kind.Health{Status: status, Notes: notes, Metrics: metrics},
+	Agent:    kind.Agent{Roles: api.Roles(), Run: report, Routes: agentRoutes},
+	Commands: []kind.Command{{Use: "send-logs", Help: "send the node's journal to the controllers", Run: sendLogs}},
 }
 
 // On reports whether a stack ships its logs.
 func On(d api.Deployment) bool { return kind.Value[bool](d, Setting) }
-
-func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	if On(before) || !On(after) {
-		return nil
-	}
-
-	return nodes.RefuseOld("cannot send logs for "+Setting, func(n api.NodeRecord) bool {
-		return version.LogShipping.MissingIn(n.Version)
-	})
-}
 
 // senders returns a unit for each node. It does not depend on the receiver, so a new URL or token restarts nothing.
 func senders(d api.Deployment, current []api.Assignment) (all []kind.Unit) {
@@ -67,10 +55,6 @@ func senders(d api.Deployment, current []api.Assignment) (all []kind.Unit) {
 	unit := units.LogSender()
 	previews := previewsOf(d)
 	for _, node := range d.Nodes {
-		if release, known := d.Releases[node.Name]; known && version.LogShipping.MissingIn(release) {
-			continue // it was away when the stack was upgraded
-		}
-
 		labels := sender.Labels{Stack: d.Stack, Node: node.Name}
 		if slices.ContainsFunc(kind.Hosts(d), node.Has) {
 			labels.Apps = d.Apps.Names

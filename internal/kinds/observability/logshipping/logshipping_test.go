@@ -34,7 +34,6 @@ func TestSenders(t *testing.T) {
 
 	d.Apps.Names = []string{"wiki"}
 	d.Environments = []api.Environment{{Name: "pr7", Services: []api.Service{{Name: "pr7-web", Aliases: []string{"web", "www"}}}}}
-	d.Releases = map[string]string{"worker-2": "0.6.0"}
 	var labels []string
 	for _, u := range senders(d, nil) {
 		labels = append(labels, u.Files[0].Content)
@@ -42,6 +41,7 @@ func TestSenders(t *testing.T) {
 	want := []string{
 		`{"stack":"prod","node":"main-1"}`,
 		`{"stack":"prod","node":"worker-1","apps":["wiki"],"previews":{"pr7-web":{"environment":"pr7","service":"web"}}}`,
+		`{"stack":"prod","node":"worker-2","apps":["wiki"],"previews":{"pr7-web":{"environment":"pr7","service":"web"}}}`,
 	}
 	if diff := cmp.Diff(want, labels); diff != "" {
 		t.Errorf("labels (-want +got):\n%s", diff)
@@ -64,18 +64,6 @@ func TestLeavingNodeKeepsItsSender(t *testing.T) {
 	}
 	if diff := cmp.Diff([]kind.Unit{{Assignment: current[0]}}, senders(d, current)); diff != "" {
 		t.Errorf("units (-want +got):\n%s", diff)
-	}
-}
-
-func TestOldNodesAreRefused(t *testing.T) {
-	t.Parallel()
-	old := kind.Nodes{{Identity: api.Identity{Name: "worker-1"}, Version: "0.6.0"}}
-	const want = "worker-1 runs devctl 0.6.0, which cannot send logs for devctl:logs"
-	if err := supports(api.Deployment{}, shipping(exampleURL), old); fmt.Sprint(err) != want {
-		t.Errorf("got %v, want %s", err, want)
-	}
-	if err := supports(api.Deployment{}, api.Deployment{}, old); err != nil {
-		t.Errorf("without the setting: %v", err)
 	}
 }
 

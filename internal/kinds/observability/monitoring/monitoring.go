@@ -9,7 +9,6 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -47,11 +46,10 @@ var Kind = kind.Kind{
 		Images: wantedImages,
 		Ports:  ports,
 	},
-	Admission: kind.Admission{Supports: supports},
-	Rollout:   kind.Rollout{Independent: isService},
-	Access:    kind.Access{Rights: rights},
-	Health:    kind.Health{Status: status},
-	Agent:     kind.Agent{Probe: probe},
+	Rollout: kind.Rollout{Independent: isService},
+	Access:  kind.Access{Rights: rights},
+	Health:  kind.Health{Status: status},
+	Agent:   kind.Agent{Probe: probe},
 	Commands: []kind.Command{
 		{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await},
 	},
@@ -92,12 +90,6 @@ func IsUnit(name string) bool { return name == api.PrometheusUnit || name == api
 func ours(a api.Assignment) bool { return IsUnit(a.Unit) }
 
 func isService(name string) bool { return name == servicePrometheus || name == serviceAlertmanager }
-
-func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	return nodes.RefuseOld("has no metrics for "+api.SettingMonitoring, func(n api.NodeRecord) bool {
-		return version.Metrics.MissingIn(n.Version) && on(after) && !on(before)
-	})
-}
 
 func status(v kind.View) kind.Status {
 	if !on(v.Deployment) {

@@ -8,7 +8,6 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
@@ -29,7 +28,7 @@ var Kind = kind.Kind{
 		Images: wantedImages,
 		Ports:  ports,
 	},
-	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Admission: kind.Admission{Obstacles: obstacles},
 	Rollout:   kind.Rollout{Independent: api.IsPostgres},
 	Replicas:  kind.Replicas{Part: part},
 	Access:    kind.Access{Rights: rights},
@@ -81,13 +80,6 @@ func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
 		}
 	}
 	return out
-}
-
-func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	return nodes.RefuseOld("cannot run PostgreSQL", func(n api.NodeRecord) bool {
-		hosts := kind.HasNode(Hosts(after), n.Name)
-		return On(after) && !On(before) && version.Postgres.MissingIn(n.Version) && (hosts || n.Role == api.RoleMain)
-	})
 }
 
 // part lets the copies of a server change one at a time. Each has all its data.

@@ -19,10 +19,7 @@ func (k keeper) rotate(w http.ResponseWriter, r *http.Request) error {
 	name := r.URL.Query().Get("name")
 	server, database := api.SplitPostgres(name)
 	hint := fmt.Sprintf("`devctl postgres show %s` shows its state and its databases.", server)
-	err := change(r.Context(), k.Controller, func(now kind.State, all *List) error {
-		if err := checkControllers(now); err != nil {
-			return err
-		}
+	err := change(r.Context(), k.Controller, func(_ kind.State, all *List) error {
 		s, err := all.Find(server)
 		if err != nil {
 			return err

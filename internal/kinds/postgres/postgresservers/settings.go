@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
@@ -27,24 +26,10 @@ func (s *Server) configure(change api.PostgresSettings) {
 	s.Settings = next
 }
 
-// checkControllers fails while an older controller could store the servers without their settings and new passwords.
-func checkControllers(now kind.State) error {
-	for _, n := range now.Nodes {
-		if n.Role == api.RoleMain && version.PostgresSettings.MissingIn(n.Version) {
-			return kind.Refuse(http.StatusConflict, "Finish the upgrade with `devctl up`.",
-				"%s runs devctl %s, which would lose this change", n.Name, n.Version)
-		}
-	}
-	return nil
-}
-
 // checkSettings asks a server's primary about new values. A reset needs no primary, because it may be the repair.
 func (k keeper) checkSettings(ctx context.Context, name string, change api.PostgresSettings) error {
 	now, s, _, err := k.look(ctx, name)
 	if err != nil {
-		return err
-	}
-	if err := checkControllers(now); err != nil {
 		return err
 	}
 	if _, leads := s.Primary(); !leads && len(change.Set) > 0 {
@@ -92,9 +77,6 @@ func withPrimary(ctx context.Context, now kind.State, s Server, use func(context
 func adopt(ctx context.Context, c kind.Controller, session postgres.Session) (refused map[string]error, err error) {
 	altered, err := session.Altered(ctx)
 	if len(altered) == 0 {
-		return nil, err
-	}
-	if now, err := c.Look(ctx); err != nil || checkControllers(now) != nil {
 		return nil, err
 	}
 	if refused, err = session.CheckSettings(ctx, altered); err != nil {

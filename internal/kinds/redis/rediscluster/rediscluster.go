@@ -22,7 +22,7 @@ var Kind = kind.Kind{
 		Images: func(api.Deployment) []kind.Image { return []kind.Image{{Name: "redis", Role: api.RoleData}} },
 		Ports:  ports,
 	},
-	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Admission: kind.Admission{Obstacles: obstacles},
 	Replicas: kind.Replicas{
 		Part:     func(a api.Assignment) int { return a.Shard },
 		Saved:    func(n api.NodeRecord, a api.Assignment) bool { return slices.Contains(n.Copies(), a.Shard) },

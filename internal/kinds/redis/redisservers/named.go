@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redishost"
@@ -151,17 +150,4 @@ func checkLink(d api.Deployment, current []api.Assignment, link api.ServerLink) 
 		return errors.New(why)
 	}
 	return nil
-}
-
-// supports refuses the first line during an upgrade. An old controller that becomes the leader would drop REDIS_URL.
-func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	if !slices.ContainsFunc(before.Services, namesSettings) && slices.ContainsFunc(after.Services, namesSettings) {
-		return supportSettings(nodes)
-	}
-	if slices.ContainsFunc(before.Services, namesServer) || !slices.ContainsFunc(after.Services, namesServer) {
-		return nil
-	}
-	return nodes.RefuseOld("does not know x-devctl.redis", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.NamedRedis.MissingIn(n.Version)
-	})
 }

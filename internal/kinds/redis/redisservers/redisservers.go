@@ -20,7 +20,7 @@ var Kind = kind.Kind{
 	Keeper:    newKeeper,
 	Spec:      kind.Spec{Settings: settings, Ports: ports, Listeners: listeners},
 	Health:    kind.Health{Status: outages, Notes: notes},
-	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Admission: kind.Admission{Obstacles: obstacles},
 	// A durable primary refuses writes if its last replica goes before it knows.
 	Rollout: kind.Rollout{Independent: api.IsRedisServer, DeletesLast: api.IsRedisServer},
 }

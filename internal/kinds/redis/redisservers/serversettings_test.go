@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/kinds/kind"
 )
 
 func TestSettingsOfServices(t *testing.T) {
@@ -23,13 +22,11 @@ func TestSettingsOfServices(t *testing.T) {
 	if got := d.Servers[0].Effective(); got != (api.RedisSettings{Eviction: "allkeys-lru", Events: "Ex"}) {
 		t.Errorf("the server gets %+v", got)
 	}
-	old := kind.Nodes{{Identity: api.Identity{Name: "main-1", Role: api.RoleMain}, Version: "0.3.0"}}
 	for want, err := range map[string]error{
-		"different settings":       checkLink(d, nil, asks(lfu).ServerLink),
-		"must be K or E":           checkLink(d, nil, asks(api.RedisSettings{Events: "Ex\nsave\nEx"}).ServerLink),
-		"from a Compose file":      state{}.checkSettings(d.Servers[0], lfu),
-		"must be one of":           state{}.checkSettings(d.Servers[0], api.RedisSettings{Eviction: "lru"}),
-		"main-1 runs devctl 0.3.0": supports(api.Deployment{}, d, old),
+		"different settings":  checkLink(d, nil, asks(lfu).ServerLink),
+		"must be K or E":      checkLink(d, nil, asks(api.RedisSettings{Events: "Ex\nsave\nEx"}).ServerLink),
+		"from a Compose file": state{}.checkSettings(d.Servers[0], lfu),
+		"must be one of":      state{}.checkSettings(d.Servers[0], api.RedisSettings{Eviction: "lru"}),
 	} {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

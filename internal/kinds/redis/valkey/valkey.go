@@ -12,7 +12,6 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -32,7 +31,7 @@ var Kind = kind.Kind{
 				"`engine: valkey` does so too, under `devctl:redis` or `x-devctl.redis`."}},
 		Images: wantedImages,
 	},
-	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Admission: kind.Admission{Obstacles: obstacles},
 }
 
 // On reports whether the nodes can run Valkey.
@@ -71,11 +70,4 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 		}
 	}
 	return out
-}
-
-// supports refuses Valkey during an upgrade. An old controller that becomes the leader would start Redis on its files.
-func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	return nodes.RefuseOld("cannot run Valkey", func(n api.NodeRecord) bool {
-		return On(after) && !On(before) && version.Valkey.MissingIn(n.Version)
-	})
 }

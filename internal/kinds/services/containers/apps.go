@@ -6,8 +6,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/owner"
-	"devctl/internal/base/version"
-	"devctl/internal/kinds/kind"
 )
 
 // claim is something that two apps only use together if one of them says so.
@@ -154,11 +152,4 @@ func needsOfApp(d api.Deployment, s api.Service) (out []string) {
 		}
 	}
 	return out
-}
-
-// supportsApps refuses apps while a main node would treat their services as the owner's.
-func supportsApps(after api.Deployment, nodes kind.Nodes) error {
-	return nodes.RefuseOld("knows no apps", func(n api.NodeRecord) bool {
-		return len(after.Apps.Names) > 0 && n.Role == api.RoleMain && version.Apps.MissingIn(n.Version)
-	})
 }

@@ -18,7 +18,7 @@ import (
 var Kind = kind.Kind{
 	Units:     place,
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
-	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Admission: kind.Admission{Obstacles: obstacles},
 	Access:    kind.Access{Rights: rights},
 	Health:    kind.Health{Notes: memoryNotes, Status: status},
 	Commands:  commands,

@@ -9,6 +9,8 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
+func status(v kind.View) kind.Status { return kind.Status{Rows: singleCopies(v)} }
+
 // singleCopies returns a row for all data that a stack of several working main nodes would lose with one of them.
 func singleCopies(v kind.View) []api.KindStatus {
 	if !v.Deployment.MainsWork() || len(v.Deployment.Nodes) == 1 {

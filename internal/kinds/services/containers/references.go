@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -20,16 +19,5 @@ func unsafeReferences(s api.Service) bool {
 		value := s.Environment[name] + " " + s.Process.Texts[name]
 		value = secretPlaceholder.ReplaceAllString(value, " ")
 		return strings.Contains(kind.Reference.ReplaceAllString(value, " "), "${")
-	})
-}
-
-// supportsReferences refuses the first reference while a main node would give it to the service as it is written.
-func supportsReferences(before, after api.Deployment, nodes kind.Nodes) error {
-	refers := func(s api.Service) bool { return len(s.Expanded) > 0 }
-	if slices.ContainsFunc(before.Services, refers) || !slices.ContainsFunc(after.Services, refers) {
-		return nil
-	}
-	return nodes.RefuseOld("would not fill in the variables of a database", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.DatabaseReferences.MissingIn(n.Version)
 	})
 }

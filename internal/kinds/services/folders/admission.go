@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/scheduler"
 )
@@ -65,15 +64,4 @@ func loses(d api.Deployment, f api.Folder) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("folder %s would lose its last complete copy with %s (wait until `devctl status` shows another one)", f.Name, strings.Join(leaving, " and "))}
-}
-
-// supports refuses folders while a node could not run a copy, or could lead without knowing them.
-func supports(_, after api.Deployment, nodes kind.Nodes) error {
-	if len(api.FolderNames(after.Services...)) == 0 {
-		return nil
-	}
-	return nodes.RefuseOld("has no replicated folders", func(n api.NodeRecord) bool {
-		hosts := kind.HasNode(after.FolderNodes(), n.Name)
-		return version.ReplicatedFolders.MissingIn(n.Version) && (hosts || n.Role == api.RoleMain)
-	})
 }

@@ -28,7 +28,7 @@ var Kind = kind.Kind{
 	Units:     place,
 	Keeper:    func(kind.Controller) kind.Keeper { return kind.Keeper{Key: Key, Pass: pass} },
 	Spec:      kind.Spec{Settings: specKeys, Images: wantedImages},
-	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Admission: kind.Admission{Obstacles: obstacles},
 	Access:    kind.Access{Correct: correct},
 	Health:    kind.Health{Status: status, Metrics: metrics, Needs: needs},
 	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker, api.RoleData}, Run: runAgent},

@@ -198,12 +198,3 @@ func TestStatus(t *testing.T) {
 		}
 	}
 }
-
-func TestOldNodesAreRefused(t *testing.T) {
-	t.Parallel()
-	d := sharing(1)
-	old := kind.Nodes{{Identity: d.Nodes[0], Version: api.FirstVersion}}
-	if supports(d, d, old) == nil || supports(d, api.Deployment{Nodes: d.Nodes}, old) != nil {
-		t.Error("only a deployment with folders needs new nodes")
-	}
-}

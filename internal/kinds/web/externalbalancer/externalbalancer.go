@@ -6,17 +6,15 @@ import (
 	"net/netip"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 )
 
 // Kind has no units: the proxies of the servers answer the load balancer.
 var Kind = kind.Kind{
-	Spec:      kind.Spec{Settings: settings, Ports: ports},
-	Admission: kind.Admission{Supports: supports},
-	Health:    kind.Health{Notes: notes},
-	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent},
+	Spec:   kind.Spec{Settings: settings, Ports: ports},
+	Health: kind.Health{Notes: notes},
+	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent},
 }
 
 // Setting is the key in the spec.
@@ -65,10 +63,4 @@ func ports(d api.Deployment) []kind.Port {
 	}
 	health := kind.Open("health", api.RoleWorker, HealthPort, HealthPort, kind.Balancers)
 	return []kind.Port{health.Of("the checks of the load balancer")}
-}
-
-func supports(_, after api.Deployment, nodes kind.Nodes) error {
-	return nodes.RefuseOld("would ignore "+Setting, func(n api.NodeRecord) bool {
-		return Used(after) && version.ExternalBalancers.MissingIn(n.Version)
-	})
 }

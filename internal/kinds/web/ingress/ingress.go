@@ -3,7 +3,6 @@
 package ingress
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,7 +10,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 )
@@ -20,7 +18,7 @@ import (
 var Kind = kind.Kind{
 	Keeper:    newKeeper,
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
-	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Admission: kind.Admission{Obstacles: obstacles},
 	Health:    kind.Health{Status: status, Notes: notes, Metrics: metrics},
 	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent, Renews: renews, Renew: renew},
 	Archives:  archives,
@@ -73,26 +71,6 @@ func takenHosts(d api.Deployment) (out []Problem) {
 		}
 	}
 	return out
-}
-
-// supports refuses sites while a main node would leave them out when it leads.
-func supports(_, after api.Deployment, nodes kind.Nodes) error {
-	lacksHosts := nodes.RefuseOld("would ignore x-devctl.host", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Hosts.MissingIn(n.Version) && Used(after)
-	})
-	usesNew := len(ownCertificates(after.Services)) > 0 || slices.ContainsFunc(after.Hosts(), api.IsWildcard)
-	lacksNew := nodes.RefuseOld("knows neither wildcards nor "+CertificateKey, func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.Wildcards.MissingIn(n.Version) && usesNew
-	})
-	usesPages := slices.ContainsFunc(after.Services, func(s api.Service) bool { return s.Front != api.Front{} || len(s.RedirectURLs()) > 0 })
-	lacksPages := nodes.RefuseOld("would ignore redirect, error_page and log_requests", func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.FrontPages.MissingIn(n.Version) && usesPages
-	})
-	usesCookieOrGzip := Compresses(after) || slices.ContainsFunc(after.Services, func(s api.Service) bool { return s.Front.Sticky })
-	lacksCookieAndGzip := nodes.RefuseOld("would ignore x-devctl.sticky and "+compressKey, func(n api.NodeRecord) bool {
-		return n.Role == api.RoleMain && version.StickyAndCompress.MissingIn(n.Version) && usesCookieOrGzip
-	})
-	return cmp.Or(lacksHosts, lacksNew, lacksPages, lacksCookieAndGzip)
 }
 
 // Workers can read these secrets. Services cannot name them.

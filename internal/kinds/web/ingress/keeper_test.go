@@ -302,13 +302,4 @@ func TestObstacles(t *testing.T) {
 			t.Errorf("got %s, want %q", got, want)
 		}
 	}
-	old := kind.Nodes{{Identity: api.Identity{Name: "main-2", Role: api.RoleMain}, Version: api.FirstVersion}}
-	if supports(api.Deployment{}, api.Deployment{}, old) != nil || supports(api.Deployment{}, api.Deployment{Services: with(api.Site{})}, old) == nil {
-		t.Error("an old main node must block hosts, and nothing else")
-	}
-	old[0].Version = "0.5.0"
-	sticky := api.Deployment{Services: []api.Service{{Front: api.Front{Sticky: true}}}}
-	if supports(api.Deployment{}, sticky, old) == nil {
-		t.Error("a main node of 0.5.0 does not block sticky")
-	}
 }

@@ -130,10 +130,6 @@ func TestWildcardsInEnvironments(t *testing.T) {
 	if got := append(obstacles(s.d, nil), orders(s.state())...); len(got) > 0 {
 		t.Errorf("got the obstacles or orders %q", got)
 	}
-	old := kind.Nodes{{Identity: api.Identity{Name: "main-2", Role: api.RoleMain}, Version: "0.3.0"}}
-	if supports(api.Deployment{}, s.d, old) == nil {
-		t.Error("an old main node does not block wildcards")
-	}
 }
 
 func TestOrdered(t *testing.T) {
