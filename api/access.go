@@ -113,12 +113,7 @@ func ParseLogsRequest(r *http.Request) (LogsRequest, error) {
 
 // Grant gives a user access, instead of what the user had.
 func (c *Client) Grant(ctx context.Context, req AccessRequest) (AccessResponse, error) {
-	var out AccessResponse
-	err := c.call(ctx, http.MethodPost, PathAccess, req, &out)
-	if RefusedField(err) == "sshKeys" {
-		err = &Error{Status: http.StatusConflict, Message: "the controllers are too old for the SSH keys of users", Hint: "`devctl up` says how to replace their nodes."}
-	}
-	return out, wrap("grant access to "+req.Name, err)
+	return ask[AccessResponse](ctx, c, "grant access to "+req.Name, http.MethodPost, PathAccess, req)
 }
 
 // Access lists who has access.

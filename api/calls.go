@@ -22,20 +22,8 @@ func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse,
 	for ref, built := range req.Built {
 		query.Add("built", fmt.Sprint(ref, "@", built.Unix()))
 	}
-	err := offer(req, func(req DeployRequest) error {
-		return c.call(ctx, http.MethodPut, PathDeployment+"?"+query.Encode(), req, &out)
-	})
+	err := c.call(ctx, http.MethodPut, PathDeployment+"?"+query.Encode(), req, &out)
 	return out, wrap("deploy", err)
-}
-
-// offer sends a deployment. If a controller of an older release refuses it, it sends it again in that release's form.
-func offer(req DeployRequest, send func(DeployRequest) error) error {
-	err := offerServices(&req.Deployment.Services, func() error { return send(req) })
-	if RefusedField(err) != firstRefusal {
-		return err
-	}
-	req.Deployment = req.Deployment.forFirstRelease()
-	return send(req)
 }
 
 // UnknownField returns a field of a deployment that one of the controllers does not know, or "". It asks all of them, because they
@@ -45,18 +33,17 @@ func offer(req DeployRequest, send func(DeployRequest) error) error {
 // ignore a new parameter that asks for a dry run, and deploy.
 func (c *Client) UnknownField(ctx context.Context, d Deployment) string {
 	d.Stack = ""
+	body, _ := json.Marshal(DeployRequest{Deployment: d}) // it is plain data
+
 	fields := make([]string, len(c.endpoints))
 	var all sync.WaitGroup
 	for i, endpoint := range c.endpoints {
 		all.Go(func() {
-			fields[i] = RefusedField(offer(DeployRequest{Deployment: d}, func(req DeployRequest) error {
-				body, _ := json.Marshal(req) // it is plain data
-				resp, err := c.send(ctx, endpoint, http.MethodPut, PathDeployment, body)
-				if err == nil {
-					resp.Body.Close()
-				}
-				return err
-			}))
+			resp, err := c.send(ctx, endpoint, http.MethodPut, PathDeployment, body)
+			if err == nil {
+				resp.Body.Close()
+			}
+			fields[i] = RefusedField(err)
 		})
 	}
 	all.Wait()

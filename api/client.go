@@ -269,6 +269,10 @@ func refusal(resp *http.Response) error {
 		e.Message = "the controller answered " + resp.Status
 	}
 	e.Status = resp.StatusCode
+	if e.Message == "there is no "+resp.Request.URL.Path {
+		e.Message = "the controllers run an older devctl: " + e.Message
+		e.Hint = "`devctl up` upgrades them."
+	}
 	if e.Status == http.StatusServiceUnavailable {
 		return temporary{e}
 	}

@@ -117,8 +117,7 @@ func TestClientReturnsToAnUpgradedController(t *testing.T) {
 		fmt.Fprint(w, `{"node":"upgraded"}`)
 	})
 	old := ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(VersionHeader, FirstVersion)
-		w.Header().Set(ReleaseHeader, "0.2.0")
+		w.Header().Set(ReleaseHeader, "0.6.0")
 		fmt.Fprint(w, `{"node":"old"}`)
 	})
 	c := NewClient([]string{upgraded, old}, ca.client)
@@ -388,6 +387,24 @@ func TestEventsEndWithTheirContext(t *testing.T) {
 	}
 }
 
+func TestMissingRoute(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	for said, want := range map[string]string{
+		"there is no " + PathHealth: "get health: the controllers run an older devctl: there is no /v1/healthz\n`devctl up` upgrades them.",
+		"there is no server cache":  "get health: there is no server cache",
+	} {
+		c := NewClient([]string{ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprintf(w, `{"error": %q}`, said)
+		})}, ca.client)
+		if _, err := c.Health(t.Context()); fmt.Sprint(err) != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
+		c.Close()
+	}
+}
+
 func TestCheckVersion(t *testing.T) {
 	t.Parallel()
 	cases := []struct{ self, other, want string }{
@@ -399,7 +416,7 @@ func TestCheckVersion(t *testing.T) {
 		{version.Version, "0.1.0", ""},
 		{"0.1.0", "0.99.0", ""},
 		{"0.1.0", "1.0.0", "Upgrade devctl,"},
-		{"0.99.0", "0.1.0", "Upgrade the controller,"},
+		{version.Version, "0.6.0", ""},
 		{"1.0.0", "0.9.0", "Upgrade the controller,"},
 		{"0.1.0", "", `the controller says no version that devctl 0.1.0 knows: ""`},
 		{"0.1.0", "seven", `"seven"`},

@@ -3,8 +3,6 @@ package api
 import (
 	"slices"
 	"time"
-
-	"devctl/internal/base/lists"
 )
 
 // Origin says what the image of a service was created from. Only the next deployment reads it, to choose the same images.
@@ -46,29 +44,6 @@ func (o *Origin) Pins() []Pin {
 		return []Pin{*o.Image}
 	}
 	return o.Bases
-}
-
-// Older controllers refuse these fields, and run the same services without them.
-const (
-	originField      = "origin"      // version 0.1
-	secretTextsField = "secretTexts" // before 0.7.0
-)
-
-// offerServices calls send again without each of these fields that a controller refuses.
-func offerServices(services *[]Service, send func() error) error {
-	err := send()
-	if RefusedField(err) == secretTextsField {
-		*services = lists.Map(*services, func(s Service) Service {
-			s.SecretTexts = nil
-			return s
-		})
-		err = send()
-	}
-	if RefusedField(err) == originField {
-		*services = WithoutOrigins(*services)
-		err = send()
-	}
-	return err
 }
 
 // WithoutOrigins returns a copy of services that only says what runs.

@@ -1,14 +1,5 @@
 package api
 
-import (
-	"fmt"
-	"net/http"
-	"strconv"
-	"strings"
-
-	"devctl/internal/base/version"
-)
-
 // Paths of the controller's API.
 const (
 	PathJoin        = "/v1/join"        // POST JoinRequest → JoinResponse
@@ -37,12 +28,6 @@ const (
 // ControllerName is the name in every controller's certificate. It does not depend on the address.
 const ControllerName = "controller.devctl"
 
-// VersionHeader contains the version of devctl in every request and response. See SetVersion.
-const VersionHeader = "Devctl-Version"
-
-// ReleaseHeader contains a later version than VersionHeader. See AnswerVersion.
-const ReleaseHeader = "Devctl-Release"
-
 // CallerHeader says who sends a request, and with which command. Nobody checks it.
 const CallerHeader = "Devctl-Caller"
 
@@ -70,43 +55,4 @@ func (e *Error) Error() string {
 		return e.Message
 	}
 	return e.Message + "\n" + e.Hint
-}
-
-// CheckVersion returns nil if two versions of devctl are compatible. All releases up to this one are. A later one
-// with the same major version decides by itself, because only it can know.
-// Otherwise the error says which one is older and what to upgrade. self and other are the names of the two programs.
-func CheckVersion(self, selfVersion, other, otherVersion string) error {
-	mine, okMine := majorMinor(selfVersion)
-	theirs, okTheirs := majorMinor(otherVersion)
-	switch {
-	case !okTheirs:
-		return &Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%s says no version that %s %s knows: %q", other, self, selfVersion, otherVersion),
-			Hint: "Use a devctl of version " + selfVersion + "."}
-	case okMine && mine[0] == theirs[0] && mine[1]-theirs[1] <= 1:
-		return nil
-	case released(selfVersion) && released(otherVersion):
-		return nil
-	}
-	older := other
-	if mine[0] < theirs[0] {
-		older = self
-	}
-	return &Error{Status: http.StatusUpgradeRequired,
-		Message: fmt.Sprintf("%s has version %s and %s has version %s: these versions are not compatible", self, selfVersion, other, otherVersion),
-		Hint:    fmt.Sprintf("Upgrade %s, so that both are at most one minor release apart.", older)}
-}
-
-// released reports whether this devctl is tested with a version.
-func released(v string) bool {
-	return !version.Before(v, FirstVersion) && !version.Before(version.Version, v)
-}
-
-func majorMinor(v string) ([2]int, bool) {
-	parts := strings.SplitN(strings.TrimPrefix(v, "v"), ".", 3)
-	if len(parts) < 2 {
-		return [2]int{}, false
-	}
-	major, err1 := strconv.Atoi(parts[0])
-	minor, err2 := strconv.Atoi(parts[1])
-	return [2]int{major, minor}, err1 == nil && err2 == nil
 }

@@ -50,25 +50,6 @@ func (s RedisSpec) Complete() RedisSpec {
 	return s
 }
 
-// firstRefusal is the field for which the controllers of the first release refuse a later deployment.
-const firstRefusal = "maxLag"
-
-// forFirstRelease returns the deployment without the defaults that later releases have added on clouds. No spec can turn all of them
-// off. Settings that the spec asks for stay, so that the controllers refuse them.
-func (d Deployment) forFirstRelease() Deployment {
-	if d.Redis.MaxLag == RedisMaxLag {
-		d.Redis.MaxLag = 0
-	}
-	if d.Redis.MaxWait == RedisMaxWait {
-		d.Redis.MaxWait = 0
-	}
-	if d.Balancer.TLS == TLSOptional {
-		d.Balancer.TLS = ""
-	}
-	d.Redis.Endpoint, d.Balancer.Shards, d.Endpoint.Names = "", 0, nil
-	return d
-}
-
 // Names of the Redis Cluster's secrets.
 const (
 	SecretRedisAdmin       = "redis-admin"       // for the controller and the agents of data nodes

@@ -5,12 +5,10 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -222,19 +220,9 @@ func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerSt
 }
 
 // ServersNeeding returns the Redis servers that have a copy on the node, and another one that does not run or is not in sync.
-//
-// Older controllers list all servers, and only know whether their copies run. The oldest have no servers.
 func (c *Client) ServersNeeding(ctx context.Context, node string) ([]RedisServerStatus, error) {
-	var out []RedisServerStatus
-	err := c.call(ctx, http.MethodGet, PathRedis+"?needing="+url.QueryEscape(node), nil, &out)
-	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Status == http.StatusNotFound {
-		return nil, nil
-	}
-	return slices.DeleteFunc(out, func(s RedisServerStatus) bool {
-		uses := s.Node == node || slices.Contains(s.ReplicaNodes, node)
-		elsewhere := s.Problem != "" && s.Problem != node+" does not respond" && s.Problem != "it starts on "+node
-		return s.Deleted || len(s.ReplicaNodes) == 0 || !uses || !elsewhere
-	}), wrap("find the Redis servers that need "+node, err)
+	path := PathRedis + "?needing=" + url.QueryEscape(node)
+	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers that need "+node, http.MethodGet, path, nil)
 }
 
 // DeleteRedis deletes a Redis server and its data. It returns before they are gone.

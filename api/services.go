@@ -348,11 +348,8 @@ func (c *Client) Services(ctx context.Context) (Assigned, error) {
 
 // DeployServices is Deploy for the services from Compose files only.
 func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (DeployResponse, error) {
-	var out DeployResponse
 	query := url.Values{"project": {req.Project}, "repository": {req.Repository}}
-	path := PathServices + "?" + query.Encode()
-	err := offerServices(&req.Services, func() error { return c.call(ctx, http.MethodPut, path, req, &out) })
-	return out, wrap("deploy", err)
+	return ask[DeployResponse](ctx, c, "deploy", http.MethodPut, PathServices+"?"+query.Encode(), req)
 }
 
 // DrainRequest is the body of PUT /v1/drain.

@@ -15,8 +15,7 @@ import (
 	"devctl/internal/etcd/discovery/etcdtest"
 )
 
-// TestFollowPlacement has older controllers at first. Later ones write a placement. Then somebody restores an etcd
-// snapshot without one.
+// TestFollowPlacement starts before the first placement. Later, a restore of etcd removes it for a moment.
 func TestFollowPlacement(t *testing.T) {
 	t.Parallel()
 	cli := etcdtest.Dial(t, etcdtest.Start(t))
@@ -30,9 +29,6 @@ func TestFollowPlacement(t *testing.T) {
 			}
 		})
 	}()
-	if p := <-got; p != nil {
-		t.Errorf("without any placement it is %+v", p)
-	}
 	put := func(want api.Placement) {
 		t.Helper()
 		text, err := json.Marshal(want)

@@ -112,8 +112,8 @@ func checkKeys(t *testing.T, file string) {
 		}
 		var r api.NodeRecord
 		check(t, json.Unmarshal(value(discovery.NodeKey(node)), &r))
-		if observes := value(api.KeyRoot+"observed/"+node+"/"+unit) != nil; r.Name != node || r.OfFirstRelease() != observes {
-			t.Errorf("the agent writes a key for each unit: %v; its record: %+v", observes, r)
+		if r.Name != node {
+			t.Errorf("the record of %s: %+v", node, r)
 		}
 	}
 	if got := value(discovery.SecretKey(api.SecretRedisApp)); string(got) != password {

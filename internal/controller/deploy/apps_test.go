@@ -113,7 +113,7 @@ func TestOwnerKeepsApps(t *testing.T) {
 	s.expect("shop-web web wiki-web")
 
 	old := request("")
-	old.Header = http.Header{api.VersionHeader: {api.FirstVersion}, api.ReleaseHeader: {"0.4.0"}}
+	old.Header = http.Header{api.VersionHeader: {"0.4.0"}}
 	if err := s.putWhole(old, nil, version1("web")); err == nil || !strings.Contains(err.Error(), "would remove the apps shop, wiki") {
 		t.Errorf("an older devctl gets %v", err)
 	}

@@ -21,13 +21,9 @@ import (
 
 // ensureNodeUser ensures that etcd knows the user of a node and allows it exactly what the node's role and its
 // assignments need.
-func (reg *Registry) ensureNodeUser(ctx context.Context, user string, role api.Role, agent age, assignments ...api.Assignment) error {
+func (reg *Registry) ensureNodeUser(ctx context.Context, user string, role api.Role, assignments ...api.Assignment) error {
 	node := state.NodeOf(user)
-	want, err := reg.grantsByAge(ctx, node, role, agent, assignments)
-	if err != nil {
-		return err
-	}
-	return reg.ensureUser(ctx, user, roleOf(node), want)
+	return reg.ensureUser(ctx, user, roleOf(node), grants(node, role, assignments))
 }
 
 // roleOf returns the name of the etcd role of a node's user.
@@ -64,8 +60,7 @@ func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 	return out
 }
 
-// Grant gives workers and data nodes the rights for the units that they are about to get. It also lets agents of the first
-// release report such units. KeepUsers revokes old grants.
+// Grant gives workers and data nodes the rights for the units that they are about to get. KeepUsers revokes old grants.
 func (reg *Registry) Grant(ctx context.Context, cluster *state.State, due []planner.Operation) error {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
@@ -80,14 +75,11 @@ func (reg *Registry) Grant(ctx context.Context, cluster *state.State, due []plan
 		if !found {
 			continue
 		}
-		if ageOf(*cluster, node) != firstRelease && slices.Equal(grants(node, role, coming[node]), grants(node, role, nil)) {
+		if slices.Equal(grants(node, role, coming[node]), grants(node, role, nil)) {
 			continue
 		}
 
-		want, err := reg.grantsByAge(ctx, node, role, ageOf(*cluster, node), slices.Concat(cluster.Assignments, coming[node]))
-		if err != nil {
-			return err
-		}
+		want := grants(node, role, slices.Concat(cluster.Assignments, coming[node]))
 		if err := reg.ensureRole(ctx, roleOf(node), want); err != nil {
 			return err
 		}
@@ -184,75 +176,4 @@ func (reg *Registry) ensureRole(ctx context.Context, role string, want []grant) 
 		}
 	}
 	return nil
-}
-
-// maxObserved is how many keys below observedOf a node may write. Any node can claim to be old, and must not fill etcd that way.
-// A node of the first release has a unit for each shard, and a few more.
-const maxObserved = api.MaxShards + 8
-
-// observedOf returns the prefix below which an agent of the first release writes a key for each assigned unit. The controllers do
-// not read them. But they are in one transaction with the node's record, so its heartbeat fails without them.
-func observedOf(node string) string { return api.KeyRoot + "observed/" + node + "/" }
-
-// age is what a controller knows about the release of a node's agent.
-type age int
-
-const (
-	unknownAge   age = iota // the node is silent, and its role in etcd shows what it was
-	firstRelease            // or it may be: the second release joins with the same version
-	laterRelease
-)
-
-// ageOf returns what a node's record says about its agent.
-func ageOf(s state.State, node string) age {
-	switch record, live := s.Node(node); {
-	case !live:
-		return unknownAge
-	case record.OfFirstRelease():
-		return firstRelease
-	}
-	return laterRelease
-}
-
-// grantsByAge returns the result of grants, and what an agent of the first release needs in addition.
-func (reg *Registry) grantsByAge(ctx context.Context, node string, role api.Role, agent age, assignments []api.Assignment) ([]grant, error) {
-	want := grants(node, role, assignments)
-	if agent == laterRelease {
-		return want, nil
-	}
-
-	have, err := reg.grantsOf(ctx, roleOf(node))
-	if err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
-		return nil, err
-	}
-	observed := observedOf(node)
-	if agent == unknownAge && !slices.ContainsFunc(have, func(g grant) bool { return strings.HasPrefix(g.key, observed) }) {
-		return want, nil
-	}
-
-	// In the endpoint's election, such a worker writes a key with a random name. It keeps this right, but no node gains it.
-	election := prefix(discovery.EndpointPrefix)
-	if at := slices.Index(want, election); at >= 0 {
-		election.write = true
-		want[at].write = slices.Contains(have, election)
-	}
-
-	// The agent deletes the key of a unit some time after its assignment is gone.
-	written, err := reg.Etcd.Get(ctx, observed, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithLimit(maxObserved))
-	if err != nil {
-		return nil, fmt.Errorf("read which units %s reports: %w", node, err)
-	}
-	var keys []string
-	for _, kv := range written.Kvs {
-		keys = append(keys, string(kv.Key))
-	}
-	for _, a := range assignments {
-		if a.Node == node && len(keys) < maxObserved && !slices.Contains(keys, observed+a.Unit) {
-			keys = append(keys, observed+a.Unit)
-		}
-	}
-	for _, key := range keys {
-		want = append(want, grant{key: key, write: true})
-	}
-	return want, nil
 }

@@ -85,11 +85,7 @@ func (reg *Registry) postJoin(w http.ResponseWriter, r *http.Request, req api.Jo
 			return reg.Unavailable(r.Context(), err)
 		}
 	}
-	agent := laterRelease
-	if api.VersionOf(r.Header) == api.FirstVersion {
-		agent = firstRelease
-	}
-	if err := reg.ensureNodeUser(ctx, user, req.Role, agent, cluster.Assignments...); err != nil {
+	if err := reg.ensureNodeUser(ctx, user, req.Role, cluster.Assignments...); err != nil {
 		return reg.Unavailable(r.Context(), err)
 	}
 

@@ -3,7 +3,6 @@ package nodeauth
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -257,19 +256,5 @@ func TestNoAnswerRemovesNoUser(t *testing.T) {
 	}
 	if absences["worker-0bbbbbbb"] != Grace-1 {
 		t.Errorf("it counts as look %d", absences["worker-0bbbbbbb"])
-	}
-}
-
-func TestOldAgentWritesFewKeys(t *testing.T) {
-	t.Parallel()
-	id := controllertest.Node(api.RoleWorker, 1, 20)
-	l := &Registry{Backend: server.Backend{Store: controllertest.Lead(t).Store}}
-	var many []api.Assignment
-	for i := range 2 * maxObserved {
-		many = append(many, api.Assignment{Node: id.Name, Unit: fmt.Sprint(i)})
-	}
-	all, err := l.grantsByAge(t.Context(), id.Name, id.Role, firstRelease, many)
-	if more := len(all) - len(grants(id.Name, id.Role, many)); err != nil || more != maxObserved {
-		t.Errorf("a node with many units may write %d more keys: %v", more, err)
 	}
 }

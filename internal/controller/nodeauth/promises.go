@@ -43,12 +43,11 @@ func (p *promises) collect() (stop func()) {
 }
 
 // updateRights leaves a user the rights for its assigned and its promised units.
-func (reg *Registry) updateRights(ctx context.Context, user string, role api.Role, agent age,
-	assigned []api.Assignment) error {
+func (reg *Registry) updateRights(ctx context.Context, user string, role api.Role, assigned []api.Assignment) error {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
 	reg.promised.Lock()
 	defer reg.promised.Unlock()
 	promised := reg.promised.recent[state.NodeOf(user)]
-	return reg.ensureNodeUser(ctx, user, role, agent, slices.Concat(assigned, promised)...)
+	return reg.ensureNodeUser(ctx, user, role, slices.Concat(assigned, promised)...)
 }

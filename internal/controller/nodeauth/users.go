@@ -96,7 +96,7 @@ func (reg *Registry) enrollOnce(ctx context.Context) error {
 // ensureMainUser ensures that etcd knows a main node. One that works keeps the rights that its units have got.
 func (reg *Registry) ensureMainUser(ctx context.Context, name string) error {
 	if !reg.Self.Works {
-		return reg.ensureNodeUser(ctx, name, api.RoleMain, laterRelease)
+		return reg.ensureNodeUser(ctx, name, api.RoleMain)
 	}
 	user, err := reg.Etcd.UserGet(ctx, name)
 	switch {
@@ -106,7 +106,7 @@ func (reg *Registry) ensureMainUser(ctx context.Context, name string) error {
 	case slices.Contains(user.Roles, roleOf(name)):
 		return nil
 	}
-	return reg.ensureNodeUser(ctx, name, api.RoleWorker, laterRelease)
+	return reg.ensureNodeUser(ctx, name, api.RoleWorker)
 }
 
 // KeepUsers removes the users of deleted nodes. Elastic workers always get new names. Without KeepUsers,
@@ -158,7 +158,7 @@ func (reg *Registry) Tidy(ctx context.Context, absences map[string]int) error {
 			continue
 		}
 		node := state.NodeOf(name)
-		if err := reg.updateRights(ctx, name, role, ageOf(cluster, node), assigned[node]); err != nil {
+		if err := reg.updateRights(ctx, name, role, assigned[node]); err != nil {
 			return err
 		}
 	}

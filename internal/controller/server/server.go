@@ -78,7 +78,7 @@ type Router struct {
 }
 
 func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	api.AnswerVersion(w.Header(), r.Header)
+	api.AnswerVersion(w.Header())
 	err := m.dispatch(w, r)
 	if err == nil {
 		return

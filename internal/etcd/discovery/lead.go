@@ -1,7 +1,6 @@
 package discovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,18 +11,14 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"devctl/api"
 	"devctl/internal/base/version"
 )
 
-// versioned ends the election key of a controller that reads api.FormatKey before it leads. Those of version 0.1 do not.
+// versioned ends an election key. Controllers of 0.7.0 take the owner of a key without it for one of the first release, and depose it.
 const versioned = "-versioned"
 
-// LedKey contains the newest version whose controller has led. Those before 0.3 do not write it.
+// LedKey contains the newest version whose controller has led.
 const LedKey = root + "led"
-
-// secondVersion wrote api.FormatKey when it led, but put no number into its election keys.
-const secondVersion = "0.2.0"
 
 // Term is the time for which a controller leads.
 type Term struct {
@@ -31,7 +26,7 @@ type Term struct {
 	Holds clientv3.Cmp     // true until it ends
 }
 
-// Lead is Elect for the controllers. They use the protocol of etcd's own elections, because older controllers do.
+// Lead is Elect for the controllers. They use the protocol of etcd's own elections.
 func Lead(ctx context.Context, cli *clientv3.Client, name string, elected func(context.Context, Term) error) error {
 	return withLease(ctx, cli, func(ctx context.Context, lease clientv3.LeaseID) error {
 		key := fmt.Sprintf("%s/%x@%s%s", ElectionKey, lease, version.Version, versioned)
@@ -79,27 +74,14 @@ func queue(ctx context.Context, cli *clientv3.Client, key, name string, lease cl
 
 // versionIn returns the version of the controller that has created an election key.
 func versionIn(key string) string {
-	key, later := strings.CutSuffix(key, versioned)
-	if !later {
-		return api.FirstVersion
-	}
-	_, number, _ := strings.Cut(key, "@")
-	return cmp.Or(number, secondVersion)
+	_, number, _ := strings.Cut(strings.TrimSuffix(key, versioned), "@")
+	return number
 }
 
-// newestLeader returns the newest version that has led the stack.
+// newestLeader returns the newest version that has led the stack, or "".
 func newestLeader(ctx context.Context, cli *clientv3.Client) (string, error) {
-	resp, err := cli.Txn(ctx).Then(clientv3.OpGet(LedKey), clientv3.OpGet(api.FormatKey)).Commit()
-	if err != nil {
-		return "", err
-	}
-	if led := resp.Responses[0].GetResponseRange().Kvs; len(led) > 0 {
-		return string(led[0].Value), nil
-	}
-	if resp.Responses[1].GetResponseRange().Count > 0 {
-		return secondVersion, nil
-	}
-	return api.FirstVersion, nil
+	led, _, _, err := GetRaw(ctx, cli, LedKey)
+	return string(led), err
 }
 
 // noteLeader raises LedKey to this version.

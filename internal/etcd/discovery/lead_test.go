@@ -7,7 +7,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/discovery/etcdtest"
@@ -20,13 +19,11 @@ func TestLeadAfterOlder(t *testing.T) {
 	m := etcdtest.Start(t)
 	root := etcdtest.Dial(t, m)
 	for _, c := range []struct {
-		leader                 string
-		upgraded, led, deposed bool // 0.2 has led; this version has led
+		leader       string
+		led, deposed bool // led: this version has led
 	}{
-		{leader: "/1"},
-		{leader: "/2-versioned", upgraded: true},
-		{leader: "/3", upgraded: true, deposed: true},
-		{leader: "/4-versioned", led: true, deposed: true},
+		{leader: "/1@0.6.0-versioned"},
+		{leader: "/2@0.6.0-versioned", led: true, deposed: true},
 		{leader: "/5@" + version.Version + "-versioned", led: true},
 		{leader: "/6@99.0.0-versioned", led: true},
 	} {
@@ -38,9 +35,6 @@ func TestLeadAfterOlder(t *testing.T) {
 		key := discovery.ElectionKey + c.leader
 		poll.Until(t, "the first one leads", func() error {
 			lease, err := root.Grant(t.Context(), 600)
-			if err == nil && c.upgraded {
-				_, err = root.Put(t.Context(), api.FormatKey, "1")
-			}
 			if err == nil {
 				_, err = root.Put(t.Context(), key, "main-1", clientv3.WithLease(lease.ID))
 			}

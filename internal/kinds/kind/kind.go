@@ -166,8 +166,7 @@ type Node struct {
 	Secret   func(ctx context.Context, name string) (string, error)
 	// Assigned returns what runs on the node, except instances. This works without etcd, and sets only Unit, Shard and Endpoint.
 	Assigned func() []api.Assignment
-	// Records and Placement call changed at the start and after changes, until ctx ends. Only workers may read both. The
-	// placement is nil if the controllers are older.
+	// Records and Placement call changed at the start and after changes, until ctx ends. Only workers may read both.
 	Records   func(ctx context.Context, changed func([]api.NodeRecord)) error
 	Placement func(ctx context.Context, changed func(*api.Placement)) error
 	// FollowSecrets lets units get changed secrets with a prefix at once, until ctx ends. Others take half a minute.

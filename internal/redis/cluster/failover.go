@@ -226,7 +226,7 @@ func (p *picture) voters() (alive, all int) {
 }
 
 // open lets primaries serve copies that no other member has. This is needed in a new shard, and in a shard whose
-// members all lost data. Nodes open their own replicas. open does it for nodes that run an older devctl.
+// members all lost data. It also opens replicas that have caught up, in case their nodes have not.
 func (p *picture) open() []step {
 	var steps []step
 	for _, m := range p.joined() {
@@ -235,7 +235,7 @@ func (p *picture) open() []step {
 		if !ok || o.open {
 			continue
 		}
-		if owner.alive && owner.id == o.self.id && (m.Unseen || !p.rivalled(m) || len(owner.slots) == 0 && p.blank(m.Shard)) || p.caughtUp(m, owner) {
+		if owner.alive && owner.id == o.self.id && (!p.rivalled(m) || len(owner.slots) == 0 && p.blank(m.Shard)) || p.caughtUp(m, owner) {
 			steps = append(steps, step{m.Address, openCommand(), "let members that have keys serve copies of them"})
 		}
 	}

@@ -19,7 +19,6 @@ type Member struct {
 	Shard   int    // 1-based
 	Ready   bool   // its unit runs
 	Reduced bool   // its node saw that it started with less data than before, or with none
-	Unseen  bool   // its node runs an older devctl that does not check copies
 }
 
 func (m Member) String() string { return fmt.Sprintf("%s (%s)", m.Node, m.Address) }

@@ -132,24 +132,21 @@ func Members(s kind.State) []cluster.Member {
 		if a.Shard == 0 || !known {
 			continue
 		}
-		where, looked := copyOf(s, a)
 		out = append(out, cluster.Member{
 			Node: n.Name, Zone: n.Zone, Shard: a.Shard,
 			Address: kind.HostPort(n.Address, api.RedisPort(a.Shard)),
 			Ready:   s.Units[a.Node][a.Unit].Ready(),
-			Reduced: where == api.CopyNone,
-			Unseen:  looked && where == "",
+			Reduced: copyOf(s, a) == api.CopyNone,
 		})
 	}
 	return out
 }
 
-// copyOf returns where a Redis member has its copy, according to its node. known is false if the node does not report
-// the member.
-func copyOf(s kind.State, a api.Assignment) (where string, known bool) {
+// copyOf returns where a Redis member has its copy, according to its node. It is "" if the node does not report the member.
+func copyOf(s kind.State, a api.Assignment) string {
 	n, _ := s.Node(a.Node)
-	member, known := lists.Find(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
-	return member.Copy, known
+	member, _ := lists.Find(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
+	return member.Copy
 }
 
 // Owners returns a function that asks the members for the current primaries.

@@ -35,15 +35,9 @@ const forwardedFor = "X-Forwarded-For"
 // So these have their own port, which does not lead to the page.
 func (k *keeper) pages() map[int]http.Handler {
 	page := getaredis.Handler(visitors{k}, k.callerOf)
-	old := mrredis.Handler(instances{k})
 	return map[int]http.Handler{
-		api.MrRedisPort: old,
+		api.MrRedisPort: mrredis.Handler(instances{k}),
 		api.PagePort: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			// While an older controller leads, the clients of mr-redis arrive here. Visitors of the page always have the header.
-			if strings.HasPrefix(r.URL.Path, "/v1/") && r.Header.Get(forwardedFor) == "" {
-				old.ServeHTTP(w, r)
-				return
-			}
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(2 * pageTimeout)) // net/http supports it
 			page.ServeHTTP(w, r)
 		}),

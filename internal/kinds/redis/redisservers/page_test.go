@@ -49,7 +49,7 @@ func TestPagesAreApart(t *testing.T) {
 	}{
 		{api.PagePort, "GET /", visitor, 200},
 		{api.PagePort, "GET /v1/STATUS", visitor, 404},
-		{api.PagePort, "GET /v1/STATUS", "", 200}, // from the load balancers of an older leader
+		{api.PagePort, "GET /v1/STATUS", "", 404},
 		{api.MrRedisPort, "GET /v1/STATUS", "", 200},
 		{api.MrRedisPort, "GET /", "", 404},
 		{api.MrRedisPort, "POST /instance", "", 404},

@@ -57,8 +57,5 @@ func ports(d api.Deployment) (out []kind.Port) {
 	} else if d.Facts().Firewall && !d.Facts().Disks {
 		out = append(out, kind.Open("servers", api.RoleWorker, api.FirstServerPort, api.LastServerPort, kind.Clients))
 	}
-	if d.Page == nil && d.MrRedis > 0 { // older controllers serve both there
-		out = append(out, kind.Open("page", api.RoleMain, api.PagePort, api.PagePort, api.RoleWorker))
-	}
 	return out
 }

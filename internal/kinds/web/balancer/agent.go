@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -90,27 +89,6 @@ func (o observation) after(last observation) kind.Report {
 
 // balances reports whether HAProxy is assigned to the node.
 func (w *worker) balances() bool { return slices.ContainsFunc(w.Assigned(), Runs) }
-
-// claimed returns the placement that the nodes claim. It is for older controllers. Etcd lets a node write only the record
-// of its own name, so a worker cannot claim to have Redis.
-func claimed(nodes []api.NodeRecord) *api.Placement {
-	p := &api.Placement{}
-	for _, n := range nodes {
-		address, err := netip.ParseAddr(n.Address)
-		switch {
-		case strings.HasPrefix(n.Name, string(api.RoleWorker)+"-"):
-			p.Balancers = append(p.Balancers, n.Name)
-		case strings.HasPrefix(n.Name, string(api.RoleData)+"-") && err == nil && address.Is4():
-			for _, r := range n.Redis {
-				if r.Shard >= 1 && r.Shard <= api.MaxShards {
-					at := netip.AddrPortFrom(address, uint16(api.RedisPort(r.Shard)))
-					p.Redis = append(p.Redis, api.RedisPlace{Node: n.Name, Shard: r.Shard, Address: at})
-				}
-			}
-		}
-	}
-	return p
-}
 
 // servers returns the members that their own nodes report as primaries. A shard without such a report may still have a
 // primary. It keeps its known server, and gets another member that may take over. These are also returned as unsure.

@@ -50,32 +50,24 @@ func TestServers(t *testing.T) {
 		name  string
 		nodes []api.NodeRecord
 		want  []netip.AddrPort
-		// claimed is the result with older controllers, if it differs.
-		claimed []netip.AddrPort
 	}{
-		{"primaries and replicas", honest, addresses("198.18.0.101:7101", "198.18.0.102:7102"), nil},
-		{"after a failover", []api.NodeRecord{node("data-1", "198.18.0.101", leads(1), leads(2))}, addresses("198.18.0.101:7101", "198.18.0.101:7102"), nil},
-		{"the node of a primary is silent", honest[:1], addresses("198.18.0.101:7101", "198.18.0.102:7102", "198.18.0.101:7102"), addresses("198.18.0.101:7101")},
-		{"without slots", []api.NodeRecord{node("data-1", "198.18.0.101", api.RedisInstance{Shard: 1, Role: "primary"})}, nil, nil},
-		{"every record has vanished", nil, nil, nil},
-		{"no instance answers", []api.NodeRecord{node("data-1", "198.18.0.101")}, nil, nil},
-		{"a worker claims to be a primary", append(honest[:2:2], node("worker-1", "198.18.0.21", leads(1), leads(3))), addresses("198.18.0.101:7101", "198.18.0.102:7102"), nil},
+		{"primaries and replicas", honest, addresses("198.18.0.101:7101", "198.18.0.102:7102")},
+		{"after a failover", []api.NodeRecord{node("data-1", "198.18.0.101", leads(1), leads(2))}, addresses("198.18.0.101:7101", "198.18.0.101:7102")},
+		{"the node of a primary is silent", honest[:1], addresses("198.18.0.101:7101", "198.18.0.102:7102", "198.18.0.101:7102")},
+		{"without slots", []api.NodeRecord{node("data-1", "198.18.0.101", api.RedisInstance{Shard: 1, Role: "primary"})}, nil},
+		{"every record has vanished", nil, nil},
+		{"no instance answers", []api.NodeRecord{node("data-1", "198.18.0.101")}, nil},
+		{"a worker claims to be a primary", append(honest[:2:2], node("worker-1", "198.18.0.21", leads(1), leads(3))), addresses("198.18.0.101:7101", "198.18.0.102:7102")},
 		{"a data node claims a shard that it does not have", []api.NodeRecord{node("data-2", "198.18.0.102", leads(2), leads(3))},
-			addresses("198.18.0.102:7102"), addresses("198.18.0.102:7102", "198.18.0.102:7103")},
-		{"a data node claims another address", []api.NodeRecord{node("data-1", "198.18.0.21", leads(1))}, addresses("198.18.0.101:7101"), addresses("198.18.0.21:7101")},
-		{"commands instead of an address", []api.NodeRecord{node("data-1", command, leads(1))}, addresses("198.18.0.101:7101"), []netip.AddrPort{}},
-		{"commands in an IPv6 zone", []api.NodeRecord{node("data-1", "fe80::1%"+command, leads(1))}, addresses("198.18.0.101:7101"), []netip.AddrPort{}},
+			addresses("198.18.0.102:7102")},
+		{"a data node claims another address", []api.NodeRecord{node("data-1", "198.18.0.21", leads(1))}, addresses("198.18.0.101:7101")},
+		{"commands instead of an address", []api.NodeRecord{node("data-1", command, leads(1))}, addresses("198.18.0.101:7101")},
+		{"commands in an IPv6 zone", []api.NodeRecord{node("data-1", "fe80::1%"+command, leads(1))}, addresses("198.18.0.101:7101")},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			if d := cmp.Diff(tc.want, wanted(placed, tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
 				t.Errorf("servers (-want +got):\n%s", d)
-			}
-			if tc.claimed == nil {
-				tc.claimed = tc.want
-			}
-			if d := cmp.Diff(tc.claimed, wanted(*claimed(tc.nodes), tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
-				t.Errorf("servers with older controllers (-want +got):\n%s", d)
 			}
 		})
 	}
@@ -96,9 +88,6 @@ func TestServers(t *testing.T) {
 	if _, unsure := servers(placed, honest[1:], known); !slices.Equal(unsure, addresses("198.18.0.101:7101", "198.18.0.102:7101")) {
 		t.Errorf("the unsure servers are %v", unsure)
 	}
-	if d := cmp.Diff(known, wanted(*claimed(nil), nil, known), byValue); d != "" {
-		t.Errorf("without records and with older controllers (-want +got):\n%s", d)
-	}
 }
 
 func TestHolders(t *testing.T) {
@@ -110,9 +99,6 @@ func TestHolders(t *testing.T) {
 	placed := api.Placement{Balancers: []string{"worker-1", "worker-2"}}
 	if d := cmp.Diff([]string{"worker-2"}, holders(placed, nodes)); d != "" {
 		t.Errorf("holders (-want +got):\n%s", d)
-	}
-	if d := cmp.Diff([]string{"worker-2", "worker-3"}, holders(*claimed(nodes), nodes)); d != "" {
-		t.Errorf("holders with older controllers (-want +got):\n%s", d)
 	}
 }
 

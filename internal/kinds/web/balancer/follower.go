@@ -66,10 +66,9 @@ type follower struct {
 	*worker
 
 	// What etcd has sent.
-	nodes          []api.NodeRecord // nil until it has answered
-	nodesAt        time.Time
-	placement      *api.Placement // nil if the controllers write none
-	placementKnown bool
+	nodes     []api.NodeRecord // nil until it has answered
+	nodesAt   time.Time
+	placement *api.Placement // nil until it has answered
 
 	// What follows from that.
 	servers       []netip.AddrPort
@@ -96,7 +95,6 @@ func (f *follower) run(ctx context.Context, records <-chan []api.NodeRecord, pla
 		case f.nodes = <-records:
 			f.nodesAt = time.Now()
 		case f.placement = <-placements:
-			f.placementKnown = true
 		case <-tick.C:
 			updateDue = true // even if no record has changed: HAProxy may have restarted
 		}
@@ -123,22 +121,17 @@ func (f *follower) run(ctx context.Context, records <-chan []api.NodeRecord, pla
 
 // evaluateRecords finds the servers that HAProxy should have, and who holds the endpoint's address.
 func (f *follower) evaluateRecords() {
-	if !f.placementKnown || f.nodes == nil {
+	if f.placement == nil || f.nodes == nil {
 		return
-	}
-
-	placement := f.placement
-	if placement == nil {
-		placement = claimed(f.nodes)
 	}
 
 	freshNodes := f.nodes
 	if time.Since(f.nodesAt) > maxSilence {
 		freshNodes = nil
 	}
-	f.servers, f.unsureServers = servers(*placement, freshNodes, f.servers)
+	f.servers, f.unsureServers = servers(*f.placement, freshNodes, f.servers)
 
-	holding := holders(*placement, f.nodes)
+	holding := holders(*f.placement, f.nodes)
 	f.observed.unheld = len(holding) == 0
 	f.otherHolder = other(holding, f.Name)
 }
