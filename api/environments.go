@@ -135,7 +135,7 @@ func (c *Client) Environments(ctx context.Context) ([]EnvironmentStatus, error) 
 
 // DeployEnvironment creates or changes an environment. It returns before the services run.
 func (c *Client) DeployEnvironment(ctx context.Context, req EnvironmentRequest) error {
-	err := offerServices(&req.Services, func() error { return c.call(ctx, http.MethodPut, PathEnvironments, req, &struct{}{}) })
+	err := c.call(ctx, http.MethodPut, PathEnvironments, req, &struct{}{})
 	return wrap("deploy environment "+req.Name, err)
 }
 

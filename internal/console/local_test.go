@@ -143,7 +143,6 @@ func TestRelayExplains(t *testing.T) {
 	t.Parallel()
 	for want, err := range map[string]error{
 		`409 {"error":"no","hint":"Wait."}`:                    &api.Error{Status: 409, Message: "no", Hint: "Wait."},
-		`404 {"error":"the controllers run an older devctl"`:   &api.Error{Status: 404, Message: "there is no /v1/drain"},
 		`502 {"error":"lost","hint":"The change may have been`: errors.New("lost"),
 	} {
 		l, s := start(t, Relay(answering{err: err}))

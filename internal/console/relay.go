@@ -54,11 +54,8 @@ func Relay(c Controllers) http.Handler {
 
 // explain adds what the user should know about a failed request.
 func explain(r *http.Request, err error) error {
-	switch refusal, refused := errors.AsType[*api.Error](err); {
-	case !refused && r.Method != http.MethodGet:
+	if _, refused := errors.AsType[*api.Error](err); !refused && r.Method != http.MethodGet {
 		return &api.Error{Status: http.StatusBadGateway, Message: err.Error(), Hint: "The change may have been made: check the events."}
-	case refused && refusal.Message == "there is no "+r.URL.Path:
-		return &api.Error{Status: refusal.Status, Message: "the controllers run an older devctl", Hint: "`devctl up` upgrades them, or says how."}
 	}
 	return err
 }

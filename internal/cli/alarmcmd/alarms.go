@@ -3,9 +3,7 @@ package alarmcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -75,8 +73,6 @@ func withAlarms(ctx context.Context, d *session.Session, use func(c session.Alar
 	defer c.Close()
 	now, err := c.Alarms(ctx)
 	switch {
-	case ops.Refused(err, http.StatusNotFound):
-		return ops.WithNext(errors.New("the controllers run an older devctl, which has no alarms"), "%s upgrades the stack", "up")
 	case err != nil:
 		return err
 	case !now.Enabled:

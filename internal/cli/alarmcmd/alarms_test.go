@@ -1,7 +1,6 @@
 package alarmcmd_test
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 
@@ -45,7 +44,4 @@ func TestCommands(t *testing.T) {
 	if left := w.Cluster.AlarmList; len(left.Silences)+len(left.Grown) > 0 {
 		t.Errorf("the controllers still have %+v", left)
 	}
-
-	w.Cluster.AlarmRefusal = &api.Error{Status: http.StatusNotFound}
-	expect("", 1, "older devctl")
 }

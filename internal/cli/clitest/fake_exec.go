@@ -8,19 +8,19 @@ import (
 	"devctl/api"
 )
 
-// errOlder is the answer of older controllers to these calls. test/e2e and package imagerelay test the real ones.
-var errOlder = &api.Error{Status: http.StatusNotFound, Message: "there is no such path"}
+// errNoRelay is the answer of controllers that reach neither the agents nor the bucket. test/e2e and package imagerelay test real ones.
+var errNoRelay = &api.Error{Status: http.StatusNotImplemented, Message: "the fake relays nothing"}
 
 func (*fakeCluster) Exec(context.Context, api.ExecRequest) (io.ReadWriteCloser, error) {
-	return nil, errOlder
+	return nil, errNoRelay
 }
 
-func (*fakeCluster) HasImageObject(context.Context, string) (bool, error) { return false, errOlder }
+func (*fakeCluster) HasImageObject(context.Context, string) (bool, error) { return false, errNoRelay }
 
 func (*fakeCluster) OpenImageObject(context.Context, string) (*http.Response, error) {
-	return nil, errOlder
+	return nil, errNoRelay
 }
 
 func (*fakeCluster) PutImageObject(context.Context, api.ImageObject, io.ReaderAt) error {
-	return errOlder
+	return errNoRelay
 }

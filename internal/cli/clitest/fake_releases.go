@@ -7,7 +7,7 @@ import (
 	"devctl/api"
 )
 
-// errNoRoute is the answer of controllers that are older than the history.
+// errNoRoute is the answer to calls that only test/e2e tests.
 var errNoRoute = &api.Error{Status: http.StatusNotFound, Message: "there is no such path"}
 
 func (c *fakeCluster) Releases(context.Context) (api.History, error) {

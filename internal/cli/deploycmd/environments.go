@@ -195,7 +195,7 @@ func readEnvironments(ctx context.Context, d *session.Session) ([]api.Environmen
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	return rollout.Environments(ctx, d.Stack(c))
+	return c.Environments(ctx)
 }
 
 func environmentGrid(d *session.Session, all []api.EnvironmentStatus) *output.Grid {

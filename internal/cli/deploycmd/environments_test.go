@@ -23,7 +23,7 @@ func TestEnvironmentMistakes(t *testing.T) {
 	} {
 		w.Run(strings.Fields(line)...).Want(t, 2, want)
 	}
-	w.Run("deploy", "--as", "pr1").Want(t, 1, "runs an older devctl, which has no environments")
+	w.Run("deploy", "--as", "pr1").Want(t, 1, "there is no such path")
 }
 
 func TestPreviewOfEnvironment(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/ops"
 	"devctl/internal/ops/rollout"
 )
 
@@ -49,7 +50,7 @@ func readHistory(ctx context.Context, d *session.Session) (api.History, error) {
 		return api.History{}, err
 	}
 	defer c.Close()
-	return rollout.History(ctx, d.Stack(c))
+	return ops.Ask(ctx, c.Releases)
 }
 
 func runHistory(ctx context.Context, d *session.Session, format output.Format) error {

@@ -30,7 +30,7 @@ type way struct {
 }
 
 // wayTo returns how a command reaches its node. The machine of a local stack uses Docker, which needs no controller. All
-// others ask the controllers, and use SSH if these cannot reach the node's agent, or are too old. A new container
+// others ask the controllers, and use SSH if these cannot reach the node's agent. A new container
 // prefers the controllers on a local stack too, because the agent ends it when its client is gone. Docker does not.
 func wayTo(ctx context.Context, d *session.Session, command instances.Command) (way, error) {
 	argv, err := units.Exec(command.ExecRequest, command.Service)
@@ -55,12 +55,10 @@ func wayTo(ctx context.Context, d *session.Session, command instances.Command) (
 		return direct, nil
 	case !refused:
 		return way{}, ops.WithNext(err, "on a cloud, check that your address is in devctl:apiCidrs")
-	case refusal.Status != http.StatusNotFound && refusal.Status != http.StatusNotImplemented:
+	case refusal.Status != http.StatusNotImplemented:
 		return way{}, err
 	case d.Global.Access == "" || d.Access.SSHKeys != "":
 		return bySSH(ctx, d, command.Node, argv, command.Env)
-	case refusal.Status == http.StatusNotFound:
-		return way{}, ops.WithNext(errors.New("the controllers run an older devctl"), "ask an admin to upgrade the stack")
 	default:
 		return way{}, ops.WithNext(err, next)
 	}

@@ -2,7 +2,6 @@ package nodecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -58,9 +57,7 @@ func runForward(ctx context.Context, d *session.Session, local string, to api.Fo
 	defer c.Close()
 	connect := func(ctx context.Context) (io.ReadWriteCloser, error) { return c.Forward(ctx, to) }
 	trial, err := connect(ctx) // a mistake should end the command, and not each client
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Message == "there is no "+api.PathForward {
-		return ops.WithNext(errors.New("forward a port: the controllers run an older devctl"), "%s upgrades them", "up")
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	_ = trial.Close()

@@ -2,14 +2,11 @@ package nodecmd
 
 import (
 	"context"
-	"errors"
 	"io"
-	"strings"
 
 	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver/process"
-	"devctl/internal/ops"
 	"devctl/internal/ops/remote"
 )
 
@@ -21,9 +18,6 @@ func relayed(ctx context.Context, d *session.Session, req api.ExecRequest) (way,
 	}
 	defer c.Close()
 	conn, err := c.Exec(ctx, req)
-	if err != nil && strings.Contains(err.Error(), "is not one of your services") { // they expect a unit
-		err = ops.WithNext(errors.New("the controllers run an older devctl"), "ask an admin to upgrade the stack")
-	}
 	run := func(o process.Options) (int, error) { return remote.Attach(ctx, conn, o) }
 	return way{run: run, next: d.Command("status") + " shows the nodes"}, err
 }

@@ -37,8 +37,8 @@ func TestPromoteWarnsFirst(t *testing.T) {
 	t.Parallel()
 	w := worldWithoutPrimary(t)
 	w.Run("postgres", "promote", "shop").Want(t, 2, "needs confirmation")
-	w.Cluster.DatabaseRefusal = &api.Error{Status: http.StatusNotFound, Message: "there is no such path"}
-	w.Run("postgres", "promote", "shop", "--yes").Want(t, 1, "an older devctl", "devctl up")
+	w.Cluster.DatabaseRefusal = &api.Error{Status: http.StatusConflict, Message: "it has a primary again"}
+	w.Run("postgres", "promote", "shop", "--yes").Want(t, 1, "it has a primary again")
 	if len(w.Cluster.Promoted) > 0 {
 		t.Fatalf("the controllers got %+v", w.Cluster.Promoted)
 	}

@@ -129,7 +129,7 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import) (er
 		if err != nil {
 			return err
 		}
-		usage, err := redisops.Usage(ctx, d.Stack(c), work.To)
+		usage, err := c.RedisUsage(ctx, string(work.To))
 		if err != nil {
 			return fmt.Errorf("import into %s: %w", work.To, err)
 		}

@@ -309,8 +309,6 @@ func TestRunInAStoppedService(t *testing.T) {
 			t.Errorf("the command lacks %q: %s", want, nodes.Calls[0])
 		}
 	}
-	w.Cluster.Refuse = &api.Error{Status: 404, Message: `there is no service "web" that ends by itself`}
-	w.Run("run", "web", "ls").Want(t, 1, "too old", "devctl service start web")
 }
 
 // TestExecWithAmbiguousName has a service with the name of a role. A command for its container must not run as root on the node.

@@ -1,11 +1,9 @@
 package statuscmd_test
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 
-	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/cmdutil"
 )
@@ -38,6 +36,4 @@ func TestChaosWithoutAFault(t *testing.T) {
 		w.Run(append([]string{"chaos"}, args...)...).Want(t, cmdutil.ExitUsage, want)
 	}
 	w.Terminal("n").Run("chaos", "zone", "--run").Want(t, cmdutil.ExitCancelled, "Crash zone a (main-1, worker-1)")
-	w.Cluster.Refuse = &api.Error{Status: http.StatusNotFound}
-	w.Run("chaos").Want(t, cmdutil.ExitFailed, "older devctl")
 }

@@ -2,7 +2,6 @@ package statuscmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 	"devctl/internal/base/shellwords"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
 )
 
 // NewMetricsCommand returns `devctl metrics`.
@@ -63,9 +61,6 @@ func showMetrics(ctx context.Context, d *session.Session, node, unit string) err
 		unit = strings.TrimSuffix(unit, ".service") + ".service"
 	}
 	text, err := c.Metrics(ctx, node, unit)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Message == "there is no "+api.PathMetrics {
-		return ops.WithNext(errors.New("the controllers run an older devctl, which has no metrics"), "devctl up")
-	}
 	if err != nil {
 		return fmt.Errorf("read the metrics: %w", err)
 	}

@@ -9,11 +9,6 @@ import (
 	"devctl/internal/cli/cmdutil"
 )
 
-func TestMetricsOfOlderControllers(t *testing.T) {
-	t.Parallel()
-	clitest.NewWorld(t).Run("metrics", "show").Want(t, 1, "the controllers run an older devctl", "devctl up")
-}
-
 func TestMetricsConfig(t *testing.T) {
 	t.Parallel()
 	w, dir := clitest.NewWorld(t), t.TempDir()

@@ -2,8 +2,6 @@ package statuscmd
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
 )
 
 const (
@@ -100,9 +97,7 @@ func (m *meter) read(ctx context.Context, pause time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
 	now, err := m.c.Usage(ctx)
-	if ops.Refused(err, http.StatusNotFound) {
-		return ops.WithNext(errors.New("get the use of the nodes: the controllers run an older devctl"), "%s upgrades the stack", "up")
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	m.use, m.counters = newStackUse(st, m.counters, now, m.order), now

@@ -3,7 +3,6 @@ package statuscmd_test
 import (
 	"context"
 	"errors"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -49,7 +48,6 @@ func TestTopOnce(t *testing.T) {
 	clitest.Golden(t, "top/memory.txt", world().Terminal().Run("top", "--once", "--sort", "memory").Want(t, 0).Out)
 	clitest.Golden(t, "top/name.json", world().Terminal().Run("top", "-o", "json", "--sort", "name").Want(t, 0).Out)
 	world().Run("top", "--sort", "size").Want(t, cmdutil.ExitUsage, "use one of cpu, memory, name")
-	busyWorld(t, func(int) error { return &api.Error{Status: http.StatusNotFound} }).Run("top").Want(t, cmdutil.ExitFailed, "an older devctl")
 }
 
 func TestTopKeepsTheLastAnswerOnATerminal(t *testing.T) {

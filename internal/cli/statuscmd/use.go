@@ -15,7 +15,7 @@ import (
 type stackUse struct {
 	Nodes []nodeUse `json:"nodes"`
 	Units []unitUse `json:"units"`
-	// Silent are the nodes that do not respond, or run an older devctl.
+	// Silent are the nodes that do not respond.
 	Silent []string `json:"silent,omitempty"`
 }
 
@@ -74,7 +74,7 @@ func newStackUse(st api.Status, before, after map[string]api.NodeUsage, order st
 
 func (u stackUse) lines(style output.Style) (lines []string) {
 	if len(u.Silent) > 0 {
-		lines = []string{style.Warn("not responding, or with an older devctl: ") + strings.Join(u.Silent, ", "), ""}
+		lines = []string{style.Warn("not responding: ") + strings.Join(u.Silent, ", "), ""}
 	}
 	nodes := output.NewGrid("NODE", "CPU", "PROCESSORS", "MEMORY", "DISKS")
 	for _, n := range u.Nodes {

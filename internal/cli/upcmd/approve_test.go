@@ -368,10 +368,6 @@ func TestPreviewOfTheDeployment(t *testing.T) {
 		"not up": {func(w *clitest.World) { w.Env.Outputs = nil }, []string{"deployment\n", "  + start haproxy, keepalived on worker-1, worker-2; redis-1 on data-1, data-2;"}},
 		"no answer": {func(w *clitest.World) { w.Cluster.Deaf = os.ErrDeadlineExceeded }, []string{
 			"What the deployment changes on the nodes: the controllers do not respond."}},
-		"an older controller": {func(w *clitest.World) {
-			w.Cluster.Deaf = &api.Error{Status: 404, Message: "there is no /v1/assignments"}
-		}, []string{
-			"What the deployment changes on the nodes: the controllers run an older devctl"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -102,9 +101,6 @@ func (h Agents) dialExec(ctx context.Context, address string) (io.ReadWriteClose
 		return conn, nil
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode < http.StatusTooManyRequests {
-		return nil, errors.New("it runs an older devctl")
-	}
 	return nil, refusal(resp)
 }
 
@@ -131,16 +127,13 @@ func (h Agents) getForward(w http.ResponseWriter, r *http.Request) error {
 	query := api.ForwardRequest{Name: instance.Unit, Port: req.Port}.Query()
 	connected := false
 	failed := h.proxy(w, r, node.Address, query, func(resp *http.Response) error {
-		switch resp.StatusCode {
-		case http.StatusSwitchingProtocols:
-			user, _ := server.HolderOf(r)
-			h.Log.Info("forwarding a connection", "user", user, "unit", instance.Unit, "port", req.Port)
-			connected = true
-			return nil
-		case http.StatusOK, http.StatusBadRequest: // it takes every request for one for its journal
-			return errors.New("the node runs an older devctl: `devctl up` replaces it")
+		if resp.StatusCode != http.StatusSwitchingProtocols {
+			return refusal(resp)
 		}
-		return refusal(resp)
+		user, _ := server.HolderOf(r)
+		h.Log.Info("forwarding a connection", "user", user, "unit", instance.Unit, "port", req.Port)
+		connected = true
+		return nil
 	})
 	if connected {
 		return nil

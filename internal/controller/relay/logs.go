@@ -52,8 +52,7 @@ func (h Agents) getLogs(w http.ResponseWriter, r *http.Request) error {
 	if failed == nil || r.Context().Err() != nil {
 		return nil
 	}
-	return &api.Error{Status: http.StatusBadGateway, Message: fmt.Sprintf("the agent of %s does not send its journal: %v", req.Node, failed),
-		Hint: "If an older devctl created the machine, `devctl up` replaces it."}
+	return &api.Error{Status: http.StatusBadGateway, Message: fmt.Sprintf("the agent of %s does not send its journal: %v", req.Node, failed)}
 }
 
 // maxJournalLines is how many old lines each node sends at most.

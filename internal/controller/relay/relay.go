@@ -196,9 +196,6 @@ func (h Agents) SendMetrics(ctx context.Context, w http.ResponseWriter, name, un
 		return kind.Refuse(http.StatusBadGateway, "", "the agent of %s does not respond: %v", name, err)
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusNotFound && unit == "" {
-		return kind.Refuse(http.StatusNotFound, "`devctl roll` replaces it.", "%s runs an older devctl, which has no metrics", name)
-	}
 	if resp.StatusCode != http.StatusOK {
 		return kind.Refuse(resp.StatusCode, "", "%s sends no metrics: %s", name, refusal(resp))
 	}

@@ -21,12 +21,12 @@ type Controllers interface {
 type Buckets = func(ctx context.Context, cloud api.Platform, region string) (Client, error)
 
 // Through returns clients for the bucket of one stack that need no credentials for its cloud. They only use direct if
-// the controllers are too old or have no access.
+// the controllers have no access.
 func Through(c Controllers, direct Buckets) Buckets {
 	return func(ctx context.Context, cloud api.Platform, region string) (Client, error) {
 		_, err := c.HasImageObject(ctx, api.BucketServices+"/"+api.ImageArchive("any"))
 		refusal, refused := errors.AsType[*api.Error](err)
-		if refused && (refusal.Status == http.StatusNotFound || refusal.Status == http.StatusNotImplemented) {
+		if refused && refusal.Status == http.StatusNotImplemented {
 			return direct(ctx, cloud, region)
 		}
 		return relayed{c}, err

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -34,9 +33,6 @@ type Report struct {
 // Plan asks which targets of a scope may end. An empty scope or name selects all.
 func Plan(ctx context.Context, s ops.Stack, scope api.Scope, name string) (api.ChaosPlan, error) {
 	all, err := s.API.ChaosPlan(ctx)
-	if ops.Refused(err, http.StatusNotFound) {
-		return all, ops.WithNext(errors.New("the controllers run an older devctl, which cannot cause faults"), "%s upgrades them", "up")
-	}
 	if err != nil || scope == "" {
 		return all, err
 	}

@@ -174,9 +174,6 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 
 // unanswered returns the comparison with controllers that do not say what runs.
 func unanswered(err error) Redeployment {
-	if ops.Refused(err, http.StatusNotFound) {
-		return Redeployment{Unknown: "the controllers run an older devctl"}
-	}
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusUpgradeRequired {
 		return Redeployment{Unknown: refusal.Message, Incompatible: fmt.Errorf("nothing was changed: %w", refusal)}
 	}

@@ -112,10 +112,6 @@ const holdTimeout = 10 * time.Minute
 // hold lets a node get the image and the files of a service without an instance, and returns the unit that holds them.
 func hold(ctx context.Context, s ops.Stack, name string) (api.Assignment, error) {
 	run, err := s.API.Run(ctx, api.RunRequest{Service: name, Hold: true})
-	if ops.Refused(err, http.StatusNotFound) { // before 0.6.0, they only do this for tasks
-		err = fmt.Errorf("service %s has no container now, and the controllers are too old to run one: %w", name, err)
-		return api.Assignment{}, ops.WithNext(err, "%s starts it, and %s upgrades the stack", "service start "+name, "up")
-	}
 	if err != nil {
 		return api.Assignment{}, ops.WithNext(err, "%s shows its runs", "service show "+name)
 	}

@@ -106,7 +106,7 @@ func moveWork(ctx context.Context, s ops.Stack, st api.Status, node api.Identity
 		return st, nil
 	}
 	_, err := DrainWorker(ctx, s, node.Name, ops.HealTimeout)
-	if err != nil && ctx.Err() == nil && !ops.Refused(err, http.StatusNotFound) { // older controllers drain no data node
+	if err != nil && ctx.Err() == nil {
 		s.Say("%s stops with its instances: %v", node.Name, err)
 	}
 	return awaitNoObjections(ctx, s, node)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
@@ -18,9 +17,6 @@ import (
 // Downtime says what the reboots of some servers, or of all, would interrupt. It has a line for each reason.
 func Downtime(ctx context.Context, s ops.Stack, servers []string) (lines []string, _ error) {
 	plan, err := ops.Ask(ctx, s.API.PlanMaintenance)
-	if ops.Refused(err, http.StatusNotFound) {
-		return nil, ops.WithNext(fmt.Errorf("the controllers of stack %q are too old to reboot servers", s.Name), "%s upgrades them", "up")
-	}
 	for _, name := range slices.Sorted(maps.Keys(plan.Downtime)) {
 		for _, reason := range plan.Downtime[name] {
 			if len(servers) == 0 || slices.Contains(servers, name) {

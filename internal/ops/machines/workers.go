@@ -141,7 +141,7 @@ func (r *WorkerRoll) drain(ctx context.Context, w worker, on bool) (moving []str
 	defer cancel()
 	left, err := r.Stack.API.Drain(ctx, api.DrainRequest{Node: w.Name, Undo: !on})
 	if ops.Refused(err, http.StatusNotFound) {
-		return nil, nil // it is silent, or the controllers are of the first release, which has no instances
+		return nil, nil // it is silent
 	}
 	return left.Moving, err
 }

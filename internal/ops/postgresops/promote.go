@@ -2,8 +2,6 @@ package postgresops
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"time"
 
 	"devctl/api"
@@ -26,11 +24,7 @@ func PlanPromotion(ctx context.Context, s ops.Stack, name string) (api.PostgresP
 	if _, err := s.API.Postgres(ctx, name); err != nil {
 		return api.PostgresPromotion{}, err
 	}
-	plan, err := s.API.PlanPromotion(ctx, name)
-	if ops.Refused(err, http.StatusNotFound) {
-		err = ops.WithNext(errors.New("promote a member: the controllers run an older devctl"), "%s upgrades them", "up")
-	}
-	return plan, err
+	return s.API.PlanPromotion(ctx, name)
 }
 
 // Promote makes the member on a node the primary of a server that has none. It waits until clients reach it.

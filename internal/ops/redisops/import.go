@@ -2,7 +2,6 @@ package redisops
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math/bits"
@@ -10,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"devctl/api"
 	"devctl/internal/base/bytesize"
 	"devctl/internal/base/lists"
 	"devctl/internal/ops"
@@ -32,21 +30,6 @@ func (t Target) databases() uint64 {
 		return 1
 	}
 	return 16 // Redis' default
-}
-
-// Usage asks a target what it holds.
-func Usage(ctx context.Context, s ops.Stack, t Target) (api.RedisUsage, error) {
-	usage, err := s.API.RedisUsage(ctx, string(t))
-	if !ops.Refused(err, http.StatusNotFound) {
-		return usage, err
-	}
-
-	if t != "" {
-		if _, unknown := s.API.RedisServers(ctx, string(t)); unknown != nil {
-			return usage, unknown
-		}
-	}
-	return usage, ops.WithNext(errors.New("the stack's controllers are too old for imports"), "%s upgrades them", "up")
 }
 
 // Import copies data into a target. Keys and libraries replace those with the same names, and all others stay.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -17,7 +16,7 @@ import (
 // Control restarts, stops or starts services, and waits for the result. The status is empty if all of them belong to
 // environments.
 func (r Rollout) Control(ctx context.Context, action api.Action, names []string) (last api.Status, err error) {
-	now, err := History(ctx, r.Stack)
+	now, err := ops.Ask(ctx, r.Stack.API.Releases)
 	if err != nil {
 		return last, err
 	}
@@ -48,7 +47,7 @@ func (r Rollout) Control(ctx context.Context, action api.Action, names []string)
 // environmentsOf returns the environments that have some of the services. It refuses unknown services.
 func (r Rollout) environmentsOf(ctx context.Context, services []string, own api.History) ([]string, error) {
 	all, err := ops.Ask(ctx, r.Stack.API.Environments)
-	if err != nil && !ops.Refused(err, http.StatusNotFound) { // older controllers have none
+	if err != nil {
 		return nil, err
 	}
 	var names []string

@@ -3,7 +3,6 @@ package rollout
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -12,16 +11,6 @@ import (
 )
 
 const environmentPoll = 200 * time.Millisecond
-
-// Environments lists the stack's environments.
-func Environments(ctx context.Context, s ops.Stack) ([]api.EnvironmentStatus, error) {
-	all, err := s.API.Environments(ctx)
-	if ops.Refused(err, http.StatusNotFound) {
-		err = fmt.Errorf("a main node of stack %q runs an older devctl, which has no environments", s.Name)
-		return nil, ops.WithNext(err, "%s upgrades the stack, or says how", "up")
-	}
-	return all, err
-}
 
 // RunEnvironment deploys an environment that lasts for the given time, and waits until its services are ready.
 // provide returns them with their secrets, once an earlier environment with the name is gone.
@@ -85,7 +74,7 @@ func (r Rollout) awaitEnvironment(ctx context.Context, name string, done func(ap
 	defer cancel()
 	var st api.EnvironmentStatus
 	for {
-		all, err := Environments(limited, r.Stack)
+		all, err := r.Stack.API.Environments(limited)
 		if limited.Err() != nil && ctx.Err() == nil && st.Waiting != "" {
 			err = fmt.Errorf("environment %s still waits for %s after %s; the controllers continue", name, st.Waiting, r.Timeout)
 			return st, ops.WithNext(err, "%s shows more", "status")

@@ -5,22 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/ops"
 )
-
-// History returns the releases of the stack's own services.
-func History(ctx context.Context, s ops.Stack) (api.History, error) {
-	h, err := ops.Ask(ctx, s.API.Releases)
-	if ops.Refused(err, http.StatusNotFound) {
-		err = ops.WithNext(fmt.Errorf("a main node of stack %q runs an older devctl, which does not know this command", s.Name), "%s upgrades the stack, or says how", "up")
-	}
-	return h, err
-}
 
 // ChooseRelease returns the release with a number. For 0, it returns the last one that differs from what is deployed.
 func ChooseRelease(h api.History, number int) (api.Release, error) {

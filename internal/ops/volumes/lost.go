@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,10 +56,6 @@ func AwaitRenewed(ctx context.Context, s ops.Stack, names ...string) error {
 	now, err := s.API.Assignments(ctx)
 	if err != nil {
 		return fmt.Errorf("find the services of volume %s: %w", strings.Join(names, ", "), err)
-	}
-	if slices.ContainsFunc(names, func(name string) bool { return IsLost(now, name) }) {
-		return ops.WithNext(errors.New("the controllers run an older devctl, which cannot give a volume a new disk"),
-			"run %s, and then this command again", "up")
 	}
 	d := withLocations(now)
 	services := usersOf(d, names)

@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"devctl/api"
@@ -13,16 +12,11 @@ import (
 	"devctl/internal/ops/volumes"
 )
 
-// renewing are controllers that give volumes the new disk, unless they are too old.
-type renewing struct {
-	*opstest.Controllers
-	old bool
-}
+// renewing are controllers that give volumes the new disk.
+type renewing struct{ *opstest.Controllers }
 
 func (c renewing) MoveVolumes(_ context.Context, req api.MoveRequest) error {
-	if !c.old {
-		c.Assigned.Volumes[req.Names[0]] = req.To + "/new"
-	}
+	c.Assigned.Volumes[req.Names[0]] = req.To + "/new"
 	return nil
 }
 
@@ -35,31 +29,26 @@ func TestRefillWaitsForTheService(t *testing.T) {
 	ready := func(count int) api.Status {
 		return api.Status{Services: []api.ServiceStatus{{Name: "wiki", Instances: 1, Ready: count}}}
 	}
-	for _, old := range []bool{false, true} {
-		c := &opstest.Controllers{Statuses: []api.Status{ready(0), ready(0), ready(1)}, Assigned: api.Assigned{
-			Volumes: map[string]string{"pages": "main-1/old"},
-			Deployment: &api.Deployment{
-				Nodes: []api.Identity{{Name: "main-1"}}, Disks: map[string]api.Disk{"main-1": {ID: "new"}},
-				Services: []api.Service{{Name: "wiki", Instances: 1, Volumes: []api.Volume{{Name: "pages"}}}},
-			},
-		}}
-		stack, _ := opstest.StackOf(c)
-		stack.API = renewing{c, old}
-		succeed := func(context.Context, string, []string, io.Reader, io.Writer, io.Writer) (int, error) { return 0, nil }
-		known, err := volumes.List(t.Context(), stack, succeed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		pages := known.All[0]
-		if !pages.Lost || len(pages.Services) != 1 || pages.CheckUnused() != nil || pages.CheckIntact() == nil {
-			t.Errorf("the volume is %+v", pages)
-		}
-		err = known.Refill(t.Context(), pages, file)
-		if old && (err == nil || !strings.Contains(err.Error(), "older devctl")) {
-			t.Errorf("with old controllers: %v", err)
-		}
-		if !old && (err != nil || len(c.Statuses) > 1) {
-			t.Errorf("got %v, %d statuses before the service is ready", err, len(c.Statuses)-1)
-		}
+	c := &opstest.Controllers{Statuses: []api.Status{ready(0), ready(0), ready(1)}, Assigned: api.Assigned{
+		Volumes: map[string]string{"pages": "main-1/old"},
+		Deployment: &api.Deployment{
+			Nodes: []api.Identity{{Name: "main-1"}}, Disks: map[string]api.Disk{"main-1": {ID: "new"}},
+			Services: []api.Service{{Name: "wiki", Instances: 1, Volumes: []api.Volume{{Name: "pages"}}}},
+		},
+	}}
+	stack, _ := opstest.StackOf(c)
+	stack.API = renewing{c}
+	succeed := func(context.Context, string, []string, io.Reader, io.Writer, io.Writer) (int, error) { return 0, nil }
+	known, err := volumes.List(t.Context(), stack, succeed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages := known.All[0]
+	if !pages.Lost || len(pages.Services) != 1 || pages.CheckUnused() != nil || pages.CheckIntact() == nil {
+		t.Errorf("the volume is %+v", pages)
+	}
+	err = known.Refill(t.Context(), pages, file)
+	if err != nil || len(c.Statuses) > 1 {
+		t.Errorf("got %v, %d statuses before the service is ready", err, len(c.Statuses)-1)
 	}
 }
