@@ -1,10 +1,9 @@
-// Package compat checks that programs written for a release keep working. It describes what this checkout offers, and
-// compares that with the descriptions of the releases in testdata. See docs/reference/compatibility.md.
+// Package compat checks that programs written for the last release keep working. It describes what this checkout offers,
+// and compares that with the release's description in testdata. See docs/reference/compatibility.md.
 package compat
 
 import (
 	"flag"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,8 +13,11 @@ import (
 	"devctl/test/program"
 )
 
+// lastRelease is the commit of 0.7.0, and the directory of its description.
+const lastRelease = "9f5c2a1e"
+
 var (
-	record = flag.String("record", "", "write testdata/NAME for a release")
+	record = flag.Bool("record", false, "write the description of the last release")
 	from   = flag.String("from", "../..", "checkout of the release to record, with its bin/devctl")
 )
 
@@ -38,7 +40,7 @@ func describe(t *testing.T, checkout, devctl string) surface {
 			"spec.txt":     listSpec(t, devctl),
 			"compose.txt":  code.listCompose(),
 		},
-		goAPI: declarations(code.packages),
+		goAPI: declarations(code.packages, promisedNames(t).has),
 	}
 }
 
@@ -51,45 +53,62 @@ func (s surface) write(t *testing.T, dir string) {
 	}
 }
 
-func TestReleases(t *testing.T) {
+func TestLastRelease(t *testing.T) {
 	t.Parallel()
-	if *record != "" {
+	recorded := filepath.Join("testdata", lastRelease)
+	if *record {
 		devctl, err := filepath.Abs(filepath.Join(*from, "bin", "devctl"))
 		check(t, err)
-		describe(t, *from, devctl).write(t, filepath.Join("testdata", *record))
+		describe(t, *from, devctl).write(t, recorded)
 		return
 	}
+
 	now := describe(t, "../..", program.Built(t, "devctl"))
-	releases, err := os.ReadDir("testdata")
+	changes := goChanges(t, read(t, recorded, goFile), now.goAPI)
+	for file, l := range now.lists {
+		changes = append(changes, parseList(read(t, recorded, file)).brokenBy(l)...)
+	}
+
+	accepted := acceptedChanges(t)
+	for change, file := range accepted {
+		if !slices.Contains(changes, change) {
+			t.Errorf("%s lists a change that does not exist: %s", file, change)
+		}
+	}
+
+	breaks := slices.DeleteFunc(changes, func(change string) bool { return accepted[change] != "" })
+	slices.Sort(breaks)
+	if len(breaks) > 0 {
+		t.Errorf("these changes can break programs written for the last release:\n%s\n"+
+			"next: run `make devctl` if bin/devctl is old. To accept a deliberate change, "+
+			"copy its lines to a new file testdata/accepted/NAME.txt, below a line `# REASON`", strings.Join(breaks, "\n"))
+	}
+}
+
+// acceptedChanges returns the deliberate changes, each with the file that gives its reason.
+func acceptedChanges(t *testing.T) map[string]string {
+	t.Helper()
+	files, err := filepath.Glob("testdata/accepted/*.txt")
 	check(t, err)
-	found := map[string]bool{}
-	for _, release := range releases {
-		if !release.IsDir() {
-			continue
+
+	accepted := map[string]string{}
+	for _, file := range files {
+		text := read(t, file)
+		if !strings.HasPrefix(text, "# ") {
+			t.Errorf("%s must start with a line `# REASON`", file)
 		}
-		changes := goChanges(t, read(t, release.Name(), goFile), now.goAPI)
-		for file, l := range now.lists {
-			changes = append(changes, parseList(read(t, release.Name(), file)).brokenBy(l)...)
-		}
-		for _, change := range changes {
-			found[release.Name()+": "+change] = true
+		for line := range strings.Lines(text) {
+			if change := strings.TrimSpace(line); change != "" && !strings.HasPrefix(change, "#") {
+				accepted[change] = file
+			}
 		}
 	}
-	for line := range strings.SplitSeq(read(t, "accepted.txt"), "\n") {
-		if line != "" && line[0] != '#' && !found[line] {
-			t.Errorf("testdata/accepted.txt lists a change that does not exist: %s", line)
-		}
-		delete(found, line)
-	}
-	if len(found) > 0 {
-		t.Errorf("these changes break programs written for a release:\n%s\nnext: run `make devctl` if bin/devctl is old; otherwise see docs/reference/compatibility.md",
-			strings.Join(slices.Sorted(maps.Keys(found)), "\n"))
-	}
+	return accepted
 }
 
 func read(t *testing.T, path ...string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", filepath.Join(path...)))
+	text, err := os.ReadFile(filepath.Join(path...))
 	check(t, err)
 	return string(text)
 }

@@ -18,20 +18,22 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// declarations returns the exported names of all public packages as one Go file, with the types that they lead to.
+// declarations returns the chosen names of the public packages as one Go file, with the types that they lead to. A type
+// brings its fields and its constants, but only its chosen methods.
 // For example, stacks.Spec becomes Stacks_Spec, and types that programs cannot name get unexported names.
 //
 // apidiff compares a type of another package only by its import path. Inside one package, it compares fields and methods. So
 // in this file, internal types can move or get aliases, but cannot lose what programs use.
-func declarations(all []*types.Package) string {
-	f := &flattener{packages: map[string]*types.Package{}, imports: map[string]bool{}, declared: map[string]string{}}
+func declarations(all []*types.Package, chosen func(name string) bool) string {
+	f := &flattener{chosen: chosen, packages: map[string]*types.Package{}, imports: map[string]bool{}, declared: map[string]string{}}
 	for _, p := range all {
 		for _, name := range p.Scope().Names() {
-			if o := p.Scope().Lookup(name); public(o) {
+			if o := p.Scope().Lookup(name); public(o) && chosen(p.Name()+"."+name) {
 				f.declare(o)
 			}
 		}
 	}
+
 	var b strings.Builder
 	b.WriteString("package release\n\n")
 	for _, path := range slices.Sorted(maps.Keys(f.imports)) {
@@ -43,6 +45,8 @@ func declarations(all []*types.Package) string {
 	}
 	return b.String()
 }
+
+func everyName(string) bool { return true }
 
 func ours(p *types.Package) bool { return p != nil && strings.HasPrefix(p.Path()+"/", module+"/") }
 
@@ -62,6 +66,7 @@ var (
 )
 
 type flattener struct {
+	chosen func(name string) bool // gets names such as stacks.Spec and stacks.Spec.Firewall
 	packages map[string]*types.Package // by path
 	imports  map[string]bool
 	declared map[string]string // by flat name
@@ -100,6 +105,7 @@ func (f *flattener) declaration(name string, o types.Object) string {
 	if !ok {
 		return "type " + name + " = " + f.spell(types.Unalias(o.Type()))
 	}
+	f.declareConstants(named)
 	switch u := named.Underlying().(type) {
 	case *types.Interface:
 		return "type " + name + " " + f.spell(u)
@@ -107,6 +113,15 @@ func (f *flattener) declaration(name string, o types.Object) string {
 		return "type " + name + " struct {\n" + f.fields(named, u) + "}" + f.methods(named)
 	}
 	return "type " + name + " " + f.spell(named.Underlying()) + f.methods(named)
+}
+
+func (f *flattener) declareConstants(t *types.Named) {
+	scope := t.Obj().Pkg().Scope()
+	for _, name := range scope.Names() {
+		if c, ok := scope.Lookup(name).(*types.Const); ok && public(c) && types.Identical(c.Type(), t) {
+			f.declare(c)
+		}
+	}
 }
 
 // fields returns the fields of s that programs can select in outer. Our embedded types are written out, because their flat
@@ -136,7 +151,7 @@ func (f *flattener) fields(outer types.Type, s *types.Struct) (text string) {
 func (f *flattener) methods(t *types.Named) (text string) {
 	for selection := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 		m := selection.Obj().(*types.Func)
-		if !m.Exported() || !ours(m.Pkg()) {
+		if !m.Exported() || !ours(m.Pkg()) || !f.chosen(t.Obj().Pkg().Name()+"."+t.Obj().Name()+"."+m.Name()) {
 			continue
 		}
 		receiver := f.spell(m.Signature().Recv().Type())
@@ -221,7 +236,7 @@ func TestGoChanges(t *testing.T) {
 			"lib/a.go":       {Data: []byte(`package lib; import "devctl/` + folder + `"; ` + edit(exposed))},
 			folder + "/a.go": {Data: []byte("package in; " + edit(hidden))},
 		}))
-		return declarations(loadSource(t, dir).packages)
+		return declarations(loadSource(t, dir).packages, everyName)
 	}
 	released := version(t, "internal/in")
 	for _, tc := range []struct{ name, folder, old, new, want string }{

@@ -13,7 +13,7 @@ import (
 
 // unnameable returns the types that exported declarations lead to, and that other modules cannot name.
 func unnameable(all []*types.Package) (names []string) {
-	for line := range strings.Lines(declarations(all)) {
+	for line := range strings.Lines(declarations(all, everyName)) {
 		if rest, isType := strings.CutPrefix(line, "type "); isType && rest[:1] == strings.ToLower(rest[:1]) {
 			names = append(names, strings.Fields(rest)[0])
 		}

@@ -50,7 +50,7 @@ func warnOfEdits(d *session.Session, saved []workflows.Saved) {
 	for _, s := range saved {
 		note := "has your edits"
 		if !s.Edited {
-			note = "is from an earlier devctl, and may have edits"
+			note = "has no checksum, and may have edits"
 		}
 		lines = append(lines, fmt.Sprintf("  %s %s", s.Copy, note))
 	}

@@ -62,24 +62,20 @@ func TestForceSavesEdits(t *testing.T) {
 	}
 }
 
-// TestFilesOfReleases starts with what these releases write for the chosen flags.
-func TestFilesOfReleases(t *testing.T) {
+func TestForceSavesFileWithoutChecksum(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.3.0", "0.4.0"} {
-		for system, file := range jobFiles {
-			fresh := newRepository(t)
-			fresh.run("ci init "+system+" "+chosen).Want(t, 0)
+	for system, file := range jobFiles {
+		r := newRepository(t)
+		r.run("ci init "+system+" "+chosen).Want(t, 0)
+		written := r.read(file)
 
-			r := newRepository(t)
-			if err := os.CopyFS(r.Dir, os.DirFS(filepath.Join("testdata", release))); err != nil {
-				t.Fatal(err)
-			}
-			edited := strings.Replace(r.read(file), "devctl up -s test", "make test && devctl up -s test", 1)
-			r.Write(file, edited)
-			r.run("ci init "+system+" --force").Want(t, 0, chosen, file+".orig is from an earlier devctl, and may have edits")
-			if r.read(file+".orig") != edited || r.read(file) != fresh.read(file) {
-				t.Errorf("%s, %s: the edit is lost, or the new file has other values:\n%s", release, system, r.read(file))
-			}
+		unstamped, _, _ := strings.Cut(written, "# `devctl ci init` finds your edits")
+		edited := strings.Replace(unstamped, "devctl up -s test", "make test && devctl up -s test", 1)
+		r.Write(file, edited)
+
+		r.run("ci init "+system+" --force").Want(t, 0, chosen, file+".orig has no checksum, and may have edits")
+		if r.read(file+".orig") != edited || r.read(file) != written {
+			t.Errorf("%s: the edit is lost, or the new file has other values:\n%s", system, r.read(file))
 		}
 	}
 }

@@ -22,7 +22,7 @@ func checksumOf(text string) string { return api.HashOf(text)[:16] }
 // stamped returns a file's text with its checksum as the last line.
 func stamped(text string) string { return text + stampPrefix + checksumOf(text) + "\n" }
 
-// unstamped splits a file into its text and its checksum. The files of devctl 0.4.0 and earlier have none.
+// unstamped splits a file into its text and its checksum. The checksum is empty if the file has none.
 func unstamped(file []byte) (text, checksum string) {
 	text = strings.ReplaceAll(string(file), "\r\n", "\n") // git may have converted it
 	if match := stampLine.FindStringSubmatch(text); match != nil {
@@ -35,7 +35,7 @@ func unstamped(file []byte) (text, checksum string) {
 type Saved struct {
 	Path string `json:"path"`
 	Copy string `json:"copy"` // the path of its old content
-	// Edited is set if it certainly has edits. Otherwise it has no checksum, and may only be from an earlier devctl.
+	// Edited is set if it certainly has edits. Otherwise it has no checksum.
 	Edited bool `json:"edited"`
 }
 
