@@ -40,11 +40,6 @@ const (
 // Facts returns what is true on the platform.
 func (p Platform) Facts() facts.Provider { return facts.For(p) }
 
-// Cloud reports whether the machines run Fedora CoreOS in a cloud.
-//
-// Deprecated: Use Facts.
-func (p Platform) Cloud() bool { return p.Facts().CoreOS }
-
 // ResourceName returns the name of a resource in a cloud or in Docker: devctl-<stack>, followed by the parts.
 func ResourceName(stack string, part ...string) string {
 	return strings.Join(append([]string{"devctl", stack}, part...), "-")

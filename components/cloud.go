@@ -28,7 +28,7 @@ type Cloud interface {
 // NetworkArgs describes a network.
 type NetworkArgs struct {
 	Stack string
-	ID    pulumi.StringInput // see StackID
+	ID    pulumi.StringInput // see StackID; NewNetwork sets Stack if it is nil
 	CIDR  string
 	Zones []Zone
 	Rules []Rule // of the firewall
@@ -41,11 +41,6 @@ type NetworkArgs struct {
 	Egress []api.Destination
 	// MainEgress is where the controllers connect outside the stack, in addition to HTTPS.
 	MainEgress []api.Destination
-
-	// Access describes the firewall if Rules is nil.
-	//
-	// Deprecated: Use Rules.
-	Access Access
 }
 
 // Zone is a failure zone.

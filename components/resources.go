@@ -17,6 +17,10 @@ type NetworkComponent struct {
 
 // NewNetwork creates a network. Call it first, because the cloud's other parts need it.
 func NewNetwork(ctx *pulumi.Context, name string, cloud Cloud, args NetworkArgs, opts ...pulumi.ResourceOption) (*NetworkComponent, error) {
+	if args.ID == nil {
+		args.ID = pulumi.String(args.Stack)
+	}
+
 	c := &NetworkComponent{}
 	return c, RegisterComponent(ctx, "Network", name, c, func(ctx *pulumi.Context) (err error) {
 		c.Network, err = cloud.Network(ctx, args)

@@ -1,8 +1,6 @@
 package components
 
 import (
-	"cmp"
-
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
@@ -25,12 +23,12 @@ type Authority struct {
 const AuthorityType = "devctl:pki:Authority"
 
 // NewAuthority returns the certificate authority of a stack. It is created once and stored in the stack's state. If advance is the
-// fingerprint of its pki.Bundle, it goes to the next phase of a rotation. advance is optional; the first one that is not empty counts.
-func NewAuthority(ctx *pulumi.Context, stack string, advance ...string) (*Authority, error) {
+// fingerprint of its pki.Bundle, it goes to the next phase of a rotation.
+func NewAuthority(ctx *pulumi.Context, stack, advance string) (*Authority, error) {
 	var a Authority
 	args := pulumi.Map{"stack": pulumi.String(stack)}
-	if fingerprint := cmp.Or(advance...); fingerprint != "" {
-		args["advance"] = pulumi.String(fingerprint)
+	if advance != "" {
+		args["advance"] = pulumi.String(advance)
 	}
 	err := Register(ctx, AuthorityType, "authority", args, &a,
 		pulumi.AdditionalSecretOutputs([]string{"caKey", "nextKey", "adminKey", "bootstrapKeys"}))

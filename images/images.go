@@ -105,7 +105,7 @@ var OfRole = map[api.Role][]string{
 // Load reads the sources of all images. bin contains the binaries that devctl builds itself: devctld, etcd and etcdctl.
 // If it is nil, the set lacks etcd, the daemon and the store. A deployment needs none of them, and saves half of its
 // processor time. packages are those of the stack, if they were written down.
-func Load(bin fs.FS, packages ...Packages) (*Set, error) {
+func Load(bin fs.FS, packages Packages) (*Set, error) {
 	set := &Set{}
 	var err error
 	if set.Base, err = load(sources, bin, "base", nil); err != nil {
@@ -130,7 +130,7 @@ func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 			return nil, err
 		}
 	}
-	return set.With(slices.Concat(packages...)), nil
+	return set.With(packages), nil
 }
 
 // Including returns the images of every stack and some more, named as by With.

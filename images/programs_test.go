@@ -9,11 +9,11 @@ import (
 
 func TestADeploymentDoesNotDependOnThePrograms(t *testing.T) {
 	program := &fstest.MapFile{Data: []byte("a program")}
-	with, err := images.Load(fstest.MapFS{"etcd": program, "etcdctl": program, images.DaemonBinary: program})
+	with, err := images.Load(fstest.MapFS{"etcd": program, "etcdctl": program, images.DaemonBinary: program}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	without, err := images.Load(nil)
+	without, err := images.Load(nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

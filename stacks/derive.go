@@ -239,7 +239,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 	}
 	if s.Facts().Rented {
 		if out != nil {
-			endpoint.Address = out.endpoint().Address
+			endpoint.Address = out.Endpoint.Address
 			for i, node := range nodes {
 				nodes[i].Address = cmp.Or(node.Address, out.Nodes[node.Name])
 			}

@@ -9,11 +9,11 @@ import (
 
 // networkArgs describes the network of the stack with this ID.
 func (s *Spec) networkArgs(id pulumi.StringOutput) components.NetworkArgs {
-	return s.withAccess(components.NetworkArgs{
+	return components.NetworkArgs{
 		Stack: s.Stack, ID: id, CIDR: s.Network.CIDR, Zones: s.zones(), Rules: s.Firewall(),
 		Disks: s.Nodes.Data.Disk > 0, Egress: s.destinations(), MainEgress: s.mainEgress(),
 		EtcdDisk: s.HasEtcdDisk(), NoFailover: s.Nodes.Main.Count == 1 && s.Nodes.Worker.Min == 1,
-	})
+	}
 }
 
 // CheckNetwork returns why a cloud would refuse the stack's network, for example because of too many firewall rules.

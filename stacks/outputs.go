@@ -59,11 +59,6 @@ type Outputs struct {
 	Packages string `json:"packages,omitempty"`
 	// Build names the devctl whose programs the last update has given to the machines.
 	Build string `json:"build,omitempty"`
-
-	// Redis is a copy of Endpoint. devctl only reads it if Endpoint is empty.
-	//
-	// Deprecated: Use Endpoint.
-	Redis RedisOutput `json:"-"`
 }
 
 // Client returns a client for the controllers, which signs in with AdminCert.
@@ -86,7 +81,7 @@ func (o *Outputs) ClientAddresses() []string {
 	if len(o.Addresses) > 0 {
 		return o.Addresses
 	}
-	return []string{o.endpoint().Address}
+	return []string{o.Endpoint.Address}
 }
 
 // VaultKey returns ServiceKey, or what an older stack uses in its place.

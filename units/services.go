@@ -8,9 +8,9 @@ import (
 )
 
 // Endpoint returns the unit that asks a cloud to move the endpoint's address to its worker, while the address should be
-// there. It is a separate process, because it has rights in the cloud and the agent has none. balancers are the units that
-// serve the address; the default is devctl's own load balancer.
-func Endpoint(balancers ...string) Unit {
+// there. It is a separate process, because it has rights in the cloud and the agent has none. balancer is the unit that
+// serves the address.
+func Endpoint(balancer string) Unit {
 	const name = "devctl-endpoint.service"
 	s := daemon("endpoint")
 	s.Description = "Keep the stack's address at this worker"
@@ -20,10 +20,7 @@ func Endpoint(balancers ...string) Unit {
 	s.Urgent = true // where etcd elects the holder, a late sign of life moves the address
 	s.environmentFiles = append(s.environmentFiles, Config(name, "endpoint.env"))
 	// Units stop in reverse order, so the address moves before the load balancer stops.
-	s.After = balancers
-	if len(balancers) == 0 {
-		s.After = []string{defaultBalancer}
-	}
+	s.After = []string{balancer}
 	s.hardening = hardening([]string{"/run/devctl"}, nil)
 	return s.Unit(name)
 }

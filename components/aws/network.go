@@ -16,7 +16,6 @@ const SlotRange = facts.SlotRange
 
 // Network creates the VPC, a public subnet in each zone, and the security groups of the roles.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
-	args = args.WithDefaults()
 	c.id, c.current, c.ready = args.ID, nil, nil // the program runs twice with one Cloud: for the preview, and for the update
 	c.egress = len(args.Egress) > 0
 	if err := c.checkRules(ctx, args); err != nil {

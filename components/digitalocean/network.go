@@ -22,7 +22,6 @@ func Description(stack string) string { return facts.StackDescription(stack) }
 // Network creates the VPC, the project, and a firewall for each role. A firewall applies to all machines with the
 // role's tag. This includes machines that a pool creates later, and traffic inside the VPC.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
-	args = args.WithDefaults()
 	c.id, c.description = args.ID, pulumi.Sprintf("%s, %s", Description(args.Stack), args.ID)
 	var err error
 	c.project, err = do.NewProject(ctx, "project", &do.ProjectArgs{

@@ -51,7 +51,7 @@ func TestRenderIntoAFolder(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	dir := filepath.Join(t.TempDir(), "rendered")
-	r := w.Run("render", "units", "--node", "worker-1", "-o", dir).Want(t, 0, "files written to "+dir)
+	r := w.Run("render", "units", "--node", "worker-1", "--to", dir).Want(t, 0, "files written to "+dir)
 	if r.Out != "" {
 		t.Errorf("stdout %q", r.Out)
 	}

@@ -30,7 +30,7 @@ import (
 
 // allImages returns the images that any stack may need. bin is as for images.Load.
 func allImages(bin fs.FS) (*images.Set, error) {
-	set, err := images.Load(bin)
+	set, err := images.Load(bin, nil)
 	if err != nil {
 		return nil, err
 	}

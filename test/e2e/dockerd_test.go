@@ -124,7 +124,7 @@ func (d *dockerd) end(signal syscall.Signal) {
 // out those that this machine has not built.
 func builtImages(t *testing.T, more ...string) []string {
 	t.Helper()
-	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))))
+	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -107,7 +107,7 @@ func newTeam(t *testing.T) *teamStack {
 // debian13 returns devctl's own base with Debian 13, because tests may reach no registry.
 func debian13(t *testing.T) string {
 	t.Helper()
-	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))))
+	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func TestLocalProgram(t *testing.T) {
 			size.Repeat(t, "another release has the same test")
 		}
 		bin, file := filepath.Dir(program.Built(t, "pulumi")), dir+"/Pulumi.released.yaml"
-		set, err := images.Load(os.DirFS(bin))
+		set, err := images.Load(os.DirFS(bin), nil)
 		check(t, err)
 		port, _, err := provider.Serve(t.Context(), provider.Options{Cloud: provider.Paper{}, Images: set})
 		check(t, err)

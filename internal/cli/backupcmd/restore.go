@@ -61,7 +61,7 @@ If a restore fails or is interrupted, run it again with the same backup.`,
 	cmd.Flags().StringArrayVar(&only.servers, "redis", nil, "only restore the Redis server with this `name`; can be repeated")
 	cmd.Flags().StringArrayVar(&only.volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
 	cmd.Flags().StringArrayVar(&only.postgres, "postgres", nil, "only restore the PostgreSQL server with this `name`; can be repeated")
-	cmdutil.AddFlagAlias(cmd, "redis", "server", "")
+	cmdutil.AddFlagAlias(cmd, "redis", "server")
 	cmdutil.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }

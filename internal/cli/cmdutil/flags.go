@@ -69,13 +69,9 @@ func WithTimeout(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// AddFlagAlias keeps the name that a flag had in an earlier release. shorthand can be empty.
-func AddFlagAlias(cmd *cobra.Command, name, alias, shorthand string) {
+// AddFlagAlias gives a flag a second name.
+func AddFlagAlias(cmd *cobra.Command, name, alias string) {
 	flag := cmd.Flags().Lookup(name)
-	cmd.Flags().VarPF(flag.Value, alias, shorthand, "").Hidden = true
-	names := "--" + alias
-	if shorthand != "" {
-		names = "-" + shorthand + ", " + names
-	}
-	flag.Usage += " (alias " + names + ")"
+	cmd.Flags().VarPF(flag.Value, alias, "", "").Hidden = true
+	flag.Usage += " (alias --" + alias + ")"
 }

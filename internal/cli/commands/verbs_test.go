@@ -95,8 +95,6 @@ func TestAliases(t *testing.T) {
 		{"volume restore", "volume import"},
 		{"postgres dump", "postgres export"},
 		{"backup restore --server a --redis b", "backup restore --redis a --redis b"},
-		{"render units -o out", "render units --to out"},
-		{"render units --output out", "render units --to out"},
 	} {
 		if got, want := parse(tc.alias), parse(tc.means); got != want {
 			t.Errorf("%s means %s, want %s", tc.alias, got, want)

@@ -112,7 +112,6 @@ func newRenderKind(d *session.Session, kind, short, long, example string, render
 	cmd.Flags().Var(&opts.role, "role", "only this role: main, worker or data")
 	cmd.Flags().StringVar(&opts.node, "node", "", "only this node, for example data-1")
 	cmd.Flags().StringVar(&opts.dir, "to", "", "write the files into this `FOLDER` instead of stdout")
-	cmdutil.AddFlagAlias(cmd, "to", "output", "o")
 	cmdutil.MustRegister(cmd, "role", cobra.FixedCompletions(roleNames(), cobra.ShellCompDirectiveNoFileComp))
 	cmdutil.MustRegister(cmd, "node", completion.Nodes(d))
 	return cmd

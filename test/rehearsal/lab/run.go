@@ -43,7 +43,7 @@ func Run(t *testing.T, provider string, rehearse func(*Lab)) {
 }
 
 func imageSet(t *testing.T) *images.Set {
-	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))))
+	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
