@@ -304,7 +304,6 @@ func TestOutputs(t *testing.T) {
 	for _, name := range []string{api.SecretRedisAdmin, api.SecretRedisReplication, api.SecretRedisCheck, api.SecretRedisApp, api.SecretStats} {
 		want.Secrets[name] = "a password"
 	}
-	want.Redis = want.Endpoint
 	if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(stacks.Outputs{}, "Configs")); diff != "" {
 		t.Errorf("outputs (-want +got):\n%s", diff)
 	}

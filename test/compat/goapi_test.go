@@ -66,7 +66,7 @@ var (
 )
 
 type flattener struct {
-	chosen func(name string) bool // gets names such as stacks.Spec and stacks.Spec.Firewall
+	chosen   func(name string) bool    // gets names such as stacks.Spec and stacks.Spec.Firewall
 	packages map[string]*types.Package // by path
 	imports  map[string]bool
 	declared map[string]string // by flat name
