@@ -120,8 +120,6 @@ type Deployment struct {
 	Servers []RedisServer `json:"-"`
 	// Postgres are the PostgreSQL servers. The controllers add them.
 	Postgres []PostgresServer `json:"-"`
-	// Transport says where nodes use TLS. The controllers add it.
-	Transport Transport `json:"-"`
 	// Environments run next to the services, see WithEnvironments. The controllers add them.
 	Environments []Environment `json:"-"`
 	// Sizes are the bytes of memory for services, on the workers and data nodes with disks that respond. The controllers add them.

@@ -183,7 +183,7 @@ func run(
 		}
 		defer pageListener.Close()
 		if secure[port] != nil {
-			pageListener = con.secure(ctx, pageListener, serverTLS)
+			pageListener = withTLS(pageListener, serverTLS)
 		}
 		pages[pageListener] = page
 	}

@@ -95,6 +95,9 @@ func (l *leader) prepare(ctx context.Context) error {
 	if err := l.MarkFormat(ctx); err != nil {
 		return fmt.Errorf("store the format of the keys: %w", err)
 	}
+	if err := markTLS(ctx, l.Term); err != nil {
+		return fmt.Errorf("store that nodes use TLS: %w", err)
+	}
 	if err := l.con.nodes.Bootstrap(ctx); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"context"
 	"crypto/tls"
 	"maps"
 	"net"
@@ -15,7 +14,6 @@ import (
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/imagerelay"
-	"devctl/internal/controller/listeners"
 	"devctl/internal/controller/runs"
 	"devctl/internal/controller/scaling"
 	"devctl/internal/controller/server"
@@ -81,14 +79,11 @@ func (c *controller) pages(router *server.Router) (all, secure map[int]http.Hand
 	return all, secure
 }
 
-// secure adds TLS to the listener of a page. It accepts plain text until all proxies of an upgraded stack use TLS.
-func (c *controller) secure(ctx context.Context, l net.Listener, config *tls.Config) net.Listener {
+// withTLS adds TLS to the listener of a page.
+func withTLS(l net.Listener, config *tls.Config) net.Listener {
 	config = config.Clone()
 	config.ClientAuth = tls.NoClientCert // pages only trust a user's cookie
-	return listeners.OptionalTLS(l, config, func() bool {
-		s, err := c.Look(ctx)
-		return err == nil && s.Deployment != nil && kind.Complete(api.Deployment{}, s.Values).Transport != api.TransportTLS
-	})
+	return tls.NewListener(l, config)
 }
 
 // consolePage serves the console to the workers' proxies. Its requests pass the same checks as those with a user's certificate.

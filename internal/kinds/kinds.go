@@ -30,13 +30,11 @@ import (
 	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/kinds/web/login"
-	"devctl/internal/kinds/web/tlsmigration"
 	"devctl/units"
 )
 
 // All contains each kind, in the order in which new services start.
 var All = []kind.Kind{
-	tlsmigration.Kind,
 	logshipping.Kind,
 	rediscluster.Kind,
 	balancer.Kind,

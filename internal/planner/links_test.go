@@ -95,9 +95,6 @@ func TestServicesGetTheCA(t *testing.T) {
 		a, _ := webOf(with(withShop(running(1)), change))
 		return fmt.Sprint(a.Files)
 	}
-	if got := files(func(d *api.Deployment) { d.Transport = api.TransportPlain }); strings.Contains(got, api.Authorities) {
-		t.Errorf("an agent of devctl 0.2 gets a file that it cannot fill in: %s", got)
-	}
 	got := files(func(d *api.Deployment) { d.Services[0].Environment = map[string]string{"NODE_EXTRA_CA_CERTS": "/own"} })
 	for _, want := range []string{api.Authorities, "NODE_EXTRA_CA_CERTS=/own\n", "require&sslrootcert=/etc/devctl/stack-ca.crt\n"} {
 		if !strings.Contains(got, want) {

@@ -46,22 +46,18 @@ func (a Admin) AdvanceWAL(ctx context.Context, primary string) error {
 
 // Recopy lets the replica on the node with this address delete its data, and copy the primary's. Patroni refuses this on the primary,
 // and while there is none.
-func (a Admin) Recopy(ctx context.Context, client http.RoundTripper, transport api.Transport, replica string) error {
-	return a.post(ctx, client, transport, replica, "/reinitialize", `{"force": true}`)
+func (a Admin) Recopy(ctx context.Context, client http.RoundTripper, replica string) error {
+	return a.post(ctx, client, replica, "/reinitialize", `{"force": true}`)
 }
 
 // Restart restarts PostgreSQL on the node with this address, if its settings need that. A primary keeps its role unless
 // it takes over a minute.
-func (a Admin) Restart(ctx context.Context, client http.RoundTripper, transport api.Transport, address string) error {
-	return a.post(ctx, client, transport, address, "/restart", `{"restart_pending": true, "timeout": 60}`)
+func (a Admin) Restart(ctx context.Context, client http.RoundTripper, address string) error {
+	return a.post(ctx, client, address, "/restart", `{"restart_pending": true, "timeout": 60}`)
 }
 
-func (a Admin) post(ctx context.Context, client http.RoundTripper, transport api.Transport, address, path, body string) error {
-	scheme := "http"
-	if transport.ServersTLS() {
-		scheme = "https"
-	}
-	url := scheme + "://" + hostPort(address, APIPort(a.Server)) + path
+func (a Admin) post(ctx context.Context, client http.RoundTripper, address, path, body string) error {
+	url := "https://" + hostPort(address, APIPort(a.Server)) + path
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
 	if err != nil {
 		return err

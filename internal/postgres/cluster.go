@@ -45,7 +45,7 @@ type report struct {
 	Replication string             `json:"replication_state"`
 	Position    int64              `json:"xlog_location"`
 	Timeline    int                `json:"timeline"`
-	Fenced      bool               `json:"fenced"` // see fencedReport
+	Fenced      bool               `json:"fenced"`  // see fencedReport
 	URL         string             `json:"api_url"`
 	Version     string             `json:"version"` // of Patroni
 	Pending     map[string]pending `json:"pending_restart_reason"`
@@ -103,16 +103,6 @@ func (c Cluster) CountsOnRemoved(s api.PostgresServer) bool {
 // ChangesMode reports whether the primary has yet to start or stop waiting for replicas.
 func (c Cluster) ChangesMode(s api.PostgresServer) bool {
 	return c.Settings.Synchronous != SettingsOf(s, c, false).Synchronous || s.Async && len(c.voters) > 0
-}
-
-// HasPlainAPI reports whether one of the Patronis serves its API without TLS.
-func (c Cluster) HasPlainAPI() bool {
-	for _, m := range c.members {
-		if strings.HasPrefix(m.URL, "http:") {
-			return true
-		}
-	}
-	return false
 }
 
 // Leader returns the number of the copy that has the primary's lock, or 0.

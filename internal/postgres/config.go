@@ -18,8 +18,7 @@ import (
 type Copy struct {
 	Server    api.PostgresServer
 	Number    int
-	Address   string // of the node
-	Transport api.Transport
+	Address   string   // of the node
 	Libraries []string // that it loads for the extensions in the spec
 }
 
@@ -36,15 +35,15 @@ const (
 var certificate = units.Config(BridgeName, "endpoint.pem")
 
 // BridgeFiles returns the files of the bridge's unit on a node.
-func BridgeFiles(node string, transport api.Transport) []api.File {
+func BridgeFiles(node string) []api.File {
 	file := func(path, content string) api.File {
 		return api.File{Path: path, Mode: 0o400, UID: UID, GID: UID, Content: content}
 	}
-	out := []api.File{file(certificate, api.EndpointCertificate)}
-	if transport.ClientsTLS() { // one step before the copies need them
-		out = append(out, file(apiCertificate, "${secret:"+CertificatePrefix+node+"}"), file(authorities, api.Authorities))
+	return []api.File{
+		file(certificate, api.EndpointCertificate),
+		file(apiCertificate, "${secret:"+CertificatePrefix+node+"}"),
+		file(authorities, api.Authorities),
 	}
-	return out
 }
 
 // Files returns Patroni's configuration, its account at the bridge, and the environment of clients in the container.

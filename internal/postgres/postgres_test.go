@@ -21,7 +21,7 @@ func TestGolden(t *testing.T) {
 	t.Parallel()
 	first := Copy{Server: shop, Number: 1, Address: "198.18.0.21"}
 	got := Bridge([]string{"198.18.0.11", "198.18.0.12"}).Text + "\n" + first.Unit("localhost/devctl/postgres:1", "vol-1").Text
-	for _, f := range slices.Concat(BridgeFiles("worker-1", api.TransportTLS), first.Files()) {
+	for _, f := range slices.Concat(BridgeFiles("worker-1"), first.Files()) {
 		got += fmt.Sprintf("\n--- %s %#o %d\n%s", f.Path, f.Mode, f.UID, f.Content)
 	}
 	const golden = "testdata/copy.txt"

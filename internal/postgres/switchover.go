@@ -9,14 +9,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"devctl/api"
 	"devctl/internal/base/backoff"
 )
 
 // SwitchOver asks the primary on the node with this address to let a replica take over, and waits for Patroni's result.
-func (a Admin) SwitchOver(ctx context.Context, client http.RoundTripper, transport api.Transport, address string, from, to int) error {
+func (a Admin) SwitchOver(ctx context.Context, client http.RoundTripper, address string, from, to int) error {
 	body := fmt.Sprintf(`{"leader": %q, "candidate": %q}`, member(from), member(to))
-	if err := a.post(ctx, client, transport, address, "/switchover", body); err != nil {
+	if err := a.post(ctx, client, address, "/switchover", body); err != nil {
 		return fmt.Errorf("ask for a switchover: %w", err)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -34,24 +33,17 @@ func CertificateProfile(node, address string) pki.Profile {
 }
 
 // Health fails unless a Patroni on this node (host:port) reports that PostgreSQL runs. ca is what the node trusts (PEM).
-// During an upgrade, Patroni may not have TLS yet. The request has no password, and does not leave the node.
 func Health(ctx context.Context, address string, ca []byte) error {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	client := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
 	defer client.CloseIdleConnections() // this also ends a handshake that hangs
-	ask := func(scheme string) error {
-		req, err := http.NewRequestWithContext(ctx, http.MethodOptions, scheme+"://"+address+"/health", nil)
-		if err != nil {
-			return err
-		}
-		return call(client, req)
+
+	req, err := http.NewRequestWithContext(ctx, http.MethodOptions, "https://"+address+"/health", nil)
+	if err != nil {
+		return err
 	}
-	err := ask("https")
-	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
-		return ask("http")
-	}
-	return err
+	return call(client, req)
 }
 
 // call sends a request to Patroni's API.

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -72,7 +71,7 @@ func (s *shop) onlyTLS(t *testing.T) map[string]string {
 				}
 				return err
 			})
-			if resp, _, err := fetchAs(t.Context(), "http://"+address, "shop.test", nil); err == nil {
+			if resp, _, err := fetchAs(t.Context(), "http://"+address, "shop.test", nil); err == nil && resp.StatusCode != http.StatusBadRequest { // Go's answer to such a request
 				t.Errorf("%s answers plain text with %s", address, resp.Status)
 			}
 		}
@@ -99,37 +98,6 @@ func (s *shop) switchOver(t *testing.T) {
 	s.must(t, "postgres", "switchover", "shop", "--to", replica.Name)
 	s.failsOver(t, primary)
 	s.recovered(t)
-}
-
-// TestPlainStackGetsTLS upgrades a stack of the last release without TLS for Patroni and the login.
-func TestPlainStackGetsTLS(t *testing.T) {
-	t.Parallel()
-	s := &shop{stack: newStack(t, "e2eplain", "198.18.36.0/24"), nodes: 5}
-	spec := s.read(t, s.specFile())
-	old := release{commit: "120c4956"}.prepare(t, s.stack)
-	s.write(t, s.specFile(), spec)
-	s.withoutRedis(t)
-	s.serve(t, guardedShop)
-	old.must(t, "up", "--yes")
-	s.commit(t)
-	var refused atomic.Int64
-	visitor := startTraffic(t, "a visitor of the login", func(ctx context.Context, _ int) error {
-		time.Sleep(200 * time.Millisecond) // each visit costs handshakes
-		err := s.askLogin(ctx)
-		if errors.Is(err, errNoLogin) {
-			refused.Add(1)
-		}
-		return err
-	})
-	s.must(t, "up", "--yes")
-	s.healthy(t, s.nodes) // up does not wait for TLS while a replica catches up
-	s.onlyTLS(t)
-	visitor.end()
-	if n := refused.Load(); n > 0 {
-		t.Errorf("the login was not available for %d requests", n)
-	}
-	s.switchOver(t)
-	s.prints(t, "No changes", "up", "--yes")
 }
 
 // TestTLSBetweenNodes replaces the certificates of Patroni and the controllers together with their CA.

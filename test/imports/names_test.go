@@ -50,7 +50,7 @@ var products = []rule{
 		pattern: regexp.MustCompile(`(?i:postgres)`),
 		homes: []string{
 			"api", "backup", "backup/wal", "proxy/gateway", "kinds/capacity", "kinds/services/containers",
-			"kinds/services/environments/databases.go", "kinds/maintenance/chaos/holdings.go", "kinds/web/tlsmigration",
+			"kinds/services/environments/databases.go", "kinds/maintenance/chaos/holdings.go",
 			"kinds/maintenance/patching/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go", "ops/compose", "ops/backups", "ops/backupcheck",
 			"ops/servicediff", "cli/backupcmd", "cli/planview", "cli/view",
@@ -65,7 +65,7 @@ var products = []rule{
 	{
 		pattern: regexp.MustCompile(`(?i:patroni|backrest)`),
 		homes: []string{
-			"postgres/...", "kinds/postgres/...", "kinds/web/tlsmigration", "ops/backupcheck/postgres.go",
+			"postgres/...", "kinds/postgres/...", "ops/backupcheck/postgres.go",
 		},
 	},
 	{
@@ -86,7 +86,7 @@ var products = []rule{
 	{
 		pattern: regexp.MustCompile(`web/login|\bsso/|internal/sso|(?i:oidc|openid)`),
 		homes: []string{
-			"kinds/web/tlsmigration", "kinds/services/routes", "ops/compose/auth.go", "ops/deploy/checks.go",
+			"kinds/services/routes", "ops/compose/auth.go", "ops/deploy/checks.go",
 			"clouds/aws/awsdriver/cirole.go",
 		},
 	},

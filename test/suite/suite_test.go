@@ -85,7 +85,7 @@ func newProject(t *testing.T) project {
 	for folder, tests := range map[string][]string{
 		"other":               {"Other"},
 		"internal/controller": {"Controller"},
-		"test/e2e":            {"Upgrade", "New", "Services", "Chaos", "Trouble", "Login", "PlainStackGetsTLS", "Dist", "Tutorial"},
+		"test/e2e":            {"Upgrade", "New", "Services", "Chaos", "Trouble", "Login", "TLSBetweenNodes", "Dist", "Tutorial"},
 		"test/rehearsal":      {"AWS", "SmallAWS", "KernelServer", "ServersGrow"},
 	} {
 		text := source
@@ -209,7 +209,7 @@ func TestSoakAddsLongFormsAndRepeats(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	p.wantRun("e2e", "", "Trouble Services Chaos New Login Dist Tutorial Upgrade")
-	p.wantRun("soak e2e", "", "Trouble2h Services2h Chaos2h New2h Login2h PlainStackGetsTLS2h Dist2h Tutorial2h Upgrade2h")
+	p.wantRun("soak e2e", "", "Trouble2h Services2h Chaos2h New2h Login2h TLSBetweenNodes2h Dist2h Tutorial2h Upgrade2h")
 	p.wantRun("soak TestChaos", "", "Chaos2h")
 }
 

@@ -1,3 +1,4 @@
+// Package listeners decides what a connection to a controller may do before its first request.
 package listeners
 
 import (

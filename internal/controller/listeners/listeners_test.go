@@ -7,7 +7,6 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 )
 
 // serve starts a server on the loopback interface. get asks it with a certificate, from 127.0.0.1.
-func serve(t *testing.T, wrap func(*http.Server, net.Listener, *tls.Config) net.Listener) (address string, get func(scheme string) error) {
+func serve(t *testing.T, wrap func(*http.Server, net.Listener, *tls.Config) net.Listener) (address string, get func() error) {
 	t.Helper()
 	ca, _ := pki.NewAuthority("test", time.Now())
 	own, _ := ca.Issue(pki.Profile{CommonName: "test", Addresses: []string{"127.0.0.1"}, Server: true, Client: true}, time.Now())
@@ -33,26 +32,12 @@ func serve(t *testing.T, wrap func(*http.Server, net.Listener, *tls.Config) net.
 	go srv.Serve(wrap(srv, l, config))
 	config, _ = pki.ClientTLS(ca.Cert, own)
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}, Timeout: poll.Limit}
-	return l.Addr().String(), func(scheme string) error {
-		resp, err := client.Get(scheme + "://" + l.Addr().String())
+	return l.Addr().String(), func() error {
+		resp, err := client.Get("https://" + l.Addr().String())
 		if err != nil {
 			return err
 		}
 		return resp.Body.Close()
-	}
-}
-
-func TestOptionalTLS(t *testing.T) {
-	t.Parallel()
-	var plain atomic.Bool
-	_, get := serve(t, func(_ *http.Server, l net.Listener, config *tls.Config) net.Listener {
-		return OptionalTLS(l, config, plain.Load)
-	})
-	for _, allowed := range []bool{true, false} {
-		plain.Store(allowed)
-		if with, without := get("https"), get("http"); with != nil || (without == nil) != allowed {
-			t.Errorf("plain text allowed = %t: with TLS %v, without %v", allowed, with, without)
-		}
 	}
 }
 
@@ -81,7 +66,7 @@ func TestSilentClientsKeepNoUserOut(t *testing.T) {
 	}
 	closed("one more connection of an address", dial(1))
 	for range 2 * maxPerAddress {
-		if err := get("https"); err != nil {
+		if err := get(); err != nil {
 			t.Fatal(err)
 		}
 	}

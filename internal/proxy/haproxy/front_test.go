@@ -61,7 +61,7 @@ func runFront(t *testing.T, plain, encrypted int, f Front, listeners ...Listener
 		encryption:   &tls.Config{RootCAs: x509.NewCertPool()},
 	}
 	r.here = strings.NewReplacer(path.Dir(ServicesConfig), dir, VersionSockets, "abns@"+r.at["443"],
-		"bind :80", "bind "+r.at["80"], "bind :443", "bind "+r.at["443"])
+		"bind :80", "bind "+r.at["80"], "bind :443", "bind "+r.at["443"], api.Authorities, stackCA().Cert)
 	r.encryption.RootCAs.AppendCertsFromPEM([]byte(ca.Cert))
 	for _, host := range f.hosts() {
 		own, err := ca.Issue(pki.Profile{CommonName: host, Addresses: []string{host}, Server: true}, time.Now())

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
 )
@@ -17,8 +16,6 @@ import (
 const (
 	// checksSuffix ends the name of the backend that looks for the primary. It needs more time to connect than clients do.
 	checksSuffix = ".checks"
-	// plainSuffix ends the name of a server whose checks have no TLS yet.
-	plainSuffix = "-plain"
 	// again is the name of the server through which a client starts again at the newest process.
 	again = "_again"
 )
@@ -49,7 +46,7 @@ func (l Listener) primary() string {
 	traffic += serverLine(again, self, l.Port, "backup") + successorLine(self, l.Port)
 
 	asks := "\nbackend " + checks + askForPrimary
-	for _, m := range l.members() {
+	for _, m := range l.Instances {
 		traffic += serverLine(m.Name, m.Addr, m.Port, "track "+checks+"/"+m.Name)
 		asks += serverLine(m.Name, m.Addr, m.Port, l.checkOf(m))
 	}
@@ -75,26 +72,10 @@ const askForPrimary = `
     timeout check 3s
 `
 
-// members returns the checked servers. While a stack changes to TLS, each instance has one with it, and one without.
-func (l Listener) members() (members []Instance) {
-	for _, i := range l.Instances {
-		members = append(members, i)
-		if l.Transport.ClientsTLS() && l.Transport != api.TransportTLS {
-			i.Name += plainSuffix
-			members = append(members, i)
-		}
-	}
-	return members
-}
-
 // checkOf returns the options of a member's check. Replicas count as down, so downinter sets both the idle load and how
 // soon a new primary is found.
 func (l Listener) checkOf(member Instance) string {
-	check := fmt.Sprintf("check port %d inter 1500ms downinter 1s fall 2", l.PrimaryPort)
-	if l.Transport.ClientsTLS() && !strings.HasSuffix(member.Name, plainSuffix) {
-		check += " check-ssl " + member.verify(l.proxy)
-	}
-	return check
+	return fmt.Sprintf("check port %d inter 1500ms downinter 1s fall 2 check-ssl %s", l.PrimaryPort, member.verify(l.proxy))
 }
 
 // Database is a listener with a PrimaryPort.
@@ -107,12 +88,10 @@ type Database struct {
 func (l Listener) database() Database {
 	db := Database{Port: l.Port, Backend: l.backend()}
 	if len(l.Instances) > 1 {
-		db.Members = lists.Map(l.members(), func(m Instance) string { return m.Name })
+		db.Members = lists.Map(l.Instances, func(m Instance) string { return m.Name })
 	}
 	return db
 }
-
-func memberOf(server string) string { return strings.TrimSuffix(server, plainSuffix) }
 
 // Primary returns the name of the only instance that has passed its check, or "". sock is the socket of the master process.
 func (db Database) Primary(ctx context.Context, sock string) (string, error) {
@@ -129,7 +108,7 @@ func (db Database) Primary(ctx context.Context, sock string) (string, error) {
 	if len(up) != 1 || !strings.HasSuffix(up[0].text("check_status"), "L7OK") {
 		return "", nil
 	}
-	return memberOf(up[0].text("svname")), nil
+	return up[0].text("svname"), nil
 }
 
 // Remember stores the primary, or "", for the process that the next reload starts.
@@ -163,7 +142,7 @@ func (db Database) Prefer(ctx context.Context, sock, primary string) error {
 }
 
 func (db Database) others(primary string) []string {
-	return lists.Filter(db.Members, func(server string) bool { return memberOf(server) != primary })
+	return lists.Without(db.Members, []string{primary})
 }
 
 // FollowPrimary closes the connections to all other instances, also in old processes. Those to a lost machine would
@@ -181,7 +160,7 @@ func (db Database) FollowPrimary(ctx context.Context, sock, primary string, form
 	old := slices.Concat(all[1:], formerWorkers(ctx, former))
 	stays := []string{primary, again, successor}
 	_, err = disconnect(ctx, old, func(s session) bool {
-		return s.backend == db.Backend && s.connected && !slices.Contains(stays, memberOf(s.server))
+		return s.backend == db.Backend && s.connected && !slices.Contains(stays, s.server)
 	})
 	return err
 }

@@ -24,10 +24,8 @@ type Listener struct {
 	Instances   []Instance
 	// StopGrace is that of the service, in seconds.
 	StopGrace int
-	// PrimaryPort is set if only the primary among the instances gets clients. Each says at this port whether it is.
+	// PrimaryPort is set if only the primary among the instances gets clients. Each says at this port, with TLS, whether it is.
 	PrimaryPort int
-	// Transport says whether that port has TLS.
-	Transport api.Transport
 	// Databases are the ports of those that the service uses. Its requests wait while one of them is held.
 	Databases []int
 

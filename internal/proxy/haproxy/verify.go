@@ -21,7 +21,7 @@ func (i Instance) TLS() string {
 	return " ssl " + i.verify(ServicesProxy)
 }
 
-// authorities returns the file with the stack's CA, if a configuration needs it. Older agents cannot write it.
+// authorities returns the file with the stack's CA, if a configuration needs it.
 func (p Proxy) authorities(config string) []api.File {
 	if !strings.Contains(config, authoritiesFile) {
 		return nil

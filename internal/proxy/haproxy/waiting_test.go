@@ -2,9 +2,11 @@ package haproxy
 
 import (
 	"bufio"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,12 +15,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/pki"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -201,10 +205,32 @@ const (
 	asSilent   = ""
 )
 
+// stackCA signs the certificates of members. Each proxy of these tests trusts it.
+var stackCA = sync.OnceValue(func() pki.Pair {
+	ca, err := pki.NewAuthority("stack", time.Now())
+	if err != nil {
+		panic(err)
+	}
+	return ca
+})
+
+func certificateOf(t *testing.T, name string) tls.Certificate {
+	t.Helper()
+	own, err := stackCA().Issue(pki.Profile{CommonName: name, Addresses: []string{name}, Server: true}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	certificate, err := tls.X509KeyPair([]byte(own.Cert), []byte(own.Key))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return certificate
+}
+
 func startMember(t *testing.T, name, address string, checkPort int, answer string) *member {
 	t.Helper()
 	m := &member{clients: listenAt(t, address+":0")}
-	m.Instance = Instance{Name: name, Addr: address, Port: m.clients.Addr().(*net.TCPAddr).Port}
+	m.Instance = Instance{Name: name, Addr: address, Port: m.clients.Addr().(*net.TCPAddr).Port, Certified: name + ".test"}
 	m.answer.Store(&answer)
 	go func() {
 		for conn, err := m.clients.Accept(); err == nil; conn, err = m.clients.Accept() {
@@ -225,7 +251,9 @@ func startMember(t *testing.T, name, address string, checkPort int, answer strin
 		}
 		fmt.Fprint(w, body)
 	})
-	checks.Start()
+	checks.Config.ErrorLog = log.New(io.Discard, "", 0) // a reload cuts handshakes
+	checks.TLS = &tls.Config{Certificates: []tls.Certificate{certificateOf(t, m.Certified)}}
+	checks.StartTLS()
 	t.Cleanup(checks.Close)
 	return m
 }
@@ -287,7 +315,7 @@ func TestConnectionsFollowThePrimary(t *testing.T) {
 	const port, checkPort = 17622, 17623
 	one := startMember(t, "one", "127.0.0.2", checkPort, asPrimary)
 	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
-	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Instances: []Instance{one.Instance, two.Instance}}
 	r := runFront(t, 17620, 17621, Front{}, l)
 	db := r.routes(t).Databases[0]
 	awaitPrimary := func(want string) {
@@ -340,7 +368,7 @@ func TestUncheckedMemberGetsNoClients(t *testing.T) {
 	const port, checkPort = 17626, 17627
 	one := startMember(t, "one", "127.0.0.2", checkPort, asReplica)
 	two := startMember(t, "two", "127.0.0.3", checkPort, asSilent)
-	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Instances: []Instance{one.Instance, two.Instance}}
 	r := runFront(t, 17624, 17625, Front{}, l)
 	poll.Until(t, "the replica has failed its check", func() error {
 		rows, err := askStats(t.Context(), r.socket, "db-17626.checks 4 -1")
@@ -363,7 +391,7 @@ func TestReloadKeepsThePrimary(t *testing.T) {
 	const port, checkPort = 17652, 17653
 	one := startMember(t, "one", "127.0.0.2", checkPort, asSilent)
 	two := startMember(t, "two", "127.0.0.3", checkPort, asPrimary)
-	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Instances: []Instance{one.Instance, two.Instance}}
 	r := runFront(t, 17650, 17651, Front{}, l)
 	pool := dialDatabase(t, port).expectMember(t, "two")
 
@@ -385,7 +413,7 @@ func TestPreferNeedsNoCheck(t *testing.T) {
 	const port, checkPort = 17632, 17633
 	one := startMember(t, "one", "127.0.0.2", checkPort, asPrimary)
 	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
-	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Instances: []Instance{one.Instance, two.Instance}}
 	r := runFront(t, 17630, 17631, Front{}, l)
 	dialDatabase(t, port).expectMember(t, "one")
 	const stopChecks = "@1 disable health db-17632.checks/one;@1 disable health db-17632.checks/two;quit"
@@ -433,14 +461,15 @@ func TestDatabasesChangeTheirProxy(t *testing.T) {
 	const port, checkPort = 17662, 17663
 	one := startMember(t, "one", "127.0.0.2", checkPort, asPrimary)
 	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
-	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Transport: api.TransportPlain, Instances: []Instance{one.Instance, two.Instance}}
+	l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, Instances: []Instance{one.Instance, two.Instance}}
 	services := runFront(t, 17660, 17661, Front{}, l)
 	pool := dialDatabase(t, port).expectMember(t, "one")
 
 	files := DatabaseFiles([]Listener{l}, Servers{})
 	conf := filepath.Join(t.TempDir(), "haproxy.cfg")
 	sock := filepath.Join(filepath.Dir(conf), "master")
-	write(t, conf, files[0].Content)
+	trusted := services.here.Replace(ServicesProxy.file(authoritiesFile))
+	write(t, conf, strings.ReplaceAll(files[0].Content, DatabaseProxy.file(authoritiesFile), trusted))
 	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
 	if err := loaded(t.Context(), sock, files[0].Content, drainTime); err != nil {
 		t.Fatal(err)

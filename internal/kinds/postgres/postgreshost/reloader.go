@@ -22,7 +22,7 @@ func newReloader(c kind.Call, files []string) *reloader {
 // check signals the copy if a file has changed. After a failure, the next check tries again.
 func (r *reloader) check(ctx context.Context) {
 	now, container := contents(r.files), r.call.Getenv(postgres.ContainerVariable)
-	if now == r.known || container == "" { // an older controller names no container
+	if now == r.known {
 		return
 	}
 	command := postgres.ReloadCommand(container)
@@ -37,7 +37,7 @@ func (r *reloader) check(ctx context.Context) {
 func contents(files []string) string {
 	var out []byte
 	for _, file := range files {
-		text, _ := os.ReadFile(file) // some only exist with TLS
+		text, _ := os.ReadFile(file) // a missing one counts as empty
 		out = append(out, text...)
 	}
 	return string(out)

@@ -38,12 +38,9 @@ func Connect(d api.Deployment) []api.Service {
 		at := slices.IndexFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Name == name && !s.Deleted })
 		if at >= 0 {
 			provided := variables(d.Postgres[at], d.Endpoint.Address, database)
-			if d.Transport.ClientsTLS() { // all agents are new enough to fill in the CA
-				service.Files = append(slices.Clip(service.Files), authorities)
-				addForOtherClients(provided, service)
-			}
+			addForOtherClients(provided, service)
+			service.Files = append(slices.Clip(service.Files), authorities)
 			service = kind.Expand(service, provided)
-			service = kind.Expand(service, map[string]string{jdbcVariable: jdbcURL(provided)}) // also without TLS
 			maps.Copy(provided, service.Environment)
 			service.Environment = provided
 			out[i] = service

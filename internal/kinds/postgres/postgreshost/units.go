@@ -60,7 +60,7 @@ func shared(d api.Deployment, n api.Identity) []kind.Unit {
 	mains := lists.Map(kind.Group(d.Nodes, api.RoleMain), func(main api.Identity) string { return main.Address })
 	unit := postgres.Bridge(mains)
 	bridge := api.Assignment{
-		Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: postgres.BridgeFiles(n.Name, d.Transport),
+		Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: postgres.BridgeFiles(n.Name),
 		Service: serviceBridge, Reloads: true,
 	}
 	if disk := d.Disks[n.Name].ID; disk != "" {
@@ -76,7 +76,7 @@ func shared(d api.Deployment, n api.Identity) []kind.Unit {
 }
 
 func copyUnit(d api.Deployment, s api.PostgresServer, number int, n api.Identity) kind.Unit {
-	one, disk := postgres.Copy{Server: s, Number: number, Address: n.Address, Transport: d.Transport}, d.Disks[n.Name].ID
+	one, disk := postgres.Copy{Server: s, Number: number, Address: n.Address}, d.Disks[n.Name].ID
 	one.Libraries = libraries(d)
 	unit := one.Unit(d.Images.Ref(Image), disk)
 	a := api.Assignment{

@@ -138,7 +138,7 @@ func (i *inspector) restartCopy(ctx context.Context, now kind.State, s Server, c
 	defer cancel()
 	i.Log.Info("restarting PostgreSQL for its settings", "server", s.Name, "node", c.Node)
 	node, _ := now.Node(c.Node)
-	return s.admin().Restart(ctx, i.Nodes, now.Target().Transport, node.Address)
+	return s.admin().Restart(ctx, i.Nodes, node.Address)
 }
 
 // eachCopy calls use for the copies that are in sync, the primary last.

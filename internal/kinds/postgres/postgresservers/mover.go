@@ -176,16 +176,15 @@ func (m moving) diskIsFull() bool {
 // stop makes the primary at this address stop. If no replica takes over before a new unit, the planner may go ahead.
 func (m moving) stop(ctx context.Context, address string) error {
 	admin := m.server.admin()
-	transport := m.now.Target().Transport
 	switch {
 	case m.next.Number > 0:
-		err := admin.SwitchOver(ctx, m.Nodes, transport, address, m.from, m.next.Number)
+		err := admin.SwitchOver(ctx, m.Nodes, address, m.from, m.next.Number)
 		if err == nil || !m.newUnit {
 			return err
 		}
 		m.Log.Warn("no replica takes over, restarting a PostgreSQL primary", "server", m.server.Name, "error", err)
 	case !m.newUnit:
-		return admin.Restart(ctx, m.Nodes, transport, address)
+		return admin.Restart(ctx, m.Nodes, address)
 	}
 	return m.yield(ctx)
 }

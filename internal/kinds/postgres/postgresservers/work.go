@@ -137,7 +137,7 @@ func (r repairs) catchUp(ctx context.Context, now kind.State, admin postgres.Adm
 	}
 	delete(r.stalled, volume)
 	r.Log.Info("a replica cannot catch up, copying the data again", "server", admin.Server.Name, "node", c.Node)
-	return admin.Recopy(ctx, r.Nodes, now.Target().Transport, node.Address)
+	return admin.Recopy(ctx, r.Nodes, node.Address)
 }
 
 func (r repairs) createDatabases(ctx context.Context, admin postgres.Admin, primary string) error {

@@ -14,7 +14,6 @@ import (
 func toPrimaries(d api.Deployment) (out []haproxy.Listener) {
 	for _, s := range d.Postgres {
 		l := haproxy.Listener{Service: s.Service(), Port: s.Port, Published: []int{s.Port}, PrimaryPort: postgres.APIPort(s)}
-		l.Transport = d.Transport
 		for _, n := range d.Nodes {
 			if _, has := s.CopyOn(n.Name); has {
 				l.Instances = append(l.Instances, haproxy.Instance{

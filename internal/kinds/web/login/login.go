@@ -80,11 +80,7 @@ func Used(d *api.Deployment) bool {
 func Gate(d api.Deployment) haproxy.Gate {
 	var handlers []haproxy.Instance
 	for _, n := range kind.Group(d.Nodes, api.RoleMain) {
-		handler := haproxy.Instance{Name: n.Name, Addr: n.Address, Port: api.LoginPort}
-		if d.Transport.ClientsTLS() {
-			handler.Certified = api.ControllerName
-		}
-		handlers = append(handlers, handler)
+		handlers = append(handlers, haproxy.Instance{Name: n.Name, Addr: n.Address, Port: api.LoginPort, Certified: api.ControllerName})
 	}
 	return SiteOf(d).Gate(handlers)
 }
