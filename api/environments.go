@@ -113,8 +113,8 @@ type EnvironmentStatus struct {
 	Waiting  string              `json:"waiting,omitempty"` // for what, in words
 	Pending  []string            `json:"pending,omitempty"` // services that are not yet ready, finished or stopped
 	Failure  *EnvironmentFailure `json:"failure,omitempty"`
-	// Judged means that the controllers try new versions, as they do since 0.6.0. The environment is then only ready once
-	// these have worked, and a failure without patience is final.
+	// Judged means that the leader has started its trial. It is then only ready once its new versions have worked, and a
+	// failure without patience is final.
 	Judged bool `json:"judged,omitempty"`
 }
 
@@ -123,8 +123,7 @@ type EnvironmentFailure struct {
 	Service  string `json:"service"`
 	Log      string `json:"log"`      // its last lines
 	Patience int    `json:"patience"` // that of the service; 0 for a task, which does not start again
-	// Crashes is as in a UnitStatus, or 0 while the service may be waiting for another one. Controllers of 0.6.0
-	// leave it out.
+	// Crashes is as in a UnitStatus, or 0 while the service may be waiting for another one.
 	Crashes int `json:"crashes,omitempty"`
 }
 

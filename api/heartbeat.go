@@ -67,9 +67,8 @@ type NodeRecord struct {
 	// Trust is the fingerprint of the authorities that the node trusts. It is empty until the node has its certificates from the
 	// one that signs.
 	Trust string `json:"trust,omitempty"`
-	// Layers is set if the node can download an image layer by layer. Older nodes need a whole archive.
+	// Layers and Shares are always set. Without them, 0.7.0 sends whole images and files to the node.
 	Layers bool `json:"layers,omitempty"`
-	// Shares is set if the agent can fetch the contents of shared files. Older agents need them in their assignments.
 	Shares bool `json:"shares,omitempty"`
 	// SSHKeys identifies the keys of users that the node has installed. It is empty without any.
 	SSHKeys string `json:"sshKeys,omitempty"`

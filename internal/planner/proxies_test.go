@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -9,7 +8,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/units"
 )
 
 // proxyRounds returns the operations on proxies in each round, until nothing changes.
@@ -56,40 +54,6 @@ func TestWhichProxyChanges(t *testing.T) {
 		got := proxyRounds(with(withShop(running(2)), c.change), current)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
-	}
-}
-
-// TestDatabaseProxyFollowsTheUpgrade gives each node its proxy for databases when its agent can look after one.
-func TestDatabaseProxyFollowsTheUpgrade(t *testing.T) {
-	t.Parallel()
-	d := withShop(running(2))
-	var current []api.Assignment
-	for _, step := range []struct {
-		name     string
-		releases map[string]string
-		silent   []string
-		want     string // the proxies with the database's port
-	}{
-		{"both are old", map[string]string{"worker-1": "0.6.0", "worker-2": "0.6.0"}, nil, "services services"},
-		{"one is silent", map[string]string{"worker-2": "0.6.0"}, []string{"worker-1"}, "services services"},
-		{"it is new", map[string]string{"worker-1": "0.7.0", "worker-2": "0.6.0"}, nil, "database services"},
-		{"it is silent again", map[string]string{"worker-2": "0.7.0"}, []string{"worker-1"}, "database database"},
-	} {
-		d.Releases = step.releases
-		d.Silent = step.silent
-		_, current = rounds(d, current)
-		_, current = Sorted(d, current)
-
-		hasPort := func(f api.File) bool { return strings.Contains(f.Content, "bind :32000\n") }
-		var got []string
-		for _, a := range current {
-			if slices.ContainsFunc(a.Files, hasPort) {
-				got = append(got, map[string]string{units.DatabaseProxyName: "database", units.ServicesProxyName: "services"}[a.Unit])
-			}
-		}
-		if strings.Join(got, " ") != step.want {
-			t.Errorf("%s: got %q, want %s", step.name, got, step.want)
 		}
 	}
 }

@@ -138,8 +138,8 @@ func TestServicesOnClouds(t *testing.T) {
 			}
 			for _, s := range sent.Deployment.Services {
 				key := "services/" + api.ImageArchive(s.Image)
-				if text, err := io.ReadAll(open(key)); !strings.Contains(string(text), `"RepoTags":["`+s.Image) {
-					t.Errorf("the archive of %s contains %q, %v", s.Name, text, err)
+				if index, err := layers.ReadIndex(open(key)); err != nil || index == nil || index.Names[0] != s.Image {
+					t.Errorf("the index of %s is %+v: %v", s.Name, index, err)
 				}
 				signed := sent.Secrets[strings.TrimSuffix(strings.TrimPrefix(s.Archive, "${secret:"), "}")]
 				want := spec.BucketURL() + "/" + key + "?AWSAccessKeyId=READER&"
@@ -154,24 +154,17 @@ func TestServicesOnClouds(t *testing.T) {
 				t.Errorf("%d services, and the saved images are %v", len(sent.Deployment.Services), store.Saved)
 			}
 
-			// A deleted image is uploaded again. The bucket only gets an index if no node needs a whole archive.
+			// A deleted image is uploaded again.
 			for _, s := range sent.Deployment.Services {
 				w.Cluster.Assigned = append(w.Cluster.Assigned, api.Assignment{Node: "worker", Unit: s.Name, Text: "podman run " + s.Image})
 			}
-			for _, older := range []int{1, 0} {
-				st := clitest.Status()
-				for i := range st.Nodes {
-					st.Nodes[i].Layers = i < len(st.Nodes)-older
-				}
-				w.Cluster.Statuses = []api.Status{st}
-				key := "services/" + api.ImageArchive(sent.Deployment.Services[0].Image)
-				if _, err := memory.DeleteObject(bucket, key); err != nil {
-					t.Fatal(err)
-				}
-				w.Run("deploy").Want(t, 0)
-				if index, err := layers.ReadIndex(open(key)); err != nil || (index == nil) != (older > 0) {
-					t.Errorf("with %d older nodes, the index is %+v: %v", older, index, err)
-				}
+			key := "services/" + api.ImageArchive(sent.Deployment.Services[0].Image)
+			if _, err := memory.DeleteObject(bucket, key); err != nil {
+				t.Fatal(err)
+			}
+			w.Run("deploy").Want(t, 0)
+			if index, err := layers.ReadIndex(open(key)); err != nil || index == nil {
+				t.Errorf("the index is %+v: %v", index, err)
 			}
 
 			// All objects are a month old. One deployment marks an unused image, and the next one deletes it.

@@ -33,7 +33,6 @@ func Pass(
 	ctx context.Context, term *store.Term, grant Grant, cluster *state.State, observed planner.Observed,
 ) ([]api.Event, error) {
 	due := planner.Next(cluster.Operations(), cluster.Assignments, observed)
-	due = slices.DeleteFunc(due, cluster.Oversized)
 
 	volumesErr := keepVolumes(ctx, term, cluster, due)
 	grantErr := grant(ctx, cluster, due)
@@ -124,7 +123,7 @@ func share(ctx context.Context, term *store.Term, cluster state.State, ops []pla
 	contents := api.Contents{}
 	for i, op := range ops {
 		if op.Kind == planner.Put {
-			ops[i].Assignment = cluster.ForEtcd(op.Assignment, contents)
+			ops[i].Assignment = contents.Take(op.Assignment)
 		}
 	}
 

@@ -3,7 +3,6 @@ package assign
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +15,6 @@ import (
 	"devctl/internal/controller/nodeauth"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
-	"devctl/internal/controller/status"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/planner"
@@ -35,15 +33,15 @@ func TestFirstWrites(t *testing.T) {
 	}
 }
 
-// steppedLeader returns a leader whose passes the test makes. Only worker-1 has an agent that fetches shared files.
+// steppedLeader returns a leader whose passes the test makes.
 func steppedLeader(t *testing.T) *store.Term {
 	con := controllertest.Lead(t)
 	for n := 1; n <= 2; n++ {
 		id := controllertest.Node(api.RoleWorker, n, 20)
-		controllertest.PutJSON(t, con.Etcd, discovery.NodeKey(id.Name), api.NodeRecord{Identity: id, Shares: n == 1})
+		controllertest.PutJSON(t, con.Etcd, discovery.NodeKey(id.Name), api.NodeRecord{Identity: id})
 	}
 	main := controllertest.Node(api.RoleMain, 1, 10)
-	controllertest.PutJSON(t, con.Etcd, discovery.NodeKey(main.Name), api.NodeRecord{Identity: main, Shares: true})
+	controllertest.PutJSON(t, con.Etcd, discovery.NodeKey(main.Name), api.NodeRecord{Identity: main})
 	return con
 }
 
@@ -76,14 +74,14 @@ func TestSharedFiles(t *testing.T) {
 		return controllertest.ReadState(t, l)
 	}
 	check := func(when string, s state.State, keysPerFile int) {
-		bare, whole := stored("worker-1"), stored("worker-2")
-		if state.SharedSize(bare) > 0 || state.SharedSize(whole) == 0 || len(s.Shared) != keysPerFile*len(bare.Shared) {
-			t.Fatalf("%s: the assignments have %d and %d shared bytes, and etcd has %v", when, state.SharedSize(bare), state.SharedSize(whole), s.Shared)
+		bare, whole := stored("worker-1"), s.Assignments[0]
+		if state.SharedSize(bare, stored("worker-2")) > 0 || len(s.Shared) != keysPerFile*len(bare.Shared) {
+			t.Fatalf("%s: an assignment has %d shared bytes, and etcd has %v", when, state.SharedSize(bare), s.Shared)
 		}
-		if a := s.Assignments[0]; a.Hash != bare.Hash || !slices.Equal(a.Files, whole.Files) {
+		if whole.Hash != bare.Hash || state.SharedSize(whole) == 0 {
 			t.Errorf("%s: the controller reads another assignment", when)
 		}
-		poll.Until(t, when+": both agents have the same files", func() error {
+		poll.Until(t, when+": the agent has the same files", func() error {
 			mu.Lock()
 			defer mu.Unlock()
 			if !slices.Equal(followed.Files, whole.Files) {
@@ -103,10 +101,8 @@ func TestSharedFiles(t *testing.T) {
 	l.Store = &store.Store{Etcd: l.Etcd, Log: l.Log} // as after a restart
 	check("after a loss", deploy(101), 1)
 
-	before := stored("worker-2")
-	problems := status.ServiceProblems(deploy(api.MaxInstances))
-	problems = slices.DeleteFunc(problems, func(p string) bool { return !strings.Contains(p, "this many instances") })
-	if len(problems) != 1 || !strings.HasPrefix(problems[0], "worker-2 runs an older") || stored("worker-2").Hash != before.Hash || maps.Equal(stored("worker-1").Shared, before.Shared) {
-		t.Errorf("only worker-2 must wait for the largest routes: %q", problems)
+	largest := deploy(api.MaxInstances)
+	if size := state.SharedSize(largest.Assignments[0]); size < 1200<<10 {
+		t.Errorf("the largest routes have only %d bytes", size)
 	}
 }

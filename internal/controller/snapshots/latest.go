@@ -99,7 +99,7 @@ func latestKeys(cluster state.State, keepers []kind.Keeper, version map[string]s
 		key := discovery.AssignmentKey(a.Node, a.Unit)
 		if _, wanted := keys[key]; wanted {
 			a.Summaries = true
-			keys[key] = state.Encode(cluster.ForEtcd(a, contents))
+			keys[key] = state.Encode(contents.Take(a))
 		}
 	}
 	for hash, content := range contents {

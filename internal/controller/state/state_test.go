@@ -2,7 +2,6 @@ package state_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -62,29 +61,6 @@ func TestDrainEndsWithItsMachine(t *testing.T) {
 	controllertest.Lose(&s, "worker-2")
 	if got := s.Drained(); !slices.Equal(got, []string{"worker-2"}) {
 		t.Errorf("drained: %q", got)
-	}
-}
-
-func TestOlderLeaderFindsFiles(t *testing.T) {
-	t.Parallel()
-	d, main := controllertest.Deployment(1, 0), controllertest.Node(api.RoleMain, 1, 10)
-	worker := api.NodeRecord{Identity: controllertest.Node(api.RoleWorker, 1, 20), Shares: true}
-	files := []api.File{{Path: "/routes", Content: strings.Repeat("x", 1<<14)}}
-	for name, tc := range map[string]struct {
-		mains  []api.NodeRecord
-		shared map[string]bool
-		whole  bool
-	}{
-		"old":                      {[]api.NodeRecord{{Identity: main}}, nil, true},
-		"new":                      {[]api.NodeRecord{{Identity: main, Shares: true}}, nil, false},
-		"silent":                   {nil, nil, true},
-		"silent after its upgrade": {nil, map[string]bool{"file": true}, false},
-	} {
-		s := state.State{Deployment: &d, Nodes: append(tc.mains, worker), Shared: tc.shared}
-		a := s.ForEtcd(api.Assignment{Node: worker.Name, Files: files, Shared: api.Share(files)}, api.Contents{})
-		if slices.Equal(a.Files, files) != tc.whole {
-			t.Errorf("the main node is %s: the assignment has %d bytes", name, state.SharedSize(a))
-		}
 	}
 }
 

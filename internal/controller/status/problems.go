@@ -25,7 +25,7 @@ func ServiceProblems(s state.State) []string {
 	if s.Deployment == nil {
 		return nil
 	}
-	return slices.Concat(changeNotes(s), sizeProblems(s), volumeProblems(s), unitProblems(s, true), assignmentProblems(s, true))
+	return slices.Concat(changeNotes(s), volumeProblems(s), unitProblems(s, true), assignmentProblems(s, true))
 }
 
 // volumeProblems returns the services that cannot move away from a silent node, because it has their data.
@@ -156,22 +156,6 @@ func Undone(app string, r api.Rollback) string {
 		services = "the services of app " + app
 	}
 	return fmt.Sprintf(text, services, r.Deployed, cmp.Or(r.Service, r.Unit))
-}
-
-// sizeProblems returns the live nodes whose agents are too old for the size of the stack.
-func sizeProblems(s state.State) (out []string) {
-	for _, op := range s.Operations() {
-		if !s.Oversized(op) {
-			continue
-		}
-		if main := s.OlderMain(); main != "" {
-			return []string{"the routes to this many instances wait for " + main + ", which is silent or runs an older devctl; `devctl outdated` lists old nodes"}
-		}
-		if n, live := s.Node(op.Assignment.Node); live {
-			out = append(out, fmt.Sprintf("%s runs an older devctl, which cannot get the routes to this many instances; `devctl roll` replaces it", n.Name))
-		}
-	}
-	return out
 }
 
 // sshKeyProblems names the nodes that have not installed the published keys.

@@ -182,7 +182,7 @@ func (d Deploy) upload(ctx context.Context, store serviceimages.Store, wanted []
 	}
 
 	upload := (*bundle.Store).Upload
-	if spec.Facts().Depot || (signer != nil || !facts.Of(spec.Provider).Anonymous) && d.nodesLoadLayers(ctx) {
+	if spec.Facts().Depot || signer != nil || !facts.Of(spec.Provider).Anonymous {
 		upload = (*bundle.Store).UploadLayers
 	}
 
@@ -205,11 +205,4 @@ func (d Deploy) upload(ctx context.Context, store serviceimages.Store, wanted []
 		}
 	}
 	return nil
-}
-
-// nodesLoadLayers reports whether all nodes that can run services are known to download images layer by layer.
-func (d Deploy) nodesLoadLayers(ctx context.Context) bool {
-	st, err := ops.Ask(ctx, d.Stack.API.Status)
-	nodes := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return n.Role == api.RoleMain && !n.Works })
-	return err == nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return !n.Layers })
 }

@@ -74,12 +74,12 @@ func (r Rollout) environmentsOf(ctx context.Context, services []string, own api.
 
 // awaitServices waits for some services of an environment. Its other services may be broken.
 func (r Rollout) awaitServices(ctx context.Context, environment string, services []string) error {
-	trial := newEnvironmentTrial(nil)
+	begun := time.Now()
 	_, err := r.awaitEnvironment(ctx, environment, func(st api.EnvironmentStatus) (bool, error) {
 		if st.Failure != nil && !slices.Contains(services, st.Failure.Service) {
 			return !overlap(st.Pending, services), nil
 		}
-		return trial.judge(st, time.Now())
+		return judgeEnvironment(st, begun)
 	})
 	return err
 }

@@ -36,12 +36,12 @@ func (r Rollout) RunEnvironment(ctx context.Context, name string, life time.Dura
 		return environment, err
 	}
 
-	trial := newEnvironmentTrial(req.Services)
+	begun := time.Now()
 	environment, err = r.awaitEnvironment(ctx, name, func(environment api.EnvironmentStatus) (bool, error) {
 		if status, err := ops.Ask(ctx, r.Stack.API.Status); err == nil { // it is only for the progress
 			r.Status(status.Within(name))
 		}
-		return trial.judge(environment, time.Now())
+		return judgeEnvironment(environment, begun)
 	})
 	if err == nil {
 		r.Stack.Show.Done(fmt.Sprintf("Deployed environment %s on stack %s", name, r.Stack.Name))
@@ -96,29 +96,16 @@ func (r Rollout) awaitEnvironment(ctx context.Context, name string, done func(ap
 	}
 }
 
-// environmentTrial follows the trial of an environment's new version.
-type environmentTrial struct {
-	begun time.Time
-	older *olderTrial
-}
-
-func newEnvironmentTrial(services []api.Service) environmentTrial {
-	return environmentTrial{begun: time.Now(), older: newOlderTrial(services)}
-}
-
-// judge reports whether the environment works. It returns an error if waiting is useless.
-func (t environmentTrial) judge(st api.EnvironmentStatus, now time.Time) (bool, error) {
+// judgeEnvironment reports whether the version of an environment that was sent at begun works. It returns an error if
+// waiting is useless.
+func judgeEnvironment(st api.EnvironmentStatus, begun time.Time) (bool, error) {
 	if st.State == "" || st.State == api.EnvironmentRemoving {
 		return false, fmt.Errorf("environment %s has expired or was removed before it was ready", st.Name)
 	}
-	works := st.State == api.EnvironmentReady
-	failed := st.Failure != nil && st.Failure.Patience == 0
-	if !st.Judged {
-		works, failed = t.older.judge(st, now)
+	if st.Failure == nil || st.Failure.Patience > 0 {
+		return st.Judged && st.State == api.EnvironmentReady, nil
 	}
-	if !failed {
-		return works, nil
-	}
+
 	err := fmt.Errorf("deploy environment %s: %s failed:\n    %s", st.Name, st.Failure.Service, indent(st.Failure.Log))
-	return false, withWholeLog(err, st.Failure.Service, t.begun)
+	return false, withWholeLog(err, st.Failure.Service, begun)
 }

@@ -28,31 +28,25 @@ func TestWhatADeploymentWaitsFor(t *testing.T) {
 	}
 }
 
-func TestEnvironmentTrial(t *testing.T) {
+func TestJudgeEnvironment(t *testing.T) {
 	t.Parallel()
-	states := map[rune]api.EnvironmentStatus{
-		'.': {State: api.EnvironmentStarting},
-		'r': {State: api.EnvironmentReady},
-		'c': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 4}},
-		't': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "migrate"}},
-		'-': {},
-		'R': {State: api.EnvironmentReady, Judged: true},
-		'C': {State: api.EnvironmentFailing, Judged: true, Failure: &api.EnvironmentFailure{Service: "web", Patience: 1}},
-		'F': {State: api.EnvironmentFailing, Judged: true, Failure: &api.EnvironmentFailure{Service: "web"}},
-		'1': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 120, Crashes: 1}},
-		'3': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 120, Crashes: 3}},
+	failing := func(patience int) api.EnvironmentStatus {
+		failure := &api.EnvironmentFailure{Service: "web", Patience: patience}
+		return api.EnvironmentStatus{State: api.EnvironmentFailing, Judged: true, Failure: failure}
 	}
-	// Each character is one second, and only the last one decides.
-	for seconds, works := range map[string]bool{
-		"..rrrrrrrrrrr": true, "rrc.rrrrrrrrrrr": true, "crcrc": false, ".t": false, ".-": false, "11.3": false,
-		".CCCR": true, ".CCCF": false,
+	for name, c := range map[string]struct {
+		status       api.EnvironmentStatus
+		works, fails bool
+	}{
+		"starting":               {status: api.EnvironmentStatus{State: api.EnvironmentStarting, Judged: true}},
+		"ready before its trial": {status: api.EnvironmentStatus{State: api.EnvironmentReady}},
+		"ready":                  {status: api.EnvironmentStatus{State: api.EnvironmentReady, Judged: true}, works: true},
+		"crashed":                {status: failing(1)},
+		"failed":                 {status: failing(0), fails: true},
+		"removed":                {fails: true},
 	} {
-		trial := newEnvironmentTrial([]api.Service{{Name: "web", Instances: 1}})
-		for at, state := range seconds {
-			done, err := trial.judge(states[state], time.Unix(int64(at), 0))
-			if last := at == len(seconds)-1; done != (last && works) || (err != nil) != (last && !works) {
-				t.Errorf("%s, second %d: %v, %v", seconds, at, done, err)
-			}
+		if works, err := judgeEnvironment(c.status, time.Now()); works != c.works || (err != nil) != c.fails {
+			t.Errorf("%s: got %v, %v", name, works, err)
 		}
 	}
 }

@@ -136,9 +136,6 @@ backend %[5]s
     tcp-check send CLUSTER\ INFO\r\n
     tcp-check expect min-recv 40 rstring cluster_state:ok|^-BUSY
     default-server check inter 500ms fastinter 200ms downinter 200ms fall 2 rise 1
-    .if version_before(3.0)
-    default-server on-marked-down shutdown-sessions
-    .endif
     server-template %[5]s 1-%[8]d %[9]s:%[10]d disabled
 
 frontend stats

@@ -22,14 +22,6 @@ const (
 
 const longWait = "    tcp-request inspect-delay 1m\n"
 
-// waitByVersion keeps HAProxy 2.6 from the script, because it can forget to wake a client there. It has this
-// configuration during an upgrade, until its node has the new image.
-const waitByVersion = `    .if version_before(3.0)
-    tcp-request inspect-delay 1s
-    tcp-request content accept if { nbsrv(%s) eq 1 } || WAIT_END
-    .else
-` + longWait + "    .endif\n"
-
 // primary returns the lines that lead a listener's port to the one instance whose PrimaryPort says that it is the primary.
 //
 // A server that goes down keeps its clients, because HAProxy would also close those that are still connecting. See
@@ -42,7 +34,7 @@ func (l Listener) primary() string {
 
 	checks := l.backend() + checksSuffix
 	self := cmp.Or(l.Address, "127.0.0.1")
-	traffic := fmt.Sprintf(waitByVersion, checks) + hold + fmt.Sprintf(toPrimary, checks, again)
+	traffic := longWait + hold + fmt.Sprintf(toPrimary, checks, again)
 	traffic += serverLine(again, self, l.Port, "backup") + successorLine(self, l.Port)
 
 	asks := "\nbackend " + checks + askForPrimary

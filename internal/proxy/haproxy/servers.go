@@ -111,18 +111,15 @@ func (s Servers) admitInsiders() string {
 	return b.String()
 }
 
-// slots returns a server for each port. Agents up to 0.6.0 read the routes from the comments.
+// slots returns a server for each port.
 func (s Servers) slots() string {
 	var b strings.Builder
 	for port := max(s.First, 1); port <= s.Last; port++ {
 		fmt.Fprintf(&b, "    server %s%d ", slotPrefix, port)
-		switch r := s.Routes[port]; {
-		case len(r.Copies) == 0:
+		if copies := s.Routes[port].Copies; len(copies) > 0 {
+			fmt.Fprintln(&b, copies[0])
+		} else {
 			fmt.Fprintln(&b, nowhere, "disabled")
-		case r.Group == "":
-			fmt.Fprintln(&b, r.Copies[0])
-		default:
-			fmt.Fprintln(&b, r.Copies[0], "#", r.Group, strings.Trim(fmt.Sprint(r.Copies[1:]), "[]"))
 		}
 	}
 	return b.String()

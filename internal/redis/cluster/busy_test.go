@@ -120,17 +120,17 @@ func TestEndlessScript(t *testing.T) {
 	allReadable(t, c.app())
 }
 
-// TestSubscriberLimitNeedsNoRestart gives the limit to a member of an earlier release while it runs.
+// TestSubscriberLimitNeedsNoRestart gives a running member the limit for more memory.
 func TestSubscriberLimitNeedsNoRestart(t *testing.T) {
 	t.Parallel()
-	before, _ := OldFiles(defaultSpec, 1, api.Identity{}, nil)
-	after, _ := Files(defaultSpec, 1, api.Identity{}, nil)
-	if before[0] == after[0] || !Renews(before[0].Content, after[0].Content) {
-		t.Error("the limit is missing, or needs a restart")
-	}
-
 	small := defaultSpec
 	small.MaxMemory /= 2
+	before, _ := Files(small, 1, api.Identity{}, nil)
+	after, _ := Files(defaultSpec, 1, api.Identity{}, nil)
+	if !Renews(before[0].Content, after[0].Content) {
+		t.Error("another limit needs a restart")
+	}
+
 	s := newServer(t, t.TempDir(), small, 1, "data-1", program.Loopback()+".1")
 	s.start()
 	after[0].Content = fill(after[0].Content)

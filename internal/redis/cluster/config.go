@@ -33,13 +33,6 @@ func Files(spec api.RedisSpec, shard int, self api.Identity, valid map[string][]
 	return files, []api.File{{Path: data, Mode: 0o700, UID: redis.UID, GID: redis.GID}}
 }
 
-// OldFiles is Files for a node without version.RedisHandover.
-func OldFiles(spec api.RedisSpec, shard int, self api.Identity, valid map[string][]string) (files, dirs []api.File) {
-	files, dirs = Files(spec, shard, self, valid)
-	files[0].Content = strings.Replace(files[0].Content, subscriberLimit(spec), "", 1)
-	return files, dirs
-}
-
 func subscriberLimit(spec api.RedisSpec) string {
 	return "# Subscribers that do not read are disconnected before their buffers take the memory of the data.\n" +
 		redis.OutputLimit + " " + redis.SubscriberLimit(spec.MaxMemory) + "\n"

@@ -15,7 +15,7 @@ import (
 )
 
 // TestStalledSubscribers publishes half of a cache's memory to subscribers that do not read. The server has started with
-// the configuration of an earlier release.
+// the limits for more memory.
 func TestStalledSubscribers(t *testing.T) {
 	t.Parallel()
 	for _, subscribers := range []int{3, 40} {
@@ -26,8 +26,10 @@ func TestStalledSubscribers(t *testing.T) {
 			address := program.Loopback() + ".1:6379"
 			hash := api.HashOf("geheim")
 			spec := api.RedisServer{Name: "cache", Memory: 64 << 20, Hash: hash, Manager: hash, Settings: api.RedisSettings{Eviction: "allkeys-lru"}}
+			larger := spec
+			larger.Memory *= 16
 			file := filepath.Join(dir, "server.conf")
-			if err := os.WriteFile(file, []byte(strings.Replace(OldMemberConfig(spec, address).Content, serverData, dir, 1)), 0o600); err != nil {
+			if err := os.WriteFile(file, []byte(strings.Replace(MemberConfig(larger, address).Content, serverData, dir, 1)), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			program.Start(t, program.RedisServer(t), file)

@@ -202,20 +202,8 @@ func MemberConfig(s api.RedisServer, address string) api.File {
 		bind = loopback
 		file.Content += "\n# Until it has its place, it would tell clients READONLY. `devctld join` then opens its address."
 	}
-	file.Content += listening(bind, host, port)
+	file.Content += fmt.Sprintf("\nbind %s\nport %s\nreplica-announce-ip %s\n", bind, port, host)
 	return file
-}
-
-// OldMemberConfig is MemberConfig for a node without version.RedisHandover.
-func OldMemberConfig(s api.RedisServer, address string) api.File {
-	file := Server(s, "").Files[0]
-	host, port, _ := strings.Cut(address, ":")
-	file.Content += listening(host, host, port)
-	return file
-}
-
-func listening(bind, host, port string) string {
-	return fmt.Sprintf("\nbind %s\nport %s\nreplica-announce-ip %s\n", bind, port, host)
 }
 
 // SentinelFiles returns the users of a Sentinel, and the folder with its state. manager is the SHA-256 of the manager's password.

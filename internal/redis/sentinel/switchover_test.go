@@ -132,18 +132,10 @@ func TestRestartWithoutAReplica(t *testing.T) {
 	w.awaitWrites(t)
 }
 
-// TestUpgradeNeedsNoRestart checks that a running member can get the unit and the configuration of this release.
-func TestUpgradeNeedsNoRestart(t *testing.T) {
+func TestAnotherAddressNeedsARestart(t *testing.T) {
 	t.Parallel()
 	for replicas := range 2 {
 		spec := api.RedisServer{Name: "cache", Memory: 64 << 20, Replicas: replicas}
-		service := Server(spec, "redis:1")
-		if !Resizes(OldServerUnit(service, 1).Text, ServerUnit(service, 1).Text) {
-			t.Errorf("with %d replicas, the new unit needs a restart", replicas)
-		}
-		if !Resizes(OldMemberConfig(spec, "10.0.0.1:1").Content, MemberConfig(spec, "10.0.0.1:1").Content) {
-			t.Errorf("with %d replicas, the new configuration needs a restart", replicas)
-		}
 		if Resizes(MemberConfig(spec, "10.0.0.1:1").Content, MemberConfig(spec, "10.0.0.2:1").Content) {
 			t.Errorf("with %d replicas, another address needs no restart", replicas)
 		}

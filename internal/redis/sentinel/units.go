@@ -14,14 +14,7 @@ const ServerSocket = "/tmp/redis.sock"
 
 // ServerUnit returns the unit of one copy of a Redis server on request. It uses the node's network: a separate network would take
 // longer to create than the container.
-func ServerUnit(server api.Service, number int) units.Unit { return serverUnit(server, number, true) }
-
-// OldServerUnit is ServerUnit for a node without version.RedisHandover.
-func OldServerUnit(server api.Service, number int) units.Unit {
-	return serverUnit(server, number, false)
-}
-
-func serverUnit(server api.Service, number int, handsOver bool) units.Unit {
+func ServerUnit(server api.Service, number int) units.Unit {
 	name := units.InstanceName(server, number)
 	file := server.Files[0].Path
 	volume := server.Volumes[0]
@@ -48,10 +41,8 @@ func serverUnit(server api.Service, number int, handsOver bool) units.Unit {
 	if server.Instances > 1 {
 		service.StartPost = units.Command{api.Daemon, "join", "%n"}
 		service.Mend = units.Command{api.Daemon, "step-aside", "%n", volume.Name}
-	}
-	if handsOver && server.Instances > 1 {
 		service.Yield = units.Command{api.Daemon, "switch-over", "%n"}
-	} else if handsOver {
+	} else {
 		service.Mend = units.Command{api.Daemon, "repair-log", volume.Name}
 	}
 	return service.Unit(name)

@@ -10,7 +10,6 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/redis"
 	"devctl/internal/redis/cluster"
 )
 
@@ -21,11 +20,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	image := d.Images.Of(d.Redis.Engine)
 	for _, m := range p.place(current) {
 		unit := cluster.MemberUnit(m.shard, image)
-		render := cluster.Files
-		if redis.StaysOld(d, current, m.node, unit.Name) {
-			render = cluster.OldFiles
-		}
-		files, dirs := render(d.Redis, m.shard, p.node(m.node), d.Passwords)
+		files, dirs := cluster.Files(d.Redis, m.shard, p.node(m.node), d.Passwords)
 		a := api.Assignment{Node: m.node, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Shard: m.shard, Service: api.ServiceRedis}
 		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: m.reason})
 	}

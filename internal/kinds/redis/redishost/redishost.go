@@ -50,7 +50,7 @@ func renews(a api.Assignment, before string, after api.File) bool {
 
 // renew gives a server its new size.
 func renew(ctx context.Context, _ kind.Node, _ api.Assignment, files []api.File) error {
-	if len(files) != 2 { // from an older controller
+	if len(files) != 2 { // from an old snapshot of etcd
 		return kind.ErrRefused
 	}
 	err := sentinel.Resize(ctx, files[0], files[1])

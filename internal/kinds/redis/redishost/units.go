@@ -13,7 +13,6 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/kinds/scheduler"
-	"devctl/internal/redis"
 	"devctl/internal/redis/sentinel"
 	"devctl/units"
 )
@@ -22,7 +21,7 @@ import (
 func Copies(d api.Deployment, current []api.Assignment, copies []scheduler.Instance) (out []kind.Unit) {
 	for _, i := range copies {
 		server := d.Servers[i.Server.Index]
-		u := copyUnit(server, i, redis.StaysOld(d, current, i.Node.Name, units.InstanceName(i.Service, i.Number)))
+		u := copyUnit(server, i)
 		if d.Images.Source != "" && u.Image != "" {
 			image := serverImage(d, u.Node, server.Engine)
 			if !slices.ContainsFunc(out, func(o kind.Unit) bool { return o.Node == u.Node && o.Unit == image.Unit }) {
@@ -41,15 +40,11 @@ func Copies(d api.Deployment, current []api.Assignment, copies []scheduler.Insta
 	return out
 }
 
-// copyUnit returns the unit of a copy of a Redis server. old is the result of redis.StaysOld.
-func copyUnit(server api.RedisServer, i scheduler.Instance, old bool) kind.Unit {
+// copyUnit returns the unit of a copy of a Redis server.
+func copyUnit(server api.RedisServer, i scheduler.Instance) kind.Unit {
 	address := i.Address().String()
 	unit := sentinel.ServerUnit(i.Service, i.Number)
 	files := []api.File{sentinel.MemberConfig(server, address)}
-	if old {
-		unit = sentinel.OldServerUnit(i.Service, i.Number)
-		files[0] = sentinel.OldMemberConfig(server, address)
-	}
 	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
 	files = append(files, sentinel.JoinFile(unit.Name, server.Group, address))
 	return kind.Unit{Assignment: i.Assignment(unit, files), Image: i.Service.Image, Reason: fmt.Sprintf("member %d of %d", i.Number, i.Service.Instances)}

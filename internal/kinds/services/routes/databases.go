@@ -171,10 +171,6 @@ func setHolds(ctx context.Context, sock string, current []haproxy.Hold) error {
 // awaitRequests waits for a limited time until the services that use a database have answered their short requests.
 func awaitRequests(ctx context.Context, port int) error {
 	p := servicesProxy.read()
-	if p.older { // it does not know these services
-		return backoff.Sleep(ctx, holds.DrainTime)
-	}
-
 	for begun := time.Now(); time.Since(begun) < holds.DrainTime; {
 		busy, err := haproxy.HasRequests(ctx, api.ServicesProxySocket, p.Users[port], holds.DrainTime)
 		if err == nil && !busy {

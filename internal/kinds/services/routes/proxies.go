@@ -2,10 +2,8 @@ package routes
 
 import (
 	"slices"
-	"sync"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 	"devctl/units"
@@ -29,41 +27,26 @@ func (s setup) forDataNodes(d api.Deployment, current []api.Assignment) setup {
 	}
 }
 
-// units returns the proxies of these nodes. Those for databases are first, because they take over ports from the others.
-func (s setup) units(d api.Deployment, current []api.Assignment, nodes []api.Identity) (out []kind.Unit) {
-	forDatabases := sync.OnceValue(func() kind.Unit {
-		return proxyUnit(d, haproxy.DatabaseUnit, haproxy.DatabaseFiles(s.databases, s.servers), "leads to the databases")
-	})
-	forServices := sync.OnceValue(func() kind.Unit { return s.servicesUnit(d, s.services, haproxy.Servers{}) })
-	forBoth := sync.OnceValue(func() kind.Unit { return s.servicesUnit(d, slices.Concat(s.services, s.databases), s.servers) })
+// units returns the proxies of these nodes. Those for databases are first, because services need them.
+func (s setup) units(d api.Deployment, nodes []api.Identity) (out []kind.Unit) {
+	if len(nodes) == 0 {
+		return nil
+	}
+
+	var proxies []kind.Unit
+	if len(s.databases) > 0 || s.servers.First > 0 {
+		files := haproxy.DatabaseFiles(s.databases, s.servers)
+		proxies = append(proxies, proxyUnit(d, haproxy.DatabaseUnit, files, "leads to the databases"))
+	}
+	files := slices.Concat(s.front.ServicesFiles(s.services, haproxy.Servers{}), s.shared)
+	proxies = append(proxies, proxyUnit(d, haproxy.ServicesUnit, files, "leads to the stack's own services"))
 
 	for _, n := range nodes {
-		switch {
-		case len(s.databases) == 0 && s.servers.First == 0:
-			out = append(out, onNode(forServices(), n))
-		case keepsOneProxy(d, current, n.Name):
-			out = append(out, onNode(forBoth(), n))
-		default:
-			out = append(out, onNode(forDatabases(), n), onNode(forServices(), n))
+		for _, proxy := range proxies {
+			out = append(out, onNode(proxy, n))
 		}
 	}
 	return out
-}
-
-// keepsOneProxy reports whether the agent of a node may be too old to look after a proxy for databases.
-func keepsOneProxy(d api.Deployment, current []api.Assignment, node string) bool {
-	if release, known := d.Releases[node]; known {
-		return version.DatabaseProxy.MissingIn(release)
-	}
-	has := func(p haproxy.Proxy) bool {
-		return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == node && a.Unit == p.Unit() })
-	}
-	return slices.Contains(d.Silent, node) && has(haproxy.ServicesProxy) && !has(haproxy.DatabaseProxy)
-}
-
-func (s setup) servicesUnit(d api.Deployment, listeners []haproxy.Listener, servers haproxy.Servers) kind.Unit {
-	files := slices.Concat(s.front.ServicesFiles(listeners, servers), s.shared)
-	return proxyUnit(d, haproxy.ServicesUnit, files, "leads to the stack's own services")
 }
 
 // proxyUnit returns a proxy without a node. Both proxies are one service, so a new image restarts them in the same turn.

@@ -48,9 +48,9 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []scheduler.I
 		worker.shared = append(worker.shared, sentinel.SentinelsFile(sentinels))
 	}
 
-	out := slices.Concat(relays(d, reachable), worker.units(d, current, kind.Group(d.Nodes, api.RoleWorker)))
+	out := slices.Concat(relays(d, reachable), worker.units(d, kind.Group(d.Nodes, api.RoleWorker)))
 	if d.HasDataDisks() {
-		out = append(out, worker.forDataNodes(d, current).units(d, current, kind.Group(d.VolumeNodes(), api.RoleData))...)
+		out = append(out, worker.forDataNodes(d, current).units(d, kind.Group(d.VolumeNodes(), api.RoleData))...)
 	}
 	return out
 }

@@ -34,7 +34,6 @@ type nodeProxy struct {
 type running struct {
 	haproxy.Proxy
 	haproxy.Routes
-	older bool // see olderRoutes
 }
 
 var (
@@ -58,28 +57,21 @@ func (p *nodeProxy) read() running {
 	defer p.mu.Unlock()
 
 	text, err := os.ReadFile(p.RoutesFile())
-	older := err != nil
-	if older {
-		text, _ = os.ReadFile(p.Config())
+	if err != nil {
+		return running{}
 	}
 	if string(text) == p.text {
 		return p.last
 	}
 
 	p.text = string(text)
-	p.last = running{Proxy: p.Proxy, older: older}
-	if older {
-		p.last.Routes = olderRoutes(p.text)
-	} else {
-		_ = json.Unmarshal(text, &p.last.Routes) // the controllers have written it
-	}
-	if p.text == "" {
-		p.last = running{}
-	}
+	p.last = running{Proxy: p.Proxy}
+	_ = json.Unmarshal(text, &p.last.Routes) // the controllers have written it
 	return p.last
 }
 
 // former returns the sockets of the proxies whose old processes may still have connections to this one's databases.
+// See docs/dev/decisions/moves.md.
 func (p running) former() []string {
 	if p.Proxy == haproxy.DatabaseProxy {
 		return []string{haproxy.ServicesProxy.Socket()}
