@@ -18,7 +18,7 @@ type Origin struct {
 // Pin is the image that a name such as postgres:17 stands for on a stack.
 type Pin struct {
 	Name string `json:"name"`
-	// ID is the digest of the image's config, which is the same in every image store. It is empty if an older devctl chose the image.
+	// ID is the digest of the image's config, which is the same in every image store. It is empty if the image is unknown.
 	ID string `json:"id,omitempty"`
 	// Digest is what the name stood for in its registry, often a list of images for several processors.
 	Digest string `json:"digest,omitempty"`
@@ -31,7 +31,7 @@ type Pin struct {
 	Created time.Time `json:"created,omitzero"` // of a local image
 	// Unsure means that the image only counts as local because its registry did not respond.
 	Unsure bool `json:"unsure,omitempty"`
-	// Assumed means that an older devctl may have chosen the image for another tag.
+	// Assumed means that the image may be that of another tag, because the service had no origin.
 	Assumed bool `json:"assumed,omitempty"`
 }
 

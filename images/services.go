@@ -69,7 +69,7 @@ func ServiceRef(name, content string) string {
 // Stale reports whether the sources of a built image are no longer those that gave it its name.
 func (s Service) Stale() bool {
 	if s.Origin == nil {
-		return !s.Build.Named(s.Ref)
+		return false
 	}
 	content, err := s.Build.Hash()
 	return err != nil || content != s.Origin.Sources
@@ -77,9 +77,8 @@ func (s Service) Stale() bool {
 
 // Stored is an image in the Docker of this machine.
 type Stored struct {
-	ID       string // the digest of its config
-	DockerID string // differs from ID in Docker's containerd store
-	Digest   string // in the registry of its name; empty if it was neither pulled nor pushed
+	ID     string // the digest of its config
+	Digest string // in the registry of its name; empty if it was neither pulled nor pushed
 	// MaybeBuilt means that no registry may know Digest, because the containerd store gives one to every image.
 	MaybeBuilt bool
 	Foreign    bool // ID is empty, because the image is only there for other processors

@@ -33,40 +33,18 @@ func (b Build) Text() (string, error) {
 // Hash returns a hash of everything that the image is built from, except its bases. It is the same for all checkouts of a commit:
 // .git does not count, and of a file's mode only whether it is a program. Files that .dockerignore names do not count either.
 func (b Build) Hash() (string, error) {
-	head, sources, err := b.read(false)
-	return hash(head, sources, checkedOut(usualUmask)), err
-}
-
-// Named reports whether an image has its name from these sources. devctl 0.1 also hashed .git and whole modes, so Named tries
-// the common umasks.
-func (b Build) Named(ref string) bool {
-	_, version, _ := strings.Cut(ref, ":")
-	if version, _, _ = strings.Cut(version, "-"); version == "" {
-		return false
-	}
-	head, sources, err := b.read(true)
-	if err != nil {
-		return false
-	}
-	if strings.HasPrefix(hash(head, sources, func(mode fs.FileMode) fs.FileMode { return mode }), version) {
-		return true
-	}
-	sources = slices.DeleteFunc(sources, func(s source) bool { return inGit(s.name) })
-	return slices.ContainsFunc([]fs.FileMode{usualUmask, 0o002, 0o007, 0o027, 0o077, 0}, func(umask fs.FileMode) bool {
-		return strings.HasPrefix(hash(head, sources, checkedOut(umask)), version)
-	})
+	head, sources, err := b.read()
+	return hash(head, sources), err
 }
 
 const usualUmask = 0o022
 
-// checkedOut returns a function for the mode that Git gives to a file or a folder under a umask.
-func checkedOut(umask fs.FileMode) func(fs.FileMode) fs.FileMode {
-	return func(mode fs.FileMode) fs.FileMode {
-		if mode&0o100 != 0 {
-			return mode.Type() | 0o777&^umask
-		}
-		return mode.Type() | 0o666&^umask
+// checkedOut returns the mode that Git gives to a file or a folder under the usual umask.
+func checkedOut(mode fs.FileMode) fs.FileMode {
+	if mode&0o100 != 0 {
+		return mode.Type() | 0o777&^usualUmask
 	}
+	return mode.Type() | 0o666&^usualUmask
 }
 
 func inGit(name string) bool { return slices.Contains(strings.Split(name, "/"), ".git") }
@@ -79,7 +57,7 @@ type source struct {
 }
 
 // read describes the settings of a build, and its context.
-func (b Build) read(withGit bool) (head string, sources []source, err error) {
+func (b Build) read() (head string, sources []source, err error) {
 	head = fmt.Sprintf("%q %q\n", b.Target, b.Inline) + b.describeInputs()
 	for _, name := range slices.Sorted(maps.Keys(b.Args)) {
 		head += fmt.Sprintf("%q %q\n", name, b.Args[name])
@@ -93,7 +71,7 @@ func (b Build) read(withGit bool) (head string, sources []source, err error) {
 	}
 	err = b.walk(func(name, path string, info fs.FileInfo) (err error) {
 		s := source{name: name, mode: info.Mode()}
-		switch skip := !withGit && inGit(name) || b.Counts != nil && !b.Counts(name); {
+		switch skip := inGit(name) || b.Counts != nil && !b.Counts(name); {
 		case skip && info.IsDir():
 			return filepath.SkipDir
 		case skip:
@@ -109,17 +87,17 @@ func (b Build) read(withGit bool) (head string, sources []source, err error) {
 	return head, sources, err
 }
 
-func hash(head string, sources []source, mode func(fs.FileMode) fs.FileMode) string {
+func hash(head string, sources []source) string {
 	total := sha256.New()
 	fmt.Fprint(total, head)
 	for _, s := range sources {
 		switch {
 		case s.mode.IsRegular():
-			fmt.Fprintf(total, "%q %o %s\n", s.name, mode(s.mode).Perm(), s.content)
+			fmt.Fprintf(total, "%q %o %s\n", s.name, checkedOut(s.mode).Perm(), s.content)
 		case s.mode&fs.ModeSymlink != 0:
 			fmt.Fprintf(total, "%q -> %q\n", s.name, s.content)
 		default:
-			fmt.Fprintf(total, "%q %v\n", s.name, mode(s.mode))
+			fmt.Fprintf(total, "%q %v\n", s.name, checkedOut(s.mode))
 		}
 	}
 	return hex.EncodeToString(total.Sum(nil))
@@ -179,7 +157,7 @@ func copyFile(to, from string, info fs.FileInfo) error {
 		return err
 	}
 	_, err = io.Copy(out, in)
-	return cmp.Or(err, out.Chmod(checkedOut(usualUmask)(info.Mode())), out.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
+	return cmp.Or(err, out.Chmod(checkedOut(info.Mode())), out.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
 // walk visits everything in the context that is neither hidden nor in .dockerignore.

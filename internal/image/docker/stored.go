@@ -139,7 +139,7 @@ func (e *Engine) StoredImage(ctx context.Context, name string) (images.Stored, e
 		other, err := e.For("").inspect(ctx, name)
 		return images.Stored{Foreign: other.ID != ""}, err
 	}
-	stored := images.Stored{ID: found.ID, DockerID: found.ID, Digest: repoDigest(name, found.RepoDigests), Ports: exposedPorts(found), Volumes: declaredVolumes(found)}
+	stored := images.Stored{ID: found.ID, Digest: repoDigest(name, found.RepoDigests), Ports: exposedPorts(found), Volumes: declaredVolumes(found)}
 	stored.Created, _ = time.Parse(time.RFC3339Nano, found.Created) // it is optional
 	reading, cancel := context.WithTimeout(ctx, TransferTimeout)
 	defer cancel()

@@ -98,8 +98,7 @@ func (c *Chooser) followUnsure(ctx context.Context, w wanted, before, here api.P
 // localCopy is an image on this machine.
 type localCopy struct {
 	api.Pin
-	dockerID string
-	foreign  bool // there is one, but only for other processors
+	foreign bool // there is one, but only for other processors
 }
 
 // local returns this machine's image of a name. Its ID is empty if there is none.
@@ -111,7 +110,7 @@ func (c *Chooser) local(ctx context.Context, w wanted) (localCopy, error) {
 	if err != nil || stored.ID == "" {
 		return localCopy{foreign: stored.Foreign}, err
 	}
-	here, unsure := localCopy{dockerID: stored.DockerID}, false
+	unsure := false
 	if stored.MaybeBuilt && strings.HasPrefix(w.name, "localhost/") {
 		stored.Digest = ""
 	} else if stored.MaybeBuilt && stored.Digest != "" {
@@ -119,7 +118,7 @@ func (c *Chooser) local(ctx context.Context, w wanted) (localCopy, error) {
 			stored.Digest, unsure = "", !errors.Is(err, registry.ErrNotFound)
 		}
 	}
-	here.Pin = pinOf(w.name, stored)
+	here := localCopy{Pin: pinOf(w.name, stored)}
 	here.Unsure = unsure
 	c.copies[w.name] = here
 	return here, ctx.Err()

@@ -23,8 +23,8 @@ type Newer struct {
 // compare, one sentence each.
 func FindNewer(ctx context.Context, registries Registries, architecture string, running []api.Service, logins map[string]string) (newer []Newer, unknowns []string) {
 	for _, s := range running {
-		if s.Origin == nil || slices.ContainsFunc(s.Origin.Bases, func(p api.Pin) bool { return p.ID == "" }) {
-			unknowns = append(unknowns, fmt.Sprintf("Service %s was not checked: an older devctl chose its image. `deploy --pull` takes the newest one.", s.Name))
+		if s.Origin == nil || slices.ContainsFunc(s.Origin.Pins(), isUnknown) {
+			unknowns = append(unknowns, fmt.Sprintf("Service %s was not checked: the stack does not know where its image is from. `deploy --pull` takes the newest one.", s.Name))
 			continue
 		}
 		for _, pin := range s.Origin.Pins() {
@@ -38,7 +38,7 @@ func FindNewer(ctx context.Context, registries Registries, architecture string, 
 			found := Newer{Service: s.Name, Image: pin.Name, Old: pin.Digest, New: now.Digest}
 			if err != nil {
 				unknowns = append(unknowns, fmt.Sprintf("Service %s was not checked: %s.", s.Name, err))
-			} else if now.ID != pin.ID && !namedAfter(s.Image, now.ID, now.Digest) && !slices.Contains(newer, found) {
+			} else if now.ID != pin.ID && !slices.Contains(newer, found) {
 				newer = append(newer, found)
 			}
 		}

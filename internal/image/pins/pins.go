@@ -22,13 +22,11 @@ type Chooser struct {
 	Store        Store  // nil: only the stack's pins are known
 	Architecture string // of the nodes
 	Running      []api.Service
-	// Recorded are the images of the last deployment from this machine, by their names in the Compose files.
-	Recorded map[string]string
-	Pull     bool    // names get the newest images of their registries
-	Preview  bool    // nothing is downloaded
-	From     *Tested // nil unless the images come from another stack
-	Saved    []Saved // from Recall, for a stack that is recovered
-	OwnEnv   bool    // the stack has its own file instead of .env
+	Pull         bool    // names get the newest images of their registries
+	Preview      bool    // nothing is downloaded
+	From         *Tested // nil unless the images come from another stack
+	Saved        []Saved // from Recall, for a stack that is recovered
+	OwnEnv       bool    // the stack has its own file instead of .env
 
 	// Warnings say where the choice may not be what the user expects, one sentence each.
 	Warnings []string
@@ -117,13 +115,11 @@ func (c *Chooser) pinned(name string, old api.Service) *api.Pin {
 }
 
 // image chooses an image that is not built.
-func (c *Chooser) image(ctx context.Context, w wanted, old api.Service, source *images.Service) (err error) {
+func (c *Chooser) image(ctx context.Context, w wanted, old api.Service, source *images.Service) error {
 	source.Ref = source.From
-	var own *api.Pin
+	own := assume(w, old.Image)
 	if old.Origin != nil {
 		own = old.Origin.Image
-	} else if own, err = c.adopt(ctx, w, old.Image); err != nil {
-		return err
 	}
 	before := own
 	if own == nil || own.Name != w.name {
@@ -134,10 +130,10 @@ func (c *Chooser) image(ctx context.Context, w wanted, old api.Service, source *
 		return err
 	}
 	if pin.Assumed {
-		c.warn("Service %s keeps the image that an older devctl deployed, which may not be %s. --pull replaces it.", w.service, w.name)
+		c.warn("Service %s keeps its running image, which may not be %s. --pull replaces it.", w.service, w.name)
 	}
 	source.Ref, source.Origin = old.Image, &api.Origin{Image: &pin}
-	if own == nil || own.ID != pin.ID && !namedAfter(old.Image, pin.ID, pin.Digest) {
+	if own == nil || own.ID != pin.ID {
 		source.Ref = images.ServiceRef(shortName(w.name), pin.ID) // services with the same image share it
 	}
 	return nil
@@ -150,12 +146,12 @@ func (c *Chooser) build(ctx context.Context, w wanted, old api.Service, source *
 		return err
 	}
 	source.Ref, source.Origin = images.ServiceRef(w.service, sources), &api.Origin{Sources: sources}
-	unchanged := builtFrom(old, *source.Build, sources)
+	unchanged := builtFrom(old, sources)
 	unpinned := !slices.ContainsFunc(old.Origin.Pins(), func(p api.Pin) bool { return p.ID != "" })
 	ofOther := func(base dockerfile.Base) bool { return inputOf(source.Build, base.Name).Build != nil }
 	if unchanged && unpinned && !slices.ContainsFunc(file.Bases, ofOther) && (!c.Pull || len(file.Bases) == 0) {
 		source.Ref = old.Image
-		for _, base := range file.Bases { // an older devctl chose them
+		for _, base := range file.Bases { // they stay unknown
 			source.Origin.Bases = append(source.Origin.Bases, api.Pin{Name: canonical(base.Name)})
 		}
 		return nil
@@ -172,7 +168,7 @@ func (c *Chooser) build(ctx context.Context, w wanted, old api.Service, source *
 	}
 	sameID := func(a, b api.Pin) bool { return a.ID == b.ID }
 	if unchanged && slices.EqualFunc(old.Origin.Pins(), source.Origin.Bases, sameID) {
-		source.Ref = old.Image // an older devctl or a promotion may have named it
+		source.Ref = old.Image // a promotion or an earlier release may have named it
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package pins
 
 import (
 	"errors"
-	"os"
 	"testing"
 	"time"
 
@@ -131,75 +130,4 @@ func TestLocalImages(t *testing.T) {
 	w.keeps(db, false)
 	w.wantWarning("not a newer build")
 	w.gets(db, true, "older")
-}
-
-// TestDatabaseOfARelease starts with services that have no pins.
-func TestDatabaseOfARelease(t *testing.T) {
-	w := newWorld(t)
-	db := images.Service{From: w.tag}
-	w.push("17.1")
-	w.docker("pull", w.tag)
-	w.push("17.2")
-	w.released(w.docker("inspect", "--format={{.Id}}", w.tag))
-	w.keeps(db, false) // only this machine knows the image
-	w.wantWarning("")
-	w.wantNewer(1, 0)
-
-	deployed, err := new(registry.Client).Resolve(t.Context(), w.tag, "", w.Architecture)
-	w.check(err)
-	for _, id := range []string{deployed.ID, deployed.Digest} { // of the two image stores
-		w.released(id)
-		w.keeps(db, false) // only the registry knows it
-		w.wantWarning("")
-		w.keeps(db, true)
-	}
-
-	w.push("17.3")
-	w.released(deployed.ID)
-	w.Running[0].Name = "renamed"
-	for range 2 {
-		w.keeps(db, false) // neither knows it
-		w.wantWarning("keeps the image that an older devctl deployed")
-	}
-	w.wantNewer(1, 0)
-	w.gets(db, true, "17.3")
-
-	w.released(deployed.ID)
-	w.Recorded = map[string]string{w.tag: w.Running[0].Image}
-	w.keeps(db, false)
-	w.wantWarning("")
-
-	w.released(deployed.ID)
-	w.Recorded = map[string]string{w.tag + "-other": w.Running[0].Image}
-	w.gets(db, false, "17.3") // the Compose file has another tag
-
-	w.released(deployed.ID)
-	w.Recorded, w.Running[0].Volumes = nil, nil
-	w.gets(db, false, "17.3") // it may have, and there is no data to protect
-}
-
-func TestBuildOfARelease(t *testing.T) {
-	w := newWorld(t)
-	// devctl 0.1 gave these names under the umasks 022, 002 and 077.
-	for _, hash := range []string{"de46bf9d43d4", "16deb74fa977", "ca26b7e52e31"} {
-		w.released(hash)
-		for _, umask := range []os.FileMode{0o027, 0o022} {
-			w.keeps(w.checkout(umask, "FROM scratch\nCOPY . /"), false)
-		}
-	}
-
-	w.push("17.2")
-	built := w.checkout(0o022, "FROM "+w.tag+"\nCOPY . /")
-	hash, err := built.Build.Hash()
-	w.check(err)
-	w.released(hash)
-	w.keeps(built, false)
-	w.keeps(built, false)
-	w.wantNewer(0, 1)
-	w.gets(built, true, "17.2")
-	w.wantNewer(0, 0)
-
-	w.push("17.3")
-	w.Running[0].Origin = nil // older controllers store none
-	w.keeps(built, false)
 }

@@ -40,7 +40,7 @@ func (c *Chooser) promoteBuild(service string, theirs api.Service, source *image
 	if err != nil {
 		return err
 	}
-	same := func(s api.Service) bool { return builtFrom(s, *source.Build, sources) }
+	same := func(s api.Service) bool { return builtFrom(s, sources) }
 	if theirs.Name == "" || theirs.Origin != nil && theirs.Origin.Image != nil {
 		i := slices.IndexFunc(c.From.Services, same)
 		if i < 0 {

@@ -39,31 +39,9 @@ func (c *Chooser) readBuild(service string, b *images.Build) (file dockerfile.Fi
 	return file, sources, nil
 }
 
-// builtFrom reports whether a running service has its image from a build, whose hash is sources. Up to version 0.2,
-// devctl hashed the whole context.
-func builtFrom(old api.Service, b images.Build, sources string) bool {
-	if old.Origin != nil && old.Origin.Sources == sources || old.Origin == nil && b.Named(old.Image) {
-		return true
-	}
-	b.Counts = nil
-	if old.Origin == nil {
-		return b.Named(old.Image)
-	}
-	matches := func() bool {
-		whole, err := b.Hash()
-		return err == nil && whole == old.Origin.Sources
-	}
-	skipped := false
-	b.Counts = func(name string) bool {
-		report := isReport(os.DirFS(b.Context), name)
-		skipped = skipped || report
-		return !report
-	}
-	if found := matches(); found || !skipped {
-		return found
-	}
-	b.Counts = nil
-	return matches()
+// builtFrom reports whether a running service has its image from the sources with this hash.
+func builtFrom(old api.Service, sources string) bool {
+	return old.Origin != nil && old.Origin.Sources == sources
 }
 
 // counted returns images.Build.Counts for a Dockerfile. devctl's own files only count if the Dockerfile names them, so

@@ -82,19 +82,18 @@ func TestOnlyWhatTheBuildReadsCounts(t *testing.T) {
 	}
 }
 
-// TestImageOfWholeContextStays starts with the hash that devctl 0.2.0 gives these files.
-func TestImageOfWholeContextStays(t *testing.T) {
+// TestImageKeepsItsName starts with an image that is not named after its sources, as after a promotion.
+func TestImageKeepsItsName(t *testing.T) {
 	t.Parallel()
-	const (
-		dockerfile = "FROM base\nCOPY app /"
-		released   = "b89f8cf700048cadc7e8cf3ff0bf87ba73dc62d8e2d0ef6600a5b68501e79061"
-	)
+	const dockerfile = "FROM base\nCOPY app /"
 	dir := t.TempDir()
 	writeFile(t, dir, "app", "1")
 	writeFile(t, dir, "notes", "1")
-	image := images.ServiceRef("web", released) + "-0123abcd"
+	image := images.ServiceRef("web", "0123456789ab")
 	base := api.Pin{Name: "base", ID: "sha256:1", Manifest: "sha256:2"}
-	running := api.Service{Name: "web", Image: image, Origin: &api.Origin{Sources: released, Bases: []api.Pin{base}}}
+	running := api.Service{Name: "web", Origin: &api.Origin{Bases: []api.Pin{base}}}
+	running = deployed(t, Chooser{Running: []api.Service{running}}, dir, dockerfile)
+	running.Image = image
 	for _, step := range []struct {
 		file, text string
 		stays      bool

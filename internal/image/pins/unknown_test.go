@@ -12,6 +12,46 @@ import (
 	"devctl/images"
 )
 
+func TestDatabaseOfARelease(t *testing.T) {
+	w := newWorld(t)
+	db := images.Service{From: w.tag}
+	w.push("17.2")
+	w.released("0123456789ab")
+	w.Running[0].Name = "renamed"
+	for range 2 { // without an origin, and with the assumed pin
+		w.keeps(db, false)
+		w.wantWarning("keeps its running image")
+	}
+	w.wantNewer(0, 1)
+	w.gets(db, true, "17.2")
+	w.wantNewer(0, 0)
+
+	w.released("0123456789ab")
+	w.Running[0].Origin = &api.Origin{Image: &api.Pin{Name: w.tag}} // 0.7.0 knew its tag
+	w.keeps(db, false)
+	w.wantWarning("")
+
+	w.released("0123456789ab")
+	w.Running[0].Volumes = nil
+	w.gets(db, false, "17.2") // there is no data to protect
+}
+
+func TestBuildWithUnknownBases(t *testing.T) {
+	w := newWorld(t)
+	w.push("17.2")
+	built := w.checkout(0o022, "FROM "+w.tag+"\nCOPY . /")
+	sources, err := built.Build.Hash()
+	w.check(err)
+	w.released("0123456789ab")
+	w.Running[0].Origin = &api.Origin{Sources: sources, Bases: []api.Pin{{Name: w.tag}}}
+
+	w.keeps(built, false)
+	w.keeps(built, false)
+	w.wantNewer(0, 1)
+	w.gets(built, true, "17.2")
+	w.wantNewer(0, 0)
+}
+
 func TestFirstRebuildOfARelease(t *testing.T) {
 	w := newWorld(t)
 	built := w.checkout(0o022, "FROM "+w.tag+"\nCOPY . /")
@@ -38,7 +78,7 @@ func TestTaskOfARelease(t *testing.T) {
 	w.push("17.2")
 	w.released("0123456789ab")
 	w.keeps(images.Service{From: w.tag}, false)
-	w.wantWarning("keeps the image")
+	w.wantWarning("keeps its running image")
 }
 
 // limited gives every image a digest, as the containerd store does, and only lets Docker reach the registry.

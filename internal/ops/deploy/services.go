@@ -138,8 +138,6 @@ func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.De
 	}
 	if running != nil && len(running.Services) > 0 {
 		c.Running = running.Services
-		last, _ := own.readRecord(spec.Stack) // there may be none
-		c.Recorded = last.Images
 	} else if store != nil {
 		c.Saved = own.Saved
 	}

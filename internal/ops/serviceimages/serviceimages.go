@@ -114,7 +114,7 @@ func (v Inheritance) storedChecks(ctx context.Context) checkReader {
 }
 
 // inheritChecks gives services without a check that of their image. An unknown image is assumed to have the check of the running one.
-// An image that an older devctl has deployed without its check stays so, because an upgrade restarts nothing.
+// An image that runs without a check is not read again.
 func inheritChecks(services []api.Service, sources []images.Service, running *api.Deployment, read checkReader) error {
 	for i := range services {
 		s, use := &services[i], sources[i].Check

@@ -20,7 +20,7 @@ func TestInheritChecks(t *testing.T) {
 		read        checkReader
 		want        string
 	}{
-		{"deployed by an older devctl", "one", images.CheckUse{}, read, "<nil>"},
+		{"it runs without a check", "one", images.CheckUse{}, read, "<nil>"},
 		{"a new image", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s}"},
 		{"a machine without the image", "two", images.CheckUse{Retries: 2}, Inheritance{}.storedChecks(t.Context()), "&{[check] 30s 30s 2 0s}"},
 		{"turned off", "two", images.CheckUse{Off: true}, read, "<nil>"},
