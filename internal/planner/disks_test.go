@@ -198,7 +198,7 @@ func TestRedisServersOnDisks(t *testing.T) {
 		}
 	}
 	for part, want := range map[string][2]bool{
-		"bind :30000-30099": {true, false}, "${secret": {true, false}, "sentinels.json": {true, true}, "# queue-a": {true, false},
+		"bind :30000-30099": {true, false}, "${secret": {true, false}, "sentinels.json": {true, true}, "queue-a": {true, false},
 		"bind " + d.Endpoint.Address + ":30000-30099": {false, true},
 	} {
 		if got := [2]bool{strings.Contains(proxies["worker-1"], part), strings.Contains(proxies["data-2"], part)}; got != want {

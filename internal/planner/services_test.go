@@ -134,9 +134,9 @@ func TestServices(t *testing.T) {
 		}},
 		"its last copy is the primary": {requested(api.RedisServer{Name: "cache", Port: 30000, Replicas: 2, Primary: 3}), requested(api.RedisServer{Name: "cache", Port: 30000, Primary: 3}), nil},
 		"it needs no replicas": {requested(api.RedisServer{Name: "cache", Port: 30000, Replicas: 2, Primary: 1}), requested(api.RedisServer{Name: "cache", Port: 30000, Primary: 1}), []string{
-			"put database-proxy.service on worker-1: /etc/devctl/services/database-proxy.service/haproxy.cfg, /etc/devctl/services/database-proxy.service/routes.json changed",
+			"put database-proxy.service on worker-1: /etc/devctl/services/database-proxy.service/routes.json changed",
 			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/sentinels.json changed",
-			"put database-proxy.service on worker-2: /etc/devctl/services/database-proxy.service/haproxy.cfg, /etc/devctl/services/database-proxy.service/routes.json changed",
+			"put database-proxy.service on worker-2: /etc/devctl/services/database-proxy.service/routes.json changed",
 			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/sentinels.json changed",
 			"put app-cache_redis-1.service on worker-1: its unit file, /etc/devctl/services/app-cache_redis-1.service/file-1 changed",
 			"delete sentinel.service on main-3: the deployment no longer places it there",
