@@ -45,7 +45,7 @@ type report struct {
 	Replication string             `json:"replication_state"`
 	Position    int64              `json:"xlog_location"`
 	Timeline    int                `json:"timeline"`
-	Fenced      bool               `json:"fenced"`  // see fencedReport
+	Fenced      bool               `json:"fenced"` // see fencedReport
 	URL         string             `json:"api_url"`
 	Version     string             `json:"version"` // of Patroni
 	Pending     map[string]pending `json:"pending_restart_reason"`
