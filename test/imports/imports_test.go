@@ -168,6 +168,7 @@ var (
 type pkg struct {
 	ImportPath string
 	Dir        string
+	Doc        string
 	GoFiles    []string
 	Imports    []string
 	Deps       []string
@@ -175,7 +176,7 @@ type pkg struct {
 
 // goList takes seconds, so all tests share its output.
 var goList = sync.OnceValues(func() ([]byte, error) {
-	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,Deps", module+"/...")
+	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,Doc,GoFiles,Imports,Deps", module+"/...")
 	cmd.Stderr = os.Stderr
 	return cmd.Output()
 })
@@ -311,25 +312,29 @@ func TestNoProducts(t *testing.T) {
 	}
 }
 
-// TestPackagesAreDocumented checks that the table in docs/dev/packages.md contains every package.
+// TestPackagesAreDocumented checks that each package has a comment, and that docs/dev/packages.md maps its directory.
 func TestPackagesAreDocumented(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/dev/packages.md")
+	page, err := os.ReadFile("../../docs/dev/packages.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("go", "list", module+"/...").Output()
-	if err != nil {
-		t.Fatalf("list packages: %v", err)
-	}
-	for _, path := range strings.Fields(string(out)) {
-		folder := strings.TrimPrefix(path, module+"/")
-		if path == module { // the embedded files of the default project
-			continue
+
+	for name, p := range packages(t) {
+		if p.Doc == "" && len(p.GoFiles) > 0 {
+			t.Errorf("%s has no package comment", name)
 		}
-		inside := filepath.Base(folder) // of a folder that the table contains: `localcloudtest`
-		if !strings.Contains(string(text), "`"+folder+"`") && !(strings.HasSuffix(inside, "test") && strings.Contains(string(text), "`"+inside+"`")) {
-			t.Errorf("docs/dev/packages.md does not list %s", folder)
+		if dir := mapped(name); name != module && !strings.Contains(string(page), "`"+dir+"`") {
+			t.Errorf("docs/dev/packages.md does not list %s", dir)
 		}
 	}
+}
+
+// mapped returns the directory that stands for a package in the map.
+func mapped(name string) string {
+	parts := strings.Split(name, "/")
+	if parts[0] == "internal" || parts[0] == "test" {
+		return parts[0] + "/" + parts[1]
+	}
+	return parts[0]
 }
