@@ -46,7 +46,6 @@ type Spec struct {
 	AppHosts   []string `json:"appHosts,omitempty"`
 	EnvFile    string   `json:"envFile,omitempty"` // takes the place of .env
 	State      State    `json:"state,omitzero"`
-	Destroy    Destroy  `json:"destroy,omitzero"`
 	Releases   Releases `json:"releases,omitzero"`
 	// Egress is where containers can connect outside the stack. Empty is not the same as nil, see destinations.
 	Egress PortCIDRs `json:"egress,omitzero"`

@@ -46,12 +46,20 @@ func TestLastBackup(t *testing.T) {
 			t.Errorf("destroy does not say %q, or does not name recover", want)
 		}
 	}
+	refused := func(want string, flags ...string) {
+		t.Helper()
+		r := s.run(t, append([]string{"destroy", "--yes"}, flags...)...)
+		if r.code != 1 || !strings.Contains(r.stderr, want) || len(s.containers(t)) == 0 {
+			t.Fatalf("destroy does not stop with %q: exit %d:\n%s", want, r.code, r.stderr)
+		}
+	}
 	sql("CREATE TABLE marks AS SELECT 'last commit'")
 	s.must(t, "exec", "web", "--", "sh", "-c", "echo last file >/uploads/late")
 	destroy("Backed up stack")
 
 	s.must(t, "up", "--yes")
-	destroy("would hide backup")
+	refused("would hide backup")
+	destroy("Removed stack", "--no-backup")
 
 	s.must(t, "recover", "--yes")
 	got := sql("TABLE marks") + s.must(t, "exec", "web", "--", "cat", "/uploads/late").stdout
@@ -65,5 +73,6 @@ func TestLastBackup(t *testing.T) {
 	if !soaking() { // the controllers give up after a minute
 		limit = []string{"--timeout=3s"}
 	}
-	destroy("the backups may lack the latest data", limit...)
+	refused("the last backup has failed", limit...)
+	destroy("Removed stack", append(limit, "--no-backup")...)
 }

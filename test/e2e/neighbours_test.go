@@ -21,7 +21,7 @@ func destroyNeighbour(t *testing.T, s *stack) {
 	w := startTraffic(t, "the neighbour's client", setting(s.strict(t), "writer-"))
 	w.more(t, 20)
 	for range 2 { // the second time, only this stack's resources are left to be removed by mistake
-		other.must(t, "destroy", "--yes")
+		other.must(t, "destroy", "--yes", "--no-backup")
 		if left := other.labelled(t); len(left) > 0 {
 			t.Errorf("destroy left %v", left)
 		}

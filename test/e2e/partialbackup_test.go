@@ -74,7 +74,7 @@ func TestBackupWithoutAShard(t *testing.T) {
 	prints(1, "has 1 key and 1 volume", "backup", "save")
 
 	// With new secrets, the controllers cannot decrypt the old backups.
-	s.must(t, "destroy", "--yes")
+	s.must(t, "destroy", "--yes", "--no-backup")
 	prints(0, "Redis Cluster from backup "+whole, "recover", "--yes", "--new-secrets")
 	has("second")
 	prints(0, "first", "redis", "send", "GET", "note")

@@ -104,7 +104,7 @@ func destroyWithoutStateAndSpec(t *testing.T, s *stack) {
 			t.Fatal(err)
 		}
 	}
-	r := s.must(t, "destroy", "--yes")
+	r := s.must(t, "destroy", "--yes", "--no-backup")
 	want := "Removing resources of stack " + s.name + " that are not in its state: "
 	if !strings.Contains(r.stderr, want) {
 		t.Errorf("destroy does not say %q:\n%s", want, r.stderr)

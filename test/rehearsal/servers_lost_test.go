@@ -245,7 +245,7 @@ func (s *shop) loseAll() {
 	s.set("dns", nil)
 	s.Net.Resolve(shopHost, server.IPv4)
 	s.issuer.Resolve(s.T, server.IPv4)
-	s.mustFollow(said, "destroy")
+	s.mustFollow(said, "destroy --no-backup")
 	key := s.takeKeyAway()
 
 	refusal, err := s.follow(said, "recover")

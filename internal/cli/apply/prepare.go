@@ -78,7 +78,7 @@ func checkServersLeft(ctx context.Context, d *session.Session, spec *stacks.Spec
 		err := fmt.Errorf("nothing was changed: stack %q does not work without %s", spec.Stack, strings.Join(spec.Away, ", "))
 		const next = "start the servers; if they are lost, give their names in devctl:servers to new ones, and run "
 		if away == all {
-			return ops.WithNext(err, next+"%s and %s", "destroy", "recover")
+			return ops.WithNext(err, next+"%s and %s", "destroy --no-backup", "recover")
 		}
 		return ops.WithNext(err, next+"%s", "etcd snapshot restore --latest")
 	})

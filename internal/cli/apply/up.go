@@ -24,6 +24,9 @@ import (
 // DeployTimeout is the default time limit for a deployment.
 const DeployTimeout = 5 * time.Minute
 
+// firstUpdateWindow is for how long destroy needs no last backup of a stack whose first update has failed.
+const firstUpdateWindow = 24 * time.Hour
+
 // Options say how a stack is updated.
 type Options struct {
 	Timeout      time.Duration    // 0: see Limit
@@ -151,6 +154,11 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, savedPl
 		return running, view.WithCopies(d, err)
 	}
 
+	if last, err := session.ReadOutputs(ctx, d, spec.Stack); err == nil && last == nil {
+		if err := d.Services().NoteDispensable(spec.Stack, d.Now().Add(firstUpdateWindow)); err != nil {
+			return running, err
+		}
+	}
 	running, err = runUpdate(ctx, d, spec, update, opts)
 	if err != nil {
 		return running, err

@@ -141,7 +141,7 @@ func TestDestroyLeavesBackups(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Session.Host.Backups = &clitest.FakeBackups{All: testBackups()}
-	clitest.Golden(t, "backup/destroy.txt", w.Run("destroy", "--yes").Want(t, 0).Err)
+	clitest.Golden(t, "backup/destroy.txt", w.Run("destroy", "--yes", "--no-backup").Want(t, 0).Err)
 }
 
 // redisFile returns a Redis file with the given keys. The value of each key is the key.

@@ -25,7 +25,7 @@ func TestDestroyKeepsTheKey(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Write("stacks/Pulumi.local.yaml", "config: {'devctl:provider': local}")
-	w.Run("destroy", "--yes").Want(t, 0)
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0)
 	if key, err := os.ReadFile(filepath.Join(string(keysOf(t, w)), backup.KeyID("simulated")+".key")); string(key) != "simulated\n" {
 		t.Errorf("the key is %q, %v", key, err)
 	}

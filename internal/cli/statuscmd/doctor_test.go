@@ -93,7 +93,7 @@ func TestLeftoversAreCounted(t *testing.T) {
 	w.Env.Leftover = []string{"container devctl-alpha-data-1", "network devctl-alpha", "container devctl-alpha-data-2"}
 	w.Session.Global = session.GlobalOptions{Stack: "local", Dir: w.Dir}
 	found := w.Check("leftovers")
-	if want := host.Warn("stack alpha has 2 containers, 1 network, but no state", "`devctl destroy -s alpha` removes them, unless another user or DEVCTL_HOME owns them"); found != want {
+	if want := host.Warn("stack alpha has 2 containers, 1 network, but no state", "`devctl destroy -s alpha --no-backup` removes them, unless another user or DEVCTL_HOME owns them"); found != want {
 		t.Errorf("got %+v", found)
 	}
 	w.Fake.List = func(context.Context) ([]engine.StackInfo, error) { return nil, errors.New("no engine") }

@@ -4,76 +4,110 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	"devctl/internal/backup"
 	"devctl/internal/cli/apply"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
-	"devctl/internal/ops/host"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
-// planLastBackup warns if destroy cannot take a backup, so that users know it before they confirm. spec may be nil.
-// It returns nil if there is nothing to save.
-func planLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, opts destroyOptions) *backups.LastBackup {
-	if spec == nil {
-		warnOfNoBackup(d, errors.New("it needs a valid spec"))
-		return nil
-	}
-	if opts.noBackup && !backups.RunsPostgres(d.Services(), spec) {
-		return nil
+// resumeDestroy is for how long the last backup of an unfinished destroy counts. The stack may still take writes.
+const resumeDestroy = time.Hour
+
+// planLastBackup returns an error if the stack may have data, and cannot take the backup that destroy needs. spec may
+// be nil.
+func planLastBackup(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec,
+	opts destroyOptions) (backups.LastBackup, error) {
+	if opts.noBackup {
+		var plan backups.LastBackup
+		if spec != nil && backups.RunsPostgres(d.Services(), spec) { // its last commits still go to the archive
+			plan = askForLastBackup(ctx, d, stack, spec)
+		}
+		plan.Obstacle, plan.Optional = errors.New("--no-backup is set"), true
+		return plan, nil
 	}
 
-	var plan *backups.LastBackup
-	err := d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
-		home, err := host.DataDir(d.Getenv)
-		if err != nil {
-			return err
+	plan := askForLastBackup(ctx, d, stack, spec)
+	if !plan.Healthy() && (isStateless(spec) || d.Services().IsDispensable(stack, d.Now())) {
+		plan.Optional = true
+	}
+	if plan.Obstacle == nil || plan.Optional || ctx.Err() != nil {
+		return plan, ctx.Err()
+	}
+	return plan, refuseLoss(d, fmt.Errorf("stack %q may have data, and cannot take a last backup: %w", stack, plan.Obstacle))
+}
+
+// isStateless reports whether a spec has no room for data. It may be nil.
+func isStateless(spec *stacks.Spec) bool {
+	return spec != nil && !compose.HasDisks(spec) && spec.Nodes.Data.Count == 0
+}
+
+// askForLastBackup asks the controllers, if the stack has ever had any. spec may be nil.
+func askForLastBackup(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec) backups.LastBackup {
+	if !d.Exists(stack) && hasLeftovers(ctx, d, stack, spec) {
+		return backups.LastBackup{Obstacle: errors.New("its state is missing")}
+	}
+
+	plan := backups.LastBackup{Obstacle: errors.New("it has never been up"), Optional: true}
+	err := d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) (err error) {
+		var catalog backups.Catalog
+		if spec != nil {
+			catalog, err = d.Backups()
 		}
-		plan = new(backups.PlanLastBackup(ctx, s, backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}))
-		if opts.noBackup {
-			plan.Obstacle = errors.New("--no-backup is set")
-			return nil
-		}
-		return plan.Obstacle
+		plan = backups.PlanLastBackup(ctx, s, catalog)
+		return err
 	})
-	if err != nil && ctx.Err() == nil {
-		warnOfNoBackup(d, err)
+	if err != nil {
+		return backups.LastBackup{Obstacle: err}
 	}
 	return plan
 }
 
-func warnOfNoBackup(d *session.Session, why error) {
-	text := "destroy takes no last backup: " + why.Error()
-	if next, ok := errors.AsType[*ops.NextError](why); ok {
-		text += "; " + next.Text(d.Command)
+// hasLeftovers reports whether this machine may have containers or volumes of a stack. spec may be nil.
+func hasLeftovers(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec) bool {
+	if spec != nil && d.Driver(spec.Provider).Host == nil {
+		return false
 	}
-	apply.WarnAboutBackups(d, text)
+	left, err := d.Host.Leftovers(ctx, stack)
+	return err != nil || slices.ContainsFunc(left, func(what string) bool { return !strings.HasPrefix(what, "network ") })
 }
 
-// takeLastBackup returns an error if destroy must stop. After a failure, it asks again, and returns what is in no backup.
-func takeLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, plan backups.LastBackup,
-	opts destroyOptions) (unsaved []backup.Part, err error) {
-	stack := spec.Stack
-	show := d.Display()
-	err = d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
-	show.Close()
-	switch {
-	case ctx.Err() != nil:
-		return nil, ops.WithNext(ctx.Err(), "nothing was removed; %s skips the backup", "destroy --no-backup")
-	case err == nil:
-		return nil, nil
-	case d.Global.Yes && spec.Destroy.NeedsBackup() && !opts.noBackup:
-		return nil, ops.WithNext(fmt.Errorf("nothing was removed, because the backups may lack the latest data: %w", err),
-			"%s shows more; %s deletes the data anyway", "status", "destroy --no-backup")
+// refuseLoss adds the way on to the reason why destroy stops.
+func refuseLoss(d *session.Session, why error) error {
+	next := d.Command("destroy --no-backup") + " deletes the data anyway"
+	if advice, ok := errors.AsType[*ops.NextError](why); ok {
+		next = advice.Text(d.Command) + "; " + next
+	}
+	return &ops.NextError{Err: fmt.Errorf("nothing was removed: %w", why), Next: next}
+}
+
+// takeLastBackup returns an error if destroy must stop.
+func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan backups.LastBackup, opts destroyOptions) error {
+	if !plan.Answered() {
+		return nil
 	}
 
-	apply.WarnAboutBackups(d, "the backups may lack the latest data: "+err.Error())
-	if plan.Obstacle == nil { // otherwise the user already knows
-		unsaved = warnOfUnsaved(ctx, d, spec)
+	show := d.Display()
+	err := d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
+	show.Close()
+
+	switch {
+	case ctx.Err() != nil:
+		return ops.WithNext(ctx.Err(), "nothing was removed; %s skips the backup", "destroy --no-backup")
+	case err != nil && !plan.Optional:
+		return refuseLoss(d, fmt.Errorf("the last backup has failed: %w", err))
+	case err != nil:
+		apply.WarnAboutBackups(d, "the backups may lack the latest data: "+err.Error())
+	case plan.Obstacle == nil:
+		return d.Services().NoteDispensable(stack, d.Now().Add(resumeDestroy))
 	}
-	return unsaved, d.Prompt().Confirm(ctx, fmt.Sprintf("Destroy stack %s anyway?", stack))
+	return nil
 }
 
 // warnOfUnsaved names the data that is in no backup, as far as the stack and its backups can be read.

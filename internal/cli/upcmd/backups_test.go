@@ -1,11 +1,12 @@
 package upcmd_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
-	"testing/iotest"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/backup"
@@ -23,33 +24,51 @@ func backingUp(t *testing.T) *clitest.World {
 	return w
 }
 
-func TestDestroyTakesALastBackup(t *testing.T) {
+func TestDestroyNeedsALastBackup(t *testing.T) {
 	t.Parallel()
-	earlier := func(w *clitest.World, key string) {
+	earlier := func(w *clitest.World, st *api.Status, key string) {
 		sealed := &api.SealedSecrets{KeyID: backup.KeyID(key)}
 		w.Session.Host.Backups = &clitest.FakeBackups{All: []backup.Info{{Name: "old", Time: clitest.Time, Secrets: sealed}}}
+		st.Services = []api.ServiceStatus{{Name: "web"}}
 	}
+	silence := func(w *clitest.World, _ *api.Status) { w.Cluster.Statuses = nil }
+	breakSpec := func(w *clitest.World, _ *api.Status) { w.Write("stacks/Pulumi.local.yaml", "no: spec\n") }
+
 	for name, c := range map[string]struct {
-		prepare     func(*clitest.World, *api.Status)
-		flags, says string
-		taken       bool
+		prepare        func(*clitest.World, *api.Status)
+		flags, says    string
+		taken, refused bool
 	}{
 		"the first stack": {taken: true},
 		"not wanted":      {flags: "--no-backup"},
-		"a new stack": {says: "would hide backup old of an earlier stack; devctl backup create takes one anyway",
-			prepare: func(w *clitest.World, _ *api.Status) { earlier(w, "other") }},
+		"a new stack": {refused: true, says: "would hide backup old of an earlier stack",
+			prepare: func(w *clitest.World, st *api.Status) { earlier(w, st, "other") }},
 		"a recovered stack": {taken: true, says: "devctl recover",
-			prepare: func(w *clitest.World, _ *api.Status) { earlier(w, "simulated") }},
+			prepare: func(w *clitest.World, st *api.Status) { earlier(w, st, "simulated") }},
 		"a restored stack": {taken: true, prepare: func(w *clitest.World, st *api.Status) {
-			earlier(w, "other")
+			earlier(w, st, "other")
 			st.Backups.Restore = st.Backups.Backup
 		}},
-		"no controller": {flags: "--quiet", says: "takes no last backup: the controllers do not respond",
-			prepare: func(w *clitest.World, _ *api.Status) { w.Cluster.Statuses = nil }},
-		"a part fails": {taken: true, says: "may lack the latest data: it lacks a volume",
+		"no controller":                {refused: true, says: "the controllers do not respond", prepare: silence},
+		"no controller, and no backup": {flags: "--no-backup", prepare: silence},
+		"an invalid spec":              {refused: true, says: "it needs a valid spec", prepare: breakSpec},
+		"no bucket": {refused: true, says: "no bucket for backups yet",
+			prepare: func(w *clitest.World, _ *api.Status) {
+				w.Cluster.Desired = &api.Deployment{Endpoint: api.EndpointSpec{Platform: "aws"}}
+			}},
+		"a part fails": {taken: true, refused: true, says: "the last backup has failed: it lacks a volume",
 			prepare: func(_ *clitest.World, st *api.Status) { st.Backups.Backup.Missing = "it lacks a volume" }},
-		"it never ends": {flags: "--timeout 10ms", says: "not complete after 10ms",
+		"it never ends": {flags: "--timeout 10ms", refused: true, says: "not complete after 10ms",
 			prepare: func(w *clitest.World, st *api.Status) { st.Backups.Backup = &w.Cluster.Task }},
+		"the spec says continue": {refused: true, says: "the disk is full", prepare: func(w *clitest.World, _ *api.Status) {
+			w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+"  devctl:destroy: {onFailedBackup: continue}\n")
+			w.Cluster.Refuse = errors.New("the disk is full")
+		}},
+		"no data": {prepare: func(w *clitest.World, st *api.Status) {
+			breakSpec(w, st)
+			st.Redis = api.RedisStatus{}
+		}},
+		"never up": {prepare: func(w *clitest.World, _ *api.Status) { w.Env.Outputs = nil }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -57,36 +76,58 @@ func TestDestroyTakesALastBackup(t *testing.T) {
 			if c.prepare != nil {
 				c.prepare(w, &w.Cluster.Statuses[0])
 			}
-			said := w.Run(strings.Fields("destroy --yes "+c.flags)...).Want(t, 0, c.says).Err
-			if strings.Contains(said, "Backed up") != c.taken || !slices.Contains(w.Env.Calls, "destroy") {
-				t.Errorf("want a backup: %v; got the calls %v and:\n%s", c.taken, w.Env.Calls, said)
+
+			r := w.Run(strings.Fields("destroy --yes " + c.flags)...)
+			if c.refused {
+				r.Want(t, 1, c.says, "nothing was removed", "devctl destroy --no-backup deletes the data anyway")
+			} else {
+				r.Want(t, 0, c.says)
+			}
+			if strings.Contains(r.Err, "Backed up") != c.taken || slices.Contains(w.Env.Calls, "destroy") == c.refused {
+				t.Errorf("want a backup: %v; got the calls %v and:\n%s", c.taken, w.Env.Calls, r.Err)
 			}
 		})
 	}
 }
 
-func TestDestroyAsksAgainAfterAFailedBackup(t *testing.T) {
+func TestDestroyContinuesWithoutItsControllers(t *testing.T) {
 	t.Parallel()
 	w := backingUp(t)
-	w.Cluster.Refuse = errors.New("the disk is full")
-	w.Terminal("local", "no")
-	w.Session.Streams.In = iotest.OneByteReader(w.Session.Streams.In) // a terminal does not read ahead
-	w.Run("destroy").Want(t, 130, "the disk is full", "Destroy stack local anyway?")
-	if slices.Contains(w.Env.Calls, "destroy") {
-		t.Error("the stack was destroyed")
-	}
+	w.Env.Fail = errors.New("the network is in use")
+	w.Run("destroy", "--yes").Want(t, 1, "Backed up", "the network is in use")
+	w.Env.Fail, w.Cluster.Statuses = nil, nil
+
+	w.Fake.Now = func() time.Time { return clitest.Time.Add(2 * time.Hour) }
+	w.Run("destroy", "--yes").Want(t, 1, "the controllers do not respond")
+
+	w.Fake.Now = func() time.Time { return clitest.Time.Add(time.Minute) }
+	w.Run("destroy", "--yes").Want(t, 0, "Removed stack local")
 }
 
-func TestDestroyStopsAfterAFailedBackup(t *testing.T) {
+func TestDestroyAfterTheFirstUpdate(t *testing.T) {
 	t.Parallel()
-	w := backingUp(t)
-	w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+"  devctl:destroy: {onFailedBackup: stop}\n")
-	w.Cluster.Refuse = errors.New("the disk is full")
-	w.Run("destroy", "--yes").Want(t, 1, "nothing was removed", "the disk is full", "devctl destroy --no-backup")
-	if slices.Contains(w.Env.Calls, "destroy") {
-		t.Fatal("the stack was destroyed")
+	for name, c := range map[string]struct {
+		failure          error
+		upCode, downCode int
+	}{
+		"it has failed": {failure: errors.New("a node does not boot"), upCode: 1},
+		"it has worked": {downCode: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := backingUp(t)
+			w.Env.Outputs, w.Env.UpEvents = nil, clitest.Creation()
+			w.Env.OnRun = func(context.Context) {
+				if slices.Contains(w.Env.Calls, "up") {
+					w.Env.Outputs, w.Env.Fail = clitest.EngineOutputs(clitest.Outputs()), c.failure
+				}
+			}
+			w.Run("up", "--yes").Want(t, c.upCode)
+
+			w.Env.OnRun, w.Env.Fail, w.Cluster.Statuses = nil, nil, nil
+			w.Run("destroy", "--yes").Want(t, c.downCode)
+		})
 	}
-	w.Run("destroy", "--yes", "--no-backup").Want(t, 0, "Removed stack local")
 }
 
 func TestDestroyNamesWhatIsInNoBackup(t *testing.T) {
@@ -104,24 +145,22 @@ func TestDestroyNamesWhatIsInNoBackup(t *testing.T) {
 	const all = "Redis server failing, Redis server new, volume files.\n"
 
 	for name, c := range map[string]struct {
-		flags, want string
-		silent      bool
+		want   string
+		silent bool
 	}{
-		"the last backup fails": {want: all},
-		"no last backup":        {flags: "--no-backup", want: all},
-		"no controller":         {silent: true, want: "Redis server failing, volume files.\n"},
+		"the stack responds": {want: all},
+		"no controller":      {silent: true, want: "Redis server failing, volume files.\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := backingUp(t)
 			w.Session.Host.Backups = &clitest.FakeBackups{All: stored}
 			w.Cluster.Requested = []api.RedisServer{{Name: "saved"}, {Name: "older"}, {Name: "failing"}, {Name: "new"}}
-			w.Cluster.Statuses[0].Backups.Backup.Missing = "it lacks some parts"
 			if c.silent {
 				w.Cluster.Statuses = nil
 			}
 
-			w.Run(strings.Fields("destroy --yes "+c.flags)...).Want(t, 0,
+			w.Run("destroy", "--yes", "--no-backup").Want(t, 0,
 				"warning: this data is in no backup: "+c.want,
 				"No backup has the data of: "+c.want+"Other data is in 3 backups")
 		})

@@ -35,14 +35,12 @@ func NewDestroyCommand(d *session.Session) *cobra.Command {
 		Long: `Takes a last backup, and removes the stack's nodes, network and data. Backups are kept, and "recover" creates the stack
 again from them. You must type the stack's name to confirm. Without a terminal, use --yes.
 
-If the last backup fails, destroy warns and asks again. With --yes, it stops if the spec sets
-devctl:destroy.onFailedBackup to stop, and continues otherwise. A new stack takes no last backup if that would hide the
-backups of an earlier stack.
+If the stack may have data, destroy stops unless that backup is complete. With --no-backup, it deletes the data anyway.
 
 On your own servers, it removes only what devctl has put there. Debian's packages and your SSH access stay.
 
-It also removes broken and partly created stacks, even if their spec or state is missing. It never changes other
-stacks. Cached images are kept for the next "up", unless you use --purge-cache.`,
+It also removes partly created stacks, and with --no-backup those whose controllers, spec or state are lost. It never
+changes other stacks. Cached images are kept for the next "up", unless you use --purge-cache.`,
 		Example: `  devctl destroy
   devctl destroy -s alpha --yes
   devctl destroy --purge-cache`,
@@ -52,7 +50,7 @@ stacks. Cached images are kept for the next "up", unless you use --purge-cache.`
 		}),
 	}
 	cmd.Flags().BoolVar(&opts.purgeCache, "purge-cache", false, "also remove images and volumes that no stack owns")
-	cmd.Flags().BoolVar(&opts.noBackup, "no-backup", false, "skip the last backup")
+	cmd.Flags().BoolVar(&opts.noBackup, "no-backup", false, "delete the data without a last backup")
 	cmd.Flags().BoolVar(&d.ForgetLost, "forget-lost", false, "skip those of your own servers that do not answer")
 	cmdutil.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 20s if the stack is not healthy)")
 	return cmd
@@ -82,12 +80,21 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		return err
 	}
 
+	release, err := d.Hold(stack, "destroy")
+	if err != nil {
+		return err
+	}
+	defer release()
+
 	if spec != nil {
 		d.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
 	}
-	lastBackup := planLastBackup(ctx, d, spec, opts)
+	lastBackup, err := planLastBackup(ctx, d, stack, spec, opts)
+	if err != nil {
+		return err
+	}
 	var unsaved []backup.Part
-	if spec != nil && (lastBackup == nil || lastBackup.Obstacle != nil) {
+	if spec != nil && opts.noBackup {
 		unsaved = warnOfUnsaved(ctx, d, spec)
 	}
 
@@ -96,19 +103,8 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err := d.Prompt().ConfirmName(ctx, question, stack); err != nil {
 		return err
 	}
-
-	release, err := d.Hold(stack, "destroy")
-	if err != nil {
+	if err := takeLastBackup(ctx, d, stack, lastBackup, opts); err != nil {
 		return err
-	}
-	defer release()
-
-	if lastBackup != nil {
-		failed, err := takeLastBackup(ctx, d, spec, *lastBackup, opts)
-		if err != nil {
-			return err
-		}
-		unsaved = append(unsaved, failed...)
 	}
 
 	removeRecords := planRecordRemoval(ctx, d, spec)

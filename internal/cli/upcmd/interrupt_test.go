@@ -29,7 +29,7 @@ func TestInterruptedRuns(t *testing.T) {
 	}{
 		"up": {args: "up --yes", want: []string{"cancelled: done so far: 2 created; the rest was not started\n",
 			"next: devctl up continues where it stopped, devctl destroy removes the stack"}},
-		"destroy": {args: "destroy --yes", want: []string{"cancelled: done so far: 2 created; the rest was not started\n",
+		"destroy": {args: "destroy --yes --no-backup", want: []string{"cancelled: done so far: 2 created; the rest was not started\n",
 			"next: devctl destroy continues where it stopped"}},
 		"up in the middle of a group": {args: "up --yes", fail: failed, want: []string{
 			"cancelled: done so far: 2 created; not complete:\n  create worker nodes: interrupted; not started: worker-2\n", "next: devctl up continues"}},

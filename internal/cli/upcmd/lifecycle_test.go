@@ -256,6 +256,7 @@ func TestDestroy(t *testing.T) {
 	t.Parallel()
 	for typed, code := range map[string]int{"local": 0, "loca": 130, "y": 130, "": 130} {
 		w := clitest.NewWorld(t).Terminal(typed)
+		w.Cluster.Statuses = []api.Status{clitest.Status()}
 		r := w.Run("destroy").Want(t, code, "This removes stack local and all its data: 8 nodes on local.\nType the stack's name to continue: ")
 		if code != 0 {
 			r.Want(t, code, "nothing was changed")
@@ -277,7 +278,8 @@ func TestDestroyRemovesWhatNoStateKnows(t *testing.T) {
 	w := clitest.NewWorld(t)
 	w.Env.Present, w.Env.Leftover = false, []string{"container devctl-local-data-1", "volume " + strings.Repeat("0a", 32), "network devctl-local"}
 	w.Write("stacks/Pulumi.local.yaml", "no: spec\n")
-	w.Run("destroy", "--yes").Want(t, 0, "using the Docker resources of stack local",
+	w.Run("destroy", "--yes").Want(t, 1, "its state is missing")
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0, "using the Docker resources of stack local",
 		"Removing resources of stack local that are not in its state: container devctl-local-data-1, network devctl-local, unnamed volumes (1).", "Removed stack local completely.")
 	if d := cmp.Diff([]string{"open", "sweep"}, w.Env.Calls); d != "" {
 		t.Error(d)
@@ -297,7 +299,7 @@ func TestRemedies(t *testing.T) {
 	} {
 		w := clitest.NewWorld(t)
 		w.Env.Fail = &engine.FailedError{Op: "destroy", Dir: "/runs/1", Failures: []engine.Failure{{Type: "digitalocean:index/vpc:Vpc", Name: "network", Op: engine.OpDelete, Message: message}}}
-		w.Run("destroy", "--yes").Want(t, 1, "delete VPC network: "+message, "next: "+want, "; then devctl destroy continues where it stopped; ")
+		w.Run("destroy", "--yes", "--no-backup").Want(t, 1, "delete VPC network: "+message, "next: "+want, "; then devctl destroy continues where it stopped; ")
 	}
 }
 
@@ -321,7 +323,7 @@ func TestMessagesDuringProgressDoNotTearIt(t *testing.T) {
 func TestDestroyOfNothing(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Env.Present = false
+	w.Env.Present, w.Env.Outputs = false, nil
 	w.Run("destroy", "--yes", "--purge-cache").Want(t, 0, "Nothing to destroy: stack local is not up", "Removed cached images and volumes")
 	if d := cmp.Diff([]string{"open", "purge"}, w.Env.Calls); d != "" {
 		t.Error(d)
@@ -332,7 +334,7 @@ func TestDestroyWithoutAUsableSpec(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Write("stacks/Pulumi.local.yaml", "no: spec\n")
-	w.Run("destroy", "--yes").Want(t, 0, "warning: ", "using the state of stack local", "Removed stack local")
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0, "warning: ", "using the state of stack local", "Removed stack local")
 	w.Env.Present, w.Env.Calls = false, nil
 	w.Run("destroy", "--yes").Want(t, 2)
 	if w.Touched() {

@@ -117,6 +117,6 @@ func TestTagsWithoutASpec(t *testing.T) {
 		w.Fake.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &clitest.FakeDroplets{}} }
 		w.Env.StateBasis = engine.Basis{Resources: []engine.BasisResource{{Type: tc.resource}}, Secrets: map[string]string{"digitalocean:token": tc.token}}
 		w.Env.DestroyEvents, w.Env.OnRun = clitest.Creation(), func(context.Context) { w.Env.StateBasis.Resources = nil }
-		w.Run("destroy", "--yes").Want(t, 0, tc.says)
+		w.Run("destroy", "--yes", "--no-backup").Want(t, 0, tc.says)
 	}
 }

@@ -32,7 +32,7 @@ func TestTrust(t *testing.T) {
 	has("198.18.0.10 a.test # devctl trust: local\n")
 	w.Environ["WSL_DISTRO_NAME"] = "Debian"
 	w.Run("trust").Want(t, 0, "certutil.exe -user -addstore Root", "and not these: a.test")
-	w.Run("destroy", "--yes").Want(t, 0, "devctl trust --undo")
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0, "devctl trust --undo")
 	w.Run("trust", "--undo").Want(t, 0)
 	has("")
 }

@@ -36,7 +36,7 @@ func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 		return err
 	}
 	return fmt.Errorf("stack %[1]q already runs on this Docker engine, and its state is somewhere else; "+
-		"if another user or another DEVCTL_HOME owns it, use another name for this stack; if its state is lost, `devctl destroy -s %[1]s` removes it with its data", stack)
+		"if another user or another DEVCTL_HOME owns it, use another name for this stack; if its state is lost, `devctl destroy -s %[1]s --no-backup` removes it with its data", stack)
 }
 
 // checkNoDisks returns an error if the disks of a stack have outlived its machines, as after `docker system prune` of a stopped stack.
@@ -50,7 +50,7 @@ func (c *Cloud) checkNoDisks(ctx context.Context, stack string) error {
 		return err
 	}
 	return fmt.Errorf("the machines of stack %[1]q are gone, and new ones cannot use its disks: `docker volume ls -f label=%[2]s` lists them; "+
-		"copy what you need, then `devctl destroy -s %[1]s` removes them and keeps the backups", stack, stackLabel(stack))
+		"copy what you need, then `devctl destroy -s %[1]s --no-backup` removes them and keeps the backups", stack, stackLabel(stack))
 }
 
 // EnsureNetwork makes sure that the stack has its network: a bridge with the addresses of cidr, and its first address

@@ -124,7 +124,7 @@ func checkMajority(wanted, installed []Server) error {
 		return nil
 	case len(gone) == len(installed):
 		return errors.New("no server in the spec has the stack's data, nothing was changed: if the old servers are lost, " +
-			"run `devctl destroy` and `devctl recover`; if not, change the spec back")
+			"run `devctl destroy --no-backup` and `devctl recover`; if not, change the spec back")
 	case len(wanted) == 1:
 		return errors.New("a stack cannot go back to one server, nothing was changed: " +
 			"keep three, or move the data with `devctl destroy` and `devctl recover`")

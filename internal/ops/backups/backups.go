@@ -3,7 +3,6 @@
 package backups
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,93 +110,4 @@ func follow(ctx context.Context, s ops.Stack, title, done string, timeout time.D
 func Encrypted(ctx context.Context, c ops.Observer) bool {
 	st, _ := ops.Ask(ctx, c.Status)
 	return st.Backups.Encrypted
-}
-
-// The default time limits of a last backup. A broken stack may never finish one, and must still be quick to remove.
-const (
-	lastBackupTimeout   = time.Hour
-	brokenBackupTimeout = 20 * time.Second
-)
-
-// LastBackup saves the data of a stack that is about to be destroyed.
-type LastBackup struct {
-	// Obstacle is why there will be no backup. PostgreSQL's commits may still reach its archive.
-	Obstacle error
-
-	status api.Status
-}
-
-// PlanLastBackup finds out whether a stack can take a last backup. It changes nothing.
-func PlanLastBackup(ctx context.Context, s ops.Stack, kept Catalog) LastBackup {
-	if kept.KeptIn() == "" {
-		return LastBackup{Obstacle: errors.New("the spec has no devctl:backups.bucket")}
-	}
-	st, err := ops.Ask(ctx, s.API.Status)
-	switch {
-	case err != nil:
-		return LastBackup{Obstacle: errors.New("the controllers do not respond")}
-	case st.Deployed == "":
-		return LastBackup{Obstacle: errors.New("nothing is deployed")}
-	}
-	return LastBackup{Obstacle: checkSuccessor(ctx, s, st.Backups, kept), status: st}
-}
-
-// checkSuccessor refuses the first backup of a new stack next to those of an earlier one. Its empty databases and
-// volumes would become what `recover` brings back.
-func checkSuccessor(ctx context.Context, s ops.Stack, own api.BackupStatus, kept Catalog) error {
-	if own.Last != nil || own.Restore != nil && own.Restore.Problem == "" {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	all, err := kept.List(ctx)
-	if err != nil || len(all) == 0 {
-		return err
-	}
-	key, err := ops.Ask(ctx, s.API.BackupKey) // a recovered stack keeps it
-	if sealed := all[0].Secrets; err == nil && sealed != nil && sealed.KeyID == backup.KeyID(key) {
-		return nil
-	}
-	err = fmt.Errorf("the stack is new, and its data would hide backup %s of an earlier stack", all[0].Name)
-	return ops.WithNext(err, "%s takes one anyway", "backup create")
-}
-
-// Take takes the backup unless there is an obstacle, and then archives PostgreSQL's last commits. timeout limits each
-// of these, and may be 0 for the default.
-func (b LastBackup) Take(ctx context.Context, s ops.Stack, timeout time.Duration) error {
-	if !b.status.Healthy {
-		timeout = cmp.Or(timeout, brokenBackupTimeout)
-	}
-	timeout = cmp.Or(timeout, lastBackupTimeout)
-	var failures []error
-	if b.Obstacle == nil {
-		failures = append(failures, takeLastBackup(ctx, s, timeout))
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for _, server := range b.status.Postgres {
-		if !isArchived(b.status, server) {
-			continue
-		}
-		if err := flushPostgres(ctx, s, server); err != nil {
-			failures = append(failures, fmt.Errorf("archive the last commits of PostgreSQL server %s: %w", server.Name, err))
-		}
-	}
-	return errors.Join(failures...)
-}
-
-func takeLastBackup(ctx context.Context, s ops.Stack, timeout time.Duration) error {
-	task, err := ops.Ask(ctx, s.API.Backup)
-	if err == nil && task.Running() {
-		task, err = followBackup(ctx, s, timeout, task)
-	}
-	switch {
-	case errors.Is(err, ops.ErrLate):
-		return fmt.Errorf("the last backup was not complete after %s", timeout)
-	case err == nil && task.Missing != "":
-		return errors.New(task.Missing)
-	case err == nil && task.Unchecked != "":
-		return errors.New(task.Unchecked)
-	}
-	return err
 }

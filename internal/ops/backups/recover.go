@@ -173,7 +173,7 @@ func (l Lost) unfinished(ctx context.Context) (name string, err error) {
 		return "", ops.WithNext(fmt.Errorf("stack %q does not answer, but what is left of it may have newer data than its backups", stack),
 			"if only its main nodes are lost, run %s; to keep what is left, recover under another name with --from; "+
 				"if all its machines are gone, run %s, which keeps the backups, and then this command again",
-			"etcd snapshot restore --latest", "destroy")
+			"etcd snapshot restore --latest", "destroy --no-backup")
 	case now.Deployment == nil:
 		return "", nil
 	case now.Deployment.Backups.Recovering == "":

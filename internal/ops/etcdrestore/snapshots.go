@@ -86,7 +86,7 @@ func (s Snapshots) Choose(ctx context.Context, wanted string) (Snapshot, error) 
 	if wanted == "" {
 		if len(all) == 0 {
 			return Snapshot{}, ops.WithNext(fmt.Errorf("there is no snapshot of stack %q", s.Spec.Stack),
-				"use a snapshot file if you have one; otherwise %s and %s create the stack again from a backup", "destroy", "recover")
+				"use a snapshot file if you have one; otherwise %s and %s create the stack again from a backup", "destroy --no-backup", "recover")
 		}
 		if err := backups.CheckNoneNewer(unreadable, all[0].Name); err != nil {
 			return Snapshot{}, err

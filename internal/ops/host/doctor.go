@@ -240,7 +240,7 @@ func (d Doctor) checkLeftovers(ctx context.Context) Finding {
 			return Warn("unknown: "+err.Error(), "")
 		}
 		if len(left) > 0 {
-			return Warn(fmt.Sprintf("stack %s has %s, but no state", name, stackstate.CountLeftovers(left)), fmt.Sprintf("`devctl destroy -s %s` removes them, unless another user or DEVCTL_HOME owns them", name))
+			return Warn(fmt.Sprintf("stack %s has %s, but no state", name, stackstate.CountLeftovers(left)), fmt.Sprintf("`devctl destroy -s %s --no-backup` removes them, unless another user or DEVCTL_HOME owns them", name))
 		}
 	}
 	return OK("removed stacks left nothing behind")

@@ -238,7 +238,7 @@ func (u Up) checkNoData(ctx context.Context, unknown error) error {
 		return nil
 	}
 	return ops.WithNext(fmt.Errorf("%w\n  services or servers on request have data on %s", unknown, strings.Join(workers, ", ")),
-		"change the spec back and repair the stack with %s, or delete it with its data: %s", "up", "destroy")
+		"change the spec back and repair the stack with %s, or delete it with its data: %s", "up", "destroy --no-backup")
 }
 
 // checkReach refuses an update that would change a cloud's resources, and then wait in vain for the controllers.

@@ -1,0 +1,150 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/ops"
+)
+
+// The default time limits of a last backup. A broken stack may never finish one, and its user must learn that soon.
+const (
+	lastBackupTimeout   = time.Hour
+	brokenBackupTimeout = 20 * time.Second
+)
+
+// LastBackup saves the data of a stack that is about to be destroyed.
+type LastBackup struct {
+	// Obstacle is why there will be no backup. PostgreSQL's commits may still reach its archive.
+	Obstacle error
+	// Optional is set if the stack is known to have no data that only this backup can save.
+	Optional bool
+
+	status api.Status
+}
+
+// Answered reports whether the controllers have responded.
+func (b LastBackup) Answered() bool { return b.status.Stack != "" }
+
+// Healthy reports whether the stack has answered that it works.
+func (b LastBackup) Healthy() bool { return b.status.Healthy }
+
+// PlanLastBackup finds out whether a stack needs a last backup, and can take one. It changes nothing. kept has no
+// spec if that is invalid.
+func PlanLastBackup(ctx context.Context, s ops.Stack, kept Catalog) LastBackup {
+	st, err := ops.Ask(ctx, s.API.Status)
+	var now api.Assigned
+	if err == nil {
+		now, err = ops.Ask(ctx, s.API.Assignments)
+	}
+	if err != nil {
+		return LastBackup{Obstacle: ops.WithNext(errors.New("the controllers do not respond"), "%s shows why", "status")}
+	}
+
+	b := LastBackup{status: st, Optional: !holdsData(st, now)}
+	running := cmp.Or(now.Deployment, &api.Deployment{})
+	switch {
+	case st.Deployed == "": // if the controllers have lost their data, the disks of the other nodes are still full
+		b.Obstacle = errors.New("nothing is deployed")
+		b.Optional = false
+	case running.Backups.Recovering != "":
+		b.Obstacle = errors.New("its recovery is unfinished")
+		b.Optional = true
+	case kept.Spec == nil:
+		b.Obstacle = errors.New("it needs a valid spec")
+	case now.Deployment != nil && running.Facts().BackupBucket && running.Backups.Folder == "":
+		b.Obstacle = ops.WithNext(errors.New("the stack has no bucket for backups yet"), "%s creates one", "up")
+	default:
+		b.Obstacle = cmp.Or(checkVolumesIncluded(ctx, s), checkSuccessor(ctx, s, st, kept))
+	}
+	return b
+}
+
+// holdsData reports whether a stack has a database or a volume.
+func holdsData(st api.Status, now api.Assigned) bool {
+	hasPostgres := slices.ContainsFunc(st.Postgres, func(server api.PostgresServer) bool { return !server.Deleted })
+	hasCluster := len(st.Redis.Shards) > 0
+	return hasPostgres || hasCluster || len(partsWithKeys(now))+len(now.Volumes)+len(now.Folders) > 0
+}
+
+func checkVolumesIncluded(ctx context.Context, s ops.Stack) error {
+	names := UnsavedVolumes(ctx, s.API)
+	if len(names) == 0 {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("its backups leave out the volumes (%s)", strings.Join(names, ", ")), "%s adds them", "up")
+}
+
+// checkSuccessor refuses the first backup of a new stack next to those of an earlier one. Its fresh databases and
+// volumes would become what `recover` brings back.
+func checkSuccessor(ctx context.Context, s ops.Stack, st api.Status, kept Catalog) error {
+	own := st.Backups
+	if own.Last != nil || own.Restore != nil && own.Restore.Problem == "" {
+		return nil
+	}
+	if len(st.Services)+len(st.Postgres) == 0 { // only users write to Redis then, and without keys there is no backup
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	all, err := kept.List(ctx)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	key, err := ops.Ask(ctx, s.API.BackupKey) // a recovered stack keeps it
+	if sealed := all[0].Secrets; err == nil && sealed != nil && sealed.KeyID == backup.KeyID(key) {
+		return nil
+	}
+	err = fmt.Errorf("the stack is new, and its data would hide backup %s of an earlier stack", all[0].Name)
+	return ops.WithNext(err, "%s takes one anyway", "backup create")
+}
+
+// Take takes the backup unless there is an obstacle, and then archives PostgreSQL's last commits. timeout limits each
+// of these, and may be 0 for the default.
+func (b LastBackup) Take(ctx context.Context, s ops.Stack, timeout time.Duration) error {
+	if !b.status.Healthy {
+		timeout = cmp.Or(timeout, brokenBackupTimeout)
+	}
+	timeout = cmp.Or(timeout, lastBackupTimeout)
+
+	var failures []error
+	if b.Obstacle == nil {
+		failures = append(failures, takeLastBackup(ctx, s, timeout))
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for _, server := range b.status.Postgres {
+		if !isArchived(b.status, server) {
+			continue
+		}
+		if err := flushPostgres(ctx, s, server); err != nil {
+			failures = append(failures, fmt.Errorf("archive the last commits of PostgreSQL server %s: %w", server.Name, err))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func takeLastBackup(ctx context.Context, s ops.Stack, timeout time.Duration) error {
+	task, err := ops.Ask(ctx, s.API.Backup)
+	if err == nil && task.Running() {
+		task, err = followBackup(ctx, s, timeout, task)
+	}
+	switch {
+	case errors.Is(err, ops.ErrLate):
+		return fmt.Errorf("it was not complete after %s (--timeout gives it more time)", timeout)
+	case err == nil && task.Missing != "":
+		return errors.New(task.Missing)
+	case err == nil && task.Unchecked != "":
+		return errors.New(task.Unchecked)
+	}
+	return err
+}
