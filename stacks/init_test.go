@@ -121,14 +121,11 @@ func TestCreateNextToABrokenSpec(t *testing.T) {
 }
 
 // TestNoNewFields checks that the controllers of the last release can read the deployment of an unchanged spec. On clouds, they
-// get it before they can be replaced. Extend the list only after a release.
+// get it before they can be replaced.
 func TestNoNewFields(t *testing.T) {
 	t.Parallel()
-	released, err := os.ReadFile("testdata/released-fields.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, provider := range []string{ProviderLocal, ProviderAWS, ProviderDigitalOcean} { // those of that release
+	released := releasedFields(t)
+	for _, provider := range []string{ProviderLocal, ProviderAWS, ProviderDigitalOcean} {
 		p := findProject(t, writeProject(t, nil))
 		if _, err := p.Create(".", "prod", provider); err != nil {
 			t.Fatal(err)
@@ -144,11 +141,25 @@ func TestNoNewFields(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, field := range regexp.MustCompile(`"(\w+)":`).FindAllStringSubmatch(string(text), -1) {
-			if !slices.Contains(strings.Fields(string(released)), field[1]) {
+			if !slices.Contains(released, field[1]) {
 				t.Errorf("%s: older controllers do not know the field %s: leave it out unless the spec asks for it", provider, field[1])
 			}
 		}
 	}
+}
+
+// releasedFields returns the names of all fields in a request to deploy of 0.7.0.
+func releasedFields(t *testing.T) (names []string) {
+	t.Helper()
+	routes, err := os.ReadFile("../test/compat/testdata/9f5c2a1e/routes.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	field := regexp.MustCompile(`(?m)^PUT ` + api.PathDeployment + ` takes \S*\.(\w+) `)
+	for _, found := range field.FindAllStringSubmatch(string(routes), -1) {
+		names = append(names, found[1])
+	}
+	return names
 }
 
 func TestCreateOutsideOfAProject(t *testing.T) {

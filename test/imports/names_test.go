@@ -146,7 +146,7 @@ func TestNames(t *testing.T) {
 	}
 	for _, r := range products {
 		check(r, func(file string) bool {
-			return within(file, "stacks", "kinds", "base/version/features.go") || r.pattern.MatchString(file) && !within(file, general...)
+			return within(file, "stacks", "kinds") || r.pattern.MatchString(file) && !within(file, general...)
 		})
 	}
 	for _, r := range []rule{folders, clouds} {

@@ -120,21 +120,12 @@ func TestEndlessScript(t *testing.T) {
 	allReadable(t, c.app())
 }
 
-// TestSubscriberLimitNeedsNoRestart gives a running member the limit for more memory.
-func TestSubscriberLimitNeedsNoRestart(t *testing.T) {
+func TestSubscriberLimit(t *testing.T) {
 	t.Parallel()
-	small := defaultSpec
-	small.MaxMemory /= 2
-	before, _ := Files(small, 1, api.Identity{}, nil)
-	after, _ := Files(defaultSpec, 1, api.Identity{}, nil)
-	if !Renews(before[0].Content, after[0].Content) {
-		t.Error("another limit needs a restart")
-	}
-
-	s := newServer(t, t.TempDir(), small, 1, "data-1", program.Loopback()+".1")
+	s := newServer(t, t.TempDir(), defaultSpec, 1, "data-1", program.Loopback()+".1")
 	s.start()
-	after[0].Content = fill(after[0].Content)
-	poll.Until(t, "it gets the file", func() error { return Renew(t.Context(), s.address, adminCreds, after[:1]) })
+	poll.Until(t, "it answers", func() error { return s.as(adminCreds).Ping(t.Context()).Err() })
+
 	got, err := s.as(adminCreds).ConfigGet(t.Context(), redis.OutputLimit).Result()
 	if want := redis.SubscriberLimit(defaultSpec.MaxMemory); !strings.HasSuffix(got[redis.OutputLimit], want) {
 		t.Errorf("it has %q, want %q: %v", got, want, err)

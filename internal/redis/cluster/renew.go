@@ -11,10 +11,9 @@ import (
 	"devctl/internal/redis"
 )
 
-// renewable matches comments and what Renew can change: passwords, the address for clients, and the limit for subscribers.
+// renewable matches comments and what Renew can change: passwords and the address for clients.
 // The rights of the disabled default user only matter at a start.
-var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+|^user default reset off .*$|^masterauth .*$|^#.*\n|^` + announceHost + ` .*\n|^` + endpointType + ` .*\n` +
-	`|^` + redis.OutputLimit + ` pubsub .*\n`)
+var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+|^user default reset off .*$|^masterauth .*$|^#.*\n|^` + announceHost + ` .*\n|^` + endpointType + ` .*\n`)
 
 // Renews reports whether a running member can get the new version of its file without a restart.
 func Renews(before, after string) bool {
@@ -38,8 +37,6 @@ func Renew(ctx context.Context, address string, creds redis.Credentials, files [
 				commands = append(commands, append(redis.Command{"ACL", "SETUSER", words[1], "resetpass"}, hashes...))
 			case words[0] == "masterauth":
 				commands = append(commands, redis.Command{"CONFIG", "SET", words[0], words[1]})
-			case words[0] == redis.OutputLimit:
-				commands = append(commands, redis.Command{"CONFIG", "SET", words[0], strings.Join(words[1:], " ")})
 			case words[0] == announceHost:
 				host = words[1]
 			}
