@@ -16,6 +16,7 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/engine"
+	"devctl/internal/ops/planfile"
 )
 
 // shrunk returns the preview of a stack that loses its last data node.
@@ -447,6 +448,33 @@ func TestPlanNeedsTheControllers(t *testing.T) {
 
 	w.Cluster.Deaf = os.ErrDeadlineExceeded
 	w.Run("up", "--plan", plan).Want(t, 1, "cannot check that the plan is up to date, nothing was changed: the controllers do not respond")
+
+	blind := filepath.Join(w.Dir, "blind")
+	w.Run("preview", "--save-plan", blind).Want(t, 1, "no plan was saved, because it could undo a later deployment: the controllers do not respond")
+	if _, err := os.Stat(blind); err == nil {
+		t.Error("the plan was saved")
+	}
+}
+
+// An offline preview can save such a plan.
+func TestPlanThatSawNoServicesIsRefused(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	w.Env.StateBasis = planBasis("{}", "app-secret")
+	w.DeployFile(shopFile)
+	path := filepath.Join(w.Dir, "plan")
+	w.Run("preview", "--save-plan", path).Want(t, 0)
+
+	plan, err := planfile.Read(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan.Compared = nil
+	if err := planfile.Write(path, plan); err != nil {
+		t.Fatal(err)
+	}
+
+	w.Run("up", "--plan", path).Want(t, 1, "a deployment may have come after the plan")
 }
 
 func TestPlanOutlivesTheDeploymentOfAnApp(t *testing.T) {

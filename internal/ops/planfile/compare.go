@@ -43,10 +43,10 @@ func Overtaken(plan, now File) bool { return len(running(plan.Compared, now.Comp
 
 // running lists what has changed on the stack. The plan would undo that, although it never showed it.
 func running(was, is *Compared) []string {
-	if was == nil {
+	if was == nil && is == nil {
 		return nil
 	}
-	if is == nil {
+	if was == nil || is == nil {
 		return []string{"stack: a deployment may have come after the plan"}
 	}
 

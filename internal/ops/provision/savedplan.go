@@ -32,6 +32,11 @@ func (p Previewer) Save(ctx context.Context, found Preview, allowed []string, fi
 	if err != nil {
 		return err
 	}
+	if len(f.State) > 0 && found.Deployment.Unknown != "" && !found.Offline {
+		err := fmt.Errorf("no plan was saved, because it could undo a later deployment: %s", found.Deployment.Unknown)
+		return ops.WithNext(err, "%s shows more; %s repairs the stack without a plan", "status", "up")
+	}
+
 	f.AllowReplace = allowed
 	return ops.WithNext(planfile.Write(file, f), "use a file in a folder that you can write to")
 }
@@ -42,7 +47,7 @@ func (p Previewer) checkSaved(ctx context.Context, found Preview, saved planfile
 	if err != nil {
 		return err
 	}
-	if saved.Compared != nil && found.Deployment.Unknown != "" {
+	if len(now.State) > 0 && found.Deployment.Unknown != "" {
 		err := fmt.Errorf("cannot check that the plan is up to date, nothing was changed: %s", found.Deployment.Unknown)
 		return cmp.Or(found.Deployment.Incompatible, ops.WithNext(err, "%s shows more; then run the command again", "status"))
 	}
