@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
@@ -135,6 +136,22 @@ func TestWhatWorkingMainsRefuse(t *testing.T) {
 		}
 		if user := kinds.TakenPorts(tc.d)[api.ControllerPort]; (user != "") != tc.d.MainsWork() {
 			t.Errorf("%s: the controller's port belongs to %q", name, user)
+		}
+	}
+}
+
+func TestPreviewersNeedPermissionOnRemoteStacks(t *testing.T) {
+	t.Parallel()
+	for _, cloud := range facts.Clouds() {
+		d := controllertest.Deployment(2, 3)
+		d.Endpoint.Platform = api.Platform(cloud.Name)
+		if err := kinds.CheckDeployer(d, api.Previewer); (err != nil) != cloud.Remote {
+			t.Errorf("%s: without the key, a previewer gets %v", cloud.Name, err)
+		}
+
+		d.Settings = map[string]json.RawMessage{"devctl:allow.previewers": json.RawMessage("true")}
+		if err := kinds.CheckDeployer(d, api.Previewer); err != nil {
+			t.Errorf("%s: with the key, a previewer gets %v", cloud.Name, err)
 		}
 	}
 }

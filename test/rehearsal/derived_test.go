@@ -15,7 +15,7 @@ const specFile = "stacks/Pulumi." + lab.Stack + ".yaml"
 
 // tunedKeys are what the steps need beyond an app's spec: a Redis Cluster, small disks, autoscaling, a closed API, a second app, and
 // no ACME server.
-var tunedKeys = []string{"devctl:nodes", "devctl:redis", "devctl:endpoint", "devctl:apiCidrs", "devctl:acme", "devctl:apps", "devctl:appPorts"}
+var tunedKeys = []string{"devctl:nodes", "devctl:redis", "devctl:endpoint", "devctl:apiCidrs", "devctl:acme", "devctl:apps", "devctl:appPorts", "devctl:allow"}
 
 // initSpec lets `stack init` derive the spec from the Compose file.
 func (s *scenario) initSpec(flags ...string) {

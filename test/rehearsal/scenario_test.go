@@ -74,6 +74,7 @@ const spec = `config:
   devctl:adminCidrs: [` + network.Admin + `/32]
   devctl:sshKeys: [%[5]s]
   devctl:services: [compose.yaml]
+  devctl:allow: {previewers: true}
   devctl:apps: [wiki]
   devctl:appPorts: ["8081"]
   devctl:backups: {bucket: ` + backups + `}

@@ -40,7 +40,7 @@ func (s *scenario) writeSmallProject() {
 	writeImage(s.Lab, "wiki", "./testdata/wiki")
 	s.addWiki(wikiHost)
 	s.initSpec("--size", "small", "--domain", wikiHost)
-	s.editSpec("config:\n", "config:\n  devctl:acme: {directory: none}\n  devctl:monitoring: {}\n")
+	s.editSpec("config:\n", "config:\n  devctl:acme: {directory: none}\n  devctl:monitoring: {}\n  devctl:allow: {previewers: true}\n")
 	s.editSpec(`clientCidrs: \[`, "clientCidrs: ["+network.Client+"/32, ")
 	s.editSpec("20GiB", "1GiB")
 	s.setSystemAge(70)

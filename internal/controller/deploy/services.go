@@ -77,6 +77,19 @@ func (h API) admit(ctx context.Context, s state.State, req api.ServicesRequest) 
 
 // postHash returns the hash of a text with the key that only admins have.
 func (h API) postHash(w http.ResponseWriter, r *http.Request, req api.HashRequest) error {
+	if role := server.RoleOf(r); !role.Includes(api.Operator) { // hashes decrypt the secret variables
+		s, err := h.Read(r.Context())
+		if err != nil {
+			return h.Unavailable(r.Context(), err)
+		}
+		if s.Deployment == nil {
+			return errNotDeployed
+		}
+		if err := kinds.CheckDeployer(*s.Deployment, role); err != nil {
+			return err
+		}
+	}
+
 	key, err := h.Get(r.Context(), discovery.SecretKey(api.SecretServiceKey))
 	if err != nil {
 		return h.Unavailable(r.Context(), err)

@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/kinds/kind"
 )
 
-// A program that leaves its container on a main node gets the CA's key. These keys of the spec accept that risk.
+// These keys of the spec accept a risk. A program that leaves its container on a main node gets the CA's key.
 const (
 	allowKey      = "devctl:allow"
 	privilegesKey = allowKey + ".privileges"
@@ -18,11 +19,12 @@ const (
 
 var settings = []kind.Setting{
 	{Key: allowKey, Want: "a mapping with the keys privileges and previewers",
-		Doc: "What a stack without workers accepts, although its services run next to the CA's key."},
+		Doc: "Risks that the stack accepts."},
 	{Key: privilegesKey, Default: false, Want: "true or false",
-		Doc: "Lets admins deploy services that add capabilities, or turn off a security profile. Default: false."},
+		Doc: "Lets admins deploy services that add capabilities, or turn off a security profile, on a stack without workers. Default: false."},
 	{Key: previewersKey, Default: false, Want: "true or false",
-		Doc: "Lets users with the role previewer deploy environments. Default: false."},
+		Doc: "Lets users with the role previewer deploy environments, which get the secrets of your services. " +
+			"Only a local stack with workers needs no permission. Default: false."},
 }
 
 // tooPrivileged returns the services that could take over the main nodes on which they run.
@@ -45,12 +47,14 @@ func tooPrivileged(d api.Deployment) (out []string) {
 	return out
 }
 
-// CheckDeployer refuses to run the code of a previewer on main nodes. It often comes from a pull request.
+// CheckDeployer refuses a previewer on a remote stack, and on main nodes. Its code often comes from a pull request, and
+// gets the secrets of the stack's services.
 func CheckDeployer(d api.Deployment, role api.AccessRole) error {
-	if role.Includes(api.Operator) || !d.MainsWork() || kind.Value[bool](d, previewersKey) {
+	exposed := facts.Of(d.Endpoint.Platform).Remote || d.MainsWork()
+	if role.Includes(api.Operator) || !exposed || kind.Value[bool](d, previewersKey) {
 		return nil
 	}
 	const hint = "Use another stack, or let an admin add `" + allowKey + ": {previewers: true}` to the spec."
 	return kind.Refuse(http.StatusForbidden, hint,
-		"a previewer cannot deploy on this stack, because its services run on the main nodes")
+		"a previewer cannot deploy on this stack, because it would get the secrets of its services")
 }
