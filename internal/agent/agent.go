@@ -224,6 +224,7 @@ func (a *agent) followAssignments(ctx context.Context, desired chan<- assigned) 
 
 func (a *agent) newReconciler(node kind.Node, owned map[string]applied) *reconciler {
 	address := a.Identity.Address
+	hidden := unitSecrets{}
 	return &reconciler{
 		systemd:    a.systemd,
 		secrets:    a.secret,
@@ -240,7 +241,8 @@ func (a *agent) newReconciler(node kind.Node, owned map[string]applied) *reconci
 		kinds:      a.kinds,
 		node:       node,
 		checks:     &checks{address: address, restart: a.systemd.restart, expectsAnswer: a.systemd.expectsAnswer, log: a.Log},
-		readiness:  readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: address}),
+		readiness:  readiness.New(maskedNode{readiness.Machine{Crashes: readiness.OfNode, Address: address}, hidden}),
+		hidden:     hidden,
 		forwarding: readiness.Forwarding{Ports: readiness.Machine{Address: address}},
 		newSecrets: a.newSecrets,
 		owned:      owned,

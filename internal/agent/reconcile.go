@@ -190,11 +190,8 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 
 // render creates the files that the assignments need on disk.
 func (r *reconciler) render(ctx context.Context) {
-	if r.hidden == nil {
-		r.hidden = unitSecrets{}
-	}
 	known := map[string]string{}
-	var filled []string // in the current unit
+	filled := map[string]string{} // in the current unit
 	lookup := func(name string) (value string, err error) {
 		value, ok := known[name]
 		if !ok {
@@ -203,7 +200,7 @@ func (r *reconciler) render(ctx context.Context) {
 			}
 			known[name] = value
 		}
-		filled = append(filled, value)
+		filled[name] = value
 		return value, nil
 	}
 
@@ -219,7 +216,7 @@ func (r *reconciler) render(ctx context.Context) {
 			continue
 		}
 
-		filled = nil
+		clear(filled)
 		a, reason := kinds.Adapt(a)
 		files, content, err := render(a, lookup, r.device)
 		if err != nil {

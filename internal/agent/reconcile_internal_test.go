@@ -116,7 +116,7 @@ func (b *bench) restartAgent() {
 		b.t.Fatal(err)
 	}
 	b.r = &reconciler{
-		checks: &checks{}, readiness: readiness.New(readiness.Machine{Crashes: readiness.Crashes(b.t.TempDir())}),
+		hidden: unitSecrets{}, checks: &checks{}, readiness: readiness.New(readiness.Machine{Crashes: readiness.Crashes(b.t.TempDir())}),
 		systemd: b.systemd, log: slog.New(slog.DiscardHandler), unitDir: b.systemd.dir, stateFile: state, owned: owned,
 		base: []string{"devctl-agent.service"},
 		secrets: func(_ context.Context, name string) (string, error) {

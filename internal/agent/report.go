@@ -51,13 +51,14 @@ func (r *reconciler) publish(ctx context.Context, live map[string]unitState) {
 func (r *reconciler) statuses(ctx context.Context, names []string, live map[string]unitState) []api.UnitStatus {
 	out := make([]api.UnitStatus, len(names))
 	for i, unit := range names {
-		out[i] = r.hidden.masked(r.status(ctx, unit, live[unit]))
+		out[i] = r.status(ctx, unit, live[unit])
 	}
 	return out
 }
 
 func (r *reconciler) status(ctx context.Context, unit string, live unitState) api.UnitStatus {
 	state, problem := r.checks.judge(unit, live)
+	problem = r.hidden.masked(unit, problem)
 	u := api.UnitStatus{Name: unit, Active: active(state), Sub: state.Sub, Hash: r.owned[unit].Hash}
 	a := r.desired[unit]
 	ofService := a.Instance != nil && (units.IsFromCompose(unit) || a.Once())
@@ -71,7 +72,7 @@ func (r *reconciler) status(ctx context.Context, unit string, live unitState) ap
 			return u
 		}
 	}
-	u.Message = strings.TrimSpace(problem + "\n" + r.message(ctx, unit, state))
+	u.Message = strings.TrimSpace(problem + "\n" + r.hidden.masked(unit, r.message(ctx, unit, state)))
 	return u
 }
 

@@ -22,3 +22,6 @@ func Names(text string) (names []string) {
 	}
 	return names
 }
+
+// Of returns the placeholder of a secret.
+func Of(name string) string { return "${secret:" + name + "}" }

@@ -3,6 +3,8 @@
 // A service's environment and files only have placeholders. Its other keys, such as its command, contain the values of
 // variables. The devctl that reads the Compose files lists the secret ones in api.Service.SecretTexts. So the deployment
 // still knows an old value when no machine has the variable any more.
+//
+// Placeholders also stand for plain settings, so SecretTexts lists those that are known to stand for secrets too.
 package secrettext
 
 import (
@@ -11,15 +13,25 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/api/secretref"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/redact"
 )
 
-// Of returns the secret texts of services.
+// Of returns the secrets that services contain as plain text.
 func Of(services ...api.Service) (texts []string) {
 	for _, s := range services {
-		texts = append(texts, s.SecretTexts...)
+		texts = append(texts, Plain(s.SecretTexts)...)
 	}
 	return texts
+}
+
+// Plain returns secret texts without the placeholders among them.
+func Plain(texts []string) []string {
+	return lists.Filter(texts, func(text string) bool {
+		_, isPlaceholder := secretref.Name(text)
+		return !isPlaceholder
+	})
 }
 
 // OfComparison returns the secret texts in a comparison of running services with wanted ones. read are the wanted

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/api/secrettext"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -116,10 +117,19 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 	}
 
 	d := *s.Deployment
-	own := planner.OnEachWorker(kinds.RollBack(all[at].Services, s.Own(d.Services)), d.Nodes)
-	for i, old := range own {
-		own[i].Control = planner.ControlOf(old, s.Deployment.Services)
+	present := s.Own(d.Services)
+	released := planner.OnEachWorker(kinds.RollBack(all[at].Services, present), d.Nodes)
+	for i, old := range released {
+		released[i].Control = planner.ControlOf(old, s.Deployment.Services)
 	}
+
+	own := secrettext.KeepPresent(released, present)
+	if sameVersions(own, present) && !sameVersions(released, present) {
+		message := fmt.Sprintf("release %d only has other secrets, and a rollback keeps the present ones", req.Number)
+		hint := "To undo a secret, set its old value and deploy. `devctl history` lists earlier releases."
+		return &api.Error{Status: http.StatusConflict, Message: message, Hint: hint}
+	}
+
 	d.Services = s.WithOwn(own, d.Services)
 	if problems := rollbackRefusals(*s.Deployment, own, server.RoleOf(r)); len(problems) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "\n  "))}
@@ -130,6 +140,10 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 		maps.Copy(skipped, state.TasksOf(own)) // they have all finished, or it would not be a release
 	}
 	return h.deploySkipping(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base}, skipped)
+}
+
+func sameVersions(a, b []api.Service) bool {
+	return slices.EqualFunc(a, b, func(a, b api.Service) bool { return state.HashOf(a) == state.HashOf(b) })
 }
 
 // rollbackRefusals returns why old services may not replace those of d. An operator does not get back rights that an admin has

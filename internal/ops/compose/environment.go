@@ -29,6 +29,8 @@ type stackVariables struct {
 	shell     types.Mapping   // of the command
 	inEnvFile types.Mapping   // also those that a secret or the shell replaces
 	used      map[string]bool // the names that the project's files mention
+
+	secretFiles map[string]bool // the placeholders of the top-level secrets
 }
 
 // environment collects the variables of the project in dir. The stack's secrets come first, so that a shell with the

@@ -36,8 +36,15 @@ func (l *reader) files(out *Service, s types.ServiceConfig) {
 		l.file(out, path+".configs", types.FileReferenceConfig(c), object, "/", keep)
 	}
 	for _, c := range s.Secrets {
-		l.file(out, path+".secrets", types.FileReferenceConfig(c), types.FileObjectConfig(l.project.Secrets[c.Source]), "/run/secrets/", l.vault.Hide)
+		l.file(out, path+".secrets", types.FileReferenceConfig(c), types.FileObjectConfig(l.project.Secrets[c.Source]), "/run/secrets/", l.hideSecretFile)
 	}
+}
+
+// hideSecretFile returns the placeholder of one of the top-level secrets.
+func (l *reader) hideSecretFile(service, key, value string) string {
+	placeholder := l.vault.Hide(service, key, value)
+	put(&l.secretFiles, placeholder, true)
+	return placeholder
 }
 
 // mountedFile adds a copy of a file of this machine, which has the given mode. A program stays executable.

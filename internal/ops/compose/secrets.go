@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"devctl/api"
+	"devctl/internal/api/secretref"
 	"devctl/internal/api/secrettext"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/redact"
@@ -44,7 +46,7 @@ func maskOf(values ...string) redact.Mask {
 	return mask
 }
 
-// markSecrets lists the secrets that each service contains as plain text. It warns of those that are in a name.
+// markSecrets lists the secrets that each service contains, as plain text or as placeholders. It warns of those that are in a name.
 func (l *reader) markSecrets(services []Service) {
 	values := l.secretValues()
 	mask := maskOf(slices.Collect(maps.Values(values))...)
@@ -60,7 +62,45 @@ func (l *reader) markSecrets(services []Service) {
 		if len(s.SecretTexts) > 0 {
 			l.warnOfNames(named, s.SecretTexts)
 		}
+		s.SecretTexts = append(s.SecretTexts, l.secretPlaceholders(s.Service)...)
 	}
+}
+
+// secretPlaceholders returns the placeholders of a service that are known to stand for secrets, sorted. Its node masks their
+// values however short they are, and a rollback keeps them.
+func (l *reader) secretPlaceholders(s api.Service) (placeholders []string) {
+	stackSecrets := redact.Of(slices.Collect(maps.Values(l.secret))...)
+	add := func(text string, known bool) {
+		for _, name := range secretref.Names(text) {
+			value := l.vault.Values[name]
+			if known || urlWithPassword.MatchString(value) || len(stackSecrets.Find(value)) > 0 {
+				placeholders = append(placeholders, secretref.Of(name))
+			}
+		}
+	}
+
+	for _, variables := range []map[string]string{s.Environment, s.Process.Texts} {
+		for name, text := range variables {
+			_, isSecret := l.secret[name]
+			add(text, isSecret || namesSecret(name))
+		}
+	}
+	for _, file := range s.Files {
+		add(file.Content, l.secretFiles[file.Content])
+	}
+	slices.Sort(placeholders)
+	return slices.Compact(placeholders)
+}
+
+var (
+	secretName      = regexp.MustCompile(`(?i)PASSWORD|PASSWD|PASSPHRASE|SECRET|(TOKEN|KEY|SALT|_PASS|_PWD?)$`)
+	settingName     = regexp.MustCompile(`(?i)_(FILE|PATH|DIR|NAME|URL|LENGTH|TTL|TIMEOUT|ENABLED)$|PUBLI(C|SHABLE)_KEY$`)
+	urlWithPassword = regexp.MustCompile(`://[^/:@\s]*:[^/@\s]+@`)
+)
+
+// namesSecret reports whether the name of a variable says that it is a password or a key.
+func namesSecret(name string) bool {
+	return secretName.MatchString(name) && !settingName.MatchString(name)
 }
 
 // isSecret reports whether a part of a service that has the value of a variable must be hidden. It is public if the Compose

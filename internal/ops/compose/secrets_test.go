@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
+	"devctl/internal/api/secrettext"
 	"devctl/internal/base/redact"
 	"devctl/stacks"
 )
@@ -137,11 +139,67 @@ func TestWhatIsSecret(t *testing.T) {
 				t.Fatal(all.err)
 			}
 
-			if diff := cmp.Diff(tc.want, all.services[0].SecretTexts); diff != "" {
+			if diff := cmp.Diff(tc.want, secrettext.Of(all.services[0].Service)); diff != "" {
 				t.Errorf("secret texts (-want +got):\n%s", diff)
 			}
 			wantWarning(t, all.warnings, tc.warning)
 		})
+	}
+}
+
+func TestSecretsOfTheEnvironmentAreListed(t *testing.T) {
+	t.Parallel()
+	spec := withSecret(t, "hunter2", map[string]string{
+		"compose.yaml": "services: {web: {image: web, env_file: .env, environment: {DB: '${KEY}', MAIL_PASSWORD: '${MAIL}'}}}",
+		".env.prod":    "MODE=production\nRELEASE=2026-01-05\nDSN=user=shop,password=${KEY}",
+	})
+	vault := &Vault{}
+	services, err := Load(spec, []string{"MAIL=short"}, vault)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var listed []string
+	for name, placeholder := range services[0].Environment {
+		if slices.Contains(services[0].SecretTexts, placeholder) {
+			listed = append(listed, name)
+		}
+	}
+	slices.Sort(listed)
+	if diff := cmp.Diff([]string{"DB", "DSN", "KEY", "MAIL_PASSWORD"}, listed); diff != "" {
+		t.Errorf("secret variables (-want +got):\n%s", diff)
+	}
+}
+
+func TestRollbackKeepsSecrets(t *testing.T) {
+	t.Parallel()
+	vault := &Vault{}
+	release := func(version, secret string) []api.Service {
+		spec := withSecret(t, secret, map[string]string{".env.prod": "MODE=" + version, "compose.yaml": `
+services:
+  web:
+    image: web
+    command: [app, '--token=${KEY}']
+    environment: {DB: '${KEY}', MODE: '${MODE}'}
+    secrets: [key]
+secrets: {key: {environment: KEY}}`})
+		services, err := Load(spec, nil, vault)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return []api.Service{services[0].Service}
+	}
+
+	web := secrettext.KeepPresent(release("old", "leaked"), release("new", "rotated"))[0]
+
+	got := []string{
+		vault.reveal(web.Environment["MODE"]), vault.reveal(web.Environment["DB"]), vault.reveal(web.Files[0].Content), web.Command[1],
+	}
+	if diff := cmp.Diff([]string{"old", "rotated", "rotated", "--token=rotated"}, got); diff != "" {
+		t.Errorf("after the rollback (-want +got):\n%s", diff)
+	}
+	if !slices.Contains(web.SecretTexts, "rotated") || !slices.Contains(web.SecretTexts, web.Environment["DB"]) {
+		t.Errorf("the secret texts are %q, want those of the present release too", web.SecretTexts)
 	}
 }
 

@@ -81,7 +81,7 @@ func (v *Vault) Hide(service, key, value string) string {
 		v.Values = map[string]string{}
 	}
 	v.Values[name] = value
-	return "${secret:" + name + "}"
+	return secretref.Of(name)
 }
 
 // reveal returns the value of a placeholder, and any other text as it is.

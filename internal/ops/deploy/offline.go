@@ -197,7 +197,7 @@ func (own Services) Digests(ctx context.Context, spec *stacks.Spec, key string) 
 
 // digestOf returns a digest of a service that lets no reader of a plan test guesses of its secrets.
 func digestOf(s api.Service, key string) string {
-	mask := redact.Of(s.SecretTexts...)
+	mask := redact.Of(secrettext.Of(s)...)
 	s.SecretTexts = nil // they depend on where this machine has its variables
 	if key != "" {
 		return planfile.SecretDigest(key, s)
