@@ -145,7 +145,7 @@ func TestPreviewersNeedPermissionOnRemoteStacks(t *testing.T) {
 	for _, cloud := range facts.Clouds() {
 		d := controllertest.Deployment(2, 3)
 		d.Endpoint.Platform = api.Platform(cloud.Name)
-		if err := kinds.CheckDeployer(d, api.Previewer); (err != nil) != cloud.Remote {
+		if err := kinds.CheckDeployer(d, api.Previewer); err == nil {
 			t.Errorf("%s: without the key, a previewer gets %v", cloud.Name, err)
 		}
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/api/facts"
 	"devctl/internal/kinds/kind"
 )
 
@@ -50,7 +49,7 @@ func tooPrivileged(d api.Deployment) (out []string) {
 // CheckDeployer refuses a previewer on a remote stack, and on main nodes. Its code often comes from a pull request, and
 // gets the secrets of the stack's services.
 func CheckDeployer(d api.Deployment, role api.AccessRole) error {
-	exposed := facts.Of(d.Endpoint.Platform).Remote || d.MainsWork()
+	exposed := d.Facts().Remote || d.MainsWork()
 	if role.Includes(api.Operator) || !exposed || kind.Value[bool](d, previewersKey) {
 		return nil
 	}
