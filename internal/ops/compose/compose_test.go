@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/stacks"
 )
@@ -133,7 +134,8 @@ configs:
 	if refusals := kinds.Refusals(api.Deployment{}, sent); len(refusals) > 0 {
 		t.Errorf("an operator may not deploy this: %q", refusals)
 	}
-	for _, s := range got { // show what the nodes will get
+	for i, s := range got { // show what the nodes will get
+		got[i].SecretTexts = lists.Map(s.SecretTexts, vault.open)
 		for name, value := range s.Environment {
 			s.Environment[name] = vault.open(value)
 		}
@@ -158,7 +160,8 @@ configs:
 					{Path: "/run/secrets/password", Mode: 0o444, Content: "(secret) geheim\n"},
 					{Path: "/etc/token", Mode: 0o400, UID: 1000, Content: "(secret) small"},
 				},
-				StartFirst: true, Order: api.OrderOfService, Patience: 20,
+				SecretTexts: []string{"(secret) geheim\n", "(secret) small"},
+				StartFirst:  true, Order: api.OrderOfService, Patience: 20,
 				Ports: []api.ServicePort{{Target: 8080, Published: 80}, {Target: 8443, Published: 443, HTTP: true}, {Target: 9090}},
 				Health: &api.HealthCheck{
 					Command: []string{"/bin/sh", "-c", "wget -qO- http://127.0.0.1:8080"}, Interval: 5 * time.Second, Timeout: 30 * time.Second, Retries: 2,
