@@ -56,9 +56,6 @@ func TestTrouble(t *testing.T) {
 	})
 }
 
-// deployWithoutZone is a step for any healthy stack with three main nodes, and workers in two zones or more.
-func deployWithoutZone(t *testing.T, s *stack) { s.withoutZone(t, func(string) {}) }
-
 // withoutZone adds the kiosk, and changes it while the zone of its volume is away. more gets the lost worker.
 func (s *stack) withoutZone(t *testing.T, more func(worker string)) {
 	s.openKiosk(t)

@@ -19,11 +19,10 @@ var withWiki = strings.Replace(drained, "volumes: {data: }", `  wiki:
     x-devctl: {host: wiki.test, auth: true, postgres: shop}
 volumes: {data: , pages: {x-devctl: {replicated: true}}}`, 1)
 
-// wikiUsers use the wiki that a release has started. Their methods do nothing for a release without one.
+// wikiUsers use the wiki that a release has started.
 type wikiUsers struct {
 	tab     *browser.Tab
 	commits *committers
-	first   string // of two words, as the release's database sorts them
 }
 
 // useWiki writes a file, signs in, takes a backup, and keeps committing.
@@ -38,7 +37,6 @@ func useWiki(t *testing.T, old *stack) *wikiUsers {
 		commits: startCommitters(t, server.URL, old.address(21), old.address(22)),
 		tab:     browser.Start(t, old.endpoint(), browser.AnyCertificate).Open(t, "about:blank", 1000),
 	}
-	u.first = u.sortsFirst(t)
 	old.must(t, "exec", "wiki-1", "--", "/app", "note", "a shared page")
 	old.must(t, "access", "grant", "alice", "--file", "alice.json")
 	u.signIn(t, old)
@@ -67,26 +65,10 @@ func (u *wikiUsers) await(t *testing.T, url, want string) {
 // check checks that the session, the file and all commits are kept, and that the login takes new users.
 func (u *wikiUsers) check(t *testing.T, s *stack) {
 	t.Helper()
-	if u == nil {
-		return
-	}
 	u.await(t, "https://wiki.test/whoami", `user "alice"`)
 	for _, instance := range []string{"wiki-1", "wiki-2"} {
 		s.awaitOutput(t, "a shared page", "exec", instance, "--", "/app", "get", "http://127.0.0.1:8080/note")
 	}
 	u.commits.check(t)
-	if got := u.sortsFirst(t); got != u.first {
-		t.Errorf("the database sorts %s first, and before the upgrade %s", got, u.first)
-	}
 	u.signIn(t, s)
-}
-
-// sortsFirst shows the database's locale: C.UTF-8 in 0.2.0, and en_US since 0.3.0.
-func (u *wikiUsers) sortsFirst(t *testing.T) string {
-	t.Helper()
-	got, err := query(u.commits.url, "SELECT least('apple', 'Zebra')")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return got[0]
 }

@@ -18,53 +18,24 @@ import (
 	"devctl/internal/base/version"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
-	"devctl/test/size"
 )
 
-// release is a released commit.
-type release struct {
-	commit   string
-	services bool // it runs Compose files
-	wiki     bool // it has PostgreSQL, replicated folders and the login
-}
+// latestRelease is 0.7.0, and olderRelease is 0.6.0.
+const latestRelease, olderRelease = "9f5c2a1e", "96c08445"
 
 // TestUpgrade creates a stack with the latest release, and lets this devctl replace all nodes under load. No request
-// may fail. When soaking, it starts from each release, and no shard may pause for more than 2 s. It needs the whole
-// machine, so it does not run in parallel.
+// may fail. When soaking, no shard may pause for more than 2 s. It needs the whole machine, so it does not run in parallel.
 func TestUpgrade(t *testing.T) {
-	size.Long(t, "it builds a release and replaces all nodes of its stack")
-	releases := []release{
-		{commit: "32380fd"},
-		{commit: "f13d7ef7", services: true},
-		{commit: "120c4956", services: true, wiki: true},
-		{commit: "c657627f", services: true, wiki: true},
-		{commit: "bbf2b97b", services: true, wiki: true},
-		{commit: "6e2a8ab4", services: true, wiki: true},
-		{commit: "96c08445", services: true, wiki: true},
-	}
-	if !soaking() {
-		releases = releases[len(releases)-1:]
-	}
-	for _, from := range releases {
-		t.Run(from.commit, from.upgrade)
-	}
-}
-
-func (r release) upgrade(t *testing.T) {
 	s := newStack(t, "e2eupgrade", "198.18.64.0/24")
 	endpoint := "http://" + s.endpoint()
-	s.caused = "set devctl:page.scripts" // the release's spec has the page
-	old := r.prepare(t, s)
+	old := s.withRelease(t, latestRelease)
+	s.editSpec(t, "{port: 8080}", "{port: 8090}") // a service has the page's port
+	s.serve(t, withWiki)
+
 	old.must(t, "up", "--yes")
-	if r.services {
-		old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
-	}
-	var users *wikiUsers
-	checkServer := func(*stack) {}
-	if r.wiki {
-		users = useWiki(t, old)
-		checkServer = useRedisServer(t, old)
-	}
+	old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
+	users := useWiki(t, old)
+	checkServer := useRedisServer(t, old)
 	s.healthy(t, 8)
 	writeAndReadBack(t, s.client(t), "before")
 	s.must(t, "status")
@@ -79,10 +50,7 @@ func (r release) upgrade(t *testing.T) {
 	}
 
 	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t, advised), "upgrade-"))
-	stop := func() {}
-	if r.services {
-		stop = mixedLoad(t, endpoint)
-	}
+	stop := mixedLoad(t, endpoint)
 	s.keepOldNodes(t, "main-3", "worker-2", "data-3")
 	users.check(t, s)
 	s.allowKey(t, "one") // up then also replaces the nodes that are new already
@@ -96,20 +64,56 @@ func (r release) upgrade(t *testing.T) {
 	writeAndReadBack(t, s.client(t), "after")
 	users.check(t, s)
 	checkServer(s)
-	if r.services {
-		waitForPage(t, endpoint+":8082/note", "kept")
-		if !slices.ContainsFunc(s.healthy(t, 8).Notes, s.isCaused) {
-			t.Error("the status has no note about the scripts of the page's visitors")
-		}
-	}
+	waitForPage(t, endpoint+":8082/note", "kept")
 	if state := s.must(t, "stack", "export", "-").stdout; !strings.Contains(state, fmt.Sprintf("%q: %d", version.StateOutput, version.StateFormat)) {
 		t.Error("the state does not say its format")
 	}
 	s.unchanged(t)
 	old.must(t, "status") // the new controllers accept the older devctl
-	if r.services && !r.wiki {
-		s.step(t, "a zone stays away", deployWithoutZone)
+}
+
+// keptData is a service with a volume, PostgreSQL and Redis.
+const keptData = `services:
+  keeper: {build: ./web, ports: ["8082:8080"], volumes: ["data:/data"], x-devctl: {postgres: shop, redis: cache}}
+volumes: {data: }
+`
+
+// TestOlderRelease runs a stack that is too old for an upgrade. This devctl must leave it unchanged, and recover it from a backup.
+func TestOlderRelease(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2eolder", "198.18.65.0/24")
+	old := s.withRelease(t, olderRelease)
+	s.small(t)
+	for _, key := range pageKeys {
+		s.editSpec(t, key, "# "+key)
 	}
+	s.serve(t, keptData)
+
+	old.must(t, "up", "--yes")
+	old.must(t, "exec", "keeper", "--", "/app", "note", "a file")
+	old.must(t, "postgres", "connect", "shop", "-c", "CREATE TABLE notes AS SELECT 'a row' AS note")
+	old.must(t, "redis", "send", "--to", "cache", "SET", "note", "a key")
+
+	before, started := s.complete(t), s.started(t)
+	state := old.must(t, "stack", "export", "-").stdout
+	for _, command := range [][]string{{"up", "--yes"}, {"deploy"}, {"roll", "--yes"}} {
+		r := s.run(t, command...)
+		if r.code != 1 || !strings.Contains(r.stderr, latestRelease) || !strings.Contains(r.stderr, "recover") {
+			t.Errorf("%s: got %+v, want a refusal that names both ways", command[0], r)
+		}
+	}
+	sameProcesses(t, started, s.started(t))
+	sameMachines(t, before, s.complete(t))
+	if old.must(t, "stack", "export", "-").stdout != state {
+		t.Error("the refused commands have changed the state")
+	}
+
+	s.must(t, "destroy", "--yes") // it takes the last backup
+	s.must(t, "recover", "--yes")
+	waitForPage(t, "http://"+s.endpoint()+":8082/note", "a file")
+	s.awaitOutput(t, "a row", "postgres", "connect", "shop", "-c", "TABLE notes")
+	s.awaitOutput(t, "a key", "redis", "send", "--to", "cache", "GET", "note")
+	s.unchanged(t)
 }
 
 // useRedisServer writes to a new server with a replica. check expects all acknowledged writes, and a primary that hands
@@ -142,34 +146,29 @@ func useRedisServer(t *testing.T, old *stack) (check func(upgraded *stack)) {
 	}
 }
 
-// prepare builds the release, and gives the stack the release's own spec. It returns the stack with the release's devctl.
-func (r release) prepare(t *testing.T, s *stack) *stack {
+// withRelease builds a release, and gives the stack the release's own spec. It returns the stack with the release's devctl.
+func (s *stack) withRelease(t *testing.T, commit string) *stack {
 	t.Helper()
-	if out, err := exec.Command("../released/build", r.commit).CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", r.commit, err, out)
+	if out, err := exec.Command("../released/build", commit).CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
 	}
-	dir := filepath.Join(filepath.Dir(s.binary), "releases", r.commit)
+
+	dir := filepath.Join(filepath.Dir(s.binary), "releases", commit)
 	spec, err := os.ReadFile(filepath.Join(dir, "stacks", "Pulumi.local.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.write(t, s.specFile(), string(spec))
 	s.editSpec(t, "198.18.0.0/24", s.cidr)
-	if r.services {
-		s.editSpec(t, "{port: 8080}", "{port: 8090}") // a service has the page's port
-		s.serve(t, drained)
-	}
-	if r.wiki {
-		s.write(t, "stacks/team.yaml", withWiki)
-		s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
-	}
+	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n") // the releases need this key to save volumes
+
 	old := *s
 	old.binary = filepath.Join(dir, "bin", "devctl")
 	return &old
 }
 
 // deployToOld sends this devctl's deployment to the old controllers. Local nodes only get new images with a new machine. So if
-// devctl's own images have changed, it sends the running deployment with today's defaults.
+// devctl's own images have changed, it sends the running deployment again.
 func (s *stack) deployToOld(t *testing.T) {
 	t.Helper()
 	r := s.run(t, "deploy")
@@ -183,7 +182,6 @@ func (s *stack) deployToOld(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now.Deployment.Redis = now.Deployment.Redis.Complete()
 	if _, err := s.controllers.Deploy(t.Context(), api.DeployRequest{Deployment: *now.Deployment}); err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +215,7 @@ func (s *stack) keepOldNodes(t *testing.T, names ...string) {
 		}
 		return nil
 	})
-	s.controllers = nil // a new client asks main-1 first, and the first release has no drains
+	s.controllers = nil // a new client asks main-1 first
 	s.complete(t)
 	for _, worker := range []string{"worker-1", "worker-2"} { // the interrupted update may have begun with one
 		if _, err := s.controllers.Drain(t.Context(), api.DrainRequest{Node: worker, Undo: true}); err != nil {

@@ -28,29 +28,24 @@ var guestServer = machine.ServerConfig{Number: 1, User: "root", Port: 22, Memory
 // emulatedWait is the limit for anything that happens in a guest.
 const emulatedWait = 30 * time.Minute
 
-// withoutRuntime is the last release that AppArmor broke on Debian 13.
-const withoutRuntime = "bbf2b97b"
-
 // guestShop is the shop on a server with Debian's own kernel.
 type guestShop struct {
 	*shop
-	server  *machine.Server
-	guest   *qemu.Server
-	excused int // the number of denials before the repair
+	server   *machine.Server
+	guest    *qemu.Server
+	reported int // the number of denials in earlier steps
 }
 
 // TestKernelServer runs the README's app on a server with Debian's own kernel, AppArmor and cgroup v2.
 // With -steps, init and install always run.
 func TestKernelServer(t *testing.T) {
 	requireEmulation(t)
-	buildRelease(t, withoutRuntime)
 	lab.RunServers(t, func(l *lab.Servers) {
 		l.Patience = emulatedWait
 		s := &guestShop{shop: newShop(l)}
 		l.RunSteps(pickSteps(t, "init,install", []lab.Step{
 			s.step("init", s.initStack),
 			s.step("trial", s.refuseBrokenMachine),
-			s.step("old-release", s.installOldRelease),
 			s.step("install", s.install),
 			s.step("lock", func() { s.Check(awaitRowLock(s.T.Context(), s.sql)) }),
 			s.step("new-host", s.addHost),
@@ -74,8 +69,8 @@ func TestKernelServer(t *testing.T) {
 func (s *guestShop) step(name string, run func()) lab.Step {
 	return s.shop.step(name, func() {
 		run()
-		if denials := s.guest.Denials()[s.excused:]; len(denials) > 0 {
-			s.excused += len(denials)
+		if denials := s.guest.Denials()[s.reported:]; len(denials) > 0 {
+			s.reported += len(denials)
 			s.T.Errorf("AppArmor has denied:\n%s", strings.Join(denials, "\n"))
 		}
 	})
@@ -118,25 +113,6 @@ func (s *guestShop) refuseBrokenMachine() {
 	}
 }
 
-// installOldRelease leaves a stack whose containers cannot send signals. The next step must repair it.
-func (s *guestShop) installOldRelease() {
-	s.pin("0.4.0")
-	defer s.useRelease(withoutRuntime)()
-	s.shop.initStack(guestServer, "") // it refuses the newer keys of the spec
-	// It may give up on a slow machine. A PostgreSQL that has restarted there never starts, so the app need not work.
-	s.Until("a deployment of the old release", func() error {
-		_, _ = s.Follow("up", "-s", "prod", "--timeout", "8m")
-		_, err := s.server.Sh("pgrep --exact postgres")
-		return err
-	})
-	s.Until("a denied signal", func() error {
-		if s.excused = len(s.guest.Denials()); s.excused == 0 {
-			return errors.New("AppArmor has denied nothing")
-		}
-		return nil
-	})
-}
-
 // findStacked prints the programs that have two profiles of AppArmor.
 const findStacked = `grep -ls '//&' /proc/[0-9]*/attr/apparmor/current | cut -d / -f 3 | xargs -r ps -o comm= -p || true`
 
@@ -151,9 +127,6 @@ func (s *guestShop) install() {
 	s.must("up")
 	if stacked := s.Sh(s.server, findStacked); stacked != "" {
 		s.T.Fatalf("after up, these programs cannot send signals:\n%s", stacked)
-	}
-	if s.excused > 0 {
-		s.excused = len(s.guest.Denials())
 	}
 	if unprotected := s.Sh(s.server, findUnprotected); unprotected != "" {
 		s.T.Errorf("these programs have lost a protection:\n%s", unprotected)

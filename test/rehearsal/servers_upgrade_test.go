@@ -12,8 +12,8 @@ import (
 	"devctl/test/rehearsal/lab"
 )
 
-// latestRelease is 0.6.0.
-const latestRelease = "96c08445"
+// latestRelease is 0.7.0.
+const latestRelease = "9f5c2a1e"
 
 // buildRelease must run before the lab starts, which has no network.
 func buildRelease(t *testing.T, commit string) {

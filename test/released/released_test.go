@@ -17,7 +17,7 @@ import (
 const first = "32380fd"
 
 // latest is the latest release.
-const latest = "96c08445"
+const latest = "9f5c2a1e"
 
 // stack and password are those of the script record.
 const stack, password = "released", "imported-password-of-a-test"

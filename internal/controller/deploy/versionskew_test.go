@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -16,30 +17,24 @@ import (
 
 var update = flag.Bool("update", false, "rewrite fields.txt")
 
-// TestReleasedFields compares fields.txt with the recorded routes of the releases.
+// TestReleasedFields checks that fields.txt has each field in the recorded routes of the latest release. With -update, it adds
+// the missing ones as new in that release.
 func TestReleasedFields(t *testing.T) {
 	t.Parallel()
-	const recorded = "../../../test/compat/testdata"
-	releases := []struct{ commit, version string }{
-		{"32380fd", "0.1.0"}, {"f13d7ef7", "0.1.0"}, {"120c4956", "0.2.0"}, {"c657627f", "0.3.0"},
-		{"bbf2b97b", "0.4.0"}, {"6e2a8ab4", "0.5.0"}, {"96c08445", "0.6.0"},
+	const commit, release = "9f5c2a1e", "0.7.0"
+	routes, err := os.ReadFile(filepath.Join("../../../test/compat/testdata", commit, "routes.txt"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	if all, _ := filepath.Glob(recorded + "/*/routes.txt"); len(all) != len(releases) {
-		t.Fatalf("%d releases are recorded, but this test knows %d", len(all), len(releases))
-	}
+
 	first := map[string]string{}
-	for _, release := range slices.Backward(releases) {
-		routes, err := os.ReadFile(filepath.Join(recorded, release.commit, "routes.txt"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(routes)) {
-			if field, found := strings.CutPrefix(line, "PUT "+api.PathDeployment+" takes .deployment."); found {
-				path, _, _ := strings.Cut(field, " ")
-				first[path] = release.version
-			}
+	for line := range strings.Lines(string(routes)) {
+		if field, found := strings.CutPrefix(line, "PUT "+api.PathDeployment+" takes .deployment."); found {
+			path, _, _ := strings.Cut(field, " ")
+			first[path] = cmp.Or(firstReleases()[path], release)
 		}
 	}
+
 	var want strings.Builder
 	for _, path := range slices.Sorted(maps.Keys(first)) {
 		fmt.Fprintln(&want, path, first[path])
