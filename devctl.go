@@ -13,3 +13,8 @@ var DefaultProject embed.FS
 //
 //go:embed stacks/Pulumi.local.yaml stacks/Pulumi.servers.yaml stacks/Pulumi.aws.yaml stacks/Pulumi.digitalocean.yaml
 var Examples embed.FS
+
+// Changelog is the page `devctl docs changelog`.
+//
+//go:embed CHANGELOG.md
+var Changelog []byte

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"devctl"
 	"devctl/docs"
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/manual"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/clouds/servers/shell"
@@ -31,7 +33,7 @@ func realDeps(s session.Streams) *session.Session {
 		Newest:  updates.Public(),
 		Trust:   host.Trust{Root: "/", Home: os.Getenv("HOME")},
 		Network: reach.System{},
-		Manual:  docs.Pages,
+		Manual:  manual.Source{Pages: docs.Pages, Changelog: devctl.Changelog},
 	}
 	d.System = system{d}
 	d.States, d.StateServers = states{d}, statestore.Of

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl"
 	"devctl/docs"
 	"devctl/internal/cli/manual"
 )
@@ -57,7 +58,7 @@ func TestBadHintsAreFound(t *testing.T) {
 // page by its path.
 func badHints(t *testing.T, root fs.FS) (problems []string) {
 	t.Helper()
-	m, err := manual.Load(docs.Pages)
+	m, err := manual.Load(manual.Source{Pages: docs.Pages, Changelog: devctl.Changelog})
 	if err != nil {
 		t.Fatal(err)
 	}

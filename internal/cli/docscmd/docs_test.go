@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"devctl"
 	"devctl/docs"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/cmdutil"
@@ -16,7 +17,8 @@ import (
 
 func newWorld(t *testing.T) *clitest.World {
 	w := clitest.NewWorld(t)
-	w.Session.Manual = fstest.MapFS{
+	w.Session.Manual.Changelog = []byte("# Changelog\n\nAdd [servers](docs/guides/servers.md#limits).")
+	w.Session.Manual.Pages = fstest.MapFS{
 		"start.md":          {Data: []byte("# Tutorial\n\nHello.\n\n## Limits")},
 		"guides/servers.md": {Data: []byte("# Servers\n\n## High availability\n\nAdd two.\n\n## Limits")},
 		"dev/testing.md":    {Data: []byte("# Testing")},
@@ -28,7 +30,8 @@ func TestOutput(t *testing.T) {
 	t.Parallel()
 
 	for args, want := range map[string]string{
-		"docs":                   "\nOverview:\n  start    Tutorial\n\nGuides:\n  servers  Servers\n",
+		"docs":                   "\nOverview:\n  changelog  Changelog\n  start      Tutorial\n\nGuides:\n  servers    Servers\n",
+		"docs changelog":         "[1] devctl docs servers/limits\n",
 		"docs start":             "# Tutorial\n\nHello.\n\n## Limits\n",
 		"docs high availability": "Add two.\n\nThis is a section of \"Servers\": devctl docs servers\n",
 
@@ -98,7 +101,7 @@ func TestBrokenPager(t *testing.T) {
 // change to a page.
 func TestEveryPageCanBeRead(t *testing.T) {
 	t.Parallel()
-	m, err := manual.Load(docs.Pages)
+	m, err := manual.Load(manual.Source{Pages: docs.Pages, Changelog: devctl.Changelog})
 	if err != nil {
 		t.Fatal(err)
 	}

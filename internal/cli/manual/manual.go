@@ -20,6 +20,9 @@ import (
 // indexFile is the manual's index. The text of each of its links is a term that finds the link's target.
 const indexFile = "README.md"
 
+// Paths in the manual start at docs/, and the changelog is next to that directory.
+const directory, changelogFile = "docs", "../CHANGELOG.md"
+
 // Part is a directory of the manual.
 type Part struct {
 	Title string
@@ -70,19 +73,30 @@ type Manual struct {
 	Terms  []Term
 }
 
-// Load parses the Markdown files of the manual.
-func Load(files fs.FS) (*Manual, error) {
+// Source is the Markdown of a manual.
+type Source struct {
+	Pages     fs.FS
+	Changelog []byte // optional
+}
+
+// Load parses a manual.
+func Load(from Source) (*Manual, error) {
 	m := &Manual{}
 	markdown := newParser()
 
+	if from.Changelog != nil {
+		page := &Topic{Name: "changelog", Part: parts[0], file: changelogFile, source: from.Changelog}
+		m.addPage(page, markdown.Parse(text.NewReader(from.Changelog)))
+	}
+
 	for _, part := range parts {
-		names, err := fs.Glob(files, path.Join(part.dir, "*.md"))
+		names, err := fs.Glob(from.Pages, path.Join(part.dir, "*.md"))
 		if err != nil {
 			return nil, fmt.Errorf("list the manual's pages: %w", err)
 		}
 
 		for _, file := range names {
-			source, err := fs.ReadFile(files, file)
+			source, err := fs.ReadFile(from.Pages, file)
 			if err != nil {
 				return nil, fmt.Errorf("read the manual: %w", err)
 			}
@@ -209,7 +223,9 @@ func (t *Topic) resolve(destination string) string {
 	if strings.HasPrefix(destination, "#") {
 		return t.file + destination
 	}
-	return path.Join(path.Dir(t.file), destination)
+
+	// A link from the changelog enters the manual's directory.
+	return strings.TrimPrefix(path.Join(path.Dir(t.file), destination), "../"+directory+"/")
 }
 
 // at returns the topic at a path such as "guides/servers.md#high-availability", or nil.

@@ -20,7 +20,7 @@ func load(t *testing.T, pages map[string]string) *Manual {
 		files[name] = &fstest.MapFile{Data: []byte(strings.ReplaceAll(text, "'", "`"))}
 	}
 
-	m, err := Load(files)
+	m, err := Load(Source{Pages: files})
 	if err != nil {
 		t.Fatal(err)
 	}

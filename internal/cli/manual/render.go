@@ -182,7 +182,7 @@ func (r *renderer) describe(destination string) string {
 	if topic := r.manual.at(target); topic != nil {
 		return r.Command + " " + topic.Name
 	}
-	return path.Join("docs", target) + " in the repository of devctl"
+	return path.Join(directory, target) + " in the repository of devctl"
 }
 
 // takeNotes returns the lines of the current section's notes, and starts the next section.

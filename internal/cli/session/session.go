@@ -6,12 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
 
 	"devctl/internal/base/shellwords"
+	"devctl/internal/cli/manual"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/servers/statestore"
@@ -55,7 +55,7 @@ type Session struct {
 	Variables Variables        // set by Bind
 	AppFolder stacks.AppFolder // likewise
 
-	Manual fs.FS // the pages of `devctl docs`
+	Manual manual.Source // the pages of `devctl docs`
 
 	Host   *driver.Host      // this machine, for commands that work without a spec
 	Newest outdated.Releases // of what machines run
