@@ -39,7 +39,6 @@ func pagesKeepTheirFiles(t *testing.T, s *stack) {
 		services := "services:\n" + fmt.Sprintf(withPages, colour, keys)
 		s.write(t, "stacks/team.yaml", strings.Replace(before, "services:\n", services, 1))
 	}
-	s.editSpec(t, "config:\n", "config:\n  devctl:https: {compress: true}\n")
 	write("green", "")
 	s.must(t, "deploy")
 	roots := rootsOf(s.outputs(t).CA)

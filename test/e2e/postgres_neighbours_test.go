@@ -42,7 +42,6 @@ func (s *shop) releasesSpareNeighbours(t *testing.T, _ *stack) {
 	n := &neighbours{shop: s, others: s.read(t, "stacks/team.yaml")}
 	s.write(t, "stacks/neighbour/Dockerfile", "FROM scratch\nCOPY app /app\nENTRYPOINT [\"/app\"]\n")
 	compile(t, filepath.Join(s.dir, "stacks", "neighbour", "app"), "./testdata/neighbour")
-	s.editSpec(t, "config:\n", "config:\n  devctl:https: {compress: true}\n")
 	n.release(t)
 
 	n.entry, _ = lists.Find(s.complete(t).Nodes, func(node api.NodeStatus) bool {

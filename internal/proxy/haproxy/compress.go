@@ -15,6 +15,9 @@ const (
 // HAProxy holds back the last bytes of each part until the next one arrives. It follows the rules for
 // an answer that does not come. It also leaves out data with a strong ETag, which HAProxy would make weak. A client
 // that returned that one in If-Match would get status 412.
+//
+// Pages for a request from another origin stay plain too. Their size would tell that origin whether it has guessed a
+// secret in them (BREACH).
 const compressText = `    compression algo gzip
     compression type ` + fileTypes + " " + pageTypes + `
     acl has_length res.hdr(content-length) -m found
@@ -22,6 +25,8 @@ const compressText = `    compression algo gzip
     acl is_page res.hdr(content-type) -i -m beg ` + pageTypes + `
     tcp-response content lua.await-answer if { var(txn.tries) -m int 1 }
     tcp-response content lua.keep-plain if !has_length !has_encoding is_page
+    http-request set-var(txn.foreign) bool(1) if { req.hdr(sec-fetch-site) -m str cross-site same-site }
+    tcp-response content lua.keep-plain if { var(txn.foreign) -m found } !has_encoding is_page
     acl is_data res.hdr(content-type) -i -m beg ` + dataTypes + `
     tcp-response content lua.keep-plain if !has_encoding is_data { res.fhdr(etag) -m beg '"' }
     http-response del-header content-encoding if { var(txn.plain) -m found }

@@ -99,3 +99,35 @@ func TestCompression(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherOriginsGetPlainPages(t *testing.T) {
+	t.Parallel()
+	site := siteWith(t, "web", "a.test", "", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", r.FormValue("type"))
+		fmt.Fprint(w, strings.Repeat("some text, ", 100))
+	})
+	site.Compress = true
+	front := runFront(t, 17810, 17811, Front{Sites: []Site{site}})
+
+	for _, tc := range []struct {
+		from, kind string
+		compressed bool
+	}{
+		{"same-origin", "text/html", true},
+		{"none", "text/html", true},
+		{"cross-site", "text/html", false},
+		{"same-site", "application/json", false},
+		{"cross-site", "text/css", true},
+	} {
+		req, _ := http.NewRequest(http.MethodGet, "https://a.test/?type="+tc.kind, nil)
+		req.Header.Set("Sec-Fetch-Site", tc.from)
+		resp, err := front.client().Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		if encoding := resp.Header.Get("Content-Encoding"); resp.Uncompressed != tc.compressed || encoding != "" {
+			t.Errorf("%+v: compressed: %v, encoding %q", tc, resp.Uncompressed, encoding)
+		}
+	}
+}

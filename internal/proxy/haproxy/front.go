@@ -196,17 +196,6 @@ func (f Front) lookup() string {
 	return rules + "    http-request set-var(txn.service) var(txn.site),field(2,.)\n"
 }
 
-// forwarded is Listener.forwarded. It needs fewer rules for each request if all clients are alike.
-func (f Front) forwarded() string {
-	if len(f.Trusted) > 0 {
-		return Listener{Trusted: f.Trusted}.forwarded() + "    http-request del-header X-Forwarded-Host unless trusted\n"
-	}
-	return `    http-request set-header X-Forwarded-For %[src]
-    http-request set-header X-Forwarded-Proto https
-    http-request del-header X-Forwarded-Host
-`
-}
-
 // How a backend uses its connections.
 const (
 	// ownConnection does not tell the instance that the connection ends. After an early answer to an upload, the instance

@@ -18,6 +18,7 @@ var usualCase = []string{
 	"Accept", "Authorization", "Connection", "Content-Disposition", "Content-Encoding", "Content-Length", "Content-Type", "Cookie", "ETag",
 	"Host", "Location", "SOAPAction", "Sec-WebSocket-Accept", "Sec-WebSocket-Key", "Sec-WebSocket-Protocol", "Sec-WebSocket-Version",
 	"Set-Cookie", "Transfer-Encoding", "Upgrade", "User-Agent", "WWW-Authenticate", "X-Forwarded-For", "X-Forwarded-Proto",
+	"X-Real-IP",
 }
 
 // bufferReserve is the free space in a full buffer. HAProxy's compressor can enlarge data by 2.3%, and does not check
@@ -104,37 +105,4 @@ func (l Listener) requests() string {
 		b.WriteString(line)
 	}
 	return b.String()
-}
-
-// forwarded returns the rules that tell an instance who its client is. The headers of another service stay as they are, because it
-// does not know of this proxy. A trusted proxy is added to its own list. Other clients could claim anything.
-func (l Listener) forwarded() string {
-	var b strings.Builder
-	var sources []string
-	if l.Address != "" {
-		sources = append(sources, "dst "+l.Address)
-	}
-	for _, cidr := range l.Trusted {
-		sources = append(sources, "src "+cidr)
-	}
-
-	b.WriteString("    acl trusted always_false\n")
-	for _, source := range sources {
-		b.WriteString("    acl trusted " + source + "\n")
-	}
-	b.WriteString("    http-request del-header X-Forwarded-For unless trusted\n    http-request del-header X-Forwarded-Proto unless trusted\n")
-
-	if len(l.Trusted) > 0 { // many programs only read the first line of a header
-		outside := ""
-		if l.Address != "" {
-			outside = " !{ dst " + l.Address + " }"
-		}
-		fmt.Fprintf(&b, `    http-request set-header X-Forwarded-For "%%[req.fhdr(X-Forwarded-For)], %%[src]" if { req.fhdr_cnt(X-Forwarded-For) eq 1 }%[1]s
-    http-request add-header X-Forwarded-For %%[src] if { req.fhdr_cnt(X-Forwarded-For) gt 1 }%[1]s
-`, outside)
-	}
-
-	return b.String() + `    http-request set-header X-Forwarded-For %[src] unless { req.fhdr(X-Forwarded-For) -m found }
-    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)] unless { req.fhdr(X-Forwarded-Proto) -m found }
-`
 }

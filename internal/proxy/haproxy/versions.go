@@ -110,13 +110,14 @@ const (
 const maxWeight = 256
 
 // chooseVersion returns the rest of the backend for the first pass. The second one never repeats a request: it
-// answers with status 502, or closes the connection.
+// answers with status 502, or closes the connection. The other version also gets a request that fails, so that visitors
+// still get their pages until a broken release is rolled back.
 //
 // The versions share the requests by their sizes, so the first new instance is not overloaded. The new one gets all of
 // them before the last old instance stops, because the pages of that one still need it for their files.
 func (s Site) chooseVersion() string {
 	var b strings.Builder
-	b.WriteString(ownConnection + "    retries 1\n    retry-on conn-failure empty-response 404 502\n" + showStartPage)
+	b.WriteString(ownConnection + "    retries 1\n    retry-on conn-failure empty-response 404 500 502 503\n" + showStartPage)
 	b.WriteString(s.versionACLs())
 	b.WriteString("    use-server old unless new_ready\n    use-server new if !old_ready || !new_incomplete\n")
 	if s.Front.Sticky {

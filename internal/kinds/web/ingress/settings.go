@@ -31,12 +31,14 @@ var settings = []kind.Setting{
 	{Key: rootsKey, Default: "", Pattern: `-----BEGIN CERTIFICATE-----`, Example: "-----BEGIN CERTIFICATE-----…", Want: "a certificate as PEM",
 		Doc: "CA of the ACME server's own HTTPS certificate, as PEM. Default: the public CAs."},
 	{Key: "devctl:https", Want: "a mapping with the key compress", Doc: "What the proxy does for the hostnames of all services."},
-	{Key: compressKey, Default: false, Want: "true or false",
-		Doc: "Whether the proxy compresses text with gzip, except streams. Default: false. `init` and `stack init` write true."},
+	{Key: compressKey, Default: true, Want: "true or false",
+		Doc: "Whether the proxy compresses text with gzip, except streams and the pages that another origin requests. Default: true."},
 }
 
 // Compresses reports whether the proxies compress the answers of the hosts.
-func Compresses(d api.Deployment) bool { return kind.Value[bool](d, compressKey) }
+func Compresses(d api.Deployment) bool {
+	return d.Settings[compressKey] == nil || kind.Value[bool](d, compressKey)
+}
 
 // issuer is where a stack gets the certificates of its hosts.
 type issuer struct {
