@@ -208,9 +208,6 @@ func (a Answers) apply(config *yaml.Node, model *Spec) error {
 		return err
 	}
 	setKey(config, stateBackendKey, backendURL(model.Provider, region, a.State))
-	if !model.source.has(ReleaseOrderKey) {
-		setKey(config, ReleaseOrderKey, StartFirst)
-	}
 	return setReceivers(config, a.Alarms)
 }
 

@@ -33,7 +33,7 @@ func secondApp(t *testing.T, s *stack) {
 			t.Errorf("exit %d without %q:\n%s", r.code, want, r.stderr)
 		}
 	}
-	const wikiURL, ownURL, listed = "https://wiki.example.test", "https://www.example.test", "  devctl:apps: [wiki]\n  devctl:releases: {order: start-first}\n"
+	const wikiURL, ownURL, listed = "https://wiki.example.test", "https://www.example.test", "  devctl:apps: [wiki]\n"
 
 	s.must(t, "access", "grant", "wiki", "--role", "operator", "--file", filepath.Join(wiki.dir, "access.json"))
 	release("www.example.test/wiki", "COLOUR: first")

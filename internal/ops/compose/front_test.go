@@ -76,7 +76,7 @@ func TestOrderOfTheStack(t *testing.T) {
 		host: true, "expose: [80]": false, host + ", volumes: [data:/data]": false, "x-devctl: {host: a.test, singleton: true}": false,
 		host + ", deploy: {update_config: {order: stop-first}}": false, host + ", deploy: {update_config: {monitor: 5m}}": true,
 	} {
-		for order, want := range map[string]bool{stacks.StartFirst: want, "": false} {
+		for order, want := range map[string]bool{stacks.StartFirst: want, "": want, "stop-first": false} {
 			if s, err := loadWeb(t, keys, func(spec *stacks.Spec) { spec.Releases.Order = order }); s.StartFirst != want || err != nil {
 				t.Errorf("with the order %q, {%s} starts first: %v: %v", order, keys, s.StartFirst, err)
 			}

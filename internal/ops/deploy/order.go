@@ -23,7 +23,7 @@ func WhyStopsFirst(s api.Service) string {
 	case s.Order == api.OrderOfMemory:
 		return "its node lacks the memory for both versions"
 	}
-	return "the spec does not set " + stacks.ReleaseOrderKey + " to " + stacks.StartFirst
+	return "the spec's " + stacks.ReleaseOrderKey + " is stop-first"
 }
 
 // replaces reports whether a service runs, and gets other containers.
@@ -77,8 +77,7 @@ func withSecondVersion(service string, current []api.Assignment, before map[stri
 func (d Deploy) sayWaits(now api.Assigned, wanted []api.Service) {
 	for _, s := range wanted {
 		waits := len(s.Sites) > 0 && s.Instances == 1 && !s.StartFirst && replaces(s, now.Deployment)
-		unset := s.Order == "" && d.Spec.Releases.Order == ""
-		if d.Previewed == nil && waits && s.MayStartFirst() && (unset || s.Order == api.OrderOfMemory) {
+		if d.Previewed == nil && waits && s.Order == api.OrderOfMemory {
 			d.Stack.Say("Visitors of %s wait while it restarts, because %s.", s.Name, WhyStopsFirst(s))
 		}
 	}
