@@ -109,7 +109,7 @@ func Remains(e api.Environment, s kind.State) string { return environments.Remai
 
 // Init gives a new stack the defaults that older ones do not get, before its first deployment.
 func Init(ctx context.Context, store kind.Store) error {
-	return errors.Join(backups.Init(ctx, store), redisservers.Init(ctx, store))
+	return backups.Init(ctx, store)
 }
 
 // NoteBuilds stores when a client has built the images of its deployment.

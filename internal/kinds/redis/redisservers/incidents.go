@@ -32,8 +32,7 @@ func recordSlowCommands(ctx context.Context, l kind.Leader, s state) error {
 }
 
 // notes names the servers with slow commands or repeated failovers.
-func notes(s kind.State) []string {
-	out := pageNotes(s.Deployment, Key.In(s.Values))
+func notes(s kind.State) (out []string) {
 	for _, one := range Key.In(s.Values).All {
 		if one.watched() {
 			out = append(out, one.Incidents.Notes("Redis server "+one.Name, s.Time)...)

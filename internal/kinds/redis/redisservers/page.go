@@ -86,7 +86,7 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 	one := newServer(api.RedisServerRequest{Name: name, Memory: limits.Memory}, s.Time)
 	one.Password = one.Password[:20] // as clients expect
 	one.Hash = api.HashOf(one.Password)
-	one.NoScripts = !allowsScripts(*s.Deployment, s.servers)
+	one.NoScripts = !kind.Value[bool](*s.Deployment, settingScripts)
 	one.Connections = limits.Connections
 	one.Expires = one.Created.Add(time.Duration(limits.Seconds) * time.Second)
 	one.Caller = caller
@@ -117,28 +117,6 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 		v.Log.Warn("cannot delete a Redis server for the page; it ends when its time is over", "name", one.Name, "error", err)
 	}
 	return getaredis.Server{}, getaredis.ErrNoRoom
-}
-
-// Init prepares a new stack, whose page denies scripts by default.
-func Init(ctx context.Context, store kind.Store) error {
-	return Key.Change(ctx, store, func(all *List) { all.NoScripts = true })
-}
-
-// allowsScripts reports whether new visitors of the page can use Lua and RESTORE.
-func allowsScripts(d api.Deployment, all List) bool {
-	if d.Settings[settingScripts] == nil {
-		return !all.NoScripts
-	}
-	return kind.Value[bool](d, settingScripts)
-}
-
-// pageNotes asks for a decision if only the stack's age allows scripts.
-func pageNotes(d *api.Deployment, all List) []string {
-	if d == nil || d.Page == nil || d.Settings[settingScripts] != nil || all.NoScripts {
-		return nil
-	}
-	return []string{"anonymous visitors of the page can use Lua and RESTORE, whose flaws have let clients run code; " +
-		"set " + settingScripts + " to false, or to true to accept that"}
 }
 
 // reachable returns why clients cannot use a new server yet.

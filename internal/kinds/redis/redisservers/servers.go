@@ -37,8 +37,6 @@ type List struct {
 	Started  int64    `json:"started"` // from the page, so far
 	All      []server `json:"all"`
 	LastPort int      `json:"lastPort,omitempty"` // that a new server got
-	// NoScripts is set on stacks since 0.7.0. The page's visitors then only get scripts if the spec says so.
-	NoScripts bool `json:"noScripts,omitempty"`
 	// Gone are the deleted instances of mr-redis. Its clients expect to see them.
 	Gone []mrredis.Instance `json:"gone,omitempty"`
 

@@ -29,8 +29,7 @@ var settings = []kind.Setting{
 	{Key: "devctl:page.total", Default: 40, Min: 1, Max: maxServers, Want: wantServers,
 		Doc: "Maximum number of servers from the page at the same time. Default: 40."},
 	{Key: settingScripts, Default: false, Optional: true, Want: "true or false",
-		Doc: "Whether visitors can use Lua and RESTORE, whose flaws have let clients run code. " +
-			"Default: false, but true for a stack from before 0.7.0."},
+		Doc: "Whether visitors can use Lua and RESTORE, whose flaws have let clients run code. Default: false."},
 	{Key: "devctl:mrRedis", Want: "a mapping with the key port",
 		Doc: "HTTP interface of the older project mr-redis, for its clients. It needs no login. Default: none."},
 	kind.PortSetting("devctl:mrRedis.port", "the interface", 5656),
