@@ -145,10 +145,11 @@ func (b *bench) devctl(args ...string) (stdout string, err error) {
 // status returns the result of `devctl status`.
 func (b *bench) status() (st api.Status, err error) {
 	out, err := b.devctl("status", "-o", "json")
-	if err != nil {
-		return st, err
+	invalid := json.Unmarshal([]byte(out), &st)
+	if len(st.Nodes) > 0 || err == nil { // the command also fails while the stack is down
+		return st, invalid
 	}
-	return st, json.Unmarshal([]byte(out), &st)
+	return st, err
 }
 
 // access is the part of `devctl outputs` that a Redis client needs.
@@ -193,7 +194,7 @@ func (b *bench) command(name string, args ...string) (string, error) {
 	var stdout, stderr strings.Builder
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("%s %s: %w\n%s%s", filepath.Base(name), strings.Join(args, " "), err, &stdout, &stderr)
+		return stdout.String(), fmt.Errorf("%s %s: %w\n%s%s", filepath.Base(name), strings.Join(args, " "), err, &stdout, &stderr)
 	}
 	return strings.TrimSpace(stdout.String()), nil
 }

@@ -248,7 +248,7 @@ func (s *stack) waitStatus(t *testing.T, what string, wrong func(api.Status) err
 func (s *stack) ask(t *testing.T) (st api.Status, err error) {
 	if s.within != nil {
 		r := s.run(t, "status", "-o", "json")
-		if r.code != 0 {
+		if r.stdout == "" || r.stderr != "" && r.code != 0 { // a stack that is down only sets the exit code
 			return st, fmt.Errorf("status: exit %d: %s", r.code, r.stderr)
 		}
 		return st, json.Unmarshal([]byte(r.stdout), &st)

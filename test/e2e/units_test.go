@@ -93,8 +93,12 @@ func checkShown(t *testing.T, s *stack, name, unit, last string) {
 			if r.code == 0 && c.code != 0 {
 				t.Fatalf("%v succeeds:\n%s", c.args, text)
 			}
-			if r.code != c.code || slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(text, want) }) {
-				return fmt.Errorf("exit %d, want %d and %q:\n%s", r.code, c.code, wants, text)
+			code := c.code
+			if strings.Contains(r.stdout, "Stack "+s.name+": down") {
+				code = 1
+			}
+			if r.code != code || slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(text, want) }) {
+				return fmt.Errorf("exit %d, want %d and %q:\n%s", r.code, code, wants, text)
 			}
 			return nil
 		})

@@ -128,7 +128,8 @@ func (w *wikiApp) restoreVolume(warning string) {
 	w.wantRefusal(said, err, wikiVolume+" of wiki-web is lost", restore)
 	w.write(".env.prod", "TITLE=Second\n")
 
-	w.mustFollow(w.shop.must("status"), restore)
+	status, _ := w.shop.run("status") // the wiki is down
+	w.mustFollow(status, restore)
 	file := filepath.Join(w.T.TempDir(), "page.txt")
 	w.must("cp", "web:/data/page.txt", file) // at once, because the restore has waited for the service
 	page, err := os.ReadFile(file)

@@ -49,9 +49,8 @@ A node has one of these states:
 
 A node is outdated if it runs an older machine configuration than the stack's newest.
 
-The exit code is 0 if the controllers answered, even if the stack is down. In JSON, check the field
-"verdict". Missing nodes are in "missing", not in "nodes". If etcd has no quorum, the exit code is 1, and
-the verdict in JSON is "down".
+The exit code is 0 for a healthy or degraded stack. It is 1 if the stack is down, as it is without a quorum of etcd,
+or if its controllers do not respond. In JSON, missing nodes are in "missing", not in "nodes".
 
 With --watch, a terminal is updated every 2 seconds. Other outputs get a line for each change, or a document with
 -o json.`,
@@ -81,7 +80,14 @@ func runStatus(ctx context.Context, d *session.Session, opts statusOptions) erro
 	if err != nil {
 		return errors.Join(err, writeOutage(d, opts.format, err))
 	}
-	return d.Write(opts.format, st, statusLines(st, d.Now(), d.OutStyle())...)
+
+	if err := d.Write(opts.format, st, statusLines(st, d.Now(), d.OutStyle())...); err != nil {
+		return err
+	}
+	if st.Verdict == api.VerdictDown {
+		return &cmdutil.ExitError{Code: cmdutil.ExitFailed}
+	}
+	return nil
 }
 
 // statusLines returns the status as text.

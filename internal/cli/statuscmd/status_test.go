@@ -176,11 +176,16 @@ func TestVerdicts(t *testing.T) {
 			w, st := clitest.NewWorld(t), clitest.Status()
 			c.change(&st)
 			w.Cluster.Statuses = []api.Status{st}
-			if text := w.Run("status").Want(t, 0).Out; !strings.Contains(text, c.says) {
+			code := 0
+			if c.verdict == api.VerdictDown {
+				code = 1
+			}
+
+			if text := w.Run("status").Want(t, code).Out; !strings.Contains(text, c.says) {
 				t.Errorf("it does not say %q:\n%s", c.says, text)
 			}
 			var got api.Status
-			if err := json.Unmarshal([]byte(w.Run("status", "-o", "json").Want(t, 0).Out), &got); err != nil {
+			if err := json.Unmarshal([]byte(w.Run("status", "-o", "json").Want(t, code).Out), &got); err != nil {
 				t.Fatal(err)
 			}
 			if got.Verdict != c.verdict || got.Healthy != c.healthy {
