@@ -17,7 +17,6 @@ import (
 	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/kinds/observability/alarms"
 	"devctl/internal/kinds/postgres/postgresservers"
-	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/environments"
 	"devctl/internal/kinds/web/balancer"

@@ -46,9 +46,9 @@ func unreachableInstance(t *testing.T, s *stack) {
 	undo := filter(t, host, "notrack") // as without the rules that forward its ports
 	s.hasVerdict(t, api.VerdictDown, "service api is down", "api cannot be reached")
 	var printed api.Status // unlike the API, the command clears Healthy
-	r := s.run(t, "status", "-o", "json")
-	if err := json.Unmarshal([]byte(r.stdout), &printed); err != nil || printed.Healthy || r.code != 1 {
-		t.Errorf("status exits with %d, and its JSON says healthy: %t: %v", r.code, printed.Healthy, err)
+	shown := s.run(t, "status", "-o", "json")
+	if err := json.Unmarshal([]byte(shown.stdout), &printed); err != nil || printed.Healthy || shown.code != 1 {
+		t.Errorf("status exits with %d, and its JSON says healthy: %t: %v", shown.code, printed.Healthy, err)
 	}
 	undo()
 	s.hasVerdict(t, api.VerdictHealthy)
