@@ -55,5 +55,5 @@ func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) 
 	if _, err := Resume(ctx, d, spec.Stack, out, resumePatience); err != nil && ctx.Err() == nil {
 		d.Warnf("%s", err)
 	}
-	return ctx.Err()
+	return d.CheckUpgradable(ctx) // its controllers could not answer before
 }

@@ -119,6 +119,11 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, savedPl
 	if err := d.Services().CheckRebuilt(spec.Stack); err != nil && opts.rebuild == nil {
 		return running, err
 	}
+	if opts.rebuild == nil { // a lost stack has no machines to upgrade
+		if err := d.CheckUpgradable(ctx); err != nil {
+			return running, err
+		}
+	}
 	if err := Prepare(ctx, d, spec, opts); err != nil {
 		return running, err
 	}

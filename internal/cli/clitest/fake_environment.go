@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
@@ -53,6 +54,7 @@ func EngineOutputs(o *stacks.Outputs) map[string]engine.Output {
 		"adminKey":    {Value: o.AdminKey, Secret: true},
 		"secrets":     {Value: secrets, Secret: true},
 		"redis":       {Value: map[string]any{"address": o.Endpoint.Address, "port": float64(o.Endpoint.Port), "username": api.RedisUserApp}},
+		"build":       {Value: version.Version + "-test"},
 		"statsUrl":    {Value: o.StatsURL},
 	}
 }

@@ -80,6 +80,9 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	if err != nil {
 		return err
 	}
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
 
 	workers := slices.Equal(opts.nodes, []string{"workers"})
 	if d.Driver(spec.Provider).Rolls && (workers || len(opts.nodes) == 0) {

@@ -73,6 +73,10 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 	if err != nil {
 		return err
 	}
+	if err := d.CheckUpgradable(cmd.Context()); err != nil {
+		return err
+	}
+
 	cloud := facts.Of(spec.Provider)
 	if cloud.Anonymous && api.Role(role) == api.RoleData {
 		return scaleData(cmd, d, asked, timeout)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,10 +12,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
-	"devctl/stacks"
 )
-
-const versionTimeout = 3 * time.Second
 
 // versionView is the output of `devctl version`.
 type versionView struct {
@@ -85,32 +80,18 @@ func runVersion(ctx context.Context, d *session.Session, opts versionOptions) er
 
 // controllerVersions asks every controller of the stack for its version. It returns none if the stack is not up.
 func controllerVersions(ctx context.Context, d *session.Session) []controllerVersion {
-	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
-	defer cancel()
 	_, out, err := d.Standing(ctx)
 	if err != nil {
 		return []controllerVersion{}
 	}
-	all := make([]controllerVersion, len(out.Controllers))
-	var g sync.WaitGroup
-	for i, address := range out.Controllers {
-		g.Go(func() { all[i] = askVersion(ctx, d, out, address) })
-	}
-	g.Wait()
-	return all
-}
 
-func askVersion(ctx context.Context, d *session.Session, out *stacks.Outputs, address string) controllerVersion {
-	only := *out
-	only.Controllers = []string{address}
-	c, err := d.Dial(&only)
-	if err != nil {
-		return controllerVersion{Address: address, Error: err.Error()}
+	all := []controllerVersion{}
+	for _, c := range d.AskEachController(ctx, out) {
+		v := controllerVersion{Address: c.Address, Node: c.Node, Version: c.Version, Leader: c.Leader}
+		if c.Err != nil {
+			v.Error = c.Err.Error()
+		}
+		all = append(all, v)
 	}
-	defer c.Close()
-	health, err := c.Health(ctx)
-	if err != nil {
-		return controllerVersion{Address: address, Error: err.Error()}
-	}
-	return controllerVersion{Address: address, Node: health.Node, Version: health.Version, Leader: health.Leader}
+	return all
 }

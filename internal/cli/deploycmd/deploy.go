@@ -101,6 +101,9 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 		return err
 	}
 	defer release()
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
 	d.SayNotes(spec)
 
 	show := d.Display()
@@ -161,6 +164,9 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 		return err
 	}
 	if err := checkNewest(ctx, d, spec); err != nil {
+		return err
+	}
+	if err := d.CheckUpgradable(ctx); err != nil {
 		return err
 	}
 	d.SayNotes(spec)

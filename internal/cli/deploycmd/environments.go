@@ -70,6 +70,9 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 	if len(spec.Services) == 0 {
 		return cmdutil.Usagef(cmd, "--as needs services, and the spec of stack %q names no Compose files", spec.Stack)
 	}
+	if err := d.CheckUpgradable(cmd.Context()); err != nil {
+		return err
+	}
 
 	show := d.Display()
 	defer show.Close()

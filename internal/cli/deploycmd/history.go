@@ -122,6 +122,9 @@ The data in volumes does not return. Your Compose files stay as they are, so the
 }
 
 func runRollback(ctx context.Context, d *session.Session, number int, runTasks bool, timeout time.Duration) error {
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
 	history, err := readHistory(ctx, d)
 	if err != nil {
 		return err
@@ -146,8 +149,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, runTasks b
 		return err
 	}
 
-	// Older controllers name no tasks, and would refuse the field.
-	req := api.RollbackRequest{Number: release.Number, Base: history.Deployed, RunTasks: runTasks && tasks != ""}
+	req := api.RollbackRequest{Number: release.Number, Base: history.Deployed, RunTasks: runTasks}
 	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {
 		return work.RollBack(ctx, req)
 	})

@@ -74,6 +74,9 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 		return err
 	}
 	defer release()
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
 	out, err := d.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return err

@@ -59,6 +59,9 @@ func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOption
 	if err != nil {
 		return err
 	}
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
 	passwords, err := d.SecretsOf(spec).Passwords(opts.keys)
 	if err != nil {
 		return err

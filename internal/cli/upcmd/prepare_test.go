@@ -22,7 +22,7 @@ func TestAnotherBuild(t *testing.T) {
 		"another build": {pin, other, "up", 1, "up --new-build replaces the machines"},
 		"its preview":   {pin, other, "preview", 0, "would replace all machines"},
 		"asked for":     {pin, other, "up --new-build", 0, ""},
-		"an upgrade":    {pin, "", "up", 0, ""},
+		"an upgrade":    {pin, version.Last + " (build 0123456789ab, go1.26.0)", "up", 0, ""},
 		"not pinned":    {"", other, "up", 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -96,6 +96,9 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	if err := d.CheckNewest(ctx, spec.Stack); err != nil {
 		return err
 	}
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
 
 	d.SayNotes(spec)
 	warnOfBuild(ctx, d, spec.Stack)

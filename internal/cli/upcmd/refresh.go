@@ -33,6 +33,9 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 		return err
 	}
 	defer release()
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
 
 	env, err := d.Open(ctx, spec.Stack, spec, nil)
 	if err != nil {

@@ -1,0 +1,109 @@
+package session
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/ops"
+	"devctl/internal/ops/provision"
+	"devctl/stacks"
+)
+
+// versionTimeout is how long a controller has to name its version.
+const versionTimeout = 3 * time.Second
+
+// ControllerHealth is the answer of one controller.
+type ControllerHealth struct {
+	api.Health
+	Address string
+	Err     error
+}
+
+// AskEachController asks all controllers of a stack at once.
+func (d *Session) AskEachController(ctx context.Context, out *stacks.Outputs) []ControllerHealth {
+	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
+	defer cancel()
+
+	all := make([]ControllerHealth, len(out.Controllers))
+	var asked sync.WaitGroup
+	for i, address := range out.Controllers {
+		asked.Go(func() {
+			health, err := d.askController(ctx, *out, address)
+			all[i] = ControllerHealth{Health: health, Address: address, Err: err}
+		})
+	}
+	asked.Wait()
+	return all
+}
+
+func (d *Session) askController(ctx context.Context, out stacks.Outputs, address string) (api.Health, error) {
+	out.Controllers = []string{address}
+	c, err := d.Dial(&out)
+	if err != nil {
+		return api.Health{}, err
+	}
+	defer c.Close()
+	return c.Health(ctx)
+}
+
+// CheckUpgradable refuses to change the selected stack if it is too old for this devctl. A stack that is not up passes.
+func (d *Session) CheckUpgradable(ctx context.Context) error {
+	age, out := d.recordedAge(ctx)
+	if out == nil && age.Build == "" {
+		return nil
+	}
+
+	if out != nil && age.NeedsControllers() {
+		for _, c := range d.AskEachController(ctx, out) {
+			if c.Err == nil {
+				age.Controllers = append(age.Controllers, c.Health)
+			}
+		}
+	}
+	if age.NeedsStatus() {
+		age.Status = d.statusBeforeUpgrade(ctx, out)
+	}
+
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return age.Check(d.Global.Stack)
+}
+
+// recordedAge returns what the state or the access file says. The outputs are nil if they are missing or incomplete,
+// which the command itself reports.
+func (d *Session) recordedAge(ctx context.Context) (provision.Age, *stacks.Outputs) {
+	if d.Global.Access != "" {
+		return provision.Age{}, d.Access.Outputs()
+	}
+
+	values, err := d.Read(ctx, d.Global.Stack)
+	if err != nil || len(values) == 0 {
+		return provision.Age{}, nil
+	}
+
+	build, _ := values["build"].Value.(string)
+	age := provision.Age{Build: build, HasState: true}
+	out, err := DecodeOutputs(values)
+	if err != nil {
+		return age, nil
+	}
+	return age, out
+}
+
+// statusBeforeUpgrade returns the status for an Age. It is empty without an answer, because the update may be the repair.
+func (d *Session) statusBeforeUpgrade(ctx context.Context, out *stacks.Outputs) api.Status {
+	c, err := d.Dial(out)
+	if err != nil {
+		return api.Status{}
+	}
+	defer c.Close()
+
+	st, _ := ops.Ask(ctx, c.Status)
+	if _, spec, err := d.Files(); err == nil && !d.Driver(spec.Provider).Rolls {
+		ops.MarkOutdated(&st, out.Configs)
+	}
+	return st
+}

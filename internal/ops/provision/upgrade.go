@@ -1,0 +1,82 @@
+package provision
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/version"
+	"devctl/internal/ops"
+)
+
+// Age is what is known about the release that a stack runs.
+type Age struct {
+	// Build is as in the stack's outputs. It is empty with an access file, in the state of an early release, and if
+	// a user's own program has created the stack.
+	Build    string
+	HasState bool
+	// Controllers are those that answer.
+	Controllers []api.Health
+	// Status is that of the last release's controllers. Its outdated nodes are marked if only a roll replaces them.
+	Status api.Status
+}
+
+// switchingToTLS is the problem with which the controllers of 0.7.0 report that some nodes still accept plain text.
+const switchingToTLS = "the nodes are switching to TLS between each other"
+
+func (a Age) release() string {
+	release, _, _ := strings.Cut(a.Build, " ")
+	return release
+}
+
+// NeedsControllers reports whether the state leaves open if the stack can be upgraded.
+func (a Age) NeedsControllers() bool { return a.Build == "" || a.release() == version.Last }
+
+// NeedsStatus reports whether a controller of the last release answers.
+func (a Age) NeedsStatus() bool {
+	return slices.ContainsFunc(a.Controllers, func(c api.Health) bool { return c.Version == version.Last })
+}
+
+// Check refuses a stack that is older than the last release, or has not finished its upgrade to it.
+func (a Age) Check(stack string) error {
+	why := a.obstacle()
+	if why == "" {
+		return nil
+	}
+
+	err := fmt.Errorf("nothing was changed: devctl %s needs a stack that has finished its upgrade to %s, but stack %q %s",
+		version.Version, version.Last, stack, why)
+	next := "install devctl " + version.Last + " (commit " + version.LastCommit + ") and run %s with it, on a cloud also %s and %s again; " +
+		"or create the stack again with this devctl: %s, %s and %s. `devctl docs upgrade` has the steps"
+	if !a.HasState {
+		next = "ask an admin to " + next
+	}
+	return ops.WithNext(err, next, "up", "roll", "up", "backup save", "destroy", "recover")
+}
+
+// obstacle says what is too old, or returns "".
+func (a Age) obstacle() string {
+	if a.Build != "" && version.Before(a.release(), version.Last) {
+		return "runs devctl " + a.release()
+	}
+	if a.HasState && a.Build == "" && len(a.Controllers) == 0 {
+		return "has a state that names no release, and its controllers do not respond"
+	}
+
+	for _, c := range a.Controllers {
+		if version.Before(c.Version, version.Last) {
+			return fmt.Sprintf("runs devctl %s on %s", c.Version, c.Node)
+		}
+	}
+
+	// The status has no versions. Controllers name their own, and an update replaces all workers.
+	unrolled := ops.NamesOf(a.Status.Nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role == api.RoleData })
+	if len(unrolled) > 0 {
+		return "has an older machine configuration on " + strings.Join(unrolled, ", ")
+	}
+	if slices.Contains(a.Status.Problems, switchingToTLS) {
+		return "is still switching to TLS between its nodes"
+	}
+	return ""
+}
