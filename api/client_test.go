@@ -247,7 +247,7 @@ func TestClientErrors(t *testing.T) {
 				w.Header().Set(VersionHeader, "99.1.0")
 				fmt.Fprint(w, "{}")
 			},
-			want: []string{"the controller has version 99.1.0", "Upgrade devctl, so that both are at most one minor release apart."},
+			want: []string{"the controller has version 99.1.0", "Upgrade devctl, so that both have the same major version."},
 		},
 		"no quorum until the deadline": {
 			answer: func(w http.ResponseWriter, r *http.Request) {

@@ -64,6 +64,7 @@ func TestLengthOfProbation(t *testing.T) {
 			t.Errorf("%s, %d changes left: got %s, want %s", c.sub, len(c.left), got, c.want)
 		}
 	}
+	s.Report("web", "active", "running", "")
 	web.Instance.SitePorts = []int{80}
 	if got := new(Judge).probation(s.State, web, nil); got != planner.ServingProbation {
 		t.Errorf("with a host: got %s", got)
