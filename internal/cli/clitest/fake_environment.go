@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
@@ -54,7 +53,7 @@ func EngineOutputs(o *stacks.Outputs) map[string]engine.Output {
 		"adminKey":    {Value: o.AdminKey, Secret: true},
 		"secrets":     {Value: secrets, Secret: true},
 		"redis":       {Value: map[string]any{"address": o.Endpoint.Address, "port": float64(o.Endpoint.Port), "username": api.RedisUserApp}},
-		"build":       {Value: version.Version + "-test"},
+		"build":       {Value: "99.0.0 (no build)"}, // neither too old, nor another build of this version
 		"statsUrl":    {Value: o.StatsURL},
 	}
 }

@@ -66,5 +66,5 @@ func TestUnfinishedUpgradeIsRefused(t *testing.T) {
 	builtBy(w, "0.7.0")
 	runs(w, "0.7.0")
 	w.Cluster.Statuses = []api.Status{{Nodes: []api.NodeStatus{{Name: "data-2", Role: api.RoleData, Config: "old"}}}}
-	w.Run("roll", "--yes").Want(t, 1, "an older machine configuration on data-2", "devctl roll")
+	w.Run("roll", "--yes").Want(t, 1, "an older machine configuration on data-2", "devctl -s prod roll")
 }
