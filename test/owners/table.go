@@ -99,8 +99,8 @@ var owners = []owner{
 	{area: "monitoring", tests: "Console", paths: "internal/console/... internal/cli/consolecmd test/browser"},
 
 	{area: "security", tests: "Certificates SecretsStaySecret", packages: "internal/controller",
-		repeats: "CertificatesExpire PlainStackGetsTLS TLSBetweenNodes",
-		paths: "internal/pki internal/kinds/web/tlsmigration internal/ops/access internal/ops/secrets " +
+		repeats: "CertificatesExpire TLSBetweenNodes",
+		paths: "internal/pki internal/ops/access internal/ops/secrets " +
 			"internal/cli/secretcmd internal/controller/access internal/controller/nodeauth " +
 			"internal/controller/passwords internal/controller/server internal/agent/sshd"},
 	{area: "security", tests: "Login", paths: "internal/kinds/web/login internal/sso/..."},
