@@ -45,7 +45,7 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 		l.validate()
 	}
 	if len(l.problems) > 0 {
-		return nil, newSpecError(append(l.problems, OddSpaces(file, data)...))
+		return nil, newSpecError(l.problems)
 	}
 	if len(spec.Apps) > 0 {
 		spec.forApps = textForApps(data, l.keys)
@@ -85,7 +85,7 @@ func (l *loader) document(data []byte) *yaml.Node {
 		report(second.Line, "is a second YAML document, must be the only one")
 		return nil
 	}
-	l.problems = append(l.problems, SyntaxProblem(l.spec.source.file, data, err))
+	l.problems = append(l.problems, SyntaxProblem(l.spec.source.file, err))
 	return nil
 }
 

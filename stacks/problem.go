@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"devctl/internal/base/lists"
@@ -31,7 +32,15 @@ func (p Problem) String() string {
 	if p.Path == "" {
 		return place + ": " + p.Message
 	}
-	return place + ": " + p.Path + ": " + p.Message
+	return place + ": " + visible(p.Path) + ": " + p.Message
+}
+
+// visible quotes a text that has characters which editors do not show, such as a no-break space.
+func visible(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
 }
 
 // Limits of Summarize.

@@ -23,11 +23,11 @@ func TestSummarize(t *testing.T) {
 func TestNoBreakSpaceInSpec(t *testing.T) {
 	t.Parallel()
 	_, err := Parse("f", []byte("config:\n  devctl:provider:\u00a0local\n"), "a")
-	if err == nil || !strings.Contains(err.Error(), "f:2:19: has a no-break space") {
+	if err == nil || !strings.Contains(err.Error(), `f:2:3: config: is "devctl:provider:\u00a0local"`) {
 		t.Errorf("got %v", err)
 	}
 	// YAML would read this as a key of another program.
-	if _, err = Parse("f", []byte(local+"  \u00a0\u00a0\u00a0devctl:domain: a.test\n"), "a"); err == nil || !strings.Contains(err.Error(), "no-break space") {
+	if _, err = Parse("f", []byte(local+"  \u00a0\u00a0\u00a0devctl:domain: a.test\n"), "a"); err == nil || !strings.Contains(err.Error(), `\u00a0devctl:domain": unknown devctl key`) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -47,7 +47,7 @@ func TestSecretsAsInAShell(t *testing.T) {
 
 func TestSpecFromMarkdown(t *testing.T) {
 	t.Parallel()
-	if _, err := Parse("f", []byte("```yaml\n"+local+"```\n"), "a"); err == nil || !strings.Contains(err.Error(), "remove the lines with ```") {
+	if _, err := Parse("f", []byte("```yaml\n"+local+"```\n"), "a"); err == nil || !strings.Contains(err.Error(), "remove lines with ```") {
 		t.Errorf("got %v", err)
 	}
 }

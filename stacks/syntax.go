@@ -1,72 +1,32 @@
 package stacks
 
 import (
-	"bytes"
-	"fmt"
 	"regexp"
-	"slices"
-	"sort"
 	"strconv"
 	"strings"
-	"unicode/utf8"
-
-	"go.yaml.in/yaml/v3"
 )
 
+// yamlError matches the start of the parser's error. Only its text has the line, and not always.
 var yamlError = regexp.MustCompile(`^(?:yaml: )?(?:line (\d+): )?`)
 
-// remedies say what to do about errors of the YAML parser.
+// remedies say what to do about errors of the YAML parser. For a wrong indentation, it names the start of the block.
 var remedies = map[string]string{
-	"did not find expected key":                   "check the indentation",
-	"did not find expected '-' indicator":         "check the indentation",
-	"found character that cannot start any token": "indent with spaces and not with tabs, and put a value that starts with @ or % in quotes",
+	"did not find expected key":                      "check the indentation from this line on",
+	"did not find expected '-' indicator":            "check the indentation from this line on",
+	"mapping values are not allowed in this context": "check the indentation, and that each colon has a normal space after it",
+	"could not find expected ':'":                    "write key: value, with a normal space after the colon",
+	"found character that cannot start any token":    "indent with spaces and not with tabs, put a value that starts with @ or % in quotes, and remove lines with ```",
+	"control characters are not allowed":             "check that it is the right file, and save it as UTF-8",
 }
 
-// oddSpace matches a line up to a no-break space where YAML expects a normal one. Text that is copied from a web page often has them.
-var oddSpace = regexp.MustCompile(`^([ \t-]*|[^#"']*?[:,] *)([\x{A0}\x{202F}])|^([^#]*?)([\x{A0}\x{202F}])\s*(?:#|$)`)
+// SyntaxProblem describes why the YAML parser has refused a file.
+func SyntaxProblem(file string, err error) Problem {
+	match := yamlError.FindStringSubmatch(err.Error())
+	line, _ := strconv.Atoi(match[1]) // 0 if there is none
 
-// OddSpaces finds the no-break spaces that may have caused the problems of a YAML file. Most editors do not show them.
-func OddSpaces(file string, text []byte) (problems []Problem) {
-	for i, line := range strings.Split(string(text), "\n") {
-		if m := oddSpace.FindStringSubmatch(line); m != nil {
-			problems = append(problems, Problem{File: file, Line: i + 1, Column: utf8.RuneCountInString(m[1]+m[3]) + 1,
-				Message: fmt.Sprintf("has a no-break space (%U): replace it with a normal space", []rune(m[2] + m[4])[0])})
-		}
-	}
-	return problems
-}
-
-// SyntaxProblem describes why the YAML parser has refused the text of a file.
-func SyntaxProblem(file string, text []byte, err error) Problem {
-	named, reason := splitSyntaxError(err)
-	if strings.Contains(reason, "UTF-8") {
-		before := slices.IndexFunc(bytes.Split(text, []byte("\n")), func(line []byte) bool { return !utf8.Valid(line) })
-		return Problem{File: file, Line: before + 1, Message: "is not UTF-8: save the file as UTF-8"}
-	}
-	// The parser often names the start of the surrounding block, or no line. So find the first line up to which the text fails alike.
-	lines := slices.Collect(bytes.Lines(text))
-	fails := func(i int) bool {
-		decoder := yaml.NewDecoder(bytes.NewReader(bytes.Join(lines[:named+i], nil)))
-		for {
-			if err := decoder.Decode(new(yaml.Node)); err != nil {
-				_, other := splitSyntaxError(err)
-				return other == reason
-			}
-		}
-	}
-	line := named + sort.Search(len(lines)-named, fails)
-	if line <= len(lines) && bytes.HasPrefix(lines[line-1], []byte("```")) {
-		reason = "it has the fence of a code block in Markdown: remove the lines with ```"
-	}
+	reason := strings.TrimPrefix(err.Error(), match[0])
 	if remedy := remedies[reason]; remedy != "" {
 		reason += ": " + remedy
 	}
 	return Problem{File: file, Line: line, Message: "is not valid YAML: " + reason}
-}
-
-// splitSyntaxError splits the text of the parser's error. The line number is only in the text, and it is missing for line 1.
-func splitSyntaxError(err error) (line int, reason string) {
-	match := yamlError.FindStringSubmatch(err.Error())
-	line, _ = strconv.Atoi(match[1]) // the pattern only matches digits
-	return max(line, 1), strings.TrimPrefix(err.Error(), match[0])
 }

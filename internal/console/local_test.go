@@ -10,11 +10,13 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/sockets"
 )
 
 // send sends a request like "GET /session" with headers like "Name: value". It returns the status and the text of the answer.
@@ -117,14 +119,17 @@ func TestLinksWorkOnce(t *testing.T) {
 
 func TestOwnerOf(t *testing.T) {
 	t.Parallel()
-	const sockets = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
-   0: 0100007F:0050 0100007F:1000 01 00000000:00000000 00:00000000 00000000  1000        0 1
-   1: 0100007F:1000 0100007F:0050 01 00000000:00000000 00:00000000 00000000  1001        0 2
-   2: 0100007F:1001 0100007F:0050 06 00000000:00000000 00:00000000 00000000     0        0 0
-`
-	for from, want := range map[string]string{"127.0.0.1:4096": "1001", "127.0.0.1:4097": "", "127.0.0.2:4096": "", "[::1]:4096": ""} {
-		if got := ownerOf(sockets, from, "127.0.0.1:80"); got != want {
-			t.Errorf("%s belongs to %q, want %q", from, got, want)
+	address := netip.MustParseAddrPort
+	loopback := netip.MustParseAddr("127.0.0.1")
+	table := []sockets.Socket{
+		{Local: address("127.0.0.1:80"), Remote: loopback, RemotePort: 4096, State: sockets.Established, User: 1000},
+		{Local: address("127.0.0.1:4096"), Remote: loopback, RemotePort: 81, State: sockets.Established, User: 1002},
+		{Local: address("127.0.0.1:4096"), Remote: loopback, RemotePort: 80, State: sockets.Established, User: 1001},
+		{Local: address("127.0.0.1:4097"), Remote: loopback, RemotePort: 80, State: sockets.CloseWait, User: 1003},
+	}
+	for from, want := range map[string]int{"127.0.0.1:4096": 1001, "127.0.0.1:4097": 0, "127.0.0.2:4096": 0, "[::1]:4096": 0} {
+		if got, found := ownerOf(table, from, "127.0.0.1:80"); got != want || found != (want != 0) {
+			t.Errorf("%s belongs to %d (found: %t), want %d", from, got, found, want)
 		}
 	}
 }

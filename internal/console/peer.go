@@ -1,43 +1,32 @@
 package console
 
 import (
-	"encoding/binary"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"os"
-	"strconv"
-	"strings"
+
+	"devctl/internal/base/sockets"
 )
 
 // fromOtherUser reports whether a request comes from neither this process's user nor root. Only Linux can tell.
 func fromOtherUser(r *http.Request) bool {
-	sockets, err := os.ReadFile("/proc/net/tcp")
+	table, err := sockets.Of("/proc/self")
 	if err != nil {
 		return false
 	}
-	owner := ownerOf(string(sockets), r.RemoteAddr, fmt.Sprint(r.Context().Value(http.LocalAddrContextKey)))
-	return owner != strconv.Itoa(os.Getuid()) && owner != "0"
+
+	owner, found := ownerOf(table, r.RemoteAddr, fmt.Sprint(r.Context().Value(http.LocalAddrContextKey)))
+	return !found || owner != os.Getuid() && owner != 0
 }
 
-// ownerOf returns the ID of the user who has an open connection in the kernel's table of sockets, or "".
-func ownerOf(sockets, from, to string) string {
-	const local, remote, state, user = 1, 2, 3, 7 // columns
-	const established = "01"
-	from, to = inTable(from), inTable(to)
-	for line := range strings.Lines(sockets) {
-		if f := strings.Fields(line); len(f) > user && f[local] == from && f[remote] == to && f[state] == established {
-			return f[user]
+// ownerOf returns the ID of the user who has an open connection from one address to another.
+func ownerOf(table []sockets.Socket, from, to string) (user int, found bool) {
+	for _, s := range table {
+		remote := netip.AddrPortFrom(s.Remote, s.RemotePort)
+		if s.State == sockets.Established && s.Local.String() == from && remote.String() == to {
+			return s.User, true
 		}
 	}
-	return ""
-}
-
-// inTable returns an IPv4 address and its port as this table has them.
-func inTable(address string) string {
-	at, err := netip.ParseAddrPort(address)
-	if err != nil || !at.Addr().Is4() {
-		return ""
-	}
-	return fmt.Sprintf("%08X:%04X", binary.NativeEndian.Uint32(at.Addr().AsSlice()), at.Port())
+	return 0, false
 }

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/prometheus/procfs"
 )
 
 // idleGCPercent is how much garbage may pile up before it is collected, as a percentage of the memory in use.
@@ -23,7 +23,12 @@ const idleGCPercent = 10
 func settle() error {
 	debug.SetGCPercent(idleGCPercent)
 	debug.FreeOSMemory()
-	maps, err := os.ReadFile("/proc/self/maps")
+
+	self, err := procfs.Self()
+	if err != nil {
+		return fmt.Errorf("find the process: %w", err)
+	}
+	maps, err := self.ProcMaps()
 	if err != nil {
 		return fmt.Errorf("read the program's mappings: %w", err)
 	}
@@ -31,8 +36,12 @@ func settle() error {
 	if err != nil {
 		return fmt.Errorf("find the program: %w", err)
 	}
-	for _, m := range readOnly(string(maps), program) {
-		if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, m.start, m.end-m.start, syscall.MADV_DONTNEED); errno != 0 {
+
+	for _, m := range maps {
+		if !isReadOnly(m, program) {
+			continue
+		}
+		if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, m.StartAddr, m.EndAddr-m.StartAddr, syscall.MADV_DONTNEED); errno != 0 {
 			return fmt.Errorf("free the program's pages: %w", errno)
 		}
 	}
@@ -42,23 +51,7 @@ func settle() error {
 // unsettle lets a process work at full speed until it settles again.
 func unsettle() { debug.SetGCPercent(100) }
 
-// mapping is a range of addresses.
-type mapping struct{ start, end uintptr }
-
-// readOnly returns the mappings of file that no process can have written to. maps has the format of /proc/PID/maps.
-func readOnly(maps, file string) []mapping {
-	var out []mapping
-	for line := range strings.Lines(maps) {
-		f := strings.Fields(line)
-		if len(f) < 6 || f[5] != file || (f[1] != "r-xp" && f[1] != "r--p") {
-			continue
-		}
-		from, to, _ := strings.Cut(f[0], "-")
-		start, err1 := strconv.ParseUint(from, 16, 64)
-		end, err2 := strconv.ParseUint(to, 16, 64)
-		if err1 == nil && err2 == nil && start < end {
-			out = append(out, mapping{uintptr(start), uintptr(end)})
-		}
-	}
-	return out
+// isReadOnly reports whether a mapping is of the file, and no process can have written to it.
+func isReadOnly(m *procfs.ProcMap, file string) bool {
+	return m.Pathname == file && m.Perms.Read && m.Perms.Private && !m.Perms.Write
 }

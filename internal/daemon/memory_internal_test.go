@@ -3,22 +3,25 @@ package daemon
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/procfs"
 )
 
-func TestReadOnly(t *testing.T) {
+func TestIsReadOnly(t *testing.T) {
 	t.Parallel()
-	const maps = `00400000-00ac3000 r-xp 00000000 fe:01 42                             /usr/lib/devctl/devctld
-00ac3000-012aa000 r--p 006c3000 fe:01 42                             /usr/lib/devctl/devctld
-012aa000-0131d000 rw-p 00eaa000 fe:01 42                             /usr/lib/devctl/devctld
-0131d000-03363000 rw-p 00000000 00:00 0
-7fd0d227c000-7fd0d2600000 r--p 00000000 fe:01 7                      /usr/lib/libc.so.6
-7ffc0d5f9000-7ffc0d61a000 rw-p 00000000 00:00 0                      [stack]
-`
-	want := []mapping{{0x400000, 0xac3000}, {0xac3000, 0x12aa000}}
-	got := readOnly(maps, "/usr/lib/devctl/devctld")
-	if d := cmp.Diff(want, got, cmp.AllowUnexported(mapping{})); d != "" {
-		t.Errorf("mappings (-want +got):\n%s", d)
+	const program = "/usr/lib/devctl/devctld"
+	for name, tc := range map[string]struct {
+		file  string
+		perms procfs.ProcMapPermissions
+		want  bool
+	}{
+		"code":         {program, procfs.ProcMapPermissions{Read: true, Execute: true, Private: true}, true},
+		"constants":    {program, procfs.ProcMapPermissions{Read: true, Private: true}, true},
+		"variables":    {program, procfs.ProcMapPermissions{Read: true, Write: true, Private: true}, false},
+		"another file": {"/usr/lib/libc.so.6", procfs.ProcMapPermissions{Read: true, Private: true}, false},
+	} {
+		if got := isReadOnly(&procfs.ProcMap{Pathname: tc.file, Perms: &tc.perms}, program); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
 	}
 }
 

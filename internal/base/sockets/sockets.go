@@ -21,11 +21,13 @@ const (
 
 // Socket is a listener, or one end of a connection.
 type Socket struct {
-	Local  netip.AddrPort
-	Remote netip.Addr
-	State  State
-	Owned  bool // by a program; a connection is not until it is accepted
-	Queued bool // connections wait at a listener, or data at a connection
+	Local      netip.AddrPort
+	Remote     netip.Addr
+	RemotePort uint16
+	State      State
+	User       int  // the ID of the user who has opened it
+	Owned      bool // by a program; a connection is not until it is accepted
+	Queued     bool // connections wait at a listener, or data at a connection
 }
 
 // Of returns the sockets in the network of the process with this folder, such as /proc/self.
@@ -44,7 +46,8 @@ func Of(process string) (all []Socket, err error) {
 		local := netip.AddrPortFrom(address.Unmap(), uint16(s.LocalPort))
 		remote, _ := netip.AddrFromSlice(s.RemAddr)
 		all = append(all, Socket{
-			Local: local, Remote: remote.Unmap(), State: State(s.St), Owned: s.Inode != 0, Queued: s.RxQueue > 0,
+			Local: local, Remote: remote.Unmap(), RemotePort: uint16(s.RemPort),
+			State: State(s.St), User: int(s.UID), Owned: s.Inode != 0, Queued: s.RxQueue > 0,
 		})
 	}
 	return all, nil

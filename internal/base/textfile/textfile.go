@@ -2,11 +2,11 @@
 package textfile
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -17,8 +17,8 @@ const MaxSize = 2 << 20
 
 // The errors continue a sentence that starts with the file's name.
 var (
-	ErrLarge  = fmt.Errorf("is larger than %d MiB: check that it is the right file", MaxSize>>20)
-	ErrBinary = errors.New("is not text: check that it is the right file, and save it as UTF-8")
+	ErrLarge    = fmt.Errorf("is larger than %d MiB: check that it is the right file", MaxSize>>20)
+	ErrEncoding = errors.New("is not UTF-8 text: check that it is the right file, and save it as UTF-8")
 )
 
 // Head reads only as much as Decode needs to accept or refuse a file.
@@ -34,17 +34,14 @@ func HeadOf(name string) ([]byte, error) {
 	return Head(f)
 }
 
-// Decode converts UTF-16 to UTF-8, and removes a byte order mark. If lines only end with a carriage return, they get a line feed instead.
+// Decode converts UTF-16 to UTF-8, and removes a byte order mark.
 func Decode(data []byte) ([]byte, error) {
 	if len(data) > MaxSize {
 		return nil, ErrLarge
 	}
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
-	if err != nil || bytes.IndexByte(text, 0) >= 0 {
-		return nil, ErrBinary
-	}
-	if bytes.IndexByte(text, '\n') < 0 {
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	if err != nil || !utf8.Valid(text) {
+		return nil, ErrEncoding
 	}
 	return text, nil
 }

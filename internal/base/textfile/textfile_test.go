@@ -8,13 +8,13 @@ import (
 
 func TestDecode(t *testing.T) {
 	t.Parallel()
-	for _, data := range []string{"é\n", "é\r", "\ufeffé\n", "\xff\xfe\xe9\x00\n\x00", "\xfe\xff\x00\xe9\x00\n"} {
+	for _, data := range []string{"é\n", "\ufeffé\n", "\xff\xfe\xe9\x00\n\x00", "\xfe\xff\x00\xe9\x00\n"} {
 		if got, err := Decode([]byte(data)); string(got) != "é\n" {
 			t.Errorf("%q: %q, %v", data, got, err)
 		}
 	}
-	if _, err := Decode([]byte("\x7fELF\x00")); !errors.Is(err, ErrBinary) {
-		t.Errorf("a program: %v", err)
+	if _, err := Decode([]byte("caf\xe9")); !errors.Is(err, ErrEncoding) {
+		t.Errorf("Latin-1: %v", err)
 	}
 	endless, _ := Head(rand.Reader)
 	if _, err := Decode(endless); !errors.Is(err, ErrLarge) {

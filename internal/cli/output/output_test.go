@@ -114,6 +114,7 @@ func TestCut(t *testing.T) {
 		{"exactly", 7, "exactly"},
 		{"too long", 5, "too …"},
 		{"größer als", 4, "grö…"},
+		{"日本語の名前", 5, "日本…"},
 		{"\x1b[31mred text\x1b[0m", 4, "\x1b[31mred…\x1b[0m"},
 	} {
 		got := Cut(tc.in, tc.width)

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/charmbracelet/x/ansi"
 )
 
 // Grid is a text table with left-aligned columns, two spaces apart and without lines. Cells may contain colour codes,
@@ -79,54 +80,9 @@ func WriteLines(w io.Writer, lines []string) error {
 	return nil
 }
 
-// Width returns how many terminal columns the text takes. Colour codes take none, other characters take one.
-func Width(s string) int {
-	width := 0
-	for len(s) > 0 {
-		if n := escape(s); n > 0 {
-			s = s[n:]
-			continue
-		}
-		_, n := utf8.DecodeRuneInString(s)
-		s = s[n:]
-		width++
-	}
-	return width
-}
+// Width returns how many terminal columns the text takes. Colour codes take none.
+func Width(s string) int { return ansi.StringWidth(s) }
 
 // Cut shortens the text to the given width. If it cuts anything, the last column is an ellipsis. It keeps all colour
 // codes, so that each colour ends.
-func Cut(s string, width int) string {
-	if Width(s) <= width {
-		return s
-	}
-	var b strings.Builder
-	for used := 0; len(s) > 0; {
-		if n := escape(s); n > 0 {
-			b.WriteString(s[:n])
-			s = s[n:]
-			continue
-		}
-		_, n := utf8.DecodeRuneInString(s)
-		switch {
-		case used < width-1:
-			b.WriteString(s[:n])
-		case used == width-1:
-			b.WriteString("…")
-		}
-		used++
-		s = s[n:]
-	}
-	return b.String()
-}
-
-// escape returns the length of the colour code at the start of s, or 0.
-func escape(s string) int {
-	if !strings.HasPrefix(s, "\x1b[") {
-		return 0
-	}
-	if end := strings.IndexByte(s, 'm'); end > 0 {
-		return end + 1
-	}
-	return 0
-}
+func Cut(s string, width int) string { return ansi.Truncate(s, width, "…") }

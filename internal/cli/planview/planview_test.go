@@ -192,11 +192,12 @@ func TestUnified(t *testing.T) {
 	}{
 		"same": {"a\n", "a\n", nil},
 		"new":  {"", "a\nb\n", []string{"@@ -0,0 +1,2 @@", "+a", "+b"}},
-		"gone": {"a\n", "", []string{"@@ -1 +0,0 @@", "-a"}},
+		"gone": {"a\n", "", []string{"@@ -1,1 +0,0 @@", "-a"}},
 		"two hunks": {unit, strings.Replace(strings.Replace(unit, "a\n", "A\n", 1), "k\nl\n", "k\nL\n", 1), []string{
 			"@@ -1,5 +1,5 @@", " [Unit]", "-a", "+A", " b", " c", " d",
-			"@@ -12,4 +12,4 @@ [Service]", " i", " j", " k", "-l", "+L"}},
-		"inserted": {"a\nb\n", "a\nx\nb\n", []string{"@@ -1,2 +1,3 @@", " a", "+x", " b"}},
+			"@@ -12,4 +12,4 @@", " i", " j", " k", "-l", "+L"}},
+		"no last newline": {"a", "b", []string{"@@ -1,1 +1,1 @@", "-a", "+b"}},
+		"inserted":        {"a\nb\n", "a\nx\nb\n", []string{"@@ -1,2 +1,3 @@", " a", "+x", " b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -205,29 +206,6 @@ func TestUnified(t *testing.T) {
 			}
 		})
 	}
-}
-
-// FuzzUnified checks that a diff without its added lines is the first text, and without its removed lines the second
-// one.
-func FuzzUnified(f *testing.F) {
-	f.Add("a\nb\nc", "a\nc\nd")
-	f.Fuzz(func(t *testing.T, before, after string) {
-		var a, b []string
-		for _, line := range script(split(before), split(after)) {
-			if line[0] != '+' {
-				a = append(a, line[1:])
-			}
-			if line[0] != '-' {
-				b = append(b, line[1:])
-			}
-		}
-		if d := cmp.Diff(split(before), a); d != "" {
-			t.Error(d)
-		}
-		if d := cmp.Diff(split(after), b); d != "" {
-			t.Error(d)
-		}
-	})
 }
 
 func TestMarkdownIsCutHonestly(t *testing.T) {

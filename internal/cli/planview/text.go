@@ -195,12 +195,12 @@ func (p Part) content(deployment bool) []string {
 	return p.Diff
 }
 
-// diffText formats the lines of a diff for a terminal. The marks have their own column, and the headings of hunks
-// become words.
+// diffText formats the lines of a diff for a terminal. The marks have their own column, and the heading of a hunk
+// becomes an ellipsis.
 func diffText(indent string, lines []string, s output.Style) []string {
 	var out []string
 	for _, line := range lines {
-		if strings.HasPrefix(line, "@@ -1") && (line[5] == ' ' || line[5] == ',') { // the hunk starts at the first line
+		if strings.HasPrefix(line, "@@ -1,") { // the hunk starts at the first line
 			continue
 		}
 		body := strings.TrimRight(line[:1]+" "+line[1:], " ")
@@ -210,8 +210,7 @@ func diffText(indent string, lines []string, s output.Style) []string {
 		case '-':
 			body = s.Bad(body)
 		case '@':
-			_, section, _ := strings.Cut(line[2:], "@@")
-			body = s.Faint(strings.TrimRight("  ⋯"+section, " "))
+			body = s.Faint("  ⋯")
 		}
 		out = append(out, strings.TrimRight(indent+body, " "))
 	}

@@ -126,7 +126,7 @@ func TestStatusWatchRedrawsATerminal(t *testing.T) {
 			t.Errorf("a frame ends in %q", last)
 		}
 		for _, line := range lines[:len(lines)-1] {
-			if !strings.HasSuffix(line, "\x1b[K") || output.Width(line) > 100+len("[K") {
+			if !strings.HasSuffix(line, "\x1b[K") || output.Width(line) > 100 {
 				t.Errorf("line %q", line)
 			}
 		}

@@ -3,12 +3,11 @@ package localcloud
 import (
 	"context"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/bits"
 	"net/netip"
-	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -18,6 +17,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/api/types/versions"
+	"github.com/prometheus/procfs"
 
 	"devctl/internal/base/arch"
 	"devctl/internal/base/lists"
@@ -211,12 +211,12 @@ func (c *Cloud) takenPrefixes(ctx context.Context, stack string) ([]claim, error
 	}
 	// Without routes, only Docker's networks are known. This happens on other systems, or if Docker runs in a virtual
 	// machine.
-	table, err := os.ReadFile("/proc/net/route")
+	routes, err := routeClaims(procfs.DefaultMountPoint)
 	if err != nil {
 		return taken, nil
 	}
 	known := slices.Concat(own, taken)
-	for _, route := range parseRoutes(string(table)) {
+	for _, route := range routes {
 		if !slices.ContainsFunc(known, func(k claim) bool { return k.prefix == route.prefix }) {
 			taken = append(taken, route)
 		}
@@ -224,40 +224,28 @@ func (c *Cloud) takenPrefixes(ctx context.Context, stack string) ([]claim, error
 	return taken, nil
 }
 
-// parseRoutes reads /proc/net/route. It ignores the default route, and the halves of it with which VPNs replace it.
-func parseRoutes(table string) []claim {
-	var routes []claim
-	for line := range strings.Lines(table) {
-		fields := strings.Fields(line)
-		if len(fields) < 8 {
-			continue
-		}
-		destination, err := parseRouteAddress(fields[1])
-		if err != nil {
-			continue // the header
-		}
-		mask, err := parseRouteAddress(fields[7])
-		if err != nil || mask[0] != 0xff {
-			continue
-		}
-		bits := 0
-		for m := binary.BigEndian.Uint32(mask[:]); m != 0; m <<= 1 {
-			bits++
-		}
-		prefix := netip.PrefixFrom(netip.AddrFrom4(destination), bits).Masked()
-		routes = append(routes, claim{prefix, fmt.Sprintf("the route of this machine's interface %s", fields[0])})
+// routeClaims returns the routes in a directory such as /proc. It ignores the default route, and the halves of it with
+// which VPNs replace it.
+func routeClaims(dir string) ([]claim, error) {
+	proc, err := procfs.NewFS(dir)
+	if err != nil {
+		return nil, err
 	}
-	return routes
-}
+	routes, err := proc.NetRoute()
+	if err != nil {
+		return nil, err
+	}
 
-// parseRouteAddress reads an address in the kernel's format: hexadecimal, in little-endian order.
-func parseRouteAddress(s string) (address [4]byte, err error) {
-	raw, err := hex.DecodeString(s)
-	if err != nil || len(raw) != 4 {
-		return address, fmt.Errorf("parse address %q of a route", s)
+	var claims []claim
+	for _, route := range routes {
+		var destination [4]byte
+		binary.NativeEndian.PutUint32(destination[:], route.Destination)
+		prefix := netip.PrefixFrom(netip.AddrFrom4(destination), bits.OnesCount32(route.Mask))
+		if prefix.Bits() >= 8 {
+			claims = append(claims, claim{prefix.Masked(), "the route of this machine's interface " + route.Iface})
+		}
 	}
-	slices.Reverse(raw)
-	return [4]byte(raw), nil
+	return claims, nil
 }
 
 // overlap returns an error if prefix overlaps with a claim. The error names the claim and a free range of the same

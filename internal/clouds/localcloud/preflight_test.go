@@ -9,13 +9,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/fstest"
 
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/client"
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestParseRoutes(t *testing.T) {
+func TestRouteClaims(t *testing.T) {
 	t.Parallel()
 	const table = `Iface	Destination	Gateway 	Flags	RefCnt	Use	Metric	Mask		MTU	Window	IRTT
 eth0	00000000	0101A8C0	0003	0	0	0	00000000	0	0	0
@@ -23,10 +24,18 @@ eth0	0001A8C0	00000000	0001	0	0	0	00FFFFFF	0	0	0
 docker0	000011AC	00000000	0001	0	0	0	0000FFFF	0	0	0
 tun0	0A000A0A	00000000	0005	0	0	0	FFFFFFFF	0	0	0
 tun0	00000080	0100080A	0003	0	0	0	00000080	0	0	0
-short	line
 `
+	proc := t.TempDir()
+	if err := os.CopyFS(proc, fstest.MapFS{"net/route": {Data: []byte(table)}}); err != nil {
+		t.Fatal(err)
+	}
+	claims, err := routeClaims(proc)
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	var got []string
-	for _, r := range parseRoutes(table) {
+	for _, r := range claims {
 		got = append(got, r.prefix.String()+" "+r.by)
 	}
 	want := []string{
@@ -37,17 +46,6 @@ short	line
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("routes (-want +got):\n%s", diff)
 	}
-}
-
-func FuzzParseRoutes(f *testing.F) {
-	f.Add("eth0\t0001A8C0\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n")
-	f.Fuzz(func(t *testing.T, table string) {
-		for _, r := range parseRoutes(table) {
-			if !r.prefix.IsValid() || r.prefix.Bits() == 0 {
-				t.Errorf("route %v claims an invalid range", r.prefix)
-			}
-		}
-	})
 }
 
 func TestOverlap(t *testing.T) {

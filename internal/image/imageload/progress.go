@@ -7,8 +7,9 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"devctl/internal/base/bytesize"
 )
@@ -89,10 +90,11 @@ func (l Loader) watch(ctx context.Context, pid int) error {
 	return errHangs
 }
 
-func bytesRead(pid int) (count int64, _ error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-	if err == nil {
-		_, err = fmt.Fscanf(strings.NewReader(string(text)), "rchar: %d", &count)
+func bytesRead(pid int) (int64, error) {
+	process, err := procfs.NewProc(pid)
+	if err != nil {
+		return 0, err
 	}
-	return count, err
+	counts, err := process.IO()
+	return int64(counts.RChar), err
 }

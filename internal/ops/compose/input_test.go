@@ -43,13 +43,13 @@ func TestWrongFiles(t *testing.T) {
 		{"team.yaml", strings.Repeat("a: b\n", 6000), "and 5996 more"},
 		{"team.yaml", numbered("key%d: b\n", 6000), "team.yaml:1:1: has 6000 keys in one mapping, must be at most 5000"},
 		{"team.yaml", strings.Repeat("#", 3<<20), "team.yaml: is larger than 2 MiB"},
-		{"team.yaml", "PK\x03\x04\x00", "team.yaml: is not text"},
-		{"team.yaml", "services:\n  a:\n\u00a0\u00a0\u00a0\u00a0image: a\n", "team.yaml:3:1: has a no-break space (U+00A0)"},
-		{"team.yaml", "services:\n  a:\n    image:\u00a0a\n    user: b\n", "team.yaml:3:11: has a no-break space (U+00A0)"},
+		{"team.yaml", "PK\x03\x04\x00", "team.yaml: is not valid YAML: control characters are not allowed: check that it is the right file"},
+		{"team.yaml", "services:\n  a:\n\u00a0\u00a0\u00a0\u00a0image: a\n", `team.yaml:3:1: "\u00a0\u00a0\u00a0\u00a0image": has a no-break space`},
+		{"team.yaml", "services:\n  a:\n    image:\u00a0a\n    user: b\n", "that each colon has a normal space after it"},
 		{".env", "A='b\n", ".env: line 2: unterminated quoted value"},
-		{".env", "A=b\nC=caf\xe9\n", ".env: line 2 is not UTF-8"},
+		{".env", "A=b\nC=caf\xe9\n", ".env: is not UTF-8 text"},
 		{"team.yaml", "apiVersion: v1\nkind: Pod\n", "team.yaml:2:1: kind: is not a key of Compose"},
-		{"vars", "\x00", "vars: is not text"},
+		{"vars", "\x89PNG", "vars: is not UTF-8 text"},
 	} {
 		content := map[string]string{"team.yaml": "services: {a: {image: a, env_file: vars}}", "vars": ""}
 		content[tc.file] = tc.text

@@ -59,11 +59,10 @@ func (l *reader) read(d document, content []byte) {
 		l.add(stacks.Problem{File: d.file, Message: err.Error()})
 		return
 	}
-	l.suspects = append(l.suspects, stacks.OddSpaces(d.file, content)...)
 
 	var root yaml.Node
 	if err := yaml.Unmarshal(content, &root); err != nil {
-		l.problems = append(l.problems, stacks.SyntaxProblem(d.file, content, err))
+		l.problems = append(l.problems, stacks.SyntaxProblem(d.file, err))
 		return
 	}
 	if len(root.Content) == 0 {
@@ -81,7 +80,7 @@ func (l *reader) read(d document, content []byte) {
 		return
 	}
 
-	l.refuseRepeated(d.file, d.root)
+	l.checkKeys(d.file, d.root)
 	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
 	l.noteUsesInFile(d.root)
 
@@ -173,18 +172,28 @@ func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 	}
 }
 
-// refuseRepeated reports the keys that a mapping has twice, and mappings with too many.
-func (l *reader) refuseRepeated(file string, n *yaml.Node) {
+// checkKeys reports repeated keys, keys with a no-break space around them, and mappings with too many.
+func (l *reader) checkKeys(file string, n *yaml.Node) {
 	lines := map[string]int{}
 	for i, child := range n.Content {
 		if n.Kind != yaml.MappingNode || i%2 == 1 {
-			l.refuseRepeated(file, child)
-		} else if line, known := lines[child.Value]; known {
-			l.add(stacks.Problem{File: file, Line: child.Line, Column: child.Column, Path: child.Value, Message: fmt.Sprintf("is also in line %d: remove one of the two", line)})
-		} else {
-			lines[child.Value] = child.Line
+			l.checkKeys(file, child)
+			continue
+		}
+
+		refuse := func(message string) {
+			l.add(stacks.Problem{File: file, Line: child.Line, Column: child.Column, Path: child.Value, Message: message})
+		}
+		if line, known := lines[child.Value]; known {
+			refuse(fmt.Sprintf("is also in line %d: remove one of the two", line))
+			continue
+		}
+		lines[child.Value] = child.Line
+		if child.Style == 0 && strings.TrimSpace(child.Value) != child.Value {
+			refuse("has a no-break space: replace it with a normal space")
 		}
 	}
+
 	if len(lines) > maxKeys {
 		l.add(stacks.Problem{File: file, Line: n.Line, Column: n.Column,
 			Message: fmt.Sprintf("has %d keys in one mapping, must be at most %d: check that it is the right file", len(lines), maxKeys)})

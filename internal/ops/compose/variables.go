@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
@@ -20,18 +19,10 @@ import (
 // readVariables returns the text of a file with variables.
 func readVariables(r io.Reader) ([]byte, error) {
 	text, err := textfile.Head(r)
-	if err == nil {
-		text, err = textfile.Decode(text)
-	}
 	if err != nil {
 		return nil, err
 	}
-	for i, line := range strings.Split(string(text), "\n") {
-		if value, _, _ := strings.Cut(" "+line, " #"); !utf8.ValidString(value) { // the service would get other bytes
-			return nil, fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", i+1)
-		}
-	}
-	return text, nil
+	return textfile.Decode(text)
 }
 
 // envFormat returns a parser for Compose's library that accepts all encodings.
@@ -62,7 +53,8 @@ func parseDotEnv(text string, earlier map[string]string, lookup dotenv.LookupFn)
 	return dotenv.UnmarshalWithLookup(b.String()+text, keepingDefaults(text, lookup))
 }
 
-// parseRaw takes values as they are, with quotes and dollar signs.
+// parseRaw takes values as they are, with quotes and dollar signs. Docker's kvfile would refuse lines above 64 KiB, and
+// print secrets in its errors.
 func parseRaw(text string, _ map[string]string, lookup dotenv.LookupFn) (map[string]string, error) {
 	values := map[string]string{}
 	for line := range strings.Lines(text) {
