@@ -216,6 +216,8 @@ type Instance struct {
 	Listens []ServicePort `json:"listens,omitempty"`
 	// SitePorts are the ports in the container to which hosts lead. It is only ready when all accept connections.
 	SitePorts []int `json:"sitePorts,omitempty"`
+	// FrontPage is the first site that it serves, with its port. Its node compares how the old and the new version answer there.
+	FrontPage Site `json:"frontPage,omitzero"`
 	// Volumes are the names of its volumes.
 	Volumes []string `json:"volumes,omitempty"`
 	// Folders are the names of its replicated folders.

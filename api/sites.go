@@ -14,6 +14,10 @@ const (
 	HTTPSPort = 443
 )
 
+// SubAnswer is the UnitStatus.Sub of an instance whose front page fails, unlike that of its old version. It is not
+// ready, and with status 500 it has failed.
+const SubAnswer = "answer"
+
 // Site is a name at which clients reach a service with HTTPS.
 type Site struct {
 	Host string `json:"host"`           // in lower case; may be a wildcard

@@ -102,6 +102,7 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 			if changed && r.busy != nil {
 				r.busy()
 			}
+			r.readiness.Follow(ctx, r.desired, update.units)
 			r.desired = update.units
 			r.revision = update.revision
 			r.checks.follow(ctx, update.units)

@@ -42,6 +42,8 @@ func frontServesEverySite(t *testing.T, s *stack) {
 		t.Errorf("deploy does not warn:\n%s", warnings)
 	}
 
+	brokenReleaseIsRolledBack(t, s, client, "https://"+host)
+
 	s.must(t, "service", "stop", "blog")
 	if page, err := fetch(client, "https://"+host+"/failed?token=hidden"); page != "<h1>Back at 100%</h1>" || !strings.HasPrefix(fmt.Sprint(err), "503") {
 		t.Errorf("the stopped service answers %q: %v", page, err)
@@ -53,6 +55,21 @@ func frontServesEverySite(t *testing.T, s *stack) {
 		}
 		return nil
 	})
+	s.write(t, "stacks/team.yaml", before)
+	s.must(t, "deploy")
+}
+
+// brokenReleaseIsRolledBack deploys a version of blog that only answers with status 500. It has no health check.
+func brokenReleaseIsRolledBack(t *testing.T, s *stack, client *http.Client, url string) {
+	before := s.read(t, "stacks/team.yaml")
+	s.write(t, "stacks/team.yaml", strings.Replace(before, "  blog:\n", "  blog:\n    environment: {BROKEN: all}\n", 1))
+	r := s.run(t, "deploy")
+	if r.code != 1 || !strings.Contains(r.stderr, "blog answers GET / with status 500") {
+		t.Errorf("deploy exits with %d:\n%s", r.code, r.stderr)
+	}
+	if _, err := fetch(client, url); err != nil {
+		t.Errorf("after the rollback: %v", err)
+	}
 	s.write(t, "stacks/team.yaml", before)
 	s.must(t, "deploy")
 }

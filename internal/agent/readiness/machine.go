@@ -1,12 +1,18 @@
 package readiness
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"net"
+	"net/http"
 	"os"
 	"strconv"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/agent/usage"
+	"devctl/internal/base/liveness"
 	"devctl/internal/base/sockets"
 )
 
@@ -68,4 +74,15 @@ func listenersOf(process string) (all []Listener, known bool) {
 		}
 	}
 	return all, true
+}
+
+// Status implements Node.
+func (m Machine) Status(ctx context.Context, port int, page api.Site) int {
+	url := "http://" + net.JoinHostPort(m.Address, strconv.Itoa(port)) + cmp.Or(page.Path, "/")
+	err := liveness.Page{URL: url, Host: page.Host}.Fetch(ctx)
+	if err == nil {
+		return http.StatusOK
+	}
+	answer, _ := errors.AsType[liveness.StatusError](err)
+	return answer.Code
 }

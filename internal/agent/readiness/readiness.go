@@ -41,6 +41,8 @@ type Node interface {
 	Listeners(unit string) (all []Listener, known bool)
 	// Connects reports whether a port of the node takes a connection.
 	Connects(port int) bool
+	// Status requests a page at a port of the node, as its visitors do. It returns 0 if no answer comes.
+	Status(ctx context.Context, port int, page api.Site) int
 	// Output returns the last lines that an attempt has printed.
 	Output(ctx context.Context, unit string, of Attempt, lines int) ([]string, error)
 }
@@ -50,6 +52,8 @@ type Watcher struct {
 	node    Node
 	all     map[string]*watched // by unit
 	bootLog time.Time           // when it last read one
+
+	comparisons map[string]*comparison // by unit, until its new version has passed
 }
 
 // watched is what is known about a unit.
@@ -76,7 +80,9 @@ type cachedLog struct {
 }
 
 // New returns a watcher that knows no unit yet.
-func New(node Node) *Watcher { return &Watcher{node: node, all: map[string]*watched{}} }
+func New(node Node) *Watcher {
+	return &Watcher{node: node, all: map[string]*watched{}, comparisons: map[string]*comparison{}}
+}
 
 // Forget forgets a unit that is removed, or gets another version.
 func (w *Watcher) Forget(unit string) error {
@@ -95,6 +101,7 @@ func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus,
 	if runs {
 		w.lookAtPorts(a, &unit.boot, started, now)
 		u = unit.withPorts(a, u, now)
+		u = w.withFrontPage(ctx, a, u, now)
 	}
 
 	log := ""

@@ -26,9 +26,10 @@ import (
 // Judge watches the new versions of one owner's services during one term.
 type Judge struct {
 	*store.Term
-	// Since when their instances have failed at times, have not been healthy, and have run without a check.
-	failing, starting, running timers
-	crashes                    map[unitVersion]planner.CrashCount
+	// Since when their instances have failed at times, have not been healthy, have answered with errors, and have
+	// run without a check.
+	failing, starting, erring, running timers
+	crashes                            map[unitVersion]planner.CrashCount
 }
 
 // without returns the services to run after one has failed. One that has waited for a lost node returns to its fallback.
@@ -54,6 +55,7 @@ func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, er
 	if worked != nil && len(worked.Fallbacks) == 0 && reflect.DeepEqual(worked.Services, own) {
 		j.failing = nil
 		j.starting = nil
+		j.erring = nil
 		j.crashes = nil
 		return nil, nil
 	}

@@ -16,6 +16,9 @@ import (
 // firstHealth is the least time for an instance to open its port, or to pass its health check after its start period.
 const firstHealth = 2 * time.Minute
 
+// errorPatience is how long a new version may answer with status 500, where the old one did not.
+const errorPatience = 10 * time.Second
+
 // failed returns an instance on trial that has been failing for as long as it may, or that cannot recover. It may have
 // run for moments in between.
 func (j *Judge) failed(
@@ -23,6 +26,7 @@ func (j *Judge) failed(
 ) (failedUnit api.UnitStatus, assignment api.Assignment, found bool) {
 	failing := timers{}
 	starting := timers{}
+	erring := timers{}
 	crashes := map[unitVersion]planner.CrashCount{}
 	report := func(unit api.UnitStatus, a api.Assignment) {
 		failedUnit = unit
@@ -43,12 +47,14 @@ func (j *Judge) failed(
 			timedOut = failing.continued(j.failing, a) > failureTimeout(service)
 		}
 		unreachable := unit.Sub == api.SubLoopback && state.GivesUpEarly(service)
-		if crashLoop || unreachable || (timedOut && unit.Failed()) {
+		errs := unit.Sub == api.SubAnswer && unit.Failed() && cluster.ToBlame(service)
+		broken := errs && erring.continued(j.erring, a) > errorPatience
+		if crashLoop || unreachable || broken || (timedOut && unit.Failed()) {
 			report(unit, a)
 		}
 
 		// An instance that waits for its port or for its first health check may never fail.
-		waits := unit.Sub == "start-post" || unit.Sub == api.SubPort
+		waits := unit.Sub == "start-post" || unit.Sub == api.SubPort || unit.Sub == api.SubAnswer
 		if unit.Ready() || (!waits && !j.starting.runs(a)) { // its predecessor may take long to stop
 			continue
 		}
@@ -62,9 +68,10 @@ func (j *Judge) failed(
 
 	j.failing = failing
 	j.starting = starting
+	j.erring = erring
 	j.crashes = crashes
 
-	if found && failedUnit.Sub != api.SubLoopback {
+	if found && failedUnit.Sub != api.SubLoopback && failedUnit.Sub != api.SubAnswer {
 		failedUnit.Message = strings.TrimSpace(failedUnit.Message + "\n" + overlapAdvice(cluster, assignment, observed))
 	}
 	return failedUnit, assignment, found
@@ -101,7 +108,7 @@ func startLimit(service api.Service, unit api.UnitStatus) (limit time.Duration, 
 	}
 
 	switch {
-	case service.Health != nil && unit.Sub != api.SubPort:
+	case service.Health != nil && unit.Sub != api.SubPort && unit.Sub != api.SubAnswer:
 		why = "Its health check has not passed within %s."
 	case len(service.Sites) > 0:
 		why = "It was not ready within %s. If it needs longer, raise deploy.update_config.monitor."

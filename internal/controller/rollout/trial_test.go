@@ -44,6 +44,36 @@ func TestEarlyRollback(t *testing.T) {
 	}
 }
 
+func TestRollbackAfterErrors(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		db, web  string // the database's sub-state, and the state of web
+		patience int
+		lasted   time.Duration
+		fails    bool
+	}{
+		"status 500":          {"running", "failed", 120, 2 * errorPatience, true},
+		"only for a moment":   {"running", "failed", 120, time.Second, false},
+		"its database boots":  {api.SubClosed, "failed", 120, 2 * errorPatience, false},
+		"a raised monitor":    {"running", "failed", 600, 2 * errorPatience, false},
+		"status 503":          {"running", "activating", 120, 2 * errorPatience, false},
+		"status 503 for good": {"running", "activating", 120, 2 * firstHealth, true},
+	} {
+		s := updateOfWeb(t)
+		s.State.Deployment.Services[1].Patience = c.patience
+		s.Step(0)
+		s.Report("db", "active", c.db, "")
+		web := s.State.Assignments[1]
+		s.State.Units[web.Node][web.Unit] = api.UnitStatus{Hash: web.Hash, Active: c.web, Sub: api.SubAnswer}
+
+		since := timers{versionOf(web): time.Now().Add(-c.lasted)}
+		judge := &Judge{erring: since, starting: since}
+		if _, _, failed := judge.failed(s.State, nil, s.State.Observed()); failed != c.fails {
+			t.Errorf("%s: failed is %v", name, failed)
+		}
+	}
+}
+
 func TestLengthOfProbation(t *testing.T) {
 	t.Parallel()
 	s := updateOfWeb(t)

@@ -15,12 +15,17 @@ func GivesUpEarly(service api.Service) bool {
 	return time.Duration(service.Patience)*time.Second <= planner.DefaultPatience
 }
 
-// OwnCrashes returns how often in a row an instance of a service has crashed. It returns 0 while a database or another
-// service of its owner starts, because many programs exit until these answer.
+// OwnCrashes returns how often in a row an instance of a service has crashed, or 0 while it is not ToBlame.
 func (s State) OwnCrashes(service api.Service, u api.UnitStatus) int {
-	if u.Crashes == 0 || !GivesUpEarly(service) {
+	if u.Crashes == 0 || !s.ToBlame(service) {
 		return 0
 	}
+	return u.Crashes
+}
+
+// ToBlame reports whether the failures of a service may end its trial early. They do not while a database or another
+// service of its owner starts, because many programs fail until these answer.
+func (s State) ToBlame(service api.Service) bool {
 	deployed, records := s.WithEnvironments().Deployment, s.Records()
 	ofOwner := s.For(s.Owners().Of(service.Name))
 	starts := func(a api.Assignment) bool {
@@ -35,10 +40,7 @@ func (s State) OwnCrashes(service api.Service, u api.UnitStatus) int {
 		}
 		return !kind.Units(s.Units).Done(a)
 	}
-	if slices.ContainsFunc(s.Assignments, starts) {
-		return 0
-	}
-	return u.Crashes
+	return GivesUpEarly(service) && !slices.ContainsFunc(s.Assignments, starts)
 }
 
 // mayStillBoot reports whether a client may be waiting for an instance that counts as ready.

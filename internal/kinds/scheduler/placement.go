@@ -339,6 +339,17 @@ func (p *Schedule) count(i *Instance, by int) {
 	p.reserved[i.Node.Name] += int64(by) * i.Reserved()
 }
 
+// frontPage returns the first site that leads to a service, unless a check decides or it only speaks HTTP/2.
+func frontPage(s api.Service) api.Site {
+	site, found := lists.Find(s.Sites, func(site api.Site) bool { return !site.Redirects() })
+	port := s.PortOf(site)
+	onlyHTTP2 := slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Target == port && p.HTTP2 })
+	if !found || onlyHTTP2 || s.Check != nil {
+		return api.Site{}
+	}
+	return api.Site{Host: site.Host, Path: site.Path, Port: port}
+}
+
 // connect gives an instance its volumes, its address and its ports.
 func (p *Schedule) connect(i *Instance) {
 	s := &i.Service
@@ -350,6 +361,7 @@ func (p *Schedule) connect(i *Instance) {
 	had := i.Reach
 	i.Reach = api.Instance{Number: i.Number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
 	i.Reach.SitePorts = lists.Union(lists.Map(s.Sites, s.PortOf))
+	i.Reach.FrontPage = frontPage(*s)
 	p.claimVolumes(i)
 	next := func() int {
 		if i.Server != nil {

@@ -84,6 +84,9 @@ func runCommand() {
 
 func addRoutes() {
 	http.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		if os.Getenv("BROKEN") != "" {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
 		name, _ := os.Hostname()
 		fmt.Fprintln(w, name, os.Getenv("COLOUR"))
 	})

@@ -1,0 +1,105 @@
+package readiness
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/test/poll"
+)
+
+// serving returns a version of web whose front page has a status. With 0, it closes the connection.
+func serving(t *testing.T, hash string, status *atomic.Int32) api.Assignment {
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case status.Load() == 0:
+			panic(http.ErrAbortHandler)
+		case r.Host != "shop.test" || r.URL.Path != "/shop":
+			w.WriteHeader(http.StatusBadRequest)
+		default:
+			w.WriteHeader(int(status.Load()))
+		}
+	}))
+	t.Cleanup(app.Close)
+	return api.Assignment{Unit: "app-web-1.service", Service: "web", Hash: hash, Instance: &api.Instance{
+		Number: 1, Ports: map[int]int{80: app.Listener.Addr().(*net.TCPAddr).Port}, SitePorts: []int{80},
+		FrontPage: api.Site{Host: "shop.test", Path: "/shop", Port: 80},
+	}}
+}
+
+func byUnit(all ...api.Assignment) map[string]api.Assignment {
+	out := map[string]api.Assignment{}
+	for _, a := range all {
+		out[a.Unit] = a
+	}
+	return out
+}
+
+func awaitState(t *testing.T, w *Watcher, a api.Assignment, want string) {
+	t.Helper()
+	poll.Until(t, "the instance is "+want, func() error {
+		u := w.withFrontPage(t.Context(), a, running, time.Now())
+		if got := fmt.Sprint(u.Active, " ", u.Cause); !strings.HasPrefix(got, want) {
+			return errors.New(got)
+		}
+		return nil
+	})
+}
+
+func TestNewVersionMustAnswerAsWellAsTheOld(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		old, next   int32
+		startsFirst bool
+		want        string
+	}{
+		"it works":              {old: 200, next: 200, want: "active"},
+		"it has no front page":  {old: 200, next: 404, want: "active"},
+		"it needs a login":      {old: 401, next: 401, want: "active"},
+		"it failed before":      {old: 500, next: 500, want: "active"},
+		"it never spoke HTTP":   {want: "active"},
+		"it breaks":             {old: 200, next: 500, want: "failed web answers GET /shop with status 500, and its old version with 200"},
+		"an API breaks":         {old: 404, next: 500, want: "failed"},
+		"it breaks next to it":  {old: 200, next: 500, startsFirst: true, want: "failed"},
+		"it still boots":        {old: 200, next: 503, want: "activating web answers GET /shop with status 503"},
+		"it closes connections": {old: 200, want: "activating web has not answered"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var oldStatus, nextStatus atomic.Int32
+			oldStatus.Store(tc.old)
+			nextStatus.Store(tc.next)
+			old, next := serving(t, "1", &oldStatus), serving(t, "2", &nextStatus)
+			if tc.startsFirst {
+				next.Unit = "app-web-1-b.service"
+			}
+
+			w := New(Machine{Address: "127.0.0.1"})
+			w.Follow(t.Context(), byUnit(old), byUnit(old, next))
+			awaitState(t, w, next, tc.want)
+
+			nextStatus.Store(http.StatusOK)
+			awaitState(t, w, next, "active")
+		})
+	}
+}
+
+func TestFirstVersionHasNothingToMatch(t *testing.T) {
+	t.Parallel()
+	var status atomic.Int32
+	status.Store(http.StatusInternalServerError)
+	first := serving(t, "1", &status)
+
+	w := New(Machine{Address: "127.0.0.1"})
+	w.Follow(t.Context(), nil, byUnit(first))
+	if u := w.withFrontPage(t.Context(), first, running, time.Now()); u != running {
+		t.Errorf("got %+v", u)
+	}
+}
