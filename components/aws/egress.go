@@ -44,8 +44,7 @@ func allBuckets() string {
 const rulesPerGroup = 60
 
 // checkRules refuses groups with too many rules, so that an update does not stop halfway. AWS counts each range as a rule.
-// It only warns about a spec that devctl 0.1.0 accepts too, because that stack may run with a raised quota.
-func (c *Cloud) checkRules(ctx *pulumi.Context, args components.NetworkArgs) error {
+func (c *Cloud) checkRules(args components.NetworkArgs) error {
 	limit := cmp.Or(c.options.RulesPerGroup, rulesPerGroup)
 	var errs []error
 	check := func(role api.Role, rules int, direction, fix string) {
@@ -67,9 +66,5 @@ func (c *Cloud) checkRules(ctx *pulumi.Context, args components.NetworkArgs) err
 		check(role, in, "inbound", "publish fewer ports, list fewer ranges of clients and admins")
 		check(role, out, "outbound", "list fewer ranges in devctl:egress")
 	}
-	err := errors.Join(errs...)
-	if err != nil && c.options.RulesPerGroup == 0 && len(args.Egress) == 0 {
-		return ctx.Log.Warn(err.Error(), &pulumi.LogArgs{})
-	}
-	return err
+	return errors.Join(errs...)
 }

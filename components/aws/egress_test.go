@@ -70,15 +70,14 @@ func TestRulesPerGroup(t *testing.T) {
 	}
 }
 
-// TestUnknownQuota has a spec of devctl 0.1.0 for an account with a raised quota.
-func TestUnknownQuota(t *testing.T) {
+func TestRaisedQuota(t *testing.T) {
 	t.Parallel()
 	spec := loadSpec(t, func(s *stacks.Spec) {
 		for n := range rulesPerGroup {
 			s.Endpoint.ClientCIDRs = append(s.Endpoint.ClientCIDRs, fmt.Sprintf("198.51.100.%d/32", n))
 		}
 	})
-	for quota, refused := range map[int]bool{0: false, rulesPerGroup: true} {
+	for quota, refused := range map[int]bool{0: true, 1000: false} {
 		r, options := &recorder{resources: map[string]registered{}}, optionsOf(spec, daemonFile(t))
 		options.RulesPerGroup = quota
 		err := pulumi.RunErr(stacks.Program(spec, New(options), "localhost/devctl/etcd:1", nil), pulumi.WithMocks("devctl", spec.Stack, r))

@@ -18,7 +18,7 @@ const SlotRange = facts.SlotRange
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
 	c.id, c.current, c.ready = args.ID, nil, nil // the program runs twice with one Cloud: for the preview, and for the update
 	c.egress = len(args.Egress) > 0
-	if err := c.checkRules(ctx, args); err != nil {
+	if err := c.checkRules(args); err != nil {
 		return components.Network{}, err
 	}
 	if err := c.openProvider(ctx); err != nil {
