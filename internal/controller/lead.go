@@ -92,8 +92,8 @@ func (c *controller) newLeader(election discovery.Term) *leader {
 
 // prepare writes what etcd must have before the first pass.
 func (l *leader) prepare(ctx context.Context) error {
-	if err := l.MarkFormat(ctx); err != nil {
-		return fmt.Errorf("store the format of the keys: %w", err)
+	if err := l.Migrate(ctx); err != nil {
+		return err
 	}
 	if err := markTLS(ctx, l.Term); err != nil {
 		return fmt.Errorf("store that nodes use TLS: %w", err)

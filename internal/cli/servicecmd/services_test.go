@@ -191,7 +191,7 @@ func TestServicesOnClouds(t *testing.T) {
 			w.Run("--access", operator, "deploy").Want(t, 1, "the workers cannot get a new image: ", "next: an admin can deploy this image")
 			w.Write("stacks/team.yaml", strings.ReplaceAll(clitest.TeamFile, "8080", "8081"))
 			w.Run("--access", operator, "deploy").Want(t, 1, "publishes the new port 8081: an admin must run `devctl up`")
-			if len(w.Cluster.Own) != 1 || len(store.Saved) != 4 {
+			if len(w.Cluster.Own) != 1 || len(store.Saved) != 3 {
 				t.Errorf("%d deployments, and the saved images are %v", len(w.Cluster.Own), store.Saved)
 			}
 		})

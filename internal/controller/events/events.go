@@ -11,7 +11,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -182,15 +181,7 @@ func recorded(s state.State) (events []api.Event, forget []clientv3.Op) {
 
 // partWrites returns the writes after which the parts contain these units.
 func partWrites(before state.ToldParts, units map[string]state.ToldUnit) (out []clientv3.Op) {
-	after := state.ToldParts{}
-	for name, unit := range units {
-		node, _, _ := strings.Cut(name, "/")
-		key := discovery.ToldUnitsPrefix + node
-		if after[key] == nil {
-			after[key] = map[string]state.ToldUnit{}
-		}
-		after[key][name] = unit
-	}
+	after := state.PartsOf(units)
 	for key, part := range after {
 		if !maps.Equal(part, before[key]) {
 			out = append(out, clientv3.OpPut(key, state.Encode(part)))

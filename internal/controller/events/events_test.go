@@ -59,6 +59,9 @@ func TestToldUnits(t *testing.T) {
 	t.Parallel()
 	l := controllertest.Lead(t)
 	controllertest.PutJSON(t, l.Etcd, discovery.ToldKey, state.Told{Seq: 7, Units: map[string]state.ToldUnit{"worker-0/a": {Hash: "1", Active: true}}})
+	if err := l.Migrate(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	for _, step := range []struct{ nodes, seq int }{{250, 256}, {250, 256}, {3, 256}, {4, 257}} {
 		s, want := controllertest.ReadState(t, l), map[string]state.ToldUnit{}
 		s.Deployment, s.Nodes = &api.Deployment{}, nil

@@ -32,8 +32,8 @@ const (
 
 // boots is what the controllers remember about first boots.
 type boots struct {
-	// Joined are the IDs of the running machines that have ever joined. If it is nil, an older devctl has created the
-	// stack, and nobody knows which of its machines have joined.
+	// Joined are the IDs of the running machines that have ever joined. It is nil before the first check,
+	// which does not know that, and so counts all of them.
 	Joined   []string  `json:"joined"`
 	Reported int       `json:"reported,omitempty"` // machines in a row
 	Last     time.Time `json:"last,omitzero"`      // when the last one was reported

@@ -50,8 +50,6 @@ func (db *Store) addTold(ctx context.Context, cluster *state.State, keys []*mvcc
 		cluster.ToldParts[key] = part.units
 		maps.Copy(all, part.units)
 	}
-	if len(cluster.Told.Units) == 0 { // otherwise an older controller has written last
-		cluster.Told.Units = all
-	}
+	cluster.Told.Units = all
 	return nil
 }

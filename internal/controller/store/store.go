@@ -19,7 +19,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/state"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
@@ -207,15 +206,4 @@ func (t *Term) Publish(ctx context.Context, key string, value any) error {
 		return fmt.Errorf("encode %s: %w", key, err)
 	}
 	return t.Write(ctx, clientv3.OpPut(key, string(text), clientv3.WithLease(t.Lease)))
-}
-
-const etcdData = "the stack's data in etcd"
-
-// MarkFormat stores the format of the keys. If they have a newer one, it fails, so that another controller leads.
-func (t *Term) MarkFormat(ctx context.Context) error {
-	return Update(ctx, t, api.FormatKey, func(stored *int) error {
-		found := *stored
-		*stored = version.KeysFormat
-		return version.CheckFormat(etcdData, found, version.KeysFormat)
-	})
 }
