@@ -2,6 +2,7 @@
 package textfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -34,7 +35,8 @@ func HeadOf(name string) ([]byte, error) {
 	return Head(f)
 }
 
-// Decode converts UTF-16 to UTF-8, and removes a byte order mark.
+// Decode converts UTF-16 to UTF-8, and removes a byte order mark. If lines only end with a carriage return, they get
+// a line feed instead, because the parser of .env would take them all as one comment or value.
 func Decode(data []byte) ([]byte, error) {
 	if len(data) > MaxSize {
 		return nil, ErrLarge
@@ -42,6 +44,9 @@ func Decode(data []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil || !utf8.Valid(text) {
 		return nil, ErrEncoding
+	}
+	if !bytes.Contains(text, []byte("\n")) {
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
 	return text, nil
 }

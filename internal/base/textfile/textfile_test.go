@@ -8,7 +8,7 @@ import (
 
 func TestDecode(t *testing.T) {
 	t.Parallel()
-	for _, data := range []string{"é\n", "\ufeffé\n", "\xff\xfe\xe9\x00\n\x00", "\xfe\xff\x00\xe9\x00\n"} {
+	for _, data := range []string{"é\n", "é\r", "\ufeffé\n", "\xff\xfe\xe9\x00\n\x00", "\xfe\xff\x00\xe9\x00\n"} {
 		if got, err := Decode([]byte(data)); string(got) != "é\n" {
 			t.Errorf("%q: %q, %v", data, got, err)
 		}
