@@ -107,7 +107,7 @@ var owners = []owner{
 
 	{area: "laptop", tests: "DockerInVM", paths: "internal/proxy/gateway internal/base/dial internal/ops/host"},
 
-	{area: "upgrade", tests: "Upgrade OlderRelease", steps: "upgrade", paths: "api/... go.mod go.sum test/compat test/released"},
+	{area: "upgrade", tests: "Upgrade OlderRelease RecoverOldBackups", steps: "upgrade", paths: "api/... go.mod go.sum test/compat test/released"},
 	{area: "upgrade", tests: "Changes",
 		paths: "internal/cli/upcmd internal/cli/apply internal/cli/deploycmd internal/cli/clustercmd " +
 			"internal/cli/stackcmd internal/ops/provision internal/ops/guard " +

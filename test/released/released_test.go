@@ -1,12 +1,7 @@
-// Package released checks that data of each release opens whole, and that data of a newer format is refused. The releases wrote the
-// files in testdata themselves: see the script record.
 package released
 
 import (
 	"bytes"
-	"compress/gzip"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,32 +24,13 @@ func eachRelease(t *testing.T, except string, test func(t *testing.T, dir string
 	check(t, err)
 	for _, r := range releases {
 		if r.Name() != except {
-			t.Run(r.Name(), func(t *testing.T) { test(t, unpack(t, filepath.Join("testdata", r.Name()))) })
+			t.Run(r.Name(), func(t *testing.T) { test(t, Unpack(t, filepath.Join("testdata", r.Name()))) })
 		}
 	}
 }
 
 // releaseOf returns the release of a test from eachRelease.
 func releaseOf(t *testing.T) string { return filepath.Base(t.Name()) }
-
-// unpack copies a folder, and decompresses its large files.
-func unpack(t *testing.T, from string) string {
-	dir := t.TempDir()
-	check(t, os.CopyFS(dir, os.DirFS(from)))
-	check(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		plain, compressed := strings.CutSuffix(path, ".gz")
-		if err != nil || !compressed {
-			return err
-		}
-		r, err := gzip.NewReader(bytes.NewReader(read(t, path)))
-		check(t, err)
-		data, err := io.ReadAll(r)
-		check(t, err)
-		check(t, os.WriteFile(plain, data, 0o600))
-		return os.Remove(path)
-	}))
-	return dir
-}
 
 func check(t *testing.T, err error) {
 	t.Helper()

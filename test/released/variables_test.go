@@ -13,7 +13,7 @@ import (
 // TestSecretVariables opens the file of 0.3.0, the first release that has one.
 func TestSecretVariables(t *testing.T) {
 	t.Parallel()
-	dir := unpack(t, "testdata/c657627f")
+	dir := Unpack(t, "testdata/c657627f")
 	file, err := secretfile.Read(dir + "/Pulumi.released.secrets")
 	check(t, err)
 	keys := variables.Keys{
