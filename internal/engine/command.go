@@ -32,7 +32,7 @@ const outputGrace = 3 * time.Second
 //   - It starts no process for unnecessary requests of the API (see answer).
 type command struct {
 	path   string
-	env    []string
+	env    func() []string
 	kill   <-chan struct{}
 	exists func(stack string) bool
 	// stopped cleans up after a process that kill has stopped.
@@ -56,7 +56,7 @@ func (c *command) Run(ctx context.Context, dir string, stdin io.Reader, stdouts,
 	var stdout, stderr bytes.Buffer
 	cmd := exec.Command(c.path, append([]string{"--non-interactive"}, lazily(args)...)...)
 	cmd.Dir = dir
-	cmd.Env = append(append(slices.Clone(c.env), env...), "PULUMI_AUTOMATION_API=true")
+	cmd.Env = append(append(c.env(), env...), "PULUMI_AUTOMATION_API=true")
 	cmd.Stdin = stdin
 	cmd.Stdout = io.MultiWriter(append(slices.Clone(stdouts), &stdout)...)
 	cmd.Stderr = io.MultiWriter(append(slices.Clone(stderrs), &stderr)...)

@@ -67,10 +67,7 @@ func decryptedState(ctx context.Context, data []byte, o Options) (json.RawMessag
 // decryptedConfig returns the values of SetSecret without starting pulumi, which would derive their key again.
 // It fails if that key is not the passphrase.
 func (s *Stack) decryptedConfig(ctx context.Context) (map[string]string, error) {
-	var file struct {
-		Salt   string `yaml:"encryptionsalt"`
-		Config map[string]struct{ Secure string }
-	}
+	var file configFile
 	if _, err := readYAML(s.home.config(s.options.Project, s.options.Stack), &file); err != nil {
 		return nil, err
 	}
@@ -90,7 +87,7 @@ func (s *Stack) decryptedConfig(ctx context.Context) (map[string]string, error) 
 var errPassphrase = errors.New("the passphrase is wrong")
 
 // decrypter returns the key of a state with the given salt.
-func decrypter(ctx context.Context, salt string, o Options) (config.Decrypter, error) {
+func decrypter(ctx context.Context, salt string, o Options) (config.Crypter, error) {
 	parts := strings.SplitN(salt, ":", 3) // v1:SALT:TEXT; only the right key decrypts the text
 	if len(parts) != 3 {
 		return nil, errors.New("the state has no valid salt")
@@ -145,22 +142,28 @@ func stateKey(phrase string, salt []byte, cache string) ([]byte, error) {
 
 // decrypt replaces the ciphertexts in v with plain texts.
 func decrypt(ctx context.Context, key config.Decrypter, v any) error {
+	return eachSecret(v, func(secret map[string]any, ciphertext string) (err error) {
+		secret["plaintext"], err = key.DecryptValue(ctx, ciphertext)
+		delete(secret, "ciphertext")
+		return err
+	})
+}
+
+// eachSecret visits the encrypted values in a part of a state.
+func eachSecret(v any, visit func(secret map[string]any, ciphertext string) error) error {
 	switch v := v.(type) {
 	case []any:
 		for _, item := range v {
-			if err := decrypt(ctx, key, item); err != nil {
+			if err := eachSecret(item, visit); err != nil {
 				return err
 			}
 		}
 	case map[string]any:
 		if ciphertext, ok := v["ciphertext"].(string); ok && v[resource.SigKey] == resource.SecretSig {
-			plain, err := key.DecryptValue(ctx, ciphertext)
-			v["plaintext"] = plain
-			delete(v, "ciphertext")
-			return err
+			return visit(v, ciphertext)
 		}
 		for _, item := range v {
-			if err := decrypt(ctx, key, item); err != nil {
+			if err := eachSecret(item, visit); err != nil {
 				return err
 			}
 		}

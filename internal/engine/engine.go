@@ -40,6 +40,10 @@ type Options struct {
 	SecretsProvider string
 	// Passphrase takes the place of the one in Home. It is never written to a file.
 	Passphrase string
+	// FormerPassphrase may have encrypted what this machine has of the stack. It is never written to a file either.
+	FormerPassphrase string
+	// OwnPassphrase means that a new stack does not get the passphrase of the other stacks in Home.
+	OwnPassphrase bool
 	// Env has variables for pulumi and its plugins, as NAME=value. They replace those of this process.
 	Env []string
 	// SignIn returns Env for the backend that a stack had before. If it is nil, Env serves both.
@@ -66,7 +70,7 @@ type Options struct {
 	SaveOnce bool
 	// Kill stops a run at once when it is closed. To stop a run cleanly, cancel its context.
 	Kill <-chan struct{}
-	// PassphraseCreated is called with the path of the passphrase when it is generated. This happens once per Home.
+	// PassphraseCreated is called with the path of a passphrase when it is generated.
 	PassphraseCreated func(path string)
 }
 
@@ -78,6 +82,7 @@ type Stack struct {
 	backend backend
 	command *command
 	workDir string // of Pulumi's workspace
+	imports bool   // its state comes from a file, and so has a passphrase already
 }
 
 func (o Options) secretsProvider() string { return cmp.Or(o.SecretsProvider, passphraseProvider) }
@@ -117,6 +122,11 @@ func Open(ctx context.Context, o Options) (*Stack, error) {
 		if err := own.checkFormat(o.Stack); err != nil {
 			return nil, err
 		}
+		if o.Backend != "" { // colleagues share the folder
+			if err := s.followState(ctx, own.salt(o.Stack)); err != nil {
+				return nil, err
+			}
+		}
 	}
 	if err := s.checkMoved(ctx); err != nil {
 		return nil, err
@@ -140,7 +150,7 @@ func open(o Options) (*Stack, error) {
 		return nil, fmt.Errorf("find pulumi: %w; %s", err, Reinstall(o.BinDir))
 	}
 	s := &Stack{options: o, home: h, workDir: h.stack(o.Project, o.Stack)}
-	env := h.environment(o)
+	env := func() []string { return h.environment(o) } // a new stack gets its passphrase later
 	s.command = &command{path: path, env: env, kill: o.Kill, exists: func(stack string) bool { return s.backend.exists(stack) }}
 	s.command.stopped = s.releaseLockOf
 	if dir, isFiles := h.stateDir(o.Backend); isFiles {
@@ -164,6 +174,12 @@ func (s *Stack) workspace(ctx context.Context, create bool) (*auto.Stack, error)
 	if !create && !s.Exists() {
 		return nil, fmt.Errorf("stack %q: %w", s.options.Stack, ErrNoStack)
 	}
+	if !s.Exists() && !s.imports {
+		if err := s.home.createOwnPassphrase(s.options); err != nil {
+			return nil, err
+		}
+	}
+
 	w, err := s.localWorkspace(ctx)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ import (
 //	stacks/<project>/<stack>/   Pulumi.yaml with the location of the state; Pulumi.<stack>.yaml with imported secrets and
 //	                            how they are encrypted; secrets.json with the times when they were set; format with its version
 //	passphrase                  encrypts the secrets of all stacks without their own key
-//	passphrases/<project>/<stack>  takes its place for a stack from another machine
+//	passphrases/<project>/<stack>  takes its place for a remote stack; <stack>.former lists the others that it has had
 //	pulumi/                     Pulumi's own folder
 //	runs/<stack>/               the log of every run
 //	locks/<project>/<stack>     is locked while a command works on the stack, and names the command: see Hold
@@ -221,12 +221,42 @@ func (h home) createPassphrase(o Options, phrase string) error {
 		if err != nil {
 			return err
 		}
-		if len(states) > 0 {
+		if slices.ContainsFunc(states, h.lacksOwnPassphrase) {
 			return fmt.Errorf("%s is missing, and the secrets in %s cannot be read without it; restore it from a backup, or set %s",
 				path, dir, PassphraseVariable)
 		}
 	}
-	// If two processes start at once, both use the same passphrase.
+	return h.writeFirstPassphrase(o, path, phrase)
+}
+
+// lacksOwnPassphrase reports whether the stack with a state file needs the passphrase of all stacks.
+func (h home) lacksOwnPassphrase(state string) bool {
+	_, err := os.Stat(h.ownPassphrase(filepath.Base(filepath.Dir(state)), strings.TrimSuffix(filepath.Base(state), ".json")))
+	return err != nil
+}
+
+// createOwnPassphrase is for a stack without a state. One with imported secrets keeps the passphrase that they have.
+func (h home) createOwnPassphrase(o Options) error {
+	if !o.OwnPassphrase || o.Passphrase != "" || o.secretsProvider() != passphraseProvider {
+		return nil
+	}
+	if provider, err := h.secretsProvider(o.Project, o.Stack); err != nil || provider != "" {
+		return err
+	}
+
+	path := h.ownPassphrase(o.Project, o.Stack)
+	err := os.MkdirAll(filepath.Dir(path), 0o700)
+	if err == nil {
+		err = h.writeFirstPassphrase(o, path, rand.Text())
+	}
+	if err != nil {
+		return fmt.Errorf("create the passphrase of stack %q: %w", o.Stack, err)
+	}
+	return nil
+}
+
+// writeFirstPassphrase keeps a file that exists. So two processes that start at once use the same passphrase.
+func (h home) writeFirstPassphrase(o Options, path, phrase string) error {
 	err := atomicfile.Create(path, string(h), []byte(phrase+"\n"), 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return nil

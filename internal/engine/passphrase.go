@@ -18,6 +18,11 @@ import (
 // PassphraseVariable is the environment variable for Options.Passphrase.
 const PassphraseVariable = "DEVCTL_PASSPHRASE"
 
+// PassphraseVariableOf returns the variable for one stack, which comes before PassphraseVariable.
+func PassphraseVariableOf(stack string) string {
+	return PassphraseVariable + "_" + strings.ToUpper(strings.ReplaceAll(stack, "-", "_"))
+}
+
 // passphrase returns the given passphrase, or else the one in the data folder.
 func (o Options) passphrase() (string, error) {
 	if o.Passphrase != "" {
@@ -30,6 +35,10 @@ func (o Options) passphrase() (string, error) {
 const foreignPassphrase = "the secrets of stack %q are encrypted with the passphrase of its creator"
 
 func (s *Stack) wrongPassphrase() error {
+	if o := s.options; o.OwnPassphrase {
+		return fmt.Errorf(foreignPassphrase+", which this machine lacks: set %s to what `devctl stack passphrase` prints there",
+			o.Stack, PassphraseVariableOf(o.Stack))
+	}
 	if s.options.Passphrase != "" {
 		return fmt.Errorf(foreignPassphrase+", but %s has another one: correct or unset it", s.options.Stack, PassphraseVariable)
 	}
@@ -49,6 +58,12 @@ func (p Passphrase) Text() (string, error) {
 		if err := os.MkdirAll(o.Home, 0o700); err != nil {
 			return "", err
 		}
+		dir, isFiles := home(o.Home).stateDir(o.Backend)
+		if isNew := !o.IsKnown() && !(isFiles && files{dir, o.Project}.exists(o.Stack)); isNew {
+			if err := home(o.Home).createOwnPassphrase(o); err != nil {
+				return "", err
+			}
+		}
 		if err := home(o.Home).createPassphrase(o, rand.Text()); err != nil {
 			return "", fmt.Errorf("create passphrase: %w", err)
 		}
@@ -56,22 +71,63 @@ func (p Passphrase) Text() (string, error) {
 	return p.Options.passphrase()
 }
 
-// Keep stores Options.Passphrase for the stack. It only becomes that of all stacks if the machine has none yet.
+// Keep stores Options.Passphrase as the stack's own. The one that it replaces stays among the Former ones.
 func (p Passphrase) Keep() error {
-	o, h := p.Options, home(p.Options.Home)
-	phrase, own := o.Passphrase, h.ownPassphrase(o.Project, o.Stack)
-	if err := os.MkdirAll(filepath.Dir(own), 0o700); err != nil {
+	o := p.Options
+	own := home(o.Home).ownPassphrase(o.Project, o.Stack)
+	replaced, err := os.ReadFile(own)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("store the passphrase: %w", err)
 	}
-	o.Passphrase = ""
-	_ = h.createPassphrase(o, phrase) // it refuses if other states need another one
-	if kept, _ := o.passphrase(); kept == phrase {
-		return nil
+
+	err = o.remember(strings.TrimSpace(string(replaced)))
+	if err == nil {
+		err = atomicfile.Write(own, []byte(o.Passphrase+"\n"), 0o600)
 	}
-	if err := atomicfile.Write(own, []byte(phrase+"\n"), 0o600); err != nil {
+	if err != nil {
 		return fmt.Errorf("store the passphrase: %w", err)
 	}
 	return nil
+}
+
+func (o Options) formerFile() string {
+	return home(o.Home).ownPassphrase(o.Project, o.Stack) + ".former"
+}
+
+// remember adds a passphrase to the former ones, unless it is empty.
+func (o Options) remember(phrase string) error {
+	if err := os.MkdirAll(filepath.Dir(o.formerFile()), 0o700); err != nil {
+		return err
+	}
+	known, err := os.ReadFile(o.formerFile())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if phrase == "" {
+		return nil
+	}
+	return atomicfile.Write(o.formerFile(), append([]byte(phrase+"\n"), known...), 0o600)
+}
+
+// Former returns the other passphrases that this machine may have used for the stack. Old commits, exports and backups
+// still need them.
+func (p Passphrase) Former() (all []Passphrase) {
+	o, h := p.Options, home(p.Options.Home)
+	phrases := []string{o.FormerPassphrase}
+	for _, file := range []string{h.ownPassphrase(o.Project, o.Stack), o.formerFile(), h.passphrase()} {
+		text, _ := os.ReadFile(file) // each is optional
+		phrases = append(phrases, strings.Split(string(text), "\n")...)
+	}
+
+	current, _ := o.passphrase() // there may be none
+	seen := map[string]bool{"": true, current: true}
+	for _, phrase := range phrases {
+		if o.Passphrase = strings.TrimSpace(phrase); !seen[o.Passphrase] {
+			seen[o.Passphrase] = true
+			all = append(all, Passphrase{o})
+		}
+	}
+	return all
 }
 
 // Encrypt generates the passphrase if there is none yet.

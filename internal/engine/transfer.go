@@ -155,7 +155,9 @@ func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error)
 			}
 		}()
 	}
-	if _, err := s.workspace(ctx, true); err != nil {
+	importing := *s
+	importing.imports = true
+	if _, err := importing.workspace(ctx, true); err != nil {
 		return err
 	}
 	args := []string{"stack", "import", "--stack", s.options.Stack}

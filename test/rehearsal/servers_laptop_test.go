@@ -49,6 +49,16 @@ func (s *shop) loseLaptop() {
 	s.wantRefusal(said, err, "older state")
 	s.runNext(said, "")
 	s.must("up")
+
+	// A new passphrase locks the other laptop out, until it gets that one.
+	passphrase = s.Devctl("stack", "passphrase", "--rotate", "--yes", "-s", "prod")
+	s.Env = second
+	said, err = s.run("up")
+	s.wantRefusal(said, err, "stack import --from-servers")
+	s.runNext("next: devctl -s prod stack import --from-servers", passphrase)
+	s.must("preview")
+	s.Env = first
+	s.must("up")
 	if changed := changedLines(before, s.Sh(s.nodes["main-1"], describeRunning)); len(changed) > 0 {
 		s.T.Errorf("these have restarted: %q", changed)
 	}

@@ -35,7 +35,7 @@ func (d *Session) OpenState(ctx context.Context, stack string, moved bool) (Stat
 }
 
 func (d *Session) TellPassphrase(path string) {
-	d.Say("The secrets of your stacks are encrypted with the passphrase in %s: keep a copy of it.", path)
+	d.Say("The stack's secrets are encrypted with the passphrase in %s: keep a copy of it.", path)
 }
 
 // backendOf sets the state's backend and secrets provider in options, as the spec says. If the spec is missing or has mistakes,
@@ -48,6 +48,7 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 	if mistakes == nil {
 		o.Backend = spec.State.Backend
 		o.SecretsProvider = spec.State.Secrets
+		o.OwnPassphrase = spec.Facts().Remote
 		o.Migration = stackstate.Migration(spec.Provider)
 		return o, nil
 	}
@@ -148,7 +149,7 @@ func (d *Session) EngineOptions(o engine.Options) (engine.Options, error) {
 	o.Description = project.Description
 	o.Home = home
 	o.BinDir = host.BinDir(d.Getenv)
-	o.Passphrase = d.passphrase()
+	o.Passphrase, o.FormerPassphrase = d.passphrases(o.Stack)
 	o.Bucket = clouds.StateBucket{}
 	return backendOf(project, o)
 }

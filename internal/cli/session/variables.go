@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +19,8 @@ type Variables struct {
 	Offline bool   // no cloud may be asked for their key
 	LostKey string // the key in the backup of a lost stack
 
-	opened *sync.Map // functions that return the values, by the text of their file
+	rotated string    // the passphrase that this command has given the stack
+	opened  *sync.Map // functions that return the values, by the text of their file
 }
 
 // VariableKeys returns the ways to the key of a stack's secret variables.
@@ -31,6 +31,9 @@ func (d *Session) VariableKeys(spec *stacks.Spec) (variables.Keys, error) {
 	}
 
 	keys := variables.Keys{Owner: o.Project + "/" + spec.Stack, Ciphers: []driver.Cipher{engine.Passphrase{Options: o}}}
+	for _, former := range (engine.Passphrase{Options: o}).Former() {
+		keys.Ciphers = append(keys.Ciphers, former)
+	}
 	cloud := clouds.Cipher(spec.State.Secrets)
 	if cloud != nil && !d.Variables.Offline {
 		keys.Ciphers = append([]driver.Cipher{cloud}, keys.Ciphers...)
@@ -146,9 +149,6 @@ func (d *Session) AdoptVariables(ctx context.Context, spec *stacks.Spec) error {
 	spec.ServiceKey = keys.ForNewStack(ctx, file)
 	return nil
 }
-
-// passphrase returns the passphrase in the environment, or "".
-func (d *Session) passphrase() string { return strings.TrimSpace(d.Getenv(engine.PassphraseVariable)) }
 
 func (d *Session) whoSetsVariables() string {
 	if d.InApp() {

@@ -43,6 +43,9 @@ func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImpo
 	if err := decrypt(ctx, d, spec, copies, fetched); err != nil {
 		return err
 	}
+	if session.UsesPassphrase(spec) {
+		_ = d.Reencrypt(ctx, spec.Stack) // after a colleague's rotation; the import reports a state that stays unreadable
+	}
 	if opts.force {
 		what := "the state and the imported secrets"
 		if opts.keepSecrets {
@@ -94,9 +97,9 @@ func decrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, copies 
 	if !session.UsesPassphrase(spec) {
 		return err
 	}
-	if d.Getenv(engine.PassphraseVariable) != "" {
+	if variable := d.PassphraseVariable(spec.Stack); variable != "" {
 		if err == nil {
-			d.Say("devctl does not store %s, so keep it set for this stack.", engine.PassphraseVariable)
+			d.Say("devctl does not store %s, so keep it set for this stack.", variable)
 		}
 		return err
 	}
@@ -136,43 +139,4 @@ func readPassphrase(ctx context.Context, d *session.Session, stack string) (stri
 		return "", fmt.Errorf("read the passphrase from stdin: %w", err)
 	}
 	return strings.TrimSpace(string(text)), nil
-}
-
-func newStackPassphraseCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "passphrase",
-		Short: "Print the passphrase of a stack's secrets",
-		Long: `Prints the passphrase that encrypts the stack's state and secrets. Store it in a password manager: another machine
-needs it for "devctl stack import". Unless you set DEVCTL_PASSPHRASE, devctl generates one for all your stacks.`,
-		Example: "  devctl stack passphrase -s prod",
-		Args:    cmdutil.Exactly(),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackPassphrase(cmd.Context(), d) },
-	}
-}
-
-func runStackPassphrase(ctx context.Context, d *session.Session) error {
-	spec, err := d.Spec()
-	if err != nil {
-		return err
-	}
-	if !session.UsesPassphrase(spec) {
-		return fmt.Errorf("stack %q has no passphrase: its secrets are encrypted with %s", spec.Stack, spec.State.Secrets)
-	}
-	// A machine without the state must not pass off its own passphrase as that of a running stack.
-	if err := d.CheckHasState(ctx, spec.Stack); err != nil {
-		return err
-	}
-	if _, err := d.Read(ctx, spec.Stack); err != nil && !errors.Is(err, engine.ErrNoStack) {
-		return err
-	}
-	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack})
-	if err != nil {
-		return err
-	}
-	phrase, err := engine.Passphrase{Options: o}.Text()
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(d.Streams.Out, phrase)
-	return err
 }

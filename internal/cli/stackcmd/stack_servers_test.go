@@ -1,10 +1,13 @@
 package stackcmd_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"devctl/internal/base/secretfile"
 	"devctl/internal/cli/clitest"
+	"devctl/internal/engine"
 )
 
 func TestImportFromServersRefusesBadInput(t *testing.T) {
@@ -26,5 +29,34 @@ func TestStackPassphrase(t *testing.T) {
 	w.Environ["DEVCTL_PASSPHRASE"] = "the team's"
 	if got := w.Run("stack", "passphrase").Want(t, 0).Out; got != "the team's\n" {
 		t.Errorf("with the variable, it prints %q", got)
+	}
+	w.Environ["DEVCTL_PASSPHRASE_LOCAL"] = "the stack's"
+	if got := w.Run("stack", "passphrase").Want(t, 0).Out; got != "the stack's\n" {
+		t.Errorf("with the stack's variable, it prints %q", got)
+	}
+}
+
+func TestRotatePassphraseOfVariables(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	w.Write("values", "KEY=hunter2\n")
+	w.Run("secrets", "import", filepath.Join(w.Dir, "values")).Want(t, 0)
+	old := w.Run("stack", "passphrase").Want(t, 0).Out
+
+	w.Run("stack", "passphrase", "--rotate").Want(t, 2, "needs confirmation")
+	rotated := w.Run("stack", "passphrase", "--rotate", "--yes").Want(t, 0, "DEVCTL_PASSPHRASE_LOCAL").Out
+	if now := w.Run("stack", "passphrase").Want(t, 0).Out; now != rotated || now == old {
+		t.Errorf("the passphrase was %q, became %q, and is %q", old, rotated, now)
+	}
+
+	file, err := secretfile.Read(filepath.Join(w.Dir, "stacks", "Pulumi.local.secrets"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for phrase, opens := range map[string]bool{old: false, rotated: true} {
+		with := engine.Passphrase{Options: engine.Options{Home: t.TempDir(), Passphrase: strings.TrimSpace(phrase)}}
+		if _, err := with.Decrypt(t.Context(), file.Key); (err == nil) != opens {
+			t.Errorf("the file's key with %q: %v", phrase, err)
+		}
 	}
 }

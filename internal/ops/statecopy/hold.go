@@ -23,6 +23,7 @@ type Held struct {
 	lock   *statestore.Lock
 	seen   survey
 	first  bool // Save has written the stack's first copy
+	stale  bool // the servers' copy has a former passphrase
 }
 
 // Hold locks the servers, and refuses a missing or older state.
@@ -72,6 +73,14 @@ func (h *Held) Release() { h.lock.Release() }
 // WroteFirst reports whether the servers had no copy before.
 func (h *Held) WroteFirst() bool { return h.first }
 
+// Reencrypt saves a new version with copies that have another passphrase. A machine with the former one cannot open it, and
+// so cannot replace it.
+func (h *Held) Reencrypt(ctx context.Context, with Copies) error {
+	h.copies = with
+	h.stale = true
+	return h.Save(ctx)
+}
+
 // Save gives each server a copy of this machine's state, unless it has it. It writes nothing if Unsure is set, because
 // that state may be an older one.
 func (h *Held) Save(ctx context.Context) error {
@@ -87,7 +96,7 @@ func (h *Held) Save(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if last := known.last(); last.Digests != own {
+	if last := known.last(); last.Digests != own || h.stale {
 		next := Version{Digests: own, Serial: 1, Time: c.Now().UTC().Truncate(time.Second), By: c.Who}
 		if last.StackID == own.StackID {
 			next.Serial = last.Serial + 1
@@ -96,6 +105,7 @@ func (h *Held) Save(ctx context.Context) error {
 		if err := c.setHistory(known); err != nil { // first, or this machine could take its own copy for another's
 			return err
 		}
+		h.stale = false
 	}
 	var lacking []*statestore.Found
 	for n, found := range h.seen.found {

@@ -158,7 +158,11 @@ func (c Copies) refuseLoss(secrets newerSide) error {
 // review opens a copy that this machine will continue from, and reports whether its imported secrets must replace the
 // machine's. It refuses if either may be newer.
 func (c Copies) review(ctx context.Context, f file, own Digests) (all contents, takeSecrets bool, err error) {
-	if all, err = f.open(ctx, c.Cipher); err != nil {
+	all, err = f.open(ctx, c.Cipher)
+	if errors.As(err, new(*LockedError)) {
+		err = ops.WithNext(err, "if the stack has a new passphrase, %s asks for it", ImportCommand)
+	}
+	if err != nil {
 		return all, false, err
 	}
 	known, err := c.history()

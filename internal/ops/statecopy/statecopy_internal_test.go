@@ -375,3 +375,21 @@ func TestLongHistory(t *testing.T) {
 		t.Errorf("it has %d versions, from %d on", len(known), known[0].Serial)
 	}
 }
+
+func TestNewPassphraseReachesTheServers(t *testing.T) {
+	w := newTeam(t)
+	ann := w.owner()
+	bob := w.colleague()
+
+	held, err := ann.Hold(t.Context(), ann.locker())
+	must(t, err)
+	ann.Cipher = passphrase("new")
+	must(t, held.Reencrypt(t.Context(), ann.Copies))
+	held.Release()
+
+	wantRefusal(t, bob.up(), "if the stack has a new passphrase, devctl "+ImportCommand)
+	w.wantSerials(2, 2, 2)
+	bob.Cipher = ann.Cipher
+	must(t, bob.fetch(false))
+	must(t, bob.up())
+}

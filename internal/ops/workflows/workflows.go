@@ -10,6 +10,7 @@ import (
 
 	"devctl"
 	"devctl/internal/base/arch"
+	"devctl/internal/engine"
 	"devctl/stacks"
 )
 
@@ -125,6 +126,7 @@ var templates embed.FS
 var functions = template.FuncMap{
 	"join":       strings.Join,
 	"inBucket":   inBucket,
+	"passphrase": engine.PassphraseVariableOf,
 	"onCloud":    func(s *stacks.Spec) bool { return s.Facts().Rented },
 	"hasOpenAPI": func(s *stacks.Spec) bool { return slices.Contains(s.APIRanges(), "0.0.0.0/0") },
 }

@@ -1,0 +1,93 @@
+package stackcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+	"devctl/stacks"
+)
+
+func newStackPassphraseCommand(d *session.Session) *cobra.Command {
+	var rotate bool
+	cmd := &cobra.Command{
+		Use:   "passphrase",
+		Short: "Print or replace the passphrase of a stack's secrets",
+		Long: `Prints the passphrase that encrypts the stack's state and secrets. Store it in a password manager: another machine
+needs it for "devctl stack import". devctl generates one for each stack on servers or a cloud, and one for all local
+stacks. DEVCTL_PASSPHRASE_PROD replaces that of the stack prod, and DEVCTL_PASSPHRASE that of any stack.
+
+With --rotate, it first gives the stack a new one. If that is interrupted, run it again.`,
+		Example: `  devctl stack passphrase -s prod
+  devctl stack passphrase -s prod --rotate`,
+		Args: cmdutil.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if rotate {
+				if err := session.MayAsk(cmd, d); err != nil {
+					return err
+				}
+			}
+			return runStackPassphrase(cmd.Context(), d, rotate)
+		},
+	}
+	cmd.Flags().BoolVar(&rotate, "rotate", false, "encrypt the stack's state and secrets with a new passphrase")
+	return cmd
+}
+
+func runStackPassphrase(ctx context.Context, d *session.Session, rotate bool) error {
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	if !session.UsesPassphrase(spec) {
+		return fmt.Errorf("stack %q has no passphrase: its secrets are encrypted with %s", spec.Stack, spec.State.Secrets)
+	}
+	if rotate {
+		return rotatePassphrase(ctx, d, spec)
+	}
+
+	// A machine without the state must not pass off its own passphrase as that of a running stack.
+	if err := d.CheckHasState(ctx, spec.Stack); err != nil {
+		return err
+	}
+	if _, err := d.Read(ctx, spec.Stack); err != nil && !errors.Is(err, engine.ErrNoStack) {
+		return err
+	}
+	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack})
+	if err != nil {
+		return err
+	}
+	phrase, err := engine.Passphrase{Options: o}.Text()
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(d.Streams.Out, phrase)
+	return err
+}
+
+func rotatePassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	question := fmt.Sprintf("Give stack %s a new passphrase? Colleagues and CI need it afterwards.", spec.Stack)
+	if err := d.Prompt().Confirm(ctx, question); err != nil {
+		return err
+	}
+	phrase, err := d.RotatePassphrase(ctx, spec)
+	if err != nil {
+		return err
+	}
+
+	if _, err := fmt.Fprintln(d.Streams.Out, phrase); err != nil {
+		return err
+	}
+	variable := engine.PassphraseVariableOf(spec.Stack)
+	d.Say("Store the new passphrase in your password manager, and in %s for colleagues and CI. Commit %s, if it has changed.",
+		variable, spec.SharedSecretsFile())
+	if set := d.PassphraseVariable(spec.Stack); set != "" {
+		d.Warnf("%s still has the former passphrase: unset it, or set %s to the new one.", set, variable)
+	}
+	return nil
+}
