@@ -33,8 +33,9 @@ type Service struct {
 
 // Copy is a file or a folder of this machine that a service mounts.
 type Copy struct {
-	Source string
-	Hollow []string // folders in it whose content is left out
+	Source  string
+	Hollow  []string // folders in it whose content is left out
+	Private Private
 }
 
 // CopiesRef returns the name of the image with a service's copies. content is their hash.
@@ -55,6 +56,8 @@ type Build struct {
 	Others   map[string]*Build      // of the project's other services, by the names of their images
 	Secrets  map[string]BuildSecret // by their IDs in the Dockerfile
 	Hidden   []string               // files with secrets, which are never part of the context
+	Private  Private                // only part of the context if Reads names them
+	Reads    []string               // the paths that the Dockerfile copies
 }
 
 // ServicesRepository is the start of the names of all images of the stack's own services.

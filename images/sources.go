@@ -17,8 +17,6 @@ import (
 
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
-
-	"devctl/api"
 )
 
 // Text returns the Dockerfile.
@@ -160,7 +158,7 @@ func copyFile(to, from string, info fs.FileInfo) error {
 	return cmp.Or(err, out.Chmod(checkedOut(info.Mode())), out.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
-// walk visits everything in the context that is neither hidden nor in .dockerignore.
+// walk visits everything in the context that is neither hidden, nor private, nor in .dockerignore.
 func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error {
 	ignored, err := b.ignored()
 	if err != nil {
@@ -177,6 +175,7 @@ func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error
 			return cmp.Or(err, unreadable)
 		}
 		skip, err := ignored.MatchesOrParentMatches(name)
+		private := !skip && b.Private.Has(path, entry) && (!b.asksFor(name) || IsAccessFile(path, entry))
 		switch {
 		case err != nil:
 			return err
@@ -184,7 +183,9 @@ func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error
 			return filepath.SkipDir
 		case skip: // it need not be readable, as the data of a database next to the sources
 			return nil
-		case slices.Contains(hidden, path), IsAccessFile(path, entry) && !strings.Contains(name, "/"):
+		case private && entry.IsDir():
+			return filepath.SkipDir
+		case private, slices.Contains(hidden, path):
 			return nil
 		case unreadable != nil:
 			return unreadable
@@ -195,6 +196,11 @@ func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error
 		}
 		return visit(name, path, info)
 	})
+}
+
+// asksFor reports whether the Dockerfile names a file, or one in a folder.
+func (b Build) asksFor(name string) bool {
+	return slices.ContainsFunc(b.Reads, func(read string) bool { return read == name || strings.HasPrefix(read, name+"/") })
 }
 
 // ignored returns the patterns of the context's .dockerignore.
@@ -215,19 +221,4 @@ func (b Build) ignored() (*patternmatcher.PatternMatcher, error) {
 		return nil, fmt.Errorf("read %s: %w", file.Name(), err)
 	}
 	return patternmatcher.New(patterns)
-}
-
-// IsAccessFile reports whether a file is from `devctl access grant`. It lies next to an app's sources, and its key must
-// get into no image.
-func IsAccessFile(path string, entry fs.DirEntry) bool {
-	const largest = 64 << 10
-	if filepath.Ext(path) != ".json" || !entry.Type().IsRegular() {
-		return false
-	}
-	if info, err := entry.Info(); err != nil || info.Size() > largest {
-		return false
-	}
-	text, _ := os.ReadFile(path) // its reader reports the error
-	access, _ := api.ParseAccess(path, text)
-	return access.Stack != "" && access.Key != ""
 }

@@ -15,13 +15,25 @@ const DefaultEnvFile = ".env"
 
 var envFileKey = key{path: "devctl:envFile", example: ".env.prod",
 	doc: "File with the variables of your services, next to their Compose file. It takes the place of .env, " +
-		"also in env_file. Default: .env.",
+		"also in env_file. Default: .env.STACK on servers and clouds, otherwise .env.",
 	want:    "the name of a file without a folder, for example .env.prod",
 	pattern: `^\.?[A-Za-z0-9_][A-Za-z0-9._-]*$`,
 	field:   func(s *Spec) any { return &s.EnvFile }}
 
 // ownEnvFile returns the usual name of a stack's own file with variables.
 func ownEnvFile(stack string) string { return DefaultEnvFile + "." + stack }
+
+// VariablesFile returns the name of the file with the plain variables of the stack's services. Only a local stack reads
+// the .env of a laptop by default.
+func (s *Spec) VariablesFile() string {
+	switch {
+	case s.EnvFile != "":
+		return s.EnvFile
+	case s.Facts().Remote:
+		return ownEnvFile(s.Stack)
+	}
+	return DefaultEnvFile
+}
 
 func secretsName(stack string) string { return "Pulumi." + stack + ".secrets" }
 
@@ -52,15 +64,14 @@ func (s *Spec) IsVariable(key string) bool {
 	return len(s.Services) > 0 && secretfile.Name.MatchString(key) && !IsOwnSecret(key)
 }
 
-// envFileWarnings warns if the stack gets the variables of a laptop, or ignores a file with its name.
+// envFileWarnings warns if a local stack ignores a file with its name.
 func (s *Spec) envFileWarnings() []Problem {
-	if s.EnvFile != "" {
+	if s.EnvFile != "" || s.Facts().Remote {
 		return nil
 	}
 	own := ownEnvFile(s.Stack)
 	for _, file := range s.ComposeFiles() {
-		dir := filepath.Dir(file)
-		if isFile(filepath.Join(dir, own)) || s.Facts().Remote && isFile(filepath.Join(dir, DefaultEnvFile)) {
+		if isFile(filepath.Join(filepath.Dir(file), own)) {
 			return []Problem{s.source.problem("devctl:services", "", fmt.Sprintf(
 				"the stack reads the .env of the machine that deploys it, and not %[1]s: "+
 					"add the line `%[2]s: %[1]s`, or `%[2]s: .env` to keep this", own, envFileKey.path))}

@@ -171,6 +171,7 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 // Services returns the stack's own services, for operations on them.
 func (d *Session) Services() deploy.Services {
 	return deploy.Services{
+		Exports:     d.exports(),
 		Environ:     d.Environ,
 		Images:      d.ImageStore,
 		Bundles:     d.Bundles,

@@ -19,7 +19,7 @@ import (
 	"devctl/images"
 )
 
-// Walk visits the files, folders and links of a copy, and reads no file. The first name is ".", for the source itself.
+// Walk visits the files, folders and links of a copy, except private ones. The first name is ".", for the source itself.
 func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error {
 	root, err := filepath.EvalSymlinks(c.Source)
 	if err != nil {
@@ -30,9 +30,8 @@ func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error 
 			return err
 		}
 		name, _ := filepath.Rel(root, file) // it is in root
-		git := path.Base(name) == ".git"
-		secret := path.Dir(name) == "." && name != "." && images.IsAccessFile(file, entry)
-		if !git && !secret && entry.Type()&^(fs.ModeDir|fs.ModeSymlink) == 0 {
+		skip := path.Base(name) == ".git" || name != "." && c.Private.Has(file, entry)
+		if !skip && entry.Type()&^(fs.ModeDir|fs.ModeSymlink) == 0 {
 			info, err := entry.Info()
 			if err != nil {
 				return err
@@ -41,7 +40,7 @@ func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error 
 				return err
 			}
 		}
-		if entry.IsDir() && (git || slices.Contains(c.Hollow, name)) {
+		if entry.IsDir() && (skip || slices.Contains(c.Hollow, name)) {
 			return filepath.SkipDir
 		}
 		return nil

@@ -40,7 +40,7 @@ func (c *Chooser) addBase(ctx context.Context, w wanted, old api.Service, source
 		err = c.chooseOther(ctx, &built, append(slices.Clip(w.waiting), source.Build))
 	case input.Folder != "":
 		built.Name = w.service + ".context-" + api.HashOf(base.Name)[:8]
-		built.Build = &images.Build{Context: input.Folder, Hidden: source.Build.Hidden}
+		built.Build = &images.Build{Context: input.Folder, Hidden: source.Build.Hidden, Private: source.Build.Private}
 		err = chooseFolder(&built, file.ReadsOf(base.Name))
 	default:
 		base.Name = input.Image
@@ -87,6 +87,7 @@ func chooseFolder(folder *images.Service, reads []string) error {
 	b := folder.Build
 	b.Inline = fmt.Sprintf("FROM scratch\n# For %q\nCOPY . /\n", reads)
 	b.Counts = counted(os.DirFS(b.Context), dockerfile.File{Reads: reads})
+	b.Reads = reads
 	sources, err := b.Hash()
 	if err != nil {
 		return fmt.Errorf("read the additional context %s: %w", b.Context, err)

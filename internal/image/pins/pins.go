@@ -26,7 +26,6 @@ type Chooser struct {
 	Preview      bool    // nothing is downloaded
 	From         *Tested // nil unless the images come from another stack
 	Saved        []Saved // from Recall, for a stack that is recovered
-	OwnEnv       bool    // the stack has its own file instead of .env
 
 	// Warnings say where the choice may not be what the user expects, one sentence each.
 	Warnings []string
@@ -145,6 +144,12 @@ func (c *Chooser) build(ctx context.Context, w wanted, old api.Service, source *
 	if err != nil {
 		return err
 	}
+	if old.Origin != nil && old.Origin.Sources != sources {
+		if err := checkKeepsVariables(w.service, old, *source.Build); err != nil {
+			return err
+		}
+	}
+
 	source.Ref, source.Origin = images.ServiceRef(w.service, sources), &api.Origin{Sources: sources}
 	unchanged := builtFrom(old, sources)
 	unpinned := !slices.ContainsFunc(old.Origin.Pins(), func(p api.Pin) bool { return p.ID != "" })

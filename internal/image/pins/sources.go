@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/image/dockerfile"
 )
 
@@ -26,17 +27,28 @@ func (c *Chooser) readBuild(service string, b *images.Build) (file dockerfile.Fi
 	if err != nil { // `# syntax=` allows other languages, and Docker reports real mistakes
 		c.warn("The base images of service %s depend on the machine that builds it: read its Dockerfile: %s.", service, err)
 	}
-	counts := counted(os.DirFS(b.Context), file)
-	b.Counts = func(name string) bool {
-		if name == ".env" && c.OwnEnv && c.From == nil && counts(name) {
-			c.warn("The build of %s reads this machine's .env, which is not for this stack. Add .env to .dockerignore.", service)
-		}
-		return counts(name)
-	}
+	b.Counts = counted(os.DirFS(b.Context), file)
+	b.Reads = file.Reads
 	if sources, err = b.Hash(); err != nil {
 		return file, "", fmt.Errorf("read the sources of service %s: %w", service, err)
 	}
 	return file, sources, nil
+}
+
+// checkKeepsVariables refuses to take a file such as .env out of a running image without being asked. Its program may need it.
+func checkKeepsVariables(service string, old api.Service, b images.Build) error {
+	withheld := lists.Filter(b.Withheld(), b.Private.HasName)
+	if len(withheld) == 0 {
+		return nil
+	}
+
+	b.Private = images.Private{}
+	if sources, _ := b.Hash(); sources != old.Origin.Sources { // it has been read before
+		return nil
+	}
+	const text = "the running image of %s has this machine's %s, which the next one would not get: add it to .dockerignore, " +
+		"and give the service its variables with env_file; or name it in a COPY if the image needs it"
+	return fmt.Errorf(text, service, strings.Join(withheld, ", "))
 }
 
 // builtFrom reports whether a running service has its image from the sources with this hash.

@@ -140,3 +140,23 @@ func TestPromotedImages(t *testing.T) {
 		}
 	}
 }
+
+func TestRunningImageLosesNoVariablesUnasked(t *testing.T) {
+	t.Parallel()
+	const dockerfile = "FROM scratch\nCOPY . ."
+	dir := t.TempDir()
+	writeFile(t, dir, ".env", "KEY=laptop")
+	running := []api.Service{deployed(t, Chooser{}, dir, dockerfile)}
+	choose := func() error {
+		build := &images.Build{Context: dir, Inline: dockerfile, Private: images.Private{Names: []string{".env"}}}
+		return (&Chooser{Running: running}).Choose(t.Context(), api.Service{Name: "web"}, &images.Service{Build: build})
+	}
+
+	if err := choose(); err == nil || !strings.Contains(err.Error(), "the running image of web has this machine's .env") {
+		t.Errorf("without a decision: %v", err)
+	}
+	writeFile(t, dir, ".dockerignore", ".env")
+	if err := choose(); err != nil {
+		t.Errorf("with .dockerignore: %v", err)
+	}
+}

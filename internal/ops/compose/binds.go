@@ -53,7 +53,7 @@ func (l *reader) findSources(details types.ConfigDetails) {
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
 		for _, v := range l.project.Services[name].Volumes {
 			if file := filepath.Clean(v.Source); v.Type == types.VolumeTypeBind {
-				l.sources[file] = cmp.Or(l.sources[file], &source{Copy: images.Copy{Source: file}, project: l.ownVolume("project")})
+				l.sources[file] = cmp.Or(l.sources[file], &source{Copy: images.Copy{Source: file, Private: l.private}, project: l.ownVolume("project")})
 				l.sources[file].mounts = append(l.sources[file].mounts, mount{v, name})
 			}
 		}
@@ -67,6 +67,10 @@ func (l *reader) findSources(details types.ConfigDetails) {
 		s.written = spelling(cmp.Or(written[[2]string{s.mounts[0].service, s.mounts[0].Target}], file))
 		s.Hollow = l.hollow(s)
 		l.decide(s)
+		l.refuseLaptopFile(s.mounts[0].key(), file)
+		if s.copied && !s.isFile {
+			l.noteWithheld(s.mounts[0].key(), l.private.In(file), "it has its own mount")
+		}
 		l.checkNested(s)
 	}
 }

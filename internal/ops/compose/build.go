@@ -53,11 +53,12 @@ func (l *reader) build(s types.ServiceConfig) *images.Build {
 	}
 	b := &images.Build{
 		Services: []string{s.Name}, Context: s.Build.Context, Inline: s.Build.DockerfileInline, Target: s.Build.Target,
-		Hidden: l.buildSecretFiles(),
+		Hidden: l.buildSecretFiles(), Private: l.private,
 	}
 	put(&l.builds, s.Name, b)
 	path := "services." + s.Name + ".build"
 	l.dockerfile(path, b, s.Build.Dockerfile)
+	l.noteWithheld(path, b.Withheld(), "a COPY names it")
 	b.Args = l.buildArgs(path+".args", s.Build.Args)
 	for _, ref := range s.Build.Secrets {
 		put(&b.Secrets, cmp.Or(ref.Target, ref.Source), l.buildSecret(ref.Source))

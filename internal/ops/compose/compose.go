@@ -185,12 +185,13 @@ func (l *reader) translate(spec *stacks.Spec, details types.ConfigDetails) ([]Se
 	l.portConflicts(services, spec)
 	l.refuseVolumes(services, spec)
 	l.refuseAuths(services, spec)
+	l.checkShell(services)
+	l.refuseFallbacks()
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
 
 	l.markSecrets(services)
-	l.warnOfShell(services)
 	return l.withoutLeftOut(services), l.vault.failed
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
@@ -15,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/base/secretfile"
 	"devctl/internal/base/textfile"
 	"devctl/stacks"
@@ -26,20 +28,28 @@ type stackVariables struct {
 	appFile string            // its absolute path next to the stack's first Compose file
 	secret  map[string]string // from `devctl secrets`
 
-	shell     types.Mapping   // of the command
-	inEnvFile types.Mapping   // also those that a secret or the shell replaces
-	used      map[string]bool // the names that the project's files mention
+	shell     types.Mapping     // of the command
+	inEnvFile types.Mapping     // also those that a secret or the shell replaces
+	used      map[string]bool   // the names that the project's files mention
+	laptop    map[string]string // the variables of .env, if a remote stack has another file
+	fallbacks []fallback        // those that take effect
 
+	private     images.Private  // the files that stay on this machine
 	secretFiles map[string]bool // the placeholders of the top-level secrets
 }
 
-// environment collects the variables of the project in dir. The stack's secrets come first, so that a shell with the
-// values of a laptop cannot replace them. The shell is next, and then the stack's file.
+// environment collects the variables of the project in dir. The stack's secrets come first, then the shell, and then the
+// stack's file. A remote stack refuses a shell that disagrees with its file, see checkShell.
 func (l *reader) environment(spec *stacks.Spec, dir string) {
-	l.envFile = cmp.Or(spec.EnvFile, stacks.DefaultEnvFile)
+	l.envFile = spec.VariablesFile()
 	l.appFile, _ = filepath.Abs(filepath.Join(filepath.Dir(spec.ComposeFiles()[0]), l.envFile)) // load has resolved paths
-	if spec.EnvFile != "" {                                                                     // an older spec may rely on ${DEVCTL_STACK:-default}
-		l.env["DEVCTL_STACK"], l.env["DEVCTL_DOMAIN"] = spec.Stack, spec.Domain
+	l.private = privateFiles(spec, l.vault.Exports)
+	l.env["DEVCTL_STACK"] = spec.Stack
+	l.env["DEVCTL_DOMAIN"] = spec.Domain
+	put(&l.used, "COMPOSE_PROFILES", true)
+
+	if l.remote && l.envFile != stacks.DefaultEnvFile {
+		l.readLaptopFile(spec, dir)
 	}
 	l.readSecrets(spec)
 	maps.Copy(l.env, l.secret)
@@ -47,6 +57,38 @@ func (l *reader) environment(spec *stacks.Spec, dir string) {
 	if l.envFile != stacks.DefaultEnvFile {
 		l.refuseIncludedEnv()
 	}
+}
+
+// readLaptopFile reads the .env that the stack does not use, to recognize its values elsewhere.
+func (l *reader) readLaptopFile(spec *stacks.Spec, dir string) {
+	file, own := filepath.Join(dir, stacks.DefaultEnvFile), filepath.Join(dir, l.envFile)
+	if spec.EnvFile == "" && isFile(file) && !isFile(own) {
+		l.add(stacks.Problem{File: file, Message: fmt.Sprintf("belongs to this machine, and stack %s reads %s: create that file, "+
+			"or add the line `devctl:envFile: .env` to the spec", spec.Stack, l.envFile)})
+	}
+
+	// Tools such as direnv export .env. The stack's own values and its databases replace these.
+	l.laptop = variablesIn(file)
+	inOwn := variablesIn(own)
+	for name, value := range l.laptop {
+		_, replaced := inOwn[name]
+		if exported, inShell := l.shell[name]; inShell && exported == value && (replaced || keyFor(name) != "") && !slices.Contains(setByDevctl, name) {
+			delete(l.shell, name)
+			delete(l.env, name)
+		}
+	}
+}
+
+// variablesIn returns the variables of a file by itself, or none if it cannot be read.
+func variablesIn(file string) types.Mapping {
+	l := newReader(nil, &Vault{})
+	l.readEnvFile(file)
+	return l.env
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
 }
 
 // readSecrets decrypts the stack's secret variables. Without them, services would get their defaults.
@@ -117,7 +159,7 @@ func (l *reader) refuseIncludedEnv() {
 			}
 			dir := cmp.Or(valueAt(item, "project_directory").Value, filepath.Dir(path.Value))
 			file := filepath.Join(d.resolve(dir), stacks.DefaultEnvFile)
-			if info, err := os.Stat(file); err != nil || info.IsDir() || !valueAt(item, "env_file").IsZero() {
+			if !isFile(file) || !valueAt(item, "env_file").IsZero() {
 				continue
 			}
 			l.add(stacks.Problem{File: d.file, Line: item.Line, Column: item.Column, Path: "include", Message: fmt.Sprintf(
@@ -129,7 +171,6 @@ func (l *reader) refuseIncludedEnv() {
 // useStackFiles replaces .env in env_file with the stack's file. A service with the app's file also gets the secrets.
 func (l *reader) useStackFiles(project *types.Project) {
 	for name, s := range project.Services {
-		l.noteMountedEnv(s)
 		for i := range s.EnvFiles {
 			file := &s.EnvFiles[i]
 			if filepath.Base(file.Path) == stacks.DefaultEnvFile {
@@ -145,20 +186,6 @@ func (l *reader) useStackFiles(project *types.Project) {
 			}
 			s.Environment = all.OverrideBy(s.Environment)
 			project.Services[name] = s
-		}
-	}
-}
-
-// noteMountedEnv notes mounts that bring the app's .env into a stack that has its own file.
-func (l *reader) noteMountedEnv(s types.ServiceConfig) {
-	dir := filepath.Dir(l.appFile)
-	file := filepath.Join(dir, stacks.DefaultEnvFile)
-	if info, err := os.Stat(file); err != nil || info.IsDir() || file == l.appFile {
-		return
-	}
-	for _, v := range s.Volumes {
-		if source := filepath.Clean(v.Source); source == file || source == dir {
-			l.note("services."+s.Name+".volumes", "mounts the .env of this machine: use env_file to get %s", l.envFile)
 		}
 	}
 }

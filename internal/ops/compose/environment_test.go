@@ -39,7 +39,7 @@ func TestStackVariables(t *testing.T) {
 		spec, service, secrets string
 		want                   map[string]string
 	}{
-		"older spec":      {"", named, "", map[string]string{"A": "development 1 shell none"}},
+		"a local stack":   {"", named, "", map[string]string{"A": "development 1 shell prod"}},
 		"own file":        {own, named, "", map[string]string{"A": "production 0 shell prod"}},
 		"secret":          {own, named, encryptedKey, map[string]string{"A": "production 0 $ecret prod"}},
 		"env_file":        {own, "env_file: .env", encryptedKey, map[string]string{"MODE": "production", "KEY": "$ecret"}},
@@ -73,16 +73,6 @@ func TestIncludeReadsNoLaptopFile(t *testing.T) {
 		}), nil, &Vault{})
 		if refused != (err != nil) || err == nil && services[0].Source.From != "web:none" {
 			t.Errorf("%s: %v, %+v", include, err, services)
-		}
-	}
-}
-
-func TestMountedLaptopFile(t *testing.T) {
-	t.Parallel()
-	for line, noted := range map[string]bool{"": false, "devctl:envFile: .env.prod": true} {
-		spec := stackWith(t, line, map[string]string{"compose.yaml": "services: {web: {image: web, volumes: ['./.env:/.env:ro']}}"})
-		if notes := strings.Join(stacks.Summarize(onlyNotes(spec, nil)), "\n"); strings.Contains(notes, "mounts the .env") != noted {
-			t.Errorf("with %q: %s", line, notes)
 		}
 	}
 }

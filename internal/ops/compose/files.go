@@ -85,6 +85,7 @@ func (l *reader) content(path, source string, object types.FileObjectConfig) (te
 	content := object.Content
 	switch {
 	case object.File != "":
+		l.refuseLaptopFile(path, object.File)
 		text, err := readStart(object.File, containers.MaxServicesSize+1)
 		if errors.Is(err, os.ErrNotExist) && l.vault.partial() {
 			return l.standIn(l.relative(object.File)), true

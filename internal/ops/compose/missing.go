@@ -30,12 +30,17 @@ var separators = regexp.MustCompile(`[^A-Za-z0-9]+`)
 // partial reports whether stand-ins replace the variables and files that this machine lacks.
 func (v *Vault) partial() bool { return v.Partial || v.Offline }
 
+// miss adds a name to Missing.
+func (v *Vault) miss(name string) {
+	if at, found := slices.BinarySearch(v.Missing, name); !found {
+		v.Missing = slices.Insert(v.Missing, at, name)
+	}
+}
+
 // standIn returns the text for a missing variable or file, which is the same in every checkout.
 func (l *reader) standIn(name string) string {
 	l.lacks = true
-	if at, found := slices.BinarySearch(l.vault.Missing, name); !found {
-		l.vault.Missing = slices.Insert(l.vault.Missing, at, name)
-	}
+	l.vault.miss(name)
 	return standInPrefix + strings.Trim(separators.ReplaceAllString(strings.ToLower(name), "-"), "-")
 }
 

@@ -87,26 +87,40 @@ func (l *reader) noteUsesOfServices() {
 // uses reports whether the project's files take the value of a variable.
 func (l *reader) uses(name string) bool { return l.used[name] }
 
-// warnOfShell warns of each variable in the shell that replaces a value of the stack. A shell often has the values of a laptop
-// or of another stack.
-func (l *reader) warnOfShell(services []Service) {
+// checkShell looks at each variable that the files take from the shell, which often has the values of a laptop or of
+// another stack. A remote stack only lets it fill in what the stack lacks.
+func (l *reader) checkShell(services []Service) {
+	var taken []string
 	for _, name := range slices.Sorted(maps.Keys(l.shell)) {
-		if l.sourceOf(name) != fromShell || !l.uses(name) {
+		value, inFile := l.inEnvFile[name]
+		if l.sourceOf(name) != fromShell || !l.uses(name) || inFile && value == l.shell[name] {
 			continue
 		}
-
 		replaced := databaseWith(name, services)
-		value, inFile := l.inEnvFile[name]
 		if inFile {
 			replaced = l.envFile
 		}
-		if replaced == "" || inFile && value == l.shell[name] {
-			continue
-		}
 
-		warning := l.firstUse(name)
-		warning.Message = fmt.Sprintf("%s comes from your shell, not from %s: if that is a mistake, run `unset %[1]s`", name, replaced)
-		l.warn(warning)
+		place := l.firstUse(name)
+		switch {
+		case replaced != "" && l.remote:
+			place.Message = fmt.Sprintf("%s has one value in your shell, and another in %s: run `unset %[1]s`", name, replaced)
+			if inFile {
+				place.Message += ", or remove it from the file"
+			}
+			l.add(place)
+		case replaced != "":
+			place.Message = fmt.Sprintf("%s comes from your shell, not from %s: if that is a mistake, run `unset %[1]s`", name, replaced)
+			l.warn(place)
+		case l.shell[name] != "" && l.shell[name] == l.laptop[name]:
+			l.lack(name, "your shell has the value of %s from this machine's .env: %s", name, l.howToSet(name, "VALUE"))
+		default:
+			taken = append(taken, name)
+		}
+	}
+
+	if l.remote && len(taken) > 0 {
+		l.addNote(stacks.Problem{File: l.documents[0].file, Message: "takes " + strings.Join(taken, ", ") + " from your shell"})
 	}
 }
 

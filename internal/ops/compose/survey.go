@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/compose-spec/compose-go/v2/types"
-
 	"devctl/stacks"
 )
 
@@ -47,13 +45,9 @@ func Unset(spec *stacks.Spec) []string {
 
 // LeftBehind returns the variables in the app's .env that the stack's own file lacks.
 func LeftBehind(spec *stacks.Spec) []string {
-	read := func(name string) types.Mapping {
-		l := newReader(nil, &Vault{})
-		l.readEnvFile(filepath.Join(filepath.Dir(spec.ComposeFiles()[0]), name))
-		return l.env
-	}
-	left := read(stacks.DefaultEnvFile)
-	for name := range read(spec.EnvFile) {
+	dir := filepath.Dir(spec.ComposeFiles()[0])
+	left := variablesIn(filepath.Join(dir, stacks.DefaultEnvFile))
+	for name := range variablesIn(filepath.Join(dir, spec.VariablesFile())) {
 		delete(left, name)
 	}
 	return slices.Sorted(maps.Keys(left))

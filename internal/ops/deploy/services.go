@@ -35,6 +35,8 @@ type Services struct {
 	Project func() string
 	// ProjectName is the name in Pulumi.yaml, which is the same in every checkout.
 	ProjectName string
+	// Exports are as in compose.Vault.
+	Exports []string
 	// Checkout describes the folder of an app.
 	Checkout Checkout
 	// TakeOver allows replacing the services of another project, or those that another repository has deployed as the app.
@@ -69,6 +71,7 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 }
 
 func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
+	vault.Exports = own.Exports
 	services, err := compose.Load(spec, own.Environ(), vault)
 
 	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return !n.Has(api.RoleWorker) })
@@ -132,7 +135,6 @@ func (own Services) Render(ctx context.Context, spec *stacks.Spec, vault *compos
 // chooser returns a chooser for a preview. store and running may be nil.
 func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.Deployment) *pins.Chooser {
 	c := &pins.Chooser{Store: store, Architecture: spec.NodeArchitecture(), Pull: own.Pull, Preview: true}
-	c.OwnEnv = spec.EnvFile != "" && spec.EnvFile != stacks.DefaultEnvFile
 	if own.From != nil {
 		c.From = &own.From.Tested
 	}

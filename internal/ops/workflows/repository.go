@@ -1,7 +1,6 @@
 package workflows
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,7 +127,7 @@ func (r Repository) envFiles(c Config) (paths []string) {
 			dir, err = filepath.Rel(r.Top, dir)
 		}
 		if err == nil && filepath.IsLocal(dir) {
-			paths = append(paths, filepath.Join(dir, cmp.Or(spec.EnvFile, stacks.DefaultEnvFile)))
+			paths = append(paths, filepath.Join(dir, spec.VariablesFile()))
 		}
 	}
 	return slices.Compact(paths)

@@ -1,0 +1,108 @@
+package compose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// fallback is the text in ${NAME:-text}, while the variable has no value.
+type fallback struct{ variable, text string }
+
+// noteFallback notes a fallback that takes effect. One that is empty, or is made of other variables, suits any stack.
+func (l *reader) noteFallback(f fallback) {
+	text := strings.ReplaceAll(f.text, "$$", "")
+	if strings.TrimSpace(text) != "" && !strings.Contains(text, "$") && !slices.Contains(l.fallbacks, f) {
+		l.fallbacks = append(l.fallbacks, f)
+	}
+}
+
+// refuseFallbacks keeps the fallbacks for development out of a remote stack. They are those of secrets, and of the variables
+// that the laptop's .env sets. To say that one is meant, users write it into the stack's file.
+func (l *reader) refuseFallbacks() {
+	if !l.remote || len(l.fallbacks) == 0 {
+		return
+	}
+
+	texts := l.projectTexts()
+	for _, f := range l.fallbacks {
+		_, onLaptop := l.laptop[f.variable]
+		_, inFile := l.inEnvFile[f.variable]
+		switch {
+		case !strings.Contains(texts, f.firstWord()): // a later file replaces it, or its service is off
+		case l.isSecretFallback(f):
+			l.lack(f.variable, "the secret %s would get its fallback: %s", f.variable, l.howToSet(f.variable, "FALLBACK"))
+		case onLaptop && !inFile:
+			l.lack(f.variable, "only this machine's .env sets %s, so it would get its fallback: %s", f.variable, l.howToSet(f.variable, f.text))
+		}
+	}
+}
+
+// firstWord returns the part that stays whole when Compose splits a command, a port or a mount.
+func (f fallback) firstWord() string {
+	words := strings.FieldsFunc(f.text, func(r rune) bool { return strings.ContainsRune(" :$", r) })
+	if len(words) == 0 {
+		return f.text
+	}
+	return words[0]
+}
+
+// projectTexts returns all values of the project, after Compose has merged its files.
+func (l *reader) projectTexts() string {
+	var root yaml.Node
+	_ = root.Encode([]any{l.project.Services, l.project.Configs, l.project.Extensions[extensionKey]}) // they have come from YAML
+	var texts []string
+	eachScalar(&root, func(n *yaml.Node) { texts = append(texts, n.Value) })
+	return strings.Join(texts, "\n")
+}
+
+// isSecretFallback reports whether a fallback is a password, as its variable says, or the one that a service gets it in.
+func (l *reader) isSecretFallback(f fallback) bool {
+	if namesSecret(f.variable) || urlWithPassword.MatchString(f.text) {
+		return true
+	}
+	for _, s := range l.written {
+		for name, value := range s.Environment.ToMapping() {
+			if value == f.text && namesSecret(name) && l.computedFrom(name, f) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// computedFrom reports whether the files set a service's variable to that of a fallback.
+func (l *reader) computedFrom(name string, f fallback) bool {
+	found := false
+	var visit func(n *yaml.Node)
+	visit = func(n *yaml.Node) {
+		for i, child := range n.Content {
+			inMapping := n.Kind == yaml.MappingNode && i%2 == 1 && n.Content[i-1].Value == name
+			inList := strings.HasPrefix(child.Value, name+"=")
+			found = found || (inMapping || inList) && strings.Contains(child.Value, "${"+f.variable)
+			visit(child)
+		}
+	}
+	for _, d := range l.documents {
+		visit(d.root)
+	}
+	return found
+}
+
+func (l *reader) howToSet(name, value string) string {
+	return fmt.Sprintf("run `devctl secrets set %s`, or write %[1]s=%s into %s if that is meant", name, value, l.envFile)
+}
+
+// lack refuses a variable for which the stack needs its own value. A reading that deploys nothing only lists it, because
+// the machine that deploys may set it.
+func (l *reader) lack(name, format string, args ...any) {
+	if l.vault.partial() {
+		l.vault.miss(name)
+		return
+	}
+	place := l.firstUse(name)
+	place.Message = fmt.Sprintf(format, args...)
+	l.add(place)
+}
