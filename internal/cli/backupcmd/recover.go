@@ -110,8 +110,8 @@ func warnOfPassphrase(d *session.Session, lost backups.Lost) {
 		return
 	}
 	source := "of this machine"
-	if d.Getenv(engine.PassphraseVariable) != "" {
-		source = "in " + engine.PassphraseVariable
+	if variable := d.PassphraseVariable(lost.Spec.Stack); variable != "" {
+		source = "in " + variable
 	}
 	d.Warnf("the shared state gets the passphrase %s. If your team uses another one, all colleagues and CI need the "+
 		"new one afterwards. To keep theirs, stop here and set %s to it.", source, engine.PassphraseVariable)

@@ -103,6 +103,10 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 		if match := alternative.FindStringSubmatch(first); match != nil {
 			value, set := lookup(match[1])
 			if present := set && (value != "" || match[2] == ""); present == (match[3] == "+") {
+				if !present && !l.references.marking {
+					l.noteFallback(fallback{variable: match[1], text: match[4]})
+				}
+
 				// The library replaces it without this function, which notes missing variables and marks references.
 				if chosen, _ := all(match[4]); markPattern.MatchString(chosen) {
 					rest, err := all(rest)
