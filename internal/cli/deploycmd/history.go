@@ -92,12 +92,13 @@ func NewRollbackCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [RELEASE]",
 		Short: "Roll back your services to an earlier release",
-		Long: `Deploys all of your services as they were in a release, with its images, settings and secrets. Without a
+		Long: `Deploys all of your services as they were in a release, with its images and settings. Without a
 number from "devctl history", it takes the release before the current one. It names the services that change, and asks.
 
 Tasks that run once, such as migrations, do not run again. With --run-tasks, they run as in a deployment.
 
-The data in volumes does not return. Your Compose files stay as they are, so the next "deploy" applies them again.`,
+Secrets keep their present values, and the data in volumes does not return. Your Compose files stay as they are, so
+the next "deploy" applies them again.`,
 		Example: `  devctl rollback
   devctl rollback 7 --yes`,
 		Args:              cmdutil.AtMostOne("RELEASE"),
@@ -144,7 +145,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, runTasks b
 	if tasks != "" && !runTasks {
 		d.Say("It does not run %s again, unless you add --run-tasks.", tasks)
 	}
-	d.Say("Data stays as it is, so check that the older images can use it. Secrets return to their old values.")
+	d.Say("Data stays as it is, so check that the older images can use it. Secrets keep their present values.")
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", d.Subject(), release.Number)); err != nil {
 		return err
 	}

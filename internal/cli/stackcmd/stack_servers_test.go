@@ -8,6 +8,7 @@ import (
 	"devctl/internal/base/secretfile"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/engine"
+	"devctl/test/program"
 )
 
 func TestImportFromServersRefusesBadInput(t *testing.T) {
@@ -39,6 +40,7 @@ func TestStackPassphrase(t *testing.T) {
 func TestRotatePassphraseOfVariables(t *testing.T) {
 	t.Parallel()
 	w, _ := clitest.WithServices(t)
+	w.Environ["DEVCTL_BIN_DIR"] = filepath.Dir(program.Built(t, "pulumi"))
 	w.Write("values", "KEY=hunter2\n")
 	w.Run("secrets", "import", filepath.Join(w.Dir, "values")).Want(t, 0)
 	old := w.Run("stack", "passphrase").Want(t, 0).Out

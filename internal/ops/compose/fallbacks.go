@@ -33,9 +33,10 @@ func (l *reader) refuseFallbacks() {
 		switch {
 		case !strings.Contains(texts, f.firstWord()): // a later file replaces it, or its service is off
 		case l.isSecretFallback(f):
-			l.lack(f.variable, "the secret %s would get its fallback: %s", f.variable, l.howToSet(f.variable, "FALLBACK"))
+			l.lack(f.variable, true, fmt.Sprintf("the secret %s would get its fallback: %s", f.variable, l.howToSet(f.variable, "FALLBACK")))
 		case onLaptop && !inFile:
-			l.lack(f.variable, "only this machine's .env sets %s, so it would get its fallback: %s", f.variable, l.howToSet(f.variable, f.text))
+			const text = "only this machine's .env sets %s, so it would get its fallback: give it a value in %s, or write %[1]s=%[3]s there if that is meant"
+			l.lack(f.variable, false, fmt.Sprintf(text, f.variable, l.envFile, f.text))
 		}
 	}
 }
@@ -95,14 +96,18 @@ func (l *reader) howToSet(name, value string) string {
 	return fmt.Sprintf("run `devctl secrets set %s`, or write %[1]s=%s into %s if that is meant", name, value, l.envFile)
 }
 
-// lack refuses a variable for which the stack needs its own value. A reading that deploys nothing only lists it, because
-// the machine that deploys may set it.
-func (l *reader) lack(name, format string, args ...any) {
-	if l.vault.partial() {
-		l.vault.miss(name)
+// lack refuses a variable for which the stack needs its own value. Offline readings only note it, and so do previews on
+// machines without it in .env: the one that deploys may set it.
+func (l *reader) lack(name string, isSecret bool, message string) {
+	place := l.firstUse(name)
+	place.Message = message
+	if _, onLaptop := l.laptop[name]; !l.vault.partial() || onLaptop && !l.vault.Offline {
+		l.add(place)
 		return
 	}
-	place := l.firstUse(name)
-	place.Message = fmt.Sprintf(format, args...)
-	l.add(place)
+
+	l.addNote(place)
+	if isSecret {
+		l.vault.miss(name)
+	}
 }

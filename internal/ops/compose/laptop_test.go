@@ -36,7 +36,7 @@ func TestProductionTakesNoLaptopValues(t *testing.T) {
 		"a blank line of a template":  {value: "${DB_PASSWORD:-root}", own: "DB_PASSWORD=", refusal: "the secret DB_PASSWORD"},
 		"a URL with a password":       {value: "${MAIL:-smtp://a:b@mail}", refusal: "the secret MAIL"},
 		"an inner fallback":           {value: "${ONE:-${SECRET:-dev}}", refusal: "the secret SECRET"},
-		"only the laptop sets it":     {value: "${MODE:-debug}", refusal: "write MODE=debug into .env.prod if that is meant"},
+		"only the laptop sets it":     {value: "${MODE:-debug}", refusal: "write MODE=debug there if that is meant"},
 		"the fallback is meant":       {value: "${DB_PASSWORD:-root}", own: "DB_PASSWORD=root", want: "root"},
 		"a setting of no machine":     {value: "${TOKEN_TTL:-60} ${PASSWORD_FILE:-/a}", want: "60 /a"},
 		"an empty fallback":           {value: "x${SECRET_KEY:-}", want: "x"},
