@@ -181,7 +181,7 @@ func recorded(s state.State) (events []api.Event, forget []clientv3.Op) {
 
 // partWrites returns the writes after which the parts contain these units.
 func partWrites(before state.ToldParts, units map[string]state.ToldUnit) (out []clientv3.Op) {
-	after := state.PartsOf(units)
+	after := store.PartsOf(units)
 	for key, part := range after {
 		if !maps.Equal(part, before[key]) {
 			out = append(out, clientv3.OpPut(key, state.Encode(part)))

@@ -47,7 +47,7 @@ func (t *Term) splitToldUnits(ctx context.Context) error {
 		return err
 	}
 
-	for key, part := range state.PartsOf(told.Units) {
+	for key, part := range PartsOf(told.Units) {
 		if err := t.Write(ctx, clientv3.OpPut(key, state.Encode(part))); err != nil {
 			return err
 		}

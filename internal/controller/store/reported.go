@@ -3,10 +3,12 @@ package store
 import (
 	"context"
 	"maps"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"devctl/internal/controller/state"
+	"devctl/internal/etcd/discovery"
 )
 
 // toldPart is the value of a key below ToldUnitsPrefix, with etcd's revision of it.
@@ -52,4 +54,18 @@ func (db *Store) addTold(ctx context.Context, cluster *state.State, keys []*mvcc
 	}
 	cluster.Told.Units = all
 	return nil
+}
+
+// PartsOf returns the parts that contain these units.
+func PartsOf(units map[string]state.ToldUnit) state.ToldParts {
+	parts := state.ToldParts{}
+	for name, unit := range units {
+		node, _, _ := strings.Cut(name, "/")
+		key := discovery.ToldUnitsPrefix + node
+		if parts[key] == nil {
+			parts[key] = map[string]state.ToldUnit{}
+		}
+		parts[key][name] = unit
+	}
+	return parts
 }
