@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"sync"
 )
 
@@ -52,12 +50,10 @@ func (c *Client) UnknownField(ctx context.Context, d Deployment) string {
 
 // RefusedField returns the unknown field for which a controller has refused a request. For other errors it returns "".
 func RefusedField(err error) string {
-	refusal, ok := errors.AsType[*Error](err)
-	if !ok || refusal.Status != http.StatusBadRequest {
-		return ""
+	if refusal := ErrorWith(err, ErrorUnknownField); refusal != nil {
+		return refusal.Field
 	}
-	_, field, _ := strings.Cut(refusal.Message, "json: unknown field ")
-	return strings.Trim(field, `"`)
+	return ""
 }
 
 // Workers sets the number of workers in the cloud's group. It returns when the cloud accepts the number, before the
@@ -90,7 +86,11 @@ func (c *Client) Assignments(ctx context.Context) (Assigned, error) {
 
 // Status returns the status of the stack.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	return ask[Status](ctx, c, "get status", http.MethodGet, PathStatus, nil)
+	st, err := ask[Status](ctx, c, "get status", http.MethodGet, PathStatus, nil)
+	if err == nil {
+		st.addCodes()
+	}
+	return st, err
 }
 
 // Health returns the health of the controller that last answered, or else of the first one that does.

@@ -269,7 +269,8 @@ func refusal(resp *http.Response) error {
 		e.Message = "the controller answered " + resp.Status
 	}
 	e.Status = resp.StatusCode
-	if e.Message == "there is no "+resp.Request.URL.Path {
+	e.addCode(resp.Request.URL.Path)
+	if e.Code == ErrorNoRoute {
 		e.Message = "the controllers run an older devctl: " + e.Message
 		e.Hint = "`devctl up` upgrades them."
 	}

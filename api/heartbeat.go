@@ -19,6 +19,8 @@ type UnitStatus struct {
 	Cause string `json:"cause,omitempty"`
 	// Crashes is how often in a row an instance that is not ready has ended by itself.
 	Crashes int `json:"crashes,omitempty"`
+	// Adapted says why the unit runs without a part of its assignment.
+	Adapted string `json:"adapted,omitempty"`
 }
 
 // Values of UnitStatus.Sub that agents add to those of systemd, for instances that run.
@@ -88,6 +90,8 @@ type NodeRecord struct {
 	LastFailed []string `json:"lastFailed,omitempty"`
 	// Unchecked is set if the load balancer in front of the servers has not checked this one's health port for a minute.
 	Unchecked bool `json:"unchecked,omitempty"`
+	// Crowded are the units of the proxies that have nearly all the connections that they accept.
+	Crowded []string `json:"crowded,omitempty"`
 	// OutOfMemory are the services of which the kernel has recently killed processes.
 	OutOfMemory []MemoryKills `json:"outOfMemory,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.

@@ -43,6 +43,8 @@ func (i ServiceImages) Ref(name string) string {
 type KindStatus struct {
 	Name string `json:"name"`
 	Text string `json:"text"`
+	// Waits is set in a row about data with one copy, if the controllers are creating a replica.
+	Waits bool `json:"waits,omitempty"`
 }
 
 // PathArchive has the data of the kinds of services that have no path of their own.

@@ -23,5 +23,5 @@ func (k MemoryKills) String() string {
 	if k.Limit == 0 {
 		return killed + " because the node ran out of memory"
 	}
-	return fmt.Sprintf("%s at its memory limit of %d MiB (mem_limit)", killed, k.Limit>>20)
+	return fmt.Sprintf("%s at its memory limit of %d MiB", killed, k.Limit>>20)
 }

@@ -1,5 +1,7 @@
 package api
 
+import "errors"
+
 // Paths of the controller's API.
 const (
 	PathJoin        = "/v1/join"        // POST JoinRequest → JoinResponse
@@ -43,10 +45,31 @@ type Health struct {
 
 // Error is the body of every response that is not a success.
 type Error struct {
-	Status  int        `json:"-"` // HTTP status code
+	Status  int        `json:"-"`              // HTTP status code
+	Code    ErrorCode  `json:"code,omitempty"` // if the status code does not say enough
 	Message string     `json:"error"`
-	Hint    string     `json:"hint,omitempty"` // what to do next
-	Role    AccessRole `json:"role,omitempty"` // the caller's role, if the route needs a higher one
+	Hint    string     `json:"hint,omitempty"`  // what to do next
+	Role    AccessRole `json:"role,omitempty"`  // the caller's role, if the route needs a higher one
+	Field   string     `json:"field,omitempty"` // with ErrorUnknownField
+}
+
+// ErrorCode names the cause of an Error. Programs decide by it, because messages may change in any release.
+type ErrorCode string
+
+// The codes of errors.
+const (
+	ErrorNoQuorum     ErrorCode = "no-quorum"     // most members of etcd do not respond
+	ErrorNoRoute      ErrorCode = "no-route"      // the controller is too old for the path
+	ErrorUnknownField ErrorCode = "unknown-field" // or for a field of the request
+	ErrorVolumeLost   ErrorCode = "volume-lost"   // a service cannot change until its volume is back
+)
+
+// ErrorWith returns the Error in err if it has this code, or nil.
+func ErrorWith(err error, code ErrorCode) *Error {
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == code {
+		return refusal
+	}
+	return nil
 }
 
 // Error returns the message, and the hint on its own line.

@@ -190,11 +190,13 @@ const (
 // RedisServerStatus is the state of a Redis server on request.
 type RedisServerStatus struct {
 	RedisServer
-	State    string `json:"state"`
-	Node     string `json:"node,omitempty"`     // where it runs, or its primary
-	Problem  string `json:"problem,omitempty"`  // why it or one of its replicas does not run
-	Password string `json:"password,omitempty"` // only in the answer about one server
-	Used     int64  `json:"used,omitempty"`     // bytes of its Memory; only in that answer too
+	State   string `json:"state"`
+	Node    string `json:"node,omitempty"`    // where it runs, or its primary
+	Problem string `json:"problem,omitempty"` // why it or one of its replicas does not run
+	// ProblemOn is the node of the member that Problem is about. Only ServersNeeding sets it.
+	ProblemOn string `json:"problemOn,omitempty"`
+	Password  string `json:"password,omitempty"` // only in the answer about one server
+	Used      int64  `json:"used,omitempty"`     // bytes of its Memory; only in that answer too
 	// ReplicaNodes are the nodes of its replicas.
 	ReplicaNodes []string `json:"replicaNodes,omitempty"`
 	TLS          string   `json:"tls,omitempty"` // see RedisServer.TLSWith
@@ -222,7 +224,11 @@ func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerSt
 // ServersNeeding returns the Redis servers that have a copy on the node, and another one that does not run or is not in sync.
 func (c *Client) ServersNeeding(ctx context.Context, node string) ([]RedisServerStatus, error) {
 	path := PathRedis + "?needing=" + url.QueryEscape(node)
-	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers that need "+node, http.MethodGet, path, nil)
+	all, err := ask[[]RedisServerStatus](ctx, c, "find the Redis servers that need "+node, http.MethodGet, path, nil)
+	for i := range all {
+		all[i].addProblemNode()
+	}
+	return all, err
 }
 
 // DeleteRedis deletes a Redis server and its data. It returns before they are gone.

@@ -175,6 +175,16 @@ type RunResult struct {
 	Run
 	Ended time.Time `json:"ended"`
 	Error string    `json:"error,omitempty"` // the last lines of its log, if it failed
+	// Succeeded is when the last run before a failed one has ended with success. It is zero if none is known.
+	Succeeded time.Time `json:"succeeded,omitzero"`
+}
+
+// LastSuccess returns when this run or an earlier one has last ended with success, or the zero time.
+func (r RunResult) LastSuccess() time.Time {
+	if r.Error == "" {
+		return r.Ended
+	}
+	return r.Succeeded
 }
 
 // Dependency is a service that must have started before the first start of an instance of another one.
@@ -303,6 +313,9 @@ type ServiceStatus struct {
 	Trigger *Trigger   `json:"trigger,omitempty"`
 	Running *Run       `json:"running,omitempty"` // the current run
 	Last    *RunResult `json:"last,omitempty"`    // the last run that has ended
+	// LastSuccess is when a run has last ended with success, and NextRun when the schedule starts the next one.
+	LastSuccess time.Time `json:"lastSuccess,omitzero"`
+	NextRun     time.Time `json:"nextRun,omitzero"`
 	// Done means that this version has run with success. After a rollback, Last no longer says so.
 	Done bool `json:"done,omitempty"`
 }

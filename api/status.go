@@ -1,7 +1,6 @@
 package api
 
 import (
-	"slices"
 	"time"
 
 	"devctl/internal/base/lists"
@@ -14,12 +13,14 @@ type Status struct {
 	App string `json:"app,omitempty"`
 	// Apps are the names of all apps.
 	Apps []string `json:"apps,omitempty"`
-	// Verdict says whether visitors are served. Controllers before 0.5.0 send none, see WithVerdict.
+	// Conditions are all that is wrong or in progress, the worst first. The next five fields follow from them.
+	Conditions Conditions `json:"conditions"`
+	// Verdict says whether visitors are served.
 	Verdict Verdict `json:"verdict,omitempty"`
 	// Healthy is set if the nodes and devctl's own parts work, so that machines may change. It ignores the stack's own
 	// services and databases, because a change may be their repair. `devctl status` also clears it if something is down.
 	Healthy  bool            `json:"healthy"`
-	Problems []string        `json:"problems"`          // one sentence each
+	Problems []string        `json:"problems"`          // each condition as text
 	Outages  []string        `json:"outages,omitempty"` // the problems that make the verdict "down"
 	Notes    []string        `json:"notes,omitempty"`   // the problems that do not change the verdict
 	Deployed string          `json:"deployed"`          // revision of the desired deployment, "" if none
@@ -38,6 +39,8 @@ type Status struct {
 	Scaling  []Scaling       `json:"scaling,omitempty"`
 	// Postgres are the PostgreSQL servers.
 	Postgres []PostgresServer `json:"postgres,omitempty"`
+	// ACME is set if the certificates of hosts come from an ACME server, and not from the stack's CA.
+	ACME bool `json:"acme,omitempty"`
 	// Certificate is the one that expires next.
 	Certificate CertificateStatus `json:"certificate,omitzero"`
 	// PostgresBackups are those of the PostgreSQL servers that run.
@@ -61,22 +64,6 @@ const (
 	VerdictDegraded Verdict = "degraded" // it serves, but something needs attention
 	VerdictDown     Verdict = "down"     // a service, a database or the endpoint does not serve
 )
-
-// WithVerdict returns the status with a verdict. If it has none yet, the other fields decide.
-func (st Status) WithVerdict() Status {
-	switch {
-	case st.Verdict != "":
-	case len(st.Outages) > 0, st.Deployed == "", st.Redis.State == "fail":
-		st.Verdict = VerdictDown
-	case slices.ContainsFunc(st.Services, ServiceStatus.Down), slices.ContainsFunc(st.Postgres, PostgresServer.Down):
-		st.Verdict = VerdictDown
-	case !st.Healthy, len(st.Problems) > len(st.Notes):
-		st.Verdict = VerdictDegraded
-	default:
-		st.Verdict = VerdictHealthy
-	}
-	return st
-}
 
 // Down reports whether the service should run, and has no ready instance. One that starts for the first time
 // does not count, nor do those of environments.

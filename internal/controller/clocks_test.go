@@ -33,7 +33,7 @@ func TestWrongClock(t *testing.T) {
 	set(time.Hour)
 	st := eventuallyStatus(t, cli, func(st api.Status) error {
 		for _, late := range []time.Duration{0, time.Second, -time.Second} { // as heartbeats are on a busy machine
-			if !st.Healthy && slices.Equal(st.Problems, []string{status.ClockProblem("worker-2", time.Hour-late)}) {
+			if !st.Healthy && slices.Equal(st.Problems, []string{status.ClockProblem("worker-2", time.Hour-late).String()}) {
 				return nil
 			}
 		}

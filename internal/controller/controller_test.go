@@ -214,7 +214,7 @@ func TestFailedUnit(t *testing.T) {
 		t.Errorf("the event is %+v", e)
 	}
 	eventuallyStatus(t, cli, func(st api.Status) error {
-		if !slices.Contains(st.Problems, "haproxy.service on worker-1 is failed (failed)") {
+		if !slices.Contains(st.Problems, "haproxy.service on worker-1 is failed (failed); see why: devctl logs worker-1 haproxy.service") {
 			return errors.New("the problems do not list the failed unit")
 		}
 		if st.Settled || st.Nodes[0].State != "degraded" {

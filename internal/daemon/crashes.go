@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -59,14 +60,18 @@ func (e programEnd) cause() string {
 	return fmt.Sprintf("exited with code %s after %s", e.status, ran)
 }
 
-// noteEnd tells the agent and the service's log why a program has ended by itself, unless that is usual.
-func noteEnd(end programEnd, log *slog.Logger) error {
-	if end.result == "success" && end.ran >= steady { // as some workers do after a number of jobs
-		return readiness.OfNode.Forget(end.unit)
+// noteEnd tells the agent about processes that were killed for memory, and why the program of a service has ended.
+func noteEnd(end programEnd, ofService bool, log *slog.Logger) (err error) {
+	if end.kills.Count > 0 {
+		err = oomwatch.OfNode.Leave(end.unit, end.kills)
+	}
+
+	switch {
+	case !ofService:
+		return err
+	case end.result == "success" && end.ran >= steady: // as some workers do after a number of jobs
+		return errors.Join(err, readiness.OfNode.Forget(end.unit))
 	}
 	log.Warn("the program has ended", "cause", "it "+end.cause())
-	if err := readiness.OfNode.Add(end.unit, end.attempt, end.cause()); err != nil || end.kills.Count == 0 {
-		return err
-	}
-	return oomwatch.OfNode.Leave(end.unit, end.kills)
+	return errors.Join(err, readiness.OfNode.Add(end.unit, end.attempt, end.cause()))
 }

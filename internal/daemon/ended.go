@@ -66,21 +66,17 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	}
 	ran := time.Duration(now.Nano()) - time.Duration(started)*time.Microsecond
 	ofService := units.IsFromCompose(unit) || units.IsRun(unit)
-	if ofService {
-		if err := noteEnd(endOf(unit, ran, get, properties), log); err != nil {
-			log.Warn("cannot note why the program has ended", "error", err)
-		}
+	if err := noteEnd(endOf(unit, ran, get, properties), ofService, log); err != nil {
+		log.Warn("cannot note why the program has ended", "error", err)
 	}
-	if succeeded {
-		return nil
-	}
+
 	dir, attempts := filepath.Join(dropIns, unit+".d"), attemptsOf(properties)
 	_, hasSteps := properties["RestartSteps"]
 	var changed bool
 	if attempts > 0 && restarts+1 >= attempts {
 		changed, err = setRestart(dir, "Restart=no\n")
 	} else {
-		changed, err = planRestart(dir, failure{unit: unit, ran: ran, restarts: restarts, limited: attempts > 0, hasSteps: hasSteps})
+		changed, err = planRestart(dir, failure{unit: unit, ran: ran, exited: succeeded, restarts: restarts, limited: attempts > 0, hasSteps: hasSteps})
 	}
 	if restarts > 0 && ran < steady && !ofService {
 		log.Warn("failed soon after its start", "ran", ran.Round(time.Millisecond))

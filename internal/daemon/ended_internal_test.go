@@ -35,6 +35,12 @@ func TestRestartDelays(t *testing.T) {
 			failure{unit: web, hasSteps: true, restarts: 40}, loop,
 			map[int]string{0: "RestartSec=2s", 3: "RestartSec=8s", 6: "RestartSec=30s"},
 		},
+		"a service exits with 0 at once": {
+			failure{unit: web, exited: true}, loop, map[int]string{0: "RestartSec=2s", 4: "RestartSec=8s", 7: "RestartSec=30s"},
+		},
+		"a worker exits with 0 after its jobs": {
+			failure{unit: web, exited: true}, []time.Duration{0, 0, steady, steady}, map[int]string{0: "RestartSec=2s", 2: ""},
+		},
 		"it recovers": {failure{unit: redis}, []time.Duration{0, 0, recovered}, map[int]string{1: "RestartSec=1s", 2: ""}},
 		"a task":      {failure{unit: units.RunName("tidy", "7"), limited: true}, []time.Duration{time.Hour}, map[int]string{0: "RestartSec=2s"}},
 	} {

@@ -31,6 +31,7 @@ const (
 type failure struct {
 	unit     string
 	ran      time.Duration
+	exited   bool   // with code 0, which is only a failure after a short run
 	restarts uint32 // by systemd, since the unit was last started on request
 	limited  bool   // the unit has a number of attempts
 	hasSteps bool   // systemd knows RestartSteps=, from version 254
@@ -40,7 +41,7 @@ type failure struct {
 // the unit already has a longer delay.
 func (f failure) streak(before uint32, slowed bool) uint32 {
 	enough := steady
-	if slowed {
+	if slowed && !f.exited {
 		enough = recovered
 	}
 	if f.restarts == 0 || f.ran >= enough {

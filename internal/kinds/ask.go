@@ -127,11 +127,11 @@ func AddMetrics(s kind.State, st api.Status, to metric.Subject) {
 	}
 }
 
-// Notes returns the kinds' problems that do not change the verdict.
-func Notes(s kind.State) (out []string) {
+// Conditions returns those that the kinds do not report in their Status. It needs a deployment.
+func Conditions(s kind.State) (out api.Conditions) {
 	for _, k := range All {
-		if k.Health.Notes != nil && s.Deployment != nil {
-			out = append(out, k.Health.Notes(s)...)
+		if k.Health.Conditions != nil {
+			out = append(out, k.Health.Conditions(s)...)
 		}
 	}
 	return out

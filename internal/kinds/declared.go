@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/routes"
@@ -127,7 +128,7 @@ func CheckSettings(d api.Deployment) error {
 	for _, key := range slices.Sorted(maps.Keys(d.Settings)) {
 		at := slices.IndexFunc(known, func(s kind.Setting) bool { return s.Key == key })
 		if at < 0 {
-			return fmt.Errorf("json: unknown field %q", key)
+			return httpbody.UnknownField(key)
 		}
 		value := reflect.New(cmp.Or(reflect.TypeOf(known[at].Default), reflect.TypeFor[bool]()))
 		if err := json.Unmarshal(d.Settings[key], value.Interface()); err != nil {

@@ -41,7 +41,7 @@ var All = []kind.Kind{
 	containers.Kind,
 	routes.Kind,
 	routes.Network,
-	routes.Reach,
+	routes.Reach, routes.Connections,
 	routes.Databases,
 	ingress.Kind,
 	dnsrecords.Kind,
@@ -96,7 +96,8 @@ func IsDatabaseVolume(name string) bool {
 // CheckLostVolumes refuses new versions of the services whose volumes are lost. Without before, all versions are new.
 func CheckLostVolumes(before *api.Deployment, after api.Deployment) error {
 	if err := volumebackups.CheckLosses(before, after); err != nil {
-		return kind.Refuse(http.StatusConflict, "Let the stack's owner do that, and run the command again.", "%v", err)
+		const hint = "Let the stack's owner do that, and run the command again."
+		return &api.Error{Status: http.StatusConflict, Code: api.ErrorVolumeLost, Message: err.Error(), Hint: hint}
 	}
 	return nil
 }

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
-	"devctl/internal/kinds/services/volumebackups"
 	"devctl/stacks"
 )
 
@@ -42,21 +40,13 @@ func (s Stack) Status(ctx context.Context) (api.Status, error) {
 	if err == nil || ctx.Err() != nil {
 		return st, err
 	}
-	if refusal := NoQuorum(err); refusal != nil {
+	if refusal := api.ErrorWith(err, api.ErrorNoQuorum); refusal != nil {
 		// The controllers' hint lacks the stack's name, and older ones say that all services continue.
 		refusal.Hint = "Nothing can be changed or fail over, and databases may refuse writes."
 		return st, WithNext(fmt.Errorf("reach stack %q: %w", s.Name, refusal),
 			"start the missing main nodes; if their data is lost, run %s", "etcd snapshot restore --latest")
 	}
 	return st, WithNext(fmt.Errorf("reach stack %q: %w", s.Name, err), "%s shows what the controller says, %s repairs the stack", "logs main-1 devctl-controller", "up")
-}
-
-// NoQuorum returns the answer of a controller whose etcd has no quorum, or nil for any other error.
-func NoQuorum(err error) *api.Error {
-	if refusal, ok := errors.AsType[*api.Error](err); ok && strings.HasPrefix(refusal.Message, "etcd has no quorum") {
-		return refusal
-	}
-	return nil
 }
 
 // AnswerTimeout is how long the controllers have to answer a question that a command can do without, or that it repeats.
@@ -118,7 +108,7 @@ func (s Stack) WarnOfFaults(st api.Status) {
 	case !st.Healthy:
 		s.Say("warning: the stack is not healthy:%s", Problems(st))
 	}
-	for _, problem := range lists.Filter(st.Problems, volumebackups.MentionsLoss) {
+	for _, problem := range st.Conditions.With(api.CodeVolumeLost) {
 		s.Say("warning: %s.", problem)
 	}
 	for _, service := range st.Postponed {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"devctl/api"
 )
 
 const (
@@ -46,17 +48,19 @@ func (i *Incidents) AddSlow(c SlowCommand) bool {
 	return isNew
 }
 
-// Notes describes the recent incidents of a server or a shard, one sentence each.
-func (i Incidents) Notes(subject string, now time.Time) (notes []string) {
+// Conditions returns the recent incidents of a server or a shard. name is empty for a shard, and title starts the messages.
+func (i Incidents) Conditions(name, title string, now time.Time) (out api.Conditions) {
 	if now.Sub(i.Slow.Ended) < incidentTime {
-		notes = append(notes, fmt.Sprintf("%s was blocked for %.1f s by the command %s at %s UTC; split it into shorter commands",
-			subject, i.Slow.Duration.Seconds(), i.Slow.Name, i.Slow.Ended.UTC().Format(time.TimeOnly)))
+		c := api.CodeRedisBlocked.Of(name, "%s was blocked for %.1f s by the command %s at %s UTC",
+			title, i.Slow.Duration.Seconds(), i.Slow.Name, i.Slow.Ended.UTC().Format(time.TimeOnly))
+		out = append(out, c.WithNext("split it into shorter commands"))
 	}
 	if oldest := i.Failovers[repeatedFailovers-1]; now.Sub(oldest) < incidentTime {
-		notes = append(notes, fmt.Sprintf("%s has changed its primary %d times since %s UTC, and each failover can lose writes; look for crashes in `devctl logs`",
-			subject, repeatedFailovers, oldest.UTC().Format(time.TimeOnly)))
+		c := api.CodeRedisFailovers.Of(name, "%s has changed its primary %d times since %s UTC, and each failover can lose writes",
+			title, repeatedFailovers, oldest.UTC().Format(time.TimeOnly))
+		out = append(out, c.WithNext("look for crashes in `devctl logs`"))
 	}
-	return notes
+	return out
 }
 
 // commandName matches the names of commands. Clients choose the text in the slow log.
@@ -86,4 +90,9 @@ func LatestSlowCommand(ctx context.Context, address string, creds Credentials) (
 		}
 	}
 	return SlowCommand{}, nil
+}
+
+// IsCrowded reports whether Redis has refused a connection, because it has all that it accepts. Its errors have no codes.
+func IsCrowded(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "max number of clients")
 }

@@ -13,7 +13,7 @@ func TestIncidentNotes(t *testing.T) {
 	var incidents Incidents
 	expect := func(after time.Duration, want ...string) {
 		t.Helper()
-		if diff := cmp.Diff(want, incidents.Notes("cache", start.Add(after))); diff != "" {
+		if diff := cmp.Diff(want, incidents.Conditions("cache", "cache", start.Add(after)).Sentences()); diff != "" {
 			t.Errorf("after %v (-want +got):\n%s", after, diff)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,4 +119,28 @@ func loseMajority(t *testing.T, s *stack) {
 		t.Errorf("the late runs are %v, want one for the time from %v", late, paused)
 	}
 	s.healthy(t, s.nodeCount(t), time.Now())
+}
+
+// failTask lets a scheduled task fail, and repairs it.
+func failTask(t *testing.T, s *stack) {
+	deploy := func(command string) {
+		t.Helper()
+		task := `  nightly: {build: ./web, command: ` + command + `, restart: "no", x-devctl: {schedule: "0 3 1 1 *"}}` + "\n"
+		s.write(t, "stacks/team.yaml", strings.Replace(team, "services:\n", "services:\n"+task, 1))
+		s.must(t, "deploy")
+	}
+
+	deploy(`[get, "http://127.0.0.1:1/"]`)
+	if r := s.run(t, "run", "nightly"); r.code == 0 {
+		t.Fatalf("the task has not failed: %+v", r)
+	}
+	s.hasVerdict(t, api.VerdictDegraded, "task nightly failed at", "devctl run nightly")
+
+	deploy("[the, night, ends]")
+	s.must(t, "run", "nightly")
+	st := s.status(t)
+	task := serviceIn(st, "nightly")
+	if len(st.Conditions.With(api.CodeTaskFailed)) > 0 || task.LastSuccess.IsZero() || !task.NextRun.After(time.Now()) {
+		t.Errorf("after a success, the task is %+v, and the problems are %q", task, st.Problems)
+	}
 }

@@ -307,8 +307,8 @@ func TestServices(t *testing.T) {
 		poll.Until(t, "logs --follow shows the second start", starts(2))
 		s.caused = "at its memory limit of 64 MiB"
 		s.waitStatus(t, "the status tells of the kill", func(st api.Status) error {
-			if !slices.ContainsFunc(st.Notes, s.isCaused) {
-				return fmt.Errorf("its notes are %q", st.Notes)
+			if !slices.ContainsFunc(st.Problems, s.isCaused) {
+				return fmt.Errorf("its problems are %q", st.Problems)
 			}
 			return nil
 		})
@@ -429,6 +429,8 @@ func TestServices(t *testing.T) {
 	if soaking() { // it takes three minutes
 		s.step(t, "nothing runs without a majority, and missed times run once", loseMajority)
 	}
+
+	s.step(t, "a failed task degrades the stack until it succeeds", failTask)
 
 	if soaking() { // TestTutorial runs another example
 		s.step(t, "the guestbook works", guestbook)

@@ -63,8 +63,8 @@ func (s *stack) withoutZone(t *testing.T, more func(worker string)) {
 	worker := home(t, st, "app-stock-1.service")
 	back := s.keepAway(t, slices.DeleteFunc(slices.Clone(st.Nodes), func(n api.NodeStatus) bool { return n.Zone != worker.Zone }))
 	s.waitStatus(t, "only the service with a volume is down", func(st api.Status) error {
-		down := slices.Index(st.Problems, "service stock is down: it has no ready instance")
-		if !st.Applied || down < 0 || !strings.Contains(st.Problems[0], " is down") || serviceIn(st, "till").Ready != 2 {
+		_, down := st.Conditions.Find("stock", api.CodeServiceDown)
+		if !st.Applied || !down || !strings.Contains(st.Problems[0], " is down") || serviceIn(st, "till").Ready != 2 {
 			return fmt.Errorf("applied: %v, problems: %q", st.Applied, st.Problems)
 		}
 		return nil

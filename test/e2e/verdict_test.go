@@ -19,7 +19,8 @@ func (s *stack) hasVerdict(t *testing.T, want api.Verdict, texts ...string) {
 	begun := time.Now()
 	st := s.waitStatus(t, "the stack is "+string(want), func(st api.Status) error {
 		lacks := func(text string) bool { return !strings.Contains(strings.Join(st.Problems, "\n"), text) }
-		if st.Verdict != want || slices.ContainsFunc(texts, lacks) {
+		changes := want == api.VerdictHealthy && len(st.Conditions.At(api.SeverityProgress)) > 0
+		if st.Verdict != want || changes || slices.ContainsFunc(texts, lacks) {
 			return fmt.Errorf("it is %s: %q", st.Verdict, st.Problems)
 		}
 		return nil

@@ -19,7 +19,6 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/jsonfile"
 	"devctl/internal/kinds/kind"
-	"devctl/units"
 )
 
 const (
@@ -112,7 +111,7 @@ func (w *Watch) search(now time.Time) {
 	}
 	counts := map[uint64]int{}
 	for _, a := range assigned {
-		if a.Instance == nil || !units.IsFromCompose(a.Unit) && !a.Once() {
+		if a.Instance == nil && a.Shard == 0 { // it is neither a service nor a database
 			continue
 		}
 		// A unit leaves its count before its cgroup ends, so this order misses none.

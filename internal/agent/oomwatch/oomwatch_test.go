@@ -103,3 +103,34 @@ func TestWatch(t *testing.T) {
 		}
 	}
 }
+
+func TestKillsInDatabases(t *testing.T) {
+	t.Parallel()
+	var record api.NodeRecord
+	assigned := []api.Assignment{
+		{Unit: "app-shop_postgres-1.service", Service: "shop_postgres", Instance: &api.Instance{Number: 1}},
+		{Unit: "redis-1.service", Service: api.ServiceRedis, Shard: 1},
+	}
+	root := fstest.MapFS{}
+	w := Watch{
+		Root:     root,
+		Ended:    Ended(t.TempDir()),
+		Assigned: func() []api.Assignment { return assigned },
+		Report:   func(r kind.Report) { r.Fill(&record) },
+		Write:    func(string, string) error { return nil },
+	}
+	w.look(time.Now())
+
+	root["proc/vmstat"] = &fstest.MapFile{Data: []byte("oom_kill 2\n")}
+	for i, a := range assigned {
+		if err := w.Ended.Leave(a.Unit, usage.Kills{Group: uint64(i + 1), Count: 1, Limit: limit}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.look(time.Now())
+
+	got := lists.Map(record.OutOfMemory, func(k api.MemoryKills) string { return k.Service })
+	if want := []string{"shop_postgres", api.ServiceRedis}; !slices.Equal(got, want) {
+		t.Errorf("it reports kills of %q, want %q", got, want)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -28,7 +29,16 @@ func ReadJSON(r *http.Request, v any) error {
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &api.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("the request has more than %d bytes", tooLarge.Limit)}
 	}
+	if field, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown { // the decoder has no type for it
+		return UnknownField(strings.Trim(field, `"`))
+	}
 	return &api.Error{Status: http.StatusBadRequest, Message: "cannot read the request: " + err.Error()}
+}
+
+// UnknownField refuses a request with a field that this version does not know.
+func UnknownField(name string) error {
+	message := fmt.Sprintf("cannot read the request: json: unknown field %q", name)
+	return &api.Error{Status: http.StatusBadRequest, Code: api.ErrorUnknownField, Field: name, Message: message}
 }
 
 // Handler answers a request. If it returns nil, it has sent the response.

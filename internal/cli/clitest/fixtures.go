@@ -38,7 +38,8 @@ func Outputs() *stacks.Outputs {
 // Status returns the status of a healthy stack.
 func Status() api.Status {
 	st := api.Status{
-		Stack: "local", Healthy: true, Problems: []string{}, Deployed: "rev1", Settled: true,
+		Stack: "local", Healthy: true, Verdict: api.VerdictHealthy, Conditions: api.Conditions{}, Problems: []string{},
+		Deployed: "rev1", Settled: true,
 		Etcd: api.EtcdStatus{Members: 3, Healthy: 3, Leader: "main-2"},
 		Redis: api.RedisStatus{State: "ok", SlotsAssigned: 16384, Primaries: 3, Replicas: 3, Shards: []api.ShardStatus{
 			testShard("0-5460", "data-1", "a", "data-2", "b", 7101),
@@ -85,8 +86,14 @@ func testShard(slots, primary, zone, replica, replicaZone string, port int) api.
 // BrokenStatus returns the status of a stack that lost a node and has a unit that does not start.
 func BrokenStatus() api.Status {
 	st := Status()
-	st.Healthy, st.Settled = false, false
-	st.Problems = []string{"data-3 has been silent for 1m15s", "redis-2.service on data-2 is activating (auto-restart)", "Redis has no replica of slots 5461-10922."}
+	st.Settled = false
+	crashed := api.CodeUnitFailing.Of("data-2", "redis-2.service on data-2 is activating (auto-restart)")
+	crashed.Unit = "redis-2.service"
+	st.Add(
+		api.CodeNodeMissing.Of("data-3", "data-3 has been silent for 1m15s"),
+		crashed,
+		api.CodeClusterDown.Of("", "Redis has no replica of slots 5461-10922."),
+	)
 	missing := st.Nodes[7]
 	missing.State, missing.Units, missing.LastHeartbeat = api.NodeMissing, []api.UnitStatus{}, Time.Add(-75*time.Second)
 	st.Nodes, st.Missing = st.Nodes[:7], []api.NodeStatus{missing}

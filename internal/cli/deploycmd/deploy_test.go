@@ -124,7 +124,7 @@ func TestWaitingFor(t *testing.T) {
 	noHolder := clitest.Status()
 	noHolder.Endpoint.Holder = ""
 	problem := clitest.Status()
-	problem.Problems = []string{"A replica is not in sync."}
+	problem.Add(api.CodeClusterIncomplete.Of("", "A replica is not in sync."))
 	for want, st := range map[string]api.Status{
 		"data-2, data-3 to join":                                 deploying(6),
 		"redis-1 (activating) on data-1":                         busy,

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -213,6 +214,8 @@ func instanceOn(st api.Status, a api.Assignment) instanceView {
 	return v
 }
 
+const runTime = time.DateTime + " MST"
+
 func serviceLines(d *session.Session, v serviceView) []string {
 	head := output.NewGrid()
 	state := fmt.Sprintf("%d of %d instances are ready", v.Ready, v.Instances)
@@ -235,6 +238,12 @@ func serviceLines(d *session.Session, v serviceView) []string {
 		state += ", marked " + v.Marked
 	}
 	head.Row("state", state)
+	if !v.LastSuccess.IsZero() {
+		head.Row("last success", v.LastSuccess.UTC().Format(runTime))
+	}
+	if !v.NextRun.IsZero() {
+		head.Row("next run", v.NextRun.UTC().Format(runTime))
+	}
 	head.Optional("for clients", v.Endpoint...)
 	head.Optional("for other services", v.Inside...)
 	lines := head.Lines()

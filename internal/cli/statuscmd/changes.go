@@ -16,7 +16,7 @@ func statusChanges(a, b api.Status) []string {
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 
 	switch {
-	case a.Verdict == b.Verdict && a.Healthy == b.Healthy:
+	case a.Verdict == b.Verdict:
 	case b.Verdict == api.VerdictHealthy:
 		say("the stack is healthy")
 	default:

@@ -13,7 +13,7 @@ import (
 func TestVerdictWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	noQuorum := &api.Error{Status: http.StatusServiceUnavailable, Message: "etcd has no quorum; members that respond: main-3"}
+	noQuorum := &api.Error{Status: http.StatusServiceUnavailable, Code: api.ErrorNoQuorum, Message: "etcd has no quorum; members that respond: main-3"}
 	w.Cluster.Failures = []error{noQuorum, noQuorum, errors.New("no route to host")}
 	var st api.Status
 	r := w.Run("status", "-o", "json").Want(t, 1, "no quorum", "etcd snapshot restore --latest")

@@ -36,7 +36,7 @@ expires.
 
 The first line has the verdict:
 
-- healthy: visitors are served, and nothing is missing.
+- healthy: visitors are served, and nothing is missing. A deploy may be in progress.
 - degraded: they are served, but something needs attention, such as a lost node or copy, a failed backup or a
   nearly full disk.
 - down: a service, a database or the endpoint does not serve.
@@ -92,7 +92,6 @@ func runStatus(ctx context.Context, d *session.Session, opts statusOptions) erro
 
 // statusLines returns the status as text.
 func statusLines(st api.Status, now time.Time, s output.Style) []string {
-	st = st.WithVerdict()
 	deployed := "nothing deployed yet"
 	if st.Deployed != "" {
 		deployed = "deployment " + st.Deployed + " runs"

@@ -18,10 +18,12 @@ import (
 
 func TestStatusLines(t *testing.T) {
 	t.Parallel()
+	empty := api.Status{Stack: "local", Redis: api.RedisStatus{State: "none"}}
+	empty.Add(api.CodeNothingDeployed.Of("", "Nothing is deployed."))
 	for name, st := range map[string]api.Status{
 		"healthy": clitest.Status(),
 		"broken":  clitest.BrokenStatus(),
-		"empty":   {Stack: "local", Problems: []string{"Nothing is deployed."}, Redis: api.RedisStatus{State: "none"}},
+		"empty":   empty,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -34,12 +36,12 @@ func TestStatusJSONIsTheAPIsShape(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Cluster.Statuses = []api.Status{clitest.BrokenStatus()}
-	r := w.Run("status", "-o", "json").Want(t, 0)
+	r := w.Run("status", "-o", "json").Want(t, 1)
 	var got api.Status
 	if err := json.Unmarshal([]byte(r.Out), &got); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(clitest.BrokenStatus().WithVerdict(), got); d != "" {
+	if d := cmp.Diff(clitest.BrokenStatus(), got); d != "" {
 		t.Error(d)
 	}
 	if r.Err != "" {
@@ -133,11 +135,9 @@ func TestStatusWatchRedrawsATerminal(t *testing.T) {
 	}
 }
 
-// TestVerdicts has answers of these controllers, and of older ones that send no verdict.
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	const outage, note = "service web is down: it has no ready instance", "worker-1 is drained"
-	web := []api.ServiceStatus{{Name: "web", Instances: 1}}
 	for name, c := range map[string]struct {
 		change  func(*api.Status)
 		verdict api.Verdict
@@ -146,10 +146,10 @@ func TestVerdicts(t *testing.T) {
 	}{
 		"nothing": {func(*api.Status) {}, api.VerdictHealthy, true, "Stack local: healthy, "},
 		"a note": {func(st *api.Status) {
-			st.Verdict, st.Problems, st.Notes = api.VerdictHealthy, []string{note}, []string{note}
+			st.Add(api.CodeNodeDrained.Of("worker-1", note))
 		}, api.VerdictHealthy, true, "\n\nNotes\n  " + note + "\n"},
 		"an outage": {func(st *api.Status) {
-			st.Verdict, st.Problems, st.Outages = api.VerdictDown, []string{outage, "late"}, []string{outage}
+			st.Add(api.CodeBackupOverdue.Of("", "late"), api.CodeServiceDown.Of("web", outage))
 		}, api.VerdictDown, false, "\n\nDown\n  " + outage + "\n\nProblems\n  late\n"},
 		"old states": {func(st *api.Status) {
 			st.Verdict, st.Nodes[0].UnitsSeen = api.VerdictDown, clitest.Time.Add(-90*time.Second)
@@ -160,16 +160,12 @@ func TestVerdicts(t *testing.T) {
 		"only an archive": {func(st *api.Status) {
 			st.Backups.Last, st.Postgres = nil, []api.PostgresServer{{Name: "shop", Founder: 1}}
 		}, api.VerdictHealthy, true, "backups   only PostgreSQL's archive so far, "},
-		"older, a failed backup": {func(st *api.Status) {
-			st.Problems = []string{"backup failed"}
+		"a failed backup": {func(st *api.Status) {
+			st.Add(api.CodeBackupFailed.Of("", "backup failed"))
 		}, api.VerdictDegraded, true, "Stack local: degraded, "},
-		"older, a lost node": {func(st *api.Status) { st.Healthy = false }, api.VerdictDegraded, false, "degraded"},
-		"older, a service": {func(st *api.Status) {
-			st.Services, st.Problems = web, []string{outage}
-		}, api.VerdictDown, false, "\n\nProblems\n  " + outage + "\n"},
-		"older, no primary": {func(st *api.Status) {
-			st.Postgres = []api.PostgresServer{{Name: "shop"}}
-		}, api.VerdictDown, false, "Stack local: down, "},
+		"a deploy": {func(st *api.Status) {
+			st.Add(api.CodeInstanceChanging.Of("web", "web starts"))
+		}, api.VerdictHealthy, true, "\n\nIn progress\n  web starts\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,8 +1,8 @@
 package statuscmd
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -10,14 +10,12 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
 )
 
 // askVerdict returns the status for users and their scripts. Unlike updates of machines, they must not take a stack
 // for healthy while something is down.
 func askVerdict(ctx context.Context, d *session.Session, c session.Cluster) (api.Status, error) {
 	st, err := session.AskStatus(ctx, d, c)
-	st = st.WithVerdict()
 	st.Healthy = st.Healthy && st.Verdict != api.VerdictDown
 	return st, err
 }
@@ -25,15 +23,13 @@ func askVerdict(ctx context.Context, d *session.Session, c session.Cluster) (api
 // writeOutage gives scripts a verdict if the status has failed for lack of a quorum. Other errors do not show whether
 // the stack is down, or only out of reach.
 func writeOutage(d *session.Session, format output.Format, failed error) error {
-	refusal := ops.NoQuorum(failed)
+	refusal := api.ErrorWith(failed, api.ErrorNoQuorum)
 	if refusal == nil || format == output.Table {
 		return nil
 	}
-	problems := []string{refusal.Message}
-	return d.Write(format, api.Status{
-		Stack: d.Global.Stack, Verdict: api.VerdictDown, Problems: problems, Outages: problems,
-		Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{},
-	})
+	st := api.Status{Stack: d.Global.Stack, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}}
+	st.Add(api.CodeNoQuorum.Of("", "%s", refusal.Message))
+	return d.Write(format, st)
 }
 
 // verdictText returns the verdict, with its age if it rests on old states of units.
@@ -56,21 +52,16 @@ func asOf(seen, now time.Time) string {
 	return " (as of " + ago(now.Sub(seen)) + ")"
 }
 
-// problemLines lists the problems, the worst first.
+// problemLines lists the conditions, the worst first.
 func problemLines(st api.Status, s output.Style) (lines []string) {
-	section := func(title string, problems []string) {
-		if len(problems) > 0 {
+	titles := map[api.Severity]string{api.SeverityDown: "Down", api.SeverityProgress: "In progress", api.SeverityNote: "Notes"}
+	section := ""
+	for _, c := range st.Conditions {
+		if title := cmp.Or(titles[c.Severity], "Problems"); title != section {
+			section = title
 			lines = append(lines, "", s.Bold(title))
 		}
-		for _, problem := range problems {
-			lines = append(lines, "  "+strings.ReplaceAll(problem, "\n", "\n    "))
-		}
+		lines = append(lines, "  "+strings.ReplaceAll(c.String(), "\n", "\n    "))
 	}
-	others := lists.Filter(st.Problems, func(problem string) bool {
-		return !slices.Contains(st.Outages, problem) && !slices.Contains(st.Notes, problem)
-	})
-	section("Down", st.Outages)
-	section("Problems", others)
-	section("Notes", st.Notes)
 	return lines
 }

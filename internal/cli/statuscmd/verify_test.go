@@ -30,7 +30,8 @@ func brokenStack(t *testing.T, connected func()) *clitest.World {
 	w := clitest.NewWorld(t)
 	w.Env.Outputs["redis"] = engine.Output{Value: map[string]any{"address": "127.0.0.1"}}
 	w.Cluster.ServerPort = l.Addr().(*net.TCPAddr).Port
-	w.Cluster.Statuses = []api.Status{{Problems: []string{"data-1 is missing"}, Backups: api.BackupStatus{SnapshotProblem: "AccessDenied"}}}
+	w.Cluster.Statuses = []api.Status{{Backups: api.BackupStatus{SnapshotProblem: "AccessDenied"}}}
+	w.Cluster.Statuses[0].Add(api.CodeNodeMissing.Of("data-1", "data-1 is missing"))
 	w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache", Port: w.Cluster.ServerPort}}}
 	t.Cleanup(func() {
 		if left := w.Cluster.Servers; len(left) != 1 || left[0].Name != "cache" {

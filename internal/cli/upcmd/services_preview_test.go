@@ -151,7 +151,7 @@ func TestSettingThatControllersDoNotKnow(t *testing.T) {
 		w := c.world(t)
 		w.Env.PreviewEvents = []engine.Event{clitest.Event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
 		w.Cluster.Statuses = []api.Status{clitest.Status()}
-		w.Cluster.Refuse = &api.Error{Status: 400, Message: `cannot read the request: json: unknown field "gpus"`}
+		w.Cluster.Refuse = &api.Error{Status: 400, Code: api.ErrorUnknownField, Field: "gpus"}
 		w.Run(strings.Fields(c.command)...).Want(t, 1, `runs an older devctl, which does not know the setting "gpus"`, c.next)
 		if slices.Contains(w.Env.Calls, "up") != c.provisions {
 			t.Errorf("%s has called the engine for %v", c.command, w.Env.Calls)

@@ -28,6 +28,17 @@ func RunText(service api.ServiceStatus, now time.Time, s output.Style) string {
 	}
 }
 
+// runTimes says when a failed task has last succeeded, and when a scheduled one runs next.
+func runTimes(task api.ServiceStatus, now time.Time) (out []string) {
+	if !task.LastSuccess.IsZero() && task.Last != nil && task.Last.Error != "" {
+		out = append(out, "last success "+Age(now.Sub(task.LastSuccess))+" ago")
+	}
+	if task.NextRun.After(now) {
+		out = append(out, "next in "+Age(task.NextRun.Sub(now)))
+	}
+	return out
+}
+
 // ScalingText describes a number that follows the load, and the last decision about it.
 func ScalingText(s api.Scaling, now time.Time) string {
 	text := fmt.Sprintf("%s: %d (%d to %d)", cmp.Or(s.Service, "workers"), s.Count, s.Min, s.Max)
@@ -48,7 +59,7 @@ func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 	for _, service := range slices.SortedStableFunc(slices.Values(st.Services), byApp) {
 		ready := fmt.Sprintf("%s/%d", Strengthen(service.Ready, service.Instances, s), service.Instances)
 		if service.Trigger != nil {
-			ready = RunText(service, now, s)
+			ready = strings.Join(append([]string{RunText(service, now, s)}, runTimes(service, now)...), ", ")
 		}
 		if service.Stopped {
 			ready = s.Warn("stopped")

@@ -19,6 +19,9 @@ import (
 func checkDeployment(stack string, req api.DeployRequest) error {
 	bad := server.Refusals(http.StatusBadRequest)
 	if err := kinds.CheckSettings(req.Deployment); err != nil { // first, as for unknown fields
+		if api.RefusedField(err) != "" {
+			return err
+		}
 		return bad("%v", err)
 	}
 	if req.Deployment.Stack != stack {

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/planner"
 	"devctl/units"
@@ -63,6 +64,7 @@ func Narrate(cluster state.State, health api.Status, beats map[string]time.Time,
 	}
 
 	n.units()
+	n.waiting()
 	n.services()
 	if health.Settled {
 		n.after.Settled = cluster.Deployed
@@ -188,6 +190,34 @@ func (n *narrator) units() {
 			continue
 		}
 		n.after.Units[key] = last
+	}
+}
+
+// waiting notes since when services have units that do not run as assigned. Each unit that gets ready restarts the time.
+func (n *narrator) waiting() {
+	advanced := map[string]bool{}
+	for _, a := range n.state.Assignments {
+		key := a.Node + "/" + a.Unit
+		if told := n.after.Units[key]; told.Active && told != n.before.Units[key] {
+			advanced[kinds.ServiceOf(a)] = true
+		}
+	}
+
+	for _, a := range n.state.Assignments {
+		reported, live := n.state.Units[a.Node]
+		if !live || a.Once() || reported[a.Unit].Ready() && reported[a.Unit].Hash == a.Hash {
+			continue
+		}
+
+		service := kinds.ServiceOf(a)
+		since, known := n.before.Waiting[service]
+		if !known || advanced[service] {
+			since = n.now.UTC().Truncate(time.Second)
+		}
+		if n.after.Waiting == nil {
+			n.after.Waiting = map[string]time.Time{}
+		}
+		n.after.Waiting[service] = since
 	}
 }
 

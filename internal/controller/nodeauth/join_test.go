@@ -190,7 +190,7 @@ func TestElasticWorkersComeAndGo(t *testing.T) {
 			t.Errorf("%s: load balancers (-want +got):\n%s", step, diff)
 		}
 		tell()
-		if diff := cmp.Diff(missing, slices.DeleteFunc(status.NodeProblems(s, s.Missing(), controllertest.Noon), func(m string) bool { return !strings.Contains(m, "worker") })); diff != "" {
+		if diff := cmp.Diff(missing, slices.DeleteFunc(status.NodeProblems(s, s.Missing(), controllertest.Noon).Sentences(), func(m string) bool { return !strings.Contains(m, "worker") })); diff != "" {
 			t.Errorf("%s: missing (-want +got):\n%s", step, diff)
 		}
 		if diff := cmp.Diff(told, heard); diff != "" {

@@ -95,7 +95,7 @@ func TestDeployWithLostWorker(t *testing.T) {
 						t.Errorf("%s is on %q, want %d on worker-2", image, got, count)
 					}
 				}
-				if down := status.Outages(st.Services); len(down) > 0 != (name == "a volume") {
+				if down := st.Conditions.With(api.CodeServiceDown); len(down) > 0 != (name == "a volume") {
 					t.Errorf("outages: %q", down)
 				}
 				back := without(*s.State.Worked, "app").Services

@@ -192,6 +192,6 @@ func (j *Judge) rollBack(ctx context.Context, cluster *state.State, failed strin
 
 	*cluster = cluster.After(restored)
 	cluster.Worked = &worked
-	event := api.Event{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(cluster.App(), why)}
+	event := api.Event{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(cluster.App(), why).String()}
 	return []api.Event{event}, nil
 }

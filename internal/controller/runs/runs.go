@@ -94,6 +94,7 @@ func removeEnded(runs *state.Runs, cluster state.State, now time.Time) []api.Eve
 			event.Message = fmt.Sprintf("%s has run on %s: %s", run.Service, a.Node, run.Reason)
 		} else {
 			result.Error = cmp.Or(api.Tail(unit.Message, maxError), "it has no log")
+			result.Succeeded = last[run.Service].LastSuccess()
 			event.Level = kind.Error
 			event.Message = fmt.Sprintf("%s failed on %s%s", run.Service, a.Node, state.Because(unit.Message))
 		}

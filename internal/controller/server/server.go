@@ -110,7 +110,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if len(routes) == 0 {
-		return &api.Error{Status: http.StatusNotFound, Message: "there is no " + r.URL.Path}
+		return &api.Error{Status: http.StatusNotFound, Code: api.ErrorNoRoute, Message: "there is no " + r.URL.Path}
 	}
 
 	methods := lists.Map(routes, func(rt kind.Route) string { return rt.Method })

@@ -47,7 +47,7 @@ func TestMemoryProblems(t *testing.T) {
 		s := controllertest.WholeState()
 		s.Deployment.Redis.MaxMemory = 64 << 20
 		controllertest.Record(&s, "data-2").Memory = tc.memory
-		if diff := cmp.Diff(tc.want, s.Judge().Warnings); diff != "" {
+		if diff := cmp.Diff(tc.want, s.Judge().Conditions.With(api.CodeNodeTooSmall).Sentences()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

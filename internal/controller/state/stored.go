@@ -25,6 +25,8 @@ type Told struct {
 	Floods   []string            `json:"floods,omitempty"` // nodes that write too much to etcd
 	// Clocks is how far wrong clocks are ahead of the others, in nanoseconds.
 	Clocks map[string]time.Duration `json:"clocks,omitempty"`
+	// Waiting is since when a service has units that do not run as assigned, while none of its units has got ready.
+	Waiting map[string]time.Time `json:"waiting,omitempty"`
 }
 
 // ToldNode is a node that has joined at some time.

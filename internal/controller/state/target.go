@@ -188,7 +188,7 @@ func (s State) judgeScaling() (out kind.Status) {
 		add(service.Name, s.Scaling.Services[service.Name])
 	}
 	if s.Scaling.Problem != "" {
-		out.Warnings = []string{s.Scaling.Problem}
+		out.Add(api.CodeScalingStuck.Of("", "%s", s.Scaling.Problem))
 	}
 	return out
 }

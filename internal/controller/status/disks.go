@@ -19,7 +19,7 @@ type fullDisk struct {
 }
 
 // diskProblems returns the disks that are nearly full.
-func diskProblems(s state.State) (out []string) {
+func diskProblems(s state.State) (out api.Conditions) {
 	shared := s.Deployment != nil && !s.Deployment.Facts().Remote
 	var all []fullDisk
 	for _, n := range s.Nodes {
@@ -53,7 +53,7 @@ func (d *fullDisk) add(node string, its *api.DiskContents) {
 	}
 }
 
-func (d fullDisk) problem() string {
+func (d fullDisk) problem() api.Condition {
 	level := "nearly full"
 	if d.Free < 1<<20 {
 		level = "full"
@@ -64,7 +64,7 @@ func (d fullDisk) problem() string {
 	if parts := d.parts(); len(parts) > 0 {
 		text += "; it holds " + strings.Join(parts, ", ")
 	}
-	return text + "; free space, or enlarge the disk"
+	return api.CodeDiskFull.Of(d.nodes[0], "%s", text).WithNext("free space, or enlarge the disk")
 }
 
 // parts says what fills the disk, the largest first. It leaves out what has less than a hundredth of it.

@@ -30,8 +30,12 @@ func (h API) getMetrics(w http.ResponseWriter, r *http.Request) error {
 	if s != nil && s.Deployment != nil {
 		now := s.Now(h.Self.Name, time.Now())
 		st := Of(*s, h.Self.Stack, now)
-		st.Healthy = st.Healthy && !slices.ContainsFunc(members, func(m store.Member) bool { return !m.Healthy })
-		addStatus(to, WithVerdict(st, *s, now, nil))
+		if members != nil {
+			addEtcd(members, len(h.Mains), *s, &st)
+		}
+		st = WithVerdict(st, *s, now, slices.Concat(sshKeyProblems(*s), certificateProblems(certificates(*s, h.CAExpires, nil), now)))
+		addStatus(to, st)
+		addConditions(to, st.Conditions)
 		h.addDeadlines(*s, to)
 		kinds.AddMetrics(s.ForKeepers(now), st, to)
 	}
@@ -83,6 +87,10 @@ func addStatus(to metric.Subject, st api.Status) {
 		of.AddBool("devctl_node_up", "Whether the node sends heartbeats.", n.State != api.NodeMissing)
 	}
 	for _, s := range st.Services {
+		if !s.LastSuccess.IsZero() && s.Environment == "" {
+			const help = "When a run of the task has last ended with success."
+			to.With("service", s.Name).Add("devctl_task_last_success_timestamp_seconds", help, float64(s.LastSuccess.Unix()))
+		}
 		if s.Trigger != nil || s.Environment != "" { // a broken pull request is not an outage
 			continue
 		}
@@ -92,6 +100,25 @@ func addStatus(to metric.Subject, st api.Status) {
 		of := to.With("service", s.Name)
 		of.Add("devctl_service_instances", "Instances that should run.", float64(s.Instances))
 		of.Add("devctl_service_instances_ready", "Instances that are ready.", float64(s.Ready))
+	}
+}
+
+// addConditions counts the conditions. Their messages are left out, because each new text would start another series.
+func addConditions(to metric.Subject, all api.Conditions) {
+	counts := map[api.Condition]int{}
+	var series api.Conditions
+	for _, c := range all {
+		c.Node, c.Unit, c.Message, c.Next = "", "", "", ""
+		if counts[c] == 0 {
+			series = append(series, c)
+		}
+		counts[c]++
+	}
+
+	for _, c := range series {
+		of := to.With("code", string(c.Code)).With("severity", string(c.Severity))
+		of = of.With("about", string(c.About)).With("subject", c.Subject).With("app", c.App)
+		of.Add("devctl_conditions", "Conditions in the status that have this code and subject.", float64(counts[c]))
 	}
 }
 

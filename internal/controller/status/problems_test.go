@@ -46,7 +46,7 @@ func TestCertificates(t *testing.T) {
 		"the certificate of the stack's endpoint expires on 2026-12-16; find out why the controllers have not renewed it: devctl logs devctl-controller",
 		"the certificate of main-1 expires on 2026-12-20; find out why it was not renewed: devctl logs main-1 devctl-agent",
 	}
-	if diff := cmp.Diff(problems, certificateProblems(got, now)); diff != "" {
+	if diff := cmp.Diff(problems, certificateProblems(got, now).Sentences()); diff != "" {
 		t.Errorf("problems (-want +got):\n%s", diff)
 	}
 }
@@ -55,7 +55,7 @@ func TestSnapshotProblem(t *testing.T) {
 	t.Parallel()
 	s := state.State{Deployment: &api.Deployment{}, Values: kind.Values{}}
 	kind.Backups.Set(s.Values, api.BackupStatus{SnapshotProblem: "no room"})
-	if got := warnings(nil, s, time.Time{}); !slices.Equal(got, []string{"etcd's last snapshot failed: no room"}) {
+	if got := snapshotProblems(s).Sentences(); !slices.Equal(got, []string{"etcd's last snapshot failed: no room"}) {
 		t.Errorf("the problems are %q", got)
 	}
 }

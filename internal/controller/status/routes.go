@@ -71,21 +71,8 @@ func (h API) getStatus(w http.ResponseWriter, r *http.Request) error {
 	now := s.Now(h.Self.Name, time.Now())
 	certificates := certificates(s, h.CAExpires, server.CertificateOf(r))
 	st.Certificate, st.Scaling = certificates[0], s.ScalingStatus()
-	others := slices.Concat(warnings(h.Keepers, s, now), sshKeyProblems(s), certificateProblems(certificates, now))
+	others := slices.Concat(sshKeyProblems(s), certificateProblems(certificates, now))
 	return server.Reply(w, WithVerdict(st, s, now, others))
-}
-
-// warnings returns those of the keepers, and why there is no new snapshot.
-func warnings(keepers []kind.Keeper, s state.State, now time.Time) (out []string) {
-	for _, k := range keepers {
-		if k.Warnings != nil {
-			out = append(out, k.Warnings(s.ForKeepers(now))...)
-		}
-	}
-	if problem := kind.Backups.In(s.Values).SnapshotProblem; problem != "" && s.Deployment != nil {
-		out = append(out, "etcd's last snapshot failed: "+problem)
-	}
-	return out
 }
 
 func (h API) getInventory(w http.ResponseWriter, r *http.Request) error {

@@ -25,21 +25,19 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 	status := api.Status{
 		Stack:    stack,
 		Deployed: cluster.Base(),
-		Problems: []string{},
 		Backups:  kind.Backups.In(cluster.Values),
 	}
 	status = kind.Complete(status, cluster.Values)
 	status.App = cluster.App()
 	status.Apps = cluster.Apps().Names
-	problem := func(some ...string) { status.Problems = append(status.Problems, some...) }
 
 	judged := cluster.Judge()
 	missing := cluster.Missing()
 	status.Nodes = liveNodes(cluster, judged.Unsaved)
 	status.Missing = missingNodes(cluster, missing)
 	if cluster.Deployment == nil {
-		problem("nothing is deployed yet")
-		problem(unitProblems(cluster, false)...)
+		status.Add(api.CodeNothingDeployed.Of("", "nothing is deployed yet"))
+		status.Add(unitConditions(cluster, now)...)
 		return status
 	}
 
@@ -51,13 +49,14 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 		status.Rollback = cluster.OwnWorked().Undone
 	}
 
-	problem(NodeProblems(cluster, missing, now)...)
+	found := NodeProblems(cluster, missing, now)
 	for _, name := range cluster.Told.Floods {
-		problem(FloodProblem(name))
+		found = append(found, FloodProblem(name))
 	}
 	// A machine that is back sends heartbeats before all of its units are active.
-	notRunning := slices.Concat(unitProblems(cluster, false), assignmentProblems(cluster, false), judged.Problems)
-	problem(notRunning...)
+	ofUnits := slices.Concat(unitConditions(cluster, now), judged.Conditions)
+	notRunning := ofUnits.Blocking()
+	found = slices.Concat(found, unserved(status.Services), ofUnits)
 
 	ops := cluster.Operations()
 	addProgress(status.Services, cluster, ops)
@@ -68,13 +67,13 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 	}
 	ofServices := func(op planner.Operation) bool { return op.Assignment.Instance != nil || op.Assignment.Auxiliary }
 	if left := slices.DeleteFunc(slices.Clone(ops), ofServices); len(left) > 0 {
-		problem(fmt.Sprintf("the deployment is in progress, changes left: %d", len(left)))
+		found = append(found, api.CodeDeploying.Of("", "the deployment is in progress, changes left: %d", len(left)))
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(cluster.Told.Clocks)) {
-		problem(ClockProblem(name, cluster.Told.Clocks[name]))
+		found = append(found, ClockProblem(name, cluster.Told.Clocks[name]))
 	}
-	status.Healthy = len(status.Problems) == 0
+	status.Add(withOwners(cluster, found)...)
 
 	observed := cluster.Observed()
 	unready := func(a api.Assignment) bool { return awaited(a) && !observed.Done(a) }
@@ -211,7 +210,9 @@ func services(cluster state.State) []api.ServiceStatus {
 		st.Starting = starting[service.Name]
 		if last, known := cluster.Runs.Last[service.Name]; known {
 			st.Last = &last
+			st.LastSuccess = last.LastSuccess()
 		}
+		st.NextRun = nextRun(cluster, service)
 		st.Done = service.Trigger.Once() && cluster.Succeeded(cluster.Runs, service)
 		st.Ready = ready[service.Name]
 		st.Environment = service.OfEnvironment
@@ -260,10 +261,15 @@ func AddEtcd(ctx context.Context, db *store.Store, cluster state.State, status *
 	if err != nil {
 		return err
 	}
+	addEtcd(members, len(db.Mains), cluster, status)
+	return nil
+}
 
+// addEtcd is AddEtcd for known members. expected is the number of main nodes in this machine's configuration.
+func addEtcd(members []store.Member, expected int, cluster state.State, status *api.Status) {
 	status.Etcd.Members = len(members)
 	if slices.ContainsFunc(members, func(member store.Member) bool { return member.Full }) {
-		status.Problems = append(status.Problems, "etcd's database is full and rejects changes until the controllers have freed space")
+		status.Add(api.CodeEtcdFull.Of("", "etcd's database is full and rejects changes until the controllers have freed space"))
 	}
 	for _, member := range members {
 		switch {
@@ -271,9 +277,9 @@ func AddEtcd(ctx context.Context, db *store.Store, cluster state.State, status *
 			status.Etcd.Voters = append(status.Etcd.Voters, member.Name)
 		case member.Full: // reported once for all members
 		case member.Learner:
-			status.Problems = append(status.Problems, fmt.Sprintf("etcd member %s is still a learner", member.Name))
+			status.Add(api.CodeEtcdIncomplete.Of("", "etcd member %s is still a learner", member.Name).On(member.Name))
 		default:
-			status.Problems = append(status.Problems, fmt.Sprintf("etcd member %s is unhealthy", member.Name))
+			status.Add(api.CodeEtcdIncomplete.Of("", "etcd member %s is unhealthy", member.Name).On(member.Name))
 		}
 		if member.Leader {
 			status.Etcd.Leader = member.Name
@@ -282,15 +288,12 @@ func AddEtcd(ctx context.Context, db *store.Store, cluster state.State, status *
 	slices.SortFunc(status.Etcd.Voters, planner.CompareNames)
 	status.Etcd.Healthy = len(status.Etcd.Voters)
 
-	expected := len(db.Mains)
 	if cluster.Deployment != nil { // on clouds, this machine stays when others are removed, and its configuration still has them
 		expected = min(expected, len(kind.Group(cluster.Deployment.Nodes, api.RoleMain)))
 	}
 	if len(members) < expected {
-		status.Problems = append(status.Problems, fmt.Sprintf("etcd has %d members, expected %d", len(members), expected))
+		status.Add(api.CodeEtcdIncomplete.Of("", "etcd has %d members, expected %d", len(members), expected))
 	}
-	status.Healthy = len(status.Problems) == 0
-	return nil
 }
 
 // endpoint returns where clients connect. If each server serves them, that is the first one that responds.

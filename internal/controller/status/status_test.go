@@ -73,7 +73,7 @@ func TestWhatIsWrongAndWhatIsTold(t *testing.T) {
 				a := s.Assignments[0]
 				s.Units["data-1"]["redis-1.service"] = api.UnitStatus{Name: a.Unit, Active: "activating", Sub: "auto-restart", Hash: a.Hash, Message: "exit status 1\nno memory\n"}
 			},
-			problems: []string{"redis-1.service on data-1 is activating (auto-restart)"},
+			problems: []string{"redis-1.service on data-1 is activating (auto-restart); see why: devctl logs data-1 redis-1.service"},
 			events:   []string{"error: redis-1.service on data-1 failed:\n  exit status 1\n  no memory"},
 		},
 		"a disk is full": {
@@ -86,7 +86,7 @@ func TestWhatIsWrongAndWhatIsTold(t *testing.T) {
 			breaks: func(s *state.State) {
 				s.Units["worker-2"]["devctl-agent.service"] = api.UnitStatus{Name: "devctl-agent.service", Active: "activating", Sub: "start"}
 			},
-			problems: []string{"devctl-agent.service on worker-2 is activating (start)"},
+			problems: []string{"devctl-agent.service on worker-2 is activating (start); see why: devctl logs worker-2 devctl-agent.service"},
 		},
 		"a worker is back, and has not looked at its units": {
 			breaks: func(s *state.State) {
@@ -100,7 +100,7 @@ func TestWhatIsWrongAndWhatIsTold(t *testing.T) {
 				s.Units["data-1"]["redis-1.service"] = api.UnitStatus{Name: a.Unit, Active: "activating", Sub: "start", Hash: a.Hash}
 				s.Told.Units["data-1/redis-1.service"] = state.ToldUnit{Hash: a.Hash}
 			},
-			problems: []string{"redis-1.service on data-1 is activating (start)"},
+			problems: []string{"redis-1.service on data-1 is activating (start); see why: devctl logs data-1 redis-1.service"},
 		},
 		"a unit is not started": {
 			breaks:   func(s *state.State) { delete(s.Units["data-1"], "redis-1.service") },
@@ -286,13 +286,13 @@ func TestBrokenService(t *testing.T) {
 			s.Units[op.Assignment.Node][op.Assignment.Unit] = api.UnitStatus{Name: op.Assignment.Unit, Active: "active", Hash: op.Assignment.Hash}
 		}
 	}
-	if st := status.Of(s, controllertest.Stack, controllertest.Noon); !st.Healthy || !st.Settled || st.Services[0].Ready != 1 || len(status.ServiceProblems(s)) > 0 {
-		t.Fatalf("status %+v, problems %q", st, status.ServiceProblems(s))
+	if st := status.Of(s, controllertest.Stack, controllertest.Noon); !st.Healthy || !st.Settled || st.Services[0].Ready != 1 || len(ofInstances(s)) > 0 {
+		t.Fatalf("status %+v, problems %q", st, ofInstances(s))
 	}
 	s.Units["worker-1"]["app-web-1.service"] = api.UnitStatus{Name: "app-web-1.service", Active: "activating", Sub: "start-post"}
 	st := status.Of(s, controllertest.Stack, controllertest.Noon)
-	if !st.Healthy || st.Settled || st.Services[0].Ready != 0 || len(status.ServiceProblems(s)) != 1 {
-		t.Errorf("healthy %v, settled %v, services %+v, problems %q", st.Healthy, st.Settled, st.Services, status.ServiceProblems(s))
+	if !st.Healthy || st.Settled || st.Services[0].Ready != 0 || len(ofInstances(s)) != 1 {
+		t.Errorf("healthy %v, settled %v, services %+v, problems %q", st.Healthy, st.Settled, st.Services, ofInstances(s))
 	}
 	for _, n := range st.Nodes {
 		if n.State != api.NodeReady || (n.Starting == 1) != (n.Name == "worker-1") {
@@ -307,7 +307,13 @@ func TestBrokenMonitoringOnlyWarns(t *testing.T) {
 	s.Deployment.Settings = map[string]json.RawMessage{api.SettingMonitoring: []byte("true")}
 	s.Assignments = planner.Apply(s.Assignments, planner.Assignments(*s.Deployment, s.Assignments))
 	s.Units["worker-1"][api.PrometheusUnit] = api.UnitStatus{Name: api.PrometheusUnit, Active: "failed"}
-	if st := status.Of(s, controllertest.Stack, controllertest.Noon); !st.Healthy || !st.Settled || len(status.ServiceProblems(s)) != 4 {
-		t.Errorf("got the problems %q and the warnings %q; settled: %v", st.Problems, status.ServiceProblems(s), st.Settled)
+	st := status.Of(s, controllertest.Stack, controllertest.Noon)
+	failing, changing := st.Conditions.With(api.CodeAddonFailing), st.Conditions.With(api.CodeAddonChanging)
+	if !st.Healthy || !st.Settled || len(failing) != 1 || len(changing) != 3 {
+		t.Errorf("got the problems %q; settled: %v", st.Problems, st.Settled)
 	}
+}
+
+func ofInstances(s state.State) api.Conditions {
+	return statusAfter(s, 0).Conditions.With(api.CodeInstanceFailing, api.CodeInstanceChanging)
 }

@@ -16,7 +16,7 @@ func TestSymptomsOfAReadyService(t *testing.T) {
 	const limit = 200 << 20
 	kill := func(limit int64) func(*state.State) {
 		return func(s *state.State) {
-			kills := api.MemoryKills{Service: "web", Count: 3, Last: controllertest.Noon, Limit: limit}
+			kills := api.MemoryKills{Service: "web", Count: 2, Last: controllertest.Noon, Limit: limit}
 			controllertest.Record(s, "worker-1").OutOfMemory = []api.MemoryKills{kills}
 		}
 	}
@@ -25,10 +25,10 @@ func TestSymptomsOfAReadyService(t *testing.T) {
 		verdict api.Verdict
 		problem string
 	}{
-		"kills at the limit": {kill(limit), api.VerdictHealthy, "on worker-1, 3 processes of web were killed at its " +
-			"memory limit of 200 MiB (mem_limit), last at 12:00:00 UTC; see when: devctl logs web"},
-		"kills on a full node": {kill(0), api.VerdictHealthy, "on worker-1, 3 processes of web were killed because " +
-			"the node ran out of memory, last at 12:00:00 UTC; see when: devctl logs web"},
+		"kills at the limit": {kill(limit), api.VerdictHealthy, "on worker-1, 2 processes of web were killed at its " +
+			"memory limit of 200 MiB, last at 12:00:00 UTC; raise its mem_limit, or see when it happens: devctl logs web"},
+		"kills on a full node": {kill(0), api.VerdictHealthy, "on worker-1, 2 processes of web were killed because " +
+			"the node ran out of memory, last at 12:00:00 UTC; see what takes the memory: devctl top"},
 		"kills at an earlier limit": {kill(limit / 2), api.VerdictHealthy, ""},
 		"nearly only errors": {
 			func(s *state.State) { controllertest.Record(s, "worker-1").Failing = []string{"web"} }, api.VerdictDegraded,

@@ -1,43 +1,61 @@
 package status
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 )
 
-// WithVerdict adds the problems that no change of machines waits for, such as a broken service or a failed backup.
-// It puts the worst first, and gives the verdict. others are the problems that the state does not show.
-func WithVerdict(st api.Status, s state.State, now time.Time, others []string) api.Status {
-	judged := s.Judge()
-	down := lists.Filter(st.Services, api.ServiceStatus.Down)
-	st.Outages = slices.Concat(Outages(down), judged.Outages)
-	st.Notes = slices.Concat(changeNotes(s), environmentProblems(s, st.Services), kinds.Notes(s.ForKeepers(now)))
-	rest := slices.Concat(staleProblems(s, now), diskProblems(s), firstStarts(st.Services), st.Problems, ServiceProblems(s), judged.Warnings, others)
-	rest = slices.DeleteFunc(rest, func(problem string) bool {
-		return slices.Contains(st.Outages, problem) || slices.Contains(st.Notes, problem)
-	})
-	st.Problems = append([]string{}, slices.Concat(st.Outages, rest, st.Notes)...)
-	return st.WithVerdict()
+// WithVerdict adds the conditions that take longer to find, and that no change of machines waits for, such as a failed
+// backup. Only then does the verdict cover everything. others are those that the state does not show.
+func WithVerdict(st api.Status, s state.State, now time.Time, others api.Conditions) api.Status {
+	more := slices.Concat(staleProblems(s, now), diskProblems(s), others)
+	if s.Deployment != nil {
+		more = slices.Concat(more, changeNotes(s), volumeProblems(s), taskProblems(s, st.Services, now), snapshotProblems(s))
+		more = append(more, kinds.Conditions(s.ForKeepers(now))...)
+	}
+	st.Add(withOwners(s, more)...)
+	return st
 }
 
-// firstStarts names the new services that do not serve yet. No visitor has lost anything, so this is not an outage.
-func firstStarts(services []api.ServiceStatus) (out []string) {
+// withOwners names the app in the conditions of services, and turns those of environments into notes. A broken pull
+// request harms no visitor.
+func withOwners(s state.State, all api.Conditions) api.Conditions {
+	owners := s.Owners()
+	for i, c := range all {
+		if c.About != api.AboutService {
+			continue
+		}
+		who := owners.Of(c.Subject)
+		all[i].App = who.App
+		if who.Temporary() {
+			all[i].Severity = api.SeverityNote
+		}
+	}
+	return all
+}
+
+// unserved names the services that should run, and have no ready instance. If one is new, no visitor has lost anything.
+func unserved(services []api.ServiceStatus) (out api.Conditions) {
 	for _, s := range services {
-		if s.Starting && s.Ready == 0 {
-			out = append(out, fmt.Sprintf("service %s is starting, and has no ready instance yet", s.Name))
+		switch {
+		case s.Ready > 0:
+		case s.Starting:
+			out = append(out, api.CodeServiceStarting.Of(s.Name, "service %s is starting, and has no ready instance yet", s.Name))
+		case s.Instances > 0:
+			down := api.CodeServiceDown.Of(s.Name, "service %s is down: it has no ready instance", s.Name)
+			out = append(out, down.WithNext("see why: devctl logs %s", s.Name))
 		}
 	}
 	return out
 }
 
 // changeNotes returns what follows from the changes of users: a rollback, and drained nodes.
-func changeNotes(s state.State) (out []string) {
+func changeNotes(s state.State) (out api.Conditions) {
 	for _, part := range s.Parts() {
 		if worked := part.OwnWorked(); worked != nil && worked.Undone != nil {
 			out = append(out, Undone(part.App(), *worked.Undone))
@@ -45,38 +63,29 @@ func changeNotes(s state.State) (out []string) {
 	}
 	for _, name := range s.Drained() {
 		if _, live := s.Node(name); live && name != s.Scaling.Progress.Leaving {
-			out = append(out, fmt.Sprintf("%s is drained and gets no instances; `devctl drain %[1]s --undo` ends this", name))
+			drained := api.CodeNodeDrained.Of(name, "%s is drained and gets no instances", name)
+			out = append(out, drained.WithNext("`devctl drain %s --undo` ends this", name))
 		}
 	}
 	return out
 }
 
-// environmentProblems returns what is wrong with the services of environments. A broken pull request harms no visitor.
-func environmentProblems(s state.State, services []api.ServiceStatus) []string {
-	services = lists.Filter(services, func(one api.ServiceStatus) bool { return one.Environment != "" })
-	if len(services) == 0 {
+// snapshotProblems says why there is no new snapshot of etcd.
+func snapshotProblems(s state.State) api.Conditions {
+	problem := kind.Backups.In(s.Values).SnapshotProblem
+	if problem == "" {
 		return nil
 	}
-	s.Assignments = lists.Filter(s.Assignments, func(a api.Assignment) bool { return s.InEnvironment(a.Service) })
-	reported := s.Units
-	s.Units = map[string]map[string]api.UnitStatus{}
-	for _, a := range s.Assignments {
-		if s.Units[a.Node] == nil {
-			s.Units[a.Node] = map[string]api.UnitStatus{}
-		}
-		if u, known := reported[a.Node][a.Unit]; known {
-			s.Units[a.Node][a.Unit] = u
-		}
-	}
-	return slices.Concat(Outages(services), unitProblems(s, true), assignmentProblems(s, true))
+	return api.Conditions{api.CodeSnapshotFailed.Of("", "etcd's last snapshot failed: %s", problem)}
 }
 
 // staleProblems names the nodes that still send heartbeats, but with old states of their units.
-func staleProblems(s state.State, now time.Time) (out []string) {
-	const text = "the states of the units on %s are %s old, and may be wrong; see why: devctl logs %[1]s devctl-agent"
+func staleProblems(s state.State, now time.Time) (out api.Conditions) {
+	const text = "the states of the units on %s are %s old, and may be wrong"
 	for _, n := range s.Nodes {
 		if !n.UnitsSeen.IsZero() {
-			out = append(out, fmt.Sprintf(text, n.Name, now.Sub(s.Now(n.Name, n.UnitsSeen)).Round(time.Second)))
+			stale := api.CodeNodeStale.Of(n.Name, text, n.Name, now.Sub(s.Now(n.Name, n.UnitsSeen)).Round(time.Second))
+			out = append(out, stale.WithNext("see why: devctl logs %s devctl-agent", n.Name))
 		}
 	}
 	return out

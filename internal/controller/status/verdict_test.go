@@ -92,7 +92,7 @@ func TestVerdict(t *testing.T) {
 			for _, reported := range s.Units {
 				delete(reported, "app-wiki-web-1.service")
 			}
-		}, verdict: api.VerdictDegraded, first: "service wiki-web is starting"},
+		}, verdict: api.VerdictHealthy, first: "service wiki-web is starting"},
 		"a service that has worked crashes": {change: func(s *state.State) {
 			s.Worked = &state.Worked{Services: s.Deployment.Services}
 			crash(s, "worker-1", webUnit)

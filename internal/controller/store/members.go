@@ -132,6 +132,7 @@ func (db *Store) Unavailable(ctx context.Context, cause error) error {
 		out.Hint = "Try again."
 		return out
 	}
+	out.Code = api.ErrorNoQuorum
 	out.Message = fmt.Sprintf("etcd has no quorum; members that respond: %s; members that do not: %s", Listed(up), Listed(down))
 	return out
 }

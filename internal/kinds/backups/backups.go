@@ -19,7 +19,8 @@ type Sources []kind.BackupSource
 
 // Kind returns the coordinator for these sources. It has no units: the controllers copy the data.
 func (all Sources) Kind() kind.Kind {
-	return kind.Kind{Keeper: all.newKeeper, Health: kind.Health{Metrics: metrics}}
+	conditions := func(s kind.State) api.Conditions { return all.stateOf(s).conditions(s.Time) }
+	return kind.Kind{Keeper: all.newKeeper, Health: kind.Health{Conditions: conditions, Metrics: metrics}}
 }
 
 // keeper answers the requests to one controller.
@@ -45,8 +46,7 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 	}
 	return kind.Keeper{
 		Key: kind.Backups, Wakes: true, Pass: k.pass, Work: k.work, Routes: routes,
-		Latest:   &kind.Latest{}, // an older status would repeat a restore, or forget that one is incomplete
-		Warnings: func(s kind.State) []string { return all.stateOf(s).problems(s.Time) },
+		Latest: &kind.Latest{}, // an older status would repeat a restore, or forget that one is incomplete
 	}
 }
 

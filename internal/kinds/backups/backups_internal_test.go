@@ -85,16 +85,25 @@ func TestProblems(t *testing.T) {
 		"nothing yet": {api.BackupStatus{}, ""},
 		"in time":     {api.BackupStatus{Checked: noon.Add(-8 * time.Hour)}, ""},
 		"late": {api.BackupStatus{Checked: noon.Add(-10 * time.Hour)},
-			"the last backup is 10h0m0s old, and one is due every 6h0m0s"},
+			"the last backup is 10h0m0s old, and one is due every 6h0m0s; `devctl backup create` takes one"},
 		"failed": {api.BackupStatus{Checked: noon.Add(-10 * time.Hour), BackupProblem: "backup B failed: no room"},
 			"backup B failed: no room; `devctl backup create` tries again"},
 		"not failed yet": {api.BackupStatus{Backup: &api.BackupTask{Backup: "B", Problem: "no room"}}, ""},
 	} {
 		s := scheduled()
 		s.backups = tc.backups
-		if got := strings.Join(s.problems(noon), "\n"); got != tc.want {
+		if got := strings.Join(s.conditions(noon).Sentences(), "\n"); got != tc.want {
 			t.Errorf("%s: the problems are %q, want %q", name, got, tc.want)
 		}
+	}
+}
+
+func TestFailedPartHasItsOwnCode(t *testing.T) {
+	t.Parallel()
+	s := scheduled()
+	s.backups = api.BackupStatus{Checked: noon, BackupProblem: "backup B lacks volume uploads", Gap: &api.BackupGap{}}
+	if got := s.conditions(noon); len(got) != 1 || got[0].Code != api.CodeBackupIncomplete {
+		t.Errorf("the conditions are %#v", got)
 	}
 }
 

@@ -1,7 +1,6 @@
 package backups
 
 import (
-	"fmt"
 	"time"
 
 	"devctl/api"
@@ -10,27 +9,31 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// problems returns what is wrong with the backups of the stack.
-func (s state) problems(now time.Time) []string {
-	if s.Deployment == nil {
-		return nil
-	}
+// conditions returns the most urgent thing that is wrong with the backups of the stack.
+func (s state) conditions(now time.Time) api.Conditions {
 	b, spec := s.backups, s.Deployment.Backups
 	age, every := now.Sub(b.Checked), spec.Every()
+
+	var c api.Condition
 	switch {
 	case spec.Recovering != "":
-		return []string{"services and backups wait for the data of backup " + spec.Recovering +
-			"; `devctl recover` continues if it was interrupted"}
+		c = api.CodeRecoveryIncomplete.Of("", "services and backups wait for the data of backup %s", spec.Recovering).
+			WithNext("`devctl recover` continues if it was interrupted")
+	case b.BackupProblem != "" && b.Gap != nil:
+		c = api.CodeBackupIncomplete.Of("", "%s", b.BackupProblem).WithNext("`devctl backup create` tries again")
 	case b.BackupProblem != "":
-		return []string{b.BackupProblem + "; `devctl backup create` tries again"}
+		c = api.CodeBackupFailed.Of("", "%s", b.BackupProblem).WithNext("`devctl backup create` tries again")
 	case spec.Left(b.Last):
-		return []string{"no backup is in " + spec.Place() + " yet; `devctl backup create` takes one"}
+		c = api.CodeBackupOverdue.Of("", "no backup is in %s yet", spec.Place()).WithNext("`devctl backup create` takes one")
 	case every > 0 && !b.Checked.IsZero() && age > every+every/2:
-		return []string{fmt.Sprintf("the last backup is %s old, and one is due every %s", age.Round(time.Minute), every)}
+		c = api.CodeBackupOverdue.Of("", "the last backup is %s old, and one is due every %s", age.Round(time.Minute), every).
+			WithNext("`devctl backup create` takes one")
 	case b.Backup != nil && b.Backup.Unchecked != "":
-		return []string{b.Backup.Unchecked + "; `devctl backup check` loads it into its engine"}
+		c = api.CodeBackupUnchecked.Of("", "%s", b.Backup.Unchecked).WithNext("`devctl backup check` loads it into its engine")
+	default:
+		return nil
 	}
-	return nil
+	return api.Conditions{c}
 }
 
 // metrics adds the age of each missing part's last copy. The stack's own time advances with each partial backup.

@@ -38,8 +38,6 @@ type Keeper struct {
 	Work func(ctx context.Context, l Leader) error
 	// Guard does what cannot wait for the election of a leader. It runs on each controller until ctx ends.
 	Guard func(ctx context.Context, etcd leased.Keys)
-	// Warnings returns problems that no change of machines waits for, one sentence each.
-	Warnings func(s State) []string
 	// Latest is set if users change the state through Routes, so that no file describes it.
 	Latest *Latest
 }
@@ -102,7 +100,7 @@ type Controller struct {
 	Look   func(ctx context.Context) (State, error)
 	Store  Store
 	Secret func(ctx context.Context, name string) (string, error)
-	// Status returns the stack's status, without its certificates and warnings.
+	// Status returns the stack's status, without its certificates and the result of Health.Conditions.
 	Status func(ctx context.Context) (api.Status, error)
 	// Needs asks all kinds whether they cannot do without a node now.
 	Needs func(st api.Status, node api.Identity) (bool, error)

@@ -94,19 +94,22 @@ func (all Units) Done(a api.Assignment) bool {
 	return u.Ready() && u.Hash == a.Hash
 }
 
-// Status is the state of a service. Problems and warnings are one sentence each.
+// Status is the state of a service.
 type Status struct {
-	Problems []string // changes of machines wait until they are gone
-	Warnings []string // nothing waits for them
-	Outages  []string // the problems and warnings that mean that clients are not served; others only degrade the stack
-	Lagging  []string // services whose copies are not all in sync, so none of them may change
-	Pinned   []string // units that must not restart yet, because their clients do not wait
-	Emptied  []string // services whose surplus parts hold no data any longer, so all their copies may end
-	Unsaved  []string // nodes whose copies of the data may not be on their disks
-	Lines    []Line
-	Rows     []api.KindStatus   // for `devctl status`
-	Details  []Part[api.Status] // fill the kind's own fields in the status of the stack
+	Conditions api.Conditions
+	Warnings   []string // about lost volumes; Merge turns them into conditions
+	Outages    []string // those of them that mean that clients are not served
+	Lagging    []string // services whose copies are not all in sync, so none of them may change
+	Pinned     []string // units that must not restart yet, because their clients do not wait
+	Emptied    []string // services whose surplus parts hold no data any longer, so all their copies may end
+	Unsaved    []string // nodes whose copies of the data may not be on their disks
+	Lines      []Line
+	Rows       []api.KindStatus   // for `devctl status`
+	Details    []Part[api.Status] // fill the kind's own fields in the status of the stack
 }
+
+// Add adds conditions.
+func (s *Status) Add(more ...api.Condition) { s.Conditions = append(s.Conditions, more...) }
 
 // AddOutage adds a warning which means that clients are not served.
 func (s *Status) AddOutage(text string) {
@@ -115,9 +118,14 @@ func (s *Status) AddOutage(text string) {
 
 // Merge appends the status of another kind.
 func (s *Status) Merge(other Status) {
-	s.Problems = append(s.Problems, other.Problems...)
-	s.Warnings = append(s.Warnings, other.Warnings...)
-	s.Outages = append(s.Outages, other.Outages...)
+	s.Add(other.Conditions...)
+	for _, text := range other.Warnings {
+		c := api.CodeVolumeLost.Of("", "%s", text)
+		if !slices.Contains(other.Outages, text) {
+			c.Severity = api.SeverityDegraded
+		}
+		s.Add(c)
+	}
 	s.Lagging = append(s.Lagging, other.Lagging...)
 	s.Pinned = append(s.Pinned, other.Pinned...)
 	s.Emptied = append(s.Emptied, other.Emptied...)
@@ -187,6 +195,9 @@ type Report struct {
 	News  bool                  // others wait for it, so the next heartbeat comes at once
 	Moves bool                  // it will soon change, so the next check comes earlier
 }
+
+// Crowded reports whether 90% or more of the connections that a server accepts are in use.
+func Crowded(open, limit int) bool { return limit > 0 && open*10 >= limit*9 }
 
 // Bit returns 1 for true, to count or to rank nodes.
 func Bit(b bool) int {

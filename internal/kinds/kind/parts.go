@@ -59,8 +59,9 @@ type Access struct {
 type Health struct {
 	// Status returns what the state of the units does not say. It gets sorted nodes and assignments.
 	Status func(v View) Status
-	// Notes returns problems that do not change the verdict, one sentence each. It needs a deployment.
-	Notes func(s State) []string
+	// Conditions returns those that need the time, or take longer to find. Unlike Status, it does not run in each pass of
+	// the leader, so none of them may block. It needs a deployment.
+	Conditions func(s State) api.Conditions
 	// Metrics adds what the controllers know about the kind. It only runs when a client asks.
 	Metrics func(s State, st api.Status, to metric.Subject)
 	// Needs reports whether the service cannot do without a node now. The error says why waiting will not help.

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 
@@ -16,8 +15,8 @@ import (
 // of the deployment, because the restore of that volume needs them.
 func (d Deploy) send(ctx context.Context, req api.DeployRequest, running *api.Deployment) (api.Status, bool, error) {
 	last, changed, refused := d.Send(ctx, req)
-	refusal, answered := errors.AsType[*api.Error](refused)
-	if !answered || !volumebackups.MentionsLoss(refusal.Message) || running == nil {
+	refusal := api.ErrorWith(refused, api.ErrorVolumeLost)
+	if refusal == nil || running == nil {
 		return last, changed, refused
 	}
 	if !d.Whole && maps.Equal(req.Deployment.Disks, running.Disks) {

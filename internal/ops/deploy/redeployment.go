@@ -16,7 +16,6 @@ import (
 	"devctl/internal/api/owner"
 	"devctl/internal/base/arch"
 	"devctl/internal/clouds"
-	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -98,8 +97,6 @@ func (r Redeployment) Check() error {
 		next = "do what the brackets say, if there are any, or undo the change in the Compose files"
 	case len(r.Before) == 0:
 		next = "change the spec"
-	case slices.ContainsFunc(r.Obstacles, containers.IsLostDisk):
-		next = "undo the change in the spec; if the disk is lost, do what the brackets say, and run the command again"
 	}
 	err := fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "\n  "))
 	return ops.WithNext(err, next)

@@ -38,8 +38,8 @@ func AwaitReplicas(ctx context.Context, s ops.Stack, now api.Status, timeout tim
 func pendingCopies(st api.Status) string {
 	var all []string
 	for _, row := range st.Kinds {
-		if text, waits := strings.CutSuffix(row.Text, ", "+api.UntilCopied); waits && row.Name == api.OneCopyRow {
-			all = append(all, text)
+		if row.Waits {
+			all = append(all, strings.TrimSuffix(row.Text, ", "+api.UntilCopied))
 		}
 	}
 	return strings.Join(all, ", ")

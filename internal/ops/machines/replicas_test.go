@@ -14,7 +14,7 @@ import (
 func TestAwaitReplicas(t *testing.T) {
 	t.Parallel()
 	volume := api.KindStatus{Name: api.OneCopyRow, Text: "volume uploads of web is on main-1"}
-	database := api.KindStatus{Name: api.OneCopyRow, Text: "PostgreSQL server shop is on main-1, " + api.UntilCopied}
+	database := api.KindStatus{Name: api.OneCopyRow, Text: "PostgreSQL server shop is on main-1, " + api.UntilCopied, Waits: true}
 	copying := api.Status{Healthy: true, Kinds: []api.KindStatus{volume, database}}
 	copied := api.Status{Healthy: true, Kinds: []api.KindStatus{volume}}
 

@@ -52,7 +52,8 @@ func AwaitPrimaries(ctx context.Context, s ops.Stack, st api.Status, timeout tim
 	case err == nil:
 		s.Show.Done("Each PostgreSQL server has a primary")
 	case gaveUp && latest.Stack != "" && !errors.As(err, new(*ops.SilenceError)):
-		err = fmt.Errorf("stack %q runs, but a database is down:\n  %s", s.Name, strings.Join(outages(latest), "\n  "))
+		outages := latest.Conditions.With(api.CodePostgresDown).Sentences()
+		err = fmt.Errorf("stack %q runs, but a database is down:\n  %s", s.Name, strings.Join(outages, "\n  "))
 	}
 	return latest, err
 }
@@ -75,18 +76,6 @@ func members(st api.Status, server api.PostgresServer) (live, starting int) {
 		}
 	}
 	return live, starting
-}
-
-// outages returns what the status says about the servers without a primary.
-func outages(st api.Status) []string {
-	return lists.Map(withoutPrimary(st), func(server api.PostgresServer) string {
-		subject := "PostgreSQL server " + server.Name + ": "
-		problem, found := lists.Find(st.Problems, func(p string) bool { return strings.HasPrefix(p, subject) })
-		if !found {
-			return subject + server.Problem()
-		}
-		return problem
-	})
 }
 
 // AwaitRoutes gives the proxies a moment to find the primaries after a restart. It never fails, because this machine

@@ -17,7 +17,8 @@ func TestAwaitPrimaries(t *testing.T) {
 	const down = "stack \"local\" runs, but a database is down:\n  " + problem
 	with := func(state, unit string) api.Status {
 		server := api.PostgresServer{Name: "shop", Copies: []api.PostgresCopy{{Number: 1, Node: "main-1", State: state}}}
-		st := api.Status{Stack: "local", Postgres: []api.PostgresServer{server}, Problems: []string{"other", problem}}
+		st := api.Status{Stack: "local", Postgres: []api.PostgresServer{server}}
+		st.Add(api.CodeDiskFull.Of("main-1", "other"), api.CodePostgresDown.Of("shop", problem))
 		if unit != "" {
 			units := []api.UnitStatus{{Name: postgres.UnitName(server, 1), Active: unit}}
 			st.Nodes = []api.NodeStatus{{Name: "main-1", Units: units}}

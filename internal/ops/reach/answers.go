@@ -29,7 +29,7 @@ func Failing(ctx context.Context, stack ops.Stack, st api.Status, environment st
 	}
 	for _, s := range st.Within(environment).Services {
 		if s.Failing {
-			problems = append(problems, routes.FailingProblem(s.Name, s.URLs))
+			problems = append(problems, routes.FailingProblem(s.Name, s.URLs).String())
 		}
 	}
 	return problems

@@ -72,7 +72,7 @@ type finding struct {
 }
 
 // Await waits while that can help one of the URLs. It returns the problems that are left. st is the latest status,
-// and Await keeps its rows and problems up to date.
+// and Await keeps its rows and conditions up to date.
 func (h Hosts) Await(ctx context.Context, st *api.Status, urls []string) (problems []string, _ error) {
 	start, told := h.Now(), false
 	lastChange := start
@@ -113,7 +113,8 @@ func (h Hosts) Await(ctx context.Context, st *api.Status, urls []string) (proble
 func (h Hosts) refresh(ctx context.Context, st *api.Status) {
 	if latest, err := h.Stack.Status(ctx); err == nil { // the hosts may answer without the controllers
 		st.Kinds = latest.Kinds
-		st.Problems = latest.Problems
+		st.Conditions = latest.Conditions
+		st.ACME = latest.ACME
 	}
 }
 
@@ -132,8 +133,8 @@ func (h Hosts) retry(ctx context.Context, hosts []string, found []finding) bool 
 // incomplete returns what the user's certificates lack. That is known before their hosts lead to the stack.
 func incomplete(st api.Status, hosts []string) (problems []string) {
 	for _, host := range hosts {
-		if problem, found := ingress.WhyIncomplete(st, host); found {
-			problems = append(problems, problem)
+		if c, found := st.Conditions.Find(host, api.CodeHTTPSIncomplete); found {
+			problems = append(problems, c.String())
 		}
 	}
 	return problems
@@ -198,18 +199,20 @@ func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) findi
 // checkCertificate judges what the proxies serve for a host, and what the status says about it.
 func (h Hosts) checkCertificate(st api.Status, host string, chain []*x509.Certificate) finding {
 	expired := h.Now().After(chain[0].NotAfter)
-	missing, isMissing := ingress.WhyMissing(st, host)
-	_, isIncomplete := ingress.WhyIncomplete(st, host)
+	why, isMissing := st.Conditions.Find(host, api.CodeHTTPSUnissued, api.CodeHTTPSStaging)
+	missing := why.String()
+	_, isIncomplete := st.Conditions.Find(host, api.CodeHTTPSIncomplete)
+	_, ordering := st.Conditions.Find(host, api.CodeHTTPSOrdering)
 	fromStack := h.verify(chain, h.stackRoots()) == nil
 
 	switch {
-	case ingress.Ordering(st, host):
+	case ordering:
 		return finding{problem: cmp.Or(missing, host+" still waits for its certificate"), patience: issuerPatience}
 	case expired && !isMissing:
 		return finding{problem: fmt.Sprintf("the certificate of %s has expired", host), lagging: true, failed: true}
 	case isMissing:
 		return finding{problem: missing, failed: true}
-	case fromStack && ingress.Ordered(st):
+	case fromStack && st.ACME:
 		return finding{problem: host + " still waits for a certificate that browsers trust", patience: issuerPatience}
 	case fromStack, isIncomplete, h.Proxied, ingress.IsOriginCertificate(chain[0]):
 		return finding{}

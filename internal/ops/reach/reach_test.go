@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/ops"
 	"devctl/internal/pki"
 )
@@ -151,14 +150,15 @@ func TestAwait(t *testing.T) {
 				}
 				return certificates[tc.after]
 			}}
+			codes := map[string]api.Code{
+				refusal: api.CodeHTTPSUnissued, previous: api.CodeHTTPSUnissued, ordering: api.CodeHTTPSOrdering, lacking: api.CodeHTTPSIncomplete,
+			}
 			problem := tc.problem
 			w.retry = func() { problem = cmp.Or(tc.retried, problem) }
 			w.status = func() (st api.Status) {
-				if !local {
-					st.Kinds = []api.KindStatus{{Name: ingress.Row, Text: "0/1 certificates from Let's Encrypt"}}
-				}
-				if problem != tc.retried || time.Since(start) < change {
-					st.Problems = []string{problem}
+				st.ACME = !local
+				if problem != "" && (problem != tc.retried || time.Since(start) < change) {
+					st.Add(codes[problem].Of(tc.host, "%s", problem))
 				}
 				return st
 			}

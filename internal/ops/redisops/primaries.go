@@ -3,19 +3,15 @@ package redisops
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/ops"
 )
 
 // AwaitPrimaries waits until the status names no server that is down, and returns the latest one.
 func AwaitPrimaries(ctx context.Context, s ops.Stack, st api.Status, timeout time.Duration) (api.Status, error) {
-	serves := func(st api.Status) bool {
-		return lists.Count(st.Outages, func(outage string) bool { return strings.HasPrefix(outage, "Redis server ") }) == 0
-	}
+	serves := func(st api.Status) bool { return len(st.Conditions.With(api.CodeRedisDown)) == 0 }
 	if serves(st) {
 		return st, nil
 	}

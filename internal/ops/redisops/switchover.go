@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -72,7 +71,7 @@ func pendingSwitchover(ctx context.Context, s ops.Stack, now *api.RedisServerSta
 		return err.Error()
 	}
 	for _, server := range needing {
-		if server.Name == now.Name && strings.Contains(server.Problem, " on "+from+" ") {
+		if server.Name == now.Name && server.ProblemOn == from {
 			return server.Problem
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -119,19 +118,16 @@ func serviceOf(st api.Status, unit string) api.ServiceStatus {
 
 // unfinished returns what a deployment still waits for, and the command that shows more. It waits for no other owner.
 func unfinished(st api.Status) (items []string, more string) {
-	var units, covered []string // covered are parts of the problems that need no item
 	foreign := func(s api.ServiceStatus) bool { return s.Name != "" && owner.OfStatus(s) != owner.Owner{App: st.App} }
-	for _, s := range st.Services {
-		if foreign(s) {
-			covered = append(covered, "service "+s.Name+" ")
-		}
-	}
+
+	var units []string
+	unready := map[[2]string]bool{} // by node and unit
 	for _, n := range st.Nodes {
 		for _, u := range n.Units {
 			if u.Ready() {
 				continue
 			}
-			covered = append(covered, cmp.Or(u.Cause, u.On(n.Name)))
+			unready[[2]string{n.Name, u.Name}] = true
 			service := serviceOf(st, u.Name)
 			if foreign(service) {
 				continue
@@ -140,9 +136,11 @@ func unfinished(st api.Status) (items []string, more string) {
 			more = "logs " + cmp.Or(service.Name, n.Name+" "+strings.TrimSuffix(u.Name, ".service"))
 		}
 	}
-	for _, problem := range st.Problems {
-		if !slices.ContainsFunc(covered, func(part string) bool { return strings.Contains(problem, part) }) {
-			items = append(items, problem)
+
+	for _, c := range st.Conditions {
+		service, _ := lists.Find(st.Services, func(s api.ServiceStatus) bool { return c.About == api.AboutService && s.Name == c.Subject })
+		if !foreign(service) && !unready[[2]string{c.Node, c.Unit}] {
+			items = append(items, c.String())
 		}
 	}
 	return append(items, units...), cmp.Or(more, "status")

@@ -20,7 +20,11 @@ func TestUnfinishedLeavesOutEnvironments(t *testing.T) {
 	items, more := unfinished(api.Status{
 		Services: []api.ServiceStatus{{Name: "web"}, {Name: "web-jobs"}, {Name: "pr1-web", Environment: "pr1"}},
 		Nodes:    []api.NodeStatus{{Name: "worker-1", Units: []api.UnitStatus{stopping, broken}}},
-		Problems: []string{"service pr1-web is down", "on worker-1, pr1-web exited", stopping.On("worker-1")},
+		Conditions: api.Conditions{
+			api.CodeServiceDown.Of("pr1-web", "service pr1-web is down"),
+			{Node: "worker-1", Unit: broken.Name, Message: "on worker-1, pr1-web exited"},
+			{Node: "worker-1", Unit: stopping.Name, Message: stopping.On("worker-1")},
+		},
 	})
 	want := []string{"web-jobs on worker-1 is still stopping, which may take its stop_grace_period"}
 	if !slices.Equal(items, want) || more != "logs web-jobs" {

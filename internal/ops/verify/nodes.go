@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,37 +21,25 @@ import (
 // dialTimeout is how long a port may be silent. Firewalls of clouds drop packets without an answer.
 const dialTimeout = 5 * time.Second
 
-// reloadTimeout is how long the health step waits for units that reload, as they do after a new certificate.
-const reloadTimeout = 30 * time.Second
-
-func noneReloads(st api.Status) bool {
-	reloads := func(n api.NodeStatus) bool { return slices.ContainsFunc(n.Units, api.UnitStatus.Reloading) }
-	return !slices.ContainsFunc(st.Nodes, reloads)
-}
-
-// settledStatus returns a status in which no unit reloads.
-func (t Trial) settledStatus(ctx context.Context) (api.Status, error) {
-	if noneReloads(t.status) {
-		return t.status, nil
-	}
-	reloaded := ops.Condition{Who: "verify", Until: "all reloads have ended", Timeout: reloadTimeout, Fits: noneReloads}
-	return t.Stack.Wait(ctx, reloaded)
-}
-
-func (t Trial) health(ctx context.Context) (string, error) {
-	st, err := t.settledStatus(ctx)
-	if err != nil {
-		return "", ops.WithNext(err, "%s shows more", "status")
-	}
-
-	if !st.Healthy || st.WithVerdict().Verdict == api.VerdictDown {
-		return "", ops.WithNext(errors.New(cmp.Or(strings.Join(st.Problems, "\n"), "the stack is not healthy")), "%s shows more", "status")
+func (t Trial) health(context.Context) (string, error) {
+	st := t.status
+	if found := faults(st); len(found) > 0 {
+		return "", ops.WithNext(errors.New(strings.Join(found.Sentences(), "\n")), "%s shows more", "status")
 	}
 	nodes := ops.Count(len(st.Nodes), "node is", "nodes are")
 	if len(st.Serving) > 0 {
 		return fmt.Sprintf("%s ready, and the endpoint is on %s", nodes, strings.Join(st.Serving, ", ")), nil
 	}
 	return fmt.Sprintf("%s ready, and %s has the endpoint", nodes, st.Endpoint.Holder), nil
+}
+
+// faults returns the outages, and what is wrong with the nodes and devctl's own parts. Planned work is not a fault.
+func faults(st api.Status) api.Conditions {
+	own := st.Conditions.Blocking()
+	if !st.Healthy && len(own) == 0 { // the controllers of another release have other codes
+		own = st.Conditions
+	}
+	return append(st.Conditions.At(api.SeverityDown), own.At(api.SeverityDegraded)...)
 }
 
 func (t Trial) logs(ctx context.Context) (string, error) {

@@ -15,7 +15,7 @@ func status(v kind.View) (st kind.Status) {
 	var row []string
 	if kind.Value[bool](v.Deployment, Setting) {
 		if s, err := scheduleOf(v.Deployment); err != nil {
-			st.Warnings = []string{"the schedule of faults does not run: a setting " + err.Error()}
+			st.Add(api.CodeSettingUnused.Of(Setting, "the schedule of faults does not run: a setting %s", err))
 		} else {
 			row, zone = append(row, s.String()), s.Zone
 		}

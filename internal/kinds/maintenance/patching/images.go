@@ -101,12 +101,12 @@ func ofImages(s kind.State) (out []finding) {
 	}
 	ages := imagesKey.In(s.Values).of(s.Deployment.Images, nil, s.Time)
 	if old := OldImages(ages.Built, s.Time); old != "" {
-		const next = "; for security updates, run `devctl outdated --update` and `devctl up`"
-		out = append(out, finding{name, "lacks security updates", old + next})
+		const next = "for security updates, run `devctl outdated --update` and `devctl up`"
+		out = append(out, finding{name, "lacks security updates", old, next})
 	}
 	if end, near := endOfSupport(imageSystem, s.Time); near {
-		const text = "the images of this devctl are built on %s, whose security updates end on %s; upgrade devctl"
-		out = append(out, finding{name, "is near its end of support", fmt.Sprintf(text, imageSystem, end)})
+		const text = "the images of this devctl are built on %s, whose security updates end on %s"
+		out = append(out, finding{name, "is near its end of support", fmt.Sprintf(text, imageSystem, end), "upgrade devctl"})
 	}
 	return out
 }

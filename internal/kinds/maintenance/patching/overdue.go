@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/maintenance/disruption"
@@ -15,7 +14,7 @@ import (
 // Ages says what lacks security updates, on any provider.
 var Ages = kind.Kind{
 	Keeper: func(kind.Controller) kind.Keeper { return kind.Keeper{Key: imagesKey, Pass: noteImages} },
-	Health: kind.Health{Notes: notes, Metrics: metrics},
+	Health: kind.Health{Conditions: notes, Metrics: metrics},
 }
 
 const (
@@ -38,15 +37,17 @@ var endsOfSupport = map[string]string{
 // finding is something that is overdue.
 type finding struct {
 	name, reason string // for the alarm; they do not change while it fires
-	note         string // for the status, with the next step
+	note, next   string // for the status
 }
 
-func notes(s kind.State) []string {
-	out := lists.Map(overdue(s), func(f finding) string { return f.note })
+func notes(s kind.State) (out api.Conditions) {
+	for _, f := range overdue(s) {
+		out = append(out, api.CodeUpdatesOverdue.Of(f.name, "%s", f.note).WithNext("%s", f.next))
+	}
 	for _, n := range s.Nodes {
 		if failed := n.System.FailedSources; failed != "" { // no alarm: a mirror may be away for a day
-			const text = "%s gets no updates from %s; see why: devctl exec %[1]s -- apt-get update"
-			out = append(out, fmt.Sprintf(text, n.Name, failed))
+			c := api.CodeUpdateSourceFailed.Of(n.Name, "%s gets no updates from %s", n.Name, failed)
+			out = append(out, c.WithNext("see why: devctl exec %s -- apt-get update", n.Name))
 		}
 	}
 	return out
@@ -80,8 +81,8 @@ func ofMaintenance(s kind.State) []finding {
 	if back && m.Step == api.StepReboot || !kind.HasNode(s.Deployment.Nodes, name) {
 		return nil
 	}
-	const text = "the maintenance has stopped, and touches no other server: %s; after the repair, run: devctl reboot --update"
-	return []finding{{name, "has stopped the maintenance", fmt.Sprintf(text, m.Problem)}}
+	const text = "the maintenance has stopped, and touches no other server: %s"
+	return []finding{{name, "has stopped the maintenance", fmt.Sprintf(text, m.Problem), "after the repair, run: devctl reboot --update"}}
 }
 
 func ofServer(s kind.State, n api.NodeRecord) (out []finding) {
@@ -90,26 +91,27 @@ func ofServer(s kind.State, n api.NodeRecord) (out []finding) {
 		return nil
 	}
 	if !system.RebootDue.IsZero() {
-		out = append(out, finding{n.Name, "needs a reboot", rebootNote(s, n.Name)})
+		out = append(out, finding{n.Name, "needs a reboot", n.Name + " needs a reboot for its updates", rebootAdvice(s, n.Name)})
 	}
 	if system.Pending > 0 && s.Time.Sub(system.PendingSince) > maxServerAge {
-		const text = "%s has lacked security updates for %d days, now for %d packages; run: devctl reboot --update"
-		out = append(out, finding{n.Name, "lacks security updates", fmt.Sprintf(text, n.Name, days(system.PendingSince, s.Time), system.Pending)})
+		const text = "%s has lacked security updates for %d days, now for %d packages"
+		note := fmt.Sprintf(text, n.Name, days(system.PendingSince, s.Time), system.Pending)
+		out = append(out, finding{n.Name, "lacks security updates", note, "run: devctl reboot --update"})
 	}
 	if !system.Checked.IsZero() && s.Time.Sub(system.Checked) > maxServerAge {
-		const text = "%s has got no list of updates for %d days; see why: devctl exec %[1]s -- apt-get update"
-		out = append(out, finding{n.Name, "cannot look for updates", fmt.Sprintf(text, n.Name, days(system.Checked, s.Time))})
+		note := fmt.Sprintf("%s has got no list of updates for %d days", n.Name, days(system.Checked, s.Time))
+		out = append(out, finding{n.Name, "cannot look for updates", note, "see why: devctl exec " + n.Name + " -- apt-get update"})
 	}
 	if end, near := endOfSupport(system.Release, s.Time); near {
-		const text = "%s runs %s, whose security updates end on %s; replace it with a server that has a newer system"
-		out = append(out, finding{n.Name, "is near its end of support", fmt.Sprintf(text, n.Name, system.Release, end)})
+		note := fmt.Sprintf("%s runs %s, whose security updates end on %s", n.Name, system.Release, end)
+		out = append(out, finding{n.Name, "is near its end of support", note, "replace it with a server that has a newer system"})
 	}
 	return out
 }
 
-// rebootNote also says why a window leaves the reboot to the user.
-func rebootNote(s kind.State, server string) string {
-	note := fmt.Sprintf("%s needs a reboot for its updates; run: devctl reboot %[1]s", server)
+// rebootAdvice also says why a window leaves the reboot to the user.
+func rebootAdvice(s kind.State, server string) string {
+	note := "run: devctl reboot " + server
 	if _, has := windowOf(*s.Deployment); !has || kind.Value[bool](*s.Deployment, SettingDowntime) {
 		return note
 	}
@@ -151,7 +153,7 @@ func ofCoreOS(nodes []api.NodeRecord, now time.Time) []finding {
 	if old == 0 {
 		return nil
 	}
-	const text = "Fedora CoreOS is up to %d days old on %d of %d nodes; for security updates, run " +
-		"`devctl outdated --update`, `devctl up` and `devctl roll`"
-	return []finding{{"Fedora CoreOS", "lacks security updates", fmt.Sprintf(text, oldest, old, len(nodes))}}
+	const next = "for security updates, run `devctl outdated --update`, `devctl up` and `devctl roll`"
+	note := fmt.Sprintf("Fedora CoreOS is up to %d days old on %d of %d nodes", oldest, old, len(nodes))
+	return []finding{{"Fedora CoreOS", "lacks security updates", note, next}}
 }

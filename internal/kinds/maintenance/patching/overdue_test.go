@@ -101,7 +101,7 @@ func TestOverdue(t *testing.T) {
 	} {
 		s := threeServers()
 		change(&s)
-		if got := strings.Join(notes(s), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := strings.Join(notes(s).Sentences(), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

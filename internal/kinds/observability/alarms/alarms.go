@@ -74,13 +74,13 @@ func status(v kind.View) (st kind.Status) {
 	d := v.Deployment
 	if !enabled(&d) {
 		for _, task := range tasksOf(d) {
-			st.Warnings = append(st.Warnings, fmt.Sprintf("no alarm runs %s, because the spec lacks %s", task.Name, api.SettingMonitoring))
+			st.Add(api.CodeSettingUnused.Of(task.Name, "no alarm runs %s, because the spec lacks %s", task.Name, api.SettingMonitoring))
 		}
 		return st
 	}
 	for _, g := range serviceGrowths(d) {
 		if d.Service(g.Service) == nil {
-			st.Warnings = append(st.Warnings, fmt.Sprintf("%s names the unknown service %s", SettingGrowServices, g.Service))
+			st.Add(api.CodeSettingUnused.Of(SettingGrowServices, "%s names the unknown service %s", SettingGrowServices, g.Service))
 		}
 	}
 	st.Rows = []api.KindStatus{{Name: "alarms", Text: Key.In(v.Values).summary(d)}}

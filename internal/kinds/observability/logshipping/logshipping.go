@@ -38,7 +38,7 @@ var Kind = kind.Kind{
 	}},
 	Rollout:  kind.Rollout{Independent: func(name string) bool { return name == service }},
 	Access:   kind.Access{Correct: correct},
-	Health:   kind.Health{Status: status, Notes: notes, Metrics: metrics},
+	Health:   kind.Health{Status: status, Conditions: notes, Metrics: metrics},
 	Agent:    kind.Agent{Roles: api.Roles(), Run: report, Routes: agentRoutes},
 	Commands: []kind.Command{{Use: "send-logs", Help: "send the node's journal to the controllers", Run: sendLogs}},
 }

@@ -107,7 +107,7 @@ func TestNotes(t *testing.T) {
 				s.Nodes = append(s.Nodes, n)
 			}
 
-			if diff := cmp.Diff(c.want, notes(s)); diff != "" {
+			if diff := cmp.Diff(c.want, notes(s).Sentences()); diff != "" {
 				t.Errorf("notes (-want +got):\n%s", diff)
 			}
 			if got := Stuck(s.Nodes[0]); got != c.stuck {

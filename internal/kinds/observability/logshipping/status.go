@@ -55,7 +55,7 @@ func status(v kind.View) kind.Status {
 }
 
 // notes describes backlogs and gaps. Neither changes the verdict, because no visitor notices them.
-func notes(s kind.State) (all []string) {
+func notes(s kind.State) (all api.Conditions) {
 	if behind := lists.Filter(s.Nodes, isBehind); len(behind) > 0 {
 		all = append(all, backlogNote(behind))
 	}
@@ -65,28 +65,29 @@ func notes(s kind.State) (all []string) {
 		all = append(all, gapNote(n.Name, n.Logs.Gap))
 	}
 	if len(withGaps) > maxNamed {
-		all = append(all, fmt.Sprintf("log lines of %s are missing too", named(withGaps[maxNamed:])))
+		all = append(all, api.CodeLogsLost.Of("", "log lines of %s are missing too", named(withGaps[maxNamed:])))
 	}
 
 	return all
 }
 
 // backlogNote quotes the problem of the node that is furthest behind. The others usually have the same.
-func backlogNote(behind []api.NodeRecord) string {
+func backlogNote(behind []api.NodeRecord) api.Condition {
 	worst := slices.MaxFunc(behind, func(a, b api.NodeRecord) int { return cmp.Compare(a.Logs.Backlog, b.Logs.Backlog) })
 	reason := cmp.Or(worst.Logs.Problem, "the sender is catching up")
 
-	return fmt.Sprintf("the logs of %s are %s behind: %s", named(behind), worst.Logs.Backlog.Round(time.Second), reason)
+	return api.CodeLogsBehind.Of("", "the logs of %s are %s behind: %s", named(behind), worst.Logs.Backlog.Round(time.Second), reason)
 }
 
-func gapNote(node string, gap api.LogGap) string {
+func gapNote(node string, gap api.LogGap) api.Condition {
 	lines := "log lines"
 	if gap.Lines > 0 {
 		lines = fmt.Sprintf("%d of the log lines", gap.Lines)
 	}
 
 	const format = "%s that %s wrote from %s to %s UTC did not reach the receiver: %s"
-	return fmt.Sprintf(format, lines, node, gap.From.UTC().Format(time.DateTime), gap.Until.UTC().Format(time.DateTime), gap.Reason)
+	from, until := gap.From.UTC().Format(time.DateTime), gap.Until.UTC().Format(time.DateTime)
+	return api.CodeLogsLost.Of("", format, lines, node, from, until, gap.Reason).On(node)
 }
 
 // named lists the first nodes, and counts the others.

@@ -110,17 +110,17 @@ func status(v kind.View) kind.Status {
 		text = fmt.Sprintf("Prometheus %d/%d, Alertmanager %d/%[2]d, on %[4]s",
 			ready[api.PrometheusUnit], len(nodes), ready[api.AlertmanagerUnit], strings.Join(nodes, ", "))
 	}
-	return kind.Status{Rows: []api.KindStatus{{Name: "metrics", Text: text}}, Warnings: crowded(v, nodes)}
+	return kind.Status{Rows: []api.KindStatus{{Name: "metrics", Text: text}}, Conditions: crowded(v, nodes)}
 }
 
 // crowded warns about hosts on which the programs may leave little for services. Their limits are far above their usual needs, so
 // the placement of services does not count them.
-func crowded(v kind.View, hosts []string) (out []string) {
+func crowded(v kind.View, hosts []string) (out api.Conditions) {
 	limit := kind.Value[uint64](v.Deployment, memorySetting) + alertmanagerMemory
 	for _, name := range hosts {
 		if n, live := v.Node(name); live && limit > n.Memory/2 {
-			out = append(out, fmt.Sprintf("the monitoring may take %d of the %d MiB of %s: lower %s, or use larger workers",
-				limit>>20, n.Memory>>20, name, memorySetting))
+			c := api.CodeNodeTooSmall.Of(name, "the monitoring may take %d of the %d MiB of %s", limit>>20, n.Memory>>20, name)
+			out = append(out, c.WithNext("lower %s, or use larger workers", memorySetting))
 		}
 	}
 	return out

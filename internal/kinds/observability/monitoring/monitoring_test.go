@@ -100,7 +100,7 @@ func TestMemory(t *testing.T) {
 		}
 	}
 	v := kind.View{Deployment: d, Nodes: kind.Nodes{{Identity: d.Nodes[1], Memory: 1 << 30}, {Identity: d.Nodes[2], Memory: 2 << 30}}}
-	if got := crowded(v, []string{"1", "2"}); len(got) != 1 || !strings.Contains(got[0], "704 of the 1024 MiB") {
+	if got := crowded(v, []string{"1", "2"}); len(got) != 1 || !strings.Contains(got[0].String(), "704 of the 1024 MiB") {
 		t.Errorf("got %q, want a warning about the small worker", got)
 	}
 }

@@ -307,7 +307,7 @@ func TestRealServer(t *testing.T) {
 	r.sql("INSERT INTO words VALUES ('m')")
 	r.sql("SELECT pg_switch_wal()")
 	poll.Until(t, "the status warns", func() error {
-		if got := fmt.Sprint(warnings(must(r.state(t.Context())))); !strings.Contains(got, "the bucket is gone") {
+		if got := fmt.Sprint(conditions(must(r.state(t.Context())))); !strings.Contains(got, "the bucket is gone") {
 			return errors.New(got)
 		}
 		return nil

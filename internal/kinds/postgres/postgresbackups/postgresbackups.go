@@ -22,6 +22,7 @@ var Kind = kind.Kind{
 	Keeper:   newKeeper,
 	Spec:     kind.Spec{Ports: ports},
 	Rollout:  kind.Rollout{Independent: func(service string) bool { return service == api.ServicePostgresBackups }},
+	Health:   kind.Health{Conditions: conditions},
 	Commands: []kind.Command{{Use: "serve-postgres-backups ADDRESS", Help: "back up and restore PostgreSQL for the controllers (nodes with volumes)", Run: serve}},
 }
 
@@ -55,7 +56,7 @@ type keeper struct {
 func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, wake.New()}
 	return kind.Keeper{
-		Key: key, Work: k.work, Warnings: warnings,
+		Key: key, Work: k.work,
 		Pass: kind.WakeIf(k.due, func(s kind.State) bool { return len(running(s)) > 0 }),
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathPostgresRanges, Role: api.Viewer, Handle: k.WithState(k.getRanges)},

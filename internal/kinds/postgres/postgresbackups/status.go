@@ -1,7 +1,6 @@
 package postgresbackups
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -43,17 +42,19 @@ func stateOf(s kind.State, server string) api.PostgresBackups {
 // lateAfter is the age from which the end of an archive is late. An idle server adds to it after markAfter.
 const lateAfter = 2 * markAfter
 
-func warnings(s kind.State) (out []string) {
+func conditions(s kind.State) (out api.Conditions) {
 	for _, one := range running(s) {
 		b := stateOf(s, one.Name)
 		r, started := b.Latest()
 		switch age := s.Time.Sub(r.Until); {
 		case one.Archive == Waiting:
-			out = append(out, fmt.Sprintf("PostgreSQL server %s waits for its data; if the restore was interrupted, run it again, or `devctl postgres delete %[1]s`", one.Name))
+			c := api.CodePostgresRestoring.Of(one.Name, "PostgreSQL server %s waits for its data", one.Name)
+			out = append(out, c.WithNext("if the restore was interrupted, run it again, or `devctl postgres delete %s`", one.Name))
 		case b.Problem != "":
-			out = append(out, fmt.Sprintf("the backups of PostgreSQL server %s fail: %s", one.Name, b.Problem))
+			out = append(out, api.CodePostgresBackupsBehind.Of(one.Name, "the backups of PostgreSQL server %s fail: %s", one.Name, b.Problem))
 		case started && age > lateAfter:
-			out = append(out, fmt.Sprintf("the backups of PostgreSQL server %s end %s ago; `devctl logs %s` may show why", one.Name, age.Round(time.Minute), one.Service()))
+			c := api.CodePostgresBackupsBehind.Of(one.Name, "the backups of PostgreSQL server %s end %s ago", one.Name, age.Round(time.Minute))
+			out = append(out, c.WithNext("`devctl logs %s` may show why", one.Service()))
 		}
 	}
 	return out

@@ -22,14 +22,12 @@ const (
 
 // Findings are what the leader has last seen inside a server.
 type Findings struct {
-	Warnings []string `json:"warnings,omitempty"`
+	Conditions api.Conditions `json:"conditions,omitempty"`
 	// LockedOut means that the password of the superuser or of the replicas was changed. Only the node can set it again.
 	LockedOut bool `json:"lockedOut,omitempty"`
 }
 
-func (f *Findings) warn(format string, args ...any) {
-	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
-}
+func (f *Findings) add(c api.Condition) { f.Conditions = append(f.Conditions, c) }
 
 // inspector looks for what users have changed in SQL, in one life of a server's data.
 type inspector struct {
@@ -97,16 +95,16 @@ func (i *inspector) inspect(ctx context.Context, name string) error {
 	})
 	found.LockedOut = found.LockedOut || postgres.IsWrongPassword(failed)
 	if postgres.IsFull(failed) {
-		found.warn("all its connections are in use")
+		found.add(condition(api.CodePostgresConnections, name, "all its connections are in use").WithNext("use smaller pools"))
 	}
 	maps.DeleteFunc(i.undone, func(_ string, at time.Time) bool { return time.Since(at) > undoneFor })
 	for _, why := range slices.Sorted(maps.Keys(i.undone)) {
-		found.warn("devctl has undone ALTER SYSTEM for %s", why)
+		found.add(condition(api.CodePostgresAltered, name, "devctl has undone ALTER SYSTEM for %s", why))
 	}
 	next, due := cluster.NextRestart(s.PostgresServer)
 	whole := !slices.ContainsFunc(s.Copies, lags)
 	if due && !whole {
-		found.warn("some settings need a restart, which waits until all members are in sync")
+		found.add(condition(api.CodePostgresRestartDue, name, "some settings need a restart, which waits until all members are in sync"))
 	}
 	ready := failed == nil && whole && loaded && applied(now, s)
 	err = errors.Join(incomplete, failed, i.store(ctx, s, found, ready && !due && !pending))
@@ -168,8 +166,8 @@ func (i *inspector) inspectPrimary(ctx context.Context, session postgres.Session
 		return err
 	}
 	if used*10 >= limit*9 {
-		found.warn("90%% or more of its %d connections for clients are in use; use smaller pools, or run: "+
-			"devctl postgres update %s --set max_connections=N", limit, name)
+		c := condition(api.CodePostgresConnections, name, "90%% or more of its %d connections for clients are in use", limit)
+		found.add(c.WithNext("use smaller pools, or run: devctl postgres update %s --set max_connections=N", name))
 	}
 	changed, err := session.ChangedPasswords(ctx)
 	if err != nil {
@@ -180,12 +178,13 @@ func (i *inspector) inspectPrimary(ctx context.Context, session postgres.Session
 			found.LockedOut = true
 			continue
 		}
-		found.warn("the password of %s was changed in SQL, so its URL is refused; set a new one: "+
-			"devctl postgres rotate %s/%[1]s", user, name)
+		c := condition(api.CodePostgresAltered, name, "the password of %s was changed in SQL, so its URL is refused", user)
+		found.add(c.WithNext("set a new one: devctl postgres rotate %s/%s", name, user))
 	}
 	taken, err := session.CompleteDatabases(ctx, i.collated)
 	for _, database := range taken {
-		found.warn("its database %s belongs to another user; drop it, or change its owner", database)
+		c := condition(api.CodePostgresAltered, name, "its database %s belongs to another user", database)
+		found.add(c.WithNext("drop it, or change its owner"))
 	}
 	return errors.Join(err, session.Exempt(ctx))
 }
@@ -208,7 +207,7 @@ func (i *inspector) adoptOrUndo(ctx context.Context, session postgres.Session) e
 
 // store saves what an inspection of s has found. settled means that all copies run with its settings.
 func (i *inspector) store(ctx context.Context, s Server, found Findings, settled bool) error {
-	if slices.Equal(found.Warnings, s.Warnings) && found.LockedOut == s.LockedOut && !(s.Changing && settled) {
+	if slices.Equal(found.Conditions, s.Conditions) && found.LockedOut == s.LockedOut && !(s.Changing && settled) {
 		return nil
 	}
 	return updateServer(ctx, i.Store, s.PostgresServer, func(stored *Server) {

@@ -21,7 +21,7 @@ import (
 )
 
 // Kind is the PostgreSQL servers.
-var Kind = kind.Kind{Keeper: newKeeper, Health: kind.Health{Status: status, Needs: needs}}
+var Kind = kind.Kind{Keeper: newKeeper, Health: kind.Health{Status: status, Conditions: memoryKills, Needs: needs}}
 
 // Key contains the servers, with their secrets.
 const Key kind.Key[List] = api.KeyRoot + "postgres"

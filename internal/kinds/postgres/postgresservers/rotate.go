@@ -33,7 +33,7 @@ func (k keeper) rotate(w http.ResponseWriter, r *http.Request) error {
 		}
 		s.Databases[at].PasswordID = strings.ToLower(rand.Text()[:8])
 		s.Databases[at].Archive = rotating
-		s.Warnings = nil // the next inspection finds those that remain
+		s.Conditions = nil // the next inspection finds those that remain
 		return nil
 	})
 	if err != nil {

@@ -26,18 +26,8 @@ func status(v kind.View) (st kind.Status) {
 		subject := "PostgreSQL server " + s.Name
 		copies := lists.Map(s.Copies, func(c api.PostgresCopy) string { return c.State + " on " + c.Node })
 		st.Rows = append(st.Rows, api.KindStatus{Name: "postgres", Text: fmt.Sprintf("%s at port %d: %s", s.Name, s.Port, strings.Join(copies, ", "))})
-		if problem := s.Problem(); s.Down() {
-			outage := fmt.Sprintf("%s: %s; %s", subject, problem, postgres.WayToPrimary(s.PostgresServer, postgres.Devctl))
-			st.Warnings, st.Outages = append(st.Warnings, outage), append(st.Outages, outage)
-		} else if problem != "" {
-			st.Warnings = append(st.Warnings, fmt.Sprintf("%s: %s; see why: devctl logs %s", subject, problem, s.Service()))
-		}
-		for _, warning := range s.Warnings {
-			st.Warnings = append(st.Warnings, subject+": "+warning)
-		}
-		if s.LockedOut {
-			st.Warnings = append(st.Warnings, subject+": a password that its members need was changed in SQL; devctl sets it again")
-		}
+		st.Add(s.conditions()...)
+
 		primary, leads := s.Primary()
 		if !leads || slices.ContainsFunc(s.Copies, lags) {
 			st.Lagging = append(st.Lagging, s.Service())
@@ -52,6 +42,44 @@ func status(v kind.View) (st kind.Status) {
 		st.Lines = append(st.Lines, line)
 	}
 	return st
+}
+
+// conditions returns what a server lacks, and what its last inspection has found.
+func (s Server) conditions() (out api.Conditions) {
+	switch problem := s.Problem(); {
+	case s.Down():
+		way := postgres.WayToPrimary(s.PostgresServer, postgres.Devctl)
+		out = append(out, condition(api.CodePostgresDown, s.Name, "%s", problem).WithNext("%s", way))
+	case problem != "":
+		out = append(out, condition(api.CodePostgresIncomplete, s.Name, "%s", problem).WithNext("see why: devctl logs %s", s.Service()))
+	}
+
+	out = append(out, s.Conditions...)
+	if s.LockedOut {
+		const text = "a password that its members need was changed in SQL; devctl sets it again"
+		out = append(out, condition(api.CodePostgresAltered, s.Name, text))
+	}
+	return out
+}
+
+// memoryKills names the servers of which the kernel has killed a process. Each kill breaks all their connections.
+func memoryKills(s kind.State) (out api.Conditions) {
+	killed := s.Killed()
+	for _, server := range Key.In(s.Values).All {
+		if server.Deleted {
+			continue
+		}
+		for _, kills := range killed[server.Service()] {
+			advice := "use smaller pools, or run: devctl postgres update " + server.Name + " --memory SIZE"
+			out = append(out, kills.Condition(api.CodePostgresOutOfMemory, server.Name, advice, s.Time))
+		}
+	}
+	return out
+}
+
+// condition returns one of a server, whose name starts the message.
+func condition(code api.Code, server, format string, args ...any) api.Condition {
+	return code.Of(server, "PostgreSQL server %s: %s", server, fmt.Sprintf(format, args...))
 }
 
 func lags(c api.PostgresCopy) bool { return !c.InSync() }

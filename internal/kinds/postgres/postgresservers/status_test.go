@@ -49,7 +49,7 @@ func TestOneCopyAtATime(t *testing.T) {
 		}
 		v := kind.View{Values: kind.Values{}}
 		Key.Set(v.Values, List{All: []Server{{PostgresServer: s}}})
-		if st := status(v); needed != c.needed || (len(st.Lagging) > 0) != c.lags || len(st.Problems) > 0 {
+		if st := status(v); needed != c.needed || (len(st.Lagging) > 0) != c.lags || len(st.Conditions.Blocking()) > 0 {
 			t.Errorf("%v: the nodes %q are needed, and the status is %+v", c.states, needed, st)
 		}
 	}

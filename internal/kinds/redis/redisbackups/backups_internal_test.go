@@ -72,8 +72,8 @@ func TestClusterState(t *testing.T) {
 		s.redis.Shards = make([]api.ShardStatus, 3)
 		tc.change(&s)
 		_, err := s.copyable()
-		if (err == nil) != tc.copies || s.restoreDue() != tc.restores || strings.Join(s.problems(), "") != tc.problem {
-			t.Errorf("%s: a copy gives %v, restore due: %t, problems: %q", name, err, s.restoreDue(), s.problems())
+		if (err == nil) != tc.copies || s.restoreDue() != tc.restores || strings.Join(s.incompleteRestores().Sentences(), "") != tc.problem {
+			t.Errorf("%s: a copy gives %v, restore due: %t, problems: %q", name, err, s.restoreDue(), s.incompleteRestores().Sentences())
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Kind has no units: the controllers copy the data.
-var Kind = kind.Kind{Keeper: newKeeper}
+var Kind = kind.Kind{Keeper: newKeeper, Health: kind.Health{Conditions: conditions}}
 
 // keeper answers the requests to one controller.
 type keeper struct {
@@ -24,9 +24,8 @@ type keeper struct {
 func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, wake.New()}
 	return kind.Keeper{
-		Pass:     kind.WakeIf(k.due, func(s kind.State) bool { return stateOf(s).restoreDue() }),
-		Work:     k.work,
-		Warnings: func(s kind.State) []string { return stateOf(s).problems() },
+		Pass: kind.WakeIf(k.due, func(s kind.State) bool { return stateOf(s).restoreDue() }),
+		Work: k.work,
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: httpbody.WithJSON(k.postRestore)},
 			{Method: http.MethodGet, Path: api.PathShard, Role: api.Admin, Handle: k.getShard},

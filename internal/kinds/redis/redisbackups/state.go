@@ -33,19 +33,22 @@ func look(ctx context.Context, c kind.Controller) (state, error) {
 
 func (s state) restoreDue() bool { return s.backups.Restore.Running() && s.redis.Resharding == nil }
 
-// problems names the restores of Redis that are incomplete.
-func (s state) problems() (out []string) {
-	if s.Deployment == nil || s.Deployment.Backups.Recovering != "" {
+func conditions(s kind.State) api.Conditions { return stateOf(s).incompleteRestores() }
+
+// incompleteRestores names the restores of Redis that have stopped halfway.
+func (s state) incompleteRestores() (out api.Conditions) {
+	if s.Deployment.Backups.Recovering != "" {
 		return nil
 	}
+
 	if t := s.backups.Restore; halfRestored(t) && !t.Running() {
-		out = append(out, fmt.Sprintf("only %d of %d keys of backup %s are restored: %s; `devctl backup restore %s --cluster` continues",
-			t.Keys, t.Of, t.Backup, t.Problem, t.Backup))
+		c := api.CodeRedisRestoring.Of("", "only %d of %d keys of backup %s are restored: %s", t.Keys, t.Of, t.Backup, t.Problem)
+		out = append(out, c.WithNext("`devctl backup restore %s --cluster` continues", t.Backup))
 	}
 	for _, one := range redisservers.Key.In(s.Values).Requested() {
 		if one.Restoring != "" && !one.Deleted {
-			out = append(out, fmt.Sprintf("Redis server %s only has a part of backup %s; "+
-				"`devctl backup restore %[2]s --redis %[1]s` continues", one.Name, one.Restoring))
+			c := api.CodeRedisRestoring.Of(one.Name, "Redis server %s only has a part of backup %s", one.Name, one.Restoring)
+			out = append(out, c.WithNext("`devctl backup restore %s --redis %s` continues", one.Restoring, one.Name))
 		}
 	}
 	return out

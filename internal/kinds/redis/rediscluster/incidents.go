@@ -58,11 +58,15 @@ func (l *incidentLog) update(ctx context.Context, status api.RedisStatus, admin 
 	return byShard
 }
 
-// notes names the shards with slow commands or repeated failovers.
-func notes(s kind.State) (out []string) {
+// conditions names the members that were killed for lack of memory, and the shards with slow commands or repeated failovers.
+func conditions(s kind.State) (out api.Conditions) {
+	for _, kills := range s.Killed()[api.ServiceRedis] {
+		out = append(out, kills.Condition(api.CodeRedisOutOfMemory, "", "raise devctl:redis.maxmemory", s.Time))
+	}
+
 	all := Key.In(s.Values).Incidents
 	for _, shard := range slices.Sorted(maps.Keys(all)) {
-		out = append(out, all[shard].Notes(fmt.Sprintf("shard %d of the Redis Cluster", shard), s.Time)...)
+		out = append(out, all[shard].Conditions("", fmt.Sprintf("shard %d of the Redis Cluster", shard), s.Time)...)
 	}
 	return out
 }

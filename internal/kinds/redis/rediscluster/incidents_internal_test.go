@@ -28,7 +28,7 @@ func TestOnlyFailoversAreIncidents(t *testing.T) {
 			see(primary, true)
 			see(primary, !tt.fails)
 		}
-		if notes := all[1].Notes("shard 1", now); len(notes) != tt.notes {
+		if notes := all[1].Conditions("", "shard 1", now); len(notes) != tt.notes {
 			t.Errorf("%s: the notes are %q", name, notes)
 		}
 	}

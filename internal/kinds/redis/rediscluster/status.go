@@ -21,16 +21,26 @@ func status(v kind.View) kind.Status {
 	}
 	lags := lagging(v)
 	change := Key.In(v.Values).Resharding
-	var outages []string
-	if Key.In(v.Values).Status().State == "fail" {
-		outages = lags[:1]
-	}
 	return kind.Status{
-		Outages:  outages,
-		Emptied:  slices.Repeat([]string{api.ServiceRedis}, kind.Bit(change != nil && change.Emptied && change.Shards == v.Deployment.Redis.Shards)),
-		Problems: slices.Concat(fullDisks(v), lags, bypassing(v)), Warnings: smallNodes(v),
-		Lagging: slices.Repeat([]string{api.ServiceRedis}, kind.Bit(len(lags) > 0)), Unsaved: unsavedNodes(v), Lines: []kind.Line{line(v, len(lags) > 0)},
+		Conditions: slices.Concat(fullDisks(v), lagConditions(Key.In(v.Values).Status(), lags), bypassing(v), smallNodes(v)),
+		Emptied:    slices.Repeat([]string{api.ServiceRedis}, kind.Bit(change != nil && change.Emptied && change.Shards == v.Deployment.Redis.Shards)),
+		Lagging:    slices.Repeat([]string{api.ServiceRedis}, kind.Bit(len(lags) > 0)), Unsaved: unsavedNodes(v), Lines: []kind.Line{line(v, len(lags) > 0)},
 	}
+}
+
+// lagConditions gives codes to the result of lagging, whose first item is about the whole cluster.
+func lagConditions(r api.RedisStatus, lags []string) (out api.Conditions) {
+	for i, lag := range lags {
+		code := api.CodeClusterIncomplete
+		switch {
+		case i == 0 && r.State == "fail":
+			code = api.CodeClusterDown
+		case i == 0 && r.Resharding != nil:
+			code = api.CodeClusterChanging
+		}
+		out = append(out, code.Of("", "%s", lag))
+	}
+	return out
 }
 
 // unsaved returns why a member may lose its copy in a restart although it is in sync, or "" if it does not.
@@ -66,13 +76,12 @@ func unsavedNodes(v kind.View) []string {
 
 // fullDisks returns the members that have no space left for their data. They may not report it themselves: a replica that
 // cannot take a copy is only out of sync.
-func fullDisks(v kind.View) []string {
-	var out []string
+func fullDisks(v kind.View) (out api.Conditions) {
 	for _, n := range v.Nodes {
 		for _, r := range n.Redis {
 			if r.DiskFull {
-				out = append(out, fmt.Sprintf("the disk of %s on %s is full; free space for %s there, and Redis continues by itself",
-					cluster.MemberUnit(r.Shard, "").Name, n.Name, cluster.DataFolder(r.Shard)))
+				c := api.CodeClusterIncomplete.Of("", "the disk of %s on %s is full", cluster.MemberUnit(r.Shard, "").Name, n.Name).On(n.Name)
+				out = append(out, c.WithNext("free space for %s there, and Redis continues by itself", cluster.DataFolder(r.Shard)))
 			}
 		}
 	}
@@ -81,11 +90,12 @@ func fullDisks(v kind.View) []string {
 
 // bypassing returns a member that should send clients to the endpoint, but does not yet. Clients with TLS cannot use the addresses that
 // they learn from it.
-func bypassing(v kind.View) []string {
+func bypassing(v kind.View) api.Conditions {
 	for _, n := range v.Nodes {
 		for _, r := range n.Redis {
 			if r.Direct && v.Deployment.Redis.Endpoint != "" {
-				return []string{fmt.Sprintf("%s on %s does not send clients to the endpoint yet", cluster.MemberUnit(r.Shard, "").Name, n.Name)}
+				const text = "%s on %s does not send clients to the endpoint yet"
+				return api.Conditions{api.CodeClusterIncomplete.Of("", text, cluster.MemberUnit(r.Shard, "").Name, n.Name).On(n.Name)}
 			}
 		}
 	}
@@ -98,19 +108,19 @@ const besideRedis = 200 << 20
 // smallNodes returns the data nodes that have too little memory, so that the kernel may kill a Redis. A Redis may
 // need two and a half times the size of its data. This happens when it gives a new replica its first copy while clients
 // write. It then holds the old data, the new data, and what waits for the replica.
-func smallNodes(v kind.View) []string {
+func smallNodes(v kind.View) (out api.Conditions) {
 	members := map[string]int{}
 	for _, a := range v.Assignments {
 		if a.Shard > 0 {
 			members[a.Node]++
 		}
 	}
-	var out []string
+
 	for _, n := range v.Nodes {
 		needs := uint64(v.Deployment.Redis.MaxMemory)*5/2*uint64(members[n.Name]) + besideRedis
 		if members[n.Name] > 0 && n.Memory > 0 && n.Memory < needs { // an older agent does not report its memory
-			out = append(out, fmt.Sprintf("%s has %d MiB of memory, but Redis may need %d MiB; lower devctl:redis.maxmemory or use a larger machine",
-				n.Name, n.Memory>>20, needs>>20))
+			c := api.CodeNodeTooSmall.Of(n.Name, "%s has %d MiB of memory, but Redis may need %d MiB", n.Name, n.Memory>>20, needs>>20)
+			out = append(out, c.WithNext("lower devctl:redis.maxmemory or use a larger machine"))
 		}
 	}
 	return out

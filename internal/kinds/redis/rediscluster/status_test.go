@@ -25,8 +25,8 @@ func TestMembersThatBypassTheEndpoint(t *testing.T) {
 			Values:     kind.Values{Key.String(): Observation{RedisStatus: api.RedisStatus{State: "ok", Primaries: 1}}},
 		})
 		// The member waits for the others to change, so it must not hold them up.
-		if !slices.Equal(got.Problems, tc.want) || len(got.Lagging) > 0 {
-			t.Errorf("endpoint %q, direct %v: problems %q, lags %v", tc.endpoint, tc.direct, got.Problems, got.Lagging)
+		if !slices.Equal(got.Conditions.Blocking().Sentences(), tc.want) || len(got.Lagging) > 0 {
+			t.Errorf("endpoint %q, direct %v: problems %q, lags %v", tc.endpoint, tc.direct, got.Conditions.Blocking().Sentences(), got.Lagging)
 		}
 	}
 }

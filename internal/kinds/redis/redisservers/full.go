@@ -20,7 +20,7 @@ func (one server) watched() bool { return !one.Deleted && !one.FromPage() }
 
 func hasWatched(s kind.State) bool { return slices.ContainsFunc(Key.In(s.Values).All, server.watched) }
 
-// watchMemory stores which servers are full, and their slow commands. It rests while there are no servers.
+// watchMemory stores which servers are full or crowded, and their slow commands. It rests while there are no servers.
 func (k *keeper) watchMemory(ctx context.Context, l kind.Leader) error {
 	return k.present.Serve(ctx, func() {
 		for backoff.Sleep(ctx, memoryPause) == nil {
@@ -38,35 +38,66 @@ func (k *keeper) watchMemory(ctx context.Context, l kind.Leader) error {
 	})
 }
 
+// load is what a server lacks.
+type load struct{ full, crowded bool }
+
+func (one server) load() load { return load{full: one.Full, crowded: one.Crowded} }
+
+// measure asks a server for its load. If it does not say, the last one stays.
+func (s state) measure(ctx context.Context, one server) load {
+	info, err := s.info(ctx, one.RedisServer, 1)
+	switch {
+	case redis.IsCrowded(err):
+		return load{full: one.Full, crowded: true}
+	case err != nil || !serves(info):
+		return one.load()
+	}
+	return load{full: info.Full(), crowded: kind.Crowded(int(info.Number("connected_clients")), int(info.Number("maxclients")))}
+}
+
 func markFull(ctx context.Context, l kind.Leader, s state) error {
-	changed := map[string]bool{} // the new values, by the hash of the password
+	changed := map[string]load{} // by the hash of the password
 	for _, one := range s.servers.All {
 		if !one.watched() {
 			continue
 		}
-		if info, err := s.info(ctx, one.RedisServer, 1); err == nil && serves(info) && info.Full() != one.Full {
-			changed[one.Hash] = info.Full()
+		if now := s.measure(ctx, one); now != one.load() {
+			changed[one.Hash] = now
 		}
 	}
 	if len(changed) == 0 {
 		return nil
 	}
+
 	return Key.Change(ctx, l.Store, func(all *List) {
 		for i, one := range all.All {
-			if full, found := changed[one.Hash]; found {
-				all.All[i].Full = full
+			if now, found := changed[one.Hash]; found {
+				all.All[i].Full = now.full
+				all.All[i].Crowded = now.crowded
 			}
 		}
 	})
 }
 
-// warnOfFull names the full servers in the status.
-func warnOfFull(s kind.State) (out []string) {
-	for _, one := range Key.In(s.Values).All {
-		if one.watched() && one.Full {
-			out = append(out, fmt.Sprintf("Redis server %s is full (over %d%% of %d MiB), and refuses writes that do not fit: "+
-				"run `devctl redis update %[1]s --memory %[4]dMiB`, or give a cache the %s allkeys-lru",
-				one.Name, redis.FullServerPercent, one.Memory>>20, 2*one.Memory>>20, api.RedisEviction))
+// shortages returns the conditions of a server that lacks memory or connections. Those of an environment are notes.
+func (one server) shortages(killed []kind.Killed, now time.Time) (out api.Conditions) {
+	grow := fmt.Sprintf("run `devctl redis update %s --memory %dMiB`", one.Name, 2*one.Memory>>20)
+	if one.Full {
+		const text = "Redis server %s is full (over %d%% of %d MiB), and refuses writes that do not fit"
+		c := api.CodeRedisFull.Of(one.Name, text, one.Name, redis.FullServerPercent, one.Memory>>20)
+		out = append(out, c.WithNext("%s, or give a cache the %s allkeys-lru", grow, api.RedisEviction))
+	}
+	if one.Crowded {
+		c := api.CodeRedisConnections.Of(one.Name, "Redis server %s has 90%% or more of its connections in use", one.Name)
+		out = append(out, c.WithNext("use smaller pools; CLIENT LIST names the clients in `devctl redis connect %s`", one.Name))
+	}
+	for _, kills := range killed {
+		out = append(out, kills.Condition(api.CodeRedisOutOfMemory, one.Name, grow, now))
+	}
+
+	if one.Environment != "" {
+		for i := range out {
+			out[i].Severity = api.SeverityNote
 		}
 	}
 	return out

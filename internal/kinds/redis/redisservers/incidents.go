@@ -3,6 +3,7 @@ package redisservers
 import (
 	"context"
 
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 	"devctl/internal/redis/sentinel"
@@ -31,11 +32,13 @@ func recordSlowCommands(ctx context.Context, l kind.Leader, s state) error {
 	})
 }
 
-// notes names the servers with slow commands or repeated failovers.
-func notes(s kind.State) (out []string) {
+// conditions names the servers that lack memory or connections, or have slow commands or repeated failovers.
+func conditions(s kind.State) (out api.Conditions) {
+	killed := s.Killed()
 	for _, one := range Key.In(s.Values).All {
 		if one.watched() {
-			out = append(out, one.Incidents.Notes("Redis server "+one.Name, s.Time)...)
+			out = append(out, one.shortages(killed[one.Service()], s.Time)...)
+			out = append(out, one.Incidents.Conditions(one.Name, "Redis server "+one.Name, s.Time)...)
 		}
 	}
 	return out

@@ -1,7 +1,6 @@
 package redisservers
 
 import (
-	"fmt"
 	"time"
 
 	"devctl/api"
@@ -25,7 +24,8 @@ func outages(v kind.View) (st kind.Status) {
 			continue
 		}
 		if why := whyDown(v, one, a); why != "" {
-			st.AddOutage(fmt.Sprintf("Redis server %s is down: %s; see why: devctl redis show %[1]s", one.Name, why))
+			down := api.CodeRedisDown.Of(one.Name, "Redis server %s is down: %s", one.Name, why).On(a.Node)
+			st.Add(down.WithNext("see why: devctl redis show %s", one.Name))
 		}
 	}
 	return st

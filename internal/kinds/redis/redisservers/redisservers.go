@@ -19,7 +19,7 @@ import (
 var Kind = kind.Kind{
 	Keeper:    newKeeper,
 	Spec:      kind.Spec{Settings: settings, Ports: ports, Listeners: listeners},
-	Health:    kind.Health{Status: outages, Notes: notes},
+	Health:    kind.Health{Status: outages, Conditions: conditions},
 	Admission: kind.Admission{Obstacles: obstacles},
 	// A durable primary refuses writes if its last replica goes before it knows.
 	Rollout: kind.Rollout{Independent: api.IsRedisServer, DeletesLast: api.IsRedisServer},
@@ -43,7 +43,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := &keeper{Controller: c, present: wake.New(), held: map[string]time.Time{}}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{api.SecretServers}, Wakes: true, Pages: k.pages(), Pass: k.pass,
-		Work: k.watchMemory, Warnings: warnOfFull,
+		Work:   k.watchMemory,
 		Latest: &kind.Latest{Volumes: api.CopyVolumes, Units: `(.*_redis.*|sentinel|database-proxy|services-proxy)\.service`},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},

@@ -29,6 +29,7 @@ type server struct {
 	Caller   string `json:"caller,omitempty"`  // address of the page's visitor who got it
 	Request  string `json:"request,omitempty"` // ID of the request that has created it
 
+	Crowded   bool            `json:"crowded,omitempty"` // nearly all of its connections are in use
 	Incidents redis.Incidents `json:"incidents,omitzero"`
 }
 

@@ -20,7 +20,7 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles},
 	Access:    kind.Access{Rights: rights},
-	Health:    kind.Health{Notes: memoryNotes, Status: status},
+	Health:    kind.Health{Conditions: memoryKills, Status: status},
 	Commands:  commands,
 }
 
@@ -66,11 +66,9 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 	return out
 }
 
-const lostServer = "Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`); " +
+const lostServer = "Redis server %s had its data on the lost disk %s of %s " +
+	"(undo the change in the spec; only if the disk is really lost, run `devctl redis delete %[1]s`); " +
 	"after the deployment, `devctl backup restore --latest --redis %[1]s` brings back its keys"
-
-// IsLostDisk reports whether an obstacle is a server with its data on a disk that the stack no longer has.
-func IsLostDisk(obstacle string) bool { return strings.Contains(obstacle, " on the lost disk ") }
 
 // obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
 func obstacles(d api.Deployment, current []api.Assignment) []string {

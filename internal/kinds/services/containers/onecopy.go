@@ -17,25 +17,33 @@ func singleCopies(v kind.View) []api.KindStatus {
 		return nil
 	}
 	d := kind.Complete(v.Deployment, v.Values)
-	texts := slices.Concat(singleVolumes(d, v.Assignments), singlePostgres(d), singleRedis(d, v))
-	return lists.Map(texts, func(text string) api.KindStatus { return api.KindStatus{Name: api.OneCopyRow, Text: text} })
+	return slices.Concat(singleVolumes(d, v.Assignments), singlePostgres(d), singleRedis(d, v))
 }
 
-func singleVolumes(d api.Deployment, current []api.Assignment) (out []string) {
+// oneCopy returns the row of some data. next says what would give it a replica, or is api.UntilCopied.
+func oneCopy(what, node, next string) api.KindStatus {
+	return api.KindStatus{Name: api.OneCopyRow, Text: what + " is on " + node + ", " + next, Waits: next == api.UntilCopied}
+}
+
+func singleVolumes(d api.Deployment, current []api.Assignment) (out []api.KindStatus) {
 	const replicate = "unless it has a database, give it `x-devctl: {replicated: true}`"
+	var texts []string
 	for _, a := range current {
 		if s := d.Service(a.Service); s == nil || s.OfEnvironment != "" || a.Instance == nil {
 			continue
 		}
 		for _, volume := range a.Instance.Volumes {
-			out = append(out, fmt.Sprintf("volume %s of %s is on %s; %s", volume, a.Service, a.Node, replicate))
+			texts = append(texts, fmt.Sprintf("volume %s of %s is on %s; %s", volume, a.Service, a.Node, replicate))
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+
+	for _, text := range lists.Union(texts) {
+		out = append(out, api.KindStatus{Name: api.OneCopyRow, Text: text})
+	}
+	return out
 }
 
-func singlePostgres(d api.Deployment) (out []string) {
+func singlePostgres(d api.Deployment) (out []api.KindStatus) {
 	for _, s := range d.Postgres {
 		complete := lists.Filter(s.Copies, api.PostgresCopy.InSync)
 		if s.Deleted || len(complete) != 1 {
@@ -45,13 +53,13 @@ func singlePostgres(d api.Deployment) (out []string) {
 		if s.Replicas == 0 && !s.Grows {
 			next = fmt.Sprintf("until you run `devctl postgres update %s --replicas 2`", s.Name)
 		}
-		out = append(out, fmt.Sprintf("PostgreSQL server %s is on %s, %s", s.Name, complete[0].Node, next))
+		out = append(out, oneCopy("PostgreSQL server "+s.Name, complete[0].Node, next))
 	}
 	return out
 }
 
 // singleRedis relies on the units of replicas, which only become ready when they can take over.
-func singleRedis(d api.Deployment, v kind.View) (out []string) {
+func singleRedis(d api.Deployment, v kind.View) (out []api.KindStatus) {
 	members := map[string][]api.Assignment{} // by service
 	for _, a := range v.Assignments {
 		if api.IsRedisServer(a.Service) && a.Instance != nil && !a.Once() {
@@ -74,7 +82,7 @@ func singleRedis(d api.Deployment, v kind.View) (out []string) {
 		if s.Replicas == 0 {
 			next = fmt.Sprintf("until you run `devctl redis update %s --replicas 1`", s.Name)
 		}
-		out = append(out, fmt.Sprintf("Redis server %s is on %s, %s", s.Name, nodes[0], next))
+		out = append(out, oneCopy("Redis server "+s.Name, nodes[0], next))
 	}
 	return out
 }

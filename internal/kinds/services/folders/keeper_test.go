@@ -186,7 +186,7 @@ func TestStatus(t *testing.T) {
 		v.Nodes[len(v.Nodes)-1].Folders[0].Lag = api.FolderLag{Changes: 3, Bytes: 2000, Seconds: 70}
 		Key.Set(v.Values, api.Folders{folder(true, tc.copies)})
 		st := status(v)
-		if got := fmt.Sprint(st.Rows, st.Problems, st.Warnings); !strings.Contains(got, tc.want) {
+		if got := fmt.Sprint(st.Rows, st.Conditions); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %s, want %s", name, got, tc.want)
 		}
 		var whole api.Status

@@ -183,7 +183,7 @@ func (w *world) until(what string, check func() error) {
 func (w *world) says(text string) {
 	w.Helper()
 	w.until("the status says "+text, func() error {
-		if !strings.Contains(fmt.Sprint(w.state.Rows, w.state.Warnings), text) {
+		if !strings.Contains(fmt.Sprint(w.state.Rows, w.state.Conditions.At(api.SeverityDegraded)), text) {
 			return errors.New("it does not")
 		}
 		return nil
@@ -376,7 +376,7 @@ func TestLiveNames(t *testing.T) {
 	must(t, errors.Join(os.RemoveAll(w.file(two, "plain")), os.Remove(w.file(two, "latin\xe9"))))
 	w.reaches(w.contents(two), one, two)
 	w.until("the status has no warning", func() error {
-		if len(w.state.Warnings) > 0 || !strings.Contains(fmt.Sprint(w.state.Rows), "no lag") {
+		if len(w.state.Conditions.At(api.SeverityDegraded)) > 0 || !strings.Contains(fmt.Sprint(w.state.Rows), "no lag") {
 			return errors.New("it has")
 		}
 		return nil

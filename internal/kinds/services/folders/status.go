@@ -28,8 +28,8 @@ func status(v kind.View) (st kind.Status) {
 		st.Details = append(st.Details, detail(one))
 		st.Rows = append(st.Rows, api.KindStatus{Name: "folder", Text: row(one)})
 		st.Lines = append(st.Lines, line(one))
-		st.Problems = append(st.Problems, r.problems(f, one)...)
-		st.Warnings = append(st.Warnings, r.warnings(f, one)...)
+		st.Add(r.problems(f, one)...)
+		st.Add(r.warnings(f, one)...)
 	}
 	return st
 }
@@ -104,42 +104,50 @@ func line(f api.FolderStatus) kind.Line {
 func lost(f api.Folder) bool { return f.Founded && !slices.ContainsFunc(f.Copies, isComplete) }
 
 // problems returns what passes by itself. Deployments and rolls wait for that.
-func (r round) problems(f api.Folder, st api.FolderStatus) (out []string) {
+func (r round) problems(f api.Folder, st api.FolderStatus) (out api.Conditions) {
 	fails := slices.ContainsFunc(f.Copies, func(c api.FolderCopy) bool { return r.report(f, c.Node).Error != "" })
 	if !wanted(r.d, f.Name) {
 		if r.inUse(f.Name) || fails {
 			return nil
 		}
-		return []string{fmt.Sprintf("folder %s is no longer replicated: its copies are deleted when one node has all their files", f.Name)}
+		const text = "folder %s is no longer replicated: its copies are deleted when one node has all their files"
+		return api.Conditions{api.CodeVolumeCopying.Of(f.Name, text, f.Name)}
 	}
 	for _, c := range st.Copies {
 		if r.nodes.Live(c.Node) && !c.Complete && !lost(f) {
-			out = append(out, fmt.Sprintf("the copy of folder %s on %s is not complete yet", f.Name, c.Node))
+			out = append(out, api.CodeVolumeCopying.Of(f.Name, "the copy of folder %s on %s is not complete yet", f.Name, c.Node).On(c.Node))
 		}
 	}
 	return out
 }
 
 // warnings returns what needs a user.
-func (r round) warnings(f api.Folder, st api.FolderStatus) (out []string) {
+func (r round) warnings(f api.Folder, st api.FolderStatus) (out api.Conditions) {
 	if lost(f) && wanted(r.d, f.Name) {
-		out = append(out, fmt.Sprintf("folder %s has lost all complete copies, so its services wait: run `devctl backup restore --latest --volume %[1]s`, "+
-			"or deploy it without `replicated` to continue with the files that are left", f.Name))
+		const next = "run `devctl backup restore --latest --volume %s`, or deploy it without `replicated` to continue with the files that are left"
+		c := api.CodeVolumeLost.Of(f.Name, "folder %s has lost all complete copies, so its services wait", f.Name).WithNext(next, f.Name)
+		c.Severity = api.SeverityDegraded // its services report the outage
+		out = append(out, c)
 	}
 	if st.Conflicts > 0 {
-		out = append(out, fmt.Sprintf("folder %s has %s, for example %q: two nodes changed a file at once; keep one version, and delete this file",
-			f.Name, count(st.Conflicts, "conflict"), st.Conflict))
+		const text = "folder %s has %s, for example %q: two nodes changed a file at once"
+		c := api.CodeVolumeConflict.Of(f.Name, text, f.Name, count(st.Conflicts, "conflict"), st.Conflict)
+		out = append(out, c.WithNext("keep one version, and delete this file"))
+	}
+
+	behind := func(node, format string, args ...any) api.Condition {
+		return api.CodeVolumeBehind.Of(f.Name, format, args...).On(node)
 	}
 	for _, c := range f.Copies {
 		report := r.report(f, c.Node)
 		if report.Error != "" {
-			out = append(out, fmt.Sprintf("the copy of folder %s on %s is not in sync: %s", f.Name, c.Node, report.Error))
+			out = append(out, behind(c.Node, "the copy of folder %s on %s is not in sync: %s", f.Name, c.Node, report.Error))
 		} else if report.Complete && report.Lag.Seconds >= longLag {
-			out = append(out, fmt.Sprintf("the copy of folder %s on %s is %s behind", f.Name, c.Node, lagText(report.Lag)))
+			out = append(out, behind(c.Node, "the copy of folder %s on %s is %s behind", f.Name, c.Node, lagText(report.Lag)))
 		}
 		for _, other := range f.Copies {
 			if other.Ready() && c.Node < other.Node && slices.Contains(report.Apart, api.ShortDevice(other.Device)) {
-				out = append(out, fmt.Sprintf("the copies of folder %s on %s and %s are not connected", f.Name, c.Node, other.Node))
+				out = append(out, behind(c.Node, "the copies of folder %s on %s and %s are not connected", f.Name, c.Node, other.Node))
 			}
 		}
 	}

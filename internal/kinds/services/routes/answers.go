@@ -2,7 +2,6 @@ package routes
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -196,9 +195,9 @@ func firstOf(names []string, limit int) []string {
 }
 
 // FailingProblem says that the hosts of a service, at these URLs, answer nearly all requests with an error.
-func FailingProblem(service string, urls []string) string {
-	const text = "%s answers nearly all requests for %s with a status of 5xx; see why: devctl logs %[1]s"
-	return fmt.Sprintf(text, service, strings.Join(urls, ", "))
+func FailingProblem(service string, urls []string) api.Condition {
+	const text = "%s answers nearly all requests for %s with a status of 5xx"
+	return api.CodeServiceErrors.Of(service, text, service, strings.Join(urls, ", ")).WithNext("see why: devctl logs %s", service)
 }
 
 // judgement is what the proxies say about the answers of a service.
@@ -237,7 +236,7 @@ func answerStatus(v kind.View, entries []api.NodeRecord) (st kind.Status) {
 			st.Details = append(st.Details, j)
 		}
 		if j.failing && s.OfEnvironment == "" {
-			st.Warnings = append(st.Warnings, FailingProblem(s.Name, s.URLs()))
+			st.Add(FailingProblem(s.Name, s.URLs()))
 		}
 	}
 	return st

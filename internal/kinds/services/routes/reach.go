@@ -3,7 +3,6 @@ package routes
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -100,7 +99,7 @@ func reachStatus(v kind.View) (st kind.Status) {
 	entries := entries(v)
 	st = answerStatus(v, entries)
 	if lacksProxy(v, entries) {
-		st.AddOutage("no proxy serves the stack's hosts and ports; see why: devctl logs services-proxy")
+		st.Add(api.CodeProxyDown.Of("", "no proxy serves the stack's hosts and ports").WithNext("see why: devctl logs services-proxy"))
 	}
 	reporting := lists.Filter(v.Nodes, func(n api.NodeRecord) bool { return len(n.Unreached) > 0 })
 	if len(reporting) == 0 {
@@ -118,8 +117,8 @@ func reachStatus(v kind.View) (st kind.Status) {
 			continue
 		}
 
-		const text = "the proxy on %s does not reach %s on %s; check the firewalls and the network of these nodes"
-		st.Warnings = append(st.Warnings, fmt.Sprintf(text, strings.Join(failing, ", "), a.Service, a.Node))
+		c := api.CodeInstanceCutOff.Of(a.Service, "the proxy on %s does not reach %s on %s", strings.Join(failing, ", "), a.Service, a.Node)
+		st.Add(c.On(a.Node).WithNext("check the firewalls and the network of these nodes"))
 		if lists.Count(entries, fails) == len(entries) {
 			st.Details = append(st.Details, cutOff(a.Service))
 		}

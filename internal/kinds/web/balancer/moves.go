@@ -1,10 +1,10 @@
 package balancer
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
+	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/kinds/kind"
 )
@@ -29,7 +29,7 @@ func (l *losses) count(now time.Time, lost bool) int {
 }
 
 // repeatedMoves returns a warning if the address keeps moving between the load balancers.
-func repeatedMoves(v kind.View) []string {
+func repeatedMoves(v kind.View) api.Conditions {
 	moves, most, worst := 0, 0, ""
 	for _, a := range v.Assignments {
 		if !Runs(a) {
@@ -48,6 +48,7 @@ func repeatedMoves(v kind.View) []string {
 	if facts.Of(v.Deployment.Endpoint.Platform).BlocksVRRP {
 		unit = "devctl-endpoint"
 	}
-	return []string{fmt.Sprintf("the endpoint has moved %d times in the last %.0f minutes, and each move breaks its connections; find the cause: devctl logs %s %s",
-		moves, movesWindow.Minutes(), worst, unit)}
+	const text = "the endpoint has moved %d times in the last %.0f minutes, and each move breaks its connections"
+	c := api.CodeEndpointFlapping.Of("", text, moves, movesWindow.Minutes())
+	return api.Conditions{c.WithNext("find the cause: devctl logs %s %s", worst, unit)}
 }

@@ -41,8 +41,8 @@ func TestRepeatedMoves(t *testing.T) {
 				w.report(observation{lb: &api.LoadBalancer{}, holds: name == step.holder})
 			}
 			v.Holders = []string{step.holder}
-			if got := status(v); len(got.Problems) > 0 || !slices.Equal(got.Warnings, step.want) {
-				t.Errorf("step %d: problems %q and warnings %q, want only the warnings %q", i, got.Problems, got.Warnings, step.want)
+			if got := status(v); len(got.Conditions.Blocking()) > 0 || !slices.Equal(got.Conditions.Sentences(), step.want) {
+				t.Errorf("step %d: problems %q and warnings %q, want only the warnings %q", i, got.Conditions.Blocking(), got.Conditions.Sentences(), step.want)
 			}
 		}
 	})

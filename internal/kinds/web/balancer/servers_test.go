@@ -31,7 +31,7 @@ func TestEveryServerHoldsTheEndpoint(t *testing.T) {
 		}
 		v.Assignments, v.Holders = append(v.Assignments, u.Assignment), append(v.Holders, u.Node)
 	}
-	if problems := status(v).Problems; len(v.Holders) != 2 || len(problems) > 0 {
+	if problems := status(v).Conditions; len(v.Holders) != 2 || len(problems) > 0 {
 		t.Errorf("the holders %v have the problems %q", v.Holders, problems)
 	}
 }

@@ -22,14 +22,14 @@ func status(v kind.View) kind.Status {
 		return out
 	}
 	if len(out.Lines) == 0 {
-		addProblem(&out, "no load balancer is assigned to a worker yet")
+		out.Add(api.CodeBalancerFailing.Of("", "no load balancer is assigned to a worker yet"))
 	}
 
 	address := v.Deployment.Endpoint.ForClients()
 	if address == "" || v.Deployment.Endpoint.Everywhere() {
 		return out
 	}
-	out.Warnings = repeatedMoves(v)
+	out.Add(repeatedMoves(v)...)
 	addEndpoint(&out, address, v.Holders)
 	return out
 }
@@ -45,11 +45,11 @@ func addBalancer(out *kind.Status, v kind.View, a api.Assignment) {
 	switch {
 	case !live:
 	case lb == nil:
-		addProblem(out, "HAProxy on %s does not answer", a.Node)
+		out.Add(api.CodeBalancerFailing.Of("", "HAProxy on %s does not answer", a.Node).On(a.Node))
 	case lb.Config != "" && !slices.ContainsFunc(a.Files, isLoaded):
-		addProblem(out, "HAProxy on %s has not loaded its new configuration yet", a.Node)
+		out.Add(api.CodeUnitChanging.Of(a.Node, "HAProxy on %s has not loaded its new configuration yet", a.Node))
 	case lb.Up < shards:
-		addProblem(out, "HAProxy on %s reaches %d of %d primaries", a.Node, lb.Up, shards)
+		out.Add(api.CodeBalancerFailing.Of("", "HAProxy on %s reaches %d of %d primaries", a.Node, lb.Up, shards).On(a.Node))
 		event.Message = fmt.Sprintf("HAProxy on %s reaches %d of %d backends", a.Node, lb.Up, shards)
 	default:
 		event.Message = fmt.Sprintf("HAProxy on %s is up with %d backends", a.Node, lb.Up)
@@ -62,22 +62,16 @@ func addEndpoint(out *kind.Status, address string, holders []string) {
 	event := api.Event{Level: kind.Warning}
 	switch len(holders) {
 	case 0:
-		event.Message = addProblem(out, "no node holds the endpoint's address %s", address)
-		out.Outages = append(out.Outages, event.Message)
+		event.Message = "no node holds the endpoint's address " + address
+		out.Add(api.CodeEndpointDown.Of("", "%s", event.Message))
 	case 1:
 		event.Level = kind.Info
 		event.Node = holders[0]
 		event.Message = fmt.Sprintf("the endpoint %s is held by %s", address, holders[0])
 	default:
 		names := strings.Join(holders, " and ")
-		event.Message = addProblem(out, "%s hold the endpoint's address %s at the same time", names, address)
+		event.Message = fmt.Sprintf("%s hold the endpoint's address %s at the same time", names, address)
+		out.Add(api.CodeEndpointSplit.Of("", "%s", event.Message))
 	}
 	out.Lines = append(out.Lines, kind.Line{About: "endpoint", Event: event})
-}
-
-// addProblem adds a problem, and returns its text.
-func addProblem(out *kind.Status, format string, args ...any) string {
-	text := fmt.Sprintf(format, args...)
-	out.Problems = append(out.Problems, text)
-	return text
 }

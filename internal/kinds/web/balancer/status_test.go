@@ -26,8 +26,8 @@ func TestStatusWaitsForTheReload(t *testing.T) {
 			Assignments: []api.Assignment{{Node: worker.Name, Unit: unitName, Files: after}},
 			Nodes:       []api.NodeRecord{{Identity: worker, LoadBalancer: &api.LoadBalancer{Config: tc.loaded}}},
 		})
-		if !slices.Equal(got.Problems, tc.want) {
-			t.Errorf("%s: problems %q, want %q", tc.name, got.Problems, tc.want)
+		if !slices.Equal(got.Conditions.Blocking().Sentences(), tc.want) {
+			t.Errorf("%s: problems %q, want %q", tc.name, got.Conditions.Blocking().Sentences(), tc.want)
 		}
 	}
 }

@@ -75,15 +75,15 @@ func newKeeper(kind.Controller) kind.Keeper {
 	work := func(ctx context.Context, l kind.Leader) error {
 		return due.Serve(ctx, func() { follow(ctx, l) })
 	}
-	return kind.Keeper{Key: key, Secrets: []string{Secret}, Pass: kind.WakeIf(due, wanted), Work: work, Warnings: warnings}
+	return kind.Keeper{Key: key, Secrets: []string{Secret}, Pass: kind.WakeIf(due, wanted), Work: work}
 }
 
-func warnings(s kind.State) (out []string) {
+func warnings(s kind.State) (out api.Conditions) {
 	if !wanted(s) {
 		return nil
 	}
 	for line := range strings.Lines(key.In(s.Values).Problem) {
-		out = append(out, "DNS records do not follow the servers: "+strings.TrimSpace(line))
+		out = append(out, api.CodeDNSFailing.Of("", "DNS records do not follow the servers: %s", strings.TrimSpace(line)))
 	}
 	return out
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Kind has no units: the leading controller changes the records.
-var Kind = kind.Kind{Keeper: newKeeper, Spec: kind.Spec{Settings: settings}}
+var Kind = kind.Kind{Keeper: newKeeper, Spec: kind.Spec{Settings: settings}, Health: kind.Health{Conditions: warnings}}
 
 // Keys of the spec.
 const (

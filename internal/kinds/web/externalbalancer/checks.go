@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 )
@@ -45,10 +46,11 @@ func MissingChecks(s kind.State) string {
 	return fmt.Sprintf("the load balancer has not checked port %d of %s for over a minute", HealthPort, strings.Join(names, ", "))
 }
 
-func notes(s kind.State) []string {
+func notes(s kind.State) api.Conditions {
 	missing := MissingChecks(s)
 	if missing == "" {
 		return nil
 	}
-	return []string{missing + ", so visitors may get errors; see why: devctl verify"}
+	c := api.CodeBalancerUnproven.Of("", "%s, so visitors may get errors", missing)
+	return api.Conditions{c.WithNext("see why: devctl verify")}
 }

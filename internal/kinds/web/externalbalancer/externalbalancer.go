@@ -13,7 +13,7 @@ import (
 // Kind has no units: the proxies of the servers answer the load balancer.
 var Kind = kind.Kind{
 	Spec:   kind.Spec{Settings: settings, Ports: ports},
-	Health: kind.Health{Notes: notes},
+	Health: kind.Health{Conditions: notes},
 	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent},
 }
 

@@ -1,7 +1,6 @@
 package ingress
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -57,10 +56,10 @@ func (all records) due(d api.Deployment, now time.Time) []string {
 }
 
 // overBudget returns a warning for each host that waits for the budget.
-func (all records) overBudget(d api.Deployment, now time.Time) (out []string) {
+func (all records) overBudget(d api.Deployment, now time.Time) (out api.Conditions) {
 	_, waiting := all.withinBudget(d, all.due(d, now), now)
 	for _, host := range waiting {
-		out = append(out, fmt.Sprintf("%s: environments get at most %d a week", untrusted(host), environmentBudget))
+		out = append(out, api.CodeHTTPSUnissued.Of(host, "%s: environments get at most %d a week", untrusted(host), environmentBudget))
 	}
 	return out
 }

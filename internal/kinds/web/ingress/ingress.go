@@ -19,7 +19,7 @@ var Kind = kind.Kind{
 	Keeper:    newKeeper,
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles},
-	Health:    kind.Health{Status: status, Notes: notes, Metrics: metrics},
+	Health:    kind.Health{Status: status, Conditions: conditions, Metrics: metrics},
 	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent, Renews: renews, Renew: renew},
 	Archives:  archives,
 }

@@ -25,7 +25,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := &keeper{due: wake.New(), network: systemNetwork}
 	return kind.Keeper{
 		Key: key, Secrets: []string{thumbprintSecret, tokensSecret}, Wakes: true, Routes: []kind.Route{retryRoute(c)},
-		Pass: k.pass, Work: k.work, Warnings: warnings,
+		Pass: k.pass, Work: k.work,
 	}
 }
 

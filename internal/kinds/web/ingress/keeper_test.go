@@ -156,7 +156,7 @@ func (s *stack) after(wait time.Duration) string {
 func (s *stack) says(row, warning string) {
 	s.Helper()
 	now := s.state()
-	rows, all := status(kind.View{Deployment: s.d, Values: now.Values}).Rows, warnings(now)
+	rows, all := status(kind.View{Deployment: s.d, Values: now.Values}).Rows, warnings(now).Sentences()
 	if !strings.Contains(fmt.Sprint(rows), row) || !strings.Contains(fmt.Sprint(all), warning) || warning == "" && len(all) > 0 {
 		s.Fatalf("got %v and %q, want %q and %q", rows, all, row, warning)
 	}

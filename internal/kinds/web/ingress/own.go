@@ -128,14 +128,15 @@ func (all records) ownSummary(d api.Deployment) string {
 }
 
 // ownWarnings names the user's certificates that are incomplete or not valid, or soon will not be.
-func (all records) ownWarnings(d api.Deployment, now time.Time) (out []string) {
+func (all records) ownWarnings(d api.Deployment, now time.Time) (out api.Conditions) {
 	d.Services = d.OwnServices() // environments only share them
 	own := all.own(d)
 	for _, host := range slices.Sorted(maps.Keys(own)) {
 		r := own[host]
 		if r.Incomplete && len(d.Endpoint.TrustedProxies) == 0 { // a CDN knows the CA of its origin certificates
-			out = append(out, incomplete(host)+" because it lacks the certificate of its issuer: "+
-				"put fullchain.pem and the key into its secret, and run `devctl deploy`")
+			const text = "clients cannot verify your certificate of %s, because it lacks the certificate of its issuer"
+			c := api.CodeHTTPSIncomplete.Of(host, text, host)
+			out = append(out, c.WithNext("put fullchain.pem and the key into its secret, and run `devctl deploy`"))
 		}
 
 		var state string
@@ -149,8 +150,8 @@ func (all records) ownWarnings(d api.Deployment, now time.Time) (out []string) {
 		default:
 			continue
 		}
-		const text = "your certificate of %s %s: put a new one into its secret, and run `devctl deploy`"
-		out = append(out, fmt.Sprintf(text, host, state))
+		c := api.CodeHTTPSInvalid.Of(host, "your certificate of %s %s", host, state)
+		out = append(out, c.WithNext("put a new one into its secret, and run `devctl deploy`"))
 	}
 	return out
 }

@@ -132,14 +132,15 @@ func TestWildcardsInEnvironments(t *testing.T) {
 	}
 }
 
-func TestOrdered(t *testing.T) {
+func TestViaACME(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, wiki)
 	for platform, want := range map[api.Platform]bool{"": false, "aws": true} {
 		s.d.Endpoint.Platform = platform
-		rows := status(kind.View{Deployment: s.d}).Rows
-		if Ordered(api.Status{Kinds: rows}) != want {
-			t.Errorf("%v: got %t", rows, !want)
+		var st api.Status
+		status(kind.View{Deployment: s.d}).AddTo(&st)
+		if st.ACME != want {
+			t.Errorf("%v: got %t", st.Kinds, !want)
 		}
 	}
 }

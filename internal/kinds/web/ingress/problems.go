@@ -12,78 +12,53 @@ import (
 	"devctl/internal/kinds/web/externalbalancer"
 )
 
-// Commands find the problems of a host in the status by these starts.
+func untrusted(host string) string { return host + " has no certificate that browsers trust yet" }
 
-func untrusted(host string) string  { return host + " has no certificate that browsers trust yet" }
-func previous(host string) string   { return host + " still has its previous certificate" }
-func unrenewed(host string) string  { return "the certificate of " + host + " was not renewed" }
-func incomplete(host string) string { return "clients cannot verify your certificate of " + host + "," }
-func waits(host string) string      { return host + " waits for a certificate" }
-
-func findProblem(st api.Status, starts ...string) (problem string, found bool) {
-	return lists.Find(st.Problems, func(p string) bool {
-		return slices.ContainsFunc(starts, func(start string) bool { return strings.HasPrefix(p, start) })
-	})
-}
-
-// Ordering reports whether a status says that the order of a host's certificate is due or in progress.
-func Ordering(st api.Status, host string) bool {
-	_, found := findProblem(st, waits(host))
-	return found
-}
-
-// WhyMissing returns the problem in a status that says why a host lacks a trusted, current certificate from the issuer.
-func WhyMissing(st api.Status, host string) (problem string, found bool) {
-	return findProblem(st, untrusted(host), previous(host), unrenewed(host))
-}
-
-// WhyIncomplete returns the problem in a status that says what the user's certificate of a host lacks.
-func WhyIncomplete(st api.Status, host string) (problem string, found bool) {
-	return findProblem(st, incomplete(host))
-}
+func previous(host string) string { return host + " still has its previous certificate" }
 
 func date(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
+func conditions(s kind.State) api.Conditions { return append(warnings(s), notes(s)...) }
+
 // notes returns the orders in progress, and what follows from the choice of a staging server.
-func notes(s kind.State) (out []string) {
+func notes(s kind.State) (out api.Conditions) {
 	from, known := issuerOf(*s.Deployment), key.In(s.Values)
 	due, _ := known.withinBudget(*s.Deployment, known.due(*s.Deployment, s.Time), s.Time)
 	for _, host := range managedHosts(*s.Deployment) {
 		r := known[host]
 		switch isDue := slices.Contains(due, host); {
 		case isDue && !r.trusted(s.Time) && !isStaging(from.directory):
-			out = append(out, waits(host)+" that browsers trust, from "+nameOf(from.directory))
+			out = append(out, api.CodeHTTPSOrdering.Of(host, "%s waits for a certificate that browsers trust, from %s", host, nameOf(from.directory)))
 		case isDue && (r.Directory != from.directory || r.failed(from).Count > 0):
-			out = append(out, waits(host)+" from "+nameOf(from.directory))
+			out = append(out, api.CodeHTTPSOrdering.Of(host, "%s waits for a certificate from %s", host, nameOf(from.directory)))
 		case r.Directory == from.directory && isStaging(from.directory):
-			out = append(out, untrusted(host)+": "+stagingAdvice(from))
+			out = append(out, fromStaging(api.CodeHTTPSStaging, host, untrusted(host), from))
 		case r.outranks(from, s.Time) && s.Time.Before(r.Renew):
-			out = append(out, r.keptProblem(host, from))
+			out = append(out, fromStaging(api.CodeHTTPSStaging, host, r.kept(host), from))
 		}
 	}
 	return out
 }
 
-func stagingAdvice(from issuer) string {
-	return fmt.Sprintf("%s is a staging server; for visitors, remove or change %s", nameOf(from.directory), directoryKey)
+// fromStaging explains the state of a host whose issuer is a staging server.
+func fromStaging(code api.Code, host, state string, from issuer) api.Condition {
+	c := code.Of(host, "%s: %s is a staging server", state, nameOf(from.directory))
+	return c.WithNext("for visitors, remove or change %s", directoryKey)
 }
 
-func (r record) keptProblem(host string, from issuer) string {
-	return fmt.Sprintf("%s, which expires on %s: %s", previous(host), date(r.Expires), stagingAdvice(from))
+func (r record) kept(host string) string {
+	return previous(host) + ", which expires on " + date(r.Expires)
 }
 
 // warnings returns the failed orders, with what clients get meanwhile.
-func warnings(s kind.State) (out []string) {
-	if s.Deployment == nil {
-		return nil
-	}
+func warnings(s kind.State) (out api.Conditions) {
 	from, known := issuerOf(*s.Deployment), key.In(s.Values)
 	for _, host := range managedHosts(*s.Deployment) {
 		switch r := known[host]; {
 		case api.IsWildcard(host) && from.directory != "": // of an environment
-			out = append(out, untrusted(host)+": devctl cannot order one for a wildcard")
+			out = append(out, api.CodeHTTPSUnissued.Of(host, "%s: devctl cannot order one for a wildcard", untrusted(host)))
 		case r.outranks(from, s.Time) && !s.Time.Before(r.Renew):
-			out = append(out, r.keptProblem(host, from))
+			out = append(out, fromStaging(api.CodeHTTPSUnissued, host, r.kept(host), from))
 		case r.failed(from).Count > 0:
 			out = append(out, r.failedProblem(*s.Deployment, host, s.Time))
 		}
@@ -92,7 +67,7 @@ func warnings(s kind.State) (out []string) {
 }
 
 // failedProblem says what clients get, why the order has failed, and what the user can do.
-func (r record) failedProblem(d api.Deployment, host string, now time.Time) string {
+func (r record) failedProblem(d api.Deployment, host string, now time.Time) api.Condition {
 	from := issuerOf(d)
 	var state string
 	switch {
@@ -101,9 +76,9 @@ func (r record) failedProblem(d api.Deployment, host string, now time.Time) stri
 	case !r.trusted(now):
 		state = untrusted(host)
 	case r.Directory != from.directory:
-		state = fmt.Sprintf("%s, which expires on %s, and none from %s", previous(host), date(r.Expires), nameOf(from.directory))
+		state = r.kept(host) + ", and none from " + nameOf(from.directory)
 	default:
-		state = unrenewed(host) + ", and expires on " + date(r.Expires)
+		state = "the certificate of " + host + " was not renewed, and expires on " + date(r.Expires)
 	}
 
 	f := r.Failure
@@ -111,8 +86,9 @@ func (r record) failedProblem(d api.Deployment, host string, now time.Time) stri
 	if date(f.Next) != date(now) {
 		layout = time.DateTime
 	}
-	parts := []string{f.Problem, f.advice(d), "the next try is at " + f.Next.UTC().Format(layout) + " UTC"}
-	return state + ": " + strings.Join(lists.Without(parts, []string{""}), "; ")
+	next := []string{f.advice(d), "the next try is at " + f.Next.UTC().Format(layout) + " UTC"}
+	c := api.CodeHTTPSUnissued.Of(host, "%s: %s", state, f.Problem)
+	return c.WithNext("%s", strings.Join(lists.Without(next, []string{""}), "; "))
 }
 
 // advice returns what the user can do about a failure, or "" if only the issuer's words can tell.

@@ -201,8 +201,8 @@ func TestIssuerRefuses(t *testing.T) {
 	s.after(70 * day)
 	s.says("1/1 certificates", "is down, or the main nodes cannot reach it")
 	s.retry()
-	if st := (api.Status{Problems: notes(s.state())}); !Ordering(st, wiki) {
-		t.Errorf("after a retry, the status has %q", st.Problems)
+	if _, found := notes(s.state()).Find(wiki, api.CodeHTTPSOrdering); !found {
+		t.Errorf("after a retry, the status has %q", notes(s.state()))
 	}
 }
 

@@ -110,7 +110,7 @@ func TestMissingIntermediate(t *testing.T) {
 	s.says("your own certificate", warning)
 	s.supply(alone)
 	s.says("your own certificate", warning)
-	if _, found := WhyIncomplete(api.Status{Problems: warnings(s.state())}, wiki); !found {
+	if _, found := warnings(s.state()).Find(wiki, api.CodeHTTPSIncomplete); !found {
 		t.Error("commands do not find the warning")
 	}
 	s.d.Endpoint.TrustedProxies = []string{"192.0.2.0/24"}

@@ -2,8 +2,6 @@ package ingress
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -47,16 +45,16 @@ func status(v kind.View) (st kind.Status) {
 		text += "; " + own
 	}
 	st.Rows = []api.KindStatus{{Name: Row, Text: text}}
+	if len(hosts) > 0 && from.directory != "" {
+		st.Details = append(st.Details, viaACME{})
+	}
 	return st
 }
 
-// Ordered reports whether the stack of a status gets certificates from an ACME server.
-func Ordered(st api.Status) bool {
-	return slices.ContainsFunc(st.Kinds, func(k api.KindStatus) bool {
-		_, issuer, found := strings.Cut(k.Text, " certificates from ")
-		return k.Name == Row && found && !strings.HasPrefix(issuer, stackAuthority)
-	})
-}
+// viaACME marks the status of a stack that gets certificates from an ACME server.
+type viaACME struct{}
+
+func (viaACME) AddTo(st *api.Status) { st.ACME = true }
 
 func metrics(s kind.State, _ api.Status, to metric.Subject) {
 	own := key.In(s.Values).own(*s.Deployment)

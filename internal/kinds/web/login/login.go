@@ -105,12 +105,13 @@ func status(v kind.View) (st kind.Status) {
 	if site.Provider.Issuer != "" {
 		way = "at " + site.Provider.Issuer
 		if sessions.Problem != "" {
-			st.Warnings = []string{fmt.Sprintf("the controllers cannot check users, whose sessions end after %.0f minutes of this: %s", sso.Patience.Minutes(), sessions.Problem)}
+			const text = "the controllers cannot check users, whose sessions end after %.0f minutes of this: %s"
+			st.Add(api.CodeLoginFailing.Of("", text, sso.Patience.Minutes(), sessions.Problem))
 		}
 	}
 	if len(sessions.All) > 0 && sessions.All[len(sessions.All)-1].Grant.AccessToken != "" {
-		st.Warnings = append(st.Warnings, "the last login got no refresh token, so sessions can end after minutes: "+
-			"give the client the scope offline_access at the provider")
+		c := api.CodeLoginFailing.Of("", "the last login got no refresh token, so sessions can end after minutes")
+		st.Add(c.WithNext("give the client the scope offline_access at the provider"))
 	}
 	users := map[string]bool{}
 	for _, one := range sessions.All {

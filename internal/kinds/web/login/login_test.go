@@ -79,11 +79,11 @@ func TestStatus(t *testing.T) {
 	v := kind.View{Deployment: deployment("https://id.test", "wiki.test", api.Service{Sites: wiki}), Values: kind.Values{}}
 	alice := sso.Session{Person: sso.Person{Name: "alice"}}
 	Key.Set(v.Values, sso.Sessions{All: []sso.Session{alice, alice}, Problem: "connection refused"})
-	if st, gate := status(v), Gate(v.Deployment); len(st.Rows)+len(st.Warnings)+len(gate.Files)+len(gate.Sections) > 0 {
+	if st, gate := status(v), Gate(v.Deployment); len(st.Rows)+len(st.Conditions)+len(gate.Files)+len(gate.Sections) > 0 {
 		t.Errorf("without a login, there are %+v and %+v", st, gate)
 	}
 	v.Deployment.Services[0].Auth = &api.Auth{}
-	if st := status(v); fmt.Sprint(st.Rows) != "[{login at https://id.test; 1 signed in}]" || !strings.HasSuffix(strings.Join(st.Warnings, ""), ": connection refused") {
+	if st := status(v); fmt.Sprint(st.Rows) != "[{login at https://id.test; 1 signed in false}]" || !strings.HasSuffix(strings.Join(st.Conditions.Sentences(), ""), ": connection refused") {
 		t.Errorf("the status is %+v", st)
 	}
 }
@@ -94,7 +94,7 @@ func TestStatusWithoutRefreshTokens(t *testing.T) {
 	v := kind.View{Deployment: d, Values: kind.Values{}}
 	for grant, warns := range map[sso.Grant]bool{{AccessToken: "a"}: true, {RefreshToken: "r"}: false} {
 		Key.Set(v.Values, sso.Sessions{All: []sso.Session{{Grant: grant}}})
-		if got := fmt.Sprint(status(v).Warnings); strings.Contains(got, "offline_access") != warns {
+		if got := fmt.Sprint(status(v).Conditions); strings.Contains(got, "offline_access") != warns {
 			t.Errorf("with %+v, the warnings are %s", grant, got)
 		}
 	}
