@@ -121,7 +121,7 @@ func Balances(a api.Assignment) bool { return balancer.Runs(a) }
 // Adapt returns an assignment without what this node cannot run, and the reason, which becomes the unit's message.
 func Adapt(a api.Assignment) (_ api.Assignment, reason string) { return routes.Adapt(a) }
 
-// ServiceOf returns the service that an assignment is part of. An older devctl did not name it.
+// ServiceOf returns the service that an assignment is part of. Units that only load an image name none.
 func ServiceOf(a api.Assignment) string {
 	switch {
 	case a.Service != "":

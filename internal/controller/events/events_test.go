@@ -16,17 +16,6 @@ import (
 	"devctl/internal/planner"
 )
 
-// TestUpgradeRepeatsNothing has an older devctl that has reported the same state, and stored this in another way.
-func TestUpgradeRepeatsNothing(t *testing.T) {
-	t.Parallel()
-	s := controllertest.WholeState()
-	s.Told.Lines, s.Told.Seq = nil, 7
-	events, after := events.Narrate(s, status.Of(s, controllertest.Stack, controllertest.Noon), nil, controllertest.Noon)
-	if len(events) > 0 || len(after.Lines) != 4 {
-		t.Errorf("reported %v, and stored %v", events, after.Lines)
-	}
-}
-
 func TestEachRepairIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	s, now := controllertest.WholeState(), controllertest.Noon

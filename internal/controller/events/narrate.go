@@ -236,7 +236,6 @@ func (n *narrator) attempt(a api.Assignment) {
 
 // services reports what is new about the services.
 func (n *narrator) services() {
-	upgraded := n.before.Lines == nil && n.before.Seq > 0 // an older devctl has already reported it
 	for _, line := range n.state.Judge().Lines {
 		before := n.before.Lines[line.About]
 		text := cmp.Or(line.Message, before)
@@ -245,7 +244,7 @@ func (n *narrator) services() {
 			continue
 		}
 		n.after.Lines[line.About] = text
-		if text != before && !upgraded {
+		if text != before {
 			n.events = append(n.events, line.Event)
 		}
 	}

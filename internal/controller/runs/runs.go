@@ -128,7 +128,7 @@ func resultsToKeep(runs state.Runs, cluster state.State) (last map[string]api.Ru
 		}
 		// If another version has failed, it may run again when it is deployed again.
 		result, known := runs.Last[service.Name]
-		if known && (!service.Trigger.Once() || state.IsVersion(service, result.Version)) {
+		if known && (!service.Trigger.Once() || result.Version == state.VersionOf(service)) {
 			last[service.Name] = result
 		}
 	}
@@ -156,11 +156,11 @@ func addNew(runs *state.Runs, cluster state.State, now time.Time) {
 		if !service.Trigger.Once() {
 			continue
 		}
-		if cluster.Succeeded(*runs, service) || state.IsVersion(service, runs.Last[service.Name].Version) {
+		if cluster.Succeeded(*runs, service) || runs.Last[service.Name].Version == state.VersionOf(service) {
 			continue
 		}
 
-		isDue := func(run api.Run) bool { return run.Service == service.Name && state.IsVersion(service, run.Version) }
+		isDue := func(run api.Run) bool { return run.Service == service.Name && run.Version == state.VersionOf(service) }
 		if !slices.ContainsFunc(runs.Due, isDue) {
 			add(runs, cluster, api.Run{Service: service.Name, Time: now, Reason: "it is new"})
 		}

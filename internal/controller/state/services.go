@@ -20,11 +20,6 @@ func itself(s api.Service) api.Service {
 // VersionOf returns a text that differs for different versions of a service.
 func VersionOf(s api.Service) string { return HashOf(itself(s)) }
 
-// IsVersion reports whether a stored version is that of the service. Those of devctl 0.1 also cover its dependencies.
-func IsVersion(s api.Service, stored string) bool {
-	return stored == VersionOf(s) || stored == HashOf(s)
-}
-
 // HashOf is like VersionOf, and also covers the dependencies.
 func HashOf(s api.Service) string {
 	// Where the image is does not matter.

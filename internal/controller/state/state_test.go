@@ -75,17 +75,15 @@ func TestStoppedDependency(t *testing.T) {
 		}
 	}
 	started, stopped := services(1, api.Dependency{Service: "db", Healthy: true}), services(0)
-	for _, stored := range []string{state.VersionOf(started[1]), state.HashOf(started[1])} {
-		s := controllertest.NewStory(t, started...)
-		s.State.Runs.Succeeded = map[string]string{"migrate": stored}
-		s.Expect("when it has run", s.Step(0))
-		for _, next := range [][]api.Service{stopped, started} {
-			s.State.Worked = &state.Worked{Services: s.State.Deployment.Services}
-			s.State.Deployment.Services = next
-			s.Expect("when the database changes", s.Step(time.Second))
-			if changed, ended := s.State.Changed(), s.State.Ended(); !slices.Equal(changed, []string{"db"}) || !slices.Equal(ended, []string{"migrate"}) {
-				t.Errorf("with %d instances of db, %v have changed and %v have ended", next[0].Instances, changed, ended)
-			}
+	s := controllertest.NewStory(t, started...)
+	s.State.Runs.Succeeded = map[string]string{"migrate": state.VersionOf(started[1])}
+	s.Expect("when it has run", s.Step(0))
+	for _, next := range [][]api.Service{stopped, started} {
+		s.State.Worked = &state.Worked{Services: s.State.Deployment.Services}
+		s.State.Deployment.Services = next
+		s.Expect("when the database changes", s.Step(time.Second))
+		if changed, ended := s.State.Changed(), s.State.Ended(); !slices.Equal(changed, []string{"db"}) || !slices.Equal(ended, []string{"migrate"}) {
+			t.Errorf("with %d instances of db, %v have changed and %v have ended", next[0].Instances, changed, ended)
 		}
 	}
 }
@@ -97,7 +95,7 @@ func TestOriginIsNoNewVersion(t *testing.T) {
 	now := before
 	now.Origin = &api.Origin{Sources: "1"}
 	s := state.State{Worked: &state.Worked{Services: []api.Service{before}}, Deployment: &api.Deployment{Services: []api.Service{now}}}
-	if !state.IsVersion(now, state.VersionOf(before)) || !state.IsVersion(now, state.HashOf(before)) || len(s.Changed()) > 0 {
+	if state.VersionOf(now) != state.VersionOf(before) || state.HashOf(now) != state.HashOf(before) || len(s.Changed()) > 0 {
 		t.Errorf("version %s became %s, and %v have changed", state.VersionOf(before), state.VersionOf(now), s.Changed())
 	}
 }

@@ -21,7 +21,7 @@ type Told struct {
 	Settled  string              `json:"settled,omitempty"` // the deployment that was reported as settled, while it is
 	Nodes    map[string]ToldNode `json:"nodes,omitempty"`
 	Units    map[string]ToldUnit `json:"units,omitempty"`  // by node/unit; see ToldParts
-	Lines    map[string]string   `json:"lines"`            // about services; an older devctl stored them elsewhere
+	Lines    map[string]string   `json:"lines"`            // about services
 	Floods   []string            `json:"floods,omitempty"` // nodes that write too much to etcd
 	// Clocks is how far wrong clocks are ahead of the others, in nanoseconds.
 	Clocks map[string]time.Duration `json:"clocks,omitempty"`
@@ -46,10 +46,7 @@ type ToldUnit struct {
 	Active bool   `json:"active"` // otherwise it failed
 }
 
-// The units in told have one key for each node, so that an event does not write those of all nodes again. Older controllers have
-// stored them in ToldKey.
-
-// ToldParts are the units in told, by their key in etcd.
+// ToldParts are the units in Told, by their key in etcd. Each node has one, so that an event does not write those of all nodes again.
 type ToldParts map[string]map[string]ToldUnit
 
 // ForgetFaults removes a node's failed units, its wrong clock and its flood of writes.

@@ -53,7 +53,7 @@ func (s State) Succeeded(r Runs, task api.Service) bool {
 	if mark := SeedMark(task, s.Environments()); mark != "" {
 		return r.Succeeded[task.Name] == mark
 	}
-	if IsVersion(task, r.Succeeded[task.Name]) {
+	if r.Succeeded[task.Name] == VersionOf(task) {
 		return true
 	}
 	if !task.Trigger.Once() {
@@ -75,7 +75,7 @@ func (s State) Obsolete(run api.Run) bool {
 	case run.Hold:
 		return false
 	}
-	return service.Trigger == nil || service.Trigger.Once() && !IsVersion(*service, run.Version)
+	return service.Trigger == nil || service.Trigger.Once() && run.Version != VersionOf(*service)
 }
 
 // Cancels reports whether an assignment is a run that is about to be stopped.
@@ -94,5 +94,5 @@ func (s State) Cancels(a api.Assignment) bool {
 // FailedRun returns the last run of a task that runs once, if this version has failed in it.
 func (s State) FailedRun(task api.Service) (last api.RunResult, failed bool) {
 	last = s.Runs.Last[task.Name]
-	return last, task.Trigger.Once() && last.Error != "" && IsVersion(task, last.Version)
+	return last, task.Trigger.Once() && last.Error != "" && last.Version == VersionOf(task)
 }
