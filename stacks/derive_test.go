@@ -186,6 +186,7 @@ func TestDeployment(t *testing.T) {
 		Endpoint: api.EndpointSpec{Address: "198.18.64.10", Prefix: 20, RouterID: 10},
 		Images:   images,
 		Backups:  api.BackupSpec{Minutes: 360, Keep: 28},
+		Settings: map[string]json.RawMessage{"devctl:volumeBackups": []byte("true"), "devctl:volumeBackups.fullEveryDays": []byte("7")},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("deployment (-want +got):\n%s", diff)
@@ -252,7 +253,8 @@ func TestSpecAsJSON(t *testing.T) {
 	}
 	want := `{"stack":"local","provider":"local","domain":"local.devctl.test","network":{"cidr":"198.18.0.0/24","zones":["a","b","c"]},` +
 		`"nodes":{"main":{"count":3},"worker":{"min":2,"max":2},"data":{"count":3}},"redis":{"shards":3,"replicas":1,"maxmemory":"64MiB","failover":{"maxLag":"10s","maxWait":"3m"}},` +
-		`"endpoint":{"port":7010,"statsPort":7020},"backups":{"every":"6h","keep":28}}`
+		`"endpoint":{"port":7010,"statsPort":7020},"backups":{"every":"6h","keep":28},` +
+		`"settings":{"devctl:volumeBackups":true,"devctl:volumeBackups.fullEveryDays":7}}`
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Errorf("spec (-want +got):\n%s", diff)
 	}

@@ -13,6 +13,8 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/maintenance/patching"
+	"devctl/internal/kinds/services/volumebackups"
 )
 
 // ownFields returns where the settings are that released versions keep in fields of a spec and of a deployment.
@@ -88,13 +90,23 @@ func emptySettings() (out map[string]any) {
 	return out
 }
 
-// fillInKinds sets the defaults in the kinds' mappings that the file has, and removes the other mappings.
+// HasDisks reports whether the stack can have volumes.
+func (s *Spec) HasDisks() bool { return !s.Facts().Disks || s.Nodes.Data.Disk > 0 }
+
+// turnsOn reports whether a kind's mapping counts. Those that protect a stack do without a line in the file.
+func (s *Spec) turnsOn(mapping string) bool {
+	return s.source.has(mapping) ||
+		mapping == volumebackups.Setting && s.HasDisks() ||
+		mapping == patching.Setting && s.Facts().Installed
+}
+
+// fillInKinds sets the defaults in the kinds' mappings that are on, and removes the other mappings.
 func (s *Spec) fillInKinds() {
 	for _, one := range kinds.Settings() {
 		k := keyOf(one)
 		switch in, _ := parent(k.path); {
-		case s.source.has(k.path):
-		case k.field != nil && !one.Optional && in != "" && s.source.has(in):
+		case s.source.has(k.path), s.turnsOn(k.path):
+		case k.field != nil && !one.Optional && in != "" && s.turnsOn(in):
 			reflect.ValueOf(k.field(s)).Elem().Set(reflect.ValueOf(k.preset))
 		default:
 			delete(s.Settings, k.path)

@@ -411,6 +411,9 @@ func TestParse(t *testing.T) {
 				t.Fatal(err)
 			}
 			want := tt.want()
+			if want.HasDisks() {
+				want.Settings = map[string]any{"devctl:volumeBackups": new(true), "devctl:volumeBackups.fullEveryDays": new(7)}
+			}
 			if diff := cmp.Diff(&want, got, ignorePlaces()); diff != "" {
 				t.Errorf("spec (-want +got):\n%s", diff)
 			}

@@ -50,7 +50,8 @@ func TestLoginForOlderControllers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "[devctl:login devctl:login.clientId devctl:login.groupsClaim devctl:login.host devctl:login.issuer]"
+	const want = "[devctl:login devctl:login.clientId devctl:login.groupsClaim devctl:login.host devctl:login.issuer " +
+		"devctl:volumeBackups devctl:volumeBackups.fullEveryDays]"
 	if got := fmt.Sprint(slices.Sorted(maps.Keys(spec.kindSettings()))); got != want {
 		t.Errorf("the deployment has %s, want %s", got, want)
 	}

@@ -6,7 +6,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/postgres/postgreshost"
-	"devctl/internal/kinds/services/volumebackups"
 )
 
 // Placeholders in the examples for clouds.
@@ -63,16 +62,11 @@ func (s *Spec) Risks() []Problem {
 
 func (s *Spec) missingBackups() (out []Problem) {
 	volumes := slices.ContainsFunc(s.Composed, func(service api.Service) bool { return len(service.Stored()) > 0 })
-	included := s.source.has(volumebackups.Setting)
-	if volumes && !included && !s.Private() {
-		out = append(out, s.source.problem(volumebackups.Setting, "",
-			"is missing, so backups lack the volumes: add the line `"+volumebackups.Setting+": {}`"))
-	}
 	var data []string
 	if postgreshost.Wanted(s.onCloud()) {
 		data = append(data, "PostgreSQL")
 	}
-	if volumes || included {
+	if volumes {
 		data = append(data, "the volumes")
 	}
 	if s.Redis.Shards > 0 {

@@ -9,7 +9,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
-	"devctl/internal/kinds/maintenance/patching"
 )
 
 // exampleServer is the placeholder in the example.
@@ -37,20 +36,7 @@ func (r Request) setServers(config *yaml.Node, model *Spec) error {
 		one.Style = yaml.FlowStyle
 	}
 	setArchitecture(config, r.Answers.Architecture)
-	if !model.source.has(patching.Setting) {
-		addWindow(entry(config, patching.Setting))
-	}
 	return nil
-}
-
-// addWindow writes the defaults of the weekly updates, so that users see what they can change.
-func addWindow(updates *yaml.Node) {
-	setNode(entry(updates, "days"), []string{patching.DefaultDay})
-	setNode(entry(updates, "hours"), patching.DefaultHours)
-	setNode(entry(updates, "timeZone"), "UTC")
-	*entry(updates, "downtime") = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: "false",
-		LineComment: "true also reboots a server if visitors notice that"}
-	entry(updates, "days").LineComment = "servers then install security updates, one at a time"
 }
 
 // sharedRange is for carriers' NAT (RFC 6598). Tailscale takes its addresses from it.

@@ -29,7 +29,6 @@ config:
     main: {count: 1}  # with 3, the stack also repairs itself while one is away
     worker: {min: 1}  # with 2, services move if one fails
   devctl:redis: {shards: 0}  # no Redis Cluster
-  devctl:volumeBackups: {}   # the scheduled backups include the volumes
 `
 
 // composeFilesIn returns the files that `docker compose` reads in a folder.

@@ -106,7 +106,6 @@ func TestReplicatedFolders(t *testing.T) {
 	s := sharedFolder{stack: newStack(t, "e2efolders", "198.18.191.0/24")}
 	s.withoutRedis(t)
 	s.withOneMain(t)
-	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	s.image = program.Shell(t)
 	s.replicate(t, false)
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")

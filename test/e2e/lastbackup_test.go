@@ -26,7 +26,7 @@ func TestLastBackup(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2elast", "198.18.32.0/24")
 	s.small(t)
-	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n  devctl:postgres: {}\n")
+	s.editSpec(t, "config:\n", "config:\n  devctl:postgres: {}\n")
 	s.must(t, "up", "--yes")
 	s.write(t, "stacks/team.yaml", fmt.Sprintf(uploadsFile, program.Shell(t)))
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")

@@ -21,7 +21,6 @@ func TestBackupWithoutAShard(t *testing.T) {
 	s.withOneMain(t)
 	s.withOneWorker(t)
 	s.editSpec(t, "replicas: 1", "replicas: 0")
-	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	s.serve(t, notesFile)
 	s.must(t, "up", "--yes")
 	s.must(t, "redis", "create", "cache")

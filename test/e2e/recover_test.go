@@ -32,7 +32,6 @@ func TestRecoverFromBackup(t *testing.T) {
 	s.withOneMain(t)
 	s.withOneWorker(t)
 	s.editSpec(t, "replicas: 1", "replicas: 0")
-	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
 	s.write(t, "stacks/team.yaml", fmt.Sprintf(recoveredFile, program.Shell(t)))
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")

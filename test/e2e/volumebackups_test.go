@@ -31,7 +31,6 @@ func TestVolumeBackups(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2erestic", "198.18.173.0/24")
 	s.small(t)
-	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
 	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
 	s.serve(t, fmt.Sprintf(backedUpFile, program.Shell(t)))
 	s.must(t, "deploy", "--yes")

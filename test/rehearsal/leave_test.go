@@ -32,14 +32,14 @@ func (s *scenario) leave() {
 	defer func() { s.Env = onCloud }()
 	s.Env = append(slices.Clone(onCloud), "DEVCTL_STACK=own",
 		"DEVCTL_BACKUP_ACCESS_KEY="+awssim.UserKey, "DEVCTL_BACKUP_SECRET_KEY=secret")
-	spec := fmt.Sprintf(ownSpec, address)
 
-	s.Write(ownSpecFile, spec)
+	spec := fmt.Sprintf(ownSpec, address)
+	s.Write(ownSpecFile, strings.Replace(spec, "[compose.yaml]", "[]", 1))
 	for _, from := range []string{lab.Stack, "https://s3." + awssim.Region + ".amazonaws.com/" + backupFolder} {
-		s.wantNoRecovery("set devctl:volumeBackups", "--from", from, "--partial") // so it has found the volumes
+		s.wantNoRecovery("set devctl:postgres", "--from", from, "--partial") // so it has found the backup
 	}
 
-	s.Write(ownSpecFile, spec+"  devctl:volumeBackups: {}\n")
+	s.Write(ownSpecFile, spec)
 	flags := []string{"--from", "aws://" + awssim.Region + "/" + backupFolder}
 	if s.shards() > 0 {
 		s.wantNoRecovery("keys in a Redis Cluster", flags...)

@@ -78,7 +78,6 @@ const spec = `config:
   devctl:apps: [wiki]
   devctl:appPorts: ["8081"]
   devctl:backups: {bucket: ` + backups + `}
-  devctl:volumeBackups: {}
 `
 
 // scalesByMemory lets only memory add a worker, because the host's processors are busy with the test.

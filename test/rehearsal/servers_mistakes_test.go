@@ -115,7 +115,7 @@ func (s *shop) workBesideBadRelease(tool *wikiApp) {
 	w.expect("First")
 }
 
-// updateBesideCrashes lets the wiki crash through a window. Without a load balancer, the servers do not reboot.
+// updateBesideCrashes lets the wiki crash through a window. The spec allows no downtime, so the servers do not reboot.
 func (s *shop) updateBesideCrashes() {
 	const setting = "default_transaction_read_only"
 	s.publish(1, 2)
@@ -125,7 +125,7 @@ func (s *shop) updateBesideCrashes() {
 	}
 	s.waitFor("the wiki's outage", func(st api.Status) bool { return st.Verdict == api.VerdictDown })
 
-	s.set("updates", map[string]any{"days": strings.Fields("mon tue wed thu fri sat sun"), "hours": "00:00-24:00"})
+	s.set("updates", map[string]any{"days": strings.Fields("mon tue wed thu fri sat sun"), "hours": "00:00-24:00", "downtime": false})
 	s.must("deploy")
 	m := s.awaitMaintenance("the end of the window's turns", api.Maintenance{}, func(m api.Maintenance) bool {
 		return m.Scheduled && hasEnded(m)
@@ -138,7 +138,7 @@ func (s *shop) updateBesideCrashes() {
 		s.Sh(server, removePatch+"; rm -f /run/reboot-required*")
 	}
 
-	s.set("updates", nil)
+	s.closeWindow()
 	s.wiki.must("postgres", "connect", "shop/wiki", "-c", "SET "+setting+" = off", "-c", "ALTER DATABASE wiki RESET "+setting)
 	s.wiki.expect("First")
 }

@@ -95,7 +95,7 @@ func (s *shop) initStack(c machine.ServerConfig, moreKeys string) {
 	s.Write("compose.yaml", fmt.Sprintf(keys, compose, moreKeys))
 	s.nodes["main-1"] = s.rent(c)
 	s.stackInit("prod")
-	s.set("updates", nil) // a test may run in the usual window
+	s.closeWindow()
 	s.set("acme", map[string]string{"directory": s.issuer.Directory, "ca": s.issuer.CA})
 	s.set("backups", map[string]string{"bucket": backups, "endpoint": "https://" + s3Host})
 	s.setSecret("backup-access-key", s3Key)

@@ -91,12 +91,14 @@ echo $updates $reboots`
 	})
 }
 
-// waitForWindow deploys a window that is closed. The server's daily job must then leave the newer package alone.
-func (s *shop) waitForWindow() {
-	s.awaitOwnSchedule("always true")
+// closeWindow moves the window to another day, because a test may run in the usual one.
+func (s *shop) closeWindow() {
 	day := strings.ToLower(time.Now().UTC().AddDate(0, 0, 3).Format("Mon"))
 	s.set("updates", map[string]any{"days": []string{day}})
-	s.must("deploy")
+}
+
+// waitForWindow checks that the server's daily job leaves the newer package alone while the window is closed.
+func (s *shop) waitForWindow() {
 	s.awaitOwnSchedule("0 false")
 	s.Sh(s.nodes[neglected], "/usr/lib/apt/apt.systemd.daily")
 	s.Check(wantText(s.patched(neglected), nil, "1"))
@@ -154,9 +156,8 @@ func (s *shop) loseDuringReboot() {
 		return !slices.ContainsFunc(st.Problems, func(problem string) bool { return strings.Contains(problem, "maintenance") })
 	})
 	s.waitHealthy()
-	s.set("updates", nil)
+	s.closeWindow()
 	s.must("deploy")
-	s.awaitOwnSchedule("always true")
 	for _, server := range s.nodes {
 		s.Sh(server, removePatch)
 	}

@@ -10,4 +10,3 @@ config:
     worker: {min: 3}
   devctl:login: {host: wiki.team.test}  # links from `devctl access link` lead here
   devctl:redis: {shards: 0}  # no Redis Cluster
-  devctl:volumeBackups: {}   # the backups include the uploads and the files of SFTP

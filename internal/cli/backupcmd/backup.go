@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,7 +15,6 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 )
@@ -30,9 +28,8 @@ func NewBackupCommand(d *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "backup",
 		Short: "Back up and restore Redis, PostgreSQL and volumes",
-		Long: `A backup has the data of a stack: its PostgreSQL servers, its Redis Cluster, its Redis servers and its generated
-secrets. With devctl:volumeBackups in the spec, it has the volumes of your services too. If a part cannot be copied,
-the backup names it and has all the others.
+		Long: `A backup has the data of a stack: its PostgreSQL servers, its Redis Cluster, its Redis servers, its volumes and its
+generated secrets. If a part cannot be copied, the backup names it and has all the others.
 
 The controllers take backups as devctl:backups says:
 
@@ -149,7 +146,6 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 		where = " It is in " + catalog.KeptIn() + "."
 		d.KeepBackupKey(ctx, catalog.Spec)
 	}
-	warnOfVolumes(ctx, d, d.Stack(c))
 	show := d.Display()
 	defer show.Close()
 	done, err := backups.Create(ctx, d.Stack(c), timeout)
@@ -179,7 +175,6 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 	}
 	defer c.Close()
 	d.KeepBackupKey(ctx, spec)
-	warnOfVolumes(ctx, d, d.Stack(c))
 	show := d.Display()
 	defer show.Close()
 	info, err := backups.Save(ctx, d.Stack(c), dir, d.Now(), timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
@@ -198,12 +193,5 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 func warnOfUnchecked(d *session.Session, text string) {
 	if text != "" {
 		d.Warnf("%s. %s loads it into its engine.", text, d.Command("backup check"))
-	}
-}
-
-// warnOfVolumes names the volumes that backups leave out.
-func warnOfVolumes(ctx context.Context, d *session.Session, s ops.Stack) {
-	if names := backups.UnsavedVolumes(ctx, s.API); len(names) > 0 {
-		d.Warnf("backups leave out the volumes of your services: %s. Add `%s: {}` to the spec, and run %s.", strings.Join(names, ", "), volumebackups.Setting, d.Command("up"))
 	}
 }

@@ -99,6 +99,7 @@ func NewWorld(t *testing.T) *World {
 		Hard:    t.Context(),
 		Host:    w.Local.Host,
 
+		Newest:      Releases{},
 		System:      outside,
 		States:      outside,
 		Opener:      outside,

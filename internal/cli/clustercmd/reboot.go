@@ -31,8 +31,8 @@ no other one is touched.
 It asks first if visitors would notice a reboot, as with one server or with a volume that is not replicated.
 The controllers do the work, and continue if you interrupt the command.
 
-With --update, each server installs its security updates, and only reboots if they need it. The window in
-devctl:updates does the same every week.`,
+With --update, each server installs its security updates, and only reboots if they need it. The maintenance window
+does the same every week.`,
 		Example: `  devctl reboot main-2
   devctl reboot
   devctl reboot --update`,

@@ -11,7 +11,7 @@ import (
 func TestDiffOfServices(t *testing.T) {
 	t.Parallel()
 	w, _ := clitest.WithServices(t)
-	w.Write("stacks/Pulumi.prod.yaml", clitest.LocalSpec+"  devctl:services: [team.yaml, prod.yaml]\n  devctl:volumeBackups: {}\n")
+	w.Write("stacks/Pulumi.prod.yaml", clitest.LocalSpec+"  devctl:services: [team.yaml, prod.yaml]\n  devctl:volumeBackups: {fullEveryDays: 3}\n")
 	w.Write("stacks/prod.yaml", `services:
   web:
     scale: 3

@@ -159,7 +159,6 @@ func (r *risks) ofBackups(before, after stacks.Values) {
 
 // protections say what happens without a key of the spec.
 var protections = []struct{ key, without string }{
-	{"volumeBackups", "Backups no longer contain the volumes."},
 	{"monitoring", "Monitoring stops."},
 	{"alarms", "Alarms stop."},
 	{"alarms.mail", "Alarms no longer go out by mail."},

@@ -146,7 +146,7 @@ func TestRisksComeFirst(t *testing.T) {
 		{"volumes", "", "['old:/data']", ""},
 		{"devctl:backups.bucket", "shop-backups", "", "Backups stop"},
 		{"devctl:backups.every", "1h", "never", "Backups stop"},
-		{"devctl:volumeBackups", "{}", "", "Backups no longer contain the volumes."},
+		{"devctl:volumeBackups", "{}", "", ""},
 		{"devctl:monitoring", "{}", "", "Monitoring stops."},
 		{"devctl:state.backend", "s3://shop-state", "", "but it is in s3://shop-state"},
 		{"devctl:endpoint.tls", "required", "optional", "without TLS"},
@@ -192,7 +192,7 @@ var variants = map[string][]string{
 	"devctl:endpoint.port": {"endpoint.port", "7010", "7011"}, "devctl:endpoint.statsPort": {"statsPort", "7020", "7021"},
 	"devctl:endpoint.tls":            {"endpoint.tls", "required", "optional"},
 	"devctl:endpoint.trustedProxies": {"trustedProxies", "", "[192.0.2.0/24]"},
-	"devctl:volumeBackups":           {"volumeBackups", "", "{}"}, "devctl:monitoring": {"monitoring", "", "{}", "{disk: 3GiB}"},
+	"devctl:volumeBackups":           {"fullEveryDays", "", "{fullEveryDays: 3}"}, "devctl:monitoring": {"monitoring", "", "{}", "{disk: 3GiB}"},
 	"devctl:https.compress": {"https", "", "true", "false"},
 	"devctl:acme.email":     {"acme", "", "a@example.com"}, "devctl:page": {"page", "", "{port: 7030}", "{port: 7031}"},
 }

@@ -28,7 +28,7 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 	silent := errors.Is(err, context.DeadlineExceeded) // a second question would wait as long
 	switch {
 	case err == nil && file == "":
-	case !backups.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || ops.Refused(err, http.StatusNotFound)) && // old controllers have no key
+	case len(spec.Services) == 0 && (spec.BackupFolder() == "" || ops.Refused(err, http.StatusNotFound)) && // old controllers have no key
 		!backups.RunsPostgres(d.Services(), spec) && (silent || !backups.Encrypted(ctx, c)):
 	case err != nil:
 		d.Warnf("this machine may lack the key for the backups: %s.", err)

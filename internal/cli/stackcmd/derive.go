@@ -52,7 +52,7 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 	for _, warning := range draft.Warnings(r.App) {
 		d.Warnf("%s", warning)
 	}
-	d.WarnOfOldCoreOS(draft.Spec)
+	chooseCoreOS(cmd.Context(), d, r.Stack)
 	draft.Variables = compose.Unset(draft.Spec)
 	return output.Write(d.Streams.Out, format, draft.Created, func(w io.Writer) error {
 		spec := draft.Spec

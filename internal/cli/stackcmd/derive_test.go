@@ -3,6 +3,7 @@ package stackcmd_test
 import (
 	"context"
 	"crypto/ed25519"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -19,6 +19,7 @@ import (
 	"devctl/internal/cli/clitest"
 	"devctl/internal/engine"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/updates"
 	"devctl/stacks"
 )
 
@@ -166,16 +167,20 @@ func TestRegionOfTheProfile(t *testing.T) {
 	}
 }
 
-func TestOldCoreOS(t *testing.T) {
+func TestNewStacksGetTheNewestCoreOS(t *testing.T) {
 	t.Parallel()
+	const newest = "99.20991115.3.0"
+	fedora := updates.CoreOS{"aws": {"": newest}, "digitalocean": {"": newest}}
 	for _, args := range []string{"--from aws", "--from digitalocean", "--from aws --example"} {
-		for years, want := range []bool{false, true} {
-			w, _ := newApp(t)
-			w.Fake.Now = func() time.Time { return clitest.Time.AddDate(10*years, 0, 0) }
-			said := w.Run(strings.Fields("stack init prod "+args)...).Want(t, 0).Err
-			if strings.Contains(said, "-s prod outdated --update` before you create the machines") != want {
-				t.Errorf("%s after %d years: %s", args, 10*years, said)
-			}
+		w, _ := newApp(t)
+		w.Session.Newest = clitest.Releases{Fedora: fedora}
+		said := w.Run(strings.Fields("stack init prod "+args)...).Want(t, 0).Err
+		spec, err := os.ReadFile(filepath.Join(w.Session.Global.Dir, "stacks/Pulumi.prod.yaml"))
+		if err != nil || !strings.Contains(string(spec), newest) || strings.Contains(said, "CoreOS") {
+			t.Errorf("%s says %q, and writes:\n%s", args, said, spec)
 		}
+
+		w.Session.Newest = clitest.Releases{Err: errors.New("no network")}
+		w.Run(strings.Fields("stack init offline "+args)...).Want(t, 0, "no network", "-s offline outdated --update")
 	}
 }

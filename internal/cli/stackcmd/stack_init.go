@@ -1,6 +1,7 @@
 package stackcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/outdated"
 	"devctl/stacks"
 )
 
@@ -105,19 +107,37 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}
-	warnOfOldCoreOS(d, name)
+	chooseCoreOS(cmd.Context(), d, name)
 	return d.Write(opts.format, created, createdLines(d, created)...)
 }
 
-// warnOfOldCoreOS reads the project again, because it may be a new one. The next command reports errors.
-func warnOfOldCoreOS(d *session.Session, stack string) {
+// chooseCoreOS gives a new spec the newest release of Fedora CoreOS. A later change would replace all machines.
+func chooseCoreOS(ctx context.Context, d *session.Session, stack string) {
+	if err := writeNewestCoreOS(ctx, d, stack); err != nil {
+		on := *d
+		on.Global.Stack = stack
+		d.Warnf("the spec may have an old release of Fedora CoreOS: %s. Run `%s` before you create the machines.",
+			err, on.Command("outdated --update"))
+	}
+}
+
+// writeNewestCoreOS reads the project again, because it may be a new one.
+func writeNewestCoreOS(ctx context.Context, d *session.Session, stack string) error {
 	project, err := stacks.FindProject(d.Global.Dir)
 	if err != nil {
-		return
+		return err
 	}
-	if spec, err := project.Load(stack); err == nil {
-		d.WarnOfOldCoreOS(spec)
+	spec, err := project.Load(stack)
+	if err != nil {
+		return err
 	}
+
+	release, err := outdated.NewerCoreOS(ctx, spec, d.Newest)
+	if err != nil {
+		return err
+	}
+	_, err = project.Update(spec, nil, release)
+	return err
 }
 
 // notCreated explains why the spec of a new stack was not written.

@@ -13,7 +13,6 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
-	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
@@ -45,7 +44,7 @@ func planLastBackup(ctx context.Context, d *session.Session, stack string, spec 
 
 // isStateless reports whether a spec has no room for data. It may be nil.
 func isStateless(spec *stacks.Spec) bool {
-	return spec != nil && !compose.HasDisks(spec) && spec.Nodes.Data.Count == 0
+	return spec != nil && !spec.HasDisks() && spec.Nodes.Data.Count == 0
 }
 
 // askForLastBackup asks the controllers, if the stack has ever had any. spec may be nil.

@@ -14,7 +14,6 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
-	"devctl/internal/ops/backups"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/provision"
 	"devctl/internal/ops/stackstate"
@@ -155,12 +154,7 @@ func describeLoss(d *session.Session, spec *stacks.Spec) string {
 	if spec == nil {
 		return "everything that is left of it"
 	}
-
-	text := ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
-	if len(spec.Services) > 0 && !backups.BacksUpVolumes(spec) {
-		text += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume export") + " saves one"
-	}
-	return text
+	return ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 }
 
 // sayWhatIsLeft reports the result of destroy. unsaved is the data that was in no backup.

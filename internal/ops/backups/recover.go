@@ -15,7 +15,6 @@ import (
 	"devctl/internal/base/arch"
 	"devctl/internal/engine"
 	"devctl/internal/kinds/postgres/postgreshost"
-	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/deploy"
@@ -189,11 +188,8 @@ func (l Lost) checkRoom(b Stored) error {
 	if key := clusterSetting(l.Spec, b.Info); key != "" && has(backup.ClusterPart) {
 		needs = append(needs, key)
 	}
-	if (has(backup.VolumePart) || has(backup.ServerPart) || has(backup.PostgresPart)) && !compose.HasDisks(l.Spec) {
+	if (has(backup.VolumePart) || has(backup.ServerPart) || has(backup.PostgresPart)) && !l.Spec.HasDisks() {
 		needs = append(needs, "devctl:nodes.data.disk")
-	}
-	if has(backup.VolumePart) && !BacksUpVolumes(l.Spec) {
-		needs = append(needs, volumebackups.Setting)
 	}
 	if has(backup.PostgresPart) && !RunsPostgres(l.Services, l.Spec) {
 		needs = append(needs, postgreshost.Setting)

@@ -16,11 +16,7 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/volumes"
-	"devctl/stacks"
 )
-
-// BacksUpVolumes reports whether the backups of a stack have its volumes.
-func BacksUpVolumes(spec *stacks.Spec) bool { return spec.Settings[volumebackups.Setting] != nil }
 
 // UnsavedVolumes returns the volumes of services if backups leave them out. Without an answer it returns none.
 func UnsavedVolumes(ctx context.Context, c ops.Observer) []string {
@@ -101,7 +97,7 @@ func (r *restoring) putInPlace(ctx context.Context, node string, staged []backup
 
 // swapVolumes keeps the old data in new volumes.
 func (r *restoring) swapVolumes(ctx context.Context, node string, staged []backup.Volume) error {
-	suffix := ".replaced-" + r.Now.UTC().Format("20060102-150405")
+	suffix := volumebackups.ReplacedInfix + r.Now.UTC().Format("20060102-150405")
 	for _, v := range staged { // first, so that an interruption hides no data
 		for _, name := range []string{v.Name, v.Name + suffix} {
 			if err := r.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {

@@ -227,14 +227,9 @@ func orReadOnly(volumes ...api.Volume) string {
 	return ". Or add :ro wherever " + strings.Join(targets, " or ") + " is mounted, which then needs no volume"
 }
 
-// HasDisks reports whether the services of a stack can have volumes.
-func HasDisks(spec *stacks.Spec) bool {
-	return !spec.Facts().Disks || spec.Nodes.Data.Disk > 0
-}
-
 // refuseVolumes reports the volumes of services, for a cloud stack without disks.
 func (l *reader) refuseVolumes(all []Service, spec *stacks.Spec) {
-	if HasDisks(spec) {
+	if spec.HasDisks() {
 		return
 	}
 	for _, s := range all {

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -191,6 +192,17 @@ func (u Updates) read(ctx context.Context, store serviceimages.Store, image imag
 }
 
 var coreOSRelease = regexp.MustCompile(`[0-9]{2}\.[0-9]{8}\.[0-9]+\.[0-9]+`)
+
+// lookupTimeout keeps a machine without the internet from waiting for a new stack's release.
+const lookupTimeout = 5 * time.Second
+
+// NewerCoreOS returns the newer value of Spec.CoreOS for a new stack, or "" if there is none.
+func NewerCoreOS(ctx context.Context, spec *stacks.Spec, newest Releases) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	value, _, err := Updates{Spec: spec, Newest: newest}.coreOS(ctx)
+	return value, err
+}
 
 // coreOS returns the newer value of Spec.CoreOS and its releases, or nothing if there is none.
 func (u Updates) coreOS(ctx context.Context) (value string, p images.Package, err error) {

@@ -86,7 +86,7 @@ func (v Inheritance) addVolume(s *api.Service, old api.Service, folder string) (
 	volume := api.Volume{Name: compose.VolumeFor(s.Name, folder), Target: folder, PerInstance: s.Instances > 1}
 	had := slices.ContainsFunc(old.Volumes, func(o api.Volume) bool { return o.Name == volume.Name })
 	overlaps := s.StartFirst && s.Order != api.OrderOfStack // two versions only share the volumes that their file lists
-	unable := overlaps || s.Global || s.Autoscale != nil || !compose.HasDisks(v.Spec)
+	unable := overlaps || s.Global || s.Autoscale != nil || !v.Spec.HasDisks()
 	// A service that runs without the volume only gets it if that costs no restart and no failover.
 	free := old.Name == "" || mountsAt(old, folder) || old.Image != s.Image && len(s.Volumes) > 0 && s.Instances == 1
 	switch {

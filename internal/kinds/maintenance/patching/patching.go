@@ -23,27 +23,23 @@ var Kind = kind.Kind{
 	Commands: commands,
 }
 
-// Keys in the spec, and the defaults of the window.
+// Keys in the spec. Each stack on servers deploys them.
 const (
 	Setting         = "devctl:updates"
 	SettingDowntime = Setting + ".downtime"
 	settingTimeout  = Setting + ".timeout"
-
-	DefaultDay   = "sun"
-	DefaultHours = "03:00-05:00"
 )
 
 const defaultTimeout = 20 * time.Minute
 
 var settings = []kind.Setting{
 	{Key: Setting, Want: "a mapping with the keys days, hours, timeZone, downtime and timeout",
-		Doc: "Weekly window in which your own servers install security updates, and reboot if these need it. " +
-			"Default: none. `stack init` writes one."},
-	window.Days(Setting, "Days of the window. Default: sun.", DefaultDay),
-	window.DailyHours(Setting, "Hours in which the turn of a server can start. Default: 03:00-05:00.", DefaultHours),
+		Doc: "Weekly window in which your own servers install security updates, and reboot if these need it."},
+	window.Days(Setting, "Days of the window. Default: sun.", "sun"),
+	window.DailyHours(Setting, "Hours in which the turn of a server can start. Default: 03:00-05:00.", "03:00-05:00"),
 	window.TimeZone(Setting),
-	{Key: SettingDowntime, Default: false, Want: "true or false",
-		Doc: "Whether a server also reboots in the window if visitors notice that, as with one server. Default: false."},
+	{Key: SettingDowntime, Default: true, Want: "true or false",
+		Doc: "Whether a server also reboots in the window if visitors notice that, as with one server. Default: true."},
 	{Key: settingTimeout, Default: defaultTimeout, Min: int(30 * time.Second), Max: int(2 * time.Hour), Want: "a time from 30s to 2h",
 		Doc: "How long each step of a server may take, such as its reboot. Default: 20m."},
 }

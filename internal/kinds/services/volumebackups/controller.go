@@ -2,6 +2,7 @@ package volumebackups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -98,7 +99,7 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 	node, live := s.Node(j.Node)
 	switch {
 	case s.Deployment == nil || !On(*s.Deployment):
-		return "", fmt.Errorf("the stack has no backups of volumes: add `%s: {}` to the spec, and run `devctl up`", Setting)
+		return "", errors.New("the nodes cannot back up volumes yet: run `devctl up`")
 	case !live:
 		return "", fmt.Errorf("%s does not respond", j.Node)
 	}

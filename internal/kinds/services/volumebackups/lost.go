@@ -19,7 +19,6 @@ type Loss struct {
 	Services     []string
 
 	environment string // that the volume belongs to, or ""
-	backedUp    bool   // the stack's backups have volumes
 	outage      bool   // one of the services should run all the time
 }
 
@@ -34,7 +33,7 @@ func Losses(d api.Deployment) (all []Loss) {
 			if at < 0 {
 				node, _ := api.SplitLocation(d.Volumes[v.Name])
 				at = len(all)
-				all = append(all, Loss{Volume: v.Name, Node: node, environment: s.OfEnvironment, backedUp: On(d)})
+				all = append(all, Loss{Volume: v.Name, Node: node, environment: s.OfEnvironment})
 			}
 			all[at].Services = lists.Union(all[at].Services, []string{s.Name})
 			all[at].outage = all[at].outage || s.Trigger == nil && !s.Control.Stopped
@@ -54,15 +53,12 @@ func (l Loss) String() string {
 }
 
 func (l Loss) advice() string {
-	empty := fmt.Sprintf("`devctl volume delete %s` continues with an empty one", l.Volume)
-	switch {
-	case l.environment != "":
+	if l.environment != "" {
 		return fmt.Sprintf("run `devctl env delete %s`, and deploy the environment again", l.environment)
-	case l.backedUp:
-		return fmt.Sprintf("`devctl backup restore --latest --volume %s` brings it back; without a backup, %s", l.Volume, empty)
 	}
-	const text = "the stack has no backups of volumes, so `devctl volume import %s FILE` brings back an export, or %s"
-	return fmt.Sprintf(text, l.Volume, empty)
+	const text = "`devctl backup restore --latest --volume %s` brings it back; without a backup, " +
+		"`devctl volume delete %[1]s` continues with an empty one"
+	return fmt.Sprintf(text, l.Volume)
 }
 
 // CheckLosses refuses new versions of the services with lost volumes, because nothing could show that they work.

@@ -37,7 +37,6 @@ func TestStatusOfLosses(t *testing.T) {
 		down   bool
 	}{
 		"with backups":   {func(*api.Deployment) {}, restore, true},
-		"without them":   {func(d *api.Deployment) { d.Settings = nil }, "`devctl volume import pages FILE`", true},
 		"stopped":        {func(d *api.Deployment) { d.Services[1].Control.Stopped = true }, restore, false},
 		"restored":       {func(d *api.Deployment) { d.Volumes["pages"] = "main-2/new" }, "", false},
 		"an environment": {func(d *api.Deployment) { d.Services[1].OfEnvironment = "pr1" }, "", false},

@@ -20,13 +20,15 @@ func saveVolumes(ctx context.Context, c kind.Controller, d *backup.Draft) error 
 	if err != nil {
 		return err
 	}
-	t := Taker{Send: Relay{c}.Send, Deployment: *s.Deployment, Locations: s.Volumes, To: d.To, Last: d.Last}
+	t := Taker{Send: Relay{c}.Send, Deployment: kind.Complete(*s.Deployment, s.Values), Locations: s.Volumes, To: d.To, Last: d.Last}
 	return t.Add(ctx, &d.Info)
 }
 
 func downloadVolumes(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 	now := c.Assigned
-	t := Taker{Send: c.VolumeJob, Deployment: *now.Deployment, Locations: now.Volumes, To: d.To, Last: d.Last, Saved: true}
+	running := *now.Deployment
+	running.Postgres, running.Environments = now.Postgres, now.Environments
+	t := Taker{Send: c.VolumeJob, Deployment: running, Locations: now.Volumes, To: d.To, Last: d.Last, Saved: true}
 	return t.Add(ctx, &d.Info)
 }
 

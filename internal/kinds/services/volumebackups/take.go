@@ -6,11 +6,13 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/scheduler"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 // Taker adds volumes to a backup.
 type Taker struct {
 	Send       Sender
-	Deployment api.Deployment
+	Deployment api.Deployment    // with its PostgreSQL servers and its environments
 	Locations  map[string]string // of the volumes
 	To         backup.Place
 	Last       string // name of the latest backup there, or ""
@@ -58,11 +60,8 @@ func Groups(services []api.Service, locations map[string]string) (out [][]string
 
 // Add stores all volumes that have files, and notes those that are missing.
 func (t Taker) Add(ctx context.Context, info *backup.Info) error {
-	if !On(t.Deployment) {
-		return nil
-	}
 	last := t.base(ctx, info.Time)
-	for _, group := range Groups(t.Deployment.OwnServices(), t.withoutLost(info)) {
+	for _, group := range t.groups(t.withoutLost(info)) {
 		err := t.addGroup(ctx, info, last, group)
 		if err == nil {
 			continue
@@ -74,6 +73,23 @@ func (t Taker) Add(ctx context.Context, info *backup.Info) error {
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// ReplacedInfix is in the names of the volumes that keep what a restore or an import has replaced. Backups leave them out.
+const ReplacedInfix = ".replaced-"
+
+// groups is Groups with one more for each volume that no service mounts any longer. It still has the only copy of its files.
+func (t Taker) groups(locations map[string]string) [][]string {
+	d := t.Deployment
+	d.Volumes = locations
+	out := Groups(d.OwnServices(), locations)
+	mounted := slices.Concat(out...)
+	for _, name := range ofServices(d, locations) {
+		if !slices.Contains(mounted, name) && !strings.Contains(name, ReplacedInfix) && !scheduler.IsLost(d, name) {
+			out = append(out, []string{name})
+		}
+	}
+	return out
 }
 
 // withoutLost returns the locations of the other volumes, and notes the lost ones as missing. They would look empty

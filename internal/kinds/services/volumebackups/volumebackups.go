@@ -6,6 +6,9 @@ package volumebackups
 
 import (
 	"embed"
+	"maps"
+	"regexp"
+	"slices"
 
 	"devctl/api"
 	"devctl/images"
@@ -14,7 +17,7 @@ import (
 	"devctl/units"
 )
 
-// Setting is the key of the spec that turns the backups of volumes on.
+// Setting is the key of the spec for the backups of volumes. Each stack that can have volumes deploys it.
 const Setting = "devctl:volumeBackups"
 
 const (
@@ -25,12 +28,12 @@ const (
 //go:embed restic
 var sources embed.FS
 
-// Kind runs a small server on each node that can have volumes. The keeper of all backups has its Routes.
+// Kind runs a small server on each node that can have volumes, once the stack has one. The keeper of all backups has its Routes.
 var Kind = kind.Kind{
 	Units: servers,
 	Spec: kind.Spec{
 		Settings: []kind.Setting{
-			{Key: Setting, Want: "a mapping, for example {}", Doc: "Adds the volumes of your services to each backup, encrypted. `{}` turns it on."},
+			{Key: Setting, Want: "a mapping with the key fullEveryDays", Doc: "How backups copy the volumes of your services."},
 			{Key: fullSetting, Default: 7, Min: 1, Max: 90, Want: "a number of days from 1 to 90",
 				Doc: "Days between two full copies. The backups in between only have the changes. Default: 7."},
 		},
@@ -49,10 +52,10 @@ var Kind = kind.Kind{
 	Commands: []kind.Command{{Use: "serve-volumes IMAGE ADDRESS", Help: "back up and restore volumes for the controllers (nodes with volumes)", Run: serve}},
 }
 
-// On reports whether the backups of a stack have its volumes.
+// On reports whether the nodes can back up volumes.
 func On(d api.Deployment) bool { return kind.Value[bool](d, Setting) }
 
-// FullEveryDays returns the longest time between two full copies, or 0 if backups have no volumes.
+// FullEveryDays returns the longest time between two full copies, or 0 if the stack cannot have volumes.
 func FullEveryDays(d api.Deployment) int { return kind.Value[int](d, fullSetting) }
 
 func ports(d api.Deployment) []kind.Port {
@@ -63,7 +66,7 @@ func ports(d api.Deployment) []kind.Port {
 }
 
 func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
-	if !On(d) {
+	if !On(d) || !hasVolumes(d) {
 		return nil
 	}
 	for _, n := range d.VolumeNodes() {
@@ -72,4 +75,21 @@ func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Ref(image), Reason: "backs up the node's volumes"})
 	}
 	return out
+}
+
+// hasVolumes reports whether services have volumes, or had them. A recovery fills them before it deploys the services.
+func hasVolumes(d api.Deployment) bool {
+	mounted := slices.ContainsFunc(d.Services, func(s api.Service) bool { return len(s.Stored()) > 0 })
+	return mounted || d.Backups.Recovering != "" || len(ofServices(d, d.Volumes)) > 0
+}
+
+var redisVolume = regexp.MustCompile("^" + api.CopyVolumes + "$")
+
+// ofServices returns the sorted volumes that belong to no database and to no environment.
+func ofServices(d api.Deployment, locations map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(locations)), func(volume string) bool {
+		return redisVolume.MatchString(volume) ||
+			slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Owns(volume) }) ||
+			slices.ContainsFunc(d.Environments, func(e api.Environment) bool { return e.Owns(volume) })
+	})
 }
