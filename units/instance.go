@@ -276,7 +276,8 @@ func Slice(service string) string {
 	return "app-" + strings.ReplaceAll(service, "-", "_") + ".slice" // a hyphen would begin another level
 }
 
-// oomScore lets devctl's own services stay if the node has no memory left.
+// oomScore is that of podman's processes for a service, and of users' commands. Without memory, the kernel picks them
+// before the databases and devctl's own services.
 const oomScore = "500"
 
 // quotas returns the limits that the service itself sets.

@@ -35,9 +35,11 @@ func Data(unit string) string {
 	return path.Join(api.DataDir, strings.TrimSuffix(unit, ".service"))
 }
 
-// Host makes s an instance of a service. It gets its limits, and waits for its disk and for what else it needs.
+// Host makes s a member of a database. It gets its limits, but not the OOM score of a service. It waits for its disk and
+// for what else it needs.
 func (s *Service) Host(of api.Service) {
-	s.hardening, s.wants = limits(of), append(s.wants, prerequisites(of)...)
+	s.hardening = append([]setting{{"Slice", "app.slice"}}, quotas(of)...)
+	s.wants = append(s.wants, prerequisites(of)...)
 	if of.Disk != "" {
 		s.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(of.Disk) + "'"}
 	}

@@ -23,7 +23,7 @@ const limited = `services:
 `
 
 // seeLimits checks what programs such as the JVM read to choose the size of their heap, with either version of cgroups.
-// It also checks that they are as likely to be killed as podman's processes, and that a killed child process is reported.
+// It also checks that they are the first that the kernel kills, and that a killed child process is reported.
 func seeLimits(t *testing.T, s *stack) {
 	s.write(t, "stacks/limited/Dockerfile", "FROM "+program.Shell(t)+"\nSTOPSIGNAL SIGKILL\nCMD [\"sleep\", \"infinity\"]\n")
 	s.write(t, "stacks/team.yaml", limited)
@@ -32,7 +32,7 @@ func seeLimits(t *testing.T, s *stack) {
 if [ -e memory.max ]; then cat memory.max cpu.max; else cat memory/memory.limit_in_bytes cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us; fi`
 	for _, command := range []string{"exec", "run"} {
 		got := strings.Join(strings.Fields(s.must(t, command, "limited", "--", "sh", "-ec", script).stdout), " ")
-		if want := "/not/in/the/image 500 167772160 50000 100000"; got != want {
+		if want := "/not/in/the/image 1000 167772160 50000 100000"; got != want {
 			t.Errorf("%s prints %q, want %q", command, got, want)
 		}
 	}

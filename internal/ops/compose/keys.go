@@ -163,7 +163,7 @@ var serviceKeys = []rule{
 	adapt("mem_reservation deploy.resources.reservations.cpus deploy.resources.reservations.memory", "nothing is reserved: new instances prefer nodes with room for their mem_limit"),
 	adapt("cpu_count cpu_percent cpu_shares cpuset", "all services share all processors: cpus sets a limit"),
 	adapt("mem_swappiness memswap_limit", "has no effect: only mem_limit limits the memory"),
-	adapt("oom_kill_disable oom_score_adj", "without memory, the largest service is killed and starts again", "false"),
+	adapt("oom_kill_disable oom_score_adj", "without memory, the largest process of a service is killed, never a managed database", "false"),
 
 	refuse("privileged", "it gives the service control of its node: name only the capabilities that it needs, for example cap_add: [NET_ADMIN]", "false"),
 	refuse("devices device_cgroup_rules gpus blkio_config storage_opt deploy.resources.reservations.devices deploy.resources.reservations.generic_resources",

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"strconv"
 	"strings"
 
 	"devctl/internal/kinds/kind"
@@ -39,8 +38,8 @@ func attach(ctx context.Context, c kind.Call) error {
 	if config, err = withLimits(config, limitsOf(os.DirFS("/"), unit)); err != nil {
 		return fmt.Errorf("give the container its limits: %w", err)
 	}
-	if config, err = withOOMScore(config, os.DirFS("/")); err != nil {
-		return fmt.Errorf("give the container the OOM score of its unit: %w", err)
+	if config, err = withOOMScore(config, ofService); err != nil {
+		return fmt.Errorf("give the container its OOM score: %w", err)
 	}
 	if config, err = mesh.Attach(ctx, units.NetworkSocket, config, podman); err != nil {
 		return err
@@ -93,15 +92,16 @@ func withLimits(config []byte, l limits) (_ []byte, err error) {
 	return config, err
 }
 
-// withOOMScore lets a container inherit a raised OOM score, which podman 4.3 resets. Without memory, the kernel would
-// kill a small process of podman that still has this score, and not the largest one.
-func withOOMScore(config []byte, root fs.FS) ([]byte, error) {
-	text, _ := fs.ReadFile(root, "proc/self/oom_score_adj") // without it, podman's choice stays
-	score, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-	if score <= 0 {
+// maxOOMScore counts like all of a node's memory.
+const maxOOMScore = 1000
+
+// withOOMScore makes the processes of services the kernel's first choice when a node has no memory left. The kernel
+// compares single processes, so with a lower score, a large database would go before many small workers that leak.
+func withOOMScore(config []byte, ofService bool) ([]byte, error) {
+	if !ofService {
 		return config, nil
 	}
-	return setField(config, score, "process", "oomScoreAdj")
+	return setField(config, maxOOMScore, "process", "oomScoreAdj")
 }
 
 // setField sets a number in nested JSON objects, and keeps all other fields as they are.

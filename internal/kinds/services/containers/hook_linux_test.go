@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/fstest"
+
+	"devctl/internal/network/mesh"
 )
 
 func TestProgramsSeeTheLimitsOfTheirUnit(t *testing.T) {
@@ -32,17 +34,16 @@ func TestProgramsSeeTheLimitsOfTheirUnit(t *testing.T) {
 	}
 }
 
-func TestContainersInheritARaisedOOMScore(t *testing.T) {
+func TestTheKernelPicksServicesFirst(t *testing.T) {
 	t.Parallel()
-	const config = `{"process":{"cwd":"/","oomScoreAdj":0}}`
-	for name, tc := range map[string]struct{ score, want string }{
-		"the unit of a service":  {"500\n", `{"process":{"cwd":"/","oomScoreAdj":500}}`},
-		"a command of the agent": {"-500\n", config},
-		"another unit":           {"0\n", config},
+	const config, first = `{"process":{"cwd":"/","oomScoreAdj":0}}`, `{"process":{"cwd":"/","oomScoreAdj":1000}}`
+	for container, want := range map[string]string{
+		"app-web-1": first, "app-web-1-3fa92b": first, "app-migrate_run-17": first, "app-web-1_once-7": first,
+		"app-shop_postgres-1": config, "app-cache_redis-2": config, "redis-1": config, "haproxy": config,
 	} {
-		root := fstest.MapFS{"proc/self/oom_score_adj": {Data: []byte(tc.score)}}
-		if got, err := withOOMScore([]byte(config), root); err != nil || string(got) != tc.want {
-			t.Errorf("%s: got %s, %v", name, got, err)
+		_, ofService := mesh.UnitOf([]string{"podman", "run", "--name=" + container})
+		if got, err := withOOMScore([]byte(config), ofService); err != nil || string(got) != want {
+			t.Errorf("%s: got %s, %v", container, got, err)
 		}
 	}
 }
