@@ -3,6 +3,7 @@ package serviceimages
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -12,7 +13,6 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/image/bindmounts"
-	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 )
 
@@ -32,6 +32,7 @@ func NameCopies(ctx context.Context, s *compose.Service) error {
 
 // addVolumes gives services a volume for each VOLUME of their images. It returns what the user should know, one sentence each.
 func (v Inheritance) addVolumes(ctx context.Context, services []api.Service, sources []images.Service) (notes []string, _ error) {
+	var refusals []error
 	for i := range services {
 		s := &services[i]
 		if s.Trigger != nil { // each run is a new container, as with `docker compose run`
@@ -44,15 +45,13 @@ func (v Inheritance) addVolumes(ctx context.Context, services []api.Service, sou
 		}
 		for _, folder := range folders {
 			note, err := v.addVolume(s, *old, path.Clean("/"+folder))
-			if err != nil {
-				return nil, err
-			}
+			refusals = append(refusals, err)
 			if note != "" {
 				notes = append(notes, fmt.Sprintf("The image of %s has the VOLUME %s, %s.", s.Name, folder, note))
 			}
 		}
 	}
-	return notes, nil
+	return notes, errors.Join(refusals...)
 }
 
 // declared returns the folders that a service's image names. If they are unknown, it returns those of the running version.
@@ -81,31 +80,44 @@ func (v Inheritance) declared(ctx context.Context, s api.Service, source images.
 	return folders, nil
 }
 
-// addVolume gives a service the volume for one folder, unless it cannot or should not have it. It returns the end of a note, or "".
+// addVolume gives a service the volume for one folder. It refuses if the folder would be empty after each restart. It
+// returns the end of a note, or "".
 func (v Inheritance) addVolume(s *api.Service, old api.Service, folder string) (string, error) {
+	if mountsAt(*s, folder) {
+		return "", nil
+	}
+
 	volume := api.Volume{Name: compose.VolumeFor(s.Name, folder), Target: folder, PerInstance: s.Instances > 1}
 	had := slices.ContainsFunc(old.Volumes, func(o api.Volume) bool { return o.Name == volume.Name })
-	overlaps := s.StartFirst && s.Order != api.OrderOfStack // two versions only share the volumes that their file lists
-	unable := overlaps || s.Global || s.Autoscale != nil || !v.Spec.HasDisks()
-	// A service that runs without the volume only gets it if that costs no restart and no failover.
-	free := old.Name == "" || mountsAt(old, folder) || old.Image != s.Image && len(s.Volumes) > 0 && s.Instances == 1
-	switch {
-	case mountsAt(*s, folder):
-		return "", nil
-	case had && overlaps:
-		const problem = "deploy service %s: it has data in the volume %s, which two versions would share with start-first"
-		const next = "if that is safe, write volumes: [%s]; otherwise use stop-first"
-		return "", ops.WithNext(fmt.Errorf(problem, s.Name, volume.Name), fmt.Sprintf(next, folder))
-	case had && unable:
-		return "", ops.WithNext(fmt.Errorf("deploy service %s: it has data in the volume %s, which needs a disk, and rules out autoscale and global", s.Name, volume.Name),
-			"undo that change, or list the image's VOLUME under tmpfs to run without the data")
-	case unable || !free:
-		return fmt.Sprintf("which is empty after each restart: write volumes: [%s] to keep its data, or tmpfs: [%[1]s]", folder), nil
+	if why, keep := v.obstacle(*s, old, folder); why != "" {
+		const text = "deploy service %s: its image keeps data in the VOLUME %s, but %s. " +
+			"To keep that data, %s. If it may be lost at each restart, write `tmpfs: [%[2]s]`"
+		return "", fmt.Errorf(text, s.Name, folder, why, keep)
 	}
-	if s.Volumes, s.StartFirst = append(s.Volumes, volume), false; had {
+
+	s.Volumes, s.StartFirst = append(s.Volumes, volume), false
+	if had {
 		return "", nil
 	}
 	return "which becomes the volume " + volume.Name + " and ties each instance to its node", nil
+}
+
+// obstacle returns why a service does not simply get a volume for a folder, and how it can get one.
+func (v Inheritance) obstacle(s, old api.Service, folder string) (why, keep string) {
+	write := "write `volumes: [" + folder + "]`"
+	// A service that runs without the volume only gets it if that costs no restart and no failover.
+	free := old.Name == "" || mountsAt(old, folder) || old.Image != s.Image && len(s.Volumes) > 0 && s.Instances == 1
+	switch {
+	case !v.Spec.HasDisks():
+		return "the stack has no disks", "set devctl:nodes.data.disk in the spec, for example to 20GiB, and run `devctl up`"
+	case s.Global || s.Autoscale != nil:
+		return "a volume rules out autoscale and global", "give the service a fixed number of replicas"
+	case s.StartFirst && s.Order != api.OrderOfStack: // two versions only share the volumes that their file lists
+		return "two versions would share it with start-first", "use stop-first, or " + write + " if sharing is safe"
+	case !free:
+		return "the service runs without a volume there", "save it with `devctl cp`, and " + write + ", which starts empty"
+	}
+	return "", ""
 }
 
 // mountsAt reports whether a service mounts something at a folder.

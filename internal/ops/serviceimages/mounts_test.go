@@ -20,6 +20,8 @@ func TestVolumesOfImages(t *testing.T) {
 		old, next api.Service
 		want      []api.Volume
 		says      string
+		refused   bool
+		onCloud   bool
 	}{
 		"new":               {next: api.Service{Origin: pinned}, want: kept, says: "becomes the volume db.data"},
 		"replicas":          {next: api.Service{Origin: pinned, Instances: 2}, want: []api.Volume{{Name: "db.data", Target: "/data", PerInstance: true}}, says: "becomes"},
@@ -28,15 +30,21 @@ func TestVolumesOfImages(t *testing.T) {
 		"mounted":           {next: api.Service{Origin: pinned, Volumes: named}, want: named},
 		"in memory":         {next: api.Service{Origin: pinned, Tmpfs: []string{"/data:size=1m"}}},
 		"a task":            {next: api.Service{Origin: pinned, Trigger: &api.Trigger{}}},
-		"after an upgrade":  {old: without, next: api.Service{Origin: pinned, Instances: 2}, says: "write volumes: [/data]"},
-		"start-first":       {next: api.Service{Origin: pinned, StartFirst: true}, says: "is empty after each restart"},
-		"start-first later": {old: with, next: api.Service{Origin: pinned, StartFirst: true}, says: "it has data in the volume db.data"},
+		"it runs without":   {old: without, next: api.Service{Origin: pinned, Instances: 2}, says: "write `volumes: [/data]`", refused: true},
+		"start-first":       {next: api.Service{Origin: pinned, StartFirst: true}, says: "use stop-first", refused: true},
+		"global":            {next: api.Service{Origin: pinned, Global: true}, says: "write `tmpfs: [/data]`", refused: true},
+		"autoscale":         {next: api.Service{Origin: pinned, Autoscale: new(api.Autoscale)}, says: "fixed number", refused: true},
+		"no disks":          {next: api.Service{Origin: pinned}, onCloud: true, says: "devctl:nodes.data.disk", refused: true},
+		"start-first later": {old: with, next: api.Service{Origin: pinned, StartFirst: true}, says: "two versions would share it", refused: true},
 	} {
 		tc.next.Name = "db"
 		services := []api.Service{tc.next}
 		v := Inheritance{Spec: &stacks.Spec{Provider: stacks.ProviderLocal}, Running: &api.Deployment{Services: []api.Service{tc.old}}}
+		if tc.onCloud {
+			v.Spec.Provider = stacks.ProviderAWS
+		}
 		notes, err := v.addVolumes(t.Context(), services, make([]images.Service, 1))
-		if !slices.Equal(services[0].Volumes, tc.want) || !strings.Contains(fmt.Sprint(notes, err), tc.says) || tc.says == "" && (notes != nil || err != nil) {
+		if !slices.Equal(services[0].Volumes, tc.want) || !strings.Contains(fmt.Sprint(notes, err), tc.says) || tc.refused != (err != nil) || tc.says == "" && notes != nil {
 			t.Errorf("%s: volumes %v, notes %q, error %v", name, services[0].Volumes, notes, err)
 		}
 	}
