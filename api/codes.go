@@ -71,6 +71,7 @@ var (
 	CodeVolumeLost     = define("volume-lost", AboutVolume, SeverityDown) // degraded if only tasks or stopped services use it
 	CodeVolumeCopying  = blocking("volume-copying", AboutVolume, SeverityProgress)
 	CodeVolumeBehind   = define("volume-behind", AboutVolume, SeverityDegraded) // a replica is not in sync
+	CodeVolumeDatabase = define("volume-database", AboutVolume, SeverityDegraded)
 	CodeVolumeConflict = define("volume-conflict", AboutVolume, SeverityDegraded)
 )
 

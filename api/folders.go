@@ -32,6 +32,10 @@ type Folder struct {
 	// Closing is set when no container uses the folder any longer. The copies then send their last changes.
 	Closing bool         `json:"closing,omitempty"`
 	Copies  []FolderCopy `json:"copies,omitempty"` // those that have reported
+	// Writer is the only node that runs the folder's services, because they write to the Database there. The other
+	// copies may have half a transaction.
+	Writer   string `json:"writer,omitempty"`
+	Database string `json:"database,omitempty"`
 }
 
 // FolderCopy is the copy of a replicated folder on one disk.
@@ -93,6 +97,8 @@ type FolderReport struct {
 	Complete bool   `json:"complete,omitempty"`
 	// Closed is set if the copy has looked for changes since it learned of Folder.Closing.
 	Closed bool `json:"closed,omitempty"`
+	// Database is the path of a SQLite database that is in use.
+	Database string `json:"database,omitempty"`
 	FolderContent
 	Lag FolderLag `json:"lag,omitzero"`
 	// Synced are the ShortDevice of the copies that have everything from this one. Apart are those that it cannot reach.

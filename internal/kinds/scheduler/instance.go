@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"net/netip"
 	"path"
+	"slices"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
 
@@ -67,10 +69,17 @@ func (i Instance) Reserved() int64 {
 
 // NodesFor returns the nodes that can run a service from a Compose file.
 func NodesFor(d api.Deployment, s api.Service) []api.Identity {
-	if len(s.Stored()) > 0 {
-		return d.Regular(d.VolumeNodes())
+	if len(s.Stored()) == 0 {
+		return d.ServiceWorkers()
 	}
-	return d.ServiceWorkers()
+
+	nodes := d.Regular(d.VolumeNodes())
+	for _, v := range s.Folders {
+		if writer := d.Folders.Named(v.Name).Writer; kind.HasNode(nodes, writer) {
+			return slices.DeleteFunc(nodes, func(n api.Identity) bool { return n.Name != writer })
+		}
+	}
+	return nodes
 }
 
 // setDisk sets the disk without which an instance does not start. A server whose data is on a lost disk waits for that.

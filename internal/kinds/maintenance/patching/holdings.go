@@ -29,7 +29,7 @@ func downtime(state kind.State, server string) (out []string) {
 	}
 
 	for _, a := range current {
-		if s := d.Service(a.Service); a.Node == server && s != nil && s.OfEnvironment == "" && len(s.Volumes) > 0 && !a.Once() {
+		if s := d.Service(a.Service); a.Node == server && s != nil && s.OfEnvironment == "" && staysPut(d, *s) && !a.Once() {
 			out = append(out, fmt.Sprintf("service %s has a volume there that is not replicated", s.Name))
 		}
 	}
@@ -45,6 +45,11 @@ func downtime(state kind.State, server string) (out []string) {
 		}
 	}
 	return slices.Compact(out)
+}
+
+// staysPut reports whether a service's data ties it to its node.
+func staysPut(d api.Deployment, s api.Service) bool {
+	return len(s.Volumes) > 0 || slices.ContainsFunc(s.Folders, func(v api.Volume) bool { return d.Folders.Named(v.Name).Writer != "" })
 }
 
 // strandedClients says which clients still come to a server that reboots.

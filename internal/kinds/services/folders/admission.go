@@ -51,6 +51,9 @@ func loses(d api.Deployment, f api.Folder) []string {
 		}
 		return nil
 	}
+	if f.Writer != "" && !stays(f.Writer) && !lost(f) {
+		return []string{fmt.Sprintf("the database %q in folder %s is only intact on %s, which would not be part of the stack", f.Database, f.Name, f.Writer)}
+	}
 	var leaving []string
 	for _, c := range f.Copies {
 		switch {

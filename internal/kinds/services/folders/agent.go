@@ -19,7 +19,7 @@ func runAgent(ctx context.Context, n kind.Node) error {
 	for {
 		now := readReports(units.FolderRunDir("*"))
 		same := func(a, b api.FolderReport) bool {
-			return a.Device == b.Device && a.Complete == b.Complete && a.Closed == b.Closed
+			return a.Device == b.Device && a.Complete == b.Complete && a.Closed == b.Closed && a.Database == b.Database
 		}
 		n.Report(kind.Report{Fill: func(r *api.NodeRecord) { r.Folders = now }, News: !slices.EqualFunc(last, now, same)})
 		last = now

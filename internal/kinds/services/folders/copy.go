@@ -43,6 +43,7 @@ type keeper struct {
 	counted   int64     // the sequence at which it has counted the conflicts
 	nextCount time.Time
 	mirrored  mirrored
+	sightings map[string]sighting // by path
 }
 
 func keepCopy(ctx context.Context, c kind.Call) error {
@@ -155,8 +156,13 @@ func (k *keeper) publish(s settings, state syncthing.State) error {
 	} else if begun := time.Now(); state.Sequence != k.counted && begun.After(k.nextCount) {
 		r.Conflicts, r.Conflict = k.disk.conflicts()
 		r.Conflict = api.Tail(r.Conflict, maxText)
+		var err error
+		if k.sightings, err = k.disk.findDatabase(k.sightings); err != nil {
+			return fmt.Errorf("note a database: %w", err)
+		}
 		k.counted, k.nextCount = state.Sequence, time.Now().Add(50*time.Since(begun)) // a large folder takes long
 	}
+	r.Database = api.Tail(k.disk.database(), maxText)
 	return k.write(r)
 }
 

@@ -59,11 +59,12 @@ func (r round) next(f api.Folder) (_ api.Folder, home string, stays bool) {
 	keeps := wanted(r.d, f.Name) || r.inUse(f.Name)
 	f.Copies = r.copies(f)
 	f.Founded = f.Founded || slices.ContainsFunc(f.Copies, func(c api.FolderCopy) bool { return r.report(f, c.Node).Complete })
+	f.Writer, f.Database = r.writer(f)
 	home = r.home(f)
 	// Without a complete copy, only a user can decide to continue with what is left: by ending the replication.
 	founds := !slices.ContainsFunc(f.Copies, isComplete) && (!f.Founded || !wanted(r.d, f.Name))
 	for i, c := range f.Copies {
-		if !c.Leaving && !c.Away && (founds && c.Node == home || r.covered(f, c)) {
+		if !c.Leaving && !c.Away && c.Node != f.Writer && (founds && c.Node == home || r.covered(f, c)) {
 			f.Copies[i].Complete = true
 		}
 	}
@@ -133,6 +134,9 @@ func (r round) home(f api.Folder) string {
 	}
 	if at := slices.IndexFunc(r.current, func(a api.Assignment) bool { return a.Instance != nil && slices.Contains(a.Instance.Volumes, f.Name) }); at >= 0 {
 		return r.current[at].Node
+	}
+	if f.Writer != "" {
+		return f.Writer
 	}
 	if near := r.near(f.Name); f.On(near).Ready() {
 		return near

@@ -100,8 +100,13 @@ func line(f api.FolderStatus) kind.Line {
 	return kind.Line{About: servicePrefix + f.Name, Event: e}
 }
 
-// lost reports whether the disks of all complete copies are gone.
-func lost(f api.Folder) bool { return f.Founded && !slices.ContainsFunc(f.Copies, isComplete) }
+// lost reports whether the disks of all complete copies are gone. With a database, only that of its writer counts.
+func lost(f api.Folder) bool {
+	if f.Writer != "" {
+		return !f.On(f.Writer).Complete
+	}
+	return f.Founded && !slices.ContainsFunc(f.Copies, isComplete)
+}
 
 // problems returns what passes by itself. Deployments and rolls wait for that.
 func (r round) problems(f api.Folder, st api.FolderStatus) (out api.Conditions) {
@@ -128,6 +133,11 @@ func (r round) warnings(f api.Folder, st api.FolderStatus) (out api.Conditions) 
 		c := api.CodeVolumeLost.Of(f.Name, "folder %s has lost all complete copies, so its services wait", f.Name).WithNext(next, f.Name)
 		c.Severity = api.SeverityDegraded // its services report the outage
 		out = append(out, c)
+	}
+	if f.Writer != "" {
+		const text = "folder %s has the SQLite database %q, which cannot be replicated, so its services only run on %s"
+		c := api.CodeVolumeDatabase.Of(f.Name, text, f.Name, f.Database, f.Writer).On(f.Writer)
+		out = append(out, c.WithNext("move the database to a plain volume or to PostgreSQL, or deploy the folder without `replicated`"))
 	}
 	if st.Conflicts > 0 {
 		const text = "folder %s has %s, for example %q: two nodes changed a file at once"
