@@ -119,9 +119,9 @@ func (s *shop) tidyUp() {
 	for _, server := range s.nodes {
 		s.deleteBackups(server)
 	}
-	s.must("redis", "delete", "queue")
+	s.must("redis", "delete", "queue", "--no-backup")
 	s.Until("the end of the folder", func() error {
-		_, err := s.Try("-s", "prod", "volume", "delete", "uploads")
+		_, err := s.Try("-s", "prod", "volume", "delete", "uploads", "--no-backup")
 		return err
 	})
 }

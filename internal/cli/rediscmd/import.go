@@ -20,12 +20,13 @@ import (
 )
 
 func newRedisImportCommand(d *session.Session) *cobra.Command {
-	var cluster, partial bool
+	var cluster, partial, noBackup bool
 	cmd := &cobra.Command{
 		Use:   "import NAME|--cluster FILE|URL",
 		Short: "Copy keys from another Redis, or from an RDB file",
 		Long: `Copies all keys with their expiry times, and all functions, into a Redis server or the Redis Cluster. They replace
-those with the same names, and other keys stay. If the target has keys, the command asks first.
+those with the same names, and other keys stay. If the target has keys, the command asks first, and saves them in
+devctl's data folder.
 
 A redis:// or rediss:// URL can lead to any version of Redis or Valkey, and to a cluster. This machine reads it as an
 ordinary client. A number at the end of the URL selects one database. REDISCLI_AUTH can hold the password.
@@ -54,11 +55,12 @@ the data, nothing changes. If it fails later, run it again.`,
 				return err
 			}
 			defer closeSource()
-			return runImport(cmd, d, redisops.Import{From: source, To: target, Partial: partial})
+			return runImport(cmd, d, redisops.Import{From: source, To: target, Partial: partial}, noBackup)
 		},
 	}
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "import into the Redis Cluster")
 	cmd.Flags().BoolVar(&partial, "partial", false, "leave out what the target cannot store, such as the types of modules")
+	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not save the present keys first")
 	return cmdutil.WithTimeout(cmd)
 }
 
@@ -117,7 +119,7 @@ func openSource(cmd *cobra.Command, d *session.Session, from string) (source red
 	return redisops.File{In: file}, func() { _ = file.Close() }, nil
 }
 
-func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import) (err error) {
+func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import, noBackup bool) (err error) {
 	ctx := cmd.Context()
 	if work.TempDir, err = host.DataDir(d.Getenv); err != nil {
 		return err
@@ -139,6 +141,11 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import) (er
 
 		work.Memory = usage.Memory
 		defer d.Display().Close()
+		if usage.Keys > 0 && !noBackup {
+			if err := d.KeepKeys(ctx, d.Stack(c), work.To); err != nil {
+				return err
+			}
+		}
 		done, err = work.Run(ctx, d.Stack(c))
 		return err
 	})

@@ -114,7 +114,19 @@ func TestImportAsksIfTheTargetHasKeys(t *testing.T) {
 		t.Fatal("it has imported without a yes")
 	}
 	w.Terminal("yes")
-	w.Run("redis", "import", "cache", file).Want(t, 0, "Imported 1 key into", "Left out 1 key that had expired.")
+	w.Cluster.Shards = []string{"REDIS0010"}
+	w.Run("redis", "import", "cache", file).Want(t, 1, "cannot be saved first", "--no-backup")
+	if w.Cluster.Imported != nil {
+		t.Fatal("it has replaced keys that it could not save")
+	}
+
+	w.Terminal("yes")
+	w.Cluster.Shards = []string{string(redisdata.File("REDIS0010\x00\x01a\x07present"))}
+	w.Run("redis", "import", "cache", file).Want(t, 0, "Imported 1 key into", "Left out 1 key that had expired.", "brings them back")
+	kept, err := os.ReadFile(filepath.Join(w.Environ["DEVCTL_HOME"], "replaced/local/cache-20261121T120000.000Z.rdb"))
+	if err != nil || !strings.Contains(string(kept), "present") {
+		t.Errorf("the replaced keys are %q: %v", kept, err)
+	}
 }
 
 func TestImportLosesNothingInSilence(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/redisops"
 	"devctl/internal/redis/sentinel"
 	"devctl/stacks"
@@ -233,18 +234,21 @@ runs on the server's node.`,
 func newRedisDeleteCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
+	var noBackup bool
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a Redis server and its data",
-		Long:  "Deletes a Redis server and all its data, after you have confirmed it. It waits until the name is free again.",
+		Long: `Deletes a Redis server and all its data, after you have confirmed it. If it has keys, the stack takes a backup first.
+The command waits until the name is free again.`,
 		Example: `  devctl redis delete cache
   devctl redis delete cache --yes`,
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runRedisDelete(cmd.Context(), d, args[0], timeout, format)
+			return runRedisDelete(cmd.Context(), d, args[0], noBackup, timeout, format)
 		}),
 	}
+	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "skip the backup")
 	cmdutil.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the data is deleted")
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
@@ -331,7 +335,7 @@ func runRedisList(ctx context.Context, d *session.Session, format output.Format)
 	})
 }
 
-func runRedisDelete(ctx context.Context, d *session.Session, name string, timeout time.Duration, format output.Format) error {
+func runRedisDelete(ctx context.Context, d *session.Session, name string, noBackup bool, timeout time.Duration, format output.Format) error {
 	return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, name)
 		if err != nil {
@@ -347,6 +351,11 @@ func runRedisDelete(ctx context.Context, d *session.Session, name string, timeou
 		}
 		show := d.Display()
 		defer show.Close()
+		if !noBackup {
+			if err := backups.SaveServerFirst(ctx, d.Stack(c), found[0].RedisServer); err != nil {
+				return err
+			}
+		}
 		if err := redisops.Delete(ctx, d.Stack(c), found[0].RedisServer, timeout); err != nil {
 			return err
 		}

@@ -152,3 +152,36 @@ func TestRedisConnectOnACloud(t *testing.T) {
 		t.Errorf("%v stays on the node: %v", left, err)
 	}
 }
+
+func TestDeleteTakesABackupFirst(t *testing.T) {
+	t.Parallel()
+	lacks := func(name string) api.BackupStatus {
+		task := api.BackupTask{Begun: clitest.Time, Ended: clitest.Time, Missing: "it lacks " + name}
+		return api.BackupStatus{Backup: &task, Gap: &api.BackupGap{Parts: []api.MissingPart{{Kind: "redis", Name: name}}}}
+	}
+	failed := api.BackupStatus{Backup: &api.BackupTask{Begun: clitest.Time, Ended: clitest.Time, Problem: "the bucket is full"}}
+	for name, tc := range map[string]struct {
+		keys    int64
+		backups api.BackupStatus
+		flag    string
+		code    int
+		says    string
+	}{
+		"another server is missing": {keys: 1, backups: lacks("queue"), says: "Backed up stack"},
+		"this server is missing":    {keys: 1, backups: lacks("cache"), code: 1, says: "--no-backup"},
+		"the backup fails":          {keys: 1, backups: failed, code: 1, says: "the bucket is full"},
+		"the user skips it":         {keys: 1, backups: failed, flag: "--no-backup", says: "Deleted"},
+		"it has no keys":            {backups: failed, says: "Deleted"},
+	} {
+		w, st := clitest.NewWorld(t), clitest.Status()
+		st.Backups = tc.backups
+		w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, *tc.backups.Backup
+		w.Cluster.Holding = map[string]api.RedisUsage{"cache": {Keys: tc.keys}}
+		w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache"}}}
+
+		w.Run(strings.Fields("redis delete cache --yes "+tc.flag)...).Want(t, tc.code, tc.says)
+		if stays := len(w.Cluster.Servers) > 0; stays != (tc.code != 0) {
+			t.Errorf("%s: the server stays: %t", name, stays)
+		}
+	}
+}

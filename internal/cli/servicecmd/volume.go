@@ -16,6 +16,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/volumes"
 	"devctl/stacks"
@@ -91,18 +92,24 @@ with its disk needs no flag.
 }
 
 func newVolumeDeleteCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
+	var noBackup bool
+	cmd := &cobra.Command{
 		Use:   "delete VOLUME",
 		Short: "Delete a volume that no service uses",
-		Long: `Deletes a volume and its data, after you have confirmed it. If a service uses the volume, remove it from the Compose
-file first and deploy. A volume that was lost with its disk needs no deployment: its services start with an empty one.`,
+		Long: `Deletes a volume and its data, after you have confirmed it. The stack takes a backup first, unless the volume only
+keeps what a restore or an import has replaced.
+
+If a service uses the volume, remove it from the Compose file and deploy. A volume that was lost with its disk needs no
+deployment: its services start with an empty one.`,
 		Example:           `  devctl volume delete data`,
 		Args:              cmdutil.Exactly("VOLUME"),
 		ValidArgsFunction: completion.Volumes(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runVolumeDelete(cmd.Context(), d, args[0])
+			return runVolumeDelete(cmd.Context(), d, args[0], noBackup)
 		}),
 	}
+	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "skip the backup")
+	return cmd
 }
 
 // withVolumes calls use with the volumes of the stack.
@@ -201,7 +208,7 @@ func replaceVolume(ctx context.Context, d *session.Session, known volumes.Volume
 	return nil
 }
 
-func runVolumeDelete(ctx context.Context, d *session.Session, name string) error {
+func runVolumeDelete(ctx context.Context, d *session.Session, name string, noBackup bool) error {
 	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
 		if err := v.CheckUnused(); err != nil {
 			return err
@@ -212,6 +219,12 @@ func runVolumeDelete(ctx context.Context, d *session.Session, name string) error
 		}
 		if err := d.Prompt().Confirm(ctx, question); err != nil {
 			return err
+		}
+		if !noBackup && !v.Lost {
+			save := func(s ops.Stack, _ *stacks.Outputs) error { return backups.SaveVolumeFirst(ctx, s, name) }
+			if err := d.WithStack(ctx, save); err != nil {
+				return err
+			}
 		}
 		if err := known.Remove(ctx, v); err != nil {
 			return err

@@ -41,7 +41,14 @@ func TestVolumes(t *testing.T) {
 	w.Run("volume", "restore", "data", file).Want(t, 1, `already has a volume data`, "add --replace")
 	w.Run("volume", "restore", "new", file).Want(t, 0, "Restored volume new on worker-")
 	w.Run("volume", "rm", "data", "--yes").Want(t, 1, "in use by db")
-	w.Run("volume", "rm", "old", "--yes").Want(t, 0, "Deleted volume old.")
+
+	task := api.BackupTask{Begun: clitest.Time, Ended: clitest.Time, Problem: "the bucket is full"}
+	st := clitest.Status()
+	st.Backups.Backup = &task
+	w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, task
+	w.Run("volume", "rm", "old", "--yes").Want(t, 1, "nothing was deleted", "the bucket is full", "--no-backup")
+	task.Problem = ""
+	w.Run("volume", "rm", "old", "--yes").Want(t, 0, "Backed up stack", "Deleted volume old.")
 	w.Run("volume", "rm", "odl", "--yes").Want(t, 1, `has no volume "odl"`)
 }
 
@@ -83,7 +90,7 @@ func TestVolumesOnClouds(t *testing.T) {
 	w.Cluster.Desired = &api.Deployment{Disks: map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}}, Services: []api.Service{{Name: "db"}}}
 	w.Cluster.Assigned = []api.Assignment{{Node: "data-2", Service: "db", Instance: &api.Instance{Number: 1, Disk: "vol-2"}}}
 	w.Run("volume", "restore", "new", file).Want(t, 0, "Restored volume new on data-2.")
-	w.Run("volume", "rm", "data", "--yes").Want(t, 0, "Deleted volume data.")
+	w.Run("volume", "rm", "data", "--yes", "--no-backup").Want(t, 0, "Deleted volume data.")
 	w.Run("run", "db", "--", "ls").Want(t, 0)
 	if want := slices.Repeat([]string{"198.18.0.101 vol-1", "198.18.0.102 vol-2"}, 2); !slices.Equal(calls, want) {
 		t.Errorf("the commands ran on %q, want %q", calls, want)

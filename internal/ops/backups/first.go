@@ -1,0 +1,68 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/services/volumebackups"
+	"devctl/internal/ops"
+)
+
+// firstTimeout limits the backup before a command drops data.
+const firstTimeout = time.Hour
+
+// SaveFirst takes a backup before a command deletes a part. It fails unless the backup has that part. Others may be missing.
+func SaveFirst(ctx context.Context, s ops.Stack, part backup.Part) error {
+	task, err := Create(ctx, s, firstTimeout)
+	if task.Missing != "" && task.Problem == "" {
+		err = checkSaved(ctx, s, part, task)
+	}
+	if err != nil && ctx.Err() == nil { // the hint of the backup would hide this one
+		return ops.WithNext(fmt.Errorf("nothing was deleted, because the %s cannot be backed up first: %s", part, err),
+			"add --no-backup to delete it anyway")
+	}
+	return err
+}
+
+func checkSaved(ctx context.Context, s ops.Stack, part backup.Part, task api.BackupTask) error {
+	st, err := ops.Ask(ctx, s.API.Status)
+	if err != nil {
+		return err
+	}
+	isPart := func(m api.MissingPart) bool { return backup.PartKind(m.Kind).Named(m.Name) == part }
+	if slices.ContainsFunc(st.Backups.Missing(), isPart) {
+		return errors.New(task.Missing)
+	}
+	return nil
+}
+
+// SaveServerFirst is SaveFirst for a Redis server that has keys. The deletion is also the repair of a server whose
+// disks are lost, so one that does not respond only keeps its earlier backups.
+func SaveServerFirst(ctx context.Context, s ops.Stack, server api.RedisServer) error {
+	if len(api.Saved([]api.RedisServer{server})) == 0 {
+		return nil
+	}
+	usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, server.Name) })
+	if err != nil {
+		s.Say("warning: the backups may lack the last writes of Redis server %s: %s.", server.Name, err)
+		return ctx.Err()
+	}
+	if usage.Keys == 0 {
+		return nil
+	}
+	return SaveFirst(ctx, s, backup.ServerPart.Named(server.Name))
+}
+
+// SaveVolumeFirst is SaveFirst for a volume that belongs into backups.
+func SaveVolumeFirst(ctx context.Context, s ops.Stack, name string) error {
+	if strings.Contains(name, volumebackups.ReplacedInfix) {
+		return nil
+	}
+	return SaveFirst(ctx, s, backup.VolumePart.Named(name))
+}
