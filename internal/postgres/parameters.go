@@ -125,21 +125,41 @@ const (
 	maxParameters      = 100
 	// Shared memory for each connection, and for each lock that it may take. Both are rounded up.
 	connectionBytes, lockBytes = 32 << 10, 400
+	// backendBytes is for the process of a connection. One that has read the catalog takes 3 MiB, and queries need the rest.
+	backendBytes = 4 << 20
+	// baseBytes is for Patroni, pgBackRest and PostgreSQL's own processes.
+	baseBytes = 96 << 20
 )
+
+// setting returns a number that was checked, in a unit of pg_settings.
+func setting(s api.PostgresServer, name, otherwise, unit string) float64 {
+	value, _ := inUnit(cmp.Or(s.Settings[name], otherwise), unit)
+	return value
+}
+
+// MaxConnections returns how many connections a server accepts.
+func MaxConnections(s api.PostgresServer) int {
+	return int(setting(s, "max_connections", defaultConnections, ""))
+}
+
+func sharedMemory(s api.PostgresServer) int64 {
+	pages := setting(s, "shared_buffers", fmt.Sprint(s.Memory/4, "B"), "8kB") + setting(s, "wal_buffers", "0", "8kB")
+	locks := setting(s, "max_locks_per_transaction", "64", "") + setting(s, "max_pred_locks_per_transaction", "64", "")
+	return int64(pages*(8<<10) + float64(MaxConnections(s))*(connectionBytes+locks*lockBytes))
+}
+
+// MemoryLimit returns the memory at which a copy is killed. It is more than the server's if all its connections need that.
+func MemoryLimit(s api.PostgresServer) int64 {
+	needed := baseBytes + sharedMemory(s) + int64(MaxConnections(s))*backendBytes
+	return max(s.Memory, needed-needed%(1<<20))
+}
 
 // CheckSize refuses too many settings, and those that leave too little of a copy's memory for queries.
 func CheckSize(s api.PostgresServer) error {
 	if len(s.Settings) > maxParameters {
 		return fmt.Errorf("a server can have %d settings, not %d", maxParameters, len(s.Settings))
 	}
-	get := func(name, otherwise, unit string) float64 {
-		number, _ := inUnit(cmp.Or(s.Settings[name], otherwise), unit) // it was checked
-		return number
-	}
-	pages := get("shared_buffers", fmt.Sprint(s.Memory/4, "B"), "8kB") + get("wal_buffers", "0", "8kB")
-	locks := get("max_locks_per_transaction", "64", "") + get("max_pred_locks_per_transaction", "64", "")
-	shared := int64(pages*(8<<10) + get("max_connections", defaultConnections, "")*(connectionBytes+locks*lockBytes))
-	if shared > s.Memory*6/10 {
+	if shared := sharedMemory(s); shared > s.Memory*6/10 {
 		return fmt.Errorf("buffers, connections and locks would take %d MiB, which is over 60%% of a member's %d MiB",
 			shared>>20, s.Memory>>20)
 	}

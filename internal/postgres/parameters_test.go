@@ -48,6 +48,24 @@ func TestCheckSize(t *testing.T) {
 	}
 }
 
+func TestMemoryLimitFitsTheConnections(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		memory, want int64 // in MiB
+		connections  string
+	}{
+		"the defaults":     {memory: 512, want: 1040},
+		"few connections":  {memory: 512, connections: "50", want: 512},
+		"more connections": {memory: 512, connections: "400", want: 1856},
+		"enough memory":    {memory: 2048, want: 2048},
+	} {
+		s := api.PostgresServer{Memory: tc.memory << 20, Settings: map[string]string{"max_connections": tc.connections}}
+		if got := MemoryLimit(s); got != tc.want<<20 {
+			t.Errorf("%s: the limit is %d MiB, want %d", name, got>>20, tc.want)
+		}
+	}
+}
+
 func TestNextRestart(t *testing.T) {
 	t.Parallel()
 	const (

@@ -45,7 +45,7 @@ func (c Copy) Unit(image, disk string) units.Unit {
 	}.Service()
 	s.Description = fmt.Sprintf("Copy %d of the PostgreSQL server %s", c.Number, c.Server.Name)
 	s.Documentation = "https://patroni.readthedocs.io"
-	s.Host(api.Service{Name: c.Server.Service(), Memory: c.Server.Memory, Disk: disk})
+	s.Host(api.Service{Name: c.Server.Service(), Memory: MemoryLimit(c.Server), Disk: disk})
 	s.After = []string{BridgeName} // so it stops first, and can hand over
 	s.StartTimeout = "infinity"    // a first copy of the data may take hours
 	s.StartPost = units.Command{api.Daemon, "await-postgres", hostPort(c.Address, APIPort(c.Server))}

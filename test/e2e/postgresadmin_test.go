@@ -97,6 +97,7 @@ func TestPostgresAdministration(t *testing.T) {
 		s.sql(t, "CREATE EXTENSION pg_stat_statements; SELECT count(*) > 0 FROM pg_stat_statements", "t")
 		s.sql(t, "CREATE EXTENSION pg_cron; SELECT extname FROM pg_extension", "pg_cron")
 	})
+	t.Run("a flood of connections kills nothing", func(t *testing.T) { floodPostgres(t, s.url) })
 	t.Run("settings reach all members", func(t *testing.T) {
 		update := func(args ...string) []string { return append([]string{"postgres", "update", "shop"}, args...) }
 		s.refuses(t, "endanger", update("--set", "archive_command=true")...)

@@ -33,7 +33,7 @@ type settings struct {
 }
 
 func (o *settings) addFlags(cmd *cobra.Command, replicas string) {
-	cmd.Flags().TextVar(&o.memory, "memory", o.memory, "`size` of each member's memory")
+	cmd.Flags().TextVar(&o.memory, "memory", o.memory, "`size` of the memory reserved for each member")
 	cmd.Flags().IntVar(&o.replicas, "replicas", 0, "number of replicas that can take over"+replicas)
 	cmd.Flags().BoolVar(&o.async, "async", false, "do not wait for a replica before a commit is confirmed; a failover may lose commits")
 	cmd.Flags().IntVar(&o.version, "version", o.version, "major version of PostgreSQL")

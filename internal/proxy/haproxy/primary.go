@@ -29,12 +29,12 @@ const longWait = "    tcp-request inspect-delay 1m\n"
 func (l Listener) primary() string {
 	hold := fmt.Sprintf("    tcp-request content lua.hold %s %d\n", All, l.Port)
 	if len(l.Instances) == 1 {
-		return longWait + hold + l.single()
+		return longWait + l.limits() + hold + l.single()
 	}
 
 	checks := l.backend() + checksSuffix
 	self := cmp.Or(l.Address, "127.0.0.1")
-	traffic := longWait + hold + fmt.Sprintf(toPrimary, checks, again)
+	traffic := longWait + l.limits() + hold + fmt.Sprintf(toPrimary, checks, again)
 	traffic += serverLine(again, self, l.Port, "backup") + successorLine(self, l.Port)
 
 	asks := "\nbackend " + checks + askForPrimary
@@ -44,6 +44,20 @@ func (l Listener) primary() string {
 	}
 	return traffic + asks
 }
+
+// limits returns the lines that keep a flood of connections from the primary.
+func (l Listener) limits() string {
+	if l.MaxConnections == 0 {
+		return ""
+	}
+	return fmt.Sprintf(limitClients, l.MaxConnections)
+}
+
+const limitClients = `    # Clients speak first. One that stays silent never reaches the server.
+    tcp-request content reject unless { req.len gt 0 }
+    default-server maxconn %d
+    timeout queue 30s
+`
 
 const toPrimary = `    # A client waits unless exactly one is the primary.
     tcp-request content lua.await-primary %[1]s

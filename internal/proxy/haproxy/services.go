@@ -26,6 +26,8 @@ type Listener struct {
 	StopGrace int
 	// PrimaryPort is set if only the primary among the instances gets clients. Each says at this port, with TLS, whether it is.
 	PrimaryPort int
+	// MaxConnections is set if each connection costs the primary a process. Further clients wait.
+	MaxConnections int
 	// Databases are the ports of those that the service uses. Its requests wait while one of them is held.
 	Databases []int
 

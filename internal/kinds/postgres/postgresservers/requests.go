@@ -115,6 +115,21 @@ func checkLimits(d api.Deployment, s Server) error {
 	return nil
 }
 
+// checkConnections refuses more connections than a member's node has memory for.
+func checkConnections(d api.Deployment, before, s api.PostgresServer) error {
+	connections, needed := postgres.MaxConnections(s), postgres.MemoryLimit(s)
+	if connections <= postgres.MaxConnections(before) || s.Settings["max_connections"] == "" {
+		return nil
+	}
+	for _, c := range s.Copies {
+		if size := d.Sizes[c.Node]; size > 0 && size < needed {
+			return kind.Refuse(http.StatusConflict, "Ask for fewer connections, or use larger machines.",
+				"%s has only %d MiB, and a member with %d connections can need %d MiB", c.Node, size>>20, connections, needed>>20)
+		}
+	}
+	return nil
+}
+
 // place gives a new or changed server its copies. It refuses if one of their nodes has too little memory.
 func (all *List) place(now kind.State, name string) error {
 	d, current := now.Sorted()
@@ -183,8 +198,13 @@ func (k keeper) put(w http.ResponseWriter, r *http.Request, req api.PostgresRequ
 		if _, leads := s.Primary(); !leads && s.Founder == 0 && req.Replicas != nil && *req.Replicas < s.Replicas {
 			return refuseWithoutPrimary(*s, " now, so any member may have its last commits")
 		}
+		before := s.PostgresServer
 		s.apply(req)
 		if err := checkLimits(*now.Deployment, *s); err != nil {
+			return err
+		}
+		d, _ := now.Sorted()
+		if err := checkConnections(d, before, s.PostgresServer); err != nil {
 			return err
 		}
 		return all.place(now, req.Name)

@@ -9,11 +9,15 @@ import (
 	"devctl/internal/proxy/haproxy"
 )
 
+// spareConnections let a full server answer with its own error, and take requests that cancel a query.
+const spareConnections = 50
+
 // toPrimaries returns the ports of the PostgreSQL servers at the endpoint. Each proxy finds the primary by itself, so a failover changes
 // no file.
 func toPrimaries(d api.Deployment) (out []haproxy.Listener) {
 	for _, s := range d.Postgres {
 		l := haproxy.Listener{Service: s.Service(), Port: s.Port, Published: []int{s.Port}, PrimaryPort: postgres.APIPort(s)}
+		l.MaxConnections = postgres.MaxConnections(s) + spareConnections
 		for _, n := range d.Nodes {
 			if _, has := s.CopyOn(n.Name); has {
 				l.Instances = append(l.Instances, haproxy.Instance{
