@@ -217,7 +217,7 @@ func TestBackupOfServers(t *testing.T) {
 		t.Errorf("restored (-want +got):\n%s", diff)
 	}
 	w.Cluster.Refuse = &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty"}
-	w.Run("backup", "restore", name).Want(t, 0, "Skipped Redis server cache", "0 keys")
+	w.Run("backup", "restore", name).Want(t, 1, "it is not empty")
 	w.Cluster.Refuse = errors.New("the connection is lost")
 	w.Run("backup", "restore", name).Want(t, 1, "next: devctl backup restore "+name+" --redis cache --redis queue continues")
 }
@@ -249,7 +249,8 @@ func TestRestoreAsksBeforeItReplacesKeys(t *testing.T) {
 	const name = "20261121T120000.000Z"
 	w.Run("backup", "restore", name, "--redis", "cache").Want(t, cmdutil.ExitUsage, "needs confirmation")
 	w.Run("backup", "restore", name, "--redis", "cache", "--yes").Want(t, 0)
-	w.Run("backup", "restore", name, "--yes").Want(t, 0) // the controllers skip the server
+	w.Run("backup", "restore", "--latest").Want(t, cmdutil.ExitUsage, "needs confirmation")
+	w.Run("backup", "restore", "--latest", "--yes").Want(t, 0, "redis import cache ", "brings them back")
 	w.Cluster.Servers[0].Restoring = name
 	w.Run("backup", "restore", name, "--redis", "cache").Want(t, 0) // it continues
 
@@ -258,12 +259,13 @@ func TestRestoreAsksBeforeItReplacesKeys(t *testing.T) {
 	w.Session.Host.Backups = &clitest.FakeBackups{All: testBackups()}
 	w.Cluster.Task = done
 	w.Cluster.Statuses[0].Backups.Restore = &done
+	w.Cluster.Shards = []string{redisFile("a"), redisFile("b"), redisFile("c")}
 	w.Terminal("no")
 	w.Run("backup", "restore", stored, "--cluster").Want(t, 130, "Replace keys in the Redis Cluster with those from 1m ago?")
 	w.Terminal("yes")
 	w.Run("backup", "restore", stored, "--cluster").Want(t, 0)
 
-	want := []string{name + " cache over keys", name + " cache", name + " cache", stored + " over keys"}
+	want := []string{name + " cache over keys", name + " cache over keys", name + " cache", stored + " over keys"}
 	if diff := cmp.Diff(want, w.Cluster.Restored); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)
 	}

@@ -18,10 +18,11 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
+	"devctl/internal/ops/redisops"
 )
 
 func newBackupRestoreCommand(d *session.Session) *cobra.Command {
-	var latest bool
+	var latest, noBackup bool
 	var only selection
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -37,11 +38,11 @@ PostgreSQL servers are replaced too after you have confirmed it, and missing one
 "devctl postgres restore" restores one to any time.
 
 The Redis Cluster gets all keys with their expiry times, and all functions. It may have another number of shards than
-the backup. If it has keys, the command asks first: those of the backup then replace keys with the same names, and
-other keys stay. Expired keys are counted, but not restored.
+the backup. If it has keys, the command asks first, and saves them in devctl's data folder. Those of the backup then
+replace keys with the same names, and other keys stay. Expired keys are counted, but not restored.
 
-A Redis server that has keys is skipped, unless --redis names it. It is then restored like the cluster. A missing one
-is created with a new password, and with its old port if that is free.
+A Redis server is restored like the cluster. A missing one is created with a new password, and with its old port if
+that is free.
 
 If a restore fails or is interrupted, run it again with the same backup.`,
 		Example: `  devctl backup restore --latest
@@ -53,10 +54,11 @@ If a restore fails or is interrupted, run it again with the same backup.`,
 			if latest == (len(args) == 1) {
 				return cmdutil.Usagef(cmd, "give either the name of a backup or --latest")
 			}
-			return runBackupRestore(cmd, d, append(args, "")[0], only.parts(), timeout)
+			return runBackupRestore(cmd, d, append(args, "")[0], only.parts(), noBackup, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
+	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not save the present keys of Redis first")
 	cmd.Flags().BoolVar(&only.cluster, "cluster", false, "only restore the Redis Cluster")
 	cmd.Flags().StringArrayVar(&only.servers, "redis", nil, "only restore the Redis server with this `name`; can be repeated")
 	cmd.Flags().StringArrayVar(&only.volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
@@ -82,7 +84,7 @@ func (only selection) parts() (out []backup.Part) {
 		lists.Map(only.volumes, backup.VolumePart.Named))
 }
 
-func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only []backup.Part, timeout time.Duration) error {
+func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only []backup.Part, noBackup bool, timeout time.Duration) error {
 	ctx := cmd.Context()
 	catalog, err := d.Backups()
 	if err != nil {
@@ -101,15 +103,23 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 		return err
 	}
 	defer c.Close()
-	occupied := backups.Occupied(ctx, d.Stack(c), from, !whole)
+	occupied := backups.Occupied(ctx, d.Stack(c), from)
 	if err := confirmRestore(cmd, d, from, occupied); err != nil {
 		return err
 	}
 	d.KeepBackupKey(ctx, spec)
 	show := d.Display()
 	defer show.Close()
+	if !noBackup {
+		for _, part := range occupied {
+			if err := d.KeepKeys(ctx, d.Stack(c), redisops.Target(part.Name)); err != nil {
+				return err
+			}
+		}
+	}
+
 	keys := backups.KeysOf(catalog.Home, spec.Stack)
-	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Named: !whole, Now: d.Now(), Timeout: timeout, Replace: occupied}
+	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Now: d.Now(), Timeout: timeout, Replace: occupied}
 	done, err := plan.Run(ctx, d.Stack(c))
 	if err != nil {
 		return err
@@ -147,7 +157,7 @@ func confirmRestore(cmd *cobra.Command, d *session.Session, from backups.Stored,
 		questions = append(questions, fmt.Sprintf(question, backup.JoinParts(replaced), age))
 	}
 	if len(occupied) > 0 {
-		const question = "Replace keys in the %s with those from %s ago? Their present values are lost. Keys that the backup lacks stay."
+		const question = "Replace keys in the %s with those from %s ago? Keys that the backup lacks stay."
 		questions = append(questions, fmt.Sprintf(question, backup.JoinParts(occupied), age))
 	}
 	if len(questions) == 0 {

@@ -11,24 +11,27 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/provision"
 	"devctl/stacks"
 )
 
 // NewStackStopCommand returns `stack stop`.
 func NewStackStopCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
+	var noBackup bool
+	cmd := &cobra.Command{
 		Use:   "stop",
 		Short: "Stop a local stack, and keep its data",
 		Long: `Shuts down all machines of a local stack. It then uses no CPU and no memory, and keeps all its data. It stays
 stopped when Docker restarts. "devctl stack start" and "devctl up" start it again.
 
-Do not run "docker system prune" while a stack is stopped: that deletes its machines, and only backups
-bring the data back.`,
+It takes a backup first, because "docker system prune" deletes the machines of a stopped stack.`,
 		Example: "  devctl stack stop\n  devctl stack stop -s alpha",
 		Args:    cmdutil.Exactly(),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d, noBackup) },
 	}
+	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "skip the backup")
+	return cmd
 }
 
 // NewStackStartCommand returns `stack start`.
@@ -72,19 +75,50 @@ func withLocalStack(ctx context.Context, d *session.Session, use func(*stacks.Sp
 	return use(spec, out)
 }
 
-func runStackStop(ctx context.Context, d *session.Session) error {
+func runStackStop(ctx context.Context, d *session.Session, noBackup bool) error {
 	return withLocalStack(ctx, d, func(spec *stacks.Spec, _ *stacks.Outputs) error {
 		show := d.Display()
 		defer show.Close()
+		if !noBackup {
+			if err := backUpBeforeStop(ctx, d, spec); err != nil {
+				return err
+			}
+		}
+
 		show.Start("Stopping stack " + spec.Stack)
 		if err := d.Host.Park(ctx, spec.Stack); err != nil {
 			return ops.WithNext(err, "%s continues, and %s undoes it", "stack stop", "stack start")
 		}
 		show.Done("Stopped stack " + spec.Stack)
 		show.Close()
-		d.Say("It keeps its data, unless `docker system prune` deletes its containers. %s starts it again.", d.Command("stack start"))
+		d.Say("It keeps its data. %s starts it again.", d.Command("stack start"))
 		return nil
 	})
+}
+
+// backUpBeforeStop takes the same backup as destroy, if the stack can. A stop deletes nothing itself.
+func backUpBeforeStop(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	if parked, err := apply.IsParked(ctx, d, spec); err != nil || parked {
+		return err
+	}
+	catalog, err := d.Backups()
+	if err != nil {
+		return err
+	}
+
+	err = d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+		plan := backups.PlanLastBackup(ctx, s, catalog)
+		if plan.Obstacle != nil {
+			s.Say("warning: the stack stops without a backup: %s.", plan.Obstacle)
+			return nil
+		}
+		return plan.Take(ctx, s, 0)
+	})
+	if err != nil && ctx.Err() == nil { // the hint of the backup would hide this one
+		err = fmt.Errorf("stack %q still runs, because it cannot be backed up first: %s", spec.Stack, err)
+		return ops.WithNext(err, "%s stops it anyway", "stack stop --no-backup")
+	}
+	return err
 }
 
 func runStackStart(ctx context.Context, d *session.Session, timeout time.Duration) error {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/stacks"
 )
@@ -17,7 +18,15 @@ func TestStackStop(t *testing.T) {
 		stopped = append(stopped, stack)
 		return nil
 	}
-	w.Run("stack", "stop").Want(t, 0, "devctl stack start")
+	task := api.BackupTask{Begun: clitest.Time, Problem: "the disk is full"}
+	ended, st := task, clitest.Status()
+	ended.Ended = clitest.Time
+	st.Backups = api.BackupStatus{Last: &api.Backup{}, Backup: &ended}
+	w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, task
+	w.Run("stack", "stop").Want(t, 1, "still runs", "the disk is full", "stack stop --no-backup")
+	ended.Problem = ""
+	w.Run("stack", "stop").Want(t, 0, "Backed up stack", "devctl stack start")
+
 	w.Write("stacks/Pulumi.aws.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
 	w.Run("-s", "aws", "stack", "stop").Want(t, 1, "only local stacks")
 	w.Session.Host.Parked = func(context.Context, string) (bool, error) { return true, nil }

@@ -110,8 +110,8 @@ func (r *restoring) servers(ctx context.Context, names []string) error {
 			r.stack.Show.Done("Restored " + part.String())
 			r.done.Keys += one.Keys
 			r.done.Servers++
-		case !r.Named && ops.Refused(err, http.StatusPreconditionFailed):
-			r.stack.Show.Done("Skipped " + part.String() + ", which is not empty (--redis " + one.Name + " replaces its keys)")
+		case r.recovering != nil && ops.Refused(err, http.StatusPreconditionFailed): // an earlier attempt has filled it
+			r.stack.Show.Done("Skipped " + part.String() + ", which already has its keys")
 		default:
 			errs, failed = append(errs, err), append(failed, part)
 		}
@@ -134,11 +134,11 @@ func (r *restoring) serverOrder(ctx context.Context, names []string) []backup.Se
 	return append(first, last...)
 }
 
-// Occupied returns the parts of a restore that would replace keys, so that the user has to confirm it. Servers only count
-// if the user has named them. It leaves out what it cannot ask, and the controllers refuse that part if it has keys.
-func Occupied(ctx context.Context, s ops.Stack, from Stored, named bool) []backup.Part {
+// Occupied returns the parts of a restore that would replace keys, so that the user has to confirm it. It leaves out what
+// it cannot ask, and the controllers refuse that part if it has keys.
+func Occupied(ctx context.Context, s ops.Stack, from Stored) []backup.Part {
 	return lists.Filter(from.Selected, func(p backup.Part) bool {
-		if p != backup.Cluster && (p.Kind != backup.ServerPart || !named) || !from.HasData(p) {
+		if p != backup.Cluster && p.Kind != backup.ServerPart || !from.HasData(p) {
 			return false
 		}
 		usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, p.Name) })

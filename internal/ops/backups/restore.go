@@ -20,7 +20,6 @@ type Restore struct {
 	From    Stored
 	Backups Catalog // has From
 	Keys    Keys
-	Named   bool      // a user has named the parts, so none may be skipped
 	Now     time.Time // names the replaced data
 	Timeout time.Duration
 	// Replace are the parts from Occupied that the user has confirmed.

@@ -8,11 +8,11 @@ import (
 
 func TestFloodsStayAwayFromThePrimary(t *testing.T) {
 	t.Parallel()
-	const checkPort = 17693
+	const checkPort = 17713
 	one := startMember(t, "one", "127.0.0.2", checkPort, asPrimary)
 	two := startMember(t, "two", "127.0.0.3", checkPort, asReplica)
 	for i, members := range [][]Instance{{one.Instance}, {one.Instance, two.Instance}} {
-		port := 17694 + 3*i
+		port := 17714 + 3*i
 		l := Listener{Service: "db", Port: port, Published: []int{port}, PrimaryPort: checkPort, MaxConnections: 2, Instances: members}
 		r := runFront(t, port+1, port+2, Front{}, l)
 		connected := func(s session) bool { return s.backend == l.backend() && s.connected }
