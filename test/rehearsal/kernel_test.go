@@ -49,6 +49,7 @@ func TestKernelServer(t *testing.T) {
 			s.step("install", s.install),
 			s.step("lock", func() { s.Check(awaitRowLock(s.T.Context(), s.sql)) }),
 			s.step("new-host", s.addHost),
+			s.step("out-of-memory", s.runOutOfMemory),
 			s.step("proxy", s.restartProxy),
 			s.step("logs", func() {
 				s.shipLogs()
@@ -201,7 +202,7 @@ func (s *guestShop) addHost() {
 		children, err := s.server.Sh("ps -C haproxy -o ppid= | sort | uniq --repeated")
 		return wantText(children, err, "")
 	})
-	s.Check(wantText(s.Sh(s.server, describeSecond), nil, fmt.Sprint(96<<20, "\n100000 100000\n500\n/not/in/the/image")))
+	s.Check(wantText(s.Sh(s.server, describeSecond), nil, fmt.Sprint(96<<20, "\n100000 100000\n1000\n/not/in/the/image")))
 }
 
 // restartProxy checks that the kernel takes the rules that let clients wait, and that the next start removes them.
