@@ -273,16 +273,18 @@ func ownCertificate(t *testing.T, s *stack) {
 		return vendor.Cert
 	}
 	const warning = "your certificate of " + wildcard + " expires on"
-	old := deploy(time.Now().Add(-80 * day))
+	deploy(time.Now().Add(-80 * day))
 	if got := s.must(t, "status").stdout; !strings.Contains(got, warning) {
 		t.Errorf("the status does not warn:\n%s", got)
 	}
-	deploy(time.Now())
+	renewed := deploy(time.Now())
 	if got := s.must(t, "status").stdout; strings.Contains(got, warning) {
 		t.Errorf("the status still warns:\n%s", got)
 	}
-	s.must(t, "rollback", "--yes")
-	expect(old)
+	if r := s.run(t, "rollback", "--yes"); r.code != 1 || !strings.Contains(r.stderr, "only has other secrets") {
+		t.Errorf("a rollback to the old certificate: %+v", r)
+	}
+	expect(renewed)
 	s.write(t, "stacks/team.yaml", withHosts)
 	s.must(t, "deploy", "--yes")
 }

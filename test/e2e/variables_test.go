@@ -67,6 +67,7 @@ func TestInitForATeam(t *testing.T) {
 	set(colleague, "second")
 	operator.must(t, "deploy")
 	waitForPage(t, url, "web-1 shared second\n")
+	refused(s.run(t, "rollback", "--yes"), "only has other secrets")
 	refused(user("DEVCTL_PASSPHRASE=wrong").run(t, "deploy"), "DEVCTL_PASSPHRASE has another one")
 
 	rebuilt := user("DEVCTL_PASSPHRASE=of the team", "DEVCTL_BIN_DIR="+otherBuild(t, filepath.Dir(s.binary)))

@@ -31,8 +31,10 @@ func (d *Session) VariableKeys(spec *stacks.Spec) (variables.Keys, error) {
 	}
 
 	keys := variables.Keys{Owner: o.Project + "/" + spec.Stack, Ciphers: []driver.Cipher{engine.Passphrase{Options: o}}}
-	for _, former := range (engine.Passphrase{Options: o}).Former() {
-		keys.Ciphers = append(keys.Ciphers, former)
+	if o.Passphrase == "" || d.Variables.rotated != "" { // a wrong variable must not go unnoticed
+		for _, former := range (engine.Passphrase{Options: o}).Former() {
+			keys.Ciphers = append(keys.Ciphers, former)
+		}
 	}
 	cloud := clouds.Cipher(spec.State.Secrets)
 	if cloud != nil && !d.Variables.Offline {

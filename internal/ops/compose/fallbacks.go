@@ -2,6 +2,7 @@ package compose
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,7 +10,10 @@ import (
 )
 
 // fallback is the text in ${NAME:-text}, while the variable has no value.
-type fallback struct{ variable, text string }
+type fallback struct {
+	variable, text string
+	result         string // the whole value that it is a part of
+}
 
 // noteFallback notes a fallback that takes effect. One that is empty, or is made of other variables, suits any stack.
 func (l *reader) noteFallback(f fallback) {
@@ -31,7 +35,7 @@ func (l *reader) refuseFallbacks() {
 		_, onLaptop := l.laptop[f.variable]
 		_, inFile := l.inEnvFile[f.variable]
 		switch {
-		case !strings.Contains(texts, f.firstWord()): // a later file replaces it, or its service is off
+		case !f.reaches(texts): // a later file replaces it, or its service is off
 		case l.isSecretFallback(f):
 			l.lack(f.variable, true, fmt.Sprintf("the secret %s would get its fallback: %s", f.variable, l.howToSet(f.variable, "FALLBACK")))
 		case onLaptop && !inFile:
@@ -41,13 +45,17 @@ func (l *reader) refuseFallbacks() {
 	}
 }
 
-// firstWord returns the part that stays whole when Compose splits a command, a port or a mount.
-func (f fallback) firstWord() string {
-	words := strings.FieldsFunc(f.text, func(r rune) bool { return strings.ContainsRune(" :$", r) })
-	if len(words) == 0 {
-		return f.text
+// reaches reports whether the texts of a project have a fallback. Compose splits commands, ports and mounts, so it looks for
+// the longest word, with what the files write around it.
+func (f fallback) reaches(texts string) bool {
+	longest := ""
+	for word := range strings.FieldsFuncSeq(f.text, func(r rune) bool { return strings.ContainsRune(" :$", r) }) {
+		if len(word) > len(longest) {
+			longest = word
+		}
 	}
-	return words[0]
+	inWord := regexp.MustCompile(`\w*` + regexp.QuoteMeta(longest) + `\w*`)
+	return slices.ContainsFunc(inWord.FindAllString(f.result, -1), func(word string) bool { return word != "" && hasWord(texts, word) })
 }
 
 // projectTexts returns all values of the project, after Compose has merged its files.

@@ -35,6 +35,7 @@ func TestProductionTakesNoLaptopValues(t *testing.T) {
 		"CI withholds the secret":     {value: "${API_TOKEN:-dev}", shell: []string{"API_TOKEN="}, refusal: "the secret API_TOKEN"},
 		"a blank line of a template":  {value: "${DB_PASSWORD:-root}", own: "DB_PASSWORD=", refusal: "the secret DB_PASSWORD"},
 		"a URL with a password":       {value: "${MAIL:-smtp://a:b@mail}", refusal: "the secret MAIL"},
+		"inside a word":               {value: "a${SECRET:-dev}b", refusal: "the secret SECRET"},
 		"an inner fallback":           {value: "${ONE:-${SECRET:-dev}}", refusal: "the secret SECRET"},
 		"only the laptop sets it":     {value: "${MODE:-debug}", refusal: "write MODE=debug there if that is meant"},
 		"the fallback is meant":       {value: "${DB_PASSWORD:-root}", own: "DB_PASSWORD=root", want: "root"},
@@ -97,7 +98,7 @@ func TestProductionNeedsItsOwnFile(t *testing.T) {
 
 func TestFallbacksThatProductionDoesNotUse(t *testing.T) {
 	t.Parallel()
-	spec := production(t, "environment: {A: '${SECRET:-insecure}'}}, tool: {image: tool, profiles: [dev], command: '${TOKEN:-laptop}'",
+	spec := production(t, "environment: {A: '${SECRET:-insecure}'}}, tool: {image: tool, profiles: [dev], command: '${TOKEN:-we} ${DB:-web://a:b@laptop}'",
 		map[string]string{".env.prod": ""})
 	if got := Unset(spec); !slices.Equal(got, []string{"SECRET"}) {
 		t.Errorf("`stack init` asks for %v, want SECRET", got)

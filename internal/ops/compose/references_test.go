@@ -52,6 +52,10 @@ func TestReferences(t *testing.T) {
 			env := []string{"TOKEN=t0ken", "PGUSER=mine"}
 			vault := &Vault{}
 			services, err := Load(spec, env, vault)
+			if spec.Facts().Remote && strings.Contains(written, "PGUSER") {
+				wantRefusal(t, err, "PGUSER has one value in your shell")
+				continue
+			}
 			if err != nil {
 				t.Errorf("%s on %s: %v", written, provider, err)
 				continue
@@ -65,7 +69,8 @@ func TestReferences(t *testing.T) {
 			if refers != slices.Equal(s.Expanded, []string{"DB"}) {
 				t.Errorf("%s: %q is expanded", written, s.Expanded)
 			}
-			if notes := onlyNotes(spec, env); len(notes) > 0 {
+			notes := slices.DeleteFunc(onlyNotes(spec, env), func(n stacks.Problem) bool { return n.Message == "takes TOKEN from your shell" })
+			if len(notes) > 0 {
 				t.Errorf("%s on %s: it has the notes %v", written, provider, notes)
 			}
 		}

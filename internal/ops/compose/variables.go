@@ -79,6 +79,7 @@ var alternative = regexp.MustCompile(`^\$\{(\w+)(:?)([-+])(.*)\}$`)
 func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
 	lookup = l.withAddresses(lookup)
 
+	var fallbacks []fallback
 	var replace template.ReplacementFunc
 	all := func(text string) (string, error) {
 		return template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))
@@ -104,7 +105,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 			value, set := lookup(match[1])
 			if present := set && (value != "" || match[2] == ""); present == (match[3] == "+") {
 				if !present && !l.references.marking {
-					l.noteFallback(fallback{variable: match[1], text: match[4]})
+					fallbacks = append(fallbacks, fallback{variable: match[1], text: match[4]})
 				}
 
 				// The library replaces it without this function, which notes missing variables and marks references.
@@ -126,6 +127,10 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 	result, err := all(text)
 	if result != strings.ReplaceAll(text, "$$", "$") {
 		l.computed[result] = true
+	}
+	for _, f := range fallbacks {
+		f.result = result
+		l.noteFallback(f)
 	}
 	return result, err
 }
