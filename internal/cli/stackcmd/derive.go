@@ -80,7 +80,7 @@ func describe(d *session.Session, draft *stacks.Draft) []string {
 	g.Optional("  Services", spec.ComposeFiles()...)
 	g.Optional("  URLs", draft.URLs...)
 	if len(spec.Services) > 0 {
-		g.Optional("  Variables", "from "+spec.EnvFile+" and `devctl secrets`")
+		g.Optional("  Variables", "from "+spec.VariablesFile()+" and `devctl secrets`")
 		g.Optional("  Only in .env", compose.LeftBehind(spec)...)
 	}
 	g.Optional("  Backups", spec.BackupFolder())

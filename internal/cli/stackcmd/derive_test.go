@@ -85,6 +85,8 @@ func TestDerivedStack(t *testing.T) {
 	clitest.Golden(t, "derived.txt", out+"\n"+read(w, "stacks/Pulumi.staging.yaml")+"\n"+read(w, "compose.staging.yaml"))
 	wantHosts(w, "staging", "api.staging.shop.example", "staging.shop.example")
 	w.Write(".env.staging", "STRIPE_KEY=k")
+	w.Run("config", "check", "-s", "staging").Want(t, 2, "only this machine's .env sets MODE")
+	w.Write(".env.staging", "STRIPE_KEY=k\nMODE=none")
 	if r := w.Run("config", "check", "-s", "staging").Want(t, 0); strings.Contains(r.Err, "warning") || strings.Contains(r.Err, "port 0") {
 		t.Error(r.Err)
 	}
@@ -109,7 +111,7 @@ func TestDerivedStackWithoutAnswers(t *testing.T) {
 	w.Run("stack", "init", "prod", "--from", "aws", "--state", "one", "--backups", "one").Want(t, 2, "another bucket")
 	clitest.Golden(t, "derived-missing.txt", w.Run("stack", "init", "prod", "--from", "aws").Want(t, 0).Out)
 	w.Environ["DEVCTL_STACK"] = "prod"
-	w.Write(".env.prod", "STRIPE_KEY=k")
+	w.Write(".env.prod", "STRIPE_KEY=k\nMODE=none")
 	w.Run("config", "check").Want(t, 0, "has the example's key", "nothing backs up PostgreSQL or the volumes")
 	w.Run("up", "--yes").Want(t, 2, "has the example's range", "next: replace these values")
 
@@ -117,7 +119,7 @@ func TestDerivedStackWithoutAnswers(t *testing.T) {
 	edit(w, "compose.yaml", "host: shop.test", "host: [shop.test]")
 	edit(w, "stacks/Pulumi.prod.yaml", `.*envFile.*\n`, "")
 	w.Write(".env", "STRIPE_KEY=k\nDEVCTL_DOMAIN=shop.example")
-	w.Run("config", "check").Want(t, 0, "adds to the hosts in DIR/compose.yaml", "add the line `devctl:envFile: .env.prod`")
+	w.Run("config", "check").Want(t, 0, "adds to the hosts in DIR/compose.yaml")
 
 	edit(w, "compose.yaml", `.*volumes.*\n`, "")
 	edit(w, "stacks/Pulumi.prod.yaml", `.*disk.*\n`, "")

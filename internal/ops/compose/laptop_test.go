@@ -98,7 +98,7 @@ func TestProductionNeedsItsOwnFile(t *testing.T) {
 
 func TestFallbacksThatProductionDoesNotUse(t *testing.T) {
 	t.Parallel()
-	spec := production(t, "environment: {A: '${SECRET:-insecure}'}}, tool: {image: tool, profiles: [dev], command: '${TOKEN:-we} ${DB:-web://a:b@laptop}'",
+	spec := production(t, "environment: {A: '${SECRET:-insecure}'}}, tool: {image: tool, profiles: [dev], command: '${TOKEN:-we}', entrypoint: '${DB:-web://a:b@laptop}'",
 		map[string]string{".env.prod": ""})
 	if got := Unset(spec); !slices.Equal(got, []string{"SECRET"}) {
 		t.Errorf("`stack init` asks for %v, want SECRET", got)
