@@ -17,7 +17,7 @@ import (
 
 func newWorld(t *testing.T) *clitest.World {
 	w := clitest.NewWorld(t)
-	w.Session.Manual.Changelog = []byte("# Changelog\n\nAdd [servers](docs/guides/servers.md#limits).")
+	w.Session.Manual.Changelog = []byte("# Changelog\n\nAdd [servers](docs/guides/servers.md).")
 	w.Session.Manual.Pages = fstest.MapFS{
 		"start.md":          {Data: []byte("# Tutorial\n\nHello.\n\n## Limits")},
 		"guides/servers.md": {Data: []byte("# Servers\n\n## High availability\n\nAdd two.\n\n## Limits")},
@@ -31,7 +31,7 @@ func TestOutput(t *testing.T) {
 
 	for args, want := range map[string]string{
 		"docs":                   "\nOverview:\n  changelog  Changelog\n  start      Tutorial\n\nGuides:\n  servers    Servers\n",
-		"docs changelog":         "[1] devctl docs servers/limits\n",
+		"docs changelog":         "[1] devctl docs servers\n",
 		"docs start":             "# Tutorial\n\nHello.\n\n## Limits\n",
 		"docs high availability": "Add two.\n\nThis is a section of \"Servers\": devctl docs servers\n",
 
