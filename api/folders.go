@@ -82,6 +82,16 @@ func FolderNames(services ...Service) (out []string) {
 // FolderNodes returns the nodes that have a copy of each replicated folder.
 func (d *Deployment) FolderNodes() []Identity { return d.Regular(d.VolumeNodes()) }
 
+// Writer returns the only node that may run a service because of a database in one of its folders, or "".
+func (d *Deployment) Writer(s Service) string {
+	for _, v := range s.Folders {
+		if writer := d.Folders.Named(v.Name).Writer; writer != "" {
+			return writer
+		}
+	}
+	return ""
+}
+
 // Stored returns a service's volumes and replicated folders.
 func (s Service) Stored() []Volume { return slices.Concat(s.Volumes, s.Folders) }
 

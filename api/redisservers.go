@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -127,6 +128,8 @@ const serverSuffix = "_redis"
 
 // CopyVolumes is a regular expression for all that CopyVolume can return.
 const CopyVolumes = `[a-z0-9-]+` + serverSuffix + `(-[0-9]+)?`
+
+var copyVolume = regexp.MustCompile("^" + CopyVolumes + "$")
 
 // CopyVolume returns the name of the volume of one copy of a Redis server. The first copy is number 1.
 func CopyVolume(service string, number int) string {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,3 +78,19 @@ func CopiesFolder(image string) string { return HashOf(image)[:24] }
 
 // VolumeFile is the name of the file in a volume that holds one file.
 const VolumeFile = "file"
+
+// ServiceVolumes returns the sorted volumes that belong to no database and to no environment.
+func (d *Deployment) ServiceVolumes() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Volumes)), func(volume string) bool {
+		return copyVolume.MatchString(volume) ||
+			slices.ContainsFunc(d.Postgres, func(s PostgresServer) bool { return s.Owns(volume) }) ||
+			slices.ContainsFunc(d.Environments, func(e Environment) bool { return e.Owns(volume) })
+	})
+}
+
+// WithVolumeOwners returns the deployment with what ServiceVolumes needs.
+func (a Assigned) WithVolumeOwners() Deployment {
+	d := *a.Deployment
+	d.Volumes, d.Postgres, d.Environments = a.Volumes, a.Postgres, a.Environments
+	return d
+}

@@ -74,10 +74,8 @@ func NodesFor(d api.Deployment, s api.Service) []api.Identity {
 	}
 
 	nodes := d.Regular(d.VolumeNodes())
-	for _, v := range s.Folders {
-		if writer := d.Folders.Named(v.Name).Writer; kind.HasNode(nodes, writer) {
-			return slices.DeleteFunc(nodes, func(n api.Identity) bool { return n.Name != writer })
-		}
+	if writer := d.Writer(s); kind.HasNode(nodes, writer) {
+		return slices.DeleteFunc(nodes, func(n api.Identity) bool { return n.Name != writer })
 	}
 	return nodes
 }

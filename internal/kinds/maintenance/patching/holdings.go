@@ -49,7 +49,7 @@ func downtime(state kind.State, server string) (out []string) {
 
 // staysPut reports whether a service's data ties it to its node.
 func staysPut(d api.Deployment, s api.Service) bool {
-	return len(s.Volumes) > 0 || slices.ContainsFunc(s.Folders, func(v api.Volume) bool { return d.Folders.Named(v.Name).Writer != "" })
+	return len(s.Volumes) > 0 || d.Writer(s) != ""
 }
 
 // strandedClients says which clients still come to a server that reboots.

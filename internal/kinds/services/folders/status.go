@@ -137,7 +137,7 @@ func (r round) warnings(f api.Folder, st api.FolderStatus) (out api.Conditions) 
 	if f.Writer != "" {
 		const text = "folder %s has the SQLite database %q, which cannot be replicated, so its services only run on %s"
 		c := api.CodeVolumeDatabase.Of(f.Name, text, f.Name, f.Database, f.Writer).On(f.Writer)
-		out = append(out, c.WithNext("move the database to a plain volume or to PostgreSQL, or deploy the folder without `replicated`"))
+		out = append(out, c.WithNext("move the database to a plain volume or to a database server, or deploy the folder without `replicated`"))
 	}
 	if st.Conflicts > 0 {
 		const text = "folder %s has %s, for example %q: two nodes changed a file at once"

@@ -26,9 +26,7 @@ func saveVolumes(ctx context.Context, c kind.Controller, d *backup.Draft) error 
 
 func downloadVolumes(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 	now := c.Assigned
-	running := *now.Deployment
-	running.Postgres, running.Environments = now.Postgres, now.Environments
-	t := Taker{Send: c.VolumeJob, Deployment: running, Locations: now.Volumes, To: d.To, Last: d.Last, Saved: true}
+	t := Taker{Send: c.VolumeJob, Deployment: now.WithVolumeOwners(), Locations: now.Volumes, To: d.To, Last: d.Last, Saved: true}
 	return t.Add(ctx, &d.Info)
 }
 

@@ -25,7 +25,7 @@ const (
 // Taker adds volumes to a backup.
 type Taker struct {
 	Send       Sender
-	Deployment api.Deployment    // with its PostgreSQL servers and its environments
+	Deployment api.Deployment    // with all that owns volumes
 	Locations  map[string]string // of the volumes
 	To         backup.Place
 	Last       string // name of the latest backup there, or ""
@@ -84,7 +84,7 @@ func (t Taker) groups(locations map[string]string) [][]string {
 	d.Volumes = locations
 	out := Groups(d.OwnServices(), locations)
 	mounted := slices.Concat(out...)
-	for _, name := range ofServices(d, locations) {
+	for _, name := range d.ServiceVolumes() {
 		if !slices.Contains(mounted, name) && !strings.Contains(name, ReplacedInfix) && !scheduler.IsLost(d, name) {
 			out = append(out, []string{name})
 		}

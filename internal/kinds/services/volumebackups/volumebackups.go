@@ -6,8 +6,6 @@ package volumebackups
 
 import (
 	"embed"
-	"maps"
-	"regexp"
 	"slices"
 
 	"devctl/api"
@@ -80,16 +78,5 @@ func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
 // hasVolumes reports whether services have volumes, or had them. A recovery fills them before it deploys the services.
 func hasVolumes(d api.Deployment) bool {
 	mounted := slices.ContainsFunc(d.Services, func(s api.Service) bool { return len(s.Stored()) > 0 })
-	return mounted || d.Backups.Recovering != "" || len(ofServices(d, d.Volumes)) > 0
-}
-
-var redisVolume = regexp.MustCompile("^" + api.CopyVolumes + "$")
-
-// ofServices returns the sorted volumes that belong to no database and to no environment.
-func ofServices(d api.Deployment, locations map[string]string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(locations)), func(volume string) bool {
-		return redisVolume.MatchString(volume) ||
-			slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Owns(volume) }) ||
-			slices.ContainsFunc(d.Environments, func(e api.Environment) bool { return e.Owns(volume) })
-	})
+	return mounted || d.Backups.Recovering != "" || len(d.ServiceVolumes()) > 0
 }
