@@ -172,7 +172,7 @@ backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
 `, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(), f.forwarded(),
-		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.External.connectionRules(), idleTimeout, setHost)
+		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
 	b.WriteString(f.versionsFrontend())
 
 	written := map[string]bool{}

@@ -34,6 +34,7 @@ type runningFront struct {
 	socket       string
 	here         *strings.Replacer // from a node's paths and addresses to those of the test
 	at           map[string]string // addresses by the port on a node
+	changes      []string          // of the configuration, each old text before its new one
 	listeners    []Listener
 	certificates map[string]string
 	encryption   *tls.Config
@@ -47,6 +48,13 @@ func startFront(t *testing.T, plain, encrypted int, f Front) (*http.Client, *tls
 }
 
 func runFront(t *testing.T, plain, encrypted int, f Front, listeners ...Listener) *runningFront {
+	t.Helper()
+	r := prepareFront(t, plain, encrypted, f, listeners...)
+	r.start(t, f)
+	return r
+}
+
+func prepareFront(t *testing.T, plain, encrypted int, f Front, listeners ...Listener) *runningFront {
 	t.Helper()
 	ca, err := pki.NewAuthority("test", time.Now())
 	if err != nil {
@@ -70,13 +78,17 @@ func runFront(t *testing.T, plain, encrypted int, f Front, listeners ...Listener
 		}
 		r.certificates[host] = own.Cert + own.Key
 	}
+	return r
+}
+
+func (r *runningFront) start(t *testing.T, f Front) {
+	t.Helper()
 	config := r.configure(t, f)
 	r.process = program.Start(t, program.HAProxy(t), "-W", "-db", "-S", r.socket, "-f", r.here.Replace(ServicesConfig))
 	poll.Until(t, "HAProxy listens", func() error {
 		_, err := switched(t.Context(), r.socket, ConfigID(config))
 		return err
 	})
-	return r
 }
 
 // configure writes the files of a front, and returns its configuration.
@@ -85,7 +97,7 @@ func (r *runningFront) configure(t *testing.T, f Front) string {
 	f.Certificates = r.certificates
 	files := f.ServicesFiles(r.listeners, Servers{})
 	for _, file := range files {
-		write(t, r.here.Replace(file.Path), r.here.Replace(file.Content))
+		write(t, r.here.Replace(file.Path), r.here.Replace(strings.NewReplacer(r.changes...).Replace(file.Content)))
 	}
 	program.Must(t, program.HAProxy(t), "-c", "-dW", "-f", r.here.Replace(ServicesConfig)) // fails on warnings
 	return files[0].Content

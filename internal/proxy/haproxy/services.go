@@ -161,6 +161,9 @@ func (p Proxy) files(f Front, listeners []Listener, servers Servers) []api.File 
 			certificates = append(certificates, l.certificateFile())
 		}
 	}
+	if p == ServicesProxy {
+		sections.WriteString(clientsTable)
+	}
 	sections.WriteString(f.sections() + f.External.sections() + servers.listener(p))
 
 	scripts := p.scripts(f, listeners)
@@ -213,6 +216,7 @@ defaults
     timeout client-fin 1h
     timeout server-fin 1h
     timeout http-request 1m
+    timeout client-hs 1m
     option clitcpka
     clitcpka-idle 60s
     clitcpka-intvl 30s
@@ -237,7 +241,7 @@ func (l Listener) certificateFile() api.File {
 
 // section returns the listener's part of the configuration.
 func (l Listener) section() string {
-	text := "\nlisten " + l.backend() + "\n" + l.binds() + "    balance roundrobin\n"
+	text := "\nlisten " + l.backend() + "\n" + l.binds() + l.clientRules() + "    balance roundrobin\n"
 	switch {
 	case l.Last > 0:
 		for _, i := range l.Instances {
