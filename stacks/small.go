@@ -21,8 +21,6 @@ config:
   devctl:provider: local
   devctl:services: [%s]
   devctl:envFile: .env
-  devctl:releases: {order: start-first}  # the old version serves until the new one works
-  devctl:https: {compress: true}  # hosts compress text
   devctl:network:
     cidr: %s
   devctl:nodes:
