@@ -57,7 +57,7 @@ func TestKernelWorker(t *testing.T) {
 		serves := func() error { return checkPage(l, "/", "web-1 green\n") }
 		poll.Until(t, "the service", serves)
 
-		st, err := ask[api.Status](l, "status")
+		st, err := askStatus(l)
 		l.Check(err)
 		expect := func(script, want string) {
 			poll.Until(t, script, func() error {

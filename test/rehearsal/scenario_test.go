@@ -244,6 +244,16 @@ func ask[T any](l *lab.Lab, args ...string) (answer T, err error) {
 	return answer, err
 }
 
+// askStatus also returns the status of a stack that is down, although the command then fails.
+func askStatus(l *lab.Lab, flags ...string) (st api.Status, err error) {
+	text, err := l.Try(append([]string{"status", "-o", "json"}, flags...)...)
+	invalid := json.Unmarshal([]byte(text), &st)
+	if len(st.Nodes) > 0 || err == nil {
+		return st, invalid
+	}
+	return st, err
+}
+
 // statusPoll keeps devctl from taking the processors of the machines that a step waits for.
 const statusPoll = 2 * time.Second
 
@@ -256,7 +266,7 @@ func (s *scenario) waitFor(what string, reached func(api.Status) bool) (st api.S
 			return err
 		}
 		asked = time.Now()
-		if st, err = ask[api.Status](s.Lab, "status"); err == nil && !reached(st) {
+		if st, err = askStatus(s.Lab); err == nil && !reached(st) {
 			err = fmt.Errorf("%d nodes run, and the problems are %q", len(st.Nodes), st.Problems)
 		}
 		return err

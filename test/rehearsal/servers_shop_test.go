@@ -178,7 +178,7 @@ func (s *shop) wantRefusal(said string, err error, texts ...string) {
 
 func (s *shop) waitFor(what string, reached func(api.Status) bool) (st api.Status) {
 	s.Until(what, func() (err error) {
-		if st, err = ask[api.Status](s.Lab, "status", "-s", "prod"); err == nil && !reached(st) {
+		if st, err = askStatus(s.Lab, "-s", "prod"); err == nil && !reached(st) {
 			const format = "%d nodes, etcd %+v, %d replicas of PostgreSQL, settled: %t, problems: %q"
 			err = fmt.Errorf(format, len(st.Nodes), st.Etcd, postgresReplicas(st), st.Settled, st.Problems)
 		}
