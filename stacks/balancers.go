@@ -18,7 +18,7 @@ func (s *Spec) ServerAddresses() []string { return s.onServers(api.EndpointSpec{
 
 func (l *loader) validateBalancers() {
 	const path = externalbalancer.Setting
-	if !l.hasForServers(path) || !l.sound(path, portCIDRsKey, "devctl:endpoint.clientCidrs") {
+	if !l.hasForServers(path) || !l.sound(path, portCIDRsKey, clientCIDRsKey) {
 		return
 	}
 	ranges := parseRanges(l.spec.Balancers())
@@ -41,7 +41,8 @@ func (l *loader) validateBalancerAccess(ranges []netip.Prefix) {
 		if port == api.HTTPPort && key == "" { // it is open for the ACME server
 			continue
 		}
-		clients, path := l.spec.clients(key)
+		clients := l.spec.portClients(port, false, nil)
+		_, path := l.spec.clients(key)
 		for _, balancer := range ranges {
 			covers := func(c netip.Prefix) bool { return c.Bits() <= balancer.Bits() && c.Contains(balancer.Addr()) }
 			if !slices.ContainsFunc(parseRanges(clients), covers) {

@@ -11,9 +11,14 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/network/hostnet"
 )
 
-const portCIDRsKey = "devctl:endpoint.portCidrs"
+const (
+	clientCIDRsKey = "devctl:endpoint.clientCidrs"
+	portCIDRsKey   = "devctl:endpoint.portCidrs"
+	tlsKey         = "devctl:endpoint.tls"
+)
 
 // Names of devctl's own ports in portCidrs. Their numbers can change, and an outdated number would open them to other clients.
 const (
@@ -49,16 +54,31 @@ func (s *Spec) clientKey(port int, udp bool, listeners []api.Listener) string {
 	return s.Endpoint.PortCIDRs.keyOf(api.PortRange{First: port, Last: port, UDP: udp})
 }
 
+// portClients returns who can connect to a port that a service, a listener or the hostnames have at the endpoint.
+func (s *Spec) portClients(port int, udp bool, listeners []api.Listener) []string {
+	key := s.clientKey(port, udp, listeners)
+	cidrs, _ := s.clients(key)
+	if key == "" && len(cidrs) == 0 && !udp && s.isPublic(port) {
+		return []string{hostnet.Anywhere}
+	}
+	return cidrs
+}
+
+// isPublic reports whether everyone reaches a TCP port for which the spec names no clients. On a cloud, that only
+// applies to hostnames, and an empty clientCidrs closes them.
+func (s *Spec) isPublic(port int) bool {
+	if port != api.HTTPPort && port != api.HTTPSPort {
+		return false
+	}
+	return len(s.Servers) > 0 || !s.source.has(clientCIDRsKey) && !slices.Contains(s.Published, port)
+}
+
 // clients returns who can connect to the ports with this key of portCidrs, and where the spec says so.
 func (s *Spec) clients(key string) (cidrs []string, path string) {
 	if own, found := s.Endpoint.PortCIDRs[key]; found {
 		return lists.Union(own), child(portCIDRsKey, key)
 	}
-	cidrs = lists.Union(s.Endpoint.ClientCIDRs)
-	if key == "" { // a service has published the port
-		cidrs = s.orAnywhere(cidrs)
-	}
-	return cidrs, "devctl:endpoint.clientCidrs"
+	return lists.Union(s.Endpoint.ClientCIDRs), clientCIDRsKey
 }
 
 func (l *loader) validateClients() {

@@ -32,11 +32,8 @@ func (s *Spec) Firewall() []components.Rule {
 				r.From = ""
 				r.CIDRs = lists.Union(s.Balancers())
 			case kind.Clients:
-				key := cmp.Or(namesOfRules[p.Name], s.clientKey(p.First, r.Protocol == components.UDP, listeners))
 				r.From = ""
-				if r.CIDRs, _ = s.clients(key); p.Public && key == "" {
-					r.CIDRs = []string{"0.0.0.0/0"}
-				}
+				r.CIDRs = s.ruleClients(p, listeners)
 			}
 			if r.From != "" || len(r.CIDRs) > 0 {
 				rules = append(rules, r)
@@ -44,6 +41,20 @@ func (s *Spec) Firewall() []components.Rule {
 		}
 	}
 	return rules
+}
+
+// ruleClients returns who can connect to ports that are for clients.
+func (s *Spec) ruleClients(p kind.Port, listeners []api.Listener) []string {
+	if name := namesOfRules[p.Name]; name != "" {
+		cidrs, _ := s.clients(name)
+		return cidrs
+	}
+
+	udp := components.Protocol(p.Protocol) == components.UDP
+	if p.Public && s.clientKey(p.First, udp, listeners) == "" {
+		return []string{hostnet.Anywhere}
+	}
+	return s.portClients(p.First, udp, listeners)
 }
 
 // APIRanges returns the ranges that reach the controllers' API on a cloud.
@@ -119,10 +130,7 @@ const minRange = 10
 
 // portRanges yields the first and the last port of each rule for these ports. Those of one rule have the same clients.
 func (s *Spec) portRanges(ports []int, udp bool, listeners []api.Listener) iter.Seq2[int, int] {
-	clients := func(port int) []string {
-		cidrs, _ := s.clients(s.clientKey(port, udp, listeners))
-		return cidrs
-	}
+	clients := func(port int) []string { return s.portClients(port, udp, listeners) }
 	return func(yield func(first, last int) bool) {
 		for rest := ports; len(rest) > 0; {
 			n := 1

@@ -214,9 +214,9 @@ func commonKeys() []key {
 		{path: "devctl:endpoint.statsPort", example: 7020, min: minPort, max: maxPort, want: wantPort,
 			doc:   "Port of the load balancers' stats page.",
 			field: func(s *Spec) any { return &s.Endpoint.StatsPort }},
-		{path: "devctl:endpoint.tls", example: api.TLSOptional, want: "none, optional or required",
+		{path: tlsKey, example: api.TLSOptional, want: "none, optional or required",
 			doc: "Whether Redis clients encrypt their connections. With optional, the same ports accept clients with and without TLS. With required, " +
-				"they refuse clients without it, and the stats page uses HTTPS. Default: none on the local provider, optional on clouds.",
+				"they refuse clients without it, and the stats page uses HTTPS. Default: none on the local provider, required elsewhere.",
 			enum:  []string{tlsNone, api.TLSOptional, api.TLSRequired},
 			field: func(s *Spec) any { return &s.Endpoint.TLS }},
 		{path: "devctl:endpoint.address", example: "198.18.0.10",
@@ -225,9 +225,9 @@ func commonKeys() []key {
 			want:    "an IPv4 address, for example 198.18.0.10",
 			pattern: patternAddress, check: checkAddress,
 			field: func(s *Spec) any { return &s.Endpoint.Address }},
-		{path: "devctl:endpoint.clientCidrs", example: []string{"203.0.113.0/24"},
-			doc: "Ranges from which clients can connect to the load balancers, except at the ports in portCidrs. Default: none. " +
-				"On servers, hosts and published ports are open to all by default. " +
+		{path: clientCIDRsKey, example: []string{"203.0.113.0/24"},
+			doc: "Ranges from which clients can connect to the load balancers, except at the ports in portCidrs. " +
+				"Default: everyone for hostnames, on servers also for published ports 80 and 443, and otherwise none. " +
 				"Not for the local provider, where only this machine can connect.",
 			want:    "a list of IPv4 ranges, for example [203.0.113.0/24]",
 			pattern: patternCIDR, check: CheckCIDR,
@@ -345,7 +345,7 @@ func cloudKeys() []key {
 			pattern: `^Z[A-Z0-9]{1,31}$`,
 			field:   func(s *Spec) any { return &s.AWS.HostedZone }},
 		{path: "devctl:aws.rulesPerGroup", example: 120, provider: ProviderAWS, min: 1, max: 1000,
-			doc:   "Your account's quota of inbound or outbound rules per security group. The preview refuses more rules. Default: 60 with devctl:egress, otherwise no limit.",
+			doc:   "Your account's quota of inbound or outbound rules per security group. The preview refuses more rules. Default: 60.",
 			want:  "a number from 1 to 1000",
 			field: func(s *Spec) any { return &s.AWS.RulesPerGroup }},
 

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
 )
 
@@ -46,6 +47,8 @@ type Outputs struct {
 	Published []int `json:"published,omitempty"`
 	// PublishedUDP is the same for UDP.
 	PublishedUDP []int `json:"publishedUdp,omitempty"`
+	// Closed are the published ports that no client can use, as 6379 or 514/udp. It is only set on servers.
+	Closed []string `json:"closed,omitempty"`
 	// UsesUDP is set if the firewall lets nodes send UDP to the instances of services.
 	UsesUDP bool `json:"usesUdp,omitempty"`
 	// Records say for each host of a cloud stack's services whether it has a DNS record from the stack.
@@ -177,6 +180,9 @@ func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 	}
 	if len(s.Published) > 0 {
 		outputs["published"] = pulumi.ToIntArray(s.Published)
+	}
+	if closed := s.closedPorts(); len(closed) > 0 && len(s.Servers) > 0 {
+		outputs["closed"] = pulumi.ToStringArray(lists.Map(closed, api.PortRange.String))
 	}
 	if from.artifacts.Reader != nil {
 		outputs["reader"] = pulumi.ToSecret(from.artifacts.Reader)

@@ -57,7 +57,7 @@ func (s *Spec) exampleDomain() []Problem {
 // that expires, and machines with too little memory. Call Publish first.
 func (s *Spec) Risks() []Problem {
 	return slices.Concat(s.exampleDomain(), s.ExampleValues(), s.envFileWarnings(), s.missingBackups(),
-		s.expiringState(), s.smallMachines())
+		s.StateAmongBackups(), s.smallMachines())
 }
 
 func (s *Spec) missingBackups() (out []Problem) {

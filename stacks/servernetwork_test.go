@@ -19,12 +19,13 @@ func TestFirewallOfServers(t *testing.T) {
 	t.Parallel()
 	const ten = "[10.0.0.0/8]"
 	for line, want := range map[string]string{
-		"":                          "ssh all, 9443 all, 80 all, 443 all, 8080 all",
-		"devctl:adminCidrs: " + ten: "ssh [ten], 9443 [ten], 7020 [ten], 80 all, 443 all, 8080 all",
-		"devctl:apiCidrs: " + ten:   "ssh all, 9443 [ten], 80 all, 443 all, 8080 all",
+		"":                          "ssh all, 9443 all, 80 all, 443 all",
+		"devctl:adminCidrs: " + ten: "ssh [ten], 9443 [ten], 7020 [ten], 80 all, 443 all",
+		"devctl:apiCidrs: " + ten:   "ssh all, 9443 [ten], 80 all, 443 all",
 
-		"devctl:endpoint: {balancers: " + ten + "}": "ssh all, 9443 all, 80 all, 443 all, 7030 [ten], 8080 all",
-		"devctl:endpoint: {portCidrs: {8080: []}}":  "ssh all, 9443 all, 80 all, 443 all",
+		"devctl:endpoint: {balancers: " + ten + "}":         "ssh all, 9443 all, 80 all, 443 all, 7030 [ten]",
+		"devctl:endpoint: {portCidrs: {8080: [0.0.0.0/0]}}": "ssh all, 9443 all, 80 all, 443 all, 8080 all",
+		"devctl:endpoint: {portCidrs: {8080: []}}":          "ssh all, 9443 all, 80 all, 443 all",
 		"devctl:endpoint: {clientCidrs: " + ten + "}": "ssh all, 9443 all, 80 all, 443 [ten 192.0.2.1/32], " +
 			"30000-31999 [ten], 8080 [ten]",
 	} {

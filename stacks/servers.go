@@ -129,7 +129,7 @@ func (s *Spec) fillInServers() {
 	if len(s.Servers) > 0 {
 		s.Network.Zones = lists.Map(s.Servers.Names(), serverZone)
 	}
-	setDefault(&s.Endpoint.TLS, api.TLSOptional)
+	setDefault(&s.Endpoint.TLS, api.TLSRequired)
 }
 
 func serverNumber(name string) int { return int(name[len(name)-1] - '0') }

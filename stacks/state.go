@@ -1,6 +1,7 @@
 package stacks
 
 import (
+	"fmt"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -27,8 +28,9 @@ func (s *Spec) StateAmongBackups() []Problem {
 	if stateStore != "" && backupStore != "" && stateStore != backupStore {
 		return nil
 	}
-	return []Problem{s.source.problem(stateBackendKey, "",
-		"needs another bucket than the backups, because a rule deletes old files in "+s.Backups.Bucket)}
+	const text = "needs another bucket than the backups, because a rule deletes old files in %s: to move an existing state, " +
+		"run `devctl stack export state.json -s %s`, change this key, and run `devctl stack import state.json -s %[2]s`"
+	return []Problem{s.source.problem(stateBackendKey, "", fmt.Sprintf(text, s.Backups.Bucket, s.Stack))}
 }
 
 // storeDomain returns the last two labels of an endpoint's host, because one store has several hosts. It returns "" if
@@ -47,14 +49,4 @@ func storeDomain(endpoint string) string {
 	}
 	labels := strings.Split(host, ".")
 	return strings.Join(labels[max(0, len(labels)-2):], ".")
-}
-
-// expiringState is StateAmongBackups with the way out for a stack that has a state.
-func (s *Spec) expiringState() []Problem {
-	problems := s.StateAmongBackups()
-	for i := range problems {
-		problems[i].Message += ": to move a state, run `devctl stack export state.json -s " + s.Stack +
-			"`, change this key, and run `devctl stack import state.json -s " + s.Stack + "`"
-	}
-	return problems
 }

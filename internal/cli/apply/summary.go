@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -60,7 +61,7 @@ func writeSummary(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st
 	addresses.Optional("  Console", status.ConsoleURL())
 	composed, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
 	for _, service := range status.Services {
-		for _, address := range urls(out.Endpoint.Address, service, composed) {
+		for _, address := range urls(out.Endpoint.Address, withOpenPorts(spec, service), composed) {
 			addresses.Row("  "+service.Name, address)
 		}
 	}
@@ -77,6 +78,13 @@ func writeSummary(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st
 		[]string{"", "Try:"},
 		commands.Lines(),
 	))
+}
+
+// withOpenPorts returns a service without the ports that the firewall closes.
+func withOpenPorts(spec *stacks.Spec, s api.ServiceStatus) api.ServiceStatus {
+	s.Ports = lists.Filter(s.Ports, func(p api.ServicePort) bool { return !spec.Closes(p.Published, false) })
+	s.UDP = lists.Filter(s.UDP, func(p api.ServicePort) bool { return !spec.Closes(p.Published, true) })
+	return s
 }
 
 // missingRecords lists the DNS records that users must create themselves.

@@ -9,6 +9,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/ops/compose"
 	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/remote"
@@ -21,7 +22,12 @@ type simulated struct{ w *World }
 
 func (s simulated) Getenv(name string) string { return s.w.Environ[name] }
 
-func (s simulated) Open(_ context.Context, _ string, _ *stacks.Spec, allowed []string) (session.Environment, error) {
+func (s simulated) Open(_ context.Context, _ string, spec *stacks.Spec, allowed []string) (session.Environment, error) {
+	if spec != nil && len(spec.Servers) > 0 { // an update compares their ports with those of the last one
+		if err := compose.Publish(spec, s.w.Session.Environ()); err != nil {
+			return nil, err
+		}
+	}
 	s.w.Env.Allowed = allowed
 	s.w.Env.Calls = append(s.w.Env.Calls, "open")
 	return s.w.Env, nil

@@ -21,7 +21,11 @@ func ReadText(d *Session, file string) ([]byte, error) {
 // SayNotes says which keys of the stack's Compose files devctl adapts, and warns of likely mistakes.
 func (d *Session) SayNotes(spec *stacks.Spec) {
 	notes, warnings := compose.Remarks(spec, d.Environ())
-	for _, line := range stacks.Summarize(append(notes, spec.Notes()...)) {
+	notes = append(notes, spec.Notes()...)
+	if spec.Facts().Firewall {
+		notes = append(notes, compose.WithServices(*spec, d.Environ()).ClosedPortNotes()...)
+	}
+	for _, line := range stacks.Summarize(notes) {
 		d.Say("%s%s", d.ErrStyle().Faint("note: "), line)
 	}
 	d.Warn(warnings)

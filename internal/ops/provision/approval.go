@@ -153,6 +153,10 @@ func (u Up) Approve(ctx context.Context, approval Approval) (Update, error) {
 		return Update{}, err
 	}
 
+	if err := u.checkLockouts(ctx); err != nil {
+		return Update{}, err
+	}
+
 	// Complete the state first, so that the preview compares the spec with all that exists.
 	if _, err := u.Leftovers.AdoptSuccessors(ctx); err != nil {
 		return Update{}, err
@@ -201,6 +205,20 @@ func (u Up) Approve(ctx context.Context, approval Approval) (Update, error) {
 	return update, update.makeWay(ctx, func(stack ops.Stack, last *stacks.Outputs) error {
 		return u.waitSpared(ctx, stack, last, losses)
 	})
+}
+
+// checkLockouts refuses an update whose defaults would lock out today's clients.
+func (u Up) checkLockouts(ctx context.Context) error {
+	last, _ := u.Last.Outputs(ctx) // an update continues without complete outputs, and reports other errors
+	if last == nil {
+		return nil
+	}
+
+	problems := u.Previewer.Spec.Lockouts(last)
+	if len(problems) == 0 {
+		return nil
+	}
+	return &stacks.SpecError{Problems: problems, Next: "add these keys to the spec, and run the command again"}
 }
 
 // checkStraysUnused refuses to delete machines that the state lacks while the stack still uses them.

@@ -85,7 +85,7 @@ func (t Trial) ports(ctx context.Context) (string, error) {
 	var errs []error
 	for _, s := range t.status.Services {
 		for _, p := range s.Ports {
-			if p.Published != 0 && s.Instances > 0 {
+			if p.Published != 0 && s.Instances > 0 && !t.Spec.Closes(p.Published, false) {
 				errs = append(errs, t.reach(ctx, t.Spec.Endpoint.PortCIDRs.KeyOfTCP(p.Published), p.Published))
 			}
 		}
@@ -94,7 +94,7 @@ func (t Trial) ports(ctx context.Context) (string, error) {
 		errs = append(errs, t.reach(ctx, t.Spec.Endpoint.PortCIDRs.KeyOfTCP(api.HTTPSPort), api.HTTPSPort))
 	}
 	if len(errs) == 0 {
-		return "", skipped("no service publishes a TCP port")
+		return "", skipped("no service publishes a TCP port for clients")
 	}
 	all := len(errs)
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, errClosed) }); len(errs) == 0 {

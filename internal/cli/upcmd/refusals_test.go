@@ -1,0 +1,17 @@
+package upcmd_test
+
+import (
+	"testing"
+
+	"devctl/internal/engine"
+)
+
+func TestUpClosesNoOpenPortUnasked(t *testing.T) {
+	t.Parallel()
+	w := onServer(t, "  devctl:services: [mail.yaml]\n", nil)
+	w.Write("stacks/mail.yaml", "services: {mail: {image: mail, ports: ['25:25']}}")
+	w.Run("config", "check").Want(t, 0, "only your services reach port 25", "`portCidrs: {25: [ADDRESS/32]}`")
+
+	w.Env.Outputs["published"] = engine.Output{Value: []any{25.0}}
+	w.Run("up", "--yes").Want(t, 2, "`portCidrs: {25: [0.0.0.0/0]}`", "next: add these keys")
+}
