@@ -137,7 +137,8 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 		l.reconcileDeployment(ctx, &cluster, &result)
 	}
 
-	health := status.Of(cluster, l.Self.Stack, cluster.Now(l.Self.Name, time.Now()))
+	now := cluster.Now(l.Self.Name, time.Now())
+	health := status.WithVerdict(status.Of(cluster, l.Self.Stack, now), cluster, now, nil)
 	err = l.teller.Tell(ctx, cluster, health, result.events)
 	result.record("publish events", nil, err)
 	err = errors.Join(result.errs...)

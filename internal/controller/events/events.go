@@ -51,6 +51,7 @@ type Teller struct {
 func (t *Teller) Tell(ctx context.Context, cluster state.State, health api.Status, done []api.Event) error {
 	now := cluster.Now(t.Self.Name, time.Now())
 	seen, after := Narrate(cluster, health, t.beats, now)
+	seen = append(seen, OfConditions(health.Conditions, cluster.Told.Lines, after.Lines)...)
 	if t.beats == nil {
 		t.beats = map[string]time.Time{}
 	}

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// WithVerdict adds the conditions that take longer to find, and that no change of machines waits for, such as a failed
+// WithVerdict adds the conditions that no change of machines waits for, such as a failed
 // backup. Only then does the verdict cover everything. others are those that the state does not show.
 func WithVerdict(st api.Status, s state.State, now time.Time, others api.Conditions) api.Status {
 	more := slices.Concat(staleProblems(s, now), diskProblems(s), others)

@@ -59,8 +59,8 @@ type Access struct {
 type Health struct {
 	// Status returns what the state of the units does not say. It gets sorted nodes and assignments.
 	Status func(v View) Status
-	// Conditions returns those that need the time, or take longer to find. Unlike Status, it does not run in each pass of
-	// the leader, so none of them may block. It needs a deployment.
+	// Conditions returns those that need more than a View, such as the time. The checks before a change of machines do
+	// not ask it, so none of them may block. It needs a deployment.
 	Conditions func(s State) api.Conditions
 	// Metrics adds what the controllers know about the kind. It only runs when a client asks.
 	Metrics func(s State, st api.Status, to metric.Subject)
