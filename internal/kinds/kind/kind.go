@@ -97,8 +97,6 @@ func (all Units) Done(a api.Assignment) bool {
 // Status is the state of a service.
 type Status struct {
 	Conditions api.Conditions
-	Warnings   []string // about lost volumes; Merge turns them into conditions
-	Outages    []string // those of them that mean that clients are not served
 	Lagging    []string // services whose copies are not all in sync, so none of them may change
 	Pinned     []string // units that must not restart yet, because their clients do not wait
 	Emptied    []string // services whose surplus parts hold no data any longer, so all their copies may end
@@ -111,21 +109,9 @@ type Status struct {
 // Add adds conditions.
 func (s *Status) Add(more ...api.Condition) { s.Conditions = append(s.Conditions, more...) }
 
-// AddOutage adds a warning which means that clients are not served.
-func (s *Status) AddOutage(text string) {
-	s.Warnings, s.Outages = append(s.Warnings, text), append(s.Outages, text)
-}
-
 // Merge appends the status of another kind.
 func (s *Status) Merge(other Status) {
 	s.Add(other.Conditions...)
-	for _, text := range other.Warnings {
-		c := api.CodeVolumeLost.Of("", "%s", text)
-		if !slices.Contains(other.Outages, text) {
-			c.Severity = api.SeverityDegraded
-		}
-		s.Add(c)
-	}
 	s.Lagging = append(s.Lagging, other.Lagging...)
 	s.Pinned = append(s.Pinned, other.Pinned...)
 	s.Emptied = append(s.Emptied, other.Emptied...)

@@ -175,7 +175,7 @@ func TestStatus(t *testing.T) {
 		needed          []string
 		want            string
 	}{
-		"in sync":        {"A+ B+", "A+B B+A", nil, "2 of 2 copies complete, 0 files (0 KiB), worker-2 is 3 changes (2 KiB, 70 s) behind, 0 conflicts}] [] [the copy of folder uploads on worker-2 is 3"},
+		"in sync":        {"A+ B+", "A+B B+A", nil, "2 of 2 copies complete, 0 files (0 KiB), worker-2 is 3 changes (2 KiB, 70 s) behind, 0 conflicts [] [the copy of folder uploads on worker-2 is 3"},
 		"unsent changes": {"A+ B+", "A+ B+A", []string{"worker-1"}, "2 of 2 copies"},
 		"apart":          {"A+ B+", "A+ B+", []string{"worker-1", "worker-2"}, "worker-1 may be behind"},
 		"one fills":      {"A+ B", "A+B B", []string{"worker-1"}, "[the copy of folder uploads on worker-2 is not complete yet] []"},
@@ -186,7 +186,7 @@ func TestStatus(t *testing.T) {
 		v.Nodes[len(v.Nodes)-1].Folders[0].Lag = api.FolderLag{Changes: 3, Bytes: 2000, Seconds: 70}
 		Key.Set(v.Values, api.Folders{folder(true, tc.copies)})
 		st := status(v)
-		if got := fmt.Sprint(st.Rows, st.Conditions); !strings.Contains(got, tc.want) {
+		if got := fmt.Sprintf("%s %v %v", st.Rows[0].Text, st.Conditions.Blocking(), st.Conditions.At(api.SeverityDegraded)); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %s, want %s", name, got, tc.want)
 		}
 		var whole api.Status

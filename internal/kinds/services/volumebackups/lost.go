@@ -42,15 +42,18 @@ func Losses(d api.Deployment) (all []Loss) {
 	return all
 }
 
-const lostMark = " is lost with the old disk of "
-
-// MentionsLoss reports whether a problem or a refusal of the controllers is about a lost volume.
-func MentionsLoss(text string) bool { return strings.Contains(text, lostMark) }
-
-// String says what is lost, and how its services run again.
-func (l Loss) String() string {
-	return "volume " + l.Volume + " of " + strings.Join(l.Services, ", ") + lostMark + l.Node + "; " + l.advice()
+// Condition says what is lost, and how its services run again.
+func (l Loss) Condition() api.Condition {
+	const text = "volume %s of %s is lost with the old disk of %s"
+	c := api.CodeVolumeLost.Of(l.Volume, text, l.Volume, strings.Join(l.Services, ", "), l.Node)
+	if !l.outage {
+		c.Severity = api.SeverityDegraded
+	}
+	return c.On(l.Node).WithNext("%s", l.advice())
 }
+
+// String returns its condition as text.
+func (l Loss) String() string { return l.Condition().String() }
 
 func (l Loss) advice() string {
 	if l.environment != "" {
@@ -81,12 +84,8 @@ func CheckLosses(before *api.Deployment, after api.Deployment) error {
 // status leaves out environments, because a broken pull request harms no visitor.
 func status(v kind.View) (st kind.Status) {
 	for _, l := range Losses(v.Deployment) {
-		switch {
-		case l.environment != "":
-		case l.outage:
-			st.AddOutage(l.String())
-		default:
-			st.Warnings = append(st.Warnings, l.String())
+		if l.environment == "" {
+			st.Add(l.Condition())
 		}
 	}
 	return st

@@ -44,8 +44,8 @@ func TestStatusOfLosses(t *testing.T) {
 		d := withLoss()
 		c.change(&d)
 		st := status(kind.View{Deployment: d})
-		got := strings.Join(st.Warnings, "\n")
-		if !strings.Contains(got, c.want) || MentionsLoss(got) != (c.want != "") || c.down != (len(st.Outages) > 0) {
+		got := strings.Join(st.Conditions.With(api.CodeVolumeLost).Sentences(), "\n")
+		if !strings.Contains(got, c.want) || (got != "") != (c.want != "") || c.down != (len(st.Conditions.At(api.SeverityDown)) > 0) {
 			t.Errorf("%s: got %+v, want %q", name, st, c.want)
 		}
 	}
