@@ -39,6 +39,22 @@ const PathBackupSecrets = "/v1/backup/secrets"
 type SealedSecrets struct {
 	KeyID string `json:"keyId"`
 	Data  []byte `json:"data"`
+	// WrappedKey is the Data of that key's WrappedKey, if the controllers had one.
+	WrappedKey []byte `json:"wrappedKey,omitempty"`
+}
+
+// PathBackupWrappedKey takes a WrappedKey with PUT.
+const PathBackupWrappedKey = "/v1/backup/wrapped-key"
+
+// WrappedKey is a SecretBackupKey, encrypted with the stack's passphrase or KMS key. The controllers cannot decrypt it.
+type WrappedKey struct {
+	KeyID string `json:"keyId"`
+	Data  []byte `json:"data"`
+}
+
+// SetWrappedKey lets the controllers add the key to all further backups.
+func (c *Client) SetWrappedKey(ctx context.Context, key WrappedKey) error {
+	return wrap("store the encrypted key of the backups", c.call(ctx, http.MethodPut, PathBackupWrappedKey, key, nil))
 }
 
 // BackupSecrets returns the secrets that belong into a backup. It returns nil if the controllers are too old for that.
@@ -86,7 +102,7 @@ type BackupStatus struct {
 	LacksCluster bool `json:"lacksCluster,omitempty"`
 	// Gap is set if the last attempt could not copy all parts.
 	Gap *BackupGap `json:"gap,omitempty"`
-	// Encrypted is set if all data in backups is encrypted. In stacks from before version 0.3, that of Redis is not.
+	// Encrypted is always set. Without it, devctl 0.7.0 stores the files of Redis as they are.
 	Encrypted bool `json:"encrypted,omitempty"`
 
 	Snapshot        time.Time `json:"snapshot,omitzero"`         // time of the last etcd snapshot

@@ -67,7 +67,7 @@ func (b PostgresBackups) Summary(now time.Time) string {
 	r, started := b.Latest()
 	switch {
 	case b.Off:
-		return "none, because the spec has no devctl:backups.bucket"
+		return "none, because the stack has no bucket for backups"
 	case b.Server == "":
 		return "unknown, until the leading controller has read them"
 	case !started:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -48,6 +49,18 @@ var (
 	storeAccessKey = storeSecret(api.SecretStoreAccessKey, "Only with "+backupsEndpoint+": ID of the bucket's access key.")
 	storeSecretKey = storeSecret(api.SecretStoreSecretKey, "Secret key for "+api.SecretStoreAccessKey+".")
 )
+
+// bucketNextTo returns the default name of a bucket that outlives a cloud stack. It follows from the stack's own bucket,
+// so the spec is enough to find it after a loss.
+func bucketNextTo(own, purpose string) string {
+	const longest, hashLength = 63, 8
+	suffix := "-" + purpose
+	if len(own+suffix) > longest {
+		suffix = "-" + api.HashOf(own)[:hashLength] + suffix
+		own = strings.TrimRight(own[:longest-len(suffix)], "-.")
+	}
+	return own + suffix
+}
 
 // fillInKeptBackups sets the defaults for a stack that also takes backups without a bucket.
 func (s *Spec) fillInKeptBackups() {

@@ -52,3 +52,12 @@ func TestWrongBackupsOfServers(t *testing.T) {
 		}
 	}
 }
+
+func TestBucketNextToALongName(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("a", 62)
+	one, other := bucketNextTo(long+"1", "backups"), bucketNextTo(long+"2", "backups")
+	if len(one) != 63 || one == other || !strings.HasSuffix(one, "-backups") {
+		t.Errorf("the buckets are %s and %s", one, other)
+	}
+}

@@ -85,9 +85,8 @@ func (p *Project) Draft(r Request) (*Draft, error) {
 	if err := r.Answers.apply(config, model); err != nil {
 		return nil, err
 	}
-	if state := r.Answers.State; model.Provider == ProviderAWS && state != "" && !strings.Contains(state, "://") {
-		region := cmp.Or(r.Answers.Region, model.AWS.Region)
-		setKey(config, "devctl:state.secrets", "awskms://alias/"+api.ResourceName(r.Stack)+"?region="+region)
+	if model.Facts().Rented {
+		nameBuckets(config, model, r)
 	}
 	if preset := r.preset(model); preset != "" {
 		if err := preset.apply(config, model); err != nil {
@@ -185,6 +184,26 @@ func newBucket(stack string) string {
 	return api.ResourceName(stack, strings.ToLower(rand.Text()[:components.HashLength]))
 }
 
+// nameBuckets gives a cloud stack the buckets that neither the answers nor a copied spec name. On AWS, a state in a new
+// bucket gets a KMS key.
+func nameBuckets(config *yaml.Node, model *Spec, r Request) {
+	own := entry(config, namespace+model.Provider, "bucket").Value
+	if entry(config, "devctl:backups", "bucket").Value == "" {
+		setKey(config, backupsBucket, bucketNextTo(own, "backups"))
+	}
+
+	region, _ := model.Bucket()
+	region = cmp.Or(r.Answers.Region, region)
+	state := r.Answers.State
+	if state == "" && model.State.Backend == "" {
+		state = bucketNextTo(own, "state")
+		setKey(config, stateBackendKey, backendURL(model.Provider, region, state))
+	}
+	if model.Provider == ProviderAWS && state != "" && !strings.Contains(state, "://") {
+		setKey(config, "devctl:state.secrets", "awskms://alias/"+api.ResourceName(r.Stack)+"?region="+region)
+	}
+}
+
 func (a Answers) apply(config *yaml.Node, model *Spec) error {
 	if !model.Facts().Rented && a.Region+a.HostedZone != "" {
 		return errors.New("a " + model.Provider + " stack has no region and no hosted zone")
@@ -277,20 +296,9 @@ func (d *Draft) finish(config *yaml.Node) (err error) {
 	for _, p := range append(d.Spec.exampleDomain(), d.Spec.ExampleValues()...) {
 		d.Edit = append(d.Edit, EditedNext{Key: p.Path, Line: p.Line, Doc: p.Message})
 	}
-	region, _ := d.Spec.Bucket()
-	if d.Spec.Facts().BackupBucket && d.Spec.Backups.Bucket == "" {
-		d.suggest("devctl:backups.bucket", "BUCKET", "without it, the stack has no backups")
-	}
-	if d.Spec.Facts().Remote && d.Spec.State.Backend == "" {
-		backend := "s3://BUCKET?region=REGION&endpoint=https://HOST&s3ForcePathStyle=true"
-		if d.Spec.Facts().Rented {
-			backend = backendURL(d.Spec.Provider, region, "BUCKET")
-		}
-		why := "without it, only this machine has the state"
-		if len(d.Spec.Servers) > 0 { // they keep a copy
-			why = "CI needs it; use another bucket than for the backups"
-		}
-		d.suggest(stateBackendKey, backend, why)
+	if len(d.Spec.Servers) > 0 && d.Spec.State.Backend == "" { // they keep a copy of the state
+		d.suggest(stateBackendKey, "s3://BUCKET?region=REGION&endpoint=https://HOST&s3ForcePathStyle=true",
+			"CI needs it; use another bucket than for the backups")
 	}
 	return nil
 }

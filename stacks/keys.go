@@ -255,8 +255,8 @@ func commonKeys() []key {
 			want:  "a number from 1 to 1000",
 			field: func(s *Spec) any { return &s.Backups.Keep }},
 		{path: "devctl:backups.bucket", example: "example-backups",
-			doc:     "Bucket for the backups: in the region of a cloud stack, or at devctl:backups.endpoint. You must create it. devctl only adds files, under the stack's name.",
-			want:    "the name of a bucket that you have created, for example example-backups",
+			doc:     "Bucket for the backups, which are under the stack's name. On a cloud, `up` creates it in the stack's region. Default there: the name of the stack's own bucket with -backups. At devctl:backups.endpoint, you create it.",
+			want:    "the name of a bucket, for example example-backups",
 			pattern: patternBucket,
 			field:   func(s *Spec) any { return &s.Backups.Bucket }},
 	}, storeKeys, slices.DeleteFunc(kindKeys(), inEndpoint), []key{

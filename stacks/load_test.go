@@ -159,13 +159,9 @@ func badSpecs() []badSpec {
 		{"backups every second", local + "  devctl:backups: {every: 1s}\n", `3:27: devctl:backups.every: is "1s", must be never, or a number of minutes or hours, for example 30m or 6h`, true},
 		{"no backup to keep", local + "  devctl:backups: {keep: 0}\n", "3:26: devctl:backups.keep: is 0, must be a number from 1 to 1000", true},
 
-		{"backups on AWS without a bucket", awsSpec + "  devctl:backups: {every: 1h}\n",
-			"5:3: devctl:backups.bucket: is missing, must be the name of a bucket that you have created, for example example-backups", false},
 		{"backups in the stack's own bucket", awsSpec + "  devctl:backups: {bucket: devctl-local-local-devctl-test}\n",
 			`5:28: devctl:backups.bucket: is "devctl-local-local-devctl-test", must be another bucket than the stack's own, which is removed with the stack`, false},
 		{"a bucket for a local stack", local + "  devctl:backups: {bucket: mine}\n", "3:28: devctl:backups.bucket: is given, must be left out with provider local: it is for clouds only", false},
-		{"backups on DigitalOcean without a bucket", digitaloceanSpec + "  devctl:backups: {every: 1h}\n",
-			"6:3: devctl:backups.bucket: is missing, must be the name of a bucket that you have created, for example example-backups", false},
 
 		// Access.
 		{"bad admin CIDR", local + "  devctl:adminCidrs: [192.0.2.1]\n", `3:23: devctl:adminCidrs[0]: is "192.0.2.1", must be an IPv4 range, for example 192.0.2.0/24`, true},
@@ -364,7 +360,7 @@ func TestParse(t *testing.T) {
 		}},
 		"the least on AWS": {awsSpec, func() Spec {
 			s := shipped
-			s.Provider, s.AdminCIDRs, s.Backups, s.Endpoint.TLS = "aws", []string{"192.0.2.0/24"}, Backups{}, "optional"
+			s.Provider, s.AdminCIDRs, s.Backups, s.Endpoint.TLS = "aws", []string{"192.0.2.0/24"}, Backups{Every: "6h", Bucket: "devctl-local-local-devctl-test-backups"}, "optional"
 			s.Network = Network{CIDR: "10.10.0.0/16", Zones: []string{"eu-central-1a", "eu-central-1b", "eu-central-1c"}}
 			s.Nodes.Main.MachineType, s.Nodes.Worker.MachineType, s.Nodes.Data.MachineType = "t3.small", "t3.small", "t3.medium"
 			s.AWS = AWS{Region: "eu-central-1", CoreOS: AWSCoreOS{Release: "44.20260802.3.1"}, Bucket: "devctl-local-local-devctl-test",
@@ -374,7 +370,7 @@ func TestParse(t *testing.T) {
 		"the least on DigitalOcean": {digitaloceanSpec, func() Spec {
 			s := shipped
 			s.Provider, s.AdminCIDRs, s.SSHKeys = "digitalocean", []string{"192.0.2.0/24"}, []string{exampleSSHKey}
-			s.Backups, s.Endpoint.TLS = Backups{}, "optional"
+			s.Backups, s.Endpoint.TLS = Backups{Every: "6h", Bucket: "devctl-local-local-devctl-test-backups"}, "optional"
 			s.Network = Network{CIDR: "10.10.0.0/16", Zones: []string{"fra1"}}
 			s.Nodes.Main.MachineType, s.Nodes.Worker.MachineType, s.Nodes.Data.MachineType = "s-1vcpu-2gb", "s-1vcpu-2gb", "s-2vcpu-4gb"
 			s.DigitalOcean = DigitalOcean{Region: "fra1", CoreOS: DigitalOceanCoreOS{ImageID: "123456789"},

@@ -3,9 +3,6 @@ package stacks
 import (
 	"slices"
 	"strings"
-
-	"devctl/api"
-	"devctl/internal/kinds/postgres/postgreshost"
 )
 
 // Placeholders in the examples for clouds.
@@ -53,31 +50,9 @@ func (s *Spec) exampleDomain() []Problem {
 	return []Problem{s.source.problem("devctl:domain", "", "is the example's domain: write one that you own")}
 }
 
-// Risks returns warnings about a valid spec: placeholders, the variables of a laptop, data without backups, a state
+// Risks returns warnings about a valid spec: placeholders, the variables of a laptop, a state
 // that expires, and machines with too little memory. Call Publish first.
 func (s *Spec) Risks() []Problem {
-	return slices.Concat(s.exampleDomain(), s.ExampleValues(), s.envFileWarnings(), s.missingBackups(),
+	return slices.Concat(s.exampleDomain(), s.ExampleValues(), s.envFileWarnings(),
 		s.StateAmongBackups(), s.smallMachines())
-}
-
-func (s *Spec) missingBackups() (out []Problem) {
-	volumes := slices.ContainsFunc(s.Composed, func(service api.Service) bool { return len(service.Stored()) > 0 })
-	var data []string
-	if postgreshost.Wanted(s.onCloud()) {
-		data = append(data, "PostgreSQL")
-	}
-	if volumes {
-		data = append(data, "the volumes")
-	}
-	if s.Redis.Shards > 0 {
-		data = append(data, "the Redis Cluster")
-	}
-	if slices.ContainsFunc(s.Composed, func(service api.Service) bool { return service.Server != "" }) {
-		data = append(data, "the Redis servers")
-	}
-	if s.Facts().BackupBucket && s.Backups.Bucket == "" && len(data) > 0 {
-		out = append(out, s.source.problem("devctl:backups", "", "is missing, so nothing backs up "+
-			strings.Join(data, " or ")+": create a bucket, and add the line `devctl:backups: {bucket: NAME}`"))
-	}
-	return out
 }

@@ -368,7 +368,9 @@ func (s *Spec) fillIn() {
 		setDefault(&s.DigitalOcean.Bucket, components.Bucket(s.Stack, s.Domain))
 		setDefault(&s.DigitalOcean.Project, api.ResourceName(s.Stack))
 	}
-	if s.Backups.Bucket != "" {
+	if s.Facts().BackupBucket {
+		_, own := s.Bucket()
+		setDefault(&s.Backups.Bucket, bucketNextTo(own, "backups"))
 		setDefault(&s.Backups.Every, "6h")
 	}
 	if s.Endpoint.TLS == tlsNone {

@@ -90,9 +90,7 @@ func (l *loader) validateCloud() {
 		l.invalid(backupsKeep, "given", "must be left out with provider %s: the bucket's rule deletes old backups", l.spec.Provider)
 	}
 	_, own := l.spec.Bucket()
-	if bucket := l.spec.Backups.Bucket; bucket == "" && l.spec.source.has("devctl:backups") && l.sound("devctl:backups.bucket") {
-		l.missing("devctl:backups.bucket", "the name of a bucket that you have created, for example example-backups")
-	} else if bucket != "" && bucket == own {
+	if bucket := l.spec.Backups.Bucket; bucket == own {
 		l.invalid("devctl:backups.bucket", strconv.Quote(bucket), "must be another bucket than the stack's own, which is removed with the stack")
 	}
 	for _, path := range []string{"devctl:page", "devctl:mrRedis"} {

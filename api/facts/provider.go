@@ -35,7 +35,7 @@ type Provider struct {
 
 	// OwnBucket is set if each stack has a bucket for its images and configs.
 	OwnBucket bool
-	// BackupBucket is set if a stack only has backups when its spec names a bucket.
+	// BackupBucket is set if a stack keeps its backups in a bucket of its cloud, which devctl creates.
 	BackupBucket bool
 	// Depot is set if the main nodes keep the images, and the backups unless the spec names a bucket in any store.
 	Depot bool

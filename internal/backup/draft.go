@@ -4,22 +4,18 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/base/version"
 )
 
-// plainFormat is the format of backups without encrypted files. Older versions of devctl can read them.
-const plainFormat = 1
-
 // Draft is a backup that is being written.
 type Draft struct {
 	Info
 	To   Place
 	Last string // name of the latest backup there, or ""
-	Key  string // for WriteEncrypted; "" in a stack that stores these files as they are
+	Key  string // for WriteEncrypted
 	// Progress reports how many of the cluster's keys are copied. total is 0 if it is unknown.
 	Progress func(keys, total int64)
 }
@@ -35,9 +31,6 @@ func NewDraft(to Place, name string) (*Draft, error) {
 
 // WriteEncrypted stores the next file, for data that has no encryption of its own.
 func (d *Draft) WriteEncrypted(ctx context.Context, open func() (io.ReadCloser, error)) (File, error) {
-	if d.Key == "" {
-		return d.Write(ctx, d.To, open)
-	}
 	data, err := open()
 	if err != nil {
 		return File{}, err
@@ -70,9 +63,6 @@ func (d *Draft) writeFrom(ctx context.Context, produce func(io.Writer) error) (F
 
 // Finish turns the draft into a backup.
 func (d *Draft) Finish(ctx context.Context) error {
-	d.Format = plainFormat
-	if slices.ContainsFunc(d.Files(), func(f File) bool { return f.EncryptedWith != "" }) {
-		d.Format = version.BackupFormat
-	}
+	d.Format = version.BackupFormat
 	return d.To.Finish(ctx, d.Info)
 }

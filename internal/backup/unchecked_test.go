@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -30,11 +31,17 @@ func TestUnknownDumpIsStored(t *testing.T) {
 				t.Fatal(err)
 			}
 			d.Key = key
-			if _, err := d.WriteEncrypted(ctx, opener(dump[:len(dump)-1])); err == nil {
+			write := d.WriteEncrypted
+			if key == "" { // as in the backups of older stacks
+				write = func(ctx context.Context, open func() (io.ReadCloser, error)) (backup.File, error) {
+					return d.Write(ctx, dir, open)
+				}
+			}
+			if _, err := write(ctx, opener(dump[:len(dump)-1])); err == nil {
 				t.Error("a dump without its last byte was stored")
 			}
 
-			file, err := d.WriteEncrypted(ctx, opener(dump))
+			file, err := write(ctx, opener(dump))
 			if err != nil {
 				t.Fatal(err)
 			}

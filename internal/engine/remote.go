@@ -105,6 +105,9 @@ func (s *Stack) isNewBucket(ctx context.Context) bool {
 	return err == nil && empty
 }
 
+// ErrNoBucket means that the bucket of a backend is missing.
+var ErrNoBucket = errors.New("the bucket does not exist")
+
 // peek reads the stack's state, and leaves no trace of the backend on this machine.
 func (s *Stack) peek(ctx context.Context) (state exportedState, found bool, err error) {
 	o := s.options
@@ -117,7 +120,7 @@ func (s *Stack) peek(ctx context.Context) (state exportedState, found bool, err 
 		return state, false, nil
 	}
 	if err != nil && strings.Contains(err.Error(), "NoSuchBucket") {
-		err = fmt.Errorf("the bucket does not exist; `devctl cloud setup -s %s` creates it", o.Stack)
+		err = fmt.Errorf("%w; `devctl cloud setup -s %s` creates it", ErrNoBucket, o.Stack)
 	}
 	if err == nil {
 		state, err = decodeState(data)

@@ -12,7 +12,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/execstream"
-	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/kinds/observability/alarms"
@@ -105,11 +104,6 @@ func CheckDeployer(d api.Deployment, role api.AccessRole) error {
 
 // Remains says what the removal of an environment waits for, or returns "".
 func Remains(e api.Environment, s kind.State) string { return environments.Remains(e, s) }
-
-// Init gives a new stack the defaults that older ones do not get, before its first deployment.
-func Init(ctx context.Context, store kind.Store) error {
-	return backups.Init(ctx, store)
-}
 
 // NoteBuilds stores when a client has built the images of its deployment.
 func NoteBuilds(ctx context.Context, store kind.Store, d api.Deployment, built map[string]time.Time) error {

@@ -61,6 +61,7 @@ type Deployer interface {
 type BackupAPI interface {
 	backup.Origin
 	Backup(ctx context.Context) (api.BackupTask, error)
+	SetWrappedKey(ctx context.Context, key api.WrappedKey) error
 	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
 	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
 	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -28,12 +29,13 @@ import (
 	"devctl/internal/ops/orphans"
 	"devctl/stacks"
 	"devctl/test/clouds/account"
+	"devctl/test/rehearsal/store"
 	"devctl/test/size"
 )
 
 // leftovers returns what devctl uses for resources that are in no state.
 func (s *stack) leftovers(v setting) orphans.Finder {
-	server := httptest.NewServer(account.New(s.world))
+	server := httptest.NewServer(withBackupBucket(account.New(s.world)))
 	s.t.Cleanup(server.Close)
 	s3 := amazonapi.Client{
 		Region: "eu-central-1", Endpoint: func(string) string { return server.URL },
@@ -50,6 +52,18 @@ func (s *stack) leftovers(v setting) orphans.Finder {
 		},
 		Sweeper: func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: sea} },
 	}
+}
+
+// withBackupBucket serves the bucket for backups, which is not a resource of the stack.
+func withBackupBucket(others http.Handler) http.Handler {
+	buckets := store.New().Handler(func(*http.Request, string, string) error { return nil })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "-backups") {
+			buckets.ServeHTTP(w, r)
+			return
+		}
+		others.ServeHTTP(w, r)
+	})
 }
 
 // checkedState fails the test if it must adopt a resource of another stack.

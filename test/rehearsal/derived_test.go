@@ -23,6 +23,7 @@ func (s *scenario) initSpec(flags ...string) {
 	s.Devctl(slices.Concat([]string{
 		"-C", "stacks", "stack", "init", lab.Stack, "--ssh-key", "admin.pub",
 		"--admin-cidr", network.Admin, "--backups", backups,
+		"--state", "file://" + s.T.TempDir(), // the simulated clouds have no KMS
 	}, s.initFlags, flags)...)
 }
 

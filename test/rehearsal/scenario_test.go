@@ -39,7 +39,7 @@ type provider struct {
 	shareIsSmall  bool                  // outside `make soak`, the stack has the default size
 }
 
-// backups is the user's own bucket.
+// backups is the bucket for backups. On a cloud, `up` creates it.
 const backups = "kept"
 
 // size is the number of nodes.
@@ -207,10 +207,8 @@ func importSecrets(l *lab.Lab, secrets string) {
 	}
 }
 
-// prepare creates the bucket for backups, and the app.
+// prepare creates the app.
 func (s *scenario) prepare() {
-	s.Check(s.Store.Create(backups))
-	s.Store.Expire(backups, 28)
 	s.Write("stacks/compose.yaml", services)
 	writeApp(s.Lab)
 }
@@ -450,6 +448,9 @@ func (s *scenario) recoverStack() {
 	checks := s.checks
 	s.destroy()
 	s.Devctl("recover")
+	if s.Store.ExpiryDays(backups, lab.Stack+"/") == 0 {
+		s.T.Error("the backups of the recovered stack never expire")
+	}
 	s.checks = checks
 	s.waitHealthy()
 }
@@ -457,6 +458,9 @@ func (s *scenario) recoverStack() {
 func (s *scenario) destroy() {
 	s.Devctl("destroy")
 	s.checks = nil
+	if days := s.Store.ExpiryDays(backups, lab.Stack+"/"); days > 0 {
+		s.T.Errorf("the last backup expires after %d days", days)
+	}
 	for _, left := range s.World.Things() {
 		s.T.Errorf("destroy has left %s %s", left.Type, left.Name)
 	}

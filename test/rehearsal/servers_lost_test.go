@@ -2,7 +2,6 @@ package rehearsal
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -246,27 +245,15 @@ func (s *shop) loseAll() {
 	s.Net.Resolve(shopHost, server.IPv4)
 	s.issuer.Resolve(s.T, server.IPv4)
 	s.mustFollow(said, "destroy --no-backup")
-	key := s.takeKeyAway()
+	s.Check(os.RemoveAll(filepath.Join(s.Home, "devctl", "backup-keys"))) // the passphrase opens the copy in the backup
 
-	refusal, err := s.follow(said, "recover")
-	s.wantRefusal(refusal, err, "--key")
-	if said := s.must("recover", "--key", key); !strings.Contains(said, "Image") {
+	refusal, err := s.run("up")
+	s.wantRefusal(refusal, err, "of an earlier stack")
+	if said := s.mustFollow(said, "recover"); !strings.Contains(said, "Image") {
 		s.T.Error("recover does not say which image the shop gets")
 	}
 	s.waitHealthy()
 	s.checkData()
-}
-
-// takeKeyAway moves the backups' key out of devctl's data folder, and returns its file.
-func (s *shop) takeKeyAway() string {
-	kept := filepath.Join(s.Home, "kept-keys")
-	s.Check(os.Rename(filepath.Join(s.Home, "devctl", "backup-keys", "prod"), kept))
-	files, err := filepath.Glob(kept + "/*")
-	if err == nil && len(files) != 1 {
-		err = fmt.Errorf("the keys are %v", files)
-	}
-	s.Check(err)
-	return files[0]
 }
 
 // restoreWhileRunning restores etcd under a primary that still runs. No member needs a promotion.

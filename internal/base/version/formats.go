@@ -9,7 +9,7 @@ const (
 	StateFormat   = 1
 	SecretsFormat = 1 // imported secrets
 	KeysFormat    = 1 // in etcd, and in its snapshots
-	BackupFormat  = 2 // 1 if no file is encrypted with age
+	BackupFormat  = 2 // 1 has no files that are encrypted with age
 	VolumeFormat  = 1 // archives of volumes
 	PlanFormat    = 1
 	AccessFormat  = 1

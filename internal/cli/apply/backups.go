@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/backup"
 	"devctl/internal/cli/session"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/provision"
@@ -17,11 +19,85 @@ import (
 const foreignBackups = "the latest backup in %s, %s, is from another stack of this name. If that one still runs, " +
 	"give this one its own bucket, or recover may choose the wrong data"
 
+// refuseBurying refuses to create a remote stack next to the backups of an earlier one. Its own would soon be the
+// latest, and push the others out. If the place cannot be read, the checks of the account and of the place say so.
+func refuseBurying(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	if last, err := session.ReadOutputs(ctx, d, spec.Stack); !spec.Facts().Remote || err != nil || last != nil {
+		return nil
+	}
+	catalog := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}
+	kept, _ := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) { return catalog.Cloud.Backups(ctx, spec) })
+	if len(kept) == 0 {
+		return nil
+	}
+
+	err := fmt.Errorf("nothing was changed: %s has backup %s of an earlier stack %q, and an empty stack would replace it with its own",
+		catalog.KeptIn(), kept[0].Name, spec.Stack)
+	return ops.WithNext(err, "%s creates the stack with that data; %s gives the data up", "recover", "up --start-empty")
+}
+
+// startBackups takes a backup of a cloud stack if its bucket has none of it, or still holds those from before a destroy.
+// Only then may the old ones expire. It warns of a failure, because the stack runs.
+func startBackups(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) {
+	if !spec.Facts().BackupBucket {
+		return
+	}
+	if err := fillCloudBucket(ctx, d, spec, running, isNew); err != nil && ctx.Err() == nil {
+		WarnAboutBackups(d, fmt.Sprintf("start the backups in bucket %s: %s; %s tries again", spec.Backups.Bucket, err, d.Command("up")))
+	}
+}
+
+func fillCloudBucket(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) error {
+	expiry, err := ExpiryOf(ctx, d, spec)
+	if expiry == nil {
+		return err
+	}
+	suspended, err := expiry.Suspended(ctx)
+	if err != nil {
+		return err
+	}
+
+	defer d.Display().Close()
+	stack, err := d.Connected(running.Outputs)
+	if err != nil {
+		return err
+	}
+	defer stack.API.Close()
+
+	place, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.InspectPlace(ctx, stack)
+	if err != nil || place.Foreign != "" { // a backup would hide that of the earlier stack
+		return err
+	}
+	if suspended || place.LacksOwn && !isNew {
+		if _, err := backups.Create(ctx, stack, time.Hour); err != nil {
+			return err
+		}
+	}
+	if !suspended {
+		return nil
+	}
+	return expiry.Resume(ctx, backups.RetentionDays(spec))
+}
+
+// ExpiryOf returns devctl's rule for the backups of a stack, or nil if its provider has none.
+func ExpiryOf(ctx context.Context, d *session.Session, spec *stacks.Spec) (driver.Expiry, error) {
+	if !spec.Facts().BackupBucket {
+		return nil, nil
+	}
+	opened, err := d.Account(ctx, spec, "")
+	account, hasRules := opened.(driver.SetupAccount)
+	if err != nil || !hasRules {
+		return nil, err
+	}
+	return account.Expiry(spec), nil
+}
+
 // checkBackupPlace takes a backup if a stack on the user's own servers has left all of its own behind, on a removed
 // server or in another bucket. It fails if the bucket takes no backups. It only warns of other trouble, because the
 // servers may reach a store that this machine does not.
 func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) error {
 	if !spec.Facts().Depot {
+		startBackups(ctx, d, spec, running, isNew)
 		return nil
 	}
 
@@ -72,11 +148,12 @@ func fillBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec,
 // isNew is set for the first update with this bucket.
 func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec, isNew bool) {
 	days, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
-	ownStore := spec.Backups.Endpoint != "" // on clouds, `cloud setup` creates the rule
+	ownStore := spec.Backups.Endpoint != "" // on clouds, devctl creates the rule
 	tooShort := err != nil && !errors.Is(err, backups.ErrRetentionUnknown) && !errors.Is(err, backups.ErrKeepsVersions)
 
 	switch {
 	case ctx.Err() != nil:
+	case !ownStore && backups.IsMissingBucket(err): // the update creates it
 	case ownStore && !isNew && !tooShort: // once is enough, because some stores only show their rules to admins
 	case err != nil:
 		WarnAboutBackups(d, err.Error())

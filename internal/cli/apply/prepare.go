@@ -26,6 +26,11 @@ func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 	if err := refuseExpiringState(ctx, d, spec); err != nil {
 		return err
 	}
+	if !opts.StartEmpty {
+		if err := refuseBurying(ctx, d, spec); err != nil {
+			return err
+		}
+	}
 	if !opts.NewBuild {
 		if err := d.CheckBuild(ctx, spec.Stack); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/provision"
 	"devctl/stacks"
@@ -36,6 +37,9 @@ func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable)
 		Services: d.Services(),
 		Now:      d.Now,
 		Say:      d.Say,
+
+		BackupDays: backups.RetentionDays(spec),
+
 		Account: func(ctx context.Context, token string) (driver.Account, error) {
 			return d.Account(ctx, spec, cmp.Or(token, d.Getenv(d.Driver(spec.Provider).Token.Env)))
 		},
@@ -61,6 +65,9 @@ func PlanOf(in planview.Input, preview provision.Preview) planview.Plan {
 	in.Packages = preview.Deployment.Packages
 	in.Price = preview.Price
 	in.Refusals = preview.Refusals
+	for _, step := range preview.Buckets() {
+		in.Buckets = append(in.Buckets, fmt.Sprintf("%s %s %s", step.Action, step.What, step.Details))
+	}
 	return planview.New(in)
 }
 

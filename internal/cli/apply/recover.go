@@ -19,6 +19,8 @@ func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild
 		return err
 	}
 
+	startBackups(ctx, d, spec, running, false)
+
 	d.Say("Recovered stack %s from backup %s.", spec.Stack, rebuild.From.Name)
 	if len(spec.Apps) > 0 {
 		sayAppsWait(d, spec, rebuild.Backups.Spec.Stack)

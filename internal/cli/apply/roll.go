@@ -88,6 +88,7 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots
 		return rollError(d, roll.Cloud, nodes, done, stopped && slots != nil, err)
 	}
 	show.Done("Rolled " + what)
+	d.KeepBackupKey(ctx, spec) // the old controllers may not have taken it
 	return nil
 }
 

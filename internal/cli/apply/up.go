@@ -35,6 +35,7 @@ type Options struct {
 	Shrinks      bool             // see provision.Approval
 	Confirmed    bool             // do not ask
 	NewBuild     bool             // machines may get another build of their devctl
+	StartEmpty   bool             // a new stack may follow the backups of an earlier one
 	Brief        bool             // show steps, but not their events
 	rebuild      *backups.Rebuild // nil unless the stack was lost
 }
@@ -51,6 +52,9 @@ func (o Options) Limit(provider string) time.Duration {
 func Up(ctx context.Context, d *session.Session, opts Options) error {
 	savedPlan, err := readPlan(d, opts.PlanFile)
 	if err != nil {
+		return err
+	}
+	if err := CreateStateBucket(ctx, d); err != nil {
 		return err
 	}
 	spec, err := session.Preflight(ctx, d)

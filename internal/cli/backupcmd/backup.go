@@ -52,7 +52,7 @@ func newBackupCreateCommand(d *session.Session) *cobra.Command {
 		Use:   "create",
 		Short: "Create a backup now",
 		Long: `Takes a backup and waits until it is complete. Old backups expire by the retention rule in devctl:backups.
-If you interrupt devctl, the controllers continue. On clouds, it needs devctl:backups.bucket.
+If you interrupt devctl, the controllers continue.
 If a part cannot be copied, it saves the others and exits with 1.`,
 		Example: `  devctl backup create
   devctl backup create --timeout 1h`,
@@ -174,7 +174,9 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 		return err
 	}
 	defer c.Close()
-	d.KeepBackupKey(ctx, spec)
+	if !d.KeepBackupKey(ctx, spec) {
+		d.Say("The key for the backups is in %s. Another machine needs it to read them.", backups.KeysOf(catalog.Home, spec.Stack))
+	}
 	show := d.Display()
 	defer show.Close()
 	info, err := backups.Save(ctx, d.Stack(c), dir, d.Now(), timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })

@@ -149,7 +149,11 @@ func (o openOptions) open(ctx context.Context, d *session.Session, name string) 
 	if names, set := catalog.Spec.Settings[postgreshost.SettingExtensions].(*[]string); set {
 		b.Extensions = *names
 	}
-	if b.Keys, err = o.keys(backups.KeysOf(home, catalog.Spec.Stack)); err != nil {
+	known, err := d.BackupKeys(ctx, catalog)
+	if err != nil {
+		return b, err
+	}
+	if b.Keys, err = o.keys(known); err != nil {
 		return b, err
 	}
 	b.Files, err = catalog.Reader(ctx, stored)
@@ -167,7 +171,7 @@ func (o openOptions) keys(known backups.Keys) (find func(id string) (string, err
 	return func(id string) (string, error) {
 		key, err := known.Read(id)
 		if err != nil {
-			return "", fmt.Errorf("%w; give your copy of this file with --key", err)
+			return "", fmt.Errorf("%w; %s", err, backups.GiveKey)
 		}
 		return key, nil
 	}, err

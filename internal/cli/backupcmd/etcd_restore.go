@@ -18,6 +18,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/postgresops"
@@ -77,6 +78,9 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	snapshots, err := snapshotsOf(d, spec)
 	if err == nil {
 		err = snapshots.CheckRestore(opts.force)
+	}
+	if err == nil && spec.BackupFolder() != "" { // snapshots there need the key
+		_, err = d.BackupKeys(ctx, backups.Catalog{Spec: spec, Home: snapshots.Home, Cloud: snapshots.Cloud})
 	}
 	if err != nil {
 		return err

@@ -24,7 +24,6 @@ func withTwoBackups(t *testing.T, fault func(*clitest.World)) *clitest.World {
 	t.Helper()
 	w, _ := clitest.WithServices(t)
 	st := clitest.Status()
-	st.Backups.Encrypted = true
 	shards := []string{redisFile("private"), redisFile("b"), redisFile("c")}
 	w.Cluster.Statuses, w.Cluster.Shards = []api.Status{st}, slices.Clone(shards)
 	w.Cluster.Desired = &api.Deployment{Redis: api.RedisSpec{Shards: 3}}

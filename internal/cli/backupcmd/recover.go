@@ -53,7 +53,8 @@ With --from, it uses the backups of another stack, which may have been on anothe
 - its directory in any S3-compatible store: https://HOST/BUCKET/STACK
 - a directory that "backup save" has written, with a slash in its path
 
-Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does not have it, give your copy with --key.`,
+The backups of servers and clouds contain their key, which opens with the stack's passphrase or KMS key. On a new
+machine, set DEVCTL_PASSPHRASE, or give a copy of the key with --key.`,
 		Example: `  devctl recover
   devctl recover 20261121T075600.123Z --key prod.key
   devctl recover -s laptop --from prod
@@ -72,6 +73,9 @@ Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does 
 }
 
 func runRecover(ctx context.Context, d *session.Session, name string, opts recoverOptions) error {
+	if err := apply.CreateStateBucket(ctx, d); err != nil {
+		return err
+	}
 	if err := findVariables(ctx, d, name, opts); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
@@ -132,7 +136,8 @@ func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts 
 	if lost.Backups, err = source(ctx, d, spec, home, opts.from); err != nil {
 		return lost, err
 	}
-	if lost.Keys = backups.KeysOf(home, lost.Backups.Spec.Stack); opts.key != "" {
+	lost.Keys, err = d.BackupKeys(ctx, lost.Backups)
+	if err == nil && opts.key != "" {
 		err = lost.Keys.Import(opts.key)
 	}
 	return lost, err

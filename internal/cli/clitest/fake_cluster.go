@@ -17,6 +17,8 @@ import (
 
 // fakeCluster returns prepared answers. Each status request gets the next status, and the last one is repeated.
 type fakeCluster struct {
+	wrapped api.WrappedKey
+
 	fakeDatabases
 	fakeArchives
 	fakeAlarms

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"devctl/api"
+	"devctl/internal/backup"
 )
 
 var errNoDisks = errors.New("simulated nodes have no disks")
@@ -18,4 +19,20 @@ func (c *fakeCluster) MoveVolumes(context.Context, api.MoveRequest) error { retu
 
 func (c *fakeCluster) BackupKey(context.Context) (string, error) { return "simulated", nil }
 
-func (c *fakeCluster) BackupSecrets(context.Context) (*api.SealedSecrets, error) { return nil, nil }
+// BackupSecrets returns none until the stack has a wrapped key.
+func (c *fakeCluster) BackupSecrets(ctx context.Context) (*api.SealedSecrets, error) {
+	if c.wrapped.Data == nil {
+		return nil, nil
+	}
+	key, _ := c.BackupKey(ctx)
+	sealed, err := backup.Seal(key, map[string]string{})
+	if err == nil {
+		sealed.WrappedKey = c.wrapped.Data
+	}
+	return sealed, err
+}
+
+func (c *fakeCluster) SetWrappedKey(_ context.Context, key api.WrappedKey) error {
+	c.wrapped = key
+	return nil
+}

@@ -71,7 +71,7 @@ func newFakes(w *World) *Fakes {
 			w.Cluster.dialled = append(w.Cluster.dialled, o.Controllers...)
 			return w.Cluster, nil
 		},
-		Driver:      localdriver.Among(w.Local),
+		Driver:      withEmptyBuckets(localdriver.Among(w.Local)),
 		Credentials: func(context.Context, *stacks.Spec) error { return nil },
 		Checks:      func() []host.Check { return nil },
 		Read: func(context.Context, string) (map[string]engine.Output, error) {

@@ -73,7 +73,8 @@ func TestSetupOnDigitalOcean(t *testing.T) {
 	w.Run("cloud", "setup", "--yes", "--github", "example/shop").Want(t, 1, "DigitalOcean has no roles")
 	w.Run("cloud", "policy", "up").Want(t, 2, "has no policies")
 	w.Run("cloud", "setup", "--yes").Want(t, 0, "create  bucket shop-state", "create  bucket shop-backups")
-	a.has(t, "lifecycle shop-backups", "<Expiration><Days>28<")
+	a.has(t, "lifecycle shop-backups", "<Expiration><Days>28<", "<NoncurrentDays>7<")
+	a.has(t, "versioning shop-backups", "<Status>Enabled<")
 	if regions := a.things["shop-state"] + a.things["shop-backups"]; regions != "" {
 		t.Errorf("requests to an endpoint have %s", regions)
 	}

@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/workflows"
@@ -32,7 +32,8 @@ func newSetupCommand(d *session.Session) *cobra.Command {
 		Use:   "setup",
 		Short: "Create the buckets for state and backups, the KMS key and the role for CI",
 		Long: `Creates what the spec names in devctl:state and devctl:backups: the buckets with their rules, and the KMS key.
-It shows the list and asks first. It does not change a bucket that has files or rules. "destroy" removes none of these.
+It shows the list and asks first. It does not change a bucket that has your own files or rules.
+"up" also creates them, but "secrets" and "preview" need the state's bucket before that. "destroy" removes none of these.
 
 On AWS, --github or --gitlab also creates the role for the jobs of "ci init", and prints its variables. Run this for
 each stack of these jobs, and again after you change a bucket or the hosted zone. The role can gain any permission, so
@@ -83,13 +84,10 @@ func runSetup(cmd *cobra.Command, d *session.Session, opts setupOptions) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if spec.Backups.Bucket == "" {
-		d.Say("The stack has no backups. For them, name a new bucket in devctl:backups.bucket, and run this again.")
-	}
 	if spec.State.Backend == "" {
 		d.Say("Only this machine has the state. To share it, name a new bucket in devctl:state.backend, and run this again.")
 	}
-	if err := apply(ctx, d, steps); err != nil {
+	if err := apply.SetUp(ctx, d, steps); err != nil {
 		return err
 	}
 	lines := []string{fmt.Sprintf("The account is ready for stack %s.", spec.Stack)}
@@ -115,32 +113,4 @@ func plan(ctx context.Context, d *session.Session, setup driver.Setup) ([]driver
 	}
 	own, err := account.(driver.SetupAccount).PlanSetup(ctx, setup)
 	return append([]driver.Step{}, slices.Concat(state, own)...), err
-}
-
-// apply shows the steps, asks, and runs them.
-func apply(ctx context.Context, d *session.Session, steps []driver.Step) error {
-	grid := output.NewGrid()
-	var changes []driver.Step
-	var warnings []string
-	for _, step := range steps {
-		grid.Row(string(step.Action), step.What, step.Details)
-		for _, text := range step.Warnings {
-			warnings = append(warnings, d.ErrStyle().Warn("warning: ")+text+".")
-		}
-		if step.Action != driver.Keep {
-			changes = append(changes, step)
-		}
-	}
-	if err := output.WriteLines(d.Streams.Err, append(grid.Lines(), warnings...)); err != nil || len(changes) == 0 {
-		return err
-	}
-	if err := d.Prompt().Confirm(ctx, "Make these changes to the account?"); err != nil {
-		return err
-	}
-	for _, step := range changes {
-		if err := step.Run(ctx); err != nil {
-			return ops.WithNext(fmt.Errorf("%s %s: %w", step.Action, step.What, err), "run the command again to continue")
-		}
-	}
-	return nil
 }

@@ -90,6 +90,9 @@ func (p Plan) markdownHead() string {
 		}
 	}
 
+	for _, change := range p.Buckets {
+		fmt.Fprintf(&b, "\n**Outside the stack:** %s\n", literal(change))
+	}
 	b.WriteString(p.priceMarkdown())
 	b.WriteString(p.packagesText())
 	if p.Against != "" {

@@ -47,6 +47,8 @@ type Plan struct {
 	Services []ServiceChange `json:"services,omitempty"`
 	// Spec are the keys of the spec that change. Without Against, it only has those that are part of a deployment.
 	Spec []KeyChange `json:"spec,omitempty"`
+	// Buckets are the changes to the buckets that outlive the stack, one sentence each.
+	Buckets []string `json:"buckets,omitempty"`
 	// Price is what a stack on a cloud costs in a month.
 	Price *price.Estimate `json:"price,omitempty"`
 	// Summary is the number of resources by operation, including unchanged ones ("same").
@@ -122,6 +124,7 @@ type Input struct {
 	Packages   []images.Package // that change in the images
 	Price      *price.Estimate  // nil for a local stack
 	Refusals   []string         // of the cloud account
+	Buckets    []string         // see Plan
 	Deployment *Deployment      // nil: not checked
 }
 
@@ -130,7 +133,7 @@ func New(in Input) Plan {
 	p := Plan{
 		Format: Format, Stack: in.Stack, Provider: in.Provider, Against: in.Against, Unknowns: append([]string{}, in.Unknowns...),
 		Changes: []Change{}, Groups: []Group{}, Summary: counts(), Notice: NoticeNothing,
-		Packages: in.Packages, Price: in.Price, Refusals: slices.Clone(in.Refusals),
+		Packages: in.Packages, Price: in.Price, Buckets: in.Buckets, Refusals: slices.Clone(in.Refusals),
 	}
 	p.Summary[engine.OpSame] = 0
 	b := newBuilder(in)
@@ -204,7 +207,7 @@ func counts() map[engine.Op]int {
 
 // Empty reports whether up would change nothing. Machines may still wait for their replacement.
 func (p Plan) Empty() bool {
-	return len(p.Changes) == 0 && !slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Name == groupDeployment })
+	return len(p.Changes)+len(p.Buckets) == 0 && !slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Name == groupDeployment })
 }
 
 // waiting returns the number of machines that up keeps although they are outdated.

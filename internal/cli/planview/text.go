@@ -35,6 +35,9 @@ func (p Plan) Lines(s output.Style) []string {
 		}
 		lines = append(lines, "")
 	}
+	for _, change := range p.Buckets {
+		lines = append(lines, s.Bold("outside the stack: ")+change, "")
+	}
 	lines = append(lines, p.priceLines(s)...)
 	if len(p.Unknowns) > 0 {
 		lines = append(lines, s.Bold("What this preview cannot know"))

@@ -2,39 +2,68 @@ package session
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
+	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 
-// KeepBackupKey copies the key for backups to this machine, if the stack is up.
-func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
+// KeepBackupKey copies the key for backups to this machine, if the stack is up. A remote stack also gets it back
+// encrypted, for its next backups, so that its passphrase or KMS key is enough after a loss. It reports whether it has
+// done both.
+func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped bool) {
 	c, _, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
-		return
+		return false
 	}
 	defer c.Close()
 
-	var file string
+	var key string
 	home, err := host.DataDir(d.Getenv)
 	if err == nil {
-		file, err = backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
+		key, err = backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
+	}
+	if err != nil {
+		d.Warnf("this machine may lack the key for the backups: %s.", err)
+	}
+	if err != nil || !spec.Facts().Remote {
+		return false
 	}
 
-	silent := errors.Is(err, context.DeadlineExceeded) // a second question would wait as long
-	switch {
-	case err == nil && file == "":
-	case len(spec.Services) == 0 && (spec.BackupFolder() == "" || ops.Refused(err, http.StatusNotFound)) && // old controllers have no key
-		!backups.RunsPostgres(d.Services(), spec) && (silent || !backups.Encrypted(ctx, c)):
-	case err != nil:
-		d.Warnf("this machine may lack the key for the backups: %s.", err)
-	default:
-		d.Say("The key for the backups is in %s. Keep a copy elsewhere: a new stack needs it to read them.", file)
+	keys, err := d.VariableKeys(spec)
+	if err == nil {
+		err = backups.WrapKey(ctx, c, key, keys.Ciphers[0])
 	}
+	if err != nil && !ops.Refused(err, http.StatusNotFound) { // in an upgrade, until the controllers are replaced
+		d.Warnf("new backups may lack their key, so keep a copy of %s: %s.", backups.KeysOf(home, spec.Stack), err)
+	}
+	return err == nil
+}
+
+// BackupKeys returns this machine's keys for the backups in a catalog. It first adds those in the backups that open with
+// the passphrase or KMS key of their own stack, or of the selected one.
+func (d *Session) BackupKeys(ctx context.Context, catalog backups.Catalog) (backups.Keys, error) {
+	home, err := host.DataDir(d.Getenv)
+	if err != nil {
+		return "", err
+	}
+	known := backups.KeysOf(home, catalog.Spec.Stack)
+
+	owners := []*stacks.Spec{catalog.Spec}
+	if selected, err := d.Spec(); err == nil {
+		owners = append(owners, selected)
+	}
+	var ciphers []driver.Cipher
+	for _, spec := range owners {
+		keys, _ := d.VariableKeys(spec) // the caller reports a key that stays missing
+		ciphers = append(ciphers, keys.Ciphers...)
+	}
+
+	all, _ := catalog.List(ctx) // the caller reports this too
+	return known, known.Unwrap(ctx, all, ciphers)
 }
 
 // Backups returns the backups of the selected stack.

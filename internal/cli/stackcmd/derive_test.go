@@ -112,7 +112,7 @@ func TestDerivedStackWithoutAnswers(t *testing.T) {
 	clitest.Golden(t, "derived-missing.txt", w.Run("stack", "init", "prod", "--from", "aws").Want(t, 0).Out)
 	w.Environ["DEVCTL_STACK"] = "prod"
 	w.Write(".env.prod", "STRIPE_KEY=k\nMODE=none")
-	w.Run("config", "check").Want(t, 0, "has the example's key", "nothing backs up PostgreSQL or the volumes")
+	w.Run("config", "check").Want(t, 0, "has the example's key")
 	w.Run("up", "--yes").Want(t, 2, "has the example's range", "next: replace these values")
 
 	edit(w, "compose.prod.yaml", "!override", "")
@@ -129,7 +129,7 @@ func TestDerivedStackWithoutAnswers(t *testing.T) {
 func TestQuestions(t *testing.T) {
 	t.Parallel()
 	w, _ := newApp(t)
-	w.Terminal("nyc1", "ams3", "shop.example", "", "0.0.0.0/0", "shop-state")
+	w.Terminal("nyc1", "ams3", "shop.example", "", "0.0.0.0/0")
 	w.Session.Streams.In = iotest.OneByteReader(w.Session.Streams.In)
 	r := w.Run("stack", "init", "prod", "--from", "digitalocean", "--backups", "shop-backups").
 		Want(t, 0, "Region [fra1]: ", "must be a region with Spaces", "[DIR/.ssh/id_ed25519.pub]")

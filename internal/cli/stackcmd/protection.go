@@ -116,6 +116,5 @@ func describeProtection(d *session.Session, spec *stacks.Spec) []string {
 	return append(view.Unprotected(d.OutStyle(), spec), "",
 		"Keep these outside this machine:",
 		"  the repository, and an SSH key for the servers",
-		"  the passphrase, which "+on.Command("stack passphrase")+" prints after the first up",
-		"  the key for the backups, whose file the first up names")
+		"  the passphrase, which "+on.Command("stack passphrase")+" prints after the first up; it also opens the backups")
 }

@@ -47,13 +47,13 @@ var questions = []question{
 		key: "devctl:sshKeys", set: addKeys},
 	{flag: "admin-cidr", usage: "address or `RANGE` that can use SSH; repeatable", key: "devctl:adminCidrs",
 		prompt: "Your public address or range, for SSH", set: addRanges},
-	{flag: "backups", usage: "your `BUCKET` for backups; for servers, https://HOST/BUCKET", prompt: "Name of a bucket for backups",
+	{flag: "backups", usage: "your `BUCKET` for backups; for servers, https://HOST/BUCKET",
 		key: "devctl:backups.bucket", onServers: "Bucket for backups, as https://HOST/BUCKET",
 		set: text(func(a *stacks.Answers) *string { return &a.Backups })},
 	{flag: "alarms", usage: "turn on monitoring, with this `RECEIVER`: chat, webhook or ping; repeatable",
 		onServers: "Where alarms go, chat or webhook (monitoring takes up to 700 MiB of memory)", set: addReceivers},
 	{flag: "state", usage: "your `BUCKET` for the shared state, or the URL of a backend", key: "devctl:state.backend",
-		prompt: "Name of a bucket for the shared state", set: text(func(a *stacks.Answers) *string { return &a.State })},
+		set: text(func(a *stacks.Answers) *string { return &a.State })},
 }
 
 func addServer(a *stacks.Answers, target string) error {

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/stacks"
 )
 
@@ -88,6 +92,25 @@ func rotatePassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec
 		variable, spec.SharedSecretsFile())
 	if set := d.PassphraseVariable(spec.Stack); set != "" {
 		d.Warnf("%s still has the former passphrase: unset it, or set %s to the new one.", set, variable)
+	}
+	if spec.Facts().Remote && apply.IsUp(ctx, d, spec.Stack) {
+		return backUpWithNewPassphrase(ctx, d, spec)
+	}
+	return nil
+}
+
+// backUpWithNewPassphrase takes a backup whose key opens with the new passphrase. That key also opens the older ones.
+func backUpWithNewPassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	err := errors.New("the controllers have not taken their key")
+	if d.KeepBackupKey(ctx, spec) {
+		err = d.WithStack(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+			_, err := backups.Create(ctx, s, time.Hour)
+			return err
+		})
+	}
+	if err != nil {
+		err = fmt.Errorf("the passphrase is new, but the backups only open with the former one: %w", err)
+		return &ops.NextError{Err: err, Next: "keep both until %s has worked", Commands: []string{"backup create"}}
 	}
 	return nil
 }

@@ -105,6 +105,10 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err := takeLastBackup(ctx, d, stack, lastBackup, opts); err != nil {
 		return err
 	}
+	backupsStay, err := holdBackups(ctx, d, spec, lastBackup)
+	if err != nil {
+		return err
+	}
 
 	removeRecords := planRecordRemoval(ctx, d, spec)
 	env, err := d.Open(ctx, stack, nil, nil)
@@ -136,7 +140,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 
 	sayWhatIsLeft(d, stack, left, unsaved)
 	if spec != nil && (spec.BackupFolder() != "" || spec.Facts().Depot) && left.Found {
-		tellOfBucket(ctx, d, spec)
+		tellOfBucket(ctx, d, spec, backupsStay)
 	}
 	remindOfTrust(d, stack)
 

@@ -85,6 +85,7 @@ stops at once.`,
 	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the units and files of changed services, and each event")
 	cmd.Flags().BoolVar(&opts.NewBuild, "new-build", false, "replace machines that run another build of this version of devctl")
+	cmd.Flags().BoolVar(&opts.StartEmpty, "start-empty", false, "create the stack although an earlier one has left backups, which then expire")
 	cmd.Flags().StringSliceVar(&d.RemovedApps, "remove-app", nil, "allow removing the app `NAME`, also from an older commit; repeatable")
 	apply.AddPull(d, cmd)
 	apply.AddTakeOver(d, cmd)

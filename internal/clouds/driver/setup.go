@@ -27,6 +27,18 @@ type Jobs struct {
 type SetupAccount interface {
 	// PlanSetup returns the steps for backups and CI. It changes nothing.
 	PlanSetup(ctx context.Context, s Setup) ([]Step, error)
+	// Expiry returns the rule that deletes the old backups of a stack.
+	Expiry(spec *stacks.Spec) Expiry
+}
+
+// Expiry is the rule that devctl has given to a bucket, as far as it applies to one stack. The user's own rules stay
+// as they are.
+type Expiry interface {
+	// Suspend keeps the stack's backups, however old they get.
+	Suspend(ctx context.Context) error
+	Suspended(ctx context.Context) (bool, error)
+	// Resume deletes all backups that are older than days, from then on.
+	Resume(ctx context.Context, days int) error
 }
 
 // Step prepares one thing. If it is interrupted, the next plan has a step that completes it.

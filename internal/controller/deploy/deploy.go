@@ -186,11 +186,6 @@ func (h API) storeDeployment(ctx context.Context, s state.State, req api.DeployR
 	if err := h.forgive(ctx, s); err != nil {
 		return false, h.Unavailable(ctx, err)
 	}
-	if s.Deployment == nil {
-		if err := kinds.Init(ctx, h.Keys()); err != nil {
-			return false, h.Unavailable(ctx, err)
-		}
-	}
 
 	base := req.Base
 	hasApps := len(s.Apps().Names) > 0

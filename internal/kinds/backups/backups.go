@@ -36,6 +36,7 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.WithState(k.postBackup)},
 		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 		{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.WithState(k.getSecrets)},
+		{Method: http.MethodPut, Path: api.PathBackupWrappedKey, Role: api.Admin, Handle: httpbody.WithJSON(k.putWrappedKey)},
 		{Method: http.MethodGet, Path: api.PathArchive, Role: api.Admin, Handle: k.getArchive},
 		{Method: http.MethodPost, Path: api.PathArchive, Role: api.Admin, Stream: true, Handle: k.postArchive},
 	}
@@ -61,12 +62,6 @@ func (k keeper) pass(_ context.Context, l kind.Leader, s kind.State) ([]api.Even
 func (k keeper) work(ctx context.Context, elected kind.Leader) error {
 	l := &leader{Leader: elected, sources: k.sources}
 	return Work(ctx, k.due, l.Log, l.step)
-}
-
-// Init prepares a new stack, before its first deployment. Its backups are completely encrypted. Older stacks stay as
-// they are, because their users may have no copy of the key.
-func Init(ctx context.Context, store kind.Store) error {
-	return Note(ctx, store, func(b *api.BackupStatus) { b.Encrypted = true })
 }
 
 // postBackup creates a task for the leader to take a backup. It responds with the task. It replaces an older task that

@@ -89,7 +89,7 @@ func (l *leader) backUp(ctx context.Context, s state, name string) (backup.Info,
 		d.Last = last.Name
 	}
 	d.Progress = func(keys, total int64) { l.noteProgress(ctx, name, keys, total) }
-	info, err := l.sources.save(ctx, l.Controller, d, s.backups.Encrypted)
+	info, err := l.sources.save(ctx, l.Controller, d)
 	if errors.Is(err, ErrEmpty) {
 		return backup.Info{}, nil
 	}

@@ -34,13 +34,19 @@ func (l *leader) rememberLast(ctx context.Context, s state) error {
 // getList lists the latest backups that the controllers have taken.
 func (k keeper) getList(w http.ResponseWriter, r *http.Request, now kind.State) error {
 	s := k.sources.stateOf(now)
-	stored, err := k.List(r.Context(), earlierKey.String())
+	earlier, err := read(r.Context(), k.Controller, earlierKey)
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
+	return httpbody.OK(w, s.listed(earlier))
+}
+
+// read returns the value of a key that is not in the state.
+func read[T any](ctx context.Context, c kind.Controller, key kind.Key[T]) (T, error) {
 	values := kind.Values{}
-	if err := earlierKey.Decode(values, stored[""]); err != nil {
-		return err
+	stored, err := c.List(ctx, key.String())
+	if err == nil {
+		err = key.Decode(values, stored[""])
 	}
-	return httpbody.OK(w, s.listed(earlierKey.In(values)))
+	return key.In(values), err
 }

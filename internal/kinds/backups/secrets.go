@@ -31,7 +31,33 @@ func (all Sources) sealSecrets(ctx context.Context, c kind.Controller) (*api.Sea
 	if err != nil {
 		return nil, err
 	}
-	return backup.Seal(key, secrets)
+	sealed, err := backup.Seal(key, secrets)
+	if err != nil {
+		return nil, err
+	}
+
+	wrapped, err := read(ctx, c, wrappedKey)
+	if wrapped.KeyID == sealed.KeyID {
+		sealed.WrappedKey = wrapped.Data
+	}
+	return sealed, err
+}
+
+// wrappedKey is not a part of the status, because viewers could guess passphrases with it.
+const wrappedKey kind.Key[api.WrappedKey] = api.KeyRoot + "wrapped-backup-key"
+
+// maxWrappedKey keeps the descriptions of backups small.
+const maxWrappedKey = 4096
+
+// putWrappedKey stores the encrypted key for the next backups.
+func (k keeper) putWrappedKey(w http.ResponseWriter, r *http.Request, wrapped api.WrappedKey) error {
+	if len(wrapped.Data) == 0 || len(wrapped.Data) > maxWrappedKey {
+		return kind.Refuse(http.StatusBadRequest, "", "the encrypted key must have 1 to %d bytes", maxWrappedKey)
+	}
+	if err := wrappedKey.Change(r.Context(), k.Store, func(stored *api.WrappedKey) { *stored = wrapped }); err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	return httpbody.OK(w, struct{}{})
 }
 
 // getSecrets returns them for a backup that devctl stores itself.

@@ -16,14 +16,14 @@ import (
 var ErrEmpty = errors.New("the stack has no data to back up")
 
 // save takes a backup on the leader.
-func (all Sources) save(ctx context.Context, c kind.Controller, d *backup.Draft, encrypted bool) (backup.Info, error) {
+func (all Sources) save(ctx context.Context, c kind.Controller, d *backup.Draft) (backup.Info, error) {
 	now, err := c.Look(ctx)
 	if err != nil {
 		return backup.Info{}, err
 	}
 	d.Stopped, d.Images = stoppedServices(now.Deployment), imagesOf(now.Deployment)
 	d.Secrets, err = all.sealSecrets(ctx, c)
-	if err == nil && encrypted {
+	if err == nil {
 		d.Key, err = c.BackupKey(ctx)
 	}
 	if err != nil {
@@ -34,13 +34,10 @@ func (all Sources) save(ctx context.Context, c kind.Controller, d *backup.Draft,
 
 // Download takes a backup through the controllers' API.
 func (all Sources) Download(ctx context.Context, c kind.BackupClient, d *backup.Draft) (backup.Info, error) {
-	st, err := c.Status(ctx)
-	if err != nil {
-		return backup.Info{}, err
-	}
+	var err error
 	d.Stopped, d.Images = stoppedServices(c.Assigned.Deployment), imagesOf(c.Assigned.Deployment)
 	d.Secrets, err = c.BackupSecrets(ctx)
-	if err == nil && st.Backups.Encrypted {
+	if err == nil {
 		d.Key, err = c.BackupKey(ctx)
 	}
 	if err != nil {

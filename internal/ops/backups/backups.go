@@ -21,7 +21,9 @@ func Create(ctx context.Context, s ops.Stack, timeout time.Duration) (api.Backup
 	if err != nil {
 		return task, err
 	}
-	task, err = followBackup(ctx, s, timeout, task)
+	if task.Running() {
+		task, err = followBackup(ctx, s, timeout, task)
+	}
 	if err == nil && task.Missing != "" {
 		err = errors.New(task.Missing)
 	}
@@ -104,10 +106,4 @@ func follow(ctx context.Context, s ops.Stack, title, done string, timeout time.D
 	}
 	s.Show.Done(done)
 	return task, nil
-}
-
-// Encrypted reports whether all parts of the stack's backups need its key. Without an answer it returns false.
-func Encrypted(ctx context.Context, c ops.Observer) bool {
-	st, _ := ops.Ask(ctx, c.Status)
-	return st.Backups.Encrypted
 }

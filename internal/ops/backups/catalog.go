@@ -99,6 +99,9 @@ func (c Catalog) Survey(ctx context.Context) ([]Stored, backup.Unreadable, error
 	if list := c.Cloud.Backups; list != nil {
 		kept, err = list(ctx, c.Spec)
 	}
+	if c.Spec.Facts().BackupBucket && IsMissingBucket(err) { // the next update creates it
+		err = nil
+	}
 	all := append(storedIn(string(c.Dir()), c.Dir(), saved), storedIn(c.KeptIn(), nil, kept)...)
 	slices.SortStableFunc(all, func(a, b Stored) int { return strings.Compare(b.Name, a.Name) })
 	unreadable, err := backup.SplitUnreadable(err)
@@ -229,7 +232,7 @@ func (c Catalog) CheckRetention(ctx context.Context) (days int, err error) {
 		return 0, fmt.Errorf("%w: %w", ErrRetentionUnknown, err)
 	}
 	needed, margin := neededDays(c.Spec)
-	ownStore := c.Spec.Backups.Endpoint != "" // on clouds, `cloud setup` creates a bucket without versions
+	ownStore := c.Spec.Backups.Endpoint != "" // on clouds, devctl creates the rule
 	if ownStore && days >= needed && keepsVersions(ctx, kept) {
 		return days, fmt.Errorf("bucket %s %w", c.Spec.Backups.Bucket, ErrKeepsVersions)
 	}

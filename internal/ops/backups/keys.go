@@ -10,9 +10,11 @@ import (
 	"regexp"
 	"strings"
 
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/textfile"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 )
 
@@ -36,13 +38,51 @@ func (k Keys) Read(id string) (string, error) {
 	return key, err
 }
 
-// KeepKey copies the stack's key to this machine. It returns the file if it is new.
-func KeepKey(ctx context.Context, c ops.BackupAPI, keys Keys) (file string, err error) {
+// KeepKey copies the stack's key to this machine, and returns it.
+func KeepKey(ctx context.Context, c ops.BackupAPI, keys Keys) (string, error) {
 	key, err := ops.Ask(ctx, c.BackupKey)
 	if err != nil {
 		return "", err
 	}
-	return keys.add(key)
+	return key, keys.add(key)
+}
+
+// WrapKey encrypts the stack's key, and lets the controllers store it in each further backup.
+func WrapKey(ctx context.Context, c ops.BackupAPI, key string, cipher driver.Cipher) error {
+	data, err := cipher.Encrypt(ctx, []byte(key))
+	if err != nil {
+		return fmt.Errorf("encrypt the key: %w", err)
+	}
+	return c.SetWrappedKey(ctx, api.WrappedKey{KeyID: backup.KeyID(key), Data: data})
+}
+
+// Unwrap adds the keys that this machine lacks from the backups, which are sorted from the latest. It only tries the
+// latest copy of each key, because each attempt is slow on purpose. It skips a key that no cipher opens.
+func (k Keys) Unwrap(ctx context.Context, all []Stored, ciphers []driver.Cipher) error {
+	tried := map[string]bool{}
+	for _, b := range all {
+		if b.Secrets == nil || b.Secrets.WrappedKey == nil || tried[b.Secrets.KeyID] {
+			continue
+		}
+		tried[b.Secrets.KeyID] = true
+		if err := k.unwrap(ctx, *b.Secrets, ciphers); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k Keys) unwrap(ctx context.Context, sealed api.SealedSecrets, ciphers []driver.Cipher) error {
+	if _, err := k.Read(sealed.KeyID); err == nil {
+		return nil
+	}
+	for _, cipher := range ciphers {
+		key, err := cipher.Decrypt(ctx, sealed.WrappedKey)
+		if err == nil && backup.KeyID(string(key)) == sealed.KeyID {
+			return k.AddAll([]string{string(key)})
+		}
+	}
+	return nil
 }
 
 // All returns the intact keys, sorted by their IDs.
@@ -62,23 +102,23 @@ func (k Keys) All() (keys []string, err error) {
 // AddAll stores keys next to the existing ones.
 func (k Keys) AddAll(keys []string) error {
 	for _, key := range keys {
-		if _, err := k.add(key); err != nil {
+		if err := k.add(key); err != nil {
 			return fmt.Errorf("store the key for backups: %w", err)
 		}
 	}
 	return nil
 }
 
-// add stores a key. It returns the file if it is new.
-func (k Keys) add(key string) (file string, err error) {
+// add stores a key, unless it exists.
+func (k Keys) add(key string) error {
 	id := backup.KeyID(key)
 	if _, err := k.Read(id); err == nil {
-		return "", nil
+		return nil
 	}
 	if err := os.MkdirAll(string(k), 0o700); err != nil {
-		return "", err
+		return err
 	}
-	return k.file(id), atomicfile.Write(k.file(id), []byte(key+"\n"), 0o600)
+	return atomicfile.Write(k.file(id), []byte(key+"\n"), 0o600)
 }
 
 // keyText matches a key, as the controllers create it.
@@ -94,6 +134,5 @@ func (k Keys) Import(file string) error {
 	if !keyText.MatchString(key) {
 		return ops.Inputf("%s is not a key for backups: these are in backup-keys/STACK in devctl's data folder", file)
 	}
-	_, err = k.add(key)
-	return err
+	return k.add(key)
 }

@@ -51,6 +51,12 @@ func isRefusal(err error) bool {
 	return ok && slices.Contains(lasting, answer.HTTPStatusCode())
 }
 
+// IsMissingBucket reports whether a store has answered that it does not have the bucket.
+func IsMissingBucket(err error) bool {
+	answer, ok := errors.AsType[httpError](err)
+	return ok && answer.HTTPStatusCode() == http.StatusNotFound
+}
+
 func reportOn(kept []backup.Info, keyID string) (r PlaceReport) {
 	isOwn := func(b backup.Info) bool { return b.Secrets != nil && b.Secrets.KeyID == keyID }
 	r.LacksOwn = !slices.ContainsFunc(kept, isOwn)

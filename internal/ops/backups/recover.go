@@ -225,14 +225,15 @@ func (l Lost) checkWhole(b backup.Info, parts []backup.Part) (empty []string, er
 	return empty, ops.WithNext(err, "name another backup that %s shows, or add --partial to start without this data", "backup list")
 }
 
-const giveKey = "give your copy of this file with --key"
+// GiveKey says how this machine gets a key that it lacks.
+const GiveKey = "set " + engine.PassphraseVariable + " to the stack's passphrase, or give your copy of this file with --key"
 
 // checkKeys checks that this machine has the keys of all parts of a backup.
 func (l Lost) checkKeys(b backup.Info) error {
 	for _, p := range b.Parts() {
 		id := b.KeyOf(p)
 		if _, err := l.Keys.Read(id); id != "" && err != nil {
-			return ops.WithNext(fmt.Errorf("find the key of the %s: %w", p, err), giveKey)
+			return ops.WithNext(fmt.Errorf("find the key of the %s: %w", p, err), GiveKey)
 		}
 	}
 	return nil
@@ -248,7 +249,7 @@ func (l Lost) unseal(b backup.Info) (map[string]string, error) {
 	}
 	key, err := l.Keys.Read(b.Secrets.KeyID)
 	if err != nil {
-		return nil, ops.WithNext(fmt.Errorf("find the key for the secrets in backup %s: %w", b.Name, err), giveKey+", or add --new-secrets")
+		return nil, ops.WithNext(fmt.Errorf("find the key for the secrets in backup %s: %w", b.Name, err), GiveKey+", or add --new-secrets")
 	}
 	secrets, err := backup.Unseal(key, *b.Secrets)
 	if err != nil {

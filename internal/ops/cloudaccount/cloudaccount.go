@@ -22,6 +22,27 @@ type Update struct {
 	New     bool           // no update of the stack was ever complete
 	Account driver.Account // nil for an offline preview
 	Say     func(format string, args ...any)
+	// Buckets are the changes to the bucket for backups, which is not in the state. PlanBuckets sets them.
+	Buckets []driver.Step
+}
+
+// PlanBuckets finds out what the bucket for backups lacks. A new one keeps them for days. An error only stops a new
+// stack, because the update of an existing one may be its repair.
+func (u *Update) PlanBuckets(ctx context.Context, days int) error {
+	account, canSetUp := u.Account.(driver.SetupAccount)
+	if !canSetUp {
+		return nil
+	}
+	steps, err := account.PlanSetup(ctx, driver.Setup{Project: u.Project, Spec: u.Spec, BackupDays: days})
+	switch {
+	case err != nil && u.New:
+		return err
+	case err != nil:
+		u.Say("warning: cannot check the bucket for backups: %v.", err)
+	default:
+		u.Buckets = slices.DeleteFunc(steps, func(s driver.Step) bool { return s.Action == driver.Keep })
+	}
+	return nil
 }
 
 // Check returns all reasons why the update must not start. Each says what to do.
@@ -53,10 +74,10 @@ func (u Update) checkName(ctx context.Context, account driver.Inspector) error {
 
 // checkBackups refuses the backups of another project. Its stack may be destroyed, or in another account.
 func (u Update) checkBackups(ctx context.Context, account driver.Inspector) error {
-	folder := u.Spec.BackupFolder()
-	if folder == "" || !u.New {
+	if !u.New {
 		return nil
 	}
+	folder := u.Spec.BackupFolder()
 	owner, err := account.BackupFolder(folder).Owner(ctx)
 	if err != nil {
 		u.Say("warning: cannot check whether another project uses %s: %v.", folder, err)
@@ -145,7 +166,14 @@ func (u Update) Price(ctx context.Context) *price.Estimate {
 
 // Prepare gives the account what the approved update needs, but what does not belong to the stack.
 func (u Update) Prepare(ctx context.Context) error {
+	for _, step := range u.Buckets {
+		if err := step.Run(ctx); err != nil {
+			return fmt.Errorf("%s %s for backups, as `devctl cloud setup` also does: %w", step.Action, step.What, err)
+		}
+		u.Say("Prepared %s %s.", step.What, step.Details)
+	}
 	u.MarkBackups(ctx)
+
 	account, needsKeys := u.Account.(driver.KeyAccount)
 	if !needsKeys {
 		return nil
@@ -160,7 +188,7 @@ func (u Update) Prepare(ctx context.Context) error {
 // MarkBackups notes the project in the folder with the stack's backups. A failure only causes a warning.
 func (u Update) MarkBackups(ctx context.Context) {
 	account, inspects := u.Account.(driver.Inspector)
-	if !inspects || u.Spec.BackupFolder() == "" {
+	if !inspects {
 		return
 	}
 	folder := account.BackupFolder(u.Spec.BackupFolder())
@@ -173,6 +201,6 @@ func (u Update) MarkBackups(ctx context.Context) {
 		err = folder.SetOwner(ctx, u.Project) // also if it exists, so that the bucket's rule keeps it longer
 	}
 	if err != nil {
-		u.Say("warning: cannot reserve the folder for backups: %v. `devctl cloud setup` creates a missing bucket.", err)
+		u.Say("warning: cannot reserve the folder for backups: %v.", err)
 	}
 }

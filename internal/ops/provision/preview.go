@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,6 +33,8 @@ type Previewer struct {
 	// Account opens the stack's cloud account, with the imported token if there is one. It is nil offline.
 	Account func(ctx context.Context, token string) (driver.Account, error)
 	Say     func(format string, args ...any)
+	// BackupDays is how long a new bucket keeps backups.
+	BackupDays int
 
 	// Saved plans also depend on these.
 	Project  string // its name
@@ -137,11 +140,15 @@ func (p Previewer) inspect(ctx context.Context, preview *Preview) error {
 			return err
 		}
 	}
-	if err := preview.cloud.Check(ctx); err != nil {
+	unusable := preview.cloud.PlanBuckets(ctx, p.BackupDays)
+	if err := errors.Join(unusable, preview.cloud.Check(ctx)); err != nil {
 		preview.Refusals = strings.Split(err.Error(), "\n")
 	}
 	return ctx.Err()
 }
+
+// Buckets returns the changes to the buckets that outlive the stack.
+func (preview Preview) Buckets() []driver.Step { return preview.cloud.Buckets }
 
 // CheckAccount returns the Refusals as an error.
 func (preview Preview) CheckAccount() error {

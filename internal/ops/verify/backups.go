@@ -28,7 +28,7 @@ func (t Trial) snapshot(ctx context.Context) (string, error) {
 // backups checks that the controllers write their copies, and that this machine finds them. It takes no backup, which may pause services.
 func (t Trial) backups(ctx context.Context) (string, error) {
 	if t.Backups.KeptIn() == "" {
-		return "", skipped("the stack takes no backups: the spec has no devctl:backups.bucket")
+		return "", skipped("the stack takes no backups: `devctl up` creates their bucket")
 	}
 	all, err := t.Backups.List(ctx)
 	if err == nil {

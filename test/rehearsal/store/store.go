@@ -19,7 +19,7 @@ import (
 // Store keeps buckets in memory. It is safe for concurrent use.
 type Store struct {
 	memory   *s3mem.Backend
-	expiries sync.Map // days by bucket
+	settings sync.Map // XML by setting
 }
 
 // New returns a store without buckets.
@@ -82,8 +82,7 @@ func (s *Store) Handler(allow func(r *http.Request, bucket, key string) error) h
 			_, _ = fmt.Fprintf(w, "<Error><Code>AccessDenied</Code><Message>%s</Message></Error>", html.EscapeString(err.Error()))
 			return
 		}
-		if r.Method == http.MethodGet && r.URL.Query().Has("lifecycle") {
-			s.serveLifecycle(w, bucket)
+		if s.serveSetting(w, r, bucket) {
 			return
 		}
 		s.announceExpiry(w, bucket, key)

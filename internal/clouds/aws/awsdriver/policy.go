@@ -134,12 +134,12 @@ func dataGrants(spec *stacks.Spec) []grant {
 	}, {
 		sid: "FindBucket", service: "s3", on: everything, read: "ListAllMyBuckets",
 	}}
-	if spec.Backups.Bucket == "" {
-		return all
-	}
 	return append(all, grant{
+		sid: "BackupBucket", service: "s3", on: inBucket(spec.Backups.Bucket),
+		read: "GetLifecycleConfiguration", write: "CreateBucket PutLifecycleConfiguration",
+	}, grant{
 		sid: "Backups", service: "s3", on: inBucket(spec.Backups.Bucket, spec.Stack+"/*"),
-		write: "GetObject GetLifecycleConfiguration",
+		write: "GetObject",
 	}, grant{
 		sid: "BackupOwner", service: "s3", on: inBucket(spec.Backups.Bucket, spec.Stack+"/project"),
 		read: "ListBucket GetObject", write: "PutObject",

@@ -20,12 +20,19 @@ const (
 	itemDisk     price.Item = "GiB of disk"
 	itemAddress  price.Item = "public address"
 	itemEndpoint price.Item = "VPC endpoint in one zone"
+	itemKey      price.Item = "KMS key"
 )
 
-var excluded = []string{"traffic", "tax", "S3", "KMS", "DNS", "CPU credits", "nodes above the minimum"}
+var excluded = []string{"traffic", "tax", "backups in S3 (about $0.025 per GB)", "DNS", "CPU credits", "nodes above the minimum"}
 
 // usage implements driver.Driver.Usage.
-func usage(c driver.Change) (before, after price.Usage) { return usageOf(c.Saved), usageOf(c.Planned) }
+func usage(c driver.Change) (before, after price.Usage) {
+	before, after = usageOf(c.Saved), usageOf(c.Planned)
+	if _, found := keyOf(c.Spec); found { // it is not in the state, which it encrypts
+		before[itemKey], after[itemKey] = min(len(before), 1), 1
+	}
+	return before, after
+}
 
 func usageOf(resources []driver.Resource) price.Usage {
 	machines := map[string]int{} // a group has the name of its template
@@ -121,6 +128,9 @@ func query(region string, item price.Item) (input *pricing.GetProductsInput, usa
 
 // monthly returns the price of an item, or 0 if AWS lists none.
 func (a Account) monthly(ctx context.Context, region string, item price.Item) (float64, error) {
+	if item == itemKey { // the same in all regions
+		return keyMonth, nil
+	}
 	input, usageType := query(region, item)
 	for pages := pricing.NewGetProductsPaginator(pricing.NewFromConfig(a.global("pricing")), input); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)

@@ -9,7 +9,10 @@ type regionPrices struct {
 	largeHour    map[string]float64 // a machine of the size large, by family
 }
 
-const addressHour = 0.005
+const (
+	addressHour = 0.005
+	keyMonth    = 1
+)
 
 var priceTable = map[string]regionPrices{
 	"us-east-1": {0.08, 0.01, map[string]float64{
@@ -34,7 +37,7 @@ func sizesOf(family string) map[string]float64 {
 
 // listPrices implements driver.Driver.Prices.
 func listPrices(region string) price.List {
-	monthly := map[price.Item]float64{itemAddress: addressHour * price.Hours}
+	monthly := map[price.Item]float64{itemAddress: addressHour * price.Hours, itemKey: keyMonth}
 	table, known := priceTable[region]
 	if known {
 		monthly[itemDisk], monthly[itemEndpoint] = table.diskMonth, table.endpointHour*price.Hours

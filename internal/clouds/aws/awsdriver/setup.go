@@ -57,16 +57,23 @@ func planStateBucket(ctx context.Context, spec *stacks.Spec, access sdk.Credenti
 }
 
 // PlanSetup implements driver.SetupAccount.
-func (a Account) PlanSetup(ctx context.Context, s driver.Setup) (steps []driver.Step, err error) {
-	if name := s.Spec.Backups.Bucket; name != "" {
-		step, failed := buckets.Bucket{Client: a.Client, Name: name, Located: true}.ForBackups(ctx, s.BackupDays)
-		steps, err = append(steps, step), failed
-	}
+func (a Account) PlanSetup(ctx context.Context, s driver.Setup) ([]driver.Step, error) {
+	bucket, err := a.backupBucket(s.Spec).ForBackups(ctx, s.BackupDays)
+	steps := []driver.Step{bucket}
 	if s.CI != nil {
 		step, failed := a.planRole(ctx, s)
 		steps, err = append(steps, step), errors.Join(err, failed)
 	}
 	return steps, err
+}
+
+// Expiry implements driver.SetupAccount.
+func (a Account) Expiry(spec *stacks.Spec) driver.Expiry {
+	return a.backupBucket(spec).Expiry(spec.Stack)
+}
+
+func (a Account) backupBucket(spec *stacks.Spec) buckets.Bucket {
+	return buckets.Bucket{Client: a.Client, Name: spec.Backups.Bucket, Located: true}
 }
 
 func (k kmsKey) plan(ctx context.Context) (driver.Step, error) {

@@ -22,6 +22,8 @@ type Bucket struct {
 	Name   string
 	// Located is set if the request for a new bucket must name its region. Elsewhere, the endpoint decides.
 	Located bool
+	// Exposed is set if the key of the main nodes can delete backups. Their bucket then keeps old versions.
+	Exposed bool
 }
 
 const (
@@ -33,21 +35,18 @@ const (
 func (b Bucket) ForState(ctx context.Context, folder string) (driver.Step, error) {
 	details := fmt.Sprintf("for the state; keeps old versions for %d days", oldStateDays)
 	step, err := b.plan(ctx, details, func(ctx context.Context) error {
-		versions := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
-		input := &s3.PutBucketVersioningInput{Bucket: &b.Name, VersioningConfiguration: versions}
-		if _, err := b.Client.S3().PutBucketVersioning(ctx, input, withMD5); err != nil {
+		if err := b.keepVersions(ctx); err != nil {
 			return err
 		}
-		return b.setRule(ctx, types.LifecycleRule{
+		return b.setRules(ctx, ownRule("", types.LifecycleRule{
 			NoncurrentVersionExpiration: &types.NoncurrentVersionExpiration{NoncurrentDays: new(int32(oldStateDays))},
 			Expiration:                  &types.LifecycleExpiration{ExpiredObjectDeleteMarker: new(true)},
-		})
+		}))
 	})
 	if err != nil || step.Action != driver.Keep {
 		return step, err
 	}
-	versions, err := b.Client.S3().GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &b.Name})
-	if err != nil || versions.Status != types.BucketVersioningStatusEnabled { // not every service has this call
+	if has, _ := b.hasVersions(ctx); !has { // not every service has this call
 		step.Warnings = []string{"bucket " + b.Name + " does not report versioning, so a damaged state may be lost"}
 	}
 	return step, b.checkKeeps(ctx, "s3://"+path.Join(b.Name, folder, ".pulumi")+"/")
@@ -64,14 +63,6 @@ func (b Bucket) checkKeeps(ctx context.Context, folder string) error {
 		}
 	}
 	return err
-}
-
-// ForBackups plans a bucket that deletes its files after some days.
-func (b Bucket) ForBackups(ctx context.Context, days int) (driver.Step, error) {
-	details := fmt.Sprintf("for backups; deletes them after %d days", days)
-	return b.plan(ctx, details, func(ctx context.Context) error {
-		return b.setRule(ctx, types.LifecycleRule{Expiration: &types.LifecycleExpiration{Days: new(int32(days))}})
-	})
 }
 
 // plan never configures a bucket with files or rules, because a new rule could delete what the user wants to keep.
@@ -140,13 +131,35 @@ func (b Bucket) create(ctx context.Context) error {
 	return err
 }
 
-func (b Bucket) setRule(ctx context.Context, rule types.LifecycleRule) error {
-	rule.ID, rule.Status = new("devctl"), types.ExpirationStatusEnabled
-	rule.Filter = &types.LifecycleRuleFilter{Prefix: new("")}
+func (b Bucket) hasVersions(ctx context.Context) (bool, error) {
+	versions, err := b.Client.S3().GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &b.Name})
+	return err == nil && versions.Status == types.BucketVersioningStatusEnabled, err
+}
+
+func (b Bucket) keepVersions(ctx context.Context) error {
+	versions := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
+	input := &s3.PutBucketVersioningInput{Bucket: &b.Name, VersioningConfiguration: versions}
+	_, err := b.Client.S3().PutBucketVersioning(ctx, input, withMD5)
+	return err
+}
+
+// ruleID is the ID of devctl's rule for a whole bucket. That for one folder also has its prefix.
+const ruleID = "devctl"
+
+// ownRule completes a rule for the objects with a prefix, which may be empty.
+func ownRule(prefix string, rule types.LifecycleRule) types.LifecycleRule {
+	rule.ID, rule.Status = new(idFor(prefix)), types.ExpirationStatusEnabled
+	rule.Filter = &types.LifecycleRuleFilter{Prefix: &prefix}
 	rule.AbortIncompleteMultipartUpload = &types.AbortIncompleteMultipartUpload{DaysAfterInitiation: new(int32(brokenUploadDays))}
+	return rule
+}
+
+func idFor(prefix string) string { return strings.TrimSpace(ruleID + " " + prefix) }
+
+func (b Bucket) setRules(ctx context.Context, rules ...types.LifecycleRule) error {
 	_, err := b.Client.S3().PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{
 		Bucket:                 &b.Name,
-		LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{rule}},
+		LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: rules},
 	}, withMD5)
 	return err
 }

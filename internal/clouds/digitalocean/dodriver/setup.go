@@ -20,9 +20,6 @@ func (a Account) PlanSetup(ctx context.Context, s driver.Setup) ([]driver.Step, 
 	if s.CI != nil {
 		return nil, errors.New("DigitalOcean has no roles for CI: jobs use tokens, which `devctl ci init` lists")
 	}
-	if s.Spec.Backups.Bucket == "" {
-		return nil, nil
-	}
 	// No key can be imported before the state has its bucket. The key for that bucket works for this one too.
 	if NeedsStateKey(s.Spec.State.Backend) {
 		key, err := FindStateKey(ctx)
@@ -31,8 +28,17 @@ func (a Account) PlanSetup(ctx context.Context, s driver.Setup) ([]driver.Step, 
 		}
 		a.Spaces.Credentials = key
 	}
-	step, err := buckets.Bucket{Client: a.Spaces, Name: s.Spec.Backups.Bucket}.ForBackups(ctx, s.BackupDays)
+	step, err := a.backupBucket(s.Spec).ForBackups(ctx, s.BackupDays)
 	return []driver.Step{step}, err
+}
+
+// Expiry implements driver.SetupAccount.
+func (a Account) Expiry(spec *stacks.Spec) driver.Expiry {
+	return a.backupBucket(spec).Expiry(spec.Stack)
+}
+
+func (a Account) backupBucket(spec *stacks.Spec) buckets.Bucket {
+	return buckets.Bucket{Client: a.Spaces, Name: spec.Backups.Bucket, Exposed: true}
 }
 
 // UploadKeys implements driver.KeyAccount.
