@@ -109,7 +109,8 @@ func TestDerivedStackWithoutAnswers(t *testing.T) {
 	w.Run("stack", "init", "prod", "--from", "aws", "--domain", "a\nb: c", "--admin-cidr", "me").
 		Want(t, 2, "devctl:domain is", "devctl:adminCidrs[0] is")
 	w.Run("stack", "init", "prod", "--from", "aws", "--state", "one", "--backups", "one").Want(t, 2, "another bucket")
-	clitest.Golden(t, "derived-missing.txt", w.Run("stack", "init", "prod", "--from", "aws").Want(t, 0).Out)
+	out := w.Run("stack", "init", "prod", "--from", "aws").Want(t, 0).Out
+	clitest.Golden(t, "derived-missing.txt", strings.ReplaceAll(out, w.Spec("prod").AWS.Bucket, "devctl-prod-random"))
 	w.Environ["DEVCTL_STACK"] = "prod"
 	w.Write(".env.prod", "STRIPE_KEY=k\nMODE=none")
 	w.Run("config", "check").Want(t, 0, "has the example's key")
