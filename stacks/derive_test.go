@@ -216,7 +216,7 @@ func TestCloudDeployment(t *testing.T) {
 		if diff := cmp.Diff(&api.ElasticWorkers{Network: s.Network.CIDR, Min: 2}, got.Workers); diff != "" {
 			t.Errorf("workers on %s (-want +got):\n%s", s.Provider, diff)
 		}
-		if got.Redis.Endpoint != "203.0.113.7" || got.Balancer.Shards != 3 || got.Balancer.TLS != api.TLSOptional {
+		if got.Redis.Endpoint != "203.0.113.7" || got.Balancer.Shards != 3 || got.Balancer.TLS != api.TLSRequired {
 			t.Errorf("%s: clients connect to Redis at %q, and to %+v", s.Provider, got.Redis.Endpoint, got.Balancer)
 		}
 		wantMain := map[string]string{ProviderAWS: "10.10.0.11", ProviderDigitalOcean: "10.10.0.7"}[s.Provider]

@@ -360,7 +360,7 @@ func TestParse(t *testing.T) {
 		}},
 		"the least on AWS": {awsSpec, func() Spec {
 			s := shipped
-			s.Provider, s.AdminCIDRs, s.Backups, s.Endpoint.TLS = "aws", []string{"192.0.2.0/24"}, Backups{Every: "6h", Bucket: "devctl-local-local-devctl-test-backups"}, "optional"
+			s.Provider, s.AdminCIDRs, s.Backups, s.Endpoint.TLS = "aws", []string{"192.0.2.0/24"}, Backups{Every: "6h", Bucket: "devctl-local-local-devctl-test-backups"}, "required"
 			s.Network = Network{CIDR: "10.10.0.0/16", Zones: []string{"eu-central-1a", "eu-central-1b", "eu-central-1c"}}
 			s.Nodes.Main.MachineType, s.Nodes.Worker.MachineType, s.Nodes.Data.MachineType = "t3.small", "t3.small", "t3.medium"
 			s.AWS = AWS{Region: "eu-central-1", CoreOS: AWSCoreOS{Release: "44.20260802.3.1"}, Bucket: "devctl-local-local-devctl-test",
@@ -370,7 +370,7 @@ func TestParse(t *testing.T) {
 		"the least on DigitalOcean": {digitaloceanSpec, func() Spec {
 			s := shipped
 			s.Provider, s.AdminCIDRs, s.SSHKeys = "digitalocean", []string{"192.0.2.0/24"}, []string{exampleSSHKey}
-			s.Backups, s.Endpoint.TLS = Backups{Every: "6h", Bucket: "devctl-local-local-devctl-test-backups"}, "optional"
+			s.Backups, s.Endpoint.TLS = Backups{Every: "6h", Bucket: "devctl-local-local-devctl-test-backups"}, "required"
 			s.Network = Network{CIDR: "10.10.0.0/16", Zones: []string{"fra1"}}
 			s.Nodes.Main.MachineType, s.Nodes.Worker.MachineType, s.Nodes.Data.MachineType = "s-1vcpu-2gb", "s-1vcpu-2gb", "s-2vcpu-4gb"
 			s.DigitalOcean = DigitalOcean{Region: "fra1", CoreOS: DigitalOceanCoreOS{ImageID: "123456789"},

@@ -389,7 +389,7 @@ func (s *Spec) fillInCloud(zones []string, machineType, dataType string) {
 	setDefault(&s.Nodes.Main.MachineType, machineType)
 	setDefault(&s.Nodes.Worker.MachineType, machineType)
 	setDefault(&s.Nodes.Data.MachineType, dataType)
-	setDefault(&s.Endpoint.TLS, api.TLSOptional)
+	setDefault(&s.Endpoint.TLS, api.TLSRequired)
 }
 
 // tlsNone means that clients cannot use TLS.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -23,7 +24,7 @@ func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 		return nil
 	}
 
-	if err := refuseExpiringState(ctx, d, spec); err != nil {
+	if err := refuseExpiringState(spec); err != nil {
 		return err
 	}
 	if !opts.StartEmpty {
@@ -39,23 +40,22 @@ func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 	return d.AdoptVariables(ctx, spec)
 }
 
-// refuseExample refuses to create a stack with the placeholders of an example. An existing stack only gets warnings.
+// refuseExample refuses the placeholders of an example. An existing stack may keep the ranges, which let no stranger in.
 func refuseExample(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
 	problems := spec.ExampleValues()
-	if len(problems) == 0 || IsUp(ctx, d, spec.Stack) {
+	if len(problems) > 0 && IsUp(ctx, d, spec.Stack) {
+		problems = lists.Filter(problems, func(p stacks.Problem) bool { return p.Path == "devctl:sshKeys" })
+	}
+	if len(problems) == 0 {
 		return nil
 	}
 	return &stacks.SpecError{Problems: problems, Next: "replace these values, and run the command again"}
 }
 
-// refuseExpiringState refuses to create a stack whose state the backups' rule would delete. An existing stack only gets
-// a warning, also if an interrupted update has left its outputs incomplete.
-func refuseExpiringState(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+// refuseExpiringState refuses a stack whose state the backups' rule would delete.
+func refuseExpiringState(spec *stacks.Spec) error {
 	problems := spec.StateAmongBackups()
 	if len(problems) == 0 {
-		return nil
-	}
-	if last, err := session.ReadOutputs(ctx, d, spec.Stack); err != nil || last != nil {
 		return nil
 	}
 	return &stacks.SpecError{Problems: problems, Next: "name another bucket, and run the command again"}

@@ -11,4 +11,9 @@ type fakeUsage struct {
 	OnUsage func() (map[string]api.NodeUsage, error)
 }
 
-func (f *fakeUsage) Usage(context.Context) (map[string]api.NodeUsage, error) { return f.OnUsage() }
+func (f *fakeUsage) Usage(context.Context) (map[string]api.NodeUsage, error) {
+	if f.OnUsage == nil {
+		return nil, nil
+	}
+	return f.OnUsage()
+}

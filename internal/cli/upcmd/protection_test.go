@@ -162,7 +162,7 @@ func TestUpWarnsOnceOfARuleThatRisksNoBackup(t *testing.T) {
 func TestStateInTheBucketForBackups(t *testing.T) {
 	t.Parallel()
 	const shared = withBucket + "  devctl:state: {backend: 's3://kept/state?endpoint=s3.example.com'}\n"
-	onServer(t, shared, nil).Run("up", "--yes").Want(t, 0, "needs another bucket", "devctl stack export state.json -s local")
+	onServer(t, shared, nil).Run("up", "--yes").Want(t, 2, "needs another bucket", "devctl stack export state.json -s local")
 	w := onServer(t, shared, nil)
 	beforeFirstUp(w)
 	w.Run("up", "--yes").Want(t, 2, "needs another bucket", "next: name another bucket")

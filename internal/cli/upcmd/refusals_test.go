@@ -3,7 +3,9 @@ package upcmd_test
 import (
 	"testing"
 
+	"devctl/internal/cli/clitest"
 	"devctl/internal/engine"
+	"devctl/stacks"
 )
 
 func TestUpClosesNoOpenPortUnasked(t *testing.T) {
@@ -14,4 +16,12 @@ func TestUpClosesNoOpenPortUnasked(t *testing.T) {
 
 	w.Env.Outputs["published"] = engine.Output{Value: []any{25.0}}
 	w.Run("up", "--yes").Want(t, 2, "`portCidrs: {25: [0.0.0.0/0]}`", "next: add these keys")
+}
+
+func TestUpRefusesTheExamplesKeyForAnExistingStack(t *testing.T) {
+	t.Parallel()
+	const key = "  devctl:sshKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIBz6mO9qHyJTMuiPkPmkyuQVR+hfTBRg2W1KRA0v4nW me]\n"
+	w := clitest.NewWorld(t)
+	w.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS]+key)
+	w.Run("up", "--yes").Want(t, 2, "has the example's key", "next: replace these values")
 }
