@@ -72,6 +72,9 @@ func (s *Stack) ask(ctx context.Context, r *remote) error {
 	if _, known, _ := s.home.backend(o.Project, o.Stack); known && o.Moved { // the move may not happen
 		return nil
 	}
+	if err := s.followState(ctx, state.Deployment.Secrets.State.Salt); err != nil {
+		return err
+	}
 	o.SecretsProvider = noSecrets
 	return s.home.prepare(s.home.stack(o.Project, o.Stack), o)
 }
@@ -139,6 +142,8 @@ func (s *Stack) checkPassphrase(ctx context.Context, state exportedState) error 
 	}
 	_, err := decrypter(ctx, secrets.State.Salt, o)
 	switch {
+	case errors.Is(err, os.ErrNotExist) && o.OwnPassphrase:
+		return s.wrongPassphrase()
 	case errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf(foreignPassphrase+": copy that file to %s (mode 0600), or set %s to its text",
 			o.Stack, s.home.passphrase(), PassphraseVariable)

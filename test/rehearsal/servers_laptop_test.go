@@ -57,6 +57,7 @@ func (s *shop) loseLaptop() {
 	s.wantRefusal(said, err, "stack import --from-servers")
 	s.runNext("next: devctl -s prod stack import --from-servers", passphrase)
 	s.must("preview")
+	s.must("backup", "check")
 	s.Env = first
 	s.must("up")
 	if changed := changedLines(before, s.Sh(s.nodes["main-1"], describeRunning)); len(changed) > 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -63,7 +64,9 @@ it writes the others and exits with 1. Without a name, PostgreSQL has its last a
 				return cmdutil.Usagef(cmd, "--to is missing: name a new folder for the files")
 			}
 			export := func(b backupcheck.Backup, ctx context.Context) (backupcheck.Report, error) {
-				defer d.KeepOutOfGit(filepath.Clean(folder))
+				if others, _ := os.ReadDir(folder); len(others) == 0 { // a folder with other files is refused
+					defer d.KeepOutOfGit(filepath.Clean(folder))
+				}
 				return b.Export(ctx, folder)
 			}
 			return opts.run(cmd.Context(), d, append(args, "")[0], "is in "+folder+", without encryption", export)
