@@ -137,7 +137,7 @@ func TestNewKindInTheSpec(t *testing.T) {
 		"notes-from-worker worker worker [] tcp 8101":             spec.Firewall(),
 		"notes-stats-from-admins worker  [192.0.2.0/24] tcp 8102": spec.Firewall(),
 		"port-8100-from-clients worker  [203.0.113.0/24] tcp":     spec.Firewall(),
-		"worker:[haproxy keepalived notes]":                       spec.RoleImages(),
+		"worker:[haproxy keepalived restic notes]":                spec.RoleImages(),
 		"8100:the board 8101:the board":                           kinds.TakenPorts(d),
 		"A board for one note.":                                   string(stacks.Schema()),
 		"did you mean port?":                                      parse("{prot: 1}"),

@@ -23,7 +23,7 @@ func TestChoice(t *testing.T) {
 		{"test/e2e/a_helper_test.go", "e2e FromNothingToDestroyed", "rest"},
 		{"test/rehearsal/kernel_test.go", "", ""},
 		{"test/rehearsal/servers_a_test.go", "rehearsal " + chains, "clouds"},
-		{"go.mod Makefile", "e2e Dist Upgrade; steps upgrade", "upgrade release"},
+		{"go.mod Makefile", "e2e Dist OlderRelease RecoverOldBackups Upgrade; steps upgrade", "upgrade release"},
 		{
 			"internal/kinds/maintenance/patching/a.go",
 			"packages devctl/internal/controller devctl/internal/kinds/maintenance/patching; " +

@@ -7,13 +7,15 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/etcd/snapshot"
+	"devctl/stacks"
 )
 
 // withEmptyBuckets keeps commands away from the clouds' buckets, unless the test has a mock for them, see awstest.Use.
 func withEmptyBuckets(drivers func(string) driver.Driver) func(string) driver.Driver {
 	return func(provider string) driver.Driver {
 		d := drivers(provider)
-		if d.Folder == nil || os.Getenv("AWS_ENDPOINT_URL") != "" {
+		mocked := provider == stacks.ProviderAWS && os.Getenv("AWS_ENDPOINT_URL") != ""
+		if d.Folder == nil || mocked {
 			return d
 		}
 		d.Folder = func(context.Context, string, string) (driver.BucketBackups, driver.BucketSnapshots, error) {

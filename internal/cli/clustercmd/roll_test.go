@@ -82,6 +82,7 @@ const (
 func TestRoll(t *testing.T) {
 	t.Parallel()
 	w := newRollWorld(t)
+	w.Environ["DEVCTL_PASSPHRASE"] = "that of the stack"
 	r := w.Run("roll", "--yes").Want(t, 0)
 	clitest.Golden(t, "roll.txt", r.Err)
 	if r.Out != "" {

@@ -73,7 +73,7 @@ func checkout(t *testing.T, s settings, files ...string) *stacks.Spec {
 	must(t, os.Mkdir(filepath.Join(dir, "stacks"), 0o755))
 	for file := range slices.Chunk(append([]string{
 		"Pulumi.yaml", "name: shop\nruntime: go\nstackConfigDir: stacks\n", "stacks/Pulumi.prod.yaml", string(specText),
-		"Dockerfile", "FROM scratch\nCOPY . .\n", ".dockerignore", "*env\n*.key\n",
+		"Dockerfile", "FROM scratch\nCOPY . .\n", ".dockerignore", "*env\n.env.prod\n*.key\n",
 		"compose.yaml", "services: {migrate: {build: ., restart: 'no'}, web: " + string(webText) + "}\n" +
 			"volumes: {old: {}, new: {}}\nsecrets: {a: {file: a.key}, b: {environment: B}}\nconfigs: {a: {content: x}}\n",
 	}, files...), 2) {
@@ -121,7 +121,7 @@ func TestPullRequestWithoutSecrets(t *testing.T) {
 	wantInOrder(t, aboveTheFold(compare(t, base, changed)), "an outage", missing, "| **migrate** | new image, runs once |",
 		"| **web** | new image, replicas 3 → 1, host shop.example.com (port 8080) → store.example.com (port 8080) |")
 
-	laptop := checkout(t, app, ".env", "B=1\nSTRIPE_KEY=\"a\nb\"\nTOKEN=3", "a.key", "4", "app.env", "C=5")
+	laptop := checkout(t, app, ".env.prod", "B=1\nSTRIPE_KEY=\"a\nb\"\nTOKEN=3", "a.key", "4", "app.env", "C=5")
 	for _, pair := range [][2]*stacks.Spec{{base, checkout(t, app, "preview.md", "")}, {base, laptop}, {laptop, base}} {
 		wantInOrder(t, aboveTheFold(compare(t, pair[0], pair[1])), "nothing changes in what could be compared. "+missing)
 	}
@@ -144,7 +144,7 @@ func TestRisksComeFirst(t *testing.T) {
 		{"volumes", "['old:/data']", "['new:/data']", "web gets another volume at /data, new."},
 		{"volumes", "['old:/data']", "['old:/other']", "web no longer has its data at /data."},
 		{"volumes", "", "['old:/data']", ""},
-		{"devctl:backups.bucket", "shop-backups", "", "Backups stop"},
+		{"devctl:backups.bucket", "shop-backups", "", "the stack no longer finds those in shop-backups"},
 		{"devctl:backups.every", "1h", "never", "Backups stop"},
 		{"devctl:volumeBackups", "{}", "", ""},
 		{"devctl:monitoring", "{}", "", "Monitoring stops."},
@@ -176,7 +176,7 @@ var variants = map[string][]string{
 	"sysctls": {"sysctls", "", "{net.core.somaxconn: 9}"}, "cpus": {"cpus", "", "0.5"}, "mem_limit": {"mem_limit", "", "64m", "1g"},
 	"shm_size": {"shm_size", "", "8m"}, "ulimits.nofile": {"ulimits", "", "999"}, "pids_limit": {"pids_limit", "", "99"},
 	"depends_on":                 {"depends_on", "", "{migrate: {condition: service_completed_successfully}}"},
-	"deploy.update_config.order": {"start-first", "", "start-first"}, "deploy.update_config.monitor": {"monitor", "", "9s"},
+	"deploy.update_config.order": {"start-first", "", "stop-first"}, "deploy.update_config.monitor": {"monitor", "", "9s"},
 	"healthcheck": {"healthcheck", "", "{test: a}", "{disable: true}", "{interval: 7s}", "{test: a, interval: 9s}", "{test: a, retries: 9}"},
 	"tmpfs":       {"tmpfs", "", "[/t]"}, "secrets": {"/run/secrets", "", "[a]", "[b]", "[{source: b, uid: '7'}]"},
 	"configs": {"file /a", "", "[a]"}, "hostname": {"hostname", "", "h"}, "dns": {"dns", "", "[192.0.2.1]"},

@@ -175,7 +175,7 @@ func TestDeleteTakesABackupFirst(t *testing.T) {
 	} {
 		w, st := clitest.NewWorld(t), clitest.Status()
 		st.Backups = tc.backups
-		w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, *tc.backups.Backup
+		w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, api.BackupTask{Begun: clitest.Time}
 		w.Cluster.Holding = map[string]api.RedisUsage{"cache": {Keys: tc.keys}}
 		w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache"}}}
 

@@ -45,7 +45,7 @@ func TestVolumes(t *testing.T) {
 	task := api.BackupTask{Begun: clitest.Time, Ended: clitest.Time, Problem: "the bucket is full"}
 	st := clitest.Status()
 	st.Backups.Backup = &task
-	w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, task
+	w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, api.BackupTask{Begun: clitest.Time}
 	w.Run("volume", "rm", "old", "--yes").Want(t, 1, "nothing was deleted", "the bucket is full", "--no-backup")
 	task.Problem = ""
 	w.Run("volume", "rm", "old", "--yes").Want(t, 0, "Backed up stack", "Deleted volume old.")

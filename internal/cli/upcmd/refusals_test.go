@@ -1,6 +1,7 @@
 package upcmd_test
 
 import (
+	"regexp"
 	"testing"
 
 	"devctl/internal/cli/clitest"
@@ -20,8 +21,8 @@ func TestUpClosesNoOpenPortUnasked(t *testing.T) {
 
 func TestUpRefusesTheExamplesKeyForAnExistingStack(t *testing.T) {
 	t.Parallel()
-	const key = "  devctl:sshKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIBz6mO9qHyJTMuiPkPmkyuQVR+hfTBRg2W1KRA0v4nW me]\n"
+	const key = "sshKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIBz6mO9qHyJTMuiPkPmkyuQVR+hfTBRg2W1KRA0v4nW me]"
 	w := clitest.NewWorld(t)
-	w.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS]+key)
+	w.Write("stacks/Pulumi.local.yaml", regexp.MustCompile("sshKeys: .*").ReplaceAllString(clitest.ExampleSpecs[stacks.ProviderAWS], key))
 	w.Run("up", "--yes").Want(t, 2, "has the example's key", "next: replace these values")
 }

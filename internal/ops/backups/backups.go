@@ -3,6 +3,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,8 +25,8 @@ func Create(ctx context.Context, s ops.Stack, timeout time.Duration) (api.Backup
 	if task.Running() {
 		task, err = followBackup(ctx, s, timeout, task)
 	}
-	if err == nil && task.Missing != "" {
-		err = errors.New(task.Missing)
+	if problem := cmp.Or(task.Problem, task.Missing); err == nil && problem != "" {
+		err = errors.New(problem)
 	}
 	return task, ops.WithNext(err, "%s tries again", "backup create")
 }
