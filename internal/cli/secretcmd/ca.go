@@ -74,7 +74,7 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 		return err
 	}
 	defer release()
-	if err := d.CheckUpgradable(ctx); err != nil {
+	if err := d.CheckUpgraded(ctx); err != nil {
 		return err
 	}
 	out, err := d.Outputs(ctx, spec.Stack)

@@ -59,7 +59,7 @@ func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOption
 	if err != nil {
 		return err
 	}
-	if err := d.CheckUpgradable(ctx); err != nil {
+	if err := d.CheckUpgraded(ctx); err != nil {
 		return err
 	}
 	passwords, err := d.SecretsOf(spec).Passwords(opts.keys)

@@ -2,10 +2,12 @@ package session
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/ops"
 	"devctl/internal/ops/provision"
 	"devctl/stacks"
@@ -70,6 +72,20 @@ func (d *Session) CheckUpgradable(ctx context.Context) error {
 		return err
 	}
 	return age.Check(d.Global.Stack)
+}
+
+// CheckUpgraded is CheckUpgradable for a command that updates only some resources, and it also refuses the last release.
+// Such an update writes all outputs, so the state would claim configurations and defaults that no machine has.
+func (d *Session) CheckUpgraded(ctx context.Context) error {
+	if err := d.CheckUpgradable(ctx); err != nil {
+		return err
+	}
+	if age, _ := d.recordedAge(ctx); !age.OfLastRelease() {
+		return nil
+	}
+
+	err := fmt.Errorf("nothing was changed: stack %q runs devctl %s, and this is %s", d.Global.Stack, version.Last, version.Version)
+	return ops.WithNext(err, "upgrade it with %s first. `devctl docs upgrade` has the steps", "up")
 }
 
 // recordedAge returns what the state or the access file says. The outputs are nil if they are missing or incomplete,

@@ -6,20 +6,22 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/cli/clitest"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/engine"
 )
 
 // runs lets all controllers of a world name a version.
-func runs(w *clitest.World, version string) {
+func runs(w *clitest.World, release string) {
 	w.Cluster.HealthOf = map[string]api.Health{}
 	for _, address := range clitest.Outputs().Controllers {
-		w.Cluster.HealthOf[address] = api.Health{Node: "main-1", Version: version}
+		w.Cluster.HealthOf[address] = api.Health{Node: "main-1", Version: release}
 	}
 }
 
-func builtBy(w *clitest.World, version string) {
-	w.Env.Outputs["build"] = engine.Output{Value: version + " (build 0123456789ab, go1.26.0)"}
+func builtBy(w *clitest.World, release string) {
+	w.Env.Outputs["build"] = engine.Output{Value: release + " (build 0123456789ab, go1.26.0)"}
 }
 
 // The controllers of this stack do not name their version, so only its state can.
@@ -59,12 +61,44 @@ func TestOldStackIsRefusedWithAnAccessFile(t *testing.T) {
 	w.Run("--access", file, "deploy").Want(t, 1, "runs devctl 0.6.0 on main-1", "ask an admin")
 }
 
-func TestUnfinishedUpgradeIsRefused(t *testing.T) {
-	t.Parallel()
+// unrolled returns a cloud stack whose controllers run 0.7.0, and whose data-2 waits for a roll.
+func unrolled(t *testing.T) *clitest.World {
 	w := clitest.NewAWSWorld(t)
 	w.Env.Outputs = clitest.OutputsWithConfigs(map[api.Role]string{api.RoleData: "new"})
 	builtBy(w, "0.7.0")
 	runs(w, "0.7.0")
 	w.Cluster.Statuses = []api.Status{{Nodes: []api.NodeStatus{{Name: "data-2", Role: api.RoleData, Config: "old"}}}}
-	w.Run("roll", "--yes").Want(t, 1, "an older machine configuration on data-2", "devctl -s prod roll")
+	return w
+}
+
+func TestUnfinishedUpgradeIsRefused(t *testing.T) {
+	t.Parallel()
+	unrolled(t).Run("roll", "--yes").Want(t, 1, "an older machine configuration on data-2", "devctl -s prod roll")
+}
+
+func TestBegunUpgradeContinues(t *testing.T) {
+	t.Parallel()
+	for name, begin := range map[string]func(*clitest.World){
+		"after up":                   func(w *clitest.World) { builtBy(w, version.Version) },
+		"after a user's own program": func(w *clitest.World) { delete(w.Env.Outputs, "build") },
+		"with a new main node": func(w *clitest.World) {
+			w.Cluster.HealthOf[clitest.Outputs().Controllers[0]] = api.Health{Node: "main-1", Version: version.Version}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := unrolled(t)
+			begin(w)
+			w.Run("roll", "data-9", "--yes").Want(t, cmdutil.ExitUsage, `no main or data node "data-9"`) // this check follows the gate
+		})
+	}
+}
+
+func TestRotationsWaitForTheUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, what := range []string{"secrets", "ca"} {
+		w := clitest.NewWorld(t)
+		builtBy(w, "0.7.0")
+		w.Run(what, "rotate", "--yes").Want(t, 1, `stack "local" runs devctl 0.7.0`, "upgrade it with devctl up first")
+	}
 }

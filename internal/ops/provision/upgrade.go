@@ -31,12 +31,17 @@ func (a Age) release() string {
 }
 
 // NeedsControllers reports whether the state leaves open if the stack can be upgraded.
-func (a Age) NeedsControllers() bool { return a.Build == "" || a.release() == version.Last }
+func (a Age) NeedsControllers() bool { return a.Build == "" || a.OfLastRelease() }
 
-// NeedsStatus reports whether a controller of the last release answers.
+// NeedsStatus reports whether only controllers of the last release answer. A newer one shows that the upgrade has begun,
+// and then it must be able to finish.
 func (a Age) NeedsStatus() bool {
-	return slices.ContainsFunc(a.Controllers, func(c api.Health) bool { return c.Version == version.Last })
+	isOther := func(c api.Health) bool { return c.Version != version.Last }
+	return len(a.Controllers) > 0 && !slices.ContainsFunc(a.Controllers, isOther)
 }
+
+// OfLastRelease reports whether the last release has made the last update.
+func (a Age) OfLastRelease() bool { return a.release() == version.Last }
 
 // Check refuses a stack that is older than the last release, or has not finished its upgrade to it.
 func (a Age) Check(stack string) error {
@@ -71,8 +76,9 @@ func (a Age) obstacle() string {
 	}
 
 	// The status has no versions. Controllers name their own, and an update replaces all workers.
+	// If another release may have written the configurations, outdated nodes may wait for the roll to this one.
 	unrolled := ops.NamesOf(a.Status.Nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role == api.RoleData })
-	if len(unrolled) > 0 {
+	if len(unrolled) > 0 && a.OfLastRelease() {
 		return "has an older machine configuration on " + strings.Join(unrolled, ", ")
 	}
 	if slices.Contains(a.Status.Problems, switchingToTLS) {
