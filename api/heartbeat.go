@@ -64,7 +64,7 @@ type NodeRecord struct {
 	Folders       []FolderReport  `json:"folders,omitempty"`
 	HoldsEndpoint bool            `json:"holdsEndpoint,omitempty"` // the virtual IP is on this node
 	Leaving       bool            `json:"leaving,omitempty"`       // the agent was stopped in order, as before a shutdown
-	// CertificateExpires is when the first of the node's certificates expires. Older agents do not report it.
+	// CertificateExpires is when the first of the node's certificates expires.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 	// Trust is the fingerprint of the authorities that the node trusts. It is empty until the node has its certificates from the
 	// one that signs.

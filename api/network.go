@@ -24,7 +24,7 @@ type Network struct {
 	Options  []string                `json:"options,omitempty"`  // of /etc/resolv.conf
 }
 
-// IsZero reports whether the service only uses what older nodes can do too.
+// IsZero reports whether the service has no settings for its network.
 func (n Network) IsZero() bool {
 	return len(n.Joins)+len(n.Hostname)+len(n.Links)+len(n.Hosts)+len(n.Search)+len(n.Options) == 0
 }

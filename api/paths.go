@@ -86,5 +86,5 @@ const KeyRoot = "/devctl/v1/"
 // DeploymentKey contains the Deployment.
 const DeploymentKey = KeyRoot + "deployment"
 
-// FormatKey contains the format of all keys, as a number. It is missing until a controller of version 0.2 has led.
+// FormatKey contains the format of all keys, as a number. An old snapshot may lack it.
 const FormatKey = KeyRoot + "format"

@@ -122,7 +122,7 @@ type NodeStatus struct {
 	UnitsSeen time.Time `json:"unitsSeen,omitzero"`
 	// Starting is the number of its instances that are not ready yet, and have not failed.
 	Starting int `json:"starting,omitempty"`
-	// Unsaved is set if one of its copies of the data may not be on its disk. Older controllers do not report it.
+	// Unsaved is set if one of its copies of the data may not be on its disk.
 	Unsaved bool `json:"unsaved,omitempty"`
 	// Stopping is set while its shutdown waits until it has handed over its work.
 	Stopping bool `json:"stopping,omitempty"`
@@ -151,7 +151,7 @@ type EtcdStatus struct {
 	Members int    `json:"members"`
 	Healthy int    `json:"healthy"`
 	Leader  string `json:"leader"` // node name
-	// Voters are the nodes of the healthy members. Older controllers do not name them.
+	// Voters are the nodes of the healthy members.
 	Voters []string `json:"voters,omitempty"`
 }
 

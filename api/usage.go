@@ -22,7 +22,7 @@ type NodeUsage struct {
 	Processors int              `json:"processors"`
 	Units      map[string]Usage `json:"units"`
 	Commands   int              `json:"commands,omitempty"` // of `devctl run` that run now
-	// MemorySize is in bytes. A local node has that of its host, and its host's disks. Older agents report neither.
+	// MemorySize is in bytes. A local node has that of its host, and its host's disks.
 	MemorySize int64       `json:"memorySize,omitempty"`
 	Disks      []DiskUsage `json:"disks,omitempty"`
 }

@@ -74,7 +74,7 @@ const (
 // keys returns all keys of a spec. Each mapping comes before its content.
 func keys() []key {
 	format := key{path: formatKey, example: version.SpecFormat, min: 1, max: version.SpecFormat,
-		doc:   "Version of this file's format. Default: 1. Leave it out while devctl 0.1 must read the file.",
+		doc:   "Version of this file's format. Default: 1.",
 		want:  "the version of the file's format, for example 1",
 		field: func(s *Spec) any { return &s.format }}
 	return slices.Concat(commonKeys(), cloudKeys(), []key{serversKey, architectureKey, format})

@@ -183,7 +183,7 @@ It refuses another major version, and prints the steps for that. Minor versions 
 	return cmd
 }
 
-// parseSettings returns nil without flags, because older controllers refuse the field.
+// parseSettings returns nil without flags.
 func parseSettings(set, reset []string) (*api.PostgresSettings, error) {
 	if len(set)+len(reset) == 0 {
 		return nil, nil

@@ -159,7 +159,7 @@ func freeDisk(c session.Cluster) func(context.Context) int64 {
 	return func(ctx context.Context) int64 {
 		ctx, cancel := context.WithTimeout(ctx, 2*redisTimeout)
 		defer cancel()
-		nodes, _ := c.Usage(ctx) // Redis also works with older controllers, or without any
+		nodes, _ := c.Usage(ctx) // Redis also works without controllers
 		var free []int64
 		for _, n := range nodes {
 			for _, disk := range n.Disks {

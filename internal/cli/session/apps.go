@@ -151,7 +151,7 @@ func (d *Session) appSpec(ctx context.Context) (*stacks.Spec, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of stack %q: %w", d.Global.Stack, err)
 	}
-	if running.Deployment == nil || running.Deployment.Apps.Spec == "" { // older controllers ignore the app of a request
+	if running.Deployment == nil || running.Deployment.Apps.Spec == "" {
 		return nil, ops.WithNext(errors.New("stack "+d.Global.Stack+" has no apps"),
 			"its owner must add `"+stacks.AppsKey+": ["+d.Global.App+"]` to the spec, and run `devctl up`")
 	}

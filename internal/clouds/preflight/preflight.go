@@ -1,5 +1,5 @@
 // Package preflight tries what devctl needs from a machine: containers that work, and packets to the other nodes.
-// It only needs a shell, systemd and podman, so it also runs before devctl is installed, and on nodes of older releases.
+// It only needs a shell, systemd and podman, so it also runs before devctl is installed.
 package preflight
 
 import (

@@ -145,7 +145,7 @@ func (sc *Scaler) measure(ctx context.Context, cluster state.State) measured {
 func (sc *Scaler) unmeasuredProblem(m measured) string {
 	for _, n := range m.Nodes {
 		if sc.unmeasured[n.Name] >= unmeasuredRounds && len(m.ScalingStatus()) > 0 {
-			return n.Name + " does not report its processor use, which holds up scaling; if an older devctl created it, run `devctl up`"
+			return n.Name + " does not report its processor use, which holds up scaling"
 		}
 	}
 	return ""

@@ -124,7 +124,7 @@ func certificates(s state.State, authority time.Time, client *x509.Certificate) 
 		all = append(all, api.CertificateStatus{Owner: api.OwnerEndpoint, Expires: expires})
 	}
 	for _, n := range s.Nodes {
-		if !n.CertificateExpires.IsZero() { // older agents do not report it
+		if !n.CertificateExpires.IsZero() {
 			all = append(all, api.CertificateStatus{Owner: n.Name, Expires: n.CertificateExpires})
 		}
 	}

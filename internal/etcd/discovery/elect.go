@@ -57,8 +57,7 @@ func withLease(ctx context.Context, cli *clientv3.Client, f func(context.Context
 	return err
 }
 
-// acquire waits until the folder of key is empty, and then creates key. Nodes that an older devctl elected have other
-// keys in the folder.
+// acquire waits until the folder of key is empty, and then creates key.
 func acquire(ctx context.Context, cli *clientv3.Client, key, name string, lease clientv3.LeaseID) error {
 	folder := path.Dir(key) + "/"
 	for {

@@ -374,7 +374,6 @@ func (p *Schedule) connect(i *Instance) {
 		i.Reach.UDP = p.portsOf(i, s.UDP, had.UDP, next)
 	}
 	if ChecksFirst(*s) {
-		// Older controllers do not know ready ports, and would give low ones to other instances.
 		i.Reach.ReadyPorts = p.portsOf(i, s.Ports, had.ReadyPorts, func() int { return p.takePort(i, &p.readyPort, -1) })
 	}
 	i.Unchecked = had.Ports != nil && had.ReadyPorts == nil

@@ -117,8 +117,7 @@ func (l *reader) defaultEgress(s types.ServiceConfig) []string {
 	return l.egress
 }
 
-// join finds the networks of a service, and its aliases there. If all services reach each other, they are on the default network,
-// which older nodes have too.
+// join finds the networks of a service, and its aliases there. If all services reach each other, they are on the default network.
 func (l *reader) join(out *Service, s types.ServiceConfig) {
 	path, joins := "services."+s.Name, map[string][]string{}
 	switch mode, other, _ := strings.Cut(s.NetworkMode, ":"); mode {

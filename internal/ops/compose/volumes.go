@@ -114,7 +114,7 @@ func (l *reader) addVolume(out *Service, m mount, v api.Volume, origin string) {
 	} else if origin != "" && other != origin {
 		l.report(m.key(), "has %s, which would share the volume %s with %s: write NAME:%s, and the name under volumes at the top level", origin, v.Name, other, m.Target)
 	}
-	v.PerInstance = v.PerInstance && out.Instances > 1 // older controllers can run a single instance
+	v.PerInstance = v.PerInstance && out.Instances > 1
 	out.Volumes = append(out.Volumes, v)
 }
 

@@ -205,7 +205,7 @@ func (d Deploy) checkNotOvertaken(ctx context.Context, now api.Assigned, want []
 }
 
 // sameServices reports whether two lists differ at most in the number of workers that run the global services, and in
-// their origins, which older controllers drop.
+// their origins.
 func sameServices(a, b []api.Service) bool {
 	encode := func(services []api.Service) []byte {
 		text, _ := json.Marshal(planner.OnEachWorker(api.WithoutOrigins(services), nil)) // it is plain data

@@ -104,7 +104,7 @@ func withWholeLog(err error, service string, since time.Time) error {
 
 func indent(text string) string { return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    ") }
 
-// failedService returns the service that has caused a rollback. Older controllers only name its unit.
+// failedService returns the service that has caused a rollback. An old record only names its unit.
 func failedService(st api.Status) string {
 	return cmp.Or(st.Rollback.Service, serviceOf(st, st.Rollback.Unit).Name, st.Rollback.Unit)
 }

@@ -55,7 +55,6 @@ func (s server) setSchedule(_ context.Context, c kind.Call) (err error) {
 }
 
 // offSchedule returns the servers whose schedule is not that of the spec, and the action that changes it.
-// An older agent reports none, and would refuse the order.
 func offSchedule(s kind.State) ([]api.NodeRecord, action) {
 	wrong := byWindow
 	change := leaveWindow

@@ -118,7 +118,7 @@ func smallNodes(v kind.View) (out api.Conditions) {
 
 	for _, n := range v.Nodes {
 		needs := uint64(v.Deployment.Redis.MaxMemory)*5/2*uint64(members[n.Name]) + besideRedis
-		if members[n.Name] > 0 && n.Memory > 0 && n.Memory < needs { // an older agent does not report its memory
+		if members[n.Name] > 0 && n.Memory > 0 && n.Memory < needs {
 			c := api.CodeNodeTooSmall.Of(n.Name, "%s has %d MiB of memory, but Redis may need %d MiB", n.Name, n.Memory>>20, needs>>20)
 			out = append(out, c.WithNext("lower devctl:redis.maxmemory or use a larger machine"))
 		}

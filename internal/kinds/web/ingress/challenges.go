@@ -20,7 +20,7 @@ import (
 // checkToken is the token of the leader's own challenges. The proxies always answer it.
 const checkToken = "devctl-check"
 
-// tokenTimeout is how long an order waits until the proxies have its token. Agents of older releases take half a minute.
+// tokenTimeout is how long an order waits until the proxies have its token.
 const tokenTimeout = 40 * time.Second
 
 var validToken = regexp.MustCompile(`^[A-Za-z0-9_-]{1,256}$`)
