@@ -218,7 +218,7 @@ func TestCheckServer(t *testing.T) {
 		{"../x", 64 << 20, "is not a name"},
 		{"a_b", 64 << 20, "is not a name"},
 		{strings.Repeat("a", 41), 64 << 20, "is not a name"},
-		{"cache", 1 << 20, "1048576 bytes are too little memory"},
+		{"cache", 1 << 20, "1 MiB are too little memory"},
 		{"cache", 2 << 30, "no worker has 2048 MiB free: worker-1 has 1024 MiB, worker-2 has 1024 MiB"},
 		{"old", 64 << 20, "a service of a Compose file uses the volume old_redis"},
 		{"shop", 64 << 20, "a service of a Compose file uses the volume shop_redis-2"},
@@ -280,7 +280,7 @@ func TestPage(t *testing.T) {
 	if _, err := c.admin().Deploy(t.Context(), api.DeployRequest{Deployment: d}); err != nil {
 		t.Fatal(err)
 	}
-	if status, text := get(); status != http.StatusOK || !strings.Contains(text, "0 Redis instances started so far ..") {
+	if status, text := get(); status != http.StatusOK || !strings.Contains(text, "You can have 6 at the same time") {
 		t.Errorf("the page: %d %s", status, text)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
+	"regexp"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -69,8 +70,9 @@ type Servers interface {
 	Limits(ctx context.Context) (*Limits, error)
 	// Started returns how many servers have been created so far.
 	Started(ctx context.Context) (int64, error)
-	// Request creates a server for a caller, and returns when it answers.
-	Request(ctx context.Context, caller string) (Server, error)
+	// Request creates a server for a caller, and returns when it answers. If the caller repeats an id that is not
+	// empty, it gets the same server again.
+	Request(ctx context.Context, caller, id string) (Server, error)
 	// Usage returns nil if there is no such server, or if it has another password.
 	Usage(ctx context.Context, port int, password string) (*Usage, error)
 }
@@ -146,7 +148,7 @@ const securityPolicy = "default-src 'none'; style-src 'nonce-%[1]s'; script-src 
 func (h *handler) getPage(w http.ResponseWriter, r *http.Request, limits Limits) error {
 	started, err := h.servers.Started(r.Context())
 	if err != nil {
-		started = -1 // as in the older project
+		started = 0 // the page then leaves it out
 	}
 
 	nonce := rand.Text()
@@ -159,12 +161,20 @@ func (h *handler) getPage(w http.ResponseWriter, r *http.Request, limits Limits)
 	}{limits, started, nonce, r.Host})
 }
 
+// requestID is too long to guess, because it leads to a password.
+var requestID = regexp.MustCompile(`^[0-9a-f]{32}$`)
+
 func (h *handler) postInstance(w http.ResponseWriter, r *http.Request, _ Limits) error {
 	caller, err := h.callerOf(r)
 	if err != nil {
 		return err
 	}
-	server, err := h.servers.Request(r.Context(), caller)
+	id := r.Header.Get("Idempotency-Key")
+	if id != "" && !requestID.MatchString(id) {
+		http.Error(w, "Idempotency-Key must be 32 random hexadecimal digits", http.StatusBadRequest)
+		return nil
+	}
+	server, err := h.servers.Request(r.Context(), caller, id)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ type fake struct {
 	err     error // of all methods but Request
 	request func(ctx context.Context, caller string) (Server, error)
 	deleted atomic.Bool
+	ids     chan string // gets that of each request, unless it is nil
 	busy    atomic.Bool // it does not say how much memory it uses
 }
 
@@ -35,7 +36,10 @@ func (f *fake) Limits(context.Context) (*Limits, error) {
 
 func (f *fake) Started(context.Context) (int64, error) { return 1234, f.err }
 
-func (f *fake) Request(ctx context.Context, caller string) (Server, error) {
+func (f *fake) Request(ctx context.Context, caller, id string) (Server, error) {
+	if f.ids != nil {
+		f.ids <- id
+	}
 	return f.request(ctx, caller)
 }
 
@@ -58,7 +62,7 @@ func TestPageWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	f := &fake{}
 	handler := f.handler()
-	for _, want := range []string{">1234 Redis instances started", ">-1 Redis instances started"} {
+	for _, want := range []string{">1234 Redis instances started", "Get A Redis"} {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 		if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), want) {

@@ -56,7 +56,7 @@ func TestPage(t *testing.T) {
 			url, _ := serve(t, servers.handler())
 			p := b.Open(t, url, screen.width)
 			p.Call("Emulation.setEmulatedMedia", browser.Object{"features": []browser.Object{{"name": "prefers-reduced-motion", "value": screen.motion}}}, nil)
-			text := p.Shows("Get A Redis", "12 hours", "5 MB", "5 connections", "6 at the same time", "1234 Redis instances started so far ..")
+			text := p.Shows("Get A Redis", "12 hours", "5 MB", "5 connections", "6 at the same time", "1234 Redis instances started so far.")
 			if strings.Contains(text, "Password") || strings.Contains(text, "Copy") {
 				t.Errorf("the page shows a server at the start: %s", text)
 			}
@@ -101,6 +101,29 @@ func TestPage(t *testing.T) {
 			p.Shows("One click", "Get A Redis")
 		})
 	}
+
+	t.Run("reload while it starts", func(t *testing.T) {
+		finish := make(chan bool)
+		servers := &fake{ids: make(chan string, 2), request: func(ctx context.Context, _ string) (Server, error) {
+			select {
+			case <-finish:
+			case <-ctx.Done():
+			}
+			return server, nil
+		}}
+		url, _ := serve(t, servers.handler())
+		p := b.Open(t, url, 1200)
+		p.Shows("One click")
+		p.Click("#getaredis")
+		first := <-servers.ids
+
+		p.Call("Page.reload", nil, nil)
+		if again := <-servers.ids; first == "" || again != first {
+			t.Errorf("the requests have the IDs %q and %q", first, again)
+		}
+		close(finish)
+		p.Shows(running...)
+	})
 
 	t.Run("errors", func(t *testing.T) {
 		answers := make(chan error, 1)

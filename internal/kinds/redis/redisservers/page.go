@@ -69,7 +69,7 @@ func (v visitors) Started(ctx context.Context) (int64, error) {
 }
 
 // Request creates a server, also if the visitor is gone before it answers.
-func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server, error) {
+func (v visitors) Request(ctx context.Context, caller, id string) (getaredis.Server, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageTimeout)
 	defer cancel()
 
@@ -83,7 +83,7 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 
 	limits := s.Deployment.Page
 	name := "page-" + strings.ToLower(rand.Text()[:10])
-	one := newServer(api.RedisServerRequest{Name: name, Memory: limits.Memory}, s.Time)
+	one := newServer(api.RedisServerRequest{Name: name, Memory: limits.Memory, ID: id}, s.Time)
 	one.Password = one.Password[:20] // as clients expect
 	one.Hash = api.HashOf(one.Password)
 	one.NoScripts = !kind.Value[bool](*s.Deployment, settingScripts)
@@ -134,9 +134,16 @@ func (v visitors) reachable(ctx context.Context, s state, one server) (err error
 	return err
 }
 
-// grant adds a server for a visitor, if the limits allow it.
+// grant adds a server for a visitor, if the limits allow it. A repeated request gets the server that it has created.
 func (all *List) grant(one *server, limits api.PageSpec) error {
 	granted := lists.Filter(all.All, func(other server) bool { return other.Caller != "" && !other.Deleted })
+	for _, other := range granted {
+		if one.Request != "" && other.Request == one.Request && other.Caller == one.Caller {
+			*one = other
+			return nil
+		}
+	}
+
 	own := lists.Count(granted, func(other server) bool { return other.Caller == one.Caller })
 	switch {
 	case own >= limits.PerCaller:

@@ -330,7 +330,7 @@ func (s state) checkServer(req api.RedisServer) error {
 		return kind.Refuse(http.StatusBadRequest, "", "%v", err)
 	case req.Memory < minServerMemory:
 		return kind.Refuse(http.StatusBadRequest, "",
-			"%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
+			"%.3g MiB are too little memory for a Redis server, must be at least %d MiB", float64(req.Memory)/(1<<20), minServerMemory>>20)
 	case req.Replicas < 0 || req.Replicas > maxReplicas:
 		return kind.Refuse(http.StatusBadRequest, "",
 			"a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)

@@ -141,3 +141,22 @@ func TestCheckEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestAVisitorRepeatsARequest(t *testing.T) {
+	t.Parallel()
+	all := List{All: []server{newServer(api.RedisServerRequest{Name: "team", ID: "same"}, time.Now())}}
+	for _, tc := range []struct{ name, caller, id, want string }{
+		{"first", "198.18.0.1", "same", "first"},
+		{"repeated", "198.18.0.1", "same", "first"},
+		{"stranger", "198.18.0.2", "same", "stranger"},
+		{"plain", "198.18.0.1", "", "plain"},
+		{"another", "198.18.0.1", "", "another"},
+		{"at-the-limit", "198.18.0.1", "same", "first"},
+	} {
+		one := newServer(api.RedisServerRequest{Name: tc.name, ID: tc.id}, time.Now())
+		one.Caller = tc.caller
+		if err := all.grant(&one, api.PageSpec{PerCaller: 3, Total: 9}); err != nil || one.Name != tc.want {
+			t.Errorf("request %s gets %s, want %s: %v", tc.name, one.Name, tc.want, err)
+		}
+	}
+}
