@@ -147,6 +147,15 @@ type Backup struct {
 	Missing int `json:"missing,omitempty"`
 	// Place is the BackupSpec.Place in which it was stored. Controllers before 0.5.0 do not record it.
 	Place string `json:"place,omitempty"`
+	// Parts are the largest ones, and MoreParts counts the others.
+	Parts     []BackupPart `json:"parts,omitempty"`
+	MoreParts int          `json:"moreParts,omitempty"`
+}
+
+// BackupPart is data that a backup has.
+type BackupPart struct {
+	Name string `json:"name"`           // such as "volume uploads"
+	Size int64  `json:"size,omitempty"` // bytes; 0 for a PostgreSQL server, whose archive is next to the backups
 }
 
 // BackupTask is a backup or restore in progress, or a finished one.

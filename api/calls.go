@@ -17,6 +17,7 @@ import (
 func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse, error) {
 	var out DeployResponse
 	query := url.Values{"base": {req.Base}, "project": {req.Project}, "removeApp": req.RemovedApps, "commit": {req.Commit}}
+	req.Head.addTo(query)
 	for ref, built := range req.Built {
 		query.Add("built", fmt.Sprint(ref, "@", built.Unix()))
 	}

@@ -81,7 +81,7 @@ func CheckEnvironment(name string) error {
 		return nil
 	}
 	return fmt.Errorf("%.80q is not a name for an environment: use up to 20 lowercase letters, digits and hyphens, "+
-		"for example pr12", name)
+		"start with a letter, and do not end with a hyphen, for example pr12", name)
 }
 
 // EnvironmentRequest is the body of PUT /v1/environments. The controllers rename all that the services use.

@@ -2,9 +2,13 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -53,6 +57,10 @@ type History struct {
 	Releases []Release       `json:"releases"` // the oldest first
 	// Apps are the names of all apps. Each has a history of its own.
 	Apps []string `json:"apps,omitempty"`
+	// App is the one whose history this is. It is empty for the stack's project.
+	App string `json:"app,omitempty"`
+	// Stopped are the services that a user has stopped. They stay stopped in a rollback.
+	Stopped []string `json:"stopped,omitempty"`
 }
 
 // Release is a set of the stack's own services that has worked.
@@ -64,6 +72,48 @@ type Release struct {
 	Tasks []string `json:"tasks,omitempty"`
 	// Changes are those since the release before it, if that one is still kept.
 	Changes []ServiceChange `json:"changes,omitempty"`
+	Source
+}
+
+// Source says who has deployed a release, and from what. It is empty if that is unknown.
+type Source struct {
+	User string `json:"user,omitempty"` // the name of the access
+	// Caller is who the client says it is, such as "alice on laptop". The controllers cannot check it, nor the commit.
+	Caller string `json:"caller,omitempty"`
+	Commit Commit `json:"commit,omitzero"`
+	// RollbackTo is the number of the release that a rollback has returned to. Commit is then that release's.
+	RollbackTo int `json:"rollbackTo,omitempty"`
+}
+
+// Commit is the state of a git checkout.
+type Commit struct {
+	Hash  string `json:"hash"`
+	Dirty bool   `json:"dirty,omitempty"` // tracked files had uncommitted changes
+}
+
+// String returns the short hash as `git describe --dirty` does, or "" for an unknown commit.
+func (c Commit) String() string {
+	if c.Dirty {
+		return fmt.Sprintf("%.8s-dirty", c.Hash)
+	}
+	return fmt.Sprintf("%.8s", c.Hash)
+}
+
+var commitHash = regexp.MustCompile(`^[0-9a-f]{40,64}$`)
+
+// CommitIn returns the commit in the query of a deployment, or the zero value.
+func CommitIn(query url.Values) Commit {
+	if !commitHash.MatchString(query.Get("head")) {
+		return Commit{}
+	}
+	return Commit{Hash: query.Get("head"), Dirty: query.Get("dirty") == "true"}
+}
+
+func (c Commit) addTo(query url.Values) {
+	if c.Hash != "" {
+		query.Set("head", c.Hash)
+		query.Set("dirty", strconv.FormatBool(c.Dirty))
+	}
 }
 
 // ServiceChange is what a release does to a service.

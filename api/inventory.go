@@ -27,11 +27,15 @@ type ServiceOutline struct {
 	Memory int64   `json:"memory,omitempty"`
 	CPUs   float64 `json:"cpus,omitempty"`
 	Login  bool    `json:"login,omitempty"`
+	// Postgres and Redis name the servers that it uses.
+	Postgres string `json:"postgres,omitempty"`
+	Redis    string `json:"redis,omitempty"`
 }
 
 // Outline returns what viewers may see of the service.
 func (s Service) Outline() ServiceOutline {
-	out := ServiceOutline{Name: s.Name, Image: s.Image, Memory: s.Memory, CPUs: s.CPUs, Login: s.Auth != nil}
+	out := ServiceOutline{Name: s.Name, Image: s.Image, Memory: s.Memory, CPUs: s.CPUs, Login: s.Auth != nil, Redis: s.Server}
+	out.Postgres, _ = SplitPostgres(s.Postgres)
 	if s.Origin != nil && s.Origin.Image != nil {
 		out.Image = s.Origin.Image.Name
 	}

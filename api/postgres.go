@@ -185,7 +185,8 @@ func CheckPostgres(name string) error {
 	server, database := SplitPostgres(name)
 	switch {
 	case !postgresServerName.MatchString(server):
-		return fmt.Errorf("%.80q is not a name for a PostgreSQL server: use up to 40 lowercase letters, digits and hyphens, and start with a letter", server)
+		return fmt.Errorf("%.80q is not a name for a PostgreSQL server: use up to 40 lowercase letters, digits and hyphens, "+
+			"start with a letter, and do not end with a hyphen", server)
 	case !postgresDatabase.MatchString(database):
 		return fmt.Errorf("%.80q is not a name for a database: use up to 40 lowercase letters, digits, hyphens and underscores, and start with a letter", database)
 	}

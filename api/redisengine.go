@@ -55,5 +55,6 @@ func CheckRedisServer(name string) error {
 	if redisServerName.MatchString(name) {
 		return nil
 	}
-	return fmt.Errorf("%.80q is not a name for a Redis server: use up to 40 lowercase letters, digits and hyphens", name)
+	return fmt.Errorf("%.80q is not a name for a Redis server: use up to 40 lowercase letters, digits and hyphens, "+
+		"and neither start nor end with a hyphen", name)
 }

@@ -328,6 +328,7 @@ type ServicesRequest struct {
 	Project  string            `json:"-"`        // as in a DeployRequest
 	// Repository identifies that of the request's app. It is in the URL too.
 	Repository string `json:"-"`
+	Head       Commit `json:"-"` // as in a DeployRequest
 }
 
 // HashRequest is the body of POST /v1/hash.
@@ -364,6 +365,7 @@ func (c *Client) Services(ctx context.Context) (Assigned, error) {
 // DeployServices is Deploy for the services from Compose files only.
 func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (DeployResponse, error) {
 	query := url.Values{"project": {req.Project}, "repository": {req.Repository}}
+	req.Head.addTo(query)
 	return ask[DeployResponse](ctx, c, "deploy", http.MethodPut, PathServices+"?"+query.Encode(), req)
 }
 

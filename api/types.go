@@ -393,6 +393,8 @@ type DeployRequest struct {
 	Project string `json:"-"`
 	// RemovedApps are those that the deployment may stop, by no longer listing them. They are in the URL too.
 	RemovedApps []string `json:"-"`
+	// Head is what the services come from, for the history. It is in the URL too.
+	Head Commit `json:"-"`
 	// Commit is the sender's commit in git, as HASH@SECONDS. Empty keeps the stack's. It is in the URL too.
 	Commit string `json:"-"`
 	// Built says when devctl's own images were built, by their references. It is in the URL too, as REF@SECONDS.
@@ -447,6 +449,8 @@ type Event struct {
 	Node    string    `json:"node,omitempty"`
 	Unit    string    `json:"unit,omitempty"`
 	Message string    `json:"message"`
+	// Detail marks a routine step of devctl's own work, such as a changed unit or file.
+	Detail bool `json:"detail,omitempty"`
 }
 
 // HashOf returns the SHA-256 of a text, in hex.

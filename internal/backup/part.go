@@ -151,11 +151,27 @@ func (i Info) KeyOf(p Part) string {
 	return ""
 }
 
+// maxSummaryParts keeps the list of backups small, which is one value in etcd.
+const maxSummaryParts = 20
+
 // Summary describes the backup for the status of the stack.
 func (i Info) Summary() *api.Backup {
+	files := i.Files()
+	var parts []api.BackupPart
+	for _, p := range i.Parts() {
+		part := api.BackupPart{Name: p.String()}
+		for _, number := range i.FilesOf(p) {
+			part.Size += files[number].Size
+		}
+		parts = append(parts, part)
+	}
+	slices.SortStableFunc(parts, func(a, b api.BackupPart) int { return cmp.Compare(b.Size, a.Size) })
+	listed := min(len(parts), maxSummaryParts)
+
 	return &api.Backup{
 		Name: i.Name, Time: i.Time, Keys: i.Keys(), Size: i.Size(),
 		Volumes: len(i.Volumes), Postgres: len(i.Postgres), Missing: len(i.Missing),
+		Parts: parts[:listed], MoreParts: len(parts) - listed,
 	}
 }
 

@@ -168,6 +168,7 @@ func TestBackups(t *testing.T) {
 	}
 	want := api.Backup{Name: task.Backup, Time: task.Begun.Truncate(time.Millisecond).UTC(), Keys: keys, Size: all[0].Size()}
 	want.Place = "the stack's own store"
+	want.Parts = []api.BackupPart{{Name: "Redis Cluster", Size: want.Size}}
 	if diff := cmp.Diff(want, *b.Last); diff != "" || all[0].Name != task.Backup {
 		t.Errorf("backup %+v (-want +got):\n%s", all[0], diff)
 	}

@@ -65,6 +65,7 @@ func TestOperatorDeploys(t *testing.T) {
 	}
 	req := api.ServicesRequest{Services: []api.Service{web}, Secrets: map[string]string{"app-web-TOKEN-1": "geheim"}, Base: first}
 	req.Project = "shop & co"
+	req.Head.Hash = strings.Repeat("1a", 20)
 	second, err := operator.DeployServices(t.Context(), req)
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +73,7 @@ func TestOperatorDeploys(t *testing.T) {
 	if again, err := operator.DeployServices(t.Context(), req); err != nil || again.Changed || again.Revision != second.Revision {
 		t.Errorf("the same request again: %+v, %v", again, err)
 	}
-	waitEvent(t, c.events(admin), "deployment "+second.Revision+" requested by bob (bob@laptop: devctl deploy)")
+	waitEvent(t, c.events(admin), "deploy of web from commit 1a1a1a1a requested by bob (bob@laptop: devctl deploy)")
 	d.Redis.MaxMemory *= 2
 	if _, err := deploy(first); !controllertest.Refused(err, http.StatusConflict, "there is another deployment") {
 		t.Errorf("an admin undoes the operator's deployment: %v", err)

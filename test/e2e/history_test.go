@@ -76,6 +76,7 @@ secrets: {password: {file: password}}
 		says(t, viewer.run(t, access, "rollback", "--yes"), 1, "needs the role operator")
 		says(t, operator.run(t, access, "rollback", "9", "--yes"), 1, "no release 9")
 		operator.must(t, access, "rollback", "1", "--yes")
+		says(t, viewer.run(t, access, "history"), 0, "rollback to 1: ")
 		waitForPage(t, web+"/password", "secret-red")
 		waitForPage(t, store, "store-1 green\n")
 		waitForPage(t, store+"/note", "kept")

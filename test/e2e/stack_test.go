@@ -324,7 +324,11 @@ func unwell(st api.Status, nodes int) error {
 	var lacks []error
 	lack := func(format string, args ...any) { lacks = append(lacks, fmt.Errorf(format, args...)) }
 	// The warning about moves lasts for ten minutes, and soaks force them all the time.
+	stopped := st.Conditions.With(api.CodeServiceStopped).Sentences()
 	unexpected := func(problem string) bool {
+		if slices.Contains(stopped, problem) {
+			return false
+		}
 		return !redisIncident.MatchString(problem) && (!soaking() || !strings.HasPrefix(problem, "the endpoint has moved"))
 	}
 	if !st.Healthy || !st.Settled || slices.ContainsFunc(st.Problems, unexpected) {

@@ -1,6 +1,7 @@
 package deploycmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -25,6 +26,23 @@ type releaseView struct {
 	api.Release
 	Current bool     `json:"current"`
 	Changes []string `json:"changes"` // since the release before it, if the stack still has that one
+}
+
+// summary says what a release has done.
+func (r releaseView) summary() string {
+	changes := strings.Join(r.Changes, ", ")
+	if r.RollbackTo == 0 {
+		return changes
+	}
+	return strings.TrimSuffix(fmt.Sprintf("rollback to %d: %s", r.RollbackTo, changes), ": ")
+}
+
+// deployer names the access that has deployed a release. Several users can share one, so it adds the caller.
+func deployer(s api.Source) string {
+	if s.Caller == "" {
+		return cmp.Or(s.User, "-")
+	}
+	return s.User + " (" + s.Caller + ")"
 }
 
 // NewHistoryCommand returns `devctl history`.
@@ -70,7 +88,7 @@ func runHistory(ctx context.Context, d *session.Session, format output.Format) e
 		before = r
 	}
 
-	table := output.NewGrid("RELEASE", "AGE", "CHANGES")
+	table := output.NewGrid("RELEASE", "AGE", "BY", "COMMIT", "CHANGES")
 	for _, r := range all {
 		number := strconv.Itoa(r.Number)
 		age := "unknown"
@@ -80,7 +98,7 @@ func runHistory(ctx context.Context, d *session.Session, format output.Format) e
 		if !r.Time.IsZero() {
 			age = view.Age(d.Now().Sub(r.Time))
 		}
-		table.Row(number, age, strings.Join(r.Changes, ", "))
+		table.Row(number, age, deployer(r.Source), cmp.Or(r.Commit.String(), "-"), r.summary())
 	}
 	return d.WriteList(format, all, table, "Stack %s has no releases yet.", d.Global.Stack)
 }
@@ -144,6 +162,11 @@ func runRollback(ctx context.Context, d *session.Session, number int, runTasks b
 	tasks := strings.Join(rollout.ChangedTasks(history, release), ", ")
 	if tasks != "" && !runTasks {
 		d.Say("It does not run %s again, unless you add --run-tasks.", tasks)
+	}
+	for _, name := range history.Stopped {
+		if release.Services[name] != "" {
+			d.Say("Service %s stays stopped until you run %s.", name, d.Command("service start "+name))
+		}
 	}
 	d.Say("Data stays as it is, so check that the older images can use it. Secrets keep their present values.")
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", d.Subject(), release.Number)); err != nil {

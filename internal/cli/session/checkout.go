@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"devctl/api"
 	"devctl/internal/api/owner"
 	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
@@ -26,6 +27,18 @@ func (d *Session) removal() deploy.Removal {
 		r.Predates = func(last owner.Commit) bool { return folder.Predates(d.Hard, last) }
 	}
 	return r
+}
+
+// head returns the commit that the command's services come from. The images of another stack may come from any.
+func (d *Session) head() api.Commit {
+	folder := d.projectFolder()
+	if d.InApp() {
+		folder = d.AppFolder.Dir
+	}
+	if folder == "" || d.From != nil {
+		return api.Commit{}
+	}
+	return workflows.Folder(folder).Source(d.Hard)
 }
 
 // checkout describes the folder of the command's app, if it has one.

@@ -186,6 +186,7 @@ func (d *Session) Services() deploy.Services {
 		TakeOver:    d.TakeOver,
 		Checkout:    d.checkout(),
 		Removal:     d.removal(),
+		Head:        d.head,
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)
 		},

@@ -2,6 +2,7 @@ package statuscmd
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // statusChanges describes what changed from a to b, except heartbeats.
-func statusChanges(a, b api.Status) []string {
+func statusChanges(a, b api.Status, withUnits bool) []string {
 	var lines []string
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 
@@ -30,7 +31,7 @@ func statusChanges(a, b api.Status) []string {
 	case a.Settled != b.Settled:
 		say("deployment %s is in progress", b.Deployed)
 	}
-	lines = append(lines, nodeChanges(a, b)...)
+	lines = slices.Concat(lines, serviceChanges(a, b), nodeChanges(a, b, withUnits))
 	if a.Etcd.Healthy != b.Etcd.Healthy || a.Etcd.Members != b.Etcd.Members || a.Etcd.Leader != b.Etcd.Leader {
 		say("etcd: %d of %d members healthy, leader %s", b.Etcd.Healthy, b.Etcd.Members, view.OrNone(b.Etcd.Leader))
 	}
@@ -41,7 +42,25 @@ func statusChanges(a, b api.Status) []string {
 	return lines
 }
 
-func nodeChanges(a, b api.Status) []string {
+func serviceChanges(a, b api.Status) []string {
+	var lines []string
+	before := map[string]string{}
+	for _, s := range a.Services {
+		before[s.Name] = view.ServiceProgress(s)
+	}
+	for _, s := range b.Services {
+		if now := view.ServiceProgress(s); now != before[s.Name] {
+			lines = append(lines, s.Name+": "+now)
+		}
+		delete(before, s.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		lines = append(lines, name+" was removed")
+	}
+	return lines
+}
+
+func nodeChanges(a, b api.Status, withUnits bool) []string {
 	var lines []string
 	for _, n := range b.Nodes {
 		was, known := ops.NodeOf(a, n.Name)
@@ -54,7 +73,9 @@ func nodeChanges(a, b api.Status) []string {
 		case was.State != n.State:
 			lines = append(lines, fmt.Sprintf("%s is %s, units %s", n.Name, n.State, view.UnitCount(n)))
 		}
-		lines = append(lines, unitChanges(n.Name, was.Units, n.Units)...)
+		if withUnits {
+			lines = append(lines, unitChanges(n.Name, was.Units, n.Units)...)
+		}
 	}
 	for _, n := range a.Nodes {
 		same := func(other api.NodeStatus) bool { return other.Name == n.Name }

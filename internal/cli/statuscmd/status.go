@@ -21,8 +21,9 @@ import (
 )
 
 type statusOptions struct {
-	format output.Format
-	watch  bool
+	format  output.Format
+	watch   bool
+	verbose bool
 }
 
 func NewStatusCommand(d *session.Session) *cobra.Command {
@@ -64,6 +65,7 @@ With --watch, a terminal is updated every 2 seconds. Other outputs get a line fo
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep updating until interrupted")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "with --watch, also print a line for each change of a unit")
 	return cmd
 }
 

@@ -75,12 +75,33 @@ func TestStatusWatchTellsChangesLineByLine(t *testing.T) {
 			cancel()
 		}
 	}
-	r := w.RunContext(ctx, "status", "--watch").Want(t, 0)
+	r := w.RunContext(ctx, "status", "--watch", "--verbose").Want(t, 0)
 	_, changes, found := strings.Cut(r.Out, "10923-16383")
 	if !found {
 		t.Fatalf("the first status is missing:\n%s", r.Out)
 	}
 	clitest.Golden(t, "status/watch.txt", changes)
+}
+
+func TestStatusWatchSpeaksOfServices(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	before, after := clitest.Status(), clitest.Status()
+	before.Services = []api.ServiceStatus{{Name: "old"}, {Name: "web", Instances: 2, Ready: 2}, {Name: "wiki", Instances: 1, Ready: 1}}
+	after.Services = []api.ServiceStatus{{Name: "web", Instances: 2, Ready: 1}, {Name: "wiki", Stopped: true}}
+	after.Nodes[0].Units[0].Sub = "reload"
+	w.Cluster.Statuses = []api.Status{before, after}
+	w.Cluster.OnStatus = func(asked int) {
+		if asked == 4 {
+			cancel()
+		}
+	}
+
+	out := w.RunContext(ctx, "status", "--watch").Want(t, 0).Out
+	if want := "\n12:00:00 web: 1/2 ready\n12:00:00 wiki: stopped\n12:00:00 old was removed\n"; !strings.HasSuffix(out, want) {
+		t.Errorf("it does not end with %q:\n%s", want, out)
+	}
 }
 
 func TestStatusWatchSaysOnceThatNobodyAnswers(t *testing.T) {

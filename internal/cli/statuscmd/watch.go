@@ -17,7 +17,7 @@ const watchEvery = 2 * time.Second
 
 // watchStatus shows the status until ctx ends, which is not an error.
 func watchStatus(ctx context.Context, d *session.Session, c session.Cluster, opts statusOptions) error {
-	w := statusWatch{d: d, format: opts.format}
+	w := statusWatch{d: d, format: opts.format, verbose: opts.verbose}
 	for {
 		st, err := askVerdict(ctx, d, c)
 		if ctx.Err() != nil {
@@ -38,6 +38,7 @@ func watchStatus(ctx context.Context, d *session.Session, c session.Cluster, opt
 type statusWatch struct {
 	d        *session.Session
 	format   output.Format
+	verbose  bool
 	seen     bool
 	last     api.Status
 	answered time.Time // when last came
@@ -56,7 +57,7 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 		_, err := fmt.Fprintf(w.d.Streams.Err, "%s %s\n", w.d.Now().Format(time.TimeOnly), failed)
 		return errors.Join(err, writeOutage(w.d, w.format, failed))
 	}
-	lines := statusChanges(w.last, st)
+	lines := statusChanges(w.last, st, w.verbose || w.format != output.Table)
 	again := w.silent
 	w.silent = false
 	first := !w.seen

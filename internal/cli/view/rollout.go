@@ -55,7 +55,7 @@ func (r *Rollout) Status(st api.Status) {
 			continue
 		}
 		r.printLog(s)
-		state, note := serviceProgress(s), pendingCause(s)
+		state, note := ServiceProgress(s), pendingCause(s)
 		line := strings.TrimSuffix(s.Name+" "+state+": "+note, ": ")
 		rows = append(rows, progress.Row{Key: "service " + s.Name, Cells: []string{s.Name, state, note}, Line: line, Essential: true})
 	}
@@ -90,8 +90,8 @@ func (r *Rollout) printLog(s api.ServiceStatus) {
 	}
 }
 
-// serviceProgress says how far the latest version of a service is.
-func serviceProgress(s api.ServiceStatus) string {
+// ServiceProgress says how far the latest version of a service is.
+func ServiceProgress(s api.ServiceStatus) string {
 	switch {
 	case s.Stopped:
 		return "stopped"

@@ -42,14 +42,6 @@ func withApps(d api.Deployment, running []api.Service) []api.Service {
 	return d.Apps.Merge("", d.Services, planner.OnEachWorker(running, d.Nodes))
 }
 
-// ofApp returns the end of a message that names the state's app, if it has one.
-func ofApp(s state.State) string {
-	if s.App() == "" {
-		return ""
-	}
-	return " of app " + s.App()
-}
-
 // filesOf names the files from which the state's owner deploys.
 func filesOf(s state.State) string {
 	if s.App() == "" {

@@ -48,7 +48,9 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 	}
 	d := *s.Deployment
 	d.Services = controlled(d.Services, req, restart)
-	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
+	meant := intentOf(r, s, d)
+	meant.control = &req
+	return h.deployWith(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base}, meant)
 }
 
 func checkControl(req api.ControlRequest, d api.Deployment) error {

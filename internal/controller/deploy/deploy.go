@@ -85,12 +85,11 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 
 // deploy stores a deployment that was checked. s is the state before it.
 func (h API) deploy(w http.ResponseWriter, r *http.Request, s state.State, req api.DeployRequest) error {
-	return h.deploySkipping(w, r, s, req, s.StillSkipped(req.Deployment.Services))
+	return h.deployWith(w, r, s, req, intentOf(r, s, req.Deployment))
 }
 
-// deploySkipping is deploy with tasks that count as finished.
-func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.State, req api.DeployRequest,
-	skipped state.Tasks) error {
+// deployWith is deploy for a rollback or a restart, which means more than its deployment says.
+func (h API) deployWith(w http.ResponseWriter, r *http.Request, s state.State, req api.DeployRequest, meant intent) error {
 	ctx := r.Context()
 	if err := h.checkRequest(ctx, s, req); err != nil {
 		return err
@@ -112,12 +111,12 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 		return errOvertaken
 	}
 
-	changed, err := h.storeDeployment(ctx, s, req, deploymentKeys(s, req, text, skipped))
+	changed, err := h.storeDeployment(ctx, s, req, deploymentKeys(s, req, text, meant))
 	if err != nil {
 		return err
 	}
 	if changed {
-		h.Record(r, "deployment %s%s requested", revision, ofApp(s))
+		h.Record(r, "%s requested", meant.describe(s, req.Deployment))
 		h.cleanUp(ctx, s, req.Deployment.Apps, string(text))
 	}
 
@@ -167,13 +166,17 @@ func checkFeasible(s state.State, next api.Deployment) error {
 }
 
 // deploymentKeys returns what a request writes to etcd. text is its encoded deployment.
-func deploymentKeys(s state.State, req api.DeployRequest, text []byte, skipped state.Tasks) map[string]string {
+func deploymentKeys(s state.State, req api.DeployRequest, text []byte, meant intent) map[string]string {
 	keys := map[string]string{discovery.DeploymentKey: string(text)}
 	for name, secret := range req.Secrets {
 		keys[discovery.SecretKey(name)] = secret
 	}
-	if state.RevisionOf(text) != s.Deployed && !maps.Equal(skipped, s.Skipped) {
-		keys[discovery.SkippedKey] = state.Encode(skipped)
+	if state.RevisionOf(text) != s.Deployed && !maps.Equal(meant.skipped, s.Skipped) {
+		keys[discovery.SkippedKey] = state.Encode(meant.skipped)
+	}
+	if len(changedServices(s, req.Deployment)) > 0 { // a restart must not take a pending release from its author
+		key, value := history.Request(s.App(), s.Own(req.Deployment.Services), meant.source)
+		keys[key] = value
 	}
 	if req.Project != "" && s.App() == "" { // an older devctl names none
 		keys[discovery.ProjectKey] = state.Encode(req.Project)

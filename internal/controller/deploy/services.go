@@ -135,11 +135,13 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "\n  "))}
 	}
 
-	skipped := s.StillSkipped(d.Services)
+	meant := intentOf(r, s, d)
+	meant.source.RollbackTo = req.Number
+	meant.source.Commit = all[at].Source.Commit
 	if !req.RunTasks {
-		maps.Copy(skipped, state.TasksOf(own)) // they have all finished, or it would not be a release
+		maps.Copy(meant.skipped, state.TasksOf(own)) // they have all finished, or it would not be a release
 	}
-	return h.deploySkipping(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base}, skipped)
+	return h.deployWith(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base}, meant)
 }
 
 func sameVersions(a, b []api.Service) bool {

@@ -67,3 +67,29 @@ func TestToldUnits(t *testing.T) {
 		}
 	}
 }
+
+func TestEventsSpeakOfServices(t *testing.T) {
+	t.Parallel()
+	s, now := controllertest.WholeState(), controllertest.Noon
+	web := api.Assignment{Node: "worker-1", Unit: "app-web-1.service", Service: "web", Hash: "1", Instance: &api.Instance{Number: 1}}
+	proxy := api.Assignment{Node: "worker-1", Unit: "services-proxy.service", Hash: "1"}
+	for _, a := range []api.Assignment{web, proxy} {
+		s.Assignments = append(s.Assignments, a)
+		s.Units[a.Node][a.Unit] = api.UnitStatus{Name: a.Unit, Active: "active", Hash: a.Hash}
+	}
+	s.Told.Settled = ""
+	health := api.Status{Settled: true, Conditions: api.Conditions{api.CodeServiceStopped.Of("wiki", "stopped")}}
+
+	told, _ := events.Narrate(s, health, nil, now)
+	told = append(told, events.OfDeployment("0bdead2a6c49"), events.OfOperation(planner.Operation{Kind: planner.Put, Assignment: proxy}))
+	var got []string
+	for _, e := range told {
+		if !e.Detail {
+			got = append(got, e.Message)
+		}
+	}
+	want := []string{"instance 1 of web on worker-1 is ready", "settled: everything runs and is ready, except what is stopped: wiki"}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("events without details are %q, want %q", got, want)
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/controller/history"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
 	"devctl/internal/kinds"
@@ -18,7 +20,7 @@ import (
 
 // OfDeployment reports a new deployment.
 func OfDeployment(revision string) api.Event {
-	return api.Event{Level: kind.Info, Message: fmt.Sprintf("new deployment %s", revision)}
+	return api.Event{Level: kind.Info, Message: fmt.Sprintf("new deployment %s", revision), Detail: true}
 }
 
 // OfOperation reports a change of the assignments.
@@ -31,7 +33,39 @@ func OfOperation(op planner.Operation) api.Event {
 		verb = "is updated"
 	}
 	a := op.Assignment
-	return api.Event{Level: kind.Info, Node: a.Node, Unit: a.Unit, Message: fmt.Sprintf("%s on %s %s: %s", a.Unit, a.Node, verb, op.Reason)}
+	return unitDetail(a, verb+": "+op.Reason)
+}
+
+func unitDetail(a api.Assignment, what string) api.Event {
+	return api.Event{Level: kind.Info, Node: a.Node, Unit: a.Unit, Message: a.Unit + " on " + a.Node + " " + what, Detail: true}
+}
+
+// subjectOf names a unit as users know it: by its service, if it has one.
+func subjectOf(a api.Assignment) string {
+	switch {
+	case a.Instance == nil:
+		return a.Unit
+	case a.Once():
+		return a.Service
+	}
+	return fmt.Sprintf("instance %d of %s", a.Instance.Number, a.Service)
+}
+
+// ofActive reports a unit that has started.
+func ofActive(a api.Assignment) api.Event {
+	if a.Instance == nil {
+		return unitDetail(a, "is active")
+	}
+	return api.Event{Level: kind.Info, Node: a.Node, Unit: a.Unit, Message: subjectOf(a) + " on " + a.Node + " is ready"}
+}
+
+// ofSettled reports the end of a change or a repair.
+func ofSettled(health api.Status) api.Event {
+	message := "settled: everything runs and is ready"
+	if stopped := health.Conditions.With(api.CodeServiceStopped); len(stopped) > 0 {
+		message += ", except what is stopped: " + history.Few(lists.Map(stopped, func(c api.Condition) string { return c.Subject }))
+	}
+	return api.Event{Level: kind.Info, Message: message}
 }
 
 // narrator compares what was reported with the current state, and collects the differences as events.
@@ -69,7 +103,7 @@ func Narrate(cluster state.State, health api.Status, beats map[string]time.Time,
 	if health.Settled {
 		n.after.Settled = cluster.Deployed
 		if n.before.Settled != cluster.Deployed {
-			n.say(kind.Info, "", "", "settled: everything runs and is ready")
+			n.events = append(n.events, ofSettled(health))
 		}
 	}
 	return n.events, n.after
@@ -178,12 +212,12 @@ func (n *narrator) units() {
 		switch {
 		case known && unit.Ready() && unit.Hash == a.Hash:
 			if !sameVersion || !last.Active {
-				n.say(kind.Info, a.Node, a.Unit, "%s on %s is active", a.Unit, a.Node)
+				n.events = append(n.events, ofActive(a))
 			}
 			last = state.ToldUnit{Hash: a.Hash, Active: true}
 		case known && failed:
 			if !sameVersion || last.Active {
-				n.say(kind.Error, a.Node, a.Unit, "%s on %s failed%s", a.Unit, a.Node, state.Because(unit.Message))
+				n.say(kind.Error, a.Node, a.Unit, "%s on %s failed%s", subjectOf(a), a.Node, state.Because(unit.Message))
 			}
 			last = state.ToldUnit{Hash: a.Hash}
 		case !reported: // an entry of the previous assignment stays, for the next report about it
@@ -229,7 +263,7 @@ func (n *narrator) attempt(a api.Assignment) {
 		if unit.Hash != a.Hash || unit.Active != "activating" || unit.Message == "" {
 			return
 		}
-		n.say(kind.Warning, a.Node, a.Unit, "%s on %s failed, and is tried again%s", a.Unit, a.Node, state.Because(unit.Message))
+		n.say(kind.Warning, a.Node, a.Unit, "%s on %s failed, and is tried again%s", subjectOf(a), a.Node, state.Because(unit.Message))
 	}
 	n.after.Units[key] = state.ToldUnit{Hash: a.Hash}
 }

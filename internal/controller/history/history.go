@@ -40,6 +40,7 @@ type Release struct {
 	Number   int           `json:"number"`
 	Time     time.Time     `json:"time,omitzero"`
 	Services []api.Service `json:"services"`
+	Source   api.Source    `json:"source,omitzero"`
 }
 
 // prefixOf returns the start of the keys with the releases of an app, or of the stack's owner.
@@ -111,15 +112,15 @@ func OfAllApps(ctx context.Context, db *store.Store, s state.State) ([]Release, 
 
 // Forget deletes the history of an app.
 func Forget(ctx context.Context, db *store.Store, app string) error {
-	_, err := db.Commit(ctx, nil, clientv3.OpDelete(prefixOf(app), clientv3.WithPrefix()))
+	_, err := db.Commit(ctx, nil, clientv3.OpDelete(prefixOf(app), clientv3.WithPrefix()), clientv3.OpDelete(requestKey(app)))
 	return err
 }
 
-// Add adds services that work to the history, unless it ends with them.
-func Add(ctx context.Context, term *store.Term, s state.State, services []api.Service) error {
+// Add adds services that work to the history, unless it ends with them. It returns the event about a new release.
+func Add(ctx context.Context, term *store.Term, s state.State, services []api.Service) ([]api.Event, error) {
 	all, err := Releases(ctx, term.Store, s)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var last Release
 	var changes []clientv3.Op
@@ -127,14 +128,28 @@ func Add(ctx context.Context, term *store.Term, s state.State, services []api.Se
 		last = all[len(all)-1]
 		changes = append(changes, clientv3.OpPut(releaseKey(s.App(), last.Number), state.Encode(last))) // the first one may not be stored yet
 	}
-	if maps.Equal(versionsOf(last.Services), versionsOf(services)) {
-		return nil
+	news := versionsOf(services).Since(versionsOf(last.Services))
+	if len(news) == 0 {
+		return nil, nil
 	}
+
 	next := Release{Number: last.Number + 1, Time: time.Now().UTC().Truncate(time.Second), Services: services}
+	if next.Source, err = sourceOf(ctx, term.Store, s.App(), services); err != nil {
+		return nil, err
+	}
 	for _, old := range all[:max(0, len(all)+1-MaxReleases)] {
 		changes = append(changes, clientv3.OpDelete(releaseKey(s.App(), old.Number)))
 	}
-	return term.Write(ctx, append(changes, clientv3.OpPut(releaseKey(s.App(), next.Number), state.Encode(next)))...)
+	changes = append(changes, clientv3.OpPut(releaseKey(s.App(), next.Number), state.Encode(next)))
+	if err := term.Write(ctx, changes...); err != nil {
+		return nil, fmt.Errorf("store release %d: %w", next.Number, err)
+	}
+
+	name := fmt.Sprint("release ", next.Number)
+	if s.App() != "" {
+		name += " of app " + s.App()
+	}
+	return []api.Event{{Level: kind.Info, Message: name + " is live: it " + Few(news)}}, nil
 }
 
 // ImagesOf returns the images that releases need.
@@ -163,13 +178,19 @@ func (h API) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
-	out := api.History{Deployed: s.Base(), Releases: []api.Release{}, Apps: s.Apps().Names}
+	out := api.History{Deployed: s.Base(), Releases: []api.Release{}, Apps: s.Apps().Names, App: s.App()}
 	if s.Deployment != nil {
-		out.Services = versionsOf(s.Own(s.Deployment.Services))
+		own := s.Own(s.Deployment.Services)
+		out.Services = versionsOf(own)
+		for _, service := range own {
+			if service.Control.Stopped {
+				out.Stopped = append(out.Stopped, service.Name)
+			}
+		}
 	}
 	var before Release
 	for _, one := range all {
-		next := api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services)}
+		next := api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services), Source: one.Source}
 		next.Tasks = slices.Sorted(maps.Keys(state.TasksOf(one.Services)))
 		if before.Number == one.Number-1 {
 			next.Changes = changesBetween(before.Services, one.Services)

@@ -66,9 +66,9 @@ func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, er
 	awaitedInstance := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	switch {
 	case cluster.Worked == nil && !slices.ContainsFunc(cluster.Assignments, awaitedInstance):
-		return nil, j.remember(ctx, cluster, state.Worked{}) // the stack has none yet
+		return j.remember(ctx, cluster, state.Worked{}) // the stack has none yet
 	case works(*cluster, ops, observed):
-		return nil, j.remember(ctx, cluster, working(*cluster, ops, observed))
+		return j.remember(ctx, cluster, working(*cluster, ops, observed))
 	}
 
 	for _, service := range own {
@@ -150,22 +150,23 @@ func working(cluster state.State, ops []planner.Operation, observed planner.Obse
 	return out
 }
 
-// remember stores which services worked.
-func (j *Judge) remember(ctx context.Context, cluster *state.State, own state.Worked) error {
+// remember stores which services worked, and reports a new release.
+func (j *Judge) remember(ctx context.Context, cluster *state.State, own state.Worked) ([]api.Event, error) {
 	worked := cluster.WithOwnWorked(own)
 	if cluster.Worked != nil && state.Encode(worked) == state.Encode(cluster.Worked) {
-		return nil
+		return nil, nil
 	}
 
-	if err := history.Add(ctx, j.Term, *cluster, own.Services); err != nil {
-		return err
+	events, err := history.Add(ctx, j.Term, *cluster, own.Services)
+	if err != nil {
+		return nil, err
 	}
 	if err := j.Write(ctx, clientv3.OpPut(discovery.ServicesKey, state.Encode(worked))); err != nil {
-		return fmt.Errorf("store the services that worked: %w", err)
+		return events, fmt.Errorf("store the services that worked: %w", err)
 	}
 
 	cluster.Worked = &worked
-	return nil
+	return events, nil
 }
 
 // rollBack deploys the services that worked last, with everything else as it is now. It does nothing if there is a newer

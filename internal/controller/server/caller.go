@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/x509"
@@ -114,8 +115,10 @@ func WithState[T any](b Reader, handle func(http.ResponseWriter, *http.Request, 
 }
 
 // ForApp returns the state as the app of a request sees it. It refuses an app that the stack does not list.
+// The console names the app in the URL, because its server passes no headers on.
 func ForApp(r *http.Request, s state.State) (state.State, error) {
-	app, listed := r.Header.Get(api.AppHeader), s.Apps().Names
+	app := cmp.Or(r.Header.Get(api.AppHeader), r.URL.Query().Get("app"))
+	listed := s.Apps().Names
 	if app != "" && !slices.Contains(listed, app) {
 		return s, kind.Refuse(http.StatusConflict, "The stack's owner must add it to devctl:apps in the spec, and run `devctl up`.",
 			"the stack has no app %.80q%s", app, suggest.Hint(app, listed))
@@ -126,14 +129,20 @@ func ForApp(r *http.Request, s state.State) (state.State, error) {
 // maxCaller limits what a client can say about itself.
 const maxCaller = 200
 
+// SenderOf returns the user of a request, and what its client says about itself, as in api.CallerHeader.
+func SenderOf(r *http.Request) (user, caller string) {
+	name, _ := HolderOf(r)
+	caller = r.Header.Get(api.CallerHeader)
+	state.Plain(&caller)
+	return strings.TrimPrefix(name, api.UserPrefix), caller[:min(len(caller), maxCaller)]
+}
+
 // Record tells users who has changed something. The leader writes an event about it.
 func (b Backend) Record(r *http.Request, format string, args ...any) {
-	name, _ := HolderOf(r)
-	caller := r.Header.Get(api.CallerHeader)
-	state.Plain(&caller)
-	change := fmt.Sprintf(format, args...) + " by " + strings.TrimPrefix(name, api.UserPrefix)
+	user, caller := SenderOf(r)
+	change := fmt.Sprintf(format, args...) + " by " + user
 	if caller != "" {
-		change += " (" + caller[:min(len(caller), maxCaller)] + ")"
+		change += " (" + caller + ")"
 	}
 	b.Log.Info(change)
 	key := fmt.Sprintf("%s%020d-%s", discovery.ChangesPrefix, time.Now().UnixNano(), rand.Text()[:8])

@@ -56,7 +56,7 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 	// A machine that is back sends heartbeats before all of its units are active.
 	ofUnits := slices.Concat(unitConditions(cluster, now), judged.Conditions)
 	notRunning := ofUnits.Blocking()
-	found = slices.Concat(found, unserved(status.Services), ofUnits)
+	found = slices.Concat(found, unserved(status.Services), stopped(status.Services), ofUnits)
 
 	ops := cluster.Operations()
 	addProgress(status.Services, cluster, ops)
@@ -218,6 +218,17 @@ func services(cluster state.State) []api.ServiceStatus {
 		st.Environment = service.OfEnvironment
 		st.Expires = expires[service.OfEnvironment]
 		out = append(out, st)
+	}
+	return out
+}
+
+// stopped names the services that a user has stopped, because their clients get no answer either.
+func stopped(services []api.ServiceStatus) (out api.Conditions) {
+	for _, s := range services {
+		if s.Stopped {
+			c := api.CodeServiceStopped.Of(s.Name, "service %s is stopped", s.Name)
+			out = append(out, c.WithNext("`devctl service start %s` starts it", s.Name))
+		}
 	}
 	return out
 }

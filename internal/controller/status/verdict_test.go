@@ -101,6 +101,13 @@ func TestVerdict(t *testing.T) {
 			change:  func(s *state.State) { crash(s, "worker-1", units.ServicesProxyName) },
 			verdict: api.VerdictDown, first: "no proxy serves", blocks: true,
 		},
+		"a user has stopped it": {
+			change: func(s *state.State) {
+				s.Deployment.Services[0].Control.Stopped = true
+				settle(s)
+			},
+			verdict: api.VerdictHealthy, first: "service web is stopped",
+		},
 		"another proxy is down": {
 			change:  func(s *state.State) { crash(s, "worker-2", units.ServicesProxyName) },
 			verdict: api.VerdictDegraded, first: "services-proxy.service on worker-2", blocks: true,

@@ -18,6 +18,7 @@ const (
 	ChangesPrefix     = root + "changes/"     // <time>: what a user has just changed, not JSON; only for controllers
 	AppHistoryPrefix  = root + "app-history/" // <app>/<number>: like HistoryPrefix
 	HistoryPrefix     = root + "history/"     // <number, 10 digits>: services that have worked; only for controllers
+	RequestPrefix     = root + "requested/"   // <app>, empty for the project: who has last changed its services; only for controllers
 	DeploymentKey     = api.DeploymentKey     // api.Deployment
 	PlacementKey      = api.PlacementKey      // api.Placement
 	ServicesKey       = root + "services"     // which services from Compose files worked last

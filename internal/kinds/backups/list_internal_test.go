@@ -1,7 +1,7 @@
 package backups
 
 import (
-	"slices"
+	"reflect"
 	"testing"
 
 	"devctl/api"
@@ -16,7 +16,7 @@ func TestListed(t *testing.T) {
 		s.backups.Last = &api.Backup{Name: name}
 		all = s.listed(all)
 	}
-	if want := []api.Backup{{Name: "d"}, {Name: "c"}, {Name: "b"}}; !slices.Equal(all, want) {
+	if want := []api.Backup{{Name: "d"}, {Name: "c"}, {Name: "b"}}; !reflect.DeepEqual(all, want) {
 		t.Errorf("got %v, want %v", all, want)
 	}
 }

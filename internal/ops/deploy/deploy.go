@@ -123,6 +123,7 @@ func (d Deploy) newRequest(ctx context.Context) (req api.DeployRequest, running 
 	if commit := d.Services.Removal.Commit; commit != nil && len(d.Services.Only) == 0 {
 		req.Commit = string(commit())
 	}
+	req.Head = d.Services.head()
 	if d.Built != nil {
 		req.Built = d.Built(ctx)
 	}

@@ -66,6 +66,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: running.Deployed}
 	req.Project = d.Services.ProjectName
 	req.Repository = string(d.Services.Checkout.Repository)
+	req.Head = d.Services.head()
 	return d.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) {
 		return d.Stack.API.DeployServices(ctx, req)
 	})

@@ -19,6 +19,13 @@ type Checkout struct {
 	Attended   bool // a user runs the command in a terminal, so it is not a job of CI
 }
 
+func (own Services) head() api.Commit {
+	if own.Head == nil {
+		return api.Commit{}
+	}
+	return own.Head()
+}
+
 // checkOwner refuses to replace or remove what another repository has deployed, and a spec for other processors.
 // It needs no Compose files.
 func (own Services) checkOwner(spec *stacks.Spec, now api.Assigned) error {

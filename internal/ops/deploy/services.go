@@ -39,6 +39,8 @@ type Services struct {
 	Exports []string
 	// Checkout describes the folder of an app.
 	Checkout Checkout
+	// Head returns the commit that the services come from, for their history. It may be nil.
+	Head func() api.Commit
 	// TakeOver allows replacing the services of another project, or those that another repository has deployed as the app.
 	TakeOver bool
 	// Removal says which of the apps that the spec no longer lists may be removed.

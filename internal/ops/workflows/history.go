@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"devctl/api"
 	"devctl/internal/api/owner"
 	"devctl/internal/base/child"
 )
@@ -23,6 +24,15 @@ func (f Folder) git(ctx context.Context, args ...string) string {
 // Head returns the commit that is checked out.
 func (f Folder) Head(ctx context.Context) owner.Commit {
 	return owner.ParseCommit(f.git(ctx, "log", "-1", "--no-show-signature", "--format=%H@%ct"))
+}
+
+// Source returns the same commit for the history of releases, and whether tracked files differ from it.
+func (f Folder) Source(ctx context.Context) api.Commit {
+	hash := f.Head(ctx).Hash()
+	if hash == "" {
+		return api.Commit{}
+	}
+	return api.Commit{Hash: hash, Dirty: f.git(ctx, "--no-optional-locks", "status", "--porcelain", "--untracked-files=no") != ""}
 }
 
 // Predates reports whether the folder is known to have nothing newer than a commit: it lacks that one, or it is that

@@ -53,6 +53,7 @@ func addBalancer(out *kind.Status, v kind.View, a api.Assignment) {
 		event.Message = fmt.Sprintf("HAProxy on %s reaches %d of %d backends", a.Node, lb.Up, shards)
 	default:
 		event.Message = fmt.Sprintf("HAProxy on %s is up with %d backends", a.Node, lb.Up)
+		event.Detail = true
 	}
 	out.Lines = append(out.Lines, kind.Line{About: a.Node, Event: event})
 }

@@ -1,0 +1,54 @@
+package deploy
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/controller/history"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+)
+
+// intent is what a request means beyond its deployment.
+type intent struct {
+	source  api.Source
+	skipped state.Tasks         // they count as finished
+	control *api.ControlRequest // set for a restart, a stop or a start
+}
+
+// intentOf returns that of an ordinary deployment. s is the state before it.
+func intentOf(r *http.Request, s state.State, next api.Deployment) intent {
+	user, caller := server.SenderOf(r)
+	caller, _, _ = strings.Cut(caller, ", ") // its command follows
+	return intent{
+		source:  api.Source{User: user, Caller: caller, Commit: api.CommitIn(r.URL.Query())},
+		skipped: s.StillSkipped(next.Services),
+	}
+}
+
+// describe names the request for its event.
+func (i intent) describe(s state.State, next api.Deployment) string {
+	changed := history.Few(changedServices(s, next))
+	switch {
+	case i.control != nil:
+		return fmt.Sprintf("%s of %s", i.control.Action, history.Few(i.control.Services))
+	case changed == "":
+		return "change of the stack's configuration"
+	case i.source.RollbackTo > 0:
+		return fmt.Sprintf("rollback of %s to release %d", changed, i.source.RollbackTo)
+	case i.source.Commit.Hash != "":
+		return fmt.Sprintf("deploy of %s from commit %s", changed, i.source.Commit)
+	}
+	return "deploy of " + changed
+}
+
+// changedServices returns the services of the state's owner that a deployment adds, changes or removes.
+func changedServices(s state.State, next api.Deployment) []string {
+	var before []api.Service
+	if s.Deployment != nil {
+		before = s.Own(s.Deployment.Services)
+	}
+	return history.Differing(before, s.Own(next.Services))
+}
