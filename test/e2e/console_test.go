@@ -33,6 +33,13 @@ func TestConsole(t *testing.T) {
 	b := browser.Start(t, s.endpoint())
 
 	s.step(t, "services", func(t *testing.T, s *stack) { s.openConsole(t, b).changeServices(s) })
+	s.step(t, "a stopped service", func(t *testing.T, s *stack) {
+		p := s.openConsole(t, b)
+		p.act("services?name=wiki", "Stop wiki", "")
+		p.page("overview", "wiki stopped", "service wiki is stopped", "stop of wiki requested by admin")
+		p.act("services?name=wiki", "Start wiki", "")
+		p.page("overview", "Healthy", "instance 1 of wiki")
+	})
 	s.step(t, "data", func(t *testing.T, s *stack) { s.openConsole(t, b).changeData(s) })
 	s.step(t, "monitoring", func(t *testing.T, s *stack) {
 		p := s.openConsole(t, b)
@@ -156,7 +163,16 @@ func (p consoleTab) changeServices(s *stack) {
 	p.page("deployments", "changes shop", "environment: COLOUR")
 	deploys("deployments", "Roll back to release 1")
 	p.Has("[aria-label='Roll back to release 2']")
+	p.Shows("rollback to #1", "admin")
 	p.Picture("deployments")
+
+	p.page("overview", "Release #3", "rollback to #1", "2 of 2")
+	p.page("events")
+	if text := p.Shows("rollback of shop to release 1 requested by admin", "release 3 is live"); strings.Contains(text, "new deployment") {
+		p.t.Errorf("the events show details:\n%s", text)
+	}
+	p.Click("[type=checkbox]")
+	p.Shows("new deployment", "app-shop-1")
 }
 
 func (p consoleTab) changeData(s *stack) {
@@ -164,8 +180,10 @@ func (p consoleTab) changeData(s *stack) {
 	p.Shows("running", "64 MiB")
 	s.must(p.t, "redis", "connect", "cache", "SET", "greeting", "hello")
 	p.act("backups", "Back up now", "")
-	p.Shows("finished", "Redis keys")
+	p.Shows("finished", "Redis keys", "Redis server cache", "volume articles")
 	p.Picture("backups")
+	p.page("overview", "Databases", "cache Redis primary")
+	p.Picture("overview")
 
 	p.act("redis?name=cache", "Resize cache", "96")
 	p.Shows("96 MiB", "Ready to accept connections")

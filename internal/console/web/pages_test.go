@@ -19,7 +19,7 @@ var pages = []struct{ address, healthy, problems, empty string }{
 	{"overview", "25%", "worker-2 is down", "No events"},
 	{"nodes", "4 GiB", "missing", "198.18.0.11"},
 	{"nodes?name=worker-1", "item/79 200", "shop: out of memory", "Waiting for lines"},
-	{"services", "90 MiB", "partly ready", "No services"},
+	{"services", "90 MiB", "degraded", "No services"},
 	{"services?name=shop", "item/79 200", "unknown", "shop does not exist"},
 	{"services?name=report", "0 3 * * *", "0 3 * * *", "report does not exist"},
 	{"deployments", "image: shop:1 → shop:2", "shop-1 failed on worker-1", "No releases"},
@@ -46,11 +46,13 @@ func (v *visit) picture(state, address string) {
 func TestHealthyStack(t *testing.T) {
 	t.Parallel()
 	v := open(t, browser.Start(t, "127.0.0.1"), healthyStack(), api.Admin, desktop)
-	v.Shows("Healthy", "Redis 1 primary", "Redis 1 replica", "etcd leader", "orders PostgreSQL")
+	v.Shows("Healthy", "Redis 1 primary", "Redis 1 replica", "etcd leader", "orders PostgreSQL primary", "orders PostgreSQL replica")
 	for _, p := range pages {
 		v.page(p.address, p.healthy)
 		v.picture("healthy", p.address)
 	}
+	v.page("services?name=report", "Last success\n1 h ago", "Next run\nin 22 h")
+	v.page("backups", "volume articles 4 MiB", "Redis server cache 1 MiB", "PostgreSQL server orders")
 	v.page("services?name=shop", "15%")
 	v.Activate(".choices :nth-child(2)")
 	v.Shows("42%", "Requests per second")
@@ -70,6 +72,8 @@ func TestPages(t *testing.T) {
 		"lost file":    loadsAgain,
 		"server":       describesServer, "crashing server": showsCrashingServer, "lost member": showsLostMember,
 		"other page": closesDialog,
+		"apps first": startsWithApps, "states": followsConditions, "events": hidesDetails, "releases": namesSources,
+		"overtaken": asksAgain, "server in use": explainsUse, "uncoded": showsUncodedProblems, "scroll": resumesLogs,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, b) })
 	}
@@ -223,7 +227,7 @@ func sendsActions(t *testing.T, b *browser.Browser) {
 		{"redis", "Create server", "jobs", `{"name":"jobs","memory":67108864,"replicas":0,"durable":false}`},
 		{"redis", "Resize cache", "128", `PUT /v1/redis {"name":"cache","memory":134217728}`},
 		{"redis", "Delete cache", "cache", `DELETE /v1/redis?name=cache {}`},
-		{"alarms", "Silence NodeDown", "1", `{"name":"NodeDown","labels":{"node":"worker-2"},"seconds":3600,"comment":""}`},
+		{"alarms", "Silence NodeDown", "0.5", `{"name":"NodeDown","labels":{"node":"worker-2"},"seconds":1800,"comment":""}`},
 		{"alarms", "End the silence of CrashLoop", "", `DELETE /v1/alarms/silences?id=2 {}`},
 	} {
 		v.page(c.address)
@@ -271,8 +275,9 @@ func keepsDialog(t *testing.T, b *browser.Browser) {
 
 func keepsPlace(t *testing.T, b *browser.Browser) {
 	v := open(t, b, healthyStack(), api.Viewer, phone)
+	v.Shows("Release #2")
 	v.Press("Tab", "Enter", "Tab")
-	v.Has(".tile:focus")
+	v.Has("main [href='#/deployments']:focus")
 	v.page("nodes", "4 GiB")
 	v.Eval("document.querySelector('td [href$=worker-2]').focus(), scrollTo(0, 300)")
 	const place = "Math.round(document.querySelector('td [href$=main-1]').getBoundingClientRect().y)" // on the screen

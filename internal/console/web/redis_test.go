@@ -45,6 +45,7 @@ func showsCrashingServer(t *testing.T, b *browser.Browser) {
 			*member = api.UnitStatus{Name: member.Name, Active: "activating", Sub: "auto-restart", Message: log}
 			s.redis[0].State = api.ServerStarting
 			s.redis[0].Problem = log
+			s.status.Add(api.CodeRedisDown.Of("cache", "Redis server cache is down: its primary on worker-1 does not run"))
 			v := open(t, b, s, api.Admin, width)
 			v.locked(func() {
 				v.refusals[api.PathRedisUsage] = &api.Error{Status: http.StatusConflict, Message: "it does not run"}
@@ -53,7 +54,7 @@ func showsCrashingServer(t *testing.T, b *browser.Browser) {
 			v.Until(browser.Exists(redisBadge) + "?.textContent == '1'")
 			for _, address := range []string{"redis", "redis?name=cache"} {
 				v.page(address)
-				if text := v.Shows("Its member on worker-1 does not start.", "failed"); strings.Contains(text, "Bad file") || strings.Contains(text, "starting") {
+				if text := v.Shows("Its member on worker-1 does not start.", "down"); strings.Contains(text, "Bad file") || strings.Contains(text, "starting") {
 					t.Errorf("%s shows:\n%s", address, text)
 				}
 				v.picture("crashing-"+name, address)
@@ -79,6 +80,7 @@ func showsLostMember(t *testing.T, b *browser.Browser) {
 		s.status.Nodes = slices.DeleteFunc(s.status.Nodes, func(n api.NodeStatus) bool { return n.Name == lost.Name })
 		s.status.Missing = []api.NodeStatus{lost}
 		s.status.Redis.Shards[0].Replicas = nil
+		s.status.Add(api.CodeNodeMissing.Of(lost.Name, "data-2 has been silent for 20s"))
 	})
 	v.Shows("degraded")
 	v.Has(redisBadge)
@@ -91,4 +93,14 @@ func closesDialog(t *testing.T, b *browser.Browser) {
 	v.Has("dialog")
 	v.page("nodes", "4 GiB")
 	v.Until("!" + browser.Exists("dialog"))
+}
+
+func explainsUse(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	s.inventory.Services[0].Redis = "cache"
+	v := open(t, b, s, api.Operator, desktop)
+	v.page("redis?name=cache", "Used by\nshop")
+	v.Activate("[aria-label='Delete cache']")
+	v.Shows("It is in use by shop.")
+	v.Until("!" + browser.Exists("dialog input, dialog [type=submit]"))
 }

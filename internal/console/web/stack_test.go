@@ -12,18 +12,20 @@ const mib = 1 << 20
 
 // stack is a state that the pages must show. TestConsole in test/e2e uses them with real controllers.
 type stack struct {
-	status    api.Status
-	inventory api.Inventory
-	history   api.History
-	alarms    api.Alarms
-	redis     []api.RedisServerStatus
-	backups   []api.Backup
-	events    []api.Event
-	journal   []api.JournalLine
+	status     api.Status
+	inventory  api.Inventory
+	history    api.History
+	appHistory api.History
+	alarms     api.Alarms
+	redis      []api.RedisServerStatus
+	backups    []api.Backup
+	events     []api.Event
+	journal    []api.JournalLine
 }
 
 func emptyStack() *stack {
-	s := &stack{status: api.Status{Healthy: true, Settled: true, Deployed: "first"}}
+	s := &stack{status: api.Status{Settled: true, Deployed: "first"}}
+	s.status.Add()
 	s.status.Etcd = api.EtcdStatus{Members: 1, Healthy: 1, Leader: "main-1"}
 	s.addNode(api.RoleMain, 1, "etcd", "devctl-controller")
 	s.addNode(api.RoleWorker, 1, "haproxy")
@@ -43,6 +45,7 @@ func healthyStack() *stack {
 	s.addData(hourAgo)
 	s.alarms = api.Alarms{Enabled: true, Rules: []string{"NodeDown", "CrashLoop"}, Receivers: []string{"mail"}}
 	s.events = []api.Event{{Seq: 1, Time: hourAgo, Level: "info", Node: "worker-1", Message: "worker-1 has joined"}}
+	s.events = append(s.events, api.Event{Seq: 2, Time: hourAgo, Level: "info", Message: "services-proxy.service is updated", Detail: true})
 	for n := range 80 {
 		s.log(fmt.Sprintf("GET /shop/item/%d \x1b[32m200\x1b[0m", n))
 	}
@@ -51,11 +54,13 @@ func healthyStack() *stack {
 
 func (s *stack) addServices(at time.Time) {
 	s.status.Services = []api.ServiceStatus{
-		{Name: "report", Trigger: &api.Trigger{Schedule: "0 3 * * *"}, Last: &api.RunResult{Ended: at}},
+		{Name: "report", Trigger: &api.Trigger{Schedule: "0 3 * * *"}, Last: &api.RunResult{Ended: at}, LastSuccess: at, NextRun: at.Add(24 * time.Hour)},
 		{Name: "shop", Instances: 3, Ready: 3, URLs: []string{"https://shop.example.com"}},
 		{Name: "wiki", Instances: 1, Ready: 1, Ports: []api.ServicePort{{Target: 80, Published: 8080}}},
 	}
-	s.inventory.Services = []api.ServiceOutline{{Name: "shop", Image: "shop:2", Memory: 256 * mib}, {Name: "wiki", Image: "wiki:1"}}
+	s.inventory.Services = []api.ServiceOutline{
+		{Name: "shop", Image: "shop:2", Memory: 256 * mib, Postgres: "orders"}, {Name: "wiki", Image: "wiki:1"},
+	}
 	s.addInstances("shop", "worker-1", "worker-2", "worker-3")
 	s.addInstances("wiki", "worker-2")
 	s.history = api.History{Deployed: "first", Services: api.ServiceVersions{"shop": "2", "wiki": "1"}}
@@ -65,6 +70,7 @@ func (s *stack) addServices(at time.Time) {
 			{Service: "shop", Action: "changes", Details: []string{"image: shop:1 → shop:2"}}, {Service: "wiki", Action: "adds"},
 		}},
 	}
+	s.history.Releases[1].Source = api.Source{User: "ci", Caller: "runner on build-7", Commit: api.Commit{Hash: "4f9c2e1ab07d"}}
 }
 
 func (s *stack) addData(at time.Time) {
@@ -87,6 +93,9 @@ func (s *stack) addData(at time.Time) {
 		Copies: []api.CopyStatus{{Node: "worker-1", Responds: true, Complete: true, InSync: true}},
 	}}
 	s.backups = []api.Backup{{Name: "20260131-080000", Time: at, Keys: 12345, Size: 5 * mib, Volumes: 1}}
+	s.backups[0].Parts = []api.BackupPart{
+		{Name: "volume articles", Size: 4 * mib}, {Name: "Redis server cache", Size: mib}, {Name: "PostgreSQL server orders"},
+	}
 	s.status.Backups = api.BackupStatus{Last: &s.backups[0], Snapshot: at}
 }
 
@@ -121,6 +130,12 @@ func (s *stack) log(text string) {
 	s.journal = append(s.journal, api.JournalLine{Node: "worker-1", Time: time.Now(), Text: text})
 }
 
+func ofUnit(code api.Code, subject, node string, u api.UnitStatus) api.Condition {
+	c := code.Of(subject, "%s", u.On(node)).On(node)
+	c.Unit = u.Name
+	return c
+}
+
 // fail lets a healthy stack lose worker-2, and lets an instance crash.
 func (s *stack) fail() {
 	lost := *s.node("worker-2")
@@ -129,7 +144,12 @@ func (s *stack) fail() {
 	s.status.Missing = []api.NodeStatus{lost}
 	crashed := &s.node("worker-1").Units[1]
 	crashed.Active, crashed.Sub, crashed.Message = "failed", "failed", "shop: out of memory"
-	s.status.Healthy, s.status.Problems = false, []string{"worker-2 stopped sending heartbeats", crashed.On("worker-1")}
+	s.status.Add(
+		api.CodeNodeMissing.Of("worker-2", "worker-2 stopped sending heartbeats"),
+		ofUnit(api.CodeInstanceFailing, "shop", "worker-1", *crashed).WithNext("see why: devctl logs shop"),
+		api.CodeServiceDown.Of("wiki", "service wiki is down: it has no ready instance"),
+		api.CodePostgresIncomplete.Of("orders", "PostgreSQL server orders: it lacks a member"),
+	)
 	s.status.Services[1].Ready, s.status.Services[2].Ready = 1, 0
 	s.status.Postgres[0].Copies[1].State = api.CopyDown
 	s.status.Rollback = &api.Rollback{Unit: crashed.Name, Node: "worker-1", Log: crashed.Message}
@@ -139,7 +159,7 @@ func (s *stack) fail() {
 		Labels: api.Labels{"node": "worker-2"}, Since: time.Now(),
 	}}
 	s.alarms.Silences = []api.Silence{{ID: "2", Name: "CrashLoop", Until: time.Now().Add(time.Hour), Comment: "shop has a leak"}}
-	s.events = append(s.events, api.Event{Seq: 2, Time: time.Now(), Level: "error", Node: "worker-2", Message: "worker-2 is gone"})
+	s.events = append(s.events, api.Event{Seq: 3, Time: time.Now(), Level: "error", Node: "worker-2", Message: "worker-2 is gone"})
 }
 
 // usage lets each node use a quarter of a processor, and each unit a twentieth.

@@ -21,7 +21,7 @@ import (
 	"devctl/test/poll"
 )
 
-const desktop, phone = 1360, 375 // widths of screens
+const desktop, phone = 1360, 320 // widths of screens
 
 // visit is a tab with the real console, which gets its answers from a stack.
 type visit struct {
@@ -106,6 +106,8 @@ func (v *visit) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeLines(w, v.rename, s.events[after:]...)
 	case strings.HasPrefix(r.URL.Path, api.PathPrometheus):
 		fmt.Fprintf(w, `{"data":{"result":[{"values":[[%s,"0.42"]]}]}}`, r.FormValue("end"))
+	case r.URL.Path == api.PathHistory && r.FormValue("app") != "":
+		writeLines(w, v.rename, s.appHistory)
 	default:
 		writeLines(w, v.rename, map[string]any{
 			api.PathStatus: s.status, api.PathInventory: s.inventory, api.PathHistory: s.history, api.PathAlarms: s.alarms,

@@ -1,6 +1,6 @@
 // Signs in, and shows the page of the current address.
 import { linkCode, session, signIn } from "./data/api.js";
-import { alarms, inventory, status } from "./data/feeds.js";
+import { alarms, inventory, redisServers, status } from "./data/feeds.js";
 import { describe } from "./data/stack.js";
 import { useStore } from "./data/store.js";
 import { usage } from "./data/usage.js";
@@ -23,9 +23,9 @@ import { route } from "./route.js";
 
 const pages = [
   { id: "overview", title: "Overview", all: Overview },
-  { id: "nodes", title: "Nodes", all: Nodes, one: Node },
   { id: "services", title: "Services", all: Services, one: Service },
   { id: "deployments", title: "Deployments", all: Deployments },
+  { id: "nodes", title: "Nodes", all: Nodes, one: Node },
   { id: "redis", title: "Redis", all: Redis, one: RedisServer, section: "Data" },
   { id: "postgres", title: "PostgreSQL", all: Postgres, one: PostgresServer },
   { id: "volumes", title: "Volumes", all: Volumes },
@@ -36,7 +36,7 @@ const pages = [
 ];
 
 function Console() {
-  const sources = [useStore(status).data, useStore(inventory).data, useStore(alarms).data];
+  const sources = [status, inventory, alarms, redisServers].map((feed) => useStore(feed).data);
   const stack = useMemo(() => sources[0] && describe(...sources), sources);
   useStore(usage); // so that the live charts of all pages start with the console
   const { page: id, name } = useStore(route);

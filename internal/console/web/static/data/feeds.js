@@ -7,11 +7,19 @@ const getList = async (path) => (await get(path)) ?? [];
 
 export const status = new Feed(400, () => get("v1/status"));
 export const inventory = new Feed(2000, () => get("v1/inventory"));
-export const releases = new Feed(2000, () => get("v1/history"));
 export const alarms = new Feed(5000, () => get("v1/alarms"));
-export const redisServers = new Feed(1000, () => getList("v1/redis/list"));
+export const redisServers = new Feed(2000, () => getList("v1/redis/list"));
 export const redisUsage = (name) => new Feed(2000, () => get(withQuery("v1/redis/usage", { name })));
 export const backups = new Feed(5000, () => getList("v1/backups"));
+
+export const historyOf = (app) => get(app ? withQuery("v1/history", { app }) : "v1/history");
+
+// releases has the history of the project, and then those of the apps. Controllers of 0.7.0 only send the project's.
+export const releases = new Feed(3000, async () => {
+  const all = [await historyOf()];
+  for (const app of all[0].apps ?? []) all.push(await historyOf(app));
+  return all.filter((history, i) => i === 0 || history.app);
+});
 
 // events has the latest one first. It leaves the stream after the stored events, because all tabs share six connections.
 export const events = new Feed(2000, async (known = []) => {

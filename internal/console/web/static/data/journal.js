@@ -3,6 +3,7 @@ import { useEffect, useState } from "../html.js";
 import { lines, withQuery } from "./api.js";
 import { useStore, visible } from "./store.js";
 
+const oldLines = 1000; // of each node; the controllers send no more
 const linesKept = 2000;
 const showPause = 200; // so that a busy service does not cause a render for each line
 const retryPause = 2000;
@@ -15,7 +16,7 @@ export function useJournal(source) {
   const [journal, setJournal] = useState({});
   const [attempt, setAttempt] = useState(0);
   const shown = useStore(visible);
-  const path = withQuery("v1/journal", { ...source, lines: 200, follow: true });
+  const path = withQuery("v1/journal", { ...source, lines: oldLines, follow: true });
   useEffect(() => {
     if (!shown) return;
     const stop = new AbortController();

@@ -1,33 +1,92 @@
-// Joins the status and the inventory, and judges their parts. A state is { tone, text }.
+// Joins what the controllers report, and gives each thing its conditions and its state. All pages show these.
 import { compare, count, shortUnit } from "../format.js";
+import { alarmState, bad, busy, idle, ok, stateOf, unitState, warn, worstFirst } from "./states.js";
 
-const tones = ["bad", "warn", "ok", "idle"];
-export const [bad, warn, ok, idle] = tones.map((tone) => (text) => ({ tone, text }));
+// describe needs only the status. The other sources may be missing.
+export function describe(status, inventory, alarms, redisServers) {
+  const stack = { ...status, monitored: alarms?.enabled ?? false, conditions: status.conditions ?? uncoded(status) };
+  const judge = (thing, conditions, usual) => ({ ...thing, conditions, state: status.conditions ? stateOf(conditions, usual) : idle("unknown") });
 
-export function worstFirst(items) {
-  return items.toSorted((a, b) => tones.indexOf(a.state.tone) - tones.indexOf(b.state.tone));
+  const assigned = Map.groupBy(inventory?.instances ?? [], (instance) => instance.node);
+  stack.nodes = [...(status.nodes ?? []), ...(status.missing ?? [])].sort((a, b) => compare(a.name, b.name)).map((node) => {
+    const conditions = stack.conditions.filter((c) => c.node === node.name && (c.about === "node" || c.unit));
+    const units = unitsOf(node, assigned.get(node.name) ?? [], conditions);
+    const drained = inventory?.drained?.includes(node.name) ?? false;
+    return judge({ ...node, units, drained, missing: node.state === "missing" }, conditions, ok("ready"));
+  });
+  stack.units = stack.nodes.flatMap((node) => node.units);
+
+  const settings = new Map(inventory?.services?.map((service) => [service.name, service]));
+  stack.services = (status.services ?? []).map((service) => {
+    return judge({ ...settings.get(service.name), ...service }, ofService(stack, service.name), usualState(service));
+  });
+
+  const server = (engine, thing, usual) => {
+    const users = stack.services.filter((service) => service[engine] === thing.name).map((service) => service.name);
+    const conditions = [...about(stack, engine, thing.name), ...ofService(stack, `${thing.name}_${engine}`)];
+    return thing.deleted ? { ...thing, users, conditions: [], state: idle("deleting") } : judge({ ...thing, users }, conditions, usual);
+  };
+  stack.postgres = (status.postgres ?? []).map((one) => {
+    const copies = one.copies ?? [];
+    return server("postgres", { ...one, copies, node: copies.find((copy) => copy.state === "primary")?.node }, ok("running"));
+  });
+  stack.redisServers = (redisServers ?? []).map((one) => server("redis", one, one.state === "running" ? ok("running") : busy(one.state)));
+  stack.cluster = status.redis?.state && status.redis.state !== "none" && judge(status.redis, ofCluster(stack), ok("running"));
+
+  stack.alarms = worstFirst((alarms?.firing ?? []).filter((alarm) => !alarm.silenced).map((alarm) => ({ ...alarm, state: alarmState(alarm) })));
+  stack.state = stackState(stack);
+  return stack;
 }
 
-// describe returns the status with a state for each node, unit and service. Older controllers have no inventory and no alarms.
-export function describe(status, inventory, alarms) {
-  const assigned = Map.groupBy(inventory?.instances ?? [], (instance) => instance.node);
-  const settings = new Map(inventory?.services?.map((service) => [service.name, service]));
-  const nodes = [...(status.nodes ?? []), ...(status.missing ?? [])].sort((a, b) => compare(a.name, b.name)).map((node) => {
-    const units = unitsOf(node, assigned.get(node.name) ?? []);
-    const drained = inventory?.drained?.includes(node.name) ?? false;
-    return { ...node, units, drained, missing: node.state === "missing", state: nodeState(node, drained) };
-  });
-  const problems = problemsOf(status, alarms);
-  return {
-    ...status,
-    nodes,
-    problems,
-    state: stackState(status, problems),
-    monitored: alarms?.enabled ?? false,
-    units: nodes.flatMap((node) => node.units),
-    services: (status.services ?? []).map((service) => ({ ...settings.get(service.name), ...service, state: serviceState(service) })),
-    postgres: (status.postgres ?? []).map((server) => ({ ...server, copies: server.copies ?? [], state: postgresState(server) })),
-  };
+// uncoded stands in for the conditions of 0.7.0, whose controllers do not say what a problem is about.
+function uncoded({ problems = [], outages = [], notes = [] }) {
+  const severity = (text) => (outages.includes(text) ? "down" : notes.includes(text) ? "note" : "degraded");
+  return problems.map((message) => ({ message, severity: severity(message), about: "stack" }));
+}
+
+export const about = (stack, kind, name) => stack.conditions.filter((c) => c.about === kind && c.subject === name);
+
+// lostWith returns the conditions of the missing nodes among these. For what they have run, that is only a degradation.
+export function lostWith(stack, nodes) {
+  const lost = stack.conditions.filter((c) => c.code === "node-missing" && nodes.includes(c.subject));
+  return lost.map((condition) => ({ ...condition, code: undefined }));
+}
+
+function ofService(stack, name) {
+  return [...about(stack, "service", name), ...lostWith(stack, unitsOfService(stack, name).map((unit) => unit.node))];
+}
+
+function ofCluster(stack) {
+  const own = stack.conditions.filter((c) => (c.about === "redis" && !c.subject) || (c.unit && shardOf({ name: c.unit })));
+  return [...own, ...lostWith(stack, stack.nodes.filter((node) => node.role === "data").map((node) => node.name))];
+}
+
+function usualState({ trigger, running, last, instances }) {
+  if (!trigger) return instances > 0 ? ok("running") : idle("no instances");
+  if (running) return ok("running");
+  if (last?.error) return warn("failed"); // a task that runs once has no condition, because its deployment reports it
+  return idle(last ? "done" : "waiting");
+}
+
+function stackState({ verdict, conditions, alarms, settled }) {
+  if (verdict === "down") return bad("Down");
+  if (verdict !== "healthy") return warn("Degraded");
+  if (alarms.length > 0) return { tone: alarms[0].state.tone, text: `Healthy, ${count(alarms.length, "alarm")}` };
+  if (!settled || conditions.some((c) => c.code === "instance-changing" && c.severity === "progress")) return busy("Deploying");
+
+  const stopped = conditions.filter((c) => c.code === "service-stopped");
+  if (stopped.length === 0) return ok("Healthy");
+  return idle(`${stopped.length > 1 ? count(stopped.length, "service") : stopped[0].subject} stopped`);
+}
+
+// unitsOf returns the units that a node reports, and the instances that it should report.
+function unitsOf(node, instances, conditions) {
+  const units = new Map(node.units?.map((unit) => [unit.name, unit]));
+  for (const { unit, service } of instances) units.set(unit, { ...units.get(unit), name: unit, service });
+
+  const troubled = new Set(conditions.filter((c) => c.severity === "degraded").map((c) => c.unit));
+  const state = (unit) => (node.state === "missing" ? bad("unknown") : unitState(unit, !troubled.has(unit.name)));
+  return [...units.values()].map((unit) => ({ ...unit, node: node.name, label: shortUnit(unit.name), state: state(unit) }));
 }
 
 export const unitsOfService = (stack, service) => stack.units.filter((unit) => unit.service === service);
@@ -41,91 +100,5 @@ export function ownerOf(service) {
   return { page, name };
 }
 
-export const membersOfServer = (stack, name) => unitsOfService(stack, `${name}_redis`);
-
-// redisState judges a Redis server. One that does not run has the state of its worst member, as on the other pages.
-export function redisState(stack, { name, state, problem }) {
-  if (state === "deleting") return idle(state);
-  if (state === "running") return problem ? warn("degraded") : ok(state);
-  const [worst] = worstFirst(membersOfServer(stack, name));
-  return worst?.state.tone === "bad" ? worst.state : warn(state);
-}
-
-// clusterState judges the Redis Cluster. Its own state is "ok" as long as each shard has a primary.
-export function clusterState({ redis: { state, shards, problems }, nodes, units }) {
-  if (state !== "ok") return (state === "fail" ? bad : warn)(state);
-  const lacksMember = nodes.some((node) => node.role === "data" && node.missing)
-    || units.some((unit) => shardOf(unit) && unit.state.tone !== "ok")
-    || shards?.some((shard) => shard.replicas?.some((replica) => !replica.inSync));
-  return lacksMember || problems?.length > 0 ? warn("degraded") : ok(state);
-}
-
-export const hasCluster = (stack) => Boolean(stack.redis?.state) && stack.redis.state !== "none";
-
-export function alarmState(alarm) {
-  if (alarm.silenced) return idle("silenced");
-  return (alarm.severity === "critical" ? bad : warn)(alarm.severity);
-}
-
-function problemsOf(status, alarms) {
-  const firing = (alarms?.firing ?? []).filter((alarm) => !alarm.silenced);
-  const tone = (text) => (status.outages?.includes(text) ? bad : status.notes?.includes(text) ? idle : warn);
-  return worstFirst([
-    ...(status.problems ?? []).map((text) => ({ text, state: tone(text)("problem") })),
-    ...firing.map((alarm) => ({ text: alarm.summary, alarm: alarm.name, state: alarmState(alarm) })),
-  ]);
-}
-
-function stackState(status, problems) {
-  const verdict = status.verdict ?? olderVerdict(status);
-  if (verdict === "down") return bad("Down");
-  if (verdict === "degraded") return warn("Degraded");
-  const alarms = problems.filter((problem) => problem.alarm);
-  if (alarms.length > 0) return { tone: alarms[0].state.tone, text: `Healthy, ${count(alarms.length, "alarm")}` };
-  return status.settled ? ok("Healthy") : warn("Deploying");
-}
-
-// olderVerdict is the verdict for controllers that send none. It follows WithVerdict in package api.
-function olderVerdict(status) {
-  const services = (status.services ?? []).filter((service) => !service.environment && !service.trigger);
-  const states = [...services.map(serviceState), ...(status.postgres ?? []).map(postgresState)];
-  if (!status.deployed || status.redis?.state === "fail" || states.some(({ tone }) => tone === "bad")) return "down";
-  return status.healthy && !status.problems?.length ? "healthy" : "degraded";
-}
-
-// unitsOf returns the units that a node reports, and the instances that it should report.
-function unitsOf(node, instances) {
-  const units = new Map(node.units?.map((unit) => [unit.name, unit]));
-  for (const { unit, service } of instances) units.set(unit, { ...units.get(unit), name: unit, service });
-  return [...units.values()].map((unit) => ({ ...unit, node: node.name, label: shortUnit(unit.name), state: unitState(unit, node) }));
-}
-
-function unitState(unit, node) {
-  if (node.state === "missing") return bad("unknown");
-  if (unit.active === "active") return ok("running");
-  if (unit.active === "failed" || unit.sub === "auto-restart") return bad("failed");
-  return warn({ activating: "starting", deactivating: "stopping" }[unit.active] ?? (unit.active || "waiting"));
-}
-
-function nodeState(node, drained) {
-  if (node.state === "missing") return bad("missing");
-  if (node.state !== "ready") return warn(node.state);
-  return drained ? warn("drained") : ok("ready");
-}
-
-function serviceState(service) {
-  if (service.trigger) {
-    if (service.running) return ok("running");
-    return service.last?.error ? bad("failed") : idle(service.last ? "done" : "waiting");
-  }
-  if (service.stopped || service.instances === 0) return idle("stopped");
-  if (service.ready >= service.instances) return ok("running");
-  return service.ready > 0 ? warn("partly ready") : bad("not ready");
-}
-
-function postgresState(server) {
-  const copies = (state) => (server.copies ?? []).filter((copy) => copy.state === state).length;
-  if (server.deleted) return idle("deleting");
-  if (copies("primary") === 0) return server.founder ? warn("starting") : bad("no primary");
-  return copies("replica") < server.replicas ? warn("degraded") : ok("running");
-}
+// serversOf returns the database servers on a page.
+export const serversOf = (stack, page) => ({ redis: stack.redisServers, postgres: stack.postgres })[page] ?? [];

@@ -1,6 +1,6 @@
 import { change, may, withQuery } from "../data/api.js";
 import { alarms } from "../data/feeds.js";
-import { alarmState } from "../data/stack.js";
+import { alarmState } from "../data/states.js";
 import { dateAndTime, list, none } from "../format.js";
 import { html } from "../html.js";
 import { Action, Field } from "../parts/actions.js";
@@ -12,13 +12,13 @@ const labelsOf = ({ labels = {} }) => several(Object.entries(labels).map((pair) 
 
 function Silence({ alarm: { name, labels } }) {
   async function run({ hours, comment }) {
-    await change("PUT", "v1/alarms/silences", { name, labels, seconds: hours * 3600, comment });
+    await change("PUT", "v1/alarms/silences", { name, labels, seconds: Math.round(hours * 3600), comment });
     return `Silenced ${name}.`;
   }
   return html`
     <${Action} role="operator" label="Silence" title="Silence ${name}" run=${run}>
       <p>This stops the messages and the actions of this alarm for a while.</p>
-      <${Field} label="Hours" name="hours" type="number" min="1" required defaultValue="2" />
+      <${Field} label="Hours" name="hours" type="number" min="0.01" max="8760" step="any" required defaultValue="2" />
       <${Field} label="Comment" name="comment" />
     <//>`;
 }

@@ -1,20 +1,23 @@
 import { change } from "../data/api.js";
 import { backups } from "../data/feeds.js";
-import { bad, ok, warn } from "../data/stack.js";
+import { bad, busy, ok, warn } from "../data/states.js";
 import { bytes, count } from "../format.js";
 import { html } from "../html.js";
 import { Action } from "../parts/actions.js";
-import { ago, Badge, Card, code, Facts, Heading, link, Loaded, Problem } from "../parts/basics.js";
+import { ago, Badge, Card, code, Facts, Heading, link, Loaded, Problem, several } from "../parts/basics.js";
 import { Table } from "../parts/table.js";
 import { restorable } from "./postgres.js";
+
+const partChip = ({ name, size }) => html`<span class="chip">${name} <small>${size > 0 && bytes(size)}</small></span>`;
 
 const columns = {
   Name: (backup) => code(backup.name),
   Taken: (backup) => ago(backup.time),
   Size: (backup) => bytes(backup.size),
+  Parts: ({ parts = [], moreParts }) => several([...parts.map(partChip), ...(moreParts ? [`and ${moreParts} smaller`] : [])]),
 };
 
-const counts = { "Redis keys": "keys", Volumes: "volumes", "PostgreSQL servers": "postgres", "Missing parts": "missing" };
+const counts = { "Redis keys": "keys", "Missing parts": "missing" };
 
 // columnsFor only adds the counts that one of the backups has.
 function columnsFor(rows) {
@@ -31,7 +34,7 @@ const postgresColumns = {
 };
 
 function taskState(task) {
-  if (!task.ended) return warn(task.of ? `running: ${task.keys} of ${count(task.of, "key")}` : "running");
+  if (!task.ended) return busy(task.of ? `running: ${task.keys} of ${count(task.of, "key")}` : "running");
   if (task.problem) return bad("failed");
   return task.missing ? warn("incomplete") : ok("finished");
 }
@@ -52,6 +55,10 @@ export function Backups({ stack }) {
     "Snapshot of etcd": ago(snapshot),
   };
   const hint = "`devctl backup list` also shows those that the controllers do not have.";
+  const table = (listed) => {
+    const rows = !last || listed.some(({ name }) => name === last.name) ? listed : [last, ...listed]; // the status is newer
+    return html`<${Table} rows=${rows} columns=${columnsFor(rows)} empty="No backups" hint=${hint} />`;
+  };
   return html`
     <${Heading} title="Backups">
       <${Action} role="admin" label="Back up now" title="Back up now" look="primary" run=${backUp}>
@@ -64,9 +71,7 @@ export function Backups({ stack }) {
       <${Problem} title="Snapshot:" text=${snapshotProblem} />
       <${Facts} of=${facts} />
     <//>
-    <${Card}>
-      <${Loaded} feed=${backups}>${(rows) => html`<${Table} rows=${rows} columns=${columnsFor(rows)} empty="No backups" hint=${hint} />`}<//>
-    <//>
+    <${Card}><${Loaded} feed=${backups}>${table}<//><//>
     ${stack.postgresBackups && html`
       <${Card} title="PostgreSQL"><${Table} rows=${stack.postgresBackups} columns=${postgresColumns} id=${({ server }) => server} /><//>`}`;
 }

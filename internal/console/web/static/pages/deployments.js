@@ -1,23 +1,14 @@
-import { change, may } from "../data/api.js";
-import { releases } from "../data/feeds.js";
-import { ok, warn } from "../data/stack.js";
-import { list, shortUnit } from "../format.js";
+import { change, may, withQuery } from "../data/api.js";
+import { historyOf, releases } from "../data/feeds.js";
+import { busy, ok } from "../data/states.js";
+import { list, none, shortUnit } from "../format.js";
 import { html } from "../html.js";
 import { Action } from "../parts/actions.js";
 import { ago, Badge, Card, Heading, Loaded } from "../parts/basics.js";
+import { commitOf, currentRelease, difference, rollbackOf } from "../parts/services.js";
 import { Table } from "../parts/table.js";
 
 const tones = { adds: "ok", changes: "warn", removes: "bad" };
-
-// difference returns the changes that lead from the services of one release to those of another.
-function difference(...pair) {
-  const [before, after] = pair.map(({ services }) => new Map(Object.entries(services ?? {})));
-  return [...new Set([...before.keys(), ...after.keys()])].sort().flatMap((service) => {
-    if (before.get(service) === after.get(service)) return [];
-    if (!after.has(service)) return { service, action: "removes" };
-    return { service, action: before.has(service) ? "changes" : "adds" };
-  });
-}
 
 function Changes({ changes }) {
   const item = ({ service, action, details }) => html`
@@ -31,39 +22,59 @@ function Changes({ changes }) {
 // outline stands for the changes of a release if the one before it is no longer kept.
 const outline = (services) => `Services: ${list(Object.keys(services ?? {}))}`;
 
-function RollBack({ history, release }) {
+// question returns the content and the action of a rollback's dialog.
+function question(history, release) {
+  const { app, deployed, stopped = [] } = history;
   async function run() {
-    await change("POST", "v1/rollback", { number: release.number, base: history.deployed });
+    try {
+      await change("POST", app ? withQuery("v1/rollback", { app }) : "v1/rollback", { number: release.number, base: deployed });
+    } catch (error) {
+      const now = error.status === 409 && (await historyOf(app));
+      if (!now || now.deployed === deployed || now.app !== app) throw error;
+      const message = "Another deployment came first, so nothing was changed. Check the changes above, and confirm again.";
+      throw Object.assign(new Error(message), { question: question(now, release) });
+    }
     return `Rolling back to release ${release.number}.`;
   }
-  const changes = difference(history, release);
-  return changes.length > 0 && html`
-    <${Action} role="operator" label="Roll back" title="Roll back to release ${release.number}" run=${run}>
-      <${Changes} changes=${changes} />
-      ${release.tasks && html`<p>It does not run ${list(release.tasks)} again.</p>`}
-      <p>Data stays as it is, so check that the older images can use it. Secrets return to their old values.</p>
-    <//>`;
+  const staying = stopped.filter((name) => Object.hasOwn(release.services, name));
+  const children = html`
+    <${Changes} changes=${difference(history, release)} />
+    ${release.tasks && html`<p>It does not run ${list(release.tasks)} again.</p>`}
+    ${staying.map((name) => html`<p>Service ${name} stays stopped until you start it.</p>`)}
+    <p>Data stays as it is, so check that the older images can use it. Secrets keep their present values.</p>`;
+  return { run, children };
+}
+
+function RollBack({ history, release }) {
+  const title = `Roll back ${history.app ? `app ${history.app} ` : ""}to release ${release.number}`;
+  return difference(history, release).length > 0
+    && html`<${Action} role="operator" label="Roll back" title=${title} ...${question(history, release)} />`;
 }
 
 function Releases({ history }) {
-  const rows = (history.releases ?? []).toReversed();
-  const current = rows.find((release) => difference(history, release).length === 0);
+  const current = currentRelease(history);
   const columns = {
-    Release: (release) => html`<strong>#${release.number}</strong> ${release === current && html`<${Badge} state=${ok("current")} />`}`,
+    Release: (release) => html`
+      <strong>#${release.number}</strong> ${release === current && html`<${Badge} state=${ok("current")} />`} ${rollbackOf(release)}`,
     Deployed: (release) => ago(release.time),
+    By: ({ user, caller }) => html`${user ?? none}<p><small>${caller}</small></p>`,
+    Commit: (release) => commitOf(release) ?? none,
     Changes: ({ changes, services }) => (changes ? html`<${Changes} changes=${changes} />` : outline(services)),
     Actions: may("operator") && ((release) => html`<${RollBack} history=${history} release=${release} />`),
   };
   const hint = "A deployment of your services becomes a release once it works.";
-  return html`<${Table} rows=${rows} columns=${columns} id=${(release) => release.number} empty="No releases" hint=${hint} />`;
+  return html`
+    <${Card} title=${history.app && `App ${history.app}`}>
+      <${Table} rows=${history.releases?.toReversed()} columns=${columns} id=${(release) => release.number} empty="No releases" hint=${hint} />
+    <//>`;
 }
 
 export function Deployments({ stack: { settled, rollback } }) {
   return html`
-    <${Heading} title="Deployments" state=${!settled && warn("not settled")} />
+    <${Heading} title="Deployments" state=${!settled && busy("not settled")} />
     ${rollback && html`
-      <${Card} title="The last deployment was undone: ${shortUnit(rollback.unit)} failed on ${rollback.node}" tone="bad">
+      <${Card} title="The last deployment was undone: ${rollback.service ?? shortUnit(rollback.unit)} failed on ${rollback.node}" tone="bad">
         <pre>${rollback.log}</pre>
       <//>`}
-    <${Card}><${Loaded} feed=${releases}>${(history) => html`<${Releases} history=${history} />`}<//><//>`;
+    <${Loaded} feed=${releases}>${(all) => all.map((history) => html`<${Releases} key=${history.app} history=${history} />`)}<//>`;
 }

@@ -1,5 +1,5 @@
 import { events } from "../data/feeds.js";
-import { bad, idle, warn } from "../data/stack.js";
+import { bad, idle, warn } from "../data/states.js";
 import { contains, dateAndTime } from "../format.js";
 import { html, useState } from "../html.js";
 import { Badge, Card, Filter, Heading, link, Loaded, prose } from "../parts/basics.js";
@@ -16,8 +16,12 @@ export const EventTable = ({ events }) => html`<${Table} rows=${events} columns=
 
 export function Events() {
   const [filter, setFilter] = useState("");
-  const matches = ({ level, node, unit, message }) => contains([level, node, unit, message].join(" "), filter);
+  const [details, setDetails] = useState(false);
+  const matches = ({ level, node, unit, message, detail }) => (details || !detail) && contains([level, node, unit, message].join(" "), filter);
   return html`
-    <${Heading} title="Events"><${Filter} label="Filter events" value=${filter} onChange=${setFilter} /><//>
+    <${Heading} title="Events">
+      <label><input type="checkbox" checked=${details} onChange=${({ target }) => setDetails(target.checked)} /> Show units and files</label>
+      <${Filter} label="Filter events" value=${filter} onChange=${setFilter} />
+    <//>
     <${Card}><${Loaded} feed=${events}>${(all) => html`<${EventTable} events=${all.filter(matches)} />`}<//><//>`;
 }

@@ -1,12 +1,13 @@
 import { change } from "../data/api.js";
 import { nodeQueries } from "../data/prometheus.js";
-import { worstFirst } from "../data/stack.js";
+import { worstFirst } from "../data/states.js";
 import { useUsage } from "../data/usage.js";
 import { contains, list } from "../format.js";
 import { html, useState } from "../html.js";
 import { Action } from "../parts/actions.js";
 import { ago, Card, code, Facts, Filter, Heading, link, NotFound } from "../parts/basics.js";
 import { Charts } from "../parts/charts.js";
+import { Conditions } from "../parts/conditions.js";
 import { Journal } from "../parts/journal.js";
 import { cpuMeter, diskMeter, memoryMeter } from "../parts/meters.js";
 import { stateCell, Table } from "../parts/table.js";
@@ -54,6 +55,7 @@ export function Node({ stack, name }) {
   };
   return html`
     <${Heading} title=${name} state=${node.state}>${(node.role === "worker" || node.works) && !node.missing && html`<${Drain} node=${node} />`}<//>
+    <${Conditions} of=${node} />
     <${Card}><${Facts} of=${facts} /><//>
     <${Charts} stack=${stack} live=${(used) => used.ofNode(name)} queries=${nodeQueries(name)} />
     <${Units} title="Units" units=${node.units} oneNode />

@@ -1,31 +1,16 @@
 import { events } from "../data/feeds.js";
 import { stackQueries } from "../data/prometheus.js";
-import { count, none, sum } from "../format.js";
+import { bytes, count, none, sum } from "../format.js";
 import { html } from "../html.js";
-import { ago, Card, code, Facts, link, Loaded, prose } from "../parts/basics.js";
+import { Apps, Databases } from "../parts/apps.js";
+import { ago, Card, code, Facts, Loaded } from "../parts/basics.js";
 import { Charts } from "../parts/charts.js";
+import { Conditions } from "../parts/conditions.js";
 import { Zones } from "../parts/zones.js";
 import { href } from "../route.js";
 import { EventTable } from "./events.js";
 
-const firstProblems = 6;
 const lastEvents = 6;
-
-function Problems({ stack }) {
-  const { problems } = stack;
-  const item = ({ text, alarm, state }) => {
-    const node = stack.nodes.find(({ name }) => text.split(/[\s,;:]/).includes(name));
-    const more = alarm ? html`<a href=${href("alarms")}>${alarm}</a>` : node && link("nodes", node.name);
-    return html`<li class="dot ${state.tone}"><span>${prose(text)}</span>${more}</li>`;
-  };
-  const rest = problems.slice(firstProblems);
-  const title = problems.every(({ state }) => state.tone === "idle") ? "Notes" : stack.state.text;
-  return problems.length > 0 && html`
-    <${Card} title=${title} tone=${stack.state.tone}>
-      <ul class="problems">${problems.slice(0, firstProblems).map(item)}</ul>
-      ${rest.length > 0 && html`<details><summary>${rest.length} more</summary><ul class="problems">${rest.map(item)}</ul></details>`}
-    <//>`;
-}
 
 function Tiles({ stack: { nodes, services, etcd, backups } }) {
   const tile = (page, title, value, note) => html`
@@ -38,7 +23,7 @@ function Tiles({ stack: { nodes, services, etcd, backups } }) {
       ${tile("nodes", "Nodes up", part(nodes.filter((node) => !node.missing).length, nodes.length), count(zones.size, "zone"))}
       ${tile("services", "Instances ready", instances, count(services.length, "service"))}
       ${tile("nodes", "etcd members", part(etcd.healthy, etcd.members), etcd.leader ? `${etcd.leader} leads` : "no leader")}
-      ${tile("backups", "Last backup", ago(backups?.last?.time), backups?.last?.name ?? "none yet")}
+      ${tile("backups", "Last backup", ago(backups?.last?.time), backups?.last ? bytes(backups.last.size) : "none yet")}
     </div>`;
 }
 
@@ -50,12 +35,14 @@ export function Overview({ stack }) {
   for (const [name, rows] of Map.groupBy(stack.kinds ?? [], (row) => row.name)) facts[name] = rows.map((row) => html`<p>${row.text}</p>`);
   return html`
     <h1 class="unseen">Overview</h1>
-    <${Problems} stack=${stack} />
+    <${Conditions} of=${stack} />
+    <${Apps} stack=${stack} />
+    <${Databases} stack=${stack} />
     <${Tiles} stack=${stack} />
     <${Zones} stack=${stack} />
     <${Charts} stack=${stack} live=${(used) => used.ofStack()} queries=${stackQueries} />
     <${Card} title="Latest events" tools=${html`<a href=${href("events")}>All events</a>`}>
-      <${Loaded} feed=${events}>${(all) => html`<${EventTable} events=${all.slice(0, lastEvents)} />`}<//>
+      <${Loaded} feed=${events}>${(all) => html`<${EventTable} events=${all.filter((event) => !event.detail).slice(0, lastEvents)} />`}<//>
     <//>
     <${Card} title="Stack"><${Facts} of=${facts} /><//>`;
 }

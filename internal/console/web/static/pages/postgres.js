@@ -1,8 +1,9 @@
 import { postgresQueries } from "../data/prometheus.js";
-import { bad, ok, warn, worstFirst } from "../data/stack.js";
+import { bad, ok, warn, worstFirst } from "../data/states.js";
 import { bytes, dateAndTime, list } from "../format.js";
 import { html } from "../html.js";
-import { ago, Card, code, Facts, Heading, link, nodeChip, NotFound, Problem, several } from "../parts/basics.js";
+import { ago, Card, code, Facts, Heading, link, nodeChip, NotFound, several } from "../parts/basics.js";
+import { Conditions } from "../parts/conditions.js";
 import { stateCell, Table } from "../parts/table.js";
 import { Workload } from "../parts/units.js";
 
@@ -42,10 +43,12 @@ export function PostgresServer({ stack, name }) {
     Replication: server.replicas > 0 && (server.async ? "asynchronous" : "synchronous"),
     Created: ago(server.created),
     Members: copies(server),
+    "Used by": several(server.users.map((user) => link("services", user))),
     "Restorable times": backups && restorable(backups),
   };
   return html`
     <${Heading} title=${name} state=${server.state} />
-    <${Card}><${Problem} title="Backups fail." text=${backups?.problem} /><${Facts} of=${facts} /><//>
+    <${Conditions} of=${server} />
+    <${Card}><${Facts} of=${facts} /><//>
     <${Workload} stack=${stack} service="${name}_postgres" queries=${postgresQueries(name)} />`;
 }

@@ -1,15 +1,17 @@
 import { change, get, may, withQuery } from "../data/api.js";
 import { redisServers, redisUsage } from "../data/feeds.js";
 import { clusterQueries, redisQueries } from "../data/prometheus.js";
-import { clusterState, hasCluster, membersOfServer, ok, redisState, shardOf, warn, worstFirst } from "../data/stack.js";
+import { shardOf, unitsOfService } from "../data/stack.js";
+import { ok, warn, worstFirst } from "../data/states.js";
 import { useStore } from "../data/store.js";
-import { bytes, count, dateAndTime, MiB } from "../format.js";
+import { bytes, count, dateAndTime, list, MiB } from "../format.js";
 import { html, useMemo, useState } from "../html.js";
 import { Action, Choice, Field } from "../parts/actions.js";
 import {
-  ago, Badge, Card, code, Facts, Failure, Heading, isLog, link, Loaded, Log, nodeChip, NotFound, Problem, several,
+  ago, Badge, Card, code, Facts, Failure, Heading, isLog, link, Loaded, Log, nodeChip, NotFound, Problem, prose, several,
 } from "../parts/basics.js";
 import { Charts } from "../parts/charts.js";
+import { Conditions } from "../parts/conditions.js";
 import { shareMeter } from "../parts/meters.js";
 import { stateCell, Table } from "../parts/table.js";
 import { Workload } from "../parts/units.js";
@@ -26,7 +28,7 @@ const policyOf = (server) => server.serviceSettings?.[eviction] ?? server.settin
 // problemLine sums up a problem that is the log of a member.
 function problemLine(stack, { name, problem }) {
   if (!isLog(problem)) return problem;
-  const [worst] = worstFirst(membersOfServer(stack, name));
+  const [worst] = worstFirst(unitsOfService(stack, `${name}_redis`));
   return worst ? `Its member on ${worst.node} does not start.` : "A member does not start.";
 }
 
@@ -34,7 +36,7 @@ const sizeOf = (fields) => ({ memory: Math.round(fields.memory * MiB), replicas:
 
 function SizeFields({ memory = 64 * MiB, replicas = 0 }) {
   return html`
-    <${Field} label="Memory in MiB" name="memory" type="number" min="1" max="1048576" step="any" required defaultValue=${memory / MiB} />
+    <${Field} label="Memory in MiB" name="memory" type="number" min="3" max="1048576" step="any" required defaultValue=${memory / MiB} />
     <${Field} label="Replicas" name="replicas" type="number" min="0" required defaultValue=${replicas} help="They can take over." />`;
 }
 
@@ -47,7 +49,7 @@ function Create() {
   }
   return html`
     <${Action} role="operator" label="Create server" title="Create server" look="primary" run=${run}>
-      <${Field} label="Name" name="name" required autocapitalize="none" help="Lowercase letters, digits and hyphens." />
+      <${Field} label="Name" name="name" required autocapitalize="none" help="Lowercase letters, digits and hyphens, without a hyphen at either end." />
       <${SizeFields} />
       <${Choice} label="Eviction policy" name="policy" values=${policies}
         help="With noeviction, a full server refuses writes. A cache needs allkeys-lru." />
@@ -55,7 +57,7 @@ function Create() {
     <//>`;
 }
 
-function ServerActions({ server: { name, memory, replicas = 0, deleted } }) {
+function ServerActions({ server: { name, memory, replicas = 0, deleted, users, state } }) {
   async function resize(fields) {
     // Another user or an alarm may have changed the other value since the dialog opened.
     const edited = Object.entries(sizeOf(fields)).filter(([key, value]) => value !== { memory, replicas }[key]);
@@ -69,15 +71,18 @@ function ServerActions({ server: { name, memory, replicas = 0, deleted } }) {
     location.assign(href("redis"));
     return `Deleting ${name}.`;
   }
+  const inUse = users.length > 0 && state.tone !== "bad"; // the controllers do delete a server that has lost its data
+  const removal = inUse
+    ? html`<p>${prose(`It is in use by ${list(users)}. First remove \`x-devctl.redis\` there, and run \`devctl deploy\`.`)}</p>`
+    : html`
+      <p>This deletes the server and all of its data.</p>
+      <${Field} label="Type its name to confirm" name="name" required autocapitalize="none" />`;
   return !deleted && html`
     <${Action} role="operator" label="Resize" title="Resize ${name}" run=${resize}>
       <p>The server may restart. It keeps its data and its address.</p>
       <${SizeFields} memory=${memory} replicas=${replicas} />
     <//>
-    <${Action} role="operator" label="Delete" title="Delete ${name}" look="danger" run=${remove}>
-      <p>This deletes the server and all of its data.</p>
-      <${Field} label="Type its name to confirm" name="name" required autocapitalize="none" />
-    <//>`;
+    <${Action} role="operator" label="Delete" title="Delete ${name}" look="danger" run=${!inUse && remove}>${removal}<//>`;
 }
 
 // ServerURL only reads the password when the user asks for it.
@@ -102,6 +107,7 @@ function ServerFacts({ stack, server }) {
     Engine: server.engine === "valkey" ? "Valkey" : "Redis",
     Primary: link("nodes", server.node),
     Replicas: server.replicas ?? 0,
+    "Used by": several(server.users.map((user) => link("services", user))),
     Durable: server.durable ? "yes" : "no",
     TLS: server.tls,
     Created: ago(server.created),
@@ -112,7 +118,7 @@ function ServerFacts({ stack, server }) {
 }
 
 function Cluster({ stack }) {
-  const { shards, slotsAssigned, resharding, problems = [] } = stack.redis;
+  const { shards, slotsAssigned, resharding, problems = [], state } = stack.cluster;
   const facts = {
     Address: code(`${stack.endpoint.address}:${stack.endpoint.port}`),
     Slots: `${slotsAssigned} of 16384`,
@@ -125,7 +131,7 @@ function Cluster({ stack }) {
   };
   const members = stack.units.filter(shardOf);
   return html`
-    <${Card} title="Cluster" tools=${html`<${Badge} state=${clusterState(stack)} />`}>
+    <${Card} title="Cluster" tools=${html`<${Badge} state=${state} />`}>
       ${problems.map((text) => html`<${Problem} text=${text} />`)}
       <${Facts} of=${facts} />
       <${Table} rows=${shards} columns=${columns} id=${(shard) => shard.slots || shard.primary.address} empty="No shards yet" />
@@ -142,25 +148,26 @@ export function Redis({ stack }) {
     State: stateCell,
     Address: (server) => html`<code class="unbroken">${stack.endpoint.address}:${server.port}</code>`,
     Memory: (server) => bytes(server.memory),
-    Node: (server) => link("nodes", server.node),
+    Primary: (server) => link("nodes", server.node),
     Replicas: (server) => server.replicas ?? 0,
     Actions: may("operator") && ((server) => html`<${ServerActions} server=${server} />`),
   };
-  const table = (servers) => html`
-    <${Table} rows=${worstFirst(servers.map((server) => ({ ...server, state: redisState(stack, server) })))} columns=${columns}
+  const table = () => html`
+    <${Table} rows=${worstFirst(stack.redisServers)} columns=${columns}
       empty="No Redis servers" hint="Each server has its own address, password and memory." />`;
   return html`
     <${Heading} title="Redis"><${Create} /><//>
     <${Card} title="Servers"><${Loaded} feed=${redisServers}>${table}<//><//>
-    ${hasCluster(stack) && html`<${Cluster} stack=${stack} />`}`;
+    ${stack.cluster && html`<${Cluster} stack=${stack} />`}`;
 }
 
 export function RedisServer({ stack, name }) {
-  function show(servers) {
-    const server = servers.find((server) => server.name === name);
+  function show() {
+    const server = stack.redisServers.find((server) => server.name === name);
     if (!server) return html`<${NotFound} name=${name} />`;
     return html`
-      <${Heading} title=${name} state=${redisState(stack, server)}><${ServerActions} server=${server} /><//>
+      <${Heading} title=${name} state=${server.state}><${ServerActions} server=${server} /><//>
+      <${Conditions} of=${server} />
       <${Card}>
         <${Problem} text=${problemLine(stack, server)} />
         ${isLog(server.problem) && html`<${Log} text=${server.problem} />`}

@@ -1,13 +1,16 @@
 import { change } from "../data/api.js";
 import { status } from "../data/feeds.js";
 import { serviceQueries } from "../data/prometheus.js";
-import { unitsOfService, worstFirst } from "../data/stack.js";
+import { unitsOfService } from "../data/stack.js";
+import { worstFirst } from "../data/states.js";
 import { useUsage } from "../data/usage.js";
 import { bytes, compare, contains, list, percent } from "../format.js";
 import { html, useState } from "../html.js";
 import { Action } from "../parts/actions.js";
-import { ago, Card, code, Facts, Filter, Heading, link, NotFound, several, Until } from "../parts/basics.js";
+import { ago, Card, code, Facts, Filter, Heading, link, NotFound, Until } from "../parts/basics.js";
+import { Conditions } from "../parts/conditions.js";
 import { Journal } from "../parts/journal.js";
+import { addresses, lastSuccess, nextRun, readiness } from "../parts/services.js";
 import { stateCell, Table } from "../parts/table.js";
 import { Workload } from "../parts/units.js";
 
@@ -25,15 +28,6 @@ function Control({ action, name }) {
   }
   return html`<${Action} role="operator" label=${label} title="${label} ${name}" look=${look} run=${run}><p>${text}</p><//>`;
 }
-
-function addresses(stack, { urls = [], ports = [], udp = [] }) {
-  const opens = (url) => url.startsWith("https://") && !url.includes("*");
-  const site = (url) => (opens(url) ? html`<a href=${url} target="_blank" rel="noreferrer">${url}</a>` : code(url));
-  const published = (all, suffix) => all.filter((p) => p.published).map((p) => code(`${stack.endpoint.address}:${p.published}${suffix}`));
-  return several([...urls.map(site), ...published(ports, ""), ...published(udp, "/udp")]);
-}
-
-const readiness = (service) => (service.trigger ? "task" : `${service.ready} of ${service.instances}`);
 
 export function Services({ stack }) {
   const [filter, setFilter] = useState("");
@@ -65,7 +59,8 @@ function Environment({ name, services, columns }) {
   return html`<${Card} title=${title}><${Table} rows=${worstFirst(rows)} columns=${columns} /><//>`;
 }
 
-function Task({ task: { name, state, image, trigger, running, last } }) {
+function Task({ task }) {
+  const { name, state, image, trigger, running, last } = task;
   const facts = {
     Image: code(image),
     [`Schedule (${trigger.timeZone ?? "UTC"})`]: code(trigger.schedule),
@@ -73,11 +68,14 @@ function Task({ task: { name, state, image, trigger, running, last } }) {
     Alarms: list(trigger.alarm?.names),
     "Runs on": link("nodes", running?.node),
     "Last run": ago(last?.ended),
+    "Last success": lastSuccess(task),
+    "Next run": nextRun(task),
     Reason: (running ?? last)?.reason,
   };
   return html`
     <${Heading} title=${name} state=${state} />
-    ${last?.error && html`<${Card} title="The last run has failed" tone="bad"><pre>${last.error}</pre><//>`}
+    <${Conditions} of=${task} />
+    ${last?.error && html`<${Card} title="Log of the failed run"><pre>${last.error}</pre><//>`}
     <${Card}><${Facts} of=${facts} /><//>
     <${Journal} source=${{ service: name }} />`;
 }
@@ -91,6 +89,8 @@ export function Service({ stack, name }) {
     Ready: readiness(service),
     Image: code(service.image),
     Address: addresses(stack, service),
+    PostgreSQL: link("postgres", service.postgres),
+    Redis: link("redis", service.redis),
     "Memory limit": bytes(service.memory),
     "CPU limit": percent(service.cpus),
     "Follows the load": scaling && `${scaling.min} to ${scaling.max} instances`,
@@ -101,6 +101,7 @@ export function Service({ stack, name }) {
       ${!service.stopped && html`<${Control} action="restart" name=${name} />`}
       <${Control} action=${service.stopped ? "start" : "stop"} name=${name} />
     <//>
+    <${Conditions} of=${service} />
     <${Card}><${Facts} of=${facts} /><//>
     <${Workload} stack=${stack} service=${name} queries=${serviceQueries(name)} />`;
 }

@@ -1,5 +1,6 @@
 import { inventory } from "../data/feeds.js";
-import { bad, idle, ok, warn, worstFirst } from "../data/stack.js";
+import { about, lostWith } from "../data/stack.js";
+import { bad, idle, ok, stateOf, warn, worstFirst } from "../data/states.js";
 import { bytes, count } from "../format.js";
 import { html } from "../html.js";
 import { Card, Heading, link, Loaded, nodeChip, serviceLink, several } from "../parts/basics.js";
@@ -8,8 +9,9 @@ import { stateCell, Table } from "../parts/table.js";
 const nodesOf = (volume) => volume.copies ?? [volume.node];
 
 function volumeState(stack, volume) {
-  if (!stack.nodes.some((node) => nodesOf(volume).includes(node.name) && !node.missing)) return bad("node missing");
-  return volume.services?.length > 0 ? ok("in use") : idle("unused");
+  const lost = lostWith(stack, nodesOf(volume));
+  if (lost.length === nodesOf(volume).length) return bad("node missing");
+  return stateOf([...about(stack, "volume", volume.name), ...lost], volume.services?.length > 0 ? ok("in use") : idle("unused"));
 }
 
 function copyState({ responds, complete, inSync, lag }) {

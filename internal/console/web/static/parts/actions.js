@@ -12,6 +12,7 @@ route.listen(() => question.set(null)); // a question is about the page that has
 
 // Action is a button for the users with a role. Its dialog keeps the children and the function run from the time of the click, so a live
 // update cannot change what the user confirms. run gets the values of the fields and an ID of this dialog, and returns a message.
+// If its error has a question, that replaces the children and run. Without run, the dialog only explains.
 export function Action(props) {
   const { role, label, title, look = "" } = props;
   const open = () => question.set({ ...props, id: crypto.randomUUID() });
@@ -49,6 +50,7 @@ function Question({ id, label, title, look, run, children }) {
       toast.set({ text: await run(Object.fromEntries(new FormData(event.target)), id) });
       dialog.current?.close();
     } catch (error) {
+      if (dialog.current && error.question) question.set({ ...question.value, ...error.question });
       if (dialog.current) setProgress({ error });
       else toast.set({ text: `${title}: ${error.message}` });
     }
@@ -61,8 +63,8 @@ function Question({ id, label, title, look, run, children }) {
         ${children}
         ${error && html`<${Failure} error=${error} />`}
         <div class="tools">
-          <button type="button" onClick=${() => dialog.current.close()}>${busy ? "Close" : "Cancel"}</button>
-          <button type="submit" class="primary ${look ?? ""}" aria-disabled=${busy}>${busy ? "Working…" : label}</button>
+          <button type="button" onClick=${() => dialog.current.close()}>${busy || !run ? "Close" : "Cancel"}</button>
+          ${run && html`<button type="submit" class="primary ${look ?? ""}" aria-disabled=${busy}>${busy ? "Working…" : label}</button>`}
         </div>
       </form>
     </dialog>`;

@@ -38,9 +38,9 @@ export function Heading({ title, state, children }) {
     </div>`;
 }
 
-export function Card({ title, tools, tone = "", children }) {
+export function Card({ title, tools, tone = "", look = "", children }) {
   return html`
-    <section class="card ${tone}">
+    <section class="card ${tone} ${look}">
       ${title && html`<header><h2>${title}</h2><div class="tools">${tools}</div></header>`}
       ${children}
     </section>`;

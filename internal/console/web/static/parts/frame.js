@@ -1,7 +1,7 @@
 // What surrounds each page.
 import { session } from "../data/api.js";
 import { status } from "../data/feeds.js";
-import { clusterState, hasCluster, idle, ownerOf } from "../data/stack.js";
+import { idle, isTroubled } from "../data/states.js";
 import { clock, useStore } from "../data/store.js";
 import { duration } from "../format.js";
 import { html, useState } from "../html.js";
@@ -25,13 +25,10 @@ const icons = {
   logs: "M3 4h14M3 8h9M3 12h14M3 16h6",
 };
 
-function troubleByPage(stack) {
-  const troubled = (items) => items.filter(({ state }) => state.tone === "bad").length;
-  const alarms = stack.problems.filter((problem) => problem.alarm).length;
-  const failed = stack.units.filter(({ service, state }) => service && ownerOf(service).page === "redis" && state.tone === "bad");
-  const cluster = hasCluster(stack) && clusterState(stack).tone !== "ok";
-  const redis = new Set(failed.map((unit) => unit.service)).size + Number(cluster);
-  return { nodes: troubled(stack.nodes), services: troubled(stack.services), redis, postgres: troubled(stack.postgres), alarms };
+function troubleByPage({ nodes, services, redisServers, cluster, postgres, alarms }) {
+  const troubled = (items) => items.filter(isTroubled).length;
+  const redis = cluster ? [...redisServers, cluster] : redisServers;
+  return { nodes: troubled(nodes), services: troubled(services), redis: troubled(redis), postgres: troubled(postgres), alarms: alarms.length };
 }
 
 export function Sidebar({ pages, current, stack }) {

@@ -13,27 +13,36 @@ function line({ id, time, node, text, problem }) {
     </div>`;
 }
 
-// Journal follows new lines until the user pauses it or scrolls up. It then keeps its lines still.
+function noMatch(entries) {
+  const searched = `the last ${count(entries.length, "line")}, since ${dateAndTime(entries[0].time)}`;
+  return `No match in ${searched}. The command "devctl logs" reads older ones.`;
+}
+
+// Journal follows new lines until the user pauses it or scrolls up. It then keeps its lines still, until the user returns.
 export function Journal({ source, title = "Logs" }) {
   const { entries, error } = useJournal(source);
   const [filter, setFilter] = useState("");
-  const [paused, setPaused] = useState(null); // the entries at that time
-  const all = paused ?? entries;
+  const [paused, setPaused] = useState(null); // the entries at that time, and whether a scroll has caused it
+  const all = paused?.entries ?? entries;
   const rows = useMemo(() => (all ?? []).filter(({ node, text }) => contains(`${node} ${text}`, filter)).map(line), [all, filter]);
   const box = useRef();
   useLayoutEffect(() => {
     if (!paused) box.current.scrollTop = box.current.scrollHeight;
   }, [rows, paused]);
-  const scrolled = ({ target }) => target.scrollHeight - target.scrollTop - target.clientHeight > nearEnd && setPaused(all);
+  function scrolled({ target }) {
+    const atEnd = target.scrollHeight - target.scrollTop - target.clientHeight <= nearEnd;
+    if (!atEnd && !paused) setPaused({ entries, scrolled: true });
+    if (atEnd && paused?.scrolled) setPaused(null);
+  }
   const tools = html`
     <small>${count(rows.length, "line")}${paused && ", paused"}</small>
     <${Filter} label="Filter lines" value=${filter} onChange=${setFilter} />
-    <button onClick=${() => setPaused(paused ? null : all)}>${paused ? "Follow" : "Pause"}</button>`;
+    <button onClick=${() => setPaused(paused ? null : { entries })}>${paused ? "Follow" : "Pause"}</button>`;
   return html`
     <${Card} title=${title} tools=${tools}>
       ${error && html`<${Failure} title="Connecting again." error=${error} />`}
       <div class="journal" ref=${box} role="log" aria-live="off" aria-label="Log lines" tabindex="0" onScroll=${scrolled}>
-        ${rows.length > 0 ? rows : html`<p>${all?.length > 0 ? "No line matches the filter." : "Waiting for lines…"}</p>`}
+        ${rows.length > 0 ? rows : html`<p>${all?.length > 0 ? noMatch(all) : "Waiting for lines…"}</p>`}
       </div>
     <//>`;
 }

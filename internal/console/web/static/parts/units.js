@@ -1,5 +1,6 @@
 // The units of a node, or the instances of a service.
-import { unitsOfService, worstFirst } from "../data/stack.js";
+import { unitsOfService } from "../data/stack.js";
+import { worstFirst } from "../data/states.js";
 import { useUsage } from "../data/usage.js";
 import { bytes, compare, percent } from "../format.js";
 import { html, useRef } from "../html.js";

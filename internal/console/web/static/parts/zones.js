@@ -1,5 +1,6 @@
 // The picture of the zones, their nodes, and what runs on them.
-import { ownerOf, shardOf, worstFirst } from "../data/stack.js";
+import { ownerOf, serversOf, shardOf } from "../data/stack.js";
+import { isTroubled, worstFirst } from "../data/states.js";
 import { useUsage } from "../data/usage.js";
 import { compare, count } from "../format.js";
 import { html } from "../html.js";
@@ -10,7 +11,7 @@ import { cpuMeter, memoryMeter } from "./meters.js";
 const chipsPerNode = 10;
 const redisPort = (shard) => 7100 + Number(shard);
 
-// Other units of devctl itself only appear when they do not run.
+// Other units of devctl itself only appear when they fail.
 const notable = new Map([
   ["etcd.service", "etcd"],
   ["devctl-controller.service", "controller"],
@@ -19,24 +20,32 @@ const notable = new Map([
   ["alertmanager.service", "Alertmanager"],
 ]);
 
+// rank puts failures first, then services, PostgreSQL, Redis and devctl's own parts.
+function rank(unit) {
+  if (isTroubled(unit)) return 0;
+  return unit.service ? 1 + ["services", "postgres", "redis"].indexOf(ownerOf(unit.service).page) : 4;
+}
+
 // chipOf returns the label of a unit, a note and the address of its page, or nothing.
 function chipOf(stack, node, unit) {
   if (unit.service) {
     const { page, name } = ownerOf(unit.service);
-    return { label: name, note: { redis: "Redis", postgres: "PostgreSQL" }[page], to: href(page, name) };
+    const primary = serversOf(stack, page).find((server) => server.name === name)?.node;
+    const role = primary && (primary === node.name ? "primary" : "replica");
+    return { label: name, note: [{ redis: "Redis", postgres: "PostgreSQL" }[page], role].filter(Boolean).join(" "), to: href(page, name) };
   }
   const shard = shardOf(unit);
   if (shard) {
     const ledHere = ({ primary }) => primary.node === node.name && primary.address.endsWith(`:${redisPort(shard)}`);
     return { label: `Redis ${shard}`, note: stack.redis.shards?.some(ledHere) ? "primary" : "replica", to: href("redis") };
   }
-  if (!notable.has(unit.name) && !unit.name.startsWith("app-") && unit.state.tone === "ok") return null;
+  if (!notable.has(unit.name) && !unit.name.startsWith("app-") && !isTroubled(unit)) return null;
   const note = unit.name === "etcd.service" && stack.etcd.leader === node.name && "leader";
   return { label: notable.get(unit.name) ?? unit.label, note, to: href("logs", `unit/${unit.name}`) };
 }
 
 function Chips({ stack, node }) {
-  const groups = Map.groupBy(worstFirst(node.units), (unit) => unit.service ?? unit.name);
+  const groups = Map.groupBy(worstFirst(node.units).sort((a, b) => rank(a) - rank(b)), (unit) => unit.service ?? unit.name);
   const chips = [...groups].flatMap(([key, units]) => {
     const chip = chipOf(stack, node, units[0]);
     if (!chip) return [];

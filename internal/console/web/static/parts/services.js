@@ -1,0 +1,35 @@
+// How the pages describe services and their releases.
+import { html } from "../html.js";
+import { ago, code, several, Until } from "./basics.js";
+
+export function addresses(stack, { urls = [], ports = [], udp = [] }) {
+  const opens = (url) => url.startsWith("https://") && !url.includes("*");
+  const site = (url) => (opens(url) ? html`<a href=${url} target="_blank" rel="noreferrer">${url}</a>` : code(url));
+  const published = (all, suffix) => all.filter((p) => p.published).map((p) => code(`${stack.endpoint.address}:${p.published}${suffix}`));
+  return several([...urls.map(site), ...published(ports, ""), ...published(udp, "/udp")]);
+}
+
+export const lastSuccess = (task) => (task.lastSuccess ? ago(task.lastSuccess) : "never");
+export const nextRun = (task) => task.nextRun && html`<${Until} time=${task.nextRun} />`;
+
+// readiness counts the instances of a service. For a task, it says when that has worked and when it runs.
+export function readiness(service) {
+  if (!service.trigger) return `${service.ready} of ${service.instances}`;
+  return html`<p>Last success ${lastSuccess(service)}</p>${service.nextRun && html`<p><small>Next run ${nextRun(service)}</small></p>`}`;
+}
+
+// difference returns the changes that lead from the services of one release to those of another.
+export function difference(...pair) {
+  const [before, after] = pair.map(({ services }) => new Map(Object.entries(services ?? {})));
+  return [...new Set([...before.keys(), ...after.keys()])].sort().flatMap((service) => {
+    if (before.get(service) === after.get(service)) return [];
+    if (!after.has(service)) return { service, action: "removes" };
+    return { service, action: before.has(service) ? "changes" : "adds" };
+  });
+}
+
+// currentRelease returns nothing while a deployment has not worked yet.
+export const currentRelease = (history) => history.releases?.findLast((release) => difference(history, release).length === 0);
+
+export const commitOf = ({ commit }) => commit && html`<code title=${commit.hash}>${commit.hash.slice(0, 8)}${commit.dirty && "-dirty"}</code>`;
+export const rollbackOf = ({ rollbackTo }) => rollbackTo && html`<span class="badge idle">rollback to #${rollbackTo}</span>`;
