@@ -173,6 +173,7 @@ func (l *reader) useStackFiles(project *types.Project) {
 	for name, s := range project.Services {
 		for i := range s.EnvFiles {
 			file := &s.EnvFiles[i]
+			l.refuseLocalFile("services."+name+".env_file", file.Path)
 			if filepath.Base(file.Path) == stacks.DefaultEnvFile {
 				file.Path = filepath.Join(filepath.Dir(file.Path), l.envFile)
 			}

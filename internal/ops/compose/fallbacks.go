@@ -13,6 +13,7 @@ import (
 type fallback struct {
 	variable, text string
 	result         string // the whole value that it is a part of
+	ofSecret       bool   // it is inside the fallback of a secret
 }
 
 // noteFallback notes a fallback that takes effect. One that is empty, or is made of other variables, suits any stack.
@@ -69,7 +70,8 @@ func (l *reader) projectTexts() string {
 
 // isSecretFallback reports whether a fallback is a password, as its variable says, or the one that a service gets it in.
 func (l *reader) isSecretFallback(f fallback) bool {
-	if namesSecret(f.variable) || urlWithPassword.MatchString(f.text) {
+	isPasswordInURL := strings.HasSuffix(urlWithPassword.FindString(f.result), ":"+f.text+"@")
+	if f.ofSecret || namesSecret(f.variable) || urlWithPassword.MatchString(f.text) || isPasswordInURL {
 		return true
 	}
 	for _, s := range l.written {
@@ -101,7 +103,8 @@ func (l *reader) computedFrom(name string, f fallback) bool {
 }
 
 func (l *reader) howToSet(name, value string) string {
-	return fmt.Sprintf("run `devctl secrets set %s`, or write %[1]s=%s into %s if that is meant", name, value, l.envFile)
+	const text = "run `devctl -s %s secrets set %s`, or write %[2]s=%s into %s if that is meant"
+	return fmt.Sprintf(text, l.env["DEVCTL_STACK"], name, value, l.envFile)
 }
 
 // lack refuses a variable for which the stack needs its own value. Offline readings only note it, and so do previews on

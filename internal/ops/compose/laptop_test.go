@@ -37,6 +37,9 @@ func TestProductionTakesNoLaptopValues(t *testing.T) {
 		"a URL with a password":       {value: "${MAIL:-smtp://a:b@mail}", refusal: "the secret MAIL"},
 		"inside a word":               {value: "a${SECRET:-dev}b", refusal: "the secret SECRET"},
 		"an inner fallback":           {value: "${ONE:-${SECRET:-dev}}", refusal: "the secret SECRET"},
+		"inside that of a secret":     {value: "${SECRET:-${OTHER:-dev}}", refusal: "run `devctl -s prod secrets set OTHER`"},
+		"the password of a URL":       {value: "postgres://app:${PG:-dev}@db", refusal: "the secret PG"},
+		"the user of a URL":           {value: "postgres://${WHO:-app}:x@db", want: "postgres://app:x@db"},
 		"only the laptop sets it":     {value: "${MODE:-debug}", refusal: "write MODE=debug there if that is meant"},
 		"the fallback is meant":       {value: "${DB_PASSWORD:-root}", own: "DB_PASSWORD=root", want: "root"},
 		"a setting of no machine":     {value: "${TOKEN_TTL:-60} ${PASSWORD_FILE:-/a}", want: "60 /a"},
@@ -78,8 +81,10 @@ func TestProductionRefusesOtherLaptopValues(t *testing.T) {
 		"environment: {MYSQL_ROOT_PASSWORD: '${DB:-root}'}":                "the secret DB",
 		"environment: {DB: '${DATABASE_URL}'}, x-devctl: {postgres: shop}": "DATABASE_URL has one value in your shell, and another in the stack's database shop",
 		"volumes: ['./.env:/app/.env:ro']":                                 "has the .env of this machine",
+		"env_file: [.env, {path: .env.local, required: false}]":            "has the .env.local of this machine",
+		"volumes: ['./.env.local:/app/.env:ro']":                           "has the .env.local of this machine",
 	} {
-		_, err := Load(production(t, service, map[string]string{".env.prod": ""}), []string{"DATABASE_URL=postgres://laptop"}, &Vault{})
+		_, err := Load(production(t, service, map[string]string{".env.prod": "", ".env.local": "A=1"}), []string{"DATABASE_URL=postgres://laptop"}, &Vault{})
 		wantRefusal(t, err, refusal)
 	}
 }

@@ -109,7 +109,12 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 				}
 
 				// The library replaces it without this function, which notes missing variables and marks references.
-				if chosen, _ := all(match[4]); markPattern.MatchString(chosen) {
+				outer := len(fallbacks)
+				chosen, _ := all(match[4])
+				for i := outer; i < len(fallbacks) && !present && namesSecret(match[1]); i++ {
+					fallbacks[i].ofSecret = true
+				}
+				if markPattern.MatchString(chosen) {
 					rest, err := all(rest)
 					return chosen + rest, err
 				}
