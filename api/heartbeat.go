@@ -26,6 +26,7 @@ type UnitStatus struct {
 // Values of UnitStatus.Sub that agents add to those of systemd, for instances that run.
 const (
 	SubPort        = "port"        // not ready: the port of its clients does not accept connections
+	SubAnswer      = "answer"      // not ready, or failed with status 500: its front page fails, unlike that of its old version
 	SubLoopback    = "loopback"    // failed: only the container itself can reach that port
 	SubUnreachable = "unreachable" // failed: the node does not forward connections to it
 	SubClosed      = "closed"      // ready, although its ports are closed

@@ -228,6 +228,8 @@ type Instance struct {
 	SitePorts []int `json:"sitePorts,omitempty"`
 	// FrontPage is the first site that it serves, with its port. Its node compares how the old and the new version answer there.
 	FrontPage Site `json:"frontPage,omitzero"`
+	// Predecessor is where it served that site when it was assigned, if that was on another node.
+	Predecessor netip.AddrPort `json:"predecessor,omitzero"`
 	// Volumes are the names of its volumes.
 	Volumes []string `json:"volumes,omitempty"`
 	// Folders are the names of its replicated folders.

@@ -14,9 +14,16 @@ const (
 	HTTPSPort = 443
 )
 
-// SubAnswer is the UnitStatus.Sub of an instance whose front page fails, unlike that of its old version. It is not
-// ready, and with status 500 it has failed.
-const SubAnswer = "answer"
+// PortFor returns the node's port at which an instance serves the visitors of a site of its next version, or 0.
+func (i Instance) PortFor(site Site) int {
+	switch {
+	case slices.Contains(i.SitePorts, site.Port):
+		return i.Ports[site.Port]
+	case len(i.SitePorts) > 0:
+		return i.Ports[i.SitePorts[0]]
+	}
+	return 0
+}
 
 // Site is a name at which clients reach a service with HTTPS.
 type Site struct {

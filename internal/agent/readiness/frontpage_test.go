@@ -1,11 +1,13 @@
 package readiness
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/units"
 )
 
 // serving returns a version of web whose front page has a status. With 0, it closes the connection.
@@ -32,6 +35,10 @@ func serving(t *testing.T, hash string, status *atomic.Int32) api.Assignment {
 		Number: 1, Ports: map[int]int{80: app.Listener.Addr().(*net.TCPAddr).Port}, SitePorts: []int{80},
 		FrontPage: api.Site{Host: "shop.test", Path: "/shop", Port: 80},
 	}}
+}
+
+func loopback(t *testing.T) Machine {
+	return Machine{Crashes: Crashes(t.TempDir()), Address: "127.0.0.1"}
 }
 
 func byUnit(all ...api.Assignment) map[string]api.Assignment {
@@ -81,7 +88,7 @@ func TestNewVersionMustAnswerAsWellAsTheOld(t *testing.T) {
 				next.Unit = "app-web-1-b.service"
 			}
 
-			w := New(Machine{Address: "127.0.0.1"})
+			w := New(loopback(t))
 			w.Follow(t.Context(), byUnit(old), byUnit(old, next))
 			awaitState(t, w, next, tc.want)
 
@@ -97,9 +104,59 @@ func TestFirstVersionHasNothingToMatch(t *testing.T) {
 	status.Store(http.StatusInternalServerError)
 	first := serving(t, "1", &status)
 
-	w := New(Machine{Address: "127.0.0.1"})
-	w.Follow(t.Context(), nil, byUnit(first))
+	w := New(loopback(t))
+	w.Follow(t.Context(), byUnit(), byUnit(first))
 	if u := w.withFrontPage(t.Context(), first, running, time.Now()); u != running {
 		t.Errorf("got %+v", u)
+	}
+}
+
+func TestOldAnswerOutlivesItsInstance(t *testing.T) {
+	t.Parallel()
+	for name, release := range map[string]func(ctx context.Context, m Machine, old, next api.Assignment, stop func()) *Watcher{
+		"the agent restarts": func(ctx context.Context, m Machine, old, next api.Assignment, stop func()) *Watcher {
+			New(m).Follow(ctx, byUnit(old), byUnit(next))
+			stop()
+			w := New(m)
+			w.Follow(ctx, nil, byUnit(next))
+			return w
+		},
+		"it is halted first": func(ctx context.Context, m Machine, old, next api.Assignment, stop func()) *Watcher {
+			halted := old
+			halted.Hash = "halted"
+			halted.Text = units.Halt("[Unit]\n[Service]\n")
+			w := New(m)
+			w.Follow(ctx, byUnit(old), byUnit(halted))
+			stop()
+			w.Follow(ctx, byUnit(halted), byUnit())
+			w.Follow(ctx, byUnit(), byUnit(next))
+			return w
+		},
+		"it is on another node": func(ctx context.Context, m Machine, old, next api.Assignment, _ func()) *Watcher {
+			next.Instance.Predecessor = netip.AddrPortFrom(netip.MustParseAddr(m.Address), uint16(old.Instance.Ports[80]))
+			w := New(m)
+			w.Follow(ctx, byUnit(), byUnit(next))
+			return w
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var oldStatus, nextStatus atomic.Int32
+			oldStatus.Store(http.StatusOK)
+			nextStatus.Store(http.StatusInternalServerError)
+			m, next := loopback(t), serving(t, "2", &nextStatus)
+
+			w := release(t.Context(), m, serving(t, "1", &oldStatus), next, func() { oldStatus.Store(0) })
+			awaitState(t, w, next, "failed")
+			nextStatus.Store(http.StatusOK)
+			awaitState(t, w, next, "active")
+
+			nextStatus.Store(http.StatusInternalServerError)
+			w = New(m)
+			w.Follow(t.Context(), nil, byUnit(next))
+			if u := w.withFrontPage(t.Context(), next, running, time.Now()); u != running {
+				t.Errorf("a version that has passed is on trial again: %+v", u)
+			}
+		})
 	}
 }

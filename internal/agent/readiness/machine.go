@@ -77,8 +77,8 @@ func listenersOf(process string) (all []Listener, known bool) {
 }
 
 // Status implements Node.
-func (m Machine) Status(ctx context.Context, port int, page api.Site) int {
-	url := "http://" + net.JoinHostPort(m.Address, strconv.Itoa(port)) + cmp.Or(page.Path, "/")
+func (m Machine) Status(ctx context.Context, node string, port int, page api.Site) int {
+	url := "http://" + net.JoinHostPort(cmp.Or(node, m.Address), strconv.Itoa(port)) + cmp.Or(page.Path, "/")
 	err := liveness.Page{URL: url, Host: page.Host}.Fetch(ctx)
 	if err == nil {
 		return http.StatusOK

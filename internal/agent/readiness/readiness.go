@@ -41,8 +41,11 @@ type Node interface {
 	Listeners(unit string) (all []Listener, known bool)
 	// Connects reports whether a port of the node takes a connection.
 	Connects(port int) bool
-	// Status requests a page at a port of the node, as its visitors do. It returns 0 if no answer comes.
-	Status(ctx context.Context, port int, page api.Site) int
+	// Status requests a page at a port of a node, as its visitors do. "" is this node. It returns 0 if no answer comes.
+	Status(ctx context.Context, node string, port int, page api.Site) int
+	OldAnswer(unit string) OldAnswer
+	KeepOldAnswer(unit string, answer OldAnswer) error
+	ForgetOldAnswer(unit string) error
 	// Output returns the last lines that an attempt has printed.
 	Output(ctx context.Context, unit string, of Attempt, lines int) ([]string, error)
 }
@@ -54,6 +57,7 @@ type Watcher struct {
 	bootLog time.Time           // when it last read one
 
 	comparisons map[string]*comparison // by unit, until its new version has passed
+	halted      map[slot]*request      // the last answers of instances whose successors are still to come
 }
 
 // watched is what is known about a unit.
@@ -81,7 +85,7 @@ type cachedLog struct {
 
 // New returns a watcher that knows no unit yet.
 func New(node Node) *Watcher {
-	return &Watcher{node: node, all: map[string]*watched{}, comparisons: map[string]*comparison{}}
+	return &Watcher{node: node, all: map[string]*watched{}, comparisons: map[string]*comparison{}, halted: map[slot]*request{}}
 }
 
 // Forget forgets a unit that is removed, or gets another version.

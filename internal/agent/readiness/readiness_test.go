@@ -25,7 +25,7 @@ func (c *container) Listeners(string) ([]Listener, bool) { return c.listeners, t
 
 func (c *container) Connects(port int) bool { return examine(c.listeners, port) == finding{} }
 
-func (c *container) Status(context.Context, int, api.Site) int { return 0 }
+func (c *container) Status(context.Context, string, int, api.Site) int { return 0 }
 
 func (c *container) Output(context.Context, string, Attempt, int) ([]string, error) {
 	return c.output, nil

@@ -78,7 +78,7 @@ type Schedule struct {
 
 	d         api.Deployment
 	before    map[string][]api.Assignment // by unit; an instance that moves has two
-	last      map[string]string           // the node of any version, by the name of the instance
+	last      map[string]api.Assignment   // any version, by the name of the instance
 	had       map[spot]bool               // nodes with an instance of a service
 	nodes     map[string][]api.Identity   // that can run a service
 	volumes   map[string]string           // their nodes
@@ -101,7 +101,7 @@ type spot struct{ service, zone, node string }
 // remember returns a schedule without instances that knows the current ones.
 func remember(d api.Deployment, current []api.Assignment, others Tenants) *Schedule {
 	p := &Schedule{
-		d: d, before: map[string][]api.Assignment{}, last: map[string]string{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
+		d: d, before: map[string][]api.Assignment{}, last: map[string]api.Assignment{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
 		addresses: map[string]string{}, taken: map[any]bool{}, users: map[nodePort]string{}, instances: map[spot]int{}, reserved: map[string]int64{},
 		address: netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), port: api.FirstInstancePort, readyPort: api.LastInstancePort,
 	}
@@ -112,7 +112,7 @@ func remember(d api.Deployment, current []api.Assignment, others Tenants) *Sched
 		here := spot{service: a.Service, node: a.Node}
 		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
 		name := Instance{Service: api.Service{Name: a.Service}, Number: a.Instance.Number}.Name()
-		p.last[name] = a.Node
+		p.last[name] = a
 		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
 		for _, port := range slices.AppendSeq(NodePorts(a), maps.Values(a.Instance.UDP)) {
 			p.taken[port], p.users[nodePort{a.Node, port}] = true, name
@@ -210,7 +210,7 @@ func (p *Schedule) follow(i *Instance) {
 	if !i.Service.StartFirst || i.Node.Name != "" || len(p.before[i.Unit()]) > 0 {
 		return
 	}
-	nodes, last := p.nodes[i.Service.Name], p.last[i.Name()]
+	nodes, last := p.nodes[i.Service.Name], p.last[i.Name()].Node
 	at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == last })
 	if at >= 0 && (i.Service.Global || p.open(nodes[at])) && !p.lacksRoom(i, nodes[at]) && !p.shared(i, nodes[at]) {
 		i.Node = nodes[at]
@@ -350,6 +350,22 @@ func frontPage(s api.Service) api.Site {
 	return api.Site{Host: site.Host, Path: site.Path, Port: port}
 }
 
+// predecessor returns where an instance that changes its node still serves its front page, or nothing.
+func (p *Schedule) predecessor(i *Instance) netip.AddrPort {
+	old := p.last[i.Name()]
+	if old.Instance == nil || old.Node == i.Node.Name || i.Reach.FrontPage.Host == "" {
+		return netip.AddrPort{}
+	}
+
+	node, _ := lists.Find(p.d.Nodes, func(n api.Identity) bool { return n.Name == old.Node })
+	address, err := netip.ParseAddr(node.Address)
+	port := old.Instance.PortFor(i.Reach.FrontPage)
+	if err != nil || port == 0 || slices.Contains(p.d.Silent, old.Node) {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(address, uint16(port))
+}
+
 // connect gives an instance its volumes, its address and its ports.
 func (p *Schedule) connect(i *Instance) {
 	s := &i.Service
@@ -362,6 +378,7 @@ func (p *Schedule) connect(i *Instance) {
 	i.Reach = api.Instance{Number: i.Number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
 	i.Reach.SitePorts = lists.Union(lists.Map(s.Sites, s.PortOf))
 	i.Reach.FrontPage = frontPage(*s)
+	i.Reach.Predecessor = p.predecessor(i)
 	p.claimVolumes(i)
 	next := func() int {
 		if i.Server != nil {
@@ -377,7 +394,7 @@ func (p *Schedule) connect(i *Instance) {
 		i.Reach.ReadyPorts = p.portsOf(i, s.Ports, had.ReadyPorts, func() int { return p.takePort(i, &p.readyPort, -1) })
 	}
 	i.Unchecked = had.Ports != nil && had.ReadyPorts == nil
-	i.Assigned = p.last[i.Name()] != ""
+	i.Assigned = p.last[i.Name()].Node != ""
 }
 
 // ChecksFirst reports whether new containers of a service leave their clients to the others until they have passed their check.
