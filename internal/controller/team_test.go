@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/base/secretfile"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
@@ -31,7 +32,7 @@ func TestOperatorDeploys(t *testing.T) {
 	d := controllertest.Deployment(1, 1)
 	d.Redis.Shards, d.Redis.Replicas, d.Balancer.Instances = 1, 0, 1
 	startAgents(t, c, d.Nodes)
-	secrets := map[string]string{api.SecretServiceKey: "key"}
+	secrets := map[string]string{api.SecretServiceKey: "key", api.SecretVariablesKey: "own"}
 	for name, secret := range testSecrets {
 		secrets[name] = secret
 	}
@@ -58,6 +59,10 @@ func TestOperatorDeploys(t *testing.T) {
 	hash, err := operator.Hash(t.Context(), "text")
 	if err != nil || hash != api.ServiceHash([]byte("key"), "text") {
 		t.Errorf("the hash is %q: %v", hash, err)
+	}
+	hash, err = operator.Hash(t.Context(), secretfile.OwnKeyPrefix)
+	if err != nil || hash != api.ServiceHash([]byte("own"), secretfile.OwnKeyPrefix) {
+		t.Errorf("the hash for a file with its own key is %q: %v", hash, err)
 	}
 
 	web := api.Service{

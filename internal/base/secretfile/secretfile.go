@@ -23,9 +23,13 @@ import (
 )
 
 const (
-	header   = "# Encrypted variables. Commit this file, and change it with `devctl secrets`.\n"
-	keyLabel = "key-v1" // not the name of a variable
+	header      = "# Encrypted variables. Commit this file, and change it with `devctl secrets`.\n"
+	keyLabel    = "key-v1" // not the name of a variable
+	ownKeyLabel = "key-v2"
 )
+
+// OwnKeyPrefix starts the texts that a file with its own key gives to a Hash.
+const OwnKeyPrefix = "own key\x00"
 
 // Name matches the name of a variable.
 var Name = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,127}$`)
@@ -33,7 +37,8 @@ var Name = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,127}$`)
 // File is the content of such a file.
 type File struct {
 	Path    string
-	Key     []byte // the stack's key, encrypted like its state
+	Key     []byte // encrypted like the stack's state
+	OwnKey  bool   // Key is not the stack's key for generated secrets
 	Entries map[string]Entry
 }
 
@@ -44,7 +49,7 @@ type Entry struct {
 	data []byte
 }
 
-// Hash returns the hash of a text with the stack's key. Each value is encrypted with the hash of its name and its salt.
+// Hash returns the hash of a text with the file's key. Each value is encrypted with the hash of its name and its salt.
 // So a user who may ask the controllers for hashes can read today's values, but not later ones.
 type Hash func(text string) (string, error)
 
@@ -77,12 +82,14 @@ func (f *File) parse(words []string) error {
 		return nil
 	}
 	name := words[0]
-	if _, twice := f.Entries[name]; twice || name == keyLabel && f.Key != nil {
+	isKey := name == keyLabel || name == ownKeyLabel
+	if _, twice := f.Entries[name]; twice || isKey && f.Key != nil {
 		return fmt.Errorf("%s is given twice: keep the newer line", name)
 	}
 	data, err := base64.StdEncoding.DecodeString(words[len(words)-1])
-	if err == nil && name == keyLabel && len(words) == 2 {
+	if err == nil && isKey && len(words) == 2 {
 		f.Key = data
+		f.OwnKey = name == ownKeyLabel
 		return nil
 	}
 	if err != nil || len(words) != 4 || !Name.MatchString(name) {
@@ -104,7 +111,10 @@ func (f File) String() string {
 	encode := base64.StdEncoding.EncodeToString
 	var b strings.Builder
 	b.WriteString(header)
-	if f.Key != nil {
+	switch {
+	case f.OwnKey:
+		fmt.Fprintln(&b, ownKeyLabel, encode(f.Key))
+	case f.Key != nil:
 		fmt.Fprintln(&b, keyLabel, encode(f.Key))
 	}
 	for _, name := range f.Names() {
@@ -114,9 +124,9 @@ func (f File) String() string {
 	return b.String()
 }
 
-// Write writes the file, or removes it if it has no variables.
+// Write writes the file, or removes it if it has neither variables nor its own key.
 func (f File) Write() error {
-	if len(f.Entries) == 0 {
+	if len(f.Entries) == 0 && !f.OwnKey {
 		return os.Remove(f.Path)
 	}
 	text := f.String()
@@ -129,7 +139,7 @@ func (f File) Write() error {
 // Set encrypts a value.
 func (f File) Set(hash Hash, name, value string, now time.Time) error {
 	salt := rand.Text()
-	box, err := newBox(hash, name, salt)
+	box, err := newBox(f.withKey(hash), name, salt)
 	if err != nil {
 		return err
 	}
@@ -141,7 +151,7 @@ func (f File) Set(hash Hash, name, value string, now time.Time) error {
 func (f File) Open(hash Hash) (map[string]string, error) {
 	values := map[string]string{}
 	for _, name := range f.Names() {
-		box, err := newBox(hash, name, f.Entries[name].Salt)
+		box, err := newBox(f.withKey(hash), name, f.Entries[name].Salt)
 		if err != nil {
 			return nil, err
 		}
@@ -152,6 +162,14 @@ func (f File) Open(hash Hash) (map[string]string, error) {
 		values[name] = string(value)
 	}
 	return values, nil
+}
+
+// withKey returns a Hash whose texts tell the controllers which key they need.
+func (f File) withKey(hash Hash) Hash {
+	if !f.OwnKey {
+		return hash
+	}
+	return func(text string) (string, error) { return hash(OwnKeyPrefix + text) }
 }
 
 // Seal encrypts data that is not in a file of variables. Its purpose selects the key, and must not be the name of a variable.

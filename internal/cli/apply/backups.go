@@ -36,6 +36,14 @@ func refuseBurying(ctx context.Context, d *session.Session, spec *stacks.Spec) e
 	return ops.WithNext(err, "%s creates the stack with that data; %s gives the data up", "recover", "up --start-empty")
 }
 
+// shareVariablesKey lets the next backups, and operators, open the secret variables. It warns of a failure, because the
+// stack runs.
+func shareVariablesKey(ctx context.Context, d *session.Session, spec *stacks.Spec) {
+	if err := d.ShareVariablesKey(ctx, spec); err != nil {
+		d.Warnf("%s. %s tries again.", err, d.Command("up"))
+	}
+}
+
 // startBackups takes a backup of a cloud stack if its bucket has none of it, or still holds those from before a destroy.
 // Only then may the old ones expire. It warns of a failure, because the stack runs.
 func startBackups(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) {
@@ -96,6 +104,8 @@ func ExpiryOf(ctx context.Context, d *session.Session, spec *stacks.Spec) (drive
 // server or in another bucket. It fails if the bucket takes no backups. It only warns of other trouble, because the
 // servers may reach a store that this machine does not.
 func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) error {
+	shareVariablesKey(ctx, d, spec)
+
 	if !spec.Facts().Depot {
 		startBackups(ctx, d, spec, running, isNew)
 		return nil

@@ -19,6 +19,7 @@ func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild
 		return err
 	}
 
+	shareVariablesKey(ctx, d, spec)
 	startBackups(ctx, d, spec, running, false)
 
 	d.Say("Recovered stack %s from backup %s.", spec.Stack, rebuild.From.Name)

@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/backup"
+	"devctl/internal/base/secretfile"
 	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
@@ -220,6 +221,15 @@ func findVariables(ctx context.Context, d *session.Session, backup string, opts 
 	if err != nil {
 		return err
 	}
-	d.Variables.LostKey, err = lost.ServiceKey(ctx, backup)
+	file, err := secretfile.Read(spec.SecretsFile())
+	if err != nil {
+		return err
+	}
+
+	name := api.SecretServiceKey
+	if file.OwnKey {
+		name = api.SecretVariablesKey
+	}
+	d.Variables.LostKey, err = lost.Secret(ctx, backup, name)
 	return err
 }

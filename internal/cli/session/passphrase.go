@@ -110,12 +110,15 @@ func (d *Session) reencryptCopies(ctx context.Context, spec *stacks.Spec) error 
 	}
 
 	file, err := secretfile.Read(spec.SecretsFile())
-	if err != nil || len(file.Entries) == 0 {
+	if err != nil {
 		return err
+	}
+	if file.Key == nil && (spec.IsPersonal() || len(spec.Services) == 0) { // otherwise an old commit may have had the file
+		return nil
 	}
 	keys, err := d.VariableKeys(spec)
 	if err != nil {
 		return err
 	}
-	return keys.Set(ctx, file, nil, d.Now())
+	return keys.Rotate(ctx, file)
 }

@@ -152,6 +152,42 @@ func (d *Session) AdoptVariables(ctx context.Context, spec *stacks.Spec) error {
 	return nil
 }
 
+// ShareVariablesKey gives the controllers the key of the stack's secret variables, if their file has its own. After a
+// recovery without the passphrase, the file first gets a key that this machine can read.
+func (d *Session) ShareVariablesKey(ctx context.Context, spec *stacks.Spec) error {
+	file, err := secretfile.Read(spec.SecretsFile())
+	if err != nil || !file.OwnKey {
+		return err
+	}
+	if spec.IsPersonal() && !d.CanDecrypt(ctx, spec) { // the file is a colleague's
+		return nil
+	}
+	keys, err := d.VariableKeys(spec)
+	if err != nil {
+		return err
+	}
+
+	if d.Variables.LostKey != "" {
+		if err := keys.Rotate(ctx, file); err != nil {
+			return fmt.Errorf("give %s a new key: %w", file.Path, err)
+		}
+		d.Say("%s has a new key: commit this file.", file.Path)
+		if file, err = secretfile.Read(file.Path); err != nil {
+			return err
+		}
+	}
+
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err == nil {
+		defer c.Close()
+		err = keys.Share(ctx, file, c)
+	}
+	if err != nil {
+		return fmt.Errorf("operators and backups lack the key of %s: %w", file.Path, err)
+	}
+	return nil
+}
+
 func (d *Session) whoSetsVariables() string {
 	if d.InApp() {
 		return "you"

@@ -93,7 +93,15 @@ func rotatePassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec
 	if set := d.PassphraseVariable(spec.Stack); set != "" {
 		d.Warnf("%s still has the former passphrase: unset it, or set %s to the new one.", set, variable)
 	}
-	if spec.Facts().Remote && apply.IsUp(ctx, d, spec.Stack) {
+	if !apply.IsUp(ctx, d, spec.Stack) {
+		return nil
+	}
+
+	if err := d.ShareVariablesKey(ctx, spec); err != nil {
+		err = fmt.Errorf("the passphrase is new, but %w", err)
+		return &ops.NextError{Err: err, Next: "keep both passphrases until %s and %s have worked", Commands: []string{"up", "backup create"}}
+	}
+	if spec.Facts().Remote {
 		return backUpWithNewPassphrase(ctx, d, spec)
 	}
 	return nil

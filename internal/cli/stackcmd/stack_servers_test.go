@@ -55,6 +55,9 @@ func TestRotatePassphraseOfVariables(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !file.OwnKey {
+		t.Error("the file has kept its key")
+	}
 	for phrase, opens := range map[string]bool{old: false, rotated: true} {
 		with := engine.Passphrase{Options: engine.Options{Home: t.TempDir(), Passphrase: strings.TrimSpace(phrase)}}
 		if _, err := with.Decrypt(t.Context(), file.Key); (err == nil) != opens {

@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/api/secrettext"
+	"devctl/internal/base/secretfile"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -91,9 +92,17 @@ func (h API) postHash(w http.ResponseWriter, r *http.Request, req api.HashReques
 		}
 	}
 
-	key, err := h.Get(r.Context(), discovery.SecretKey(api.SecretServiceKey))
+	name := api.SecretServiceKey
+	if strings.HasPrefix(req.Text, secretfile.OwnKeyPrefix) {
+		name = api.SecretVariablesKey
+	}
+	key, err := h.Get(r.Context(), discovery.SecretKey(name))
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
+	}
+	if len(key.Kvs) == 0 && name == api.SecretVariablesKey {
+		return &api.Error{Status: http.StatusConflict, Message: "the controllers lack the key of the secret variables",
+			Hint: "An admin sends it with `devctl up`."}
 	}
 	if len(key.Kvs) == 0 {
 		return errNotDeployed

@@ -13,7 +13,7 @@ import (
 
 // sealSecrets returns the secrets that data and clients depend on. A new stack replaces the others without harm.
 func (all Sources) sealSecrets(ctx context.Context, c kind.Controller) (*api.SealedSecrets, error) {
-	secrets, err := c.ExistingSecrets(ctx, api.SecretServiceKey, api.SecretStats)
+	secrets, err := c.ExistingSecrets(ctx, api.SecretServiceKey, api.SecretVariablesKey, api.SecretStats)
 	if err != nil {
 		return nil, err
 	}

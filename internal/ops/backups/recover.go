@@ -259,14 +259,14 @@ func (l Lost) unseal(b backup.Info) (map[string]string, error) {
 	return secrets, nil
 }
 
-// ServiceKey returns the key of the lost stack's secret variables, or "" if the backup does not pass it on.
-func (l Lost) ServiceKey(ctx context.Context, backup string) (string, error) {
+// Secret returns a secret of the lost stack, or "" if the backup does not pass it on.
+func (l Lost) Secret(ctx context.Context, backup, name string) (string, error) {
 	from, err := l.Backups.Choose(ctx, backup, nil)
 	if err != nil {
 		return "", err
 	}
 	secrets, err := l.unseal(from.Info)
-	return secrets[api.SecretServiceKey], err
+	return secrets[name], err
 }
 
 // Rebuild brings a lost stack back from a backup. It is a part of a Deploy: the new stack gets its data before its services.

@@ -2,6 +2,7 @@
 //
 // It is the key of the stack's generated secrets, which the state, the controllers and the backups have. The file has a
 // copy, so variables can be set before the stack exists. The first update then gives the stack this key.
+// That key cannot change, so a rotation gives the file its own, and shares it with the controllers.
 package variables
 
 import (
@@ -80,15 +81,15 @@ func (k Keys) Open(ctx context.Context, f secretfile.File) (map[string]string, e
 // ForNewStack returns the key that a new stack must get, or "" if any will do. A file that was copied from another
 // stack does not pass on its key: both stacks would have the same generated secrets.
 func (k Keys) ForNewStack(ctx context.Context, f secretfile.File) string {
-	if own, err := k.stored(ctx, f); err == nil && own.owner == k.Owner {
+	if own, err := k.stored(ctx, f); err == nil && own.owner == k.Owner && !f.OwnKey {
 		return own.key
 	}
 	return ""
 }
 
-// Set adds values to the file and writes it. If the file has another key than the stack, it encrypts all values again.
+// Set adds values to the file and writes it. If the file must have another key, it encrypts all values again.
 func (k Keys) Set(ctx context.Context, f secretfile.File, values map[string]string, now time.Time) error {
-	key, err := k.Stack(ctx)
+	key, err := k.keyFor(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -96,21 +97,14 @@ func (k Keys) Set(ctx context.Context, f secretfile.File, values map[string]stri
 	if err != nil {
 		return fmt.Errorf("decrypt %s: %w", f.Path, err)
 	}
+
 	own, _ := k.stored(ctx, f) // an unreadable copy is replaced
-	if own.owner == k.Owner {
-		key = cmp.Or(key, own.key)
-	}
-	key = cmp.Or(key, rand.Text())
 	if own != (stored{key: key, owner: k.Owner, current: true}) {
-		if f.Key, err = k.Ciphers[0].Encrypt(ctx, []byte(k.Owner+"\n"+key)); err != nil {
+		if err := k.encryptAll(ctx, &f, key, kept); err != nil {
 			return err
 		}
-		for name, value := range kept {
-			if err := f.Set(hashWith(key), name, value, f.Entries[name].Set); err != nil {
-				return err
-			}
-		}
 	}
+
 	for name, value := range values {
 		if old, found := kept[name]; found && old == value {
 			continue
@@ -120,4 +114,70 @@ func (k Keys) Set(ctx context.Context, f secretfile.File, values map[string]stri
 		}
 	}
 	return f.Write()
+}
+
+// keyFor returns the key that a file must have.
+func (k Keys) keyFor(ctx context.Context, f secretfile.File) (key string, err error) {
+	if !f.OwnKey {
+		if key, err = k.Stack(ctx); err != nil {
+			return "", err
+		}
+	}
+	if own, _ := k.stored(ctx, f); own.owner == k.Owner { // an unreadable copy has no owner
+		key = cmp.Or(key, own.key)
+	}
+	return cmp.Or(key, rand.Text()), nil
+}
+
+// Rotate writes the file with a new key of its own, so that its old versions do not open later values.
+func (k Keys) Rotate(ctx context.Context, f secretfile.File) error {
+	values, err := k.Open(ctx, f)
+	if err != nil {
+		return fmt.Errorf("decrypt %s: %w", f.Path, err)
+	}
+
+	f.OwnKey = true
+	if err := k.encryptAll(ctx, &f, rand.Text(), values); err != nil {
+		return err
+	}
+	return f.Write()
+}
+
+func (k Keys) encryptAll(ctx context.Context, f *secretfile.File, key string, values map[string]string) (err error) {
+	if f.Key, err = k.Ciphers[0].Encrypt(ctx, []byte(k.Owner+"\n"+key)); err != nil {
+		return err
+	}
+	for name, value := range values {
+		if err := f.Set(hashWith(key), name, value, f.Entries[name].Set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Controllers are those of a running stack.
+type Controllers interface {
+	Hash(ctx context.Context, text string) (string, error)
+	Assignments(ctx context.Context) (api.Assigned, error)
+	Deploy(ctx context.Context, req api.DeployRequest) (api.DeployResponse, error)
+}
+
+// Share gives the controllers a file's own key, for operators and backups. It changes no service.
+func (k Keys) Share(ctx context.Context, f secretfile.File, c Controllers) error {
+	own, err := k.stored(ctx, f)
+	if err != nil {
+		return err
+	}
+	const probe = secretfile.OwnKeyPrefix
+	if sum, err := c.Hash(ctx, probe); err == nil && sum == api.ServiceHash([]byte(own.key), probe) {
+		return nil
+	}
+
+	running, err := c.Assignments(ctx)
+	if err != nil || running.Deployment == nil {
+		return err
+	}
+	secrets := map[string]string{api.SecretVariablesKey: own.key}
+	_, err = c.Deploy(ctx, api.DeployRequest{Deployment: *running.Deployment, Secrets: secrets, Base: running.Deployed})
+	return err
 }

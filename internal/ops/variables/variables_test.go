@@ -2,12 +2,15 @@ package variables
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/base/secretfile"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
@@ -66,5 +69,87 @@ func TestKeys(t *testing.T) {
 	swapped.Entries["A"] = swapped.Entries["B"]
 	if _, err := swapped.Open(hashWith("its own")); err == nil {
 		t.Error("a value opens under another name")
+	}
+}
+
+// plain stands for a passphrase.
+type plain struct{}
+
+func (plain) Encrypt(_ context.Context, text []byte) ([]byte, error) { return text, nil }
+func (plain) Decrypt(_ context.Context, text []byte) ([]byte, error) { return text, nil }
+
+// controllers store the secrets of a deployment.
+type controllers struct{ sent []api.DeployRequest }
+
+func (c *controllers) Hash(_ context.Context, text string) (string, error) {
+	if len(c.sent) == 0 {
+		return "", errors.New("no key")
+	}
+	return api.ServiceHash([]byte(c.sent[0].Secrets[api.SecretVariablesKey]), text), nil
+}
+
+func (c *controllers) Assignments(context.Context) (api.Assigned, error) {
+	return api.Assigned{Deployment: &api.Deployment{Stack: "prod"}, Deployed: "r1"}, nil
+}
+
+func (c *controllers) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
+	c.sent = append(c.sent, req)
+	return api.DeployResponse{}, nil
+}
+
+func TestRotatedFileHasItsOwnKey(t *testing.T) {
+	t.Parallel()
+	ctx, path := t.Context(), filepath.Join(t.TempDir(), "secrets")
+	keys := Keys{"shop/prod", []driver.Cipher{plain{}}, func(context.Context) (string, error) { return "stack's", nil }}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := func() secretfile.File {
+		f, err := secretfile.Read(path)
+		must(err)
+		return f
+	}
+	must(keys.Set(ctx, file(), map[string]string{"A": "a"}, time.Now()))
+
+	leaked := []string{"stack's"}
+	for range 2 {
+		must(keys.Rotate(ctx, file()))
+		own, _ := keys.stored(ctx, file())
+		if values, err := keys.Open(ctx, file()); err != nil || values["A"] != "a" || slices.Contains(leaked, own.key) {
+			t.Fatalf("got %q, %v, with the key %q", values, err, own.key)
+		}
+		leaked = append(leaked, own.key)
+	}
+
+	emptied := file()
+	clear(emptied.Entries)
+	must(emptied.Write())
+	must(keys.Set(ctx, file(), map[string]string{"B": "b"}, time.Now()))
+	for _, key := range leaked[:2] {
+		if _, err := file().Open(hashWith(key)); err == nil {
+			t.Errorf("the former key %q opens a later value", key)
+		}
+	}
+	if key := keys.ForNewStack(ctx, file()); key != "" {
+		t.Errorf("a new stack generates its secrets from %q", key)
+	}
+
+	var c controllers
+	must(keys.Share(ctx, file(), &c))
+	must(keys.Share(ctx, file(), &c))
+	if len(c.sent) != 1 || len(c.sent[0].Secrets) != 1 || c.sent[0].Base != "r1" {
+		t.Errorf("the controllers got %+v", c.sent)
+	}
+	values, err := file().Open(func(text string) (string, error) {
+		if !strings.HasPrefix(text, secretfile.OwnKeyPrefix) {
+			t.Errorf("the controllers would hash %q with the stack's key", text)
+		}
+		return c.Hash(ctx, text)
+	})
+	if err != nil || values["B"] != "b" {
+		t.Errorf("an operator gets %q, %v", values, err)
 	}
 }

@@ -1,0 +1,4 @@
+package api
+
+// SecretVariablesKey takes the place of SecretServiceKey for a file of secret variables that has its own key.
+const SecretVariablesKey = "variables-key"
