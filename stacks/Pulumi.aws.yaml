@@ -38,7 +38,7 @@ config:
   devctl:adminCidrs: [192.0.2.0/24]    # yours: who can reach SSH, the controllers and the stats page; include this machine
   devctl:sshKeys:                      # yours
     - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIBz6mO9qHyJTMuiPkPmkyuQVR+hfTBRg2W1KRA0v4nW you@example
-  # Without this, the state is only on this machine. `devctl cloud setup` creates the bucket and the key.
+  # A new stack needs a place for its state. `devctl up` creates the bucket and the key.
   # devctl:state:
   #   backend: s3://example-devctl-state?region=eu-central-1
   #   secrets: awskms://alias/devctl?region=eu-central-1

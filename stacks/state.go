@@ -18,6 +18,18 @@ func (s State) InSpaces() bool {
 
 const stateBackendKey = "devctl:state.backend"
 
+// UnsharedState returns a problem if the spec of a cloud stack leaves its state on one machine.
+func (s *Spec) UnsharedState() []Problem {
+	if !s.Facts().Rented || s.State.Backend != "" {
+		return nil
+	}
+	region, own := s.Bucket()
+	const text = "is missing, so only this machine would have the state: add the line `devctl:state: {backend: %q}`, " +
+		"or name a directory with file://"
+	url := backendURL(s.Provider, region, bucketNextTo(own, "state"))
+	return []Problem{s.source.problem(stateBackendKey, "", fmt.Sprintf(text, url))}
+}
+
 // StateAmongBackups returns a problem if the state is in the bucket for backups.
 func (s *Spec) StateAmongBackups() []Problem {
 	u, err := url.Parse(s.State.Backend)

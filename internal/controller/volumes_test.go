@@ -162,7 +162,7 @@ func TestRedisServersOnDisks(t *testing.T) {
 	})
 
 	d.Disks["data-2"] = api.Disk{ID: "vol-3", Device: "/dev/two"}
-	if err := deploy(); !controllertest.Refused(err, http.StatusConflict, "lost disk vol-2 of data-2 (undo the change in the spec; only if the disk is really lost, run `devctl redis delete cache`)") {
+	if err := deploy(); !controllertest.Refused(err, http.StatusConflict, "lost disk vol-2 of data-2 (undo the change in the spec; only if the disk is really lost, run `devctl redis delete cache --no-backup`)") {
 		t.Errorf("with another disk: %v", err)
 	}
 	must(admin.DeleteRedis(t.Context(), "cache"))

@@ -181,7 +181,7 @@ func TestDockerDiesHalfWay(t *testing.T) {
 			}
 			f.open()
 			if m.name != "all nodes exist" {
-				s.must(t, "destroy", "--yes")
+				s.must(t, "destroy", "--yes", "--no-backup")
 				if left := s.labelled(t); len(left) > 0 {
 					t.Errorf("destroy left %v", left)
 				}

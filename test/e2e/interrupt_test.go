@@ -172,11 +172,12 @@ func (s *stack) interrupt(t *testing.T, c combination) {
 	poll.Until(t, "the engine is gone with devctl", func() error { return s.noEngine() })
 	s.allLabelled(t)
 	left := s.containers(t)
-	s.must(t, c.next, "--yes")
 	if c.next == "destroy" {
+		s.must(t, "destroy", "--yes", "--no-backup") // the stack may lack its controllers
 		s.nothingLeft(t)
 		return
 	}
+	s.must(t, c.next, "--yes")
 	s.healthy(t, s.nodeCount(t))
 	if now := s.containers(t); c.way.name == ctrlC.name && slices.ContainsFunc(left, func(id string) bool { return !slices.Contains(now, id) }) {
 		t.Errorf("up replaced healthy nodes: there are %v, were %v", now, left)

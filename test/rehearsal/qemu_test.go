@@ -32,6 +32,7 @@ const oneWorker = `config:
   devctl:adminCidrs: [` + network.Admin + `/32]
   devctl:sshKeys: [%s]
   devctl:services: [compose.yaml]
+  devctl:state: {backend: "file://%s"}
 `
 
 const limitedService = `services:
@@ -49,7 +50,7 @@ func TestKernelWorker(t *testing.T) {
 		vm, cloud := qemu.New(t), dosim.New(l)
 		cloud.Boot = bootWorkerIn(l, vm)
 		p := digitalOcean(l, cloud, "bucket: files")
-		l.Write("stacks/Pulumi."+lab.Stack+".yaml", fmt.Sprintf(oneWorker, p.spec, l.SSHKey))
+		l.Write("stacks/Pulumi."+lab.Stack+".yaml", fmt.Sprintf(oneWorker, p.spec, l.SSHKey, t.TempDir()))
 		l.Write("stacks/compose.yaml", limitedService)
 		writeApp(l)
 		importSecrets(l, p.secrets)

@@ -78,6 +78,7 @@ const spec = `config:
   devctl:apps: [wiki]
   devctl:appPorts: ["8081"]
   devctl:backups: {bucket: ` + backups + `}
+  devctl:state: {backend: "file://%[11]s"}
 `
 
 // scalesByMemory lets only memory add a worker, because the host's processors are busy with the test.
@@ -183,7 +184,8 @@ func (s *scenario) withChecks(one step) lab.Step {
 
 // writeSpec writes the spec with these machine types.
 func (s *scenario) writeSpec(worker, data string) {
-	text := fmt.Sprintf(spec, s.spec, s.small, worker, data, s.SSHKey, s.scaling, s.mains, s.workers, s.data, s.shards())
+	text := fmt.Sprintf(spec, s.spec, s.small, worker, data, s.SSHKey, s.scaling, s.mains, s.workers, s.data, s.shards(),
+		filepath.Join(s.Dir, "state"))
 	if s.initFlags != nil {
 		text = s.tuned(text)
 	}

@@ -74,7 +74,7 @@ func (s *shop) loseTwo() {
 	s.promote(said)
 	said, err := s.follow(said, "up")
 	s.wantRefusal(said, err)
-	s.mustFollow(said, "redis delete cache")
+	s.mustFollow(said, "redis delete cache --no-backup")
 	warning := s.must("up")
 	s.mustFollow(said, "backup restore --latest --redis cache")
 	s.checkOrders(s.living()...)

@@ -32,6 +32,9 @@ func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 			return err
 		}
 	}
+	if err := refuseUnsharedState(ctx, d, spec); err != nil {
+		return err
+	}
 	if !opts.NewBuild {
 		if err := d.CheckBuild(ctx, spec.Stack); err != nil {
 			return err

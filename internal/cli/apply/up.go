@@ -24,9 +24,6 @@ import (
 // DeployTimeout is the default time limit for a deployment.
 const DeployTimeout = 5 * time.Minute
 
-// firstUpdateWindow is for how long destroy needs no last backup of a stack whose first update has failed.
-const firstUpdateWindow = 24 * time.Hour
-
 // Options say how a stack is updated.
 type Options struct {
 	Timeout      time.Duration    // 0: see Limit
@@ -59,6 +56,10 @@ func Up(ctx context.Context, d *session.Session, opts Options) error {
 	}
 	spec, err := session.Preflight(ctx, d)
 	if err != nil {
+		return err
+	}
+
+	if spec, err = withNewestCoreOS(ctx, d, spec, savedPlan != nil); err != nil {
 		return err
 	}
 
@@ -109,7 +110,6 @@ func warnBeforeUp(ctx context.Context, d *session.Session, spec *stacks.Spec, is
 		warnOfBucketRule(ctx, d, spec, isNew)
 	}
 	if isNew {
-		d.WarnOfOldCoreOS(spec)
 		d.WarnOfOldImages(ctx)
 	} else {
 		warnOfBackupsOnServer(d, spec)
@@ -163,11 +163,6 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, savedPl
 		return running, view.WithCopies(d, err)
 	}
 
-	if last, err := session.ReadOutputs(ctx, d, spec.Stack); err == nil && last == nil {
-		if err := d.Services().NoteDispensable(spec.Stack, d.Now().Add(firstUpdateWindow)); err != nil {
-			return running, err
-		}
-	}
 	running, err = runUpdate(ctx, d, spec, update, opts)
 	if err != nil {
 		return running, err

@@ -91,6 +91,8 @@ func TestRedisServers(t *testing.T) {
 	}
 	w.Run("redis", "send", "--to", "", "FLUSHALL").Want(t, cmdutil.ExitUsage, "--to is empty")
 	w.Run("-s", "", "redis", "delete", "cache", "--yes").Want(t, cmdutil.ExitUsage, "--stack is empty")
+	w.Run("redis", "delete", "cache", "--yes").Want(t, 1, "nothing was deleted", "--no-backup") // it does not respond
+	w.Cluster.Holding = map[string]api.RedisUsage{"cache": {}, "brief": {}}
 	has(w.Run("redis", "delete", "cache", "--yes").Want(t, 0, "Deleted Redis server cache"))
 	w.Run("redis", "show", "cache").Want(t, 1, "there is no Redis server cache")
 	w.Run("redis", "create", "brief").Want(t, 0)

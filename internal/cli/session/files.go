@@ -34,18 +34,6 @@ func (d *Session) SayNotes(spec *stacks.Spec) {
 	d.Warn(d.risks(spec))
 }
 
-// WarnOfOldCoreOS is for a stack without machines. Later, a newer release replaces all of them.
-func (d *Session) WarnOfOldCoreOS(spec *stacks.Spec) {
-	_, release := spec.CoreOS()
-	if days, old := patching.CoreOSAge(release, d.Now()); old {
-		on := *d
-		on.Global.Stack = spec.Stack
-		const text = "the spec's release of Fedora CoreOS is %d days old, and lacks security updates. " +
-			"Run `%s` before you create the machines: later, it replaces them all."
-		d.Warnf(text, days, on.Command("outdated --update"))
-	}
-}
-
 // WarnOfOldImages is for a stack without machines. Later, its status names them.
 func (d *Session) WarnOfOldImages(ctx context.Context) {
 	if old := patching.OldImages(d.ImageDates(ctx), d.Now()); old != "" {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"devctl/internal/backup"
 	"devctl/internal/cli/apply"
@@ -15,9 +14,6 @@ import (
 	"devctl/internal/ops/backups"
 	"devctl/stacks"
 )
-
-// resumeDestroy is for how long the last backup of an unfinished destroy counts. The stack may still take writes.
-const resumeDestroy = time.Hour
 
 // planLastBackup returns an error if the stack may have data, and cannot take the backup that destroy needs. spec may
 // be nil.
@@ -33,18 +29,24 @@ func planLastBackup(ctx context.Context, d *session.Session, stack string, spec 
 	}
 
 	plan := askForLastBackup(ctx, d, stack, spec)
-	if !plan.Healthy() && (isStateless(spec) || d.Services().IsDispensable(stack, d.Now())) {
-		plan.Optional = true
-	}
 	if plan.Obstacle == nil || plan.Optional || ctx.Err() != nil {
 		return plan, ctx.Err()
 	}
-	return plan, refuseLoss(d, fmt.Errorf("stack %q may have data, and cannot take a last backup: %w", stack, plan.Obstacle))
+	const text = "stack %q may have data%s, and cannot take a last backup: %w"
+	return plan, refuseLoss(d, fmt.Errorf(text, stack, afterLatestBackup(ctx, d), plan.Obstacle))
 }
 
-// isStateless reports whether a spec has no room for data. It may be nil.
-func isStateless(spec *stacks.Spec) bool {
-	return spec != nil && !spec.HasDisks() && spec.Nodes.Data.Count == 0
+// afterLatestBackup names the latest backup for an error, if there is one. An interrupted destroy may have taken it.
+func afterLatestBackup(ctx context.Context, d *session.Session) string {
+	catalog, err := d.Backups()
+	if err != nil {
+		return ""
+	}
+	all, _ := ops.Ask(ctx, catalog.List) // destroy also works without access to the backups
+	if len(all) == 0 {
+		return ""
+	}
+	return " that is newer than backup " + all[0].Name
 }
 
 // askForLastBackup asks the controllers, if the stack has ever had any. spec may be nil.
@@ -103,8 +105,6 @@ func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan 
 		return refuseLoss(d, fmt.Errorf("the last backup has failed: %w", err))
 	case err != nil:
 		apply.WarnAboutBackups(d, "the backups may lack the latest data: "+err.Error())
-	case plan.Obstacle == nil:
-		return d.Services().NoteDispensable(stack, d.Now().Add(resumeDestroy))
 	}
 	return nil
 }

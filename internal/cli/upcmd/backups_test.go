@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/backup"
@@ -90,44 +89,33 @@ func TestDestroyNeedsALastBackup(t *testing.T) {
 	}
 }
 
-func TestDestroyContinuesWithoutItsControllers(t *testing.T) {
+// What is left of a stack can take writes without its controllers.
+func TestAnUnfinishedDestroyNeedsAnotherBackup(t *testing.T) {
 	t.Parallel()
 	w := backingUp(t)
 	w.Env.Fail = errors.New("the network is in use")
 	w.Run("destroy", "--yes").Want(t, 1, "Backed up", "the network is in use")
+
 	w.Env.Fail, w.Cluster.Statuses = nil, nil
-
-	w.Fake.Now = func() time.Time { return clitest.Time.Add(2 * time.Hour) }
-	w.Run("destroy", "--yes").Want(t, 1, "the controllers do not respond")
-
-	w.Fake.Now = func() time.Time { return clitest.Time.Add(time.Minute) }
-	w.Run("destroy", "--yes").Want(t, 0, "Removed stack local")
+	w.Session.Host.Backups = &clitest.FakeBackups{All: []backup.Info{{Name: "last", Time: clitest.Time}}}
+	w.Run("destroy", "--yes").Want(t, 1, "may have data that is newer than backup last", "the controllers do not respond")
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0, "Removed stack local")
 }
 
-func TestDestroyAfterTheFirstUpdate(t *testing.T) {
+// Some services may run after a failed update, and a colleague may have completed it.
+func TestDestroyNeedsABackupAfterAFailedFirstUpdate(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		failure          error
-		upCode, downCode int
-	}{
-		"it has failed": {failure: errors.New("a node does not boot"), upCode: 1},
-		"it has worked": {downCode: 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w := backingUp(t)
-			w.Env.Outputs, w.Env.UpEvents = nil, clitest.Creation()
-			w.Env.OnRun = func(context.Context) {
-				if slices.Contains(w.Env.Calls, "up") {
-					w.Env.Outputs, w.Env.Fail = clitest.EngineOutputs(clitest.Outputs()), c.failure
-				}
-			}
-			w.Run("up", "--yes").Want(t, c.upCode)
-
-			w.Env.OnRun, w.Env.Fail, w.Cluster.Statuses = nil, nil, nil
-			w.Run("destroy", "--yes").Want(t, c.downCode)
-		})
+	w := backingUp(t)
+	w.Env.Outputs, w.Env.UpEvents = nil, clitest.Creation()
+	w.Env.OnRun = func(context.Context) {
+		if slices.Contains(w.Env.Calls, "up") {
+			w.Env.Outputs, w.Env.Fail = clitest.EngineOutputs(clitest.Outputs()), errors.New("a node does not boot")
+		}
 	}
+	w.Run("up", "--yes").Want(t, 1, "a node does not boot")
+
+	w.Env.OnRun, w.Env.Fail, w.Cluster.Statuses = nil, nil, nil
+	w.Run("destroy", "--yes").Want(t, 1, "nothing was removed", "the controllers do not respond")
 }
 
 func TestDestroyNamesWhatIsInNoBackup(t *testing.T) {

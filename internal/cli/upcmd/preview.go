@@ -103,7 +103,6 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	d.SayNotes(spec)
 	warnOfBuild(ctx, d, spec.Stack)
 	if spec.Facts().Remote && !apply.IsUp(ctx, d, spec.Stack) {
-		d.WarnOfOldCoreOS(spec)
 		d.WarnOfOldImages(ctx)
 	}
 

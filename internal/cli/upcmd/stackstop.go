@@ -96,7 +96,7 @@ func runStackStop(ctx context.Context, d *session.Session, noBackup bool) error 
 	})
 }
 
-// backUpBeforeStop takes the same backup as destroy, if the stack can. A stop deletes nothing itself.
+// backUpBeforeStop takes the same backup as destroy. It fails without one, if the stack may have data.
 func backUpBeforeStop(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
 	if parked, err := apply.IsParked(ctx, d, spec); err != nil || parked {
 		return err
@@ -108,11 +108,13 @@ func backUpBeforeStop(ctx context.Context, d *session.Session, spec *stacks.Spec
 
 	err = d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 		plan := backups.PlanLastBackup(ctx, s, catalog)
-		if plan.Obstacle != nil {
-			s.Say("warning: the stack stops without a backup: %s.", plan.Obstacle)
+		switch {
+		case plan.Obstacle == nil:
+			return plan.Take(ctx, s, 0)
+		case plan.Optional:
 			return nil
 		}
-		return plan.Take(ctx, s, 0)
+		return plan.Obstacle
 	})
 	if err != nil && ctx.Err() == nil { // the hint of the backup would hide this one
 		err = fmt.Errorf("stack %q still runs, because it cannot be backed up first: %s", spec.Stack, err)

@@ -24,7 +24,10 @@ func TestStackStop(t *testing.T) {
 	st.Backups = api.BackupStatus{Last: &api.Backup{}, Backup: &ended}
 	w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, task
 	w.Run("stack", "stop").Want(t, 1, "still runs", "the disk is full", "stack stop --no-backup")
-	ended.Problem = ""
+	ended.Problem, w.Cluster.Statuses = "", nil
+	w.Run("stack", "stop").Want(t, 1, "still runs", "the controllers do not respond", "stack stop --no-backup")
+	w.Run("stack", "stop", "--no-backup").Want(t, 0, "devctl stack start")
+	w.Cluster.Statuses = []api.Status{st}
 	w.Run("stack", "stop").Want(t, 0, "Backed up stack", "devctl stack start")
 
 	w.Write("stacks/Pulumi.aws.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
@@ -32,7 +35,7 @@ func TestStackStop(t *testing.T) {
 	w.Session.Host.Parked = func(context.Context, string) (bool, error) { return true, nil }
 	w.Run("destroy", "--yes").Want(t, 1, "cannot take a last backup", "--no-backup")
 	w.Run("destroy", "--yes", "--no-backup").Want(t, 0)
-	if got := strings.Join(stopped, " "); got != "local" {
+	if got := strings.Join(stopped, " "); got != "local local" {
 		t.Errorf("it has stopped %q", got)
 	}
 }

@@ -87,6 +87,7 @@ func TestStrays(t *testing.T) {
 			}
 			if tc.never {
 				w.Env.Outputs = nil
+				w.State.Present, w.State.KnownResources = true, make([]engine.Resource, 1)
 				w.Env.OnRun = func(context.Context) {
 					if w.Env.Calls[len(w.Env.Calls)-1] == "up" { // not the preview
 						w.Env.Outputs = clitest.EngineOutputs(clitest.Outputs())

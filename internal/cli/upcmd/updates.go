@@ -42,7 +42,7 @@ func NewOutdatedCommand(d *session.Session) *cobra.Command {
 		Use:   "outdated",
 		Short: "Check for updates of Debian packages, Fedora CoreOS and your images",
 		Long: `Asks Debian and Fedora for newer versions of what the stack's machines run: the Debian packages in devctl's images, and
-the release of Fedora CoreOS on clouds. No other command looks for them, so "up" stays fast and works offline.
+the release of Fedora CoreOS on clouds. The "up" of a running stack does not look for them, so it stays fast.
 
 With --update, it writes the newest versions into files next to the spec. "preview" then shows them, and "up" installs
 them. Commit these files, so that other machines and CI use the same images. --update needs Docker.

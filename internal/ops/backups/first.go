@@ -23,11 +23,16 @@ func SaveFirst(ctx context.Context, s ops.Stack, part backup.Part) error {
 	if task.Missing != "" && task.Problem == "" {
 		err = checkSaved(ctx, s, part, task)
 	}
-	if err != nil && ctx.Err() == nil { // the hint of the backup would hide this one
-		return ops.WithNext(fmt.Errorf("nothing was deleted, because the %s cannot be backed up first: %s", part, err),
-			"add --no-backup to delete it anyway")
+	return refuseDeletion(ctx, part, err)
+}
+
+// refuseDeletion adds the way on to the reason why a part cannot be saved. why may be nil.
+func refuseDeletion(ctx context.Context, part backup.Part, why error) error {
+	if why == nil || ctx.Err() != nil {
+		return why
 	}
-	return err
+	err := fmt.Errorf("nothing was deleted, because the %s cannot be backed up first: %s", part, why) // without its own hint
+	return ops.WithNext(err, "add --no-backup to delete it anyway")
 }
 
 func checkSaved(ctx context.Context, s ops.Stack, part backup.Part, task api.BackupTask) error {
@@ -48,4 +53,17 @@ func SaveVolumeFirst(ctx context.Context, s ops.Stack, name string) error {
 		return nil
 	}
 	return SaveFirst(ctx, s, backup.VolumePart.Named(name))
+}
+
+// SaveKeysFirst is SaveFirst for a Redis server that may have keys.
+func SaveKeysFirst(ctx context.Context, s ops.Stack, server api.RedisServer) error {
+	if len(api.Saved([]api.RedisServer{server})) == 0 {
+		return nil
+	}
+	part := backup.ServerPart.Named(server.Name)
+	usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, server.Name) })
+	if err != nil || usage.Keys == 0 {
+		return refuseDeletion(ctx, part, err)
+	}
+	return SaveFirst(ctx, s, part)
 }

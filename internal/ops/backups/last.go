@@ -33,9 +33,6 @@ type LastBackup struct {
 // Answered reports whether the controllers have responded.
 func (b LastBackup) Answered() bool { return b.status.Stack != "" }
 
-// Healthy reports whether the stack has answered that it works.
-func (b LastBackup) Healthy() bool { return b.status.Healthy }
-
 // PlanLastBackup finds out whether a stack needs a last backup, and can take one. It changes nothing. kept has no
 // spec if that is invalid.
 func PlanLastBackup(ctx context.Context, s ops.Stack, kept Catalog) LastBackup {

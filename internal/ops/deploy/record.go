@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"devctl/api"
 	"devctl/images"
@@ -80,9 +79,6 @@ func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault 
 	if err != nil {
 		return err
 	}
-	if err := os.RemoveAll(file + dispensableSuffix); err != nil {
-		return err
-	}
 
 	r := record{Project: d.Services.Project(), Images: map[string]string{}, Secrets: slices.Sorted(maps.Keys(vault.Values))}
 	if last, err := d.Services.readRecord(d.Spec.Stack); err == nil && len(d.Services.Only) > 0 {
@@ -132,7 +128,7 @@ func (own Services) Forget(stack string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.RemoveAll(file), os.RemoveAll(file+dispensableSuffix), own.NoteRebuild(stack, ""))
+	return errors.Join(os.RemoveAll(file), own.NoteRebuild(stack, ""))
 }
 
 // Namesake returns another project that has deployed a local stack with this name from this machine. It returns no
@@ -193,34 +189,4 @@ func (own Services) CheckRebuilt(stack string) error {
 	}
 	return ops.WithNext(fmt.Errorf("nothing was changed: the recovery of stack %q from backup %s is unfinished", stack, name),
 		"%s with the same flags continues, %s gives up", "recover", "destroy")
-}
-
-// dispensableSuffix names the file next to a stack's record that says until when the stack may be destroyed without a
-// last backup. A successful deployment removes it.
-const dispensableSuffix = ".dispensable"
-
-// NoteDispensable notes on this machine that a stack has no data outside its backups: it is new, or has just taken its
-// last backup. The note expires, because users and other machines may change that.
-func (own Services) NoteDispensable(stack string, until time.Time) error {
-	file, err := own.Record(stack)
-	if err == nil {
-		err = os.MkdirAll(filepath.Dir(file), 0o700)
-	}
-	if err == nil {
-		err = jsonfile.Write(file+dispensableSuffix, until)
-	}
-	if err != nil {
-		return fmt.Errorf("note that stack %q needs no last backup: %w", stack, err)
-	}
-	return nil
-}
-
-// IsDispensable reports whether that note holds.
-func (own Services) IsDispensable(stack string, now time.Time) bool {
-	var until time.Time
-	file, err := own.Record(stack)
-	if err == nil {
-		err = jsonfile.Read(file+dispensableSuffix, &until)
-	}
-	return err == nil && now.Before(until)
 }

@@ -67,7 +67,7 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 }
 
 const lostServer = "Redis server %s had its data on the lost disk %s of %s " +
-	"(undo the change in the spec; only if the disk is really lost, run `devctl redis delete %[1]s`); " +
+	"(undo the change in the spec; only if the disk is really lost, run `devctl redis delete %[1]s --no-backup`); " +
 	"after the deployment, `devctl backup restore --latest --redis %[1]s` brings back its keys"
 
 // obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
