@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -21,8 +20,9 @@ const (
 )
 
 // deliver posts records until the receiver has accepted them, or has refused them for their content. Any other failure
-// may be a wrong setting or an outage, so it keeps them. It only gives up when stop ends.
-func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record) error {
+// may be a wrong setting or an outage, so it keeps them. It only gives up when stop ends. receiverWorks is set if the
+// receiver has just accepted other lines.
+func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record, receiverWorks bool) error {
 	if len(records) == 0 {
 		return nil
 	}
@@ -33,7 +33,6 @@ func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record) error
 	}
 
 	retry := backoff.Backoff{Min: 250 * time.Millisecond, Max: maxPause}
-	receiverWorks := false
 	for {
 		receipt := s.Post(ctx, body)
 		if receipt.Accepted() {
@@ -44,16 +43,16 @@ func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record) error
 		tooLarge := receipt.Status == http.StatusRequestEntityTooLarge
 		refused := tooLarge || receipt.Status == http.StatusBadRequest
 		switch {
-		case tooLarge && len(records) > 1:
-			return s.deliverHalves(ctx, stop, records)
+		case (tooLarge || refused && receiverWorks) && len(records) > 1:
+			return s.deliverHalves(ctx, stop, records, receiverWorks)
 		case refused && !receiverWorks:
 			if receiverWorks = s.acceptsNotice(ctx, receipt); receiverWorks {
 				continue // a user may have corrected the settings just now
 			}
-		case refused && slices.ContainsFunc(records, isLong):
-			return s.deliver(ctx, stop, split(records))
+		case refused && isLong(records[0]):
+			return s.deliver(ctx, stop, split(records[0]), receiverWorks)
 		case refused:
-			s.settle(records, int64(len(records)), receipt)
+			s.settle(records, 1, receipt)
 			return nil
 		}
 
@@ -68,13 +67,14 @@ func (s *Sender) deliver(ctx, stop context.Context, records []otlp.Record) error
 	}
 }
 
-func (s *Sender) deliverHalves(ctx, stop context.Context, records []otlp.Record) error {
+// deliverHalves finds the lines that a receiver refuses, so that only these are lost.
+func (s *Sender) deliverHalves(ctx, stop context.Context, records []otlp.Record, receiverWorks bool) error {
 	half := len(records) / 2
-	if err := s.deliver(ctx, stop, records[:half]); err != nil {
+	if err := s.deliver(ctx, stop, records[:half], receiverWorks); err != nil {
 		return err
 	}
 
-	return s.deliver(ctx, stop, records[half:])
+	return s.deliver(ctx, stop, records[half:], receiverWorks)
 }
 
 // acceptsNotice sends one harmless line about a refusal. If the receiver refuses that too, the other lines are not the
@@ -118,24 +118,21 @@ func (s *Sender) noteFailure(oldest time.Time, receipt otlp.Receipt) {
 
 func isLong(r otlp.Record) bool { return len(r.Body) > safeLine }
 
-// split cuts long lines into parts, between characters.
-func split(records []otlp.Record) (parts []otlp.Record) {
-	for _, rest := range records {
-		for isLong(rest) {
-			end := safeLine
-			for end > safeLine-utf8.UTFMax && !utf8.RuneStart(rest.Body[end]) {
-				end--
-			}
-
-			part := rest
-			part.Body = rest.Body[:end]
-			parts = append(parts, part)
-
-			rest.Body = rest.Body[end:]
-			rest.Time = rest.Time.Add(time.Nanosecond)
+// split cuts a long line into parts, between characters.
+func split(rest otlp.Record) (parts []otlp.Record) {
+	for isLong(rest) {
+		end := safeLine
+		for end > safeLine-utf8.UTFMax && !utf8.RuneStart(rest.Body[end]) {
+			end--
 		}
-		parts = append(parts, rest)
+
+		part := rest
+		part.Body = rest.Body[:end]
+		parts = append(parts, part)
+
+		rest.Body = rest.Body[end:]
+		rest.Time = rest.Time.Add(time.Nanosecond)
 	}
 
-	return parts
+	return append(parts, rest)
 }

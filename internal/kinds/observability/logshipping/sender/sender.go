@@ -116,7 +116,7 @@ func (s *Sender) sendBatch(ctx, stop context.Context, b batch) error {
 	// The file may be incomplete while the agent writes it. Decoding keeps the services of deleted environments, whose
 	// lines may still wait.
 	_ = jsonfile.Read(s.LabelsFile, &s.labels)
-	if err := s.deliver(ctx, stop, s.labels.records(b.lines)); err != nil {
+	if err := s.deliver(ctx, stop, s.labels.records(b.lines), false); err != nil {
 		return err
 	}
 

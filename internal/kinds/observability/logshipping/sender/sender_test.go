@@ -97,6 +97,18 @@ func TestLargeBatchesAreHalved(t *testing.T) {
 	l.expect(numbers(1, 200)...)
 }
 
+func TestRefusedLinesLoseOnlyThemselves(t *testing.T) {
+	l := newLab(t)
+	bad := func(line string) bool { return line == "17" || line == "200" }
+	l.refuseIf(http.StatusBadRequest, func(lines []string) bool { return slices.ContainsFunc(lines, bad) })
+	l.print(1, 300)
+	l.start()
+
+	if state := l.expect(slices.DeleteFunc(numbers(1, 300), bad)...); state.Lost != 2 || state.Gap.Lines != 2 {
+		t.Errorf("the state is %+v", state)
+	}
+}
+
 func TestRefusedLinesAreCounted(t *testing.T) {
 	l := newLab(t)
 	l.refuseIf(http.StatusBadRequest, func(lines []string) bool { return slices.Contains(lines, "1") })
