@@ -47,6 +47,20 @@ type Alarm struct {
 	Silenced bool      `json:"silenced,omitempty"`
 }
 
+// PastAlarm is an alarm that has resolved.
+type PastAlarm struct {
+	Alarm
+	Until time.Time `json:"until"`
+}
+
+// Delivery counts the attempts of one Alertmanager to send a message to one receiver, since it has loaded its configuration.
+type Delivery struct {
+	From     string `json:"from"`     // the URL of the Alertmanager
+	Receiver string `json:"receiver"` // a mail address, webhook or chat
+	Accepted int    `json:"accepted"`
+	Failed   int    `json:"failed"`
+}
+
 // Alarms is the response of GET /v1/alarms.
 type Alarms struct {
 	Enabled bool `json:"enabled"` // the stack has devctl:monitoring
@@ -56,6 +70,9 @@ type Alarms struct {
 	Silences  []Silence `json:"silences"`
 	Rules     []string  `json:"rules"`     // the names of all rules
 	Receivers []string  `json:"receivers"` // mail, webhook or chat
+	// Recent are up to 50 alarms that have resolved in the last week, the latest first.
+	Recent     []PastAlarm `json:"recent,omitempty"`
+	Deliveries []Delivery  `json:"deliveries,omitempty"`
 	// Grown are the numbers of instances that alarms have given to services.
 	Grown map[string]int `json:"grown,omitempty"`
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
@@ -85,9 +86,6 @@ func (l *loader) validateAlarms() {
 	if !l.spec.source.has(alarms.Setting) {
 		return
 	}
-	if !l.spec.source.has(api.SettingMonitoring) {
-		l.refuse(alarms.Setting, "needs Prometheus and Alertmanager: add the line `%s: {}`", api.SettingMonitoring)
-	}
 	d := api.Deployment{Settings: l.spec.kindSettings()}
 	l.validateMail(d)
 	l.validateRules(kind.Value[[]alarms.Rule](d, alarms.SettingRules))
@@ -127,6 +125,20 @@ func (l *loader) validateRules(rules []alarms.Rule) {
 			l.refuse(query, "is not valid PromQL: %s", err)
 		case expr.Type() != parser.ValueTypeVector:
 			l.refuse(query, "returns a %s, must return an instant vector, for example queue_length > 100", parser.DocumentedType(expr.Type()))
+		default:
+			l.validateMetrics(query, expr)
+		}
+	}
+}
+
+// validateMetrics refuses a query with a misspelt metric of devctl, whose rule would never fire.
+func (l *loader) validateMetrics(path string, expr parser.Expr) {
+	for _, matcher := range slices.Concat(parser.ExtractSelectors(expr)...) {
+		if matcher.Name != labels.MetricName || matcher.Type != labels.MatchEqual {
+			continue
+		}
+		if err := alarms.CheckMetric(matcher.Value); err != nil {
+			l.refuse(path, "%s", err)
 		}
 	}
 }

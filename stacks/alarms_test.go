@@ -12,7 +12,11 @@ func TestAlarms(t *testing.T) {
 	t.Parallel()
 	const on, mail = "  devctl:monitoring: {}\n", "{mail: {to: [a@b.test], from: c@b.test, server: 'b.test:587'"
 	for _, c := range []struct{ base, value, want string }{
-		{local, "{}", "add the line `devctl:monitoring: {}`"},
+		{local, "{chat: {}}", "devctl:monitoring:true devctl:monitoring.days:15"},
+		{local + "  devctl:monitoring: {days: 3}\n", "{chat: {}}", "devctl:monitoring.days:3"},
+		{local, "{rules: [{name: A, expr: 'devctl_postgres_conections > 5'}]}", "did you mean devctl_postgres_connections?"},
+		{local, `{rules: [{name: A, expr: 'rate({__name__="devctl_zzz"}[1m])'}]}`, `unknown metric "devctl_zzz"`},
+		{local, `{rules: [{name: A, expr: 'devctl_node_up or {__name__=~"devctl_.*"} or orders'}]}`, "secrets []"},
 		{local + on, "{}", "secrets []"},
 		{local + on, mail + ", user: u}, chat: {}, ping: {}}", "secrets [alarms-mail-password alarms-chat-url alarms-ping-url]"},
 		{local + on, mail + ", user: u, tls: false}}", "mail.tls: is false, must be true with a user"},

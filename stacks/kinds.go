@@ -14,6 +14,7 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/maintenance/patching"
+	"devctl/internal/kinds/observability/alarms"
 	"devctl/internal/kinds/services/volumebackups"
 )
 
@@ -96,6 +97,7 @@ func (s *Spec) HasDisks() bool { return !s.Facts().Disks || s.Nodes.Data.Disk > 
 // turnsOn reports whether a kind's mapping counts. Those that protect a stack do without a line in the file.
 func (s *Spec) turnsOn(mapping string) bool {
 	return s.source.has(mapping) ||
+		mapping == api.SettingMonitoring && s.source.has(alarms.Setting) ||
 		mapping == volumebackups.Setting && s.HasDisks() ||
 		mapping == patching.Setting && s.Facts().Installed
 }

@@ -57,11 +57,13 @@ func (in *alarmInbox) add(line string) {
 
 func (in *alarmInbox) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	var message struct {
-		Status       string
-		CommonLabels struct{ Alertname, Node string }
+		Status            string
+		CommonLabels      struct{ Alertname, Node string }
+		CommonAnnotations struct{ Summary string }
 	}
 	if json.NewDecoder(r.Body).Decode(&message) == nil {
-		in.add(fmt.Sprintf("webhook: %s %s %s", message.CommonLabels.Alertname, message.Status, message.CommonLabels.Node))
+		labels := message.CommonLabels
+		in.add(fmt.Sprintf("webhook: %s %s %s: %s", labels.Alertname, message.Status, labels.Node, message.CommonAnnotations.Summary))
 	}
 }
 
@@ -84,7 +86,7 @@ func (in *alarmInbox) await(t *testing.T, texts ...string) {
 	}
 }
 
-// steps needs a stack that has had no fault.
+// steps needs a stack that has had no fault. Its spec must have mailReceiver, PostgreSQL and the app shop.
 func (in *alarmInbox) steps(t *testing.T, s *stack) {
 	l, err := net.Listen("tcp", s.inboxAddress())
 	if err != nil {
@@ -93,6 +95,17 @@ func (in *alarmInbox) steps(t *testing.T, s *stack) {
 	server := &http.Server{Handler: in}
 	defer server.Close()
 	go func() { _ = server.Serve(l) }()
+	mail, err := net.Listen("tcp", s.mailAddress())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mail.Close()
+	go func() {
+		for conn, err := mail.Accept(); err == nil; conn, err = mail.Accept() {
+			go in.serveMail(conn)
+		}
+	}()
+
 	c, err := s.dial()
 	if err != nil {
 		t.Fatal(err)
@@ -112,10 +125,11 @@ func (in *alarmInbox) steps(t *testing.T, s *stack) {
 	s.step(t, "alarms arrive and act, and a planned restart raises none", in.alarmsAct)
 	s.step(t, "a killed leader raises an alarm, and nothing happens twice", in.leaderIsKilled)
 	s.step(t, "growth outlasts a deployment, until a user undoes it", growthStays)
+	s.step(t, "each fault of an app arrives once and resolves, and usual work sends nothing", in.conditionsArrive)
 }
 
 var happensOnce = []string{
-	"webhook: Busy firing", "webhook: Test firing", "Busy grows web", "Busy grows Redis server cache", "page has run",
+	"webhook: Busy firing", "webhook: Test firing", "mail: Test firing", "Busy grows web", "Busy grows Redis server cache", "page has run",
 }
 
 func (in *alarmInbox) alarmsAct(t *testing.T, s *stack) {
@@ -124,7 +138,12 @@ func (in *alarmInbox) alarmsAct(t *testing.T, s *stack) {
 	s.healthy(t, len(st.Nodes), time.Now())
 	s.editSpec(t, alarmReceivers, alarmReceivers+alarmActions)
 	s.must(t, "deploy", "--yes")
-	s.must(t, "alarms", "test")
+	r := s.run(t, "alarms", "test")
+	for _, want := range []string{"ops@example.test: accepted", "webhook: accepted", closedMailbox + ": refused"} {
+		if r.code != 1 || !strings.Contains(r.stdout+r.stderr, want) {
+			t.Errorf("got %+v, want exit 1 and %q", r, want)
+		}
+	}
 	in.await(t, happensOnce...)
 	in.await(t, "webhook: Ping firing")
 	if got := in.with("NodeDown"); len(got) > 0 {

@@ -34,9 +34,10 @@ const (
 func TestMonitoring(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2emonitoring", "198.18.146.0/24")
-	s.editSpec(t, "config:\n", "config:\n  devctl:monitoring: {}\n")
+	s.editSpec(t, "config:\n", "config:\n  devctl:apps: [shop]\n  devctl:postgres: {}\n")
 	s.serve(t, monitoredServices)
-	inbox := s.withAlarms(t)
+	inbox := s.withAlarms(t) // the receivers turn on the monitoring
+	s.editSpec(t, alarmReceivers, alarmReceivers+fmt.Sprintf(mailReceiver, s.mailAddress()))
 	s.must(t, "up", "--yes")
 	s.must(t, "redis", "create", "cache")
 	access := filepath.Join(s.dir, "viewer.json")

@@ -51,7 +51,7 @@ var products = []rule{
 		pattern: regexp.MustCompile(`(?i:postgres)`),
 		homes: []string{
 			"api", "backup", "backup/wal", "proxy/gateway", "kinds/capacity", "kinds/services/containers",
-			"kinds/services/environments/databases.go", "kinds/maintenance/chaos/holdings.go",
+			"kinds/services/environments/databases.go", "kinds/observability/alarms", "kinds/maintenance/chaos/holdings.go",
 			"kinds/maintenance/patching/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go", "ops/compose", "ops/backups", "ops/backupcheck",
 			"ops/servicediff", "cli/backupcmd", "cli/planview", "cli/view",

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +25,7 @@ func NewAlarmsCommand(d *session.Session) *cobra.Command {
 		Short: "List, silence and test alarms (Prometheus alerts)",
 		Long: `Lists, silences and tests alarms. You can leave out the word "list".
 
-Alarms need "devctl:monitoring: {}" in the spec. The key devctl:alarms says where they go.`,
+The key devctl:alarms in the spec turns alarms on, and says where they go.`,
 		Example: `  devctl alarms list
   devctl alarms test
   devctl alarms silence DiskNearlyFull node=data-1 --for 4h`,
@@ -47,8 +46,8 @@ func newListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the firing alarms",
-		Long:    "Lists the firing alarms, the silences, and the services that alarms have scaled up.",
+		Short:   "List the firing and the recent alarms",
+		Long:    "Lists the firing alarms, those of the last week, the silences, and the services that alarms have scaled up.",
 		Example: "  devctl alarms list",
 		Args:    cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -77,7 +76,7 @@ func withAlarms(ctx context.Context, d *session.Session, use func(c session.Alar
 		return err
 	case !now.Enabled:
 		return ops.WithNext(fmt.Errorf("alarms are off in stack %q", d.Global.Stack),
-			"add `"+api.SettingMonitoring+": {}` to the spec, and run %s", "up")
+			"add a receiver to the spec, such as `devctl:alarms: {chat: {}}`, and run %s", "up")
 	}
 	return use(c, now)
 }
@@ -90,27 +89,6 @@ func checkKnown(d *session.Session, now api.Alarms) error {
 	return ops.WithNext(fmt.Errorf("get the alarms of stack %q: %s", d.Global.Stack, now.Problem), "%s", "status")
 }
 
-// managerStart is how long Alertmanager may take to start. No deployment waits for it.
-const managerStart = 2 * time.Minute
-
-// awaitManager waits until an Alertmanager responds. now is the last answer of the controllers.
-func awaitManager(ctx context.Context, d *session.Session, c session.AlarmAPI, now api.Alarms) (err error) {
-	if now.Problem != "" {
-		d.Say("Waiting for Alertmanager to start.")
-	}
-	for waited := time.Duration(0); now.Problem != "" && waited < managerStart; waited += time.Second {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-d.After(time.Second):
-		}
-		if now, err = c.Alarms(ctx); err != nil {
-			return err
-		}
-	}
-	return checkKnown(d, now)
-}
-
 func lines(d *session.Session, now api.Alarms) []string {
 	out := []string{"No alarm is firing."}
 	if len(now.Firing) > 0 {
@@ -119,6 +97,13 @@ func lines(d *session.Session, now api.Alarms) []string {
 			g.Row(a.Name, severity(a, d.OutStyle()), view.Age(d.Now().Sub(a.Since)), a.Summary, a.Labels.String())
 		}
 		out = g.Lines()
+	}
+	if len(now.Recent) > 0 {
+		g := output.NewGrid("RESOLVED", "AGO", "AFTER", "SUMMARY")
+		for _, a := range now.Recent {
+			g.Row(a.Name, view.Age(d.Now().Sub(a.Until)), view.Age(a.Until.Sub(a.Since)), a.Summary)
+		}
+		out = append(append(out, ""), g.Lines()...)
 	}
 	if len(now.Silences) > 0 {
 		g := output.NewGrid("SILENCE", "LEFT", "COMMENT")
@@ -149,32 +134,6 @@ func destination(receivers []string) string {
 		return "Alarms have no receiver: add mail, webhook or chat to devctl:alarms in the spec."
 	}
 	return "Alarms go to: " + strings.Join(receivers, ", ") + "."
-}
-
-func newTestCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:     "test",
-		Short:   "Send a test alarm",
-		Long:    "Raises the alarm Test for a minute. It goes to all receivers, and starts the actions that name it.",
-		Example: "  devctl alarms test",
-		Args:    cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, now api.Alarms) error {
-				if err := awaitManager(cmd.Context(), d, c, now); err != nil {
-					return err
-				}
-				sent, err := c.TestAlarm(cmd.Context())
-				if err != nil {
-					return err
-				}
-				d.Say("The alarm Test fires for a minute. %s", destination(sent.Receivers))
-				if len(sent.Receivers) > 0 {
-					d.Say("If nothing arrives, %s says why.", d.Command("logs alertmanager"))
-				}
-				return nil
-			})
-		},
-	}
 }
 
 func newShrinkCommand(d *session.Session) *cobra.Command {

@@ -18,7 +18,7 @@ func TestCommands(t *testing.T) {
 			t.Errorf("%s: got %+v, want %q", args, r, want)
 		}
 	}
-	expect("", 1, "add `devctl:monitoring: {}`")
+	expect("", 1, "add a receiver")
 	w.Cluster.AlarmList = api.Alarms{Enabled: true, Problem: "no Alertmanager responds"}
 	expect("", 1, "no Alertmanager responds")
 	expect("test", 1, "Waiting for Alertmanager")
@@ -30,7 +30,25 @@ func TestCommands(t *testing.T) {
 		Firing: []api.Alarm{{Name: "NodeDown", Summary: "data-1 went down", Since: clitest.Time}}}
 	expect("", 0, "data-1 went down")
 	expect("-o json", 0, `"web": 3`)
-	expect("test", 0, "Alarms go to: mail.")
+	expect("test", 1, "too old")
+	for _, c := range []struct {
+		accepted, failed, code int
+		want                   string
+	}{
+		{4, 0, 0, "gone@example.com: accepted"},
+		{4, 2, 0, "gone@example.com: accepted"},
+		{3, 2, 1, "gone@example.com: refused, or cannot be reached\nops@example.com: accepted"},
+		{3, 0, 1, "gone@example.com: no result"},
+		{0, 0, 1, "has not reached gone@example.com"},
+	} {
+		w.Cluster.AlarmList.Deliveries = []api.Delivery{{Receiver: "ops@example.com"}, {Receiver: "gone@example.com", Accepted: 3}}
+		w.Cluster.AfterTest = []api.Delivery{
+			{Receiver: "ops@example.com", Accepted: 1}, {Receiver: "gone@example.com", Accepted: c.accepted, Failed: c.failed},
+		}
+		expect("test", c.code, c.want)
+	}
+	w.Cluster.AlarmList.Recent = []api.PastAlarm{{Alarm: api.Alarm{Name: "TaskFailed", Summary: "task nightly failed"}, Until: clitest.Time}}
+	expect("", 0, "task nightly failed")
 	expect("silense", 2, `"silence"`)
 	expect("silence", 2, "NAME")
 	expect("silence NodeDown data-1", 2, "must be like node=worker-1")

@@ -12,6 +12,8 @@ import (
 type fakeAlarms struct {
 	AlarmList    api.Alarms
 	AlarmRefusal error
+	// AfterTest are the counts once a test alarm is sent.
+	AfterTest []api.Delivery
 }
 
 func (f *fakeAlarms) Alarms(context.Context) (api.Alarms, error) { return f.AlarmList, f.AlarmRefusal }
@@ -29,6 +31,7 @@ func (f *fakeAlarms) EndSilence(_ context.Context, id string) error {
 }
 
 func (f *fakeAlarms) TestAlarm(context.Context) (api.TestAlarmResponse, error) {
+	f.AlarmList.Deliveries = f.AfterTest
 	return api.TestAlarmResponse{Receivers: f.AlarmList.Receivers}, f.AlarmRefusal
 }
 

@@ -74,7 +74,7 @@ func status(v kind.View) (st kind.Status) {
 	d := v.Deployment
 	if !enabled(&d) {
 		for _, task := range tasksOf(d) {
-			st.Add(api.CodeSettingUnused.Of(task.Name, "no alarm runs %s, because the spec lacks %s", task.Name, api.SettingMonitoring))
+			st.Add(api.CodeSettingUnused.Of(task.Name, "no alarm runs %s, because the spec lacks %s", task.Name, Setting))
 		}
 		return st
 	}

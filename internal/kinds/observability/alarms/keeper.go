@@ -29,8 +29,9 @@ type keeper struct {
 }
 
 type question struct {
-	managers managers
-	known    []api.Alarm
+	deployment api.Deployment
+	managers   managers
+	known      []api.Alarm
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
@@ -60,11 +61,23 @@ func (k *keeper) listen(ctx context.Context, _ kind.Leader) error {
 	for range backoff.Ticks(ctx, askEvery) {
 		var heard *hearing
 		if q := k.question.Load(); q != nil {
-			heard = new(q.managers.hear(ctx, q.known))
+			heard = new(k.ask(ctx, *q))
 		}
 		k.heard.Store(heard)
 	}
 	return context.Cause(ctx)
+}
+
+func (k *keeper) ask(ctx context.Context, q question) hearing {
+	heard := q.managers.hear(ctx, q.known)
+	if len(heard.forgotten) == 0 {
+		return heard
+	}
+
+	if err := q.managers.remind(ctx, q.deployment, heard.forgotten); err != nil {
+		k.Log.Warn("cannot give Alertmanager its alarms back, retrying", "error", err)
+	}
+	return heard
 }
 
 func (k *keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
@@ -72,7 +85,7 @@ func (k *keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.E
 	next, o := before.next(s, heard)
 	var q *question
 	if enabled(s.Deployment) {
-		q = &question{k.managers(s), next.Firing}
+		q = &question{*s.Deployment, k.managers(s), next.Firing}
 	}
 	if k.question.Store(q); same(before, next) {
 		return nil, nil

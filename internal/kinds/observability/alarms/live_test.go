@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/common/model"
+
 	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/program"
@@ -37,12 +39,16 @@ func (in *inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, "ok")
 }
 
-// serveMail accepts every mail.
+// serveMail accepts every mail, except for closedMailbox.
 func (in *inbox) serveMail(l net.Listener) {
 	for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 		c := textproto.NewConn(conn)
 		_ = c.PrintfLine("220 ready")
 		for line, err := c.ReadLine(); err == nil && line != "QUIT"; line, err = c.ReadLine() {
+			if strings.Contains(line, closedMailbox) {
+				_ = c.PrintfLine("550 unknown user")
+				continue
+			}
 			if line == "DATA" {
 				_ = c.PrintfLine("354 continue")
 				in.add("/mail", c.DotReader())
@@ -80,12 +86,14 @@ func allReceivers(mailServer string) api.Deployment {
 	for _, key := range []string{settingMail, settingWebhook, settingChat, settingPing} {
 		set(d, key, true)
 	}
-	set(d, settingMailTo, []string{"a@example.test", "b@example.test"})
+	set(d, settingMailTo, []string{"a@example.test", closedMailbox})
 	set(d, settingMailFrom, "devctl@example.test")
 	set(d, SettingMailServer, mailServer)
 	set(d, settingPingEvery, 10*time.Second)
 	return d
 }
+
+const closedMailbox = "gone@example.test"
 
 const mailPassword = `"a' #: \`
 
@@ -119,18 +127,18 @@ func listen(t *testing.T) net.Listener {
 	return l
 }
 
-// startPair starts two Alertmanagers, and waits until they know each other.
-func startPair(t *testing.T, config string) (m managers, processes []*exec.Cmd) {
+// startManagers starts Alertmanagers, and waits until they know each other.
+func startManagers(t *testing.T, count int, config string) (m managers, processes []*exec.Cmd) {
 	m.transport = &http.Transport{}
 	var peers []string
-	for range 2 {
+	for range count {
 		web, gossip := listen(t), listen(t)
 		web.Close()
 		gossip.Close()
 		url := "http://" + web.Addr().String()
-		args := append([]string{"--config.file=" + config, "--storage.path=" + t.TempDir(), "--cluster.peer-timeout=5s",
+		args := append([]string{"--config.file=" + config, "--storage.path=" + t.TempDir(), "--cluster.peer-timeout=5s", ManagerFlag,
 			"--web.listen-address=" + web.Addr().String(), "--cluster.listen-address=" + gossip.Addr().String()}, peers...)
-		processes, m.urls = append(processes, program.Start(t, "prometheus-alertmanager", args...)), append(m.urls, url)
+		processes, m.urls = append(processes, program.Start(t, program.Alertmanager(t), args...)), append(m.urls, url)
 		peers = append(peers, "--cluster.peer="+gossip.Addr().String())
 		poll.Until(t, "Alertmanager has its peers", func() error {
 			st, err := call[struct{ Cluster struct{ Peers []struct{} } }](t.Context(), m, url, http.MethodGet, "status", nil)
@@ -150,7 +158,7 @@ func TestTwoAlertmanagers(t *testing.T) {
 	go in.serveMail(mail)
 	web := httptest.NewServer(in)
 	t.Cleanup(web.Close)
-	m, processes := startPair(t, configFile(t, allReceivers(mail.Addr().String()), web.URL))
+	m, processes := startManagers(t, 2, configFile(t, allReceivers(mail.Addr().String()), web.URL))
 	raise := func(name string) {
 		a := alert{Labels: api.Labels{labelName: name, "node": "a\nb"}, StartsAt: time.Now(), EndsAt: time.Now().Add(time.Hour)}
 		a.Annotations.Summary = "<!channel>"
@@ -173,6 +181,20 @@ func TestTwoAlertmanagers(t *testing.T) {
 	}
 	in.await(t, "/mail", "Subject: team: First is firing", 1)
 	in.await(t, "/ping", pingAlarm, 2) // by now, the second Alertmanager has had its turn
+	counts, err := m.deliveries(t.Context(), receiversOf(allReceivers("")))
+	if err != nil || len(counts) != 8 {
+		t.Fatalf("the deliveries are %+v: %v", counts, err)
+	}
+	accepted, failed := map[string]int{}, map[string]bool{}
+	for _, one := range counts {
+		accepted[one.Receiver] += one.Accepted
+		failed[one.Receiver] = failed[one.Receiver] || one.Failed > 0
+	}
+	for receiver, count := range accepted {
+		if closed := receiver == closedMailbox; failed[receiver] != closed || (count == 0) != closed {
+			t.Errorf("%s has accepted %d messages, and has failed: %v", receiver, count, failed[receiver])
+		}
+	}
 	program.Kill(processes[0])
 	raise("Second")
 	for _, receiver := range []string{"/mail", "/webhook", "/chat"} {
@@ -198,5 +220,36 @@ func TestTwoAlertmanagers(t *testing.T) {
 	}
 	if program.Kill(processes[1]); !m.hear(t.Context(), nil).failed {
 		t.Error("no answer counts as no alarms")
+	}
+}
+
+// TestForgottenAlarmResolves has an Alertmanager that has lost an alarm with its machine, and no Prometheus that repeats it.
+func TestForgottenAlarmResolves(t *testing.T) {
+	size.Long(t, "Alertmanager waits for Prometheus")
+	t.Parallel()
+	in, d := &inbox{}, monitored()
+	set(d, settingWebhook, true)
+	web := httptest.NewServer(in)
+	t.Cleanup(web.Close)
+	m, _ := startManagers(t, 1, configFile(t, d, web.URL))
+
+	sent := alert{Labels: api.Labels{labelName: "NodeDown", labelSeverity: "critical", labelStack: d.Stack, "node": "data-1"}}
+	sent.StartsAt = time.Now().Add(-time.Hour)
+	labels := model.LabelSet{}
+	for name, value := range sent.Labels {
+		labels[model.LabelName(name)] = model.LabelValue(value)
+	}
+	sent.Fingerprint = labels.Fingerprint().String()
+	known := []api.Alarm{sent.alarm()}
+
+	if err := m.remind(t.Context(), d, m.hear(t.Context(), known).forgotten); err != nil {
+		t.Fatal(err)
+	}
+	if heard := m.hear(t.Context(), known); indexOf(heard.firing, sent.Fingerprint) < 0 || len(heard.forgotten) > 0 {
+		t.Fatalf("it is not the same alarm: %+v", heard)
+	}
+	in.await(t, "/webhook", `"status":"resolved"`, 1)
+	if heard := m.hear(t.Context(), known); heard.partial || len(heard.firing)+len(heard.forgotten) > 0 {
+		t.Errorf("it has not ended: %+v", heard)
 	}
 }

@@ -33,7 +33,7 @@ func (in *inbox) relay(conn net.Conn, config *tls.Config, login string) {
 	_, _ = c.ReadLine() // the second greeting
 	for _, step := range [][2]string{
 		{"250-relay\r\n250 AUTH PLAIN", "AUTH PLAIN " + base64.StdEncoding.EncodeToString([]byte(login))},
-		{"235 ok", "MAIL FROM"}, {"250 ok", "RCPT TO"}, {"250 ok", "RCPT TO"}, {"250 ok", "DATA"},
+		{"235 ok", "MAIL FROM"}, {"250 ok", "RCPT TO"}, {"250 ok", "DATA"},
 	} {
 		if !exchange(step[0], step[1]) {
 			return
@@ -45,7 +45,7 @@ func (in *inbox) relay(conn net.Conn, config *tls.Config, login string) {
 }
 
 func TestMailWithTLS(t *testing.T) {
-	size.Long(t, "Alertmanagers wait for each other")
+	size.Long(t, "it starts Alertmanager")
 	ca, err := pki.NewAuthority("mail", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func TestMailWithTLS(t *testing.T) {
 	set(d, SettingMailUser, "devctl")
 	web := httptest.NewServer(in)
 	t.Cleanup(web.Close)
-	m, _ := startPair(t, configFile(t, d, web.URL))
+	m, _ := startManagers(t, 1, configFile(t, d, web.URL))
 	a := alert{Labels: api.Labels{labelName: "First"}, StartsAt: time.Now(), EndsAt: time.Now().Add(time.Hour)}
 	poll.Until(t, "the alarm is accepted", func() error { return m.raise(t.Context(), a) })
 	in.await(t, "/mail", "Subject: team: First is firing", 1)

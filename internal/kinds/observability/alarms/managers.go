@@ -18,12 +18,14 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/nodecall"
+	"devctl/internal/base/lists"
 )
 
 const (
 	callTimeout = 2 * time.Second
 	maxAnswer   = 16 << 20 // bytes
 	maxLabels   = 600      // bytes, of one alarm
+	maxMessage  = 600      // bytes, of its summary
 	// warmUp is how long a new Alertmanager may lack alarms. Prometheus repeats them every 15 to 30 seconds.
 	warmUp = 45 * time.Second
 )
@@ -94,7 +96,7 @@ type alert struct {
 func (a alert) alarm() api.Alarm {
 	out := api.Alarm{
 		ID: a.Fingerprint, Name: oneLine(a.Labels[labelName]), Severity: oneLine(a.Labels[labelSeverity]), Labels: api.Labels{},
-		Summary: oneLine(a.Annotations.Summary), Since: a.StartsAt, Silenced: len(a.Status.SilencedBy) > 0,
+		Summary: shortLine(a.Annotations.Summary, maxMessage), Since: a.StartsAt, Silenced: len(a.Status.SilencedBy) > 0,
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(a.Labels)), func(name string) bool {
 		return name == labelName || name == labelSeverity || name == labelStack || !labelPattern.MatchString(name)
@@ -109,9 +111,11 @@ func (a alert) alarm() api.Alarm {
 	return out
 }
 
-// oneLine shortens a text, and replaces its control characters.
-func oneLine(text string) string {
-	text = strings.ToValidUTF8(text[:min(len(text), maxSummary)], "")
+func oneLine(text string) string { return shortLine(text, maxSummary) }
+
+// shortLine cuts a text after some bytes, and replaces its control characters.
+func shortLine(text string, limit int) string {
+	text = strings.ToValidUTF8(text[:min(len(text), limit)], "")
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }
 
@@ -133,19 +137,45 @@ func (m managers) firing(ctx context.Context) ([]api.Alarm, managers, error) {
 func (m managers) hear(ctx context.Context, known []api.Alarm) hearing {
 	firing, live, err := m.firing(ctx)
 	out := hearing{firing: firing, failed: err != nil, partial: true}
-	if slices.ContainsFunc(known, func(a api.Alarm) bool { return indexOf(firing, a.ID) < 0 }) {
-		type status struct {
-			Started time.Time `json:"uptime"`
-		}
-		all, _, _ := callAll[status](ctx, live, http.MethodGet, "status", nil) // without an answer, the alarm stays
-		out.partial = !slices.ContainsFunc(all, func(s status) bool { return time.Since(s.Started) > warmUp })
+	missing := lists.Filter(known, func(a api.Alarm) bool { return indexOf(firing, a.ID) < 0 })
+	if len(missing) == 0 {
+		return out
+	}
+
+	type status struct {
+		Started time.Time `json:"uptime"`
+	}
+	all, _, err := callAll[status](ctx, live, http.MethodGet, "status", nil)
+	if err != nil { // without an answer, the alarm stays
+		return out
+	}
+
+	started := slices.MinFunc(all, func(a, b status) int { return a.Started.Compare(b.Started) }).Started
+	if out.partial = time.Since(started) <= warmUp; out.partial {
+		out.forgotten = lists.Filter(missing, func(a api.Alarm) bool { return !a.Silenced && a.Since.Before(started) })
 	}
 	return out
 }
 
-// raise gives an alarm to all, as Prometheus does.
-func (m managers) raise(ctx context.Context, a alert) error {
-	body, _ := json.Marshal([]alert{a}) // it is plain data
+// remind gives alarms back to Alertmanagers that have restarted, because these only resolve what they have. Each alarm
+// ends unless Prometheus repeats it. That may have restarted too, and then waits for the time of the rule again.
+func (m managers) remind(ctx context.Context, d api.Deployment, forgotten []api.Alarm) error {
+	const longestWait = 15 * time.Minute
+	var all []alert
+	for _, a := range forgotten {
+		rule, _ := lists.Find(allRules(d), func(r Rule) bool { return r.Name == a.Name })
+		again := alert{StartsAt: a.Since, EndsAt: time.Now().Add(2*warmUp + min(rule.For, longestWait))}
+		again.Labels = api.Labels{labelName: a.Name, labelSeverity: a.Severity, labelStack: d.Stack}
+		maps.Copy(again.Labels, a.Labels)
+		again.Annotations.Summary = a.Summary
+		all = append(all, again)
+	}
+	return m.raise(ctx, all...)
+}
+
+// raise gives alarms to all, as Prometheus does.
+func (m managers) raise(ctx context.Context, alerts ...alert) error {
+	body, _ := json.Marshal(alerts) // it is plain data
 	_, _, err := callAll[struct{}](ctx, m, http.MethodPost, "alerts", body)
 	return err
 }

@@ -47,10 +47,12 @@ func (r Record) planned(now time.Time) bool {
 	return now.Sub(r.Work) < patience && len(r.outages()) == 0
 }
 
-func metrics(s kind.State, _ api.Status, to metric.Subject) {
+func metrics(s kind.State, st api.Status, to metric.Subject) {
 	if !enabled(s.Deployment) {
 		return
 	}
+	addConditions(kind.Complete(*s.Deployment, s.Values), st, to)
+
 	r := Key.In(s.Values)
 	to.AddBool("devctl_planned_work", "Whether planned work may be in progress, and no node is lost.", r.planned(s.Time))
 	for _, n := range r.outages() {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 )
 
@@ -37,13 +38,29 @@ func rights(_ api.Role, assigned []api.Assignment) []kind.Right {
 	return nil
 }
 
-// receivers returns the names of those that get alarms.
+// receivers returns the types of those that get alarms.
 func receivers(d api.Deployment) []string {
 	out := []string{}
 	for _, key := range []string{settingMail, settingWebhook, settingChat} {
 		if kind.Value[bool](d, key) {
 			out = append(out, strings.TrimPrefix(key, Setting+"."))
 		}
+	}
+	return out
+}
+
+// receiver gets its own message for each alarm, so that its failure holds up no other.
+type receiver struct {
+	Name    string
+	Mailbox string // empty for webhook and chat
+}
+
+func receiversOf(d api.Deployment) (out []receiver) {
+	for _, address := range lists.Union(kind.Value[[]string](d, settingMailTo)) {
+		out = append(out, receiver{Name: address, Mailbox: address})
+	}
+	for _, name := range lists.Without(receivers(d), []string{"mail"}) {
+		out = append(out, receiver{Name: name})
 	}
 	return out
 }
@@ -67,13 +84,14 @@ func Config(d api.Deployment) string {
 	_, domain, _ := strings.Cut(text(settingMailFrom), "@")
 	var b strings.Builder
 	_ = configTemplate.Execute(&b, struct { // it only reads these fields
-		Stack, To, From, Hello, Server, User string
-		StartTLS, Webhook, Chat              bool
-		PingSeconds                          int
+		Stack, From, Hello, Server, User string
+		Receivers                        []receiver
+		StartTLS                         bool
+		PingSeconds                      int
 	}{
-		Stack: d.Stack, To: strings.Join(kind.Value[[]string](d, settingMailTo), ", "),
+		Stack: d.Stack, Receivers: receiversOf(d),
 		From: text(settingMailFrom), Hello: domain, Server: text(SettingMailServer), User: text(SettingMailUser),
-		StartTLS: on(SettingMailTLS) && MailPort(d) != implicitTLS, Webhook: on(settingWebhook), Chat: on(settingChat),
+		StartTLS:    on(SettingMailTLS) && MailPort(d) != implicitTLS,
 		PingSeconds: int(kind.Value[time.Duration](d, settingPingEvery).Seconds()),
 	})
 	return b.String()

@@ -206,3 +206,18 @@ func TestObstacles(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestRecentAlarms(t *testing.T) {
+	t.Parallel()
+	h := newHistory(t)
+	for i := range maxRecent + 2 {
+		h.pass(time.Minute, &hearing{firing: []api.Alarm{{ID: fmt.Sprint(i)}}})
+	}
+	if got := h.record.Recent; len(got) != maxRecent || got[0].ID != fmt.Sprint(maxRecent) || !got[0].Until.Equal(h.state.Time) {
+		t.Errorf("the recent alarms are %+v", got)
+	}
+
+	if h.pass(recentTime, &hearing{}); len(h.record.Recent) != 1 {
+		t.Errorf("after a week, they are %+v", h.record.Recent)
+	}
+}

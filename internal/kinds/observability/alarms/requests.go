@@ -32,7 +32,7 @@ func (k *keeper) look(r *http.Request) (kind.State, error) {
 		return s, k.Unavailable(r.Context(), err)
 	}
 	if !enabled(s.Deployment) {
-		return s, kind.Refuse(http.StatusConflict, "Add `"+api.SettingMonitoring+": {}` to the spec, and run `devctl up`.", "alarms are off")
+		return s, kind.Refuse(http.StatusConflict, "Add a receiver to "+Setting+" in the spec, and run `devctl up`.", "alarms are off")
 	}
 	return s, nil
 }
@@ -41,10 +41,15 @@ func (k *keeper) getAlarms(w http.ResponseWriter, r *http.Request, s kind.State)
 	out := api.Alarms{Firing: []api.Alarm{}, Silences: []api.Silence{}, Rules: []string{}, Receivers: []string{}}
 	if out.Enabled = enabled(s.Deployment); out.Enabled {
 		out.Rules, out.Receivers, out.Grown = Names(*s.Deployment), receivers(*s.Deployment), Key.In(s.Values).Grown
+		out.Recent = Key.In(s.Values).Recent
+
 		var silences silencer
 		firing, live, err := k.managers(s).firing(r.Context())
 		if err == nil {
 			silences, err = live.silencer(r.Context())
+		}
+		if err == nil {
+			out.Deliveries, err = live.deliveries(r.Context(), receiversOf(*s.Deployment))
 		}
 		if err != nil {
 			out.Problem = err.Error()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/observability/logshipping"
 )
@@ -25,26 +26,35 @@ const (
 	labelStack    = "stack"
 )
 
+// labelMessage has the text of a condition. Rules move it into the summary, so that a new text is not a new alarm.
+const labelMessage = "message"
+
 // maxResults is how many alarms a rule of users may raise at once. With more, it fails.
 const maxResults = 50
 
 // rulesOf returns the built-in rules that users have not replaced, and their own.
-func rulesOf(d api.Deployment) (kept, own []Rule) {
+func rulesOf(d api.Deployment) (kept []builtInRule, own []Rule) {
 	own = kind.Value[[]Rule](d, SettingRules)
 	kept = slices.Clone(builtIn)
 	if logshipping.On(d) {
 		kept = append(kept, logRules...)
 	}
 
-	return slices.DeleteFunc(kept, func(r Rule) bool {
+	return slices.DeleteFunc(kept, func(r builtInRule) bool {
 		return slices.ContainsFunc(own, func(other Rule) bool { return other.Name == r.Name })
 	}), own
+}
+
+// allRules returns both kinds of rules, without their queries for conditions.
+func allRules(d api.Deployment) []Rule {
+	kept, own := rulesOf(d)
+	return append(lists.Map(kept, func(r builtInRule) Rule { return r.Rule }), own...)
 }
 
 // Names returns the names of all alarms of a deployment, sorted.
 func Names(d api.Deployment) []string {
 	names := []string{testAlarm}
-	for _, r := range slices.Concat(rulesOf(d)) {
+	for _, r := range allRules(d) {
 		names = append(names, r.Name)
 	}
 	slices.Sort(names)
@@ -55,15 +65,17 @@ func Names(d api.Deployment) []string {
 func Rules(d api.Deployment) string {
 	kept, own := rulesOf(d)
 	if kind.Value[bool](d, settingPing) {
-		kept = append(kept, Rule{Name: pingAlarm, Expr: "vector(1)", Severity: "none", Summary: "Alarms work"})
+		ping := Rule{Name: pingAlarm, Expr: pingQuery(len(receiversOf(d))), Severity: "none", Summary: "Alarms work"}
+		kept = append(kept, builtInRule{Rule: ping})
 	}
+
 	var b strings.Builder
 	b.WriteString("groups:\n")
 	for _, r := range kept {
-		b.WriteString(r.group(d.Stack, 0))
+		b.WriteString(r.complete().group(d.Stack, 0, r.linger, ", "+labelMessage+`: ""`))
 	}
 	for _, r := range own {
-		b.WriteString(r.group(d.Stack, maxResults))
+		b.WriteString(r.group(d.Stack, maxResults, 0, ""))
 	}
 	return b.String()
 }
@@ -75,14 +87,15 @@ const groupText = `  - name: %[1]s
       - alert: %[1]s
         expr: %[4]s
         for: %.0[5]fs
-        labels: {severity: %[6]s, stack: %[7]s}
+        keep_firing_for: %.0[9]fs
+        labels: {severity: %[6]s, stack: %[7]s%[10]s}
         annotations: {summary: %[8]s}
 `
 
 // group returns the rule as a group. A rule that waits anyway is evaluated less often. A limit of 0 means none.
-func (r Rule) group(stack string, limit int) string {
+func (r Rule) group(stack string, limit int, linger time.Duration, moreLabels string) string {
 	interval := min(max(r.For/4, 5*time.Second), 30*time.Second)
 	summary := cmp.Or(r.Summary, r.Name+" has the value {{ $value }}")
 	return fmt.Sprintf(groupText, quote(r.Name), interval.Seconds(), limit, quote(r.Expr), r.For.Seconds(),
-		quote(r.Severity), quote(stack), quote(summary))
+		quote(r.Severity), quote(stack), quote(summary), linger.Seconds(), moreLabels)
 }

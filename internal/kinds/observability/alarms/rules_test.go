@@ -34,7 +34,9 @@ func write(t *testing.T, dir, name, text string) (path string) {
 func TestRules(t *testing.T) {
 	t.Parallel()
 	d, dir := monitored(), t.TempDir()
-	set(d, settingPing, true)
+	for _, key := range []string{settingPing, settingChat, settingWebhook} {
+		set(d, key, true)
+	}
 	set(d, logshipping.Setting, true)
 	set(d, SettingRules, []Rule{{
 		Name: "Own", Expr: "queue # a comment\n> 5", Severity: "warning", Summary: `"{{ $labels.name }}": {{ $value }} ${secret:redis-app} \ #`,
@@ -47,7 +49,7 @@ func TestRules(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range slices.Concat(builtIn, logRules) {
-		if !strings.Contains(string(cases), "- alertname: "+r.Name+"\n") {
+		if r.Expr != "" && !strings.Contains(string(cases), "- alertname: "+r.Name+"\n") {
 			t.Errorf("%s fires in no case", r.Name)
 		}
 	}

@@ -81,11 +81,11 @@ var cooldown = kind.Setting{Key: "cooldown", Default: DefaultCooldown, Min: int(
 
 var settings = []kind.Setting{
 	{Key: Setting, Want: "a mapping with the keys mail, webhook, chat, ping, rules, growServices and growRedis",
-		Doc: "Where alarms go, your own rules, and what grows when an alarm fires. It needs " + api.SettingMonitoring + "."},
+		Doc: "Where alarms go, your own rules, and what grows when an alarm fires. It turns on " + api.SettingMonitoring + "."},
 
 	{Key: settingMail, Want: "a mapping with the keys to, from, server, user and tls", Doc: "Sends alarms by mail."},
 	{Key: settingMailTo, Default: []string{}, Required: true, Min: 1, Example: "ops@example.com", Pattern: patternMailbox,
-		Want: "a list of addresses, for example [ops@example.com]", Doc: "Recipients."},
+		Want: "a list of addresses, for example [ops@example.com]", Doc: "Recipients. Each gets their own mail."},
 	{Key: settingMailFrom, Default: "", Required: true, Example: "devctl@example.com", Pattern: patternMailbox,
 		Want: "an address, for example devctl@example.com", Doc: "Sender."},
 	{Key: SettingMailServer, Default: "", Required: true, Example: "smtp.example.com:587", Pattern: `^[A-Za-z0-9.-]+:[1-9][0-9]*$`,

@@ -66,7 +66,7 @@ func (h host) alertmanager() kind.Unit {
 	p := server{
 		unit: unit, service: serviceAlertmanager, entrypoint: "prometheus-alertmanager", memory: alertmanagerMemory,
 		description: "Alertmanager", documentation: "https://prometheus.io/docs/alerting/0.28/", reason: "sends the stack's alarms",
-		args:  []string{"--storage.path=" + units.Data(unit)},
+		args:  []string{"--storage.path=" + units.Data(unit), alarms.ManagerFlag},
 		files: []File{{configFile, alarms.Config(h.d)}},
 	}
 	if len(h.all) == 1 {

@@ -14,12 +14,12 @@ tests:
         eval_time: 1m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical, node: data-1}
-            exp_annotations: {summary: 'data-1 went down'}
+            exp_annotations: {summary: 'data-1 went down; see what it affects: devctl status'}
       - alertname: NodeDown
         eval_time: 4m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical, node: data-1}
-            exp_annotations: {summary: 'data-1 went down'}
+            exp_annotations: {summary: 'data-1 went down; see what it affects: devctl status'}
       - {alertname: NodeDown, eval_time: 5m}
   - name: one of three members is away, first as planned
     interval: 1m
@@ -35,7 +35,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical}
-            exp_annotations: {summary: 'A member of etcd is missing, and the loss of another one stops all repairs'}
+            exp_annotations: {summary: 'A member of etcd is missing, and the loss of another one stops all repairs; see which: devctl status'}
       - {alertname: QuorumAtRisk, eval_time: 10m}
   - name: five members can lose one
     interval: 1m
@@ -52,7 +52,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical}
-            exp_annotations: {summary: 'A member of etcd is missing, and the loss of another one stops all repairs'}
+            exp_annotations: {summary: 'A member of etcd is missing, and the loss of another one stops all repairs; see which: devctl status'}
   - name: the quorum is lost
     interval: 1m
     input_series:
@@ -64,7 +64,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical}
-            exp_annotations: {summary: 'No controller has a quorum, so the stack cannot repair itself'}
+            exp_annotations: {summary: 'No controller has a quorum, so the stack cannot repair itself; see what to do: devctl status'}
   - name: the only main node does not return
     interval: 1m
     input_series:
@@ -79,7 +79,7 @@ tests:
         eval_time: 16m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical}
-            exp_annotations: {summary: 'No controller has a quorum, so the stack cannot repair itself'}
+            exp_annotations: {summary: 'No controller has a quorum, so the stack cannot repair itself; see what to do: devctl status'}
   - name: copies and instances are missing after planned work
     interval: 1m
     input_series:
@@ -87,11 +87,8 @@ tests:
       - {series: 'devctl_data_replicas_wanted{kind="postgres",name="shop"}', values: 1x20}
       - {series: 'devctl_data_replicas{kind="redis",name="alone"}', values: 0x20}
       - {series: 'devctl_data_replicas_wanted{kind="redis",name="alone"}', values: 0x20}
-      - {series: 'devctl_data_primary_up{kind="redis",name="alone"}', values: 0x20}
-      - {series: 'devctl_service_instances{service="web"}', values: 2x20}
-      - {series: 'devctl_service_instances_ready{service="web"}', values: 0x20}
-      - {series: 'devctl_service_instances{service="stopped"}', values: 0x20}
-      - {series: 'devctl_service_instances_ready{service="stopped"}', values: 0x20}
+      - {series: 'devctl_data_primary_up{kind="redis-cluster",name="2"}', values: 0x20}
+      - {series: 'devctl_condition_info{code="service-down",service="web",message="web is down"}', values: 1x20}
       - {series: 'devctl_planned_work', values: 1x9 0x9}
     alert_rule_test:
       - {alertname: NoReplica, eval_time: 9m}
@@ -101,17 +98,17 @@ tests:
         eval_time: 16m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, kind: postgres, name: shop}
-            exp_annotations: {summary: 'postgres shop has no replica in sync'}
+            exp_annotations: {summary: 'postgres shop has no replica in sync; see why: devctl status'}
       - alertname: NoPrimary
         eval_time: 16m
         exp_alerts:
-          - exp_labels: {stack: team, severity: critical, kind: redis, name: alone}
-            exp_annotations: {summary: 'redis alone has no primary'}
+          - exp_labels: {stack: team, severity: critical, kind: redis-cluster, name: "2"}
+            exp_annotations: {summary: 'redis-cluster 2 has no primary; see why: devctl status'}
       - alertname: ServiceDown
         eval_time: 16m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical, service: web}
-            exp_annotations: {summary: 'No instance of web is ready'}
+            exp_annotations: {summary: 'web is down'}
   - name: DiskNearlyFull
     interval: 1m
     input_series:
@@ -123,7 +120,7 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, node: "data-1", disk: "system"}
-            exp_annotations: {summary: 'The system disk of data-1 is 95% full'}
+            exp_annotations: {summary: 'The system disk of data-1 is 95% full; free space, or enlarge the disk'}
   - name: MemoryNearlyFull
     interval: 1m
     input_series:
@@ -135,7 +132,7 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, node: "data-1"}
-            exp_annotations: {summary: 'data-1 uses 95% of its memory'}
+            exp_annotations: {summary: 'data-1 uses 95% of its memory; see what takes it: devctl top'}
   - name: RedisNearlyFull
     interval: 1m
     input_series:
@@ -144,13 +141,16 @@ tests:
       - {series: 'devctl_redis_memory_used_bytes{server="lru"}', values: 99x9}
       - {series: 'devctl_redis_memory_limit_bytes{server="lru"}', values: 100x9}
       - {series: 'devctl_redis_evicts{server="lru"}', values: 1x9}
+      - {series: 'devctl_redis_memory_used_bytes{server="visitor"}', values: 99x9}
+      - {series: 'devctl_redis_memory_limit_bytes{server="visitor"}', values: 100x9}
+      - {series: 'devctl_service_temporary{server="visitor"}', values: 1 stale}
     alert_rule_test:
       - {alertname: RedisNearlyFull, eval_time: 4m}
       - alertname: RedisNearlyFull
         eval_time: 8m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, server: "cache"}
-            exp_annotations: {summary: 'Redis server cache uses 95% of its memory'}
+            exp_annotations: {summary: 'Redis server cache uses 95% of its memory; give it more: devctl redis update cache --memory SIZE'}
   - name: ShardNearlyFull
     interval: 1m
     input_series:
@@ -162,19 +162,21 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, shard: "1"}
-            exp_annotations: {summary: 'Redis shard 1 uses 95% of its memory'}
+            exp_annotations: {summary: 'Redis shard 1 uses 95% of its memory; raise devctl:redis.maxmemory'}
   - name: one unit keeps crashing, and another only at its start
     interval: 1m
     input_series:
       - {series: 'devctl_unit_restarts_total{node="worker-1",unit="a"}', values: 0+2x12}
       - {series: 'devctl_unit_restarts_total{node="worker-1",unit="b"}', values: 0 6x11}
+      - {series: 'devctl_unit_restarts_total{node="worker-1",unit="c",service="preview"}', values: 0+2x12}
+      - {series: 'devctl_service_temporary{service="preview"}', values: 1x12}
     alert_rule_test:
       - {alertname: CrashLoop, eval_time: 4m}
       - alertname: CrashLoop
         eval_time: 8m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, node: worker-1, unit: a}
-            exp_annotations: {summary: 'a on worker-1 keeps crashing'}
+            exp_annotations: {summary: 'a on worker-1 keeps crashing; see why: devctl logs worker-1 a'}
   - name: requests fail
     interval: 1m
     input_series:
@@ -191,7 +193,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, service: web}
-            exp_annotations: {summary: '25% of the requests to web fail'}
+            exp_annotations: {summary: '25% of the requests to web fail; see why: devctl logs web'}
   - name: backups stop
     interval: 1m
     input_series:
@@ -205,7 +207,7 @@ tests:
         eval_time: 40m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, kind: stack}
-            exp_annotations: {summary: 'The stack backup is overdue'}
+            exp_annotations: {summary: 'The stack backup is overdue; see why: devctl status'}
   - name: the first backup never works
     interval: 1m
     input_series:
@@ -215,7 +217,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, kind: postgres, name: shop}
-            exp_annotations: {summary: 'The postgres backup of shop is overdue'}
+            exp_annotations: {summary: 'The postgres backup of shop is overdue; see why: devctl status'}
   - name: a certificate is not renewed
     interval: 1m
     input_series:
@@ -229,7 +231,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, kind: host, name: old.test}
-            exp_annotations: {summary: 'The certificate of old.test has less than 14 days left'}
+            exp_annotations: {summary: 'The certificate of old.test has less than 14 days left; see why: devctl status'}
   - name: overdue updates
     interval: 1m
     input_series:
@@ -240,7 +242,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, name: main-2, reason: needs a reboot}
-            exp_annotations: {summary: 'main-2 needs a reboot; `devctl status` says what to do'}
+            exp_annotations: {summary: 'main-2 needs a reboot; see what to do: devctl status'}
   - name: log shipping
     interval: 1m
     input_series:
@@ -253,18 +255,18 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, node: worker-1}
-            exp_annotations: {summary: 'worker-1 is over ten minutes behind with its logs; `devctl status` says why'}
+            exp_annotations: {summary: 'worker-1 is over ten minutes behind with its logs; see why: devctl status'}
       - alertname: LogsLost
         eval_time: 6m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, node: worker-2}
-            exp_annotations: {summary: 'Log lines of worker-2 are lost; `devctl status` says how many'}
+            exp_annotations: {summary: 'Log lines of worker-2 are lost; see how many: devctl status'}
       - {alertname: LogsLost, eval_time: 30m}
   - name: alarms themselves fail
     interval: 1m
     input_series:
       - {series: 'prometheus_rule_evaluation_failures_total{job="devctl-prometheus",rule_group="/etc/rules.yml;Own"}', values: 0x3 1+1x5}
-      - {series: 'alertmanager_notifications_failed_total{job="devctl-alertmanager",integration="email"}', values: 0x3 1+1x5}
+      - {series: 'alertmanager_notifications_failed_total{job="devctl-alertmanager",integration="email",receiver_name="a@example.test"}', values: 0x3 1+1x5}
     alert_rule_test:
       - {alertname: RuleFails, eval_time: 3m}
       - {alertname: DeliveryFails, eval_time: 3m}
@@ -272,12 +274,12 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, rule: Own}
-            exp_annotations: {summary: 'The rule Own fails; `devctl logs prometheus` says why'}
+            exp_annotations: {summary: 'The rule Own fails; see why: devctl logs prometheus'}
       - alertname: DeliveryFails
         eval_time: 6m
         exp_alerts:
-          - exp_labels: {stack: team, severity: warning, integration: email}
-            exp_annotations: {summary: 'Messages by email fail; `devctl logs alertmanager` says why'}
+          - exp_labels: {stack: team, severity: warning, integration: email, receiver_name: a@example.test}
+            exp_annotations: {summary: 'Messages to a@example.test fail; see why: devctl logs alertmanager'}
   - name: the text of users stays text
     interval: 1m
     input_series:
@@ -296,19 +298,19 @@ tests:
   - name: neither planned work nor the loss of the quorum ends an alarm
     interval: 1m
     input_series:
-      - {series: 'devctl_data_primary_up{kind="redis",name="cache"}', values: 0x9 stale _ 1}
+      - {series: 'devctl_condition_info{code="redis-down",kind="redis",name="cache",message="cache is down"}', values: 1x9 stale}
       - {series: 'devctl_planned_work', values: 0x7 1 1 stale _ 1}
     alert_rule_test:
       - alertname: NoPrimary
         eval_time: 9m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical, kind: redis, name: cache}
-            exp_annotations: {summary: 'redis cache has no primary'}
+            exp_annotations: {summary: 'cache is down'}
       - alertname: NoPrimary
         eval_time: 11m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical, kind: redis, name: cache}
-            exp_annotations: {summary: 'redis cache has no primary'}
+            exp_annotations: {summary: 'redis cache has no primary; see why: devctl status'}
       - {alertname: NoPrimary, eval_time: 12m}
   - name: monitoring is blind
     interval: 1m
@@ -324,9 +326,56 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, node: data-1}
-            exp_annotations: {summary: 'data-1 runs but gives no metrics, so its alarms cannot fire'}
+            exp_annotations: {summary: 'data-1 runs but gives no metrics, so its alarms cannot fire; see why: devctl logs data-1 devctl-agent'}
       - alertname: ReloadFails
         eval_time: 6m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, job: devctl-alertmanager}
-            exp_annotations: {summary: 'devctl-alertmanager has refused its new configuration, and uses the old one'}
+            exp_annotations: {summary: 'devctl-alertmanager has refused its new configuration, and uses the old one; see why: devctl logs prometheus alertmanager'}
+  - name: a new message is not a new alarm, and the app is named
+    interval: 1m
+    input_series:
+      - {series: 'devctl_planned_work', values: 1x9}
+      - {series: 'devctl_condition_info{code="task-failed",service="shop-nightly",app="shop",message="first"}', values: 1 1 stale}
+      - {series: 'devctl_condition_info{code="task-failed",service="shop-nightly",app="shop",message="{{ second }}"}', values: _ 1 1 stale}
+    alert_rule_test:
+      - alertname: TaskFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, service: shop-nightly, app: shop}
+            exp_annotations: {summary: '{{ second }}'}
+      - {alertname: TaskFailed, eval_time: 3m}
+  - name: the instances of a service that is down raise no second alarm
+    interval: 1m
+    input_series:
+      - {series: 'devctl_planned_work', values: 0x20}
+      - {series: 'devctl_condition_info{code="service-down",service="web",message="web is down"}', values: 1x20}
+      - {series: 'devctl_condition_info{code="instance-failing",service="web",message="web-1 fails"}', values: 1x20}
+      - {series: 'devctl_condition_info{code="instance-failing",service="wiki",message="wiki-1 fails"}', values: 1x20}
+    alert_rule_test:
+      - alertname: Degraded
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, code: instance-failing, service: wiki}
+            exp_annotations: {summary: 'wiki-1 fails'}
+  - name: the ping stops while both receivers fail
+    interval: 1m
+    input_series:
+      - {series: 'alertmanager_notification_requests_total{job="devctl-alertmanager",receiver_name="chat"}', values: 0+4x20}
+      - {series: 'alertmanager_notification_requests_failed_total{job="devctl-alertmanager",receiver_name="chat"}', values: 0+4x20}
+      - {series: 'alertmanager_notification_requests_total{job="devctl-alertmanager",receiver_name="webhook"}', values: 0x5 4+4x14}
+      - {series: 'alertmanager_notification_requests_failed_total{job="devctl-alertmanager",receiver_name="webhook"}', values: 0x5 4+4x5 24x8}
+      - {series: 'alertmanager_notification_requests_total{job="devctl-alertmanager",receiver_name="ping"}', values: 0+1x20}
+      - {series: 'alertmanager_notification_requests_failed_total{job="devctl-alertmanager",receiver_name="ping"}', values: 0x20}
+    alert_rule_test:
+      - alertname: Ping
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: none}
+            exp_annotations: {summary: 'Alarms work'}
+      - {alertname: Ping, eval_time: 9m}
+      - alertname: Ping
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: none}
+            exp_annotations: {summary: 'Alarms work'}

@@ -1,0 +1,154 @@
+package alarmcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/cmdutil"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+)
+
+const (
+	// managerStart is how long Alertmanager may take to start. No deployment waits for it.
+	managerStart = 2 * time.Minute
+	// retryTime is how long a receiver that has failed may still accept the test. Both Alertmanagers try it meanwhile.
+	retryTime = 15 * time.Second
+	// testTime is how long the alarm fires.
+	testTime = time.Minute
+)
+
+func newTestCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "test",
+		Short: "Send a test alarm",
+		Long: `Raises the alarm Test for a minute. It goes to all receivers, and starts the actions that name it.
+
+It waits for each receiver, and fails unless all of them accept the message.`,
+		Example: "  devctl alarms test",
+		Args:    cmdutil.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, now api.Alarms) error {
+				return sendTest(cmd.Context(), d, c, now)
+			})
+		},
+	}
+}
+
+func sendTest(ctx context.Context, d *session.Session, c session.AlarmAPI, now api.Alarms) error {
+	before, err := awaitManager(ctx, d, c, now)
+	if err != nil {
+		return err
+	}
+
+	sent, err := c.TestAlarm(ctx)
+	if err != nil {
+		return err
+	}
+	d.Say("The alarm Test fires for a minute. %s", destination(sent.Receivers))
+	if len(sent.Receivers) > 0 && len(before.Deliveries) == 0 {
+		return ops.WithNext(errors.New("the controllers are too old to report whether it arrives"), "upgrade them with %s", "up")
+	}
+
+	results, err := awaitDeliveries(ctx, d, c, before.Deliveries)
+	if err != nil {
+		return err
+	}
+	return report(d, results)
+}
+
+// awaitManager waits until an Alertmanager responds. now is the last answer of the controllers.
+func awaitManager(ctx context.Context, d *session.Session, c session.AlarmAPI, now api.Alarms) (_ api.Alarms, err error) {
+	if now.Problem != "" {
+		d.Say("Waiting for Alertmanager to start.")
+	}
+	for waited := time.Duration(0); now.Problem != "" && waited < managerStart; waited += time.Second {
+		if now, err = askAgain(ctx, d, c); err != nil {
+			return now, err
+		}
+	}
+	return now, checkKnown(d, now)
+}
+
+// askAgain gets the alarms after a second.
+func askAgain(ctx context.Context, d *session.Session, c session.AlarmAPI) (api.Alarms, error) {
+	select {
+	case <-ctx.Done():
+		return api.Alarms{}, ctx.Err()
+	case <-d.After(time.Second):
+		return c.Alarms(ctx)
+	}
+}
+
+// trial follows the counts of the Alertmanagers during a test.
+type trial struct {
+	last    map[[2]string]api.Delivery // by Alertmanager and receiver
+	results map[string]result          // by receiver
+}
+
+// result is what a receiver has done since the test has started.
+type result struct{ accepted, failed bool }
+
+func (t trial) note(counts []api.Delivery) {
+	for _, now := range counts {
+		key, r := [2]string{now.From, now.Receiver}, t.results[now.Receiver]
+		if before, known := t.last[key]; known {
+			r.accepted = r.accepted || now.Accepted > before.Accepted
+			r.failed = r.failed || now.Failed > before.Failed
+		}
+		t.last[key], t.results[now.Receiver] = now, r
+	}
+}
+
+// open reports whether a receiver may still accept the test.
+func (t trial) open(waited time.Duration) bool {
+	for _, r := range t.results {
+		if !r.accepted && (!r.failed || waited < retryTime) {
+			return waited < testTime
+		}
+	}
+	return false
+}
+
+// awaitDeliveries returns the result of each receiver. before has the counts from before the test.
+func awaitDeliveries(ctx context.Context, d *session.Session, c session.AlarmAPI, before []api.Delivery) (map[string]result, error) {
+	t := trial{last: map[[2]string]api.Delivery{}, results: map[string]result{}}
+	t.note(before)
+
+	for waited := time.Duration(0); t.open(waited); waited += time.Second {
+		now, err := askAgain(ctx, d, c)
+		if err != nil {
+			return nil, err
+		}
+		t.note(now.Deliveries)
+	}
+	return t.results, nil
+}
+
+// report prints the result of each receiver, and fails unless all have accepted the test.
+func report(d *session.Session, results map[string]result) error {
+	var missed []string
+	for _, receiver := range session.SortedKeys(results) {
+		switch r := results[receiver]; {
+		case r.accepted:
+			d.Say("%s: accepted", receiver)
+			continue
+		case r.failed:
+			d.Say("%s: refused, or cannot be reached", receiver)
+		default:
+			d.Say("%s: no result within a minute", receiver)
+		}
+		missed = append(missed, receiver)
+	}
+
+	if len(missed) > 0 {
+		return ops.WithNext(fmt.Errorf("the test alarm has not reached %s", strings.Join(missed, ", ")), "see why: %s", "logs alertmanager")
+	}
+	return nil
+}
