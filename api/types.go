@@ -458,3 +458,6 @@ func HashOf(text string) string {
 	hash := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(hash[:])
 }
+
+// HasVolumes reports whether the stack has a plain or a replicated volume.
+func (a Assigned) HasVolumes() bool { return len(a.Volumes)+len(a.Folders) > 0 }

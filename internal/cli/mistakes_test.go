@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/internal/base/secretfile"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/session"
-	"devctl/internal/engine"
 	"devctl/test/size"
 )
 
@@ -20,7 +20,7 @@ func TestTypoInASpecWithASharedState(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("DEVCTL_BIN_DIR", bin)
-	t.Setenv(engine.PassphraseVariable, "of the team")
+	t.Setenv(secretfile.PassphraseVariable, "of the team")
 	t.Chdir(t.TempDir())
 	spec := clitest.LocalSpec + "  devctl:state: {backend: 'file://" + t.TempDir() + "'}\n"
 	write := func(name, text string) {

@@ -17,6 +17,7 @@ import (
 
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/downloads"
+	"devctl/internal/base/secretfile"
 )
 
 // home is devctl's data folder.
@@ -223,7 +224,7 @@ func (h home) createPassphrase(o Options, phrase string) error {
 		}
 		if slices.ContainsFunc(states, h.lacksOwnPassphrase) {
 			return fmt.Errorf("%s is missing, and the secrets in %s cannot be read without it; restore it from a backup, or set %s",
-				path, dir, PassphraseVariable)
+				path, dir, secretfile.PassphraseVariable)
 		}
 	}
 	return h.writeFirstPassphrase(o, path, phrase)

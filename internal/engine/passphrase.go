@@ -13,15 +13,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/secretfile"
 )
-
-// PassphraseVariable is the environment variable for Options.Passphrase.
-const PassphraseVariable = "DEVCTL_PASSPHRASE"
-
-// PassphraseVariableOf returns the variable for one stack, which comes before PassphraseVariable.
-func PassphraseVariableOf(stack string) string {
-	return PassphraseVariable + "_" + strings.ToUpper(strings.ReplaceAll(stack, "-", "_"))
-}
 
 // passphrase returns the given passphrase, or else the one in the data folder.
 func (o Options) passphrase() (string, error) {
@@ -37,14 +30,14 @@ const foreignPassphrase = "the secrets of stack %q are encrypted with the passph
 func (s *Stack) wrongPassphrase() error {
 	if o := s.options; o.OwnPassphrase {
 		return fmt.Errorf(foreignPassphrase+", which this machine lacks: set %s to what `devctl stack passphrase` prints there",
-			o.Stack, PassphraseVariableOf(o.Stack))
+			o.Stack, secretfile.PassphraseVariableOf(o.Stack))
 	}
 	if s.options.Passphrase != "" {
-		return fmt.Errorf(foreignPassphrase+", but %s has another one: correct or unset it", s.options.Stack, PassphraseVariable)
+		return fmt.Errorf(foreignPassphrase+", but %s has another one: correct or unset it", s.options.Stack, secretfile.PassphraseVariable)
 	}
 	return fmt.Errorf(foreignPassphrase+", but %s is another one, which your other stacks need: set %s to the creator's, "+
 		"or set DEVCTL_HOME to a new folder, and copy the creator's file there (mode 0600)",
-		s.options.Stack, s.home.passphraseOf(s.options), PassphraseVariable)
+		s.options.Stack, s.home.passphraseOf(s.options), secretfile.PassphraseVariable)
 }
 
 const saltSize = 16
@@ -150,7 +143,7 @@ func (p Passphrase) Decrypt(ctx context.Context, sealed []byte) ([]byte, error) 
 	if len(sealed) < saltSize {
 		return nil, errors.New("the key is missing")
 	}
-	const next = "set " + PassphraseVariable + " to that of the stack"
+	const next = "set " + secretfile.PassphraseVariable + " to that of the stack"
 	crypter, err := p.crypter(sealed[:saltSize])
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.New("this machine has no passphrase: " + next)

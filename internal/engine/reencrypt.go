@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/secretfile"
 )
 
 // Pulumi's change-secrets-provider cannot continue after an interruption: it replaces the key before the state.
@@ -175,7 +176,7 @@ func (s *Stack) reencryptImported(ctx context.Context, salt string) error {
 	from, _, err := anyKey(ctx, file.Salt, o)
 	if err != nil && len(file.Config) > 0 {
 		return fmt.Errorf("the imported secrets of stack %q have a former passphrase: run the command once with that in %s, "+
-			"and the present one in %s", o.Stack, PassphraseVariable, PassphraseVariableOf(o.Stack))
+			"and the present one in %s", o.Stack, secretfile.PassphraseVariable, secretfile.PassphraseVariableOf(o.Stack))
 	}
 	var to config.Crypter
 	if salt == "" {

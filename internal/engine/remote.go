@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"devctl/internal/base/secretfile"
 )
 
 const (
@@ -146,7 +148,7 @@ func (s *Stack) checkPassphrase(ctx context.Context, state exportedState) error 
 		return s.wrongPassphrase()
 	case errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf(foreignPassphrase+": copy that file to %s (mode 0600), or set %s to its text",
-			o.Stack, s.home.passphrase(), PassphraseVariable)
+			o.Stack, s.home.passphrase(), secretfile.PassphraseVariable)
 	case errors.Is(err, errPassphrase):
 		return s.wrongPassphrase()
 	case err != nil:

@@ -75,7 +75,7 @@ func TestForgedHeadersNeverArrive(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, testSite())
 	alice, bob, nobody := l.signedIn("alice@example.com", api.Viewer), l.signedIn("bob", api.Viewer), newLab(t, Site{}).newUser()
-	for _, name := range []string{"X-Forwarded-User", "x-FORWARDED-email", "X-Forwarded-Groups", "X_Forwarded_User", "X-Forwarded_Email", "x_forwarded-groups", "Remote-User", "REMOTE_USER"} {
+	for _, name := range []string{"X-Forwarded-User", "x-FORWARDED-email", "X-Forwarded-Groups", "X_Forwarded_User", "X-Forwarded_Email", "x_forwarded-groups", "X.Forwarded.User", "Remote-User", "REMOTE_USER"} {
 		forged := []string{name + ": root", name + ": admin"}
 		for _, u := range []user{alice, alice.withHTTP1()} {
 			u.get("https://ci.test/", forged...).is("GET ci.test/ with 0 bytes\n" + asAlice)
@@ -85,7 +85,7 @@ func TestForgedHeadersNeverArrive(t *testing.T) {
 		nobody.get("https://open.test/", forged...).is("GET open.test/ with 0 bytes\n")
 		l.newUser().get("https://ci.test/", forged...).want(401, "Sign in")
 	}
-	alice.get("https://ci.test/", "X.Forwarded.User: root").want(400, "")
+	alice.get("https://ci.test/", "Remote.User: root").want(400, "")
 	alice.get("https://open.test/", "api_key: 1").is("GET open.test/ with 0 bytes\nApi_key: 1\n")
 	alice.get("https://wiki.test/vault", serviceHeader+": ci").want(403, "")
 }

@@ -33,7 +33,7 @@ var products = []rule{
 			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/observability/alarms",
 			"kinds/maintenance/chaos/holdings.go", "kinds/maintenance/patching/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go",
-			"api/codes.go", "api/conditions.go", "api/uncoded.go",
+			"api/codes.go", "api/conditions.go", "api/inventory.go", "api/uncoded.go",
 		},
 		exceptions: []string{
 			"api/types.go", "api/heartbeat.go", "api/status.go", "console/console.go", "cli/backupcmd/restore.go",
@@ -59,7 +59,7 @@ var products = []rule{
 		exceptions: []string{
 			"components/aws/policy.go",
 			"ops/machines/drain.go", "ops/volumes/volumes.go", "cli/commands/groups.go", "cli/nodecmd/logs.go",
-			"cli/session/access.go", "cli/session/backupkey.go", "cli/session/gateway.go", "cli/statuscmd/status.go",
+			"cli/session/access.go", "cli/session/gateway.go", "cli/statuscmd/status.go",
 			"cli/upcmd/backups.go", "cli/upcmd/destroy.go",
 		},
 	},

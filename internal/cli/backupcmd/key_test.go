@@ -7,8 +7,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/secretfile"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/engine"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
@@ -38,7 +38,7 @@ func TestThePassphraseOpensBackupsOnANewMachine(t *testing.T) {
 	t.Parallel()
 	old := clitest.NewWorld(t)
 	old.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
-	old.Environ[engine.PassphraseVariable] = "of the lost stack"
+	old.Environ[secretfile.PassphraseVariable] = "of the lost stack"
 	old.Cluster.Statuses, old.Cluster.Shards = []api.Status{clitest.Status()}, []string{redisFile("private"), redisFile("b"), redisFile("c")}
 	old.Cluster.Desired = &api.Deployment{Redis: api.RedisSpec{Shards: 3}}
 	old.Run("backup", "save").Want(t, 0, "has 3 keys")
@@ -46,11 +46,11 @@ func TestThePassphraseOpensBackupsOnANewMachine(t *testing.T) {
 
 	w := clitest.NewWorld(t)
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	w.Environ[engine.PassphraseVariable] = "another one"
+	w.Environ[secretfile.PassphraseVariable] = "another one"
 	w.Run("recover", "--yes", "--from", saved).Want(t, 1, "set DEVCTL_PASSPHRASE to the stack's passphrase")
 
 	w.Cluster.Shards = old.Cluster.Shards
-	w.Environ[engine.PassphraseVariable] = "of the lost stack"
+	w.Environ[secretfile.PassphraseVariable] = "of the lost stack"
 	w.Run("recover", "--yes", "--from", saved).Want(t, 0, "Recovered stack local")
 	if len(w.Cluster.SentKeys) != 3 {
 		t.Errorf("the controllers got %q", w.Cluster.SentKeys)

@@ -19,7 +19,6 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
@@ -119,7 +118,7 @@ func warnOfPassphrase(d *session.Session, lost backups.Lost) {
 		source = "in " + variable
 	}
 	d.Warnf("the shared state gets the passphrase %s. If your team uses another one, all colleagues and CI need the "+
-		"new one afterwards. To keep theirs, stop here and set %s to it.", source, engine.PassphraseVariable)
+		"new one afterwards. To keep theirs, stop here and set %s to it.", source, secretfile.PassphraseVariable)
 }
 
 func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts recoverOptions) (backups.Lost, error) {

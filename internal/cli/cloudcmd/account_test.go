@@ -45,7 +45,7 @@ func newWorld(t *testing.T, provider, more string) (*clitest.World, *account) {
 	w.Environ["DEVCTL_STACK"] = "prod"
 	w.Fake.Account = func(ctx context.Context, spec *stacks.Spec, _ string) (driver.Account, error) {
 		keys := func(context.Context, driver.Key) (string, string, error) { return "key", "secret", nil }
-		opened, err := clouds.Driver(provider).Account(ctx, spec, "", keys)
+		opened, err := clouds.Driver(spec.Provider).Account(ctx, spec, "", keys)
 		if sea, is := opened.(dodriver.Account); is {
 			sea.API.API, sea.Spaces.Endpoint = a.url, func(string) string { return a.url }
 			return sea, err

@@ -15,8 +15,8 @@ import (
 
 // passphrases returns the passphrase that replaces the one in the data folder, and the one that it overrides. Both may be "".
 func (d *Session) passphrases(stack string) (present, former string) {
-	own := strings.TrimSpace(d.Getenv(engine.PassphraseVariableOf(stack)))
-	general := strings.TrimSpace(d.Getenv(engine.PassphraseVariable))
+	own := strings.TrimSpace(d.Getenv(secretfile.PassphraseVariableOf(stack)))
+	general := strings.TrimSpace(d.Getenv(secretfile.PassphraseVariable))
 	if d.Variables.rotated != "" {
 		return d.Variables.rotated, cmp.Or(own, general)
 	}
@@ -25,7 +25,7 @@ func (d *Session) passphrases(stack string) (present, former string) {
 
 // PassphraseVariable returns the name of the variable that has the stack's passphrase, or "".
 func (d *Session) PassphraseVariable(stack string) string {
-	for _, name := range []string{engine.PassphraseVariableOf(stack), engine.PassphraseVariable} {
+	for _, name := range []string{secretfile.PassphraseVariableOf(stack), secretfile.PassphraseVariable} {
 		if d.Getenv(name) != "" {
 			return name
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/secretfile"
 	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
@@ -87,7 +88,7 @@ func rotatePassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec
 	if _, err := fmt.Fprintln(d.Streams.Out, phrase); err != nil {
 		return err
 	}
-	variable := engine.PassphraseVariableOf(spec.Stack)
+	variable := secretfile.PassphraseVariableOf(spec.Stack)
 	d.Say("Store the new passphrase in your password manager, and in %s for colleagues and CI. Commit %s, if it has changed.",
 		variable, spec.SharedSecretsFile())
 	if set := d.PassphraseVariable(spec.Stack); set != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/secretfile"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
@@ -116,7 +117,7 @@ func decrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, copies 
 	}
 	if o.Passphrase == "" {
 		err := fmt.Errorf("the state of stack %q needs its passphrase: type it on a terminal, pass it on stdin, or set %s",
-			spec.Stack, engine.PassphraseVariable)
+			spec.Stack, secretfile.PassphraseVariable)
 		return ops.WithNext(err, whereIs, "stack passphrase")
 	}
 	err = fetched.Decrypt(ctx, engine.Passphrase{Options: o})

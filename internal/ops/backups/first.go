@@ -54,16 +54,3 @@ func SaveVolumeFirst(ctx context.Context, s ops.Stack, name string) error {
 	}
 	return SaveFirst(ctx, s, backup.VolumePart.Named(name))
 }
-
-// SaveKeysFirst is SaveFirst for a Redis server that may have keys.
-func SaveKeysFirst(ctx context.Context, s ops.Stack, server api.RedisServer) error {
-	if len(api.Saved([]api.RedisServer{server})) == 0 {
-		return nil
-	}
-	part := backup.ServerPart.Named(server.Name)
-	usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, server.Name) })
-	if err != nil || usage.Keys == 0 {
-		return refuseDeletion(ctx, part, err)
-	}
-	return SaveFirst(ctx, s, part)
-}

@@ -67,8 +67,7 @@ func PlanLastBackup(ctx context.Context, s ops.Stack, kept Catalog) LastBackup {
 // holdsData reports whether a stack has a database or a volume.
 func holdsData(st api.Status, now api.Assigned) bool {
 	hasPostgres := slices.ContainsFunc(st.Postgres, func(server api.PostgresServer) bool { return !server.Deleted })
-	hasCluster := len(st.Redis.Shards) > 0
-	return hasPostgres || hasCluster || len(partsWithKeys(now))+len(now.Volumes)+len(now.Folders) > 0
+	return hasPostgres || holdsKeys(st, now) || now.HasVolumes()
 }
 
 func checkVolumesIncluded(ctx context.Context, s ops.Stack) error {

@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/arch"
+	"devctl/internal/base/secretfile"
 	"devctl/internal/engine"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
@@ -226,7 +227,7 @@ func (l Lost) checkWhole(b backup.Info, parts []backup.Part) (empty []string, er
 }
 
 // GiveKey says how this machine gets a key that it lacks.
-const GiveKey = "set " + engine.PassphraseVariable + " to the stack's passphrase, or give your copy of this file with --key"
+const GiveKey = "set " + secretfile.PassphraseVariable + " to the stack's passphrase, or give your copy of this file with --key"
 
 // checkKeys checks that this machine has the keys of all parts of a backup.
 func (l Lost) checkKeys(b backup.Info) error {

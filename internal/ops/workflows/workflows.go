@@ -10,7 +10,7 @@ import (
 
 	"devctl"
 	"devctl/internal/base/arch"
-	"devctl/internal/engine"
+	"devctl/internal/base/secretfile"
 	"devctl/stacks"
 )
 
@@ -126,7 +126,7 @@ var templates embed.FS
 var functions = template.FuncMap{
 	"join":       strings.Join,
 	"inBucket":   inBucket,
-	"passphrase": engine.PassphraseVariableOf,
+	"passphrase": secretfile.PassphraseVariableOf,
 	"onCloud":    func(s *stacks.Spec) bool { return s.Facts().Rented },
 	"hasOpenAPI": func(s *stacks.Spec) bool { return slices.Contains(s.APIRanges(), "0.0.0.0/0") },
 }
