@@ -22,6 +22,7 @@ var quiet = map[api.Code]string{
 	api.CodeUnknown:            "only commands give it to the problems of older controllers",
 	api.CodeRolledBack:         "the command that has deployed fails, and the services run as before",
 	api.CodeNodeDrained:        "a user has asked for it",
+	api.CodeServiceStopped:     "a user has asked for it",
 	api.CodeUpdateSourceFailed: "a mirror may be offline for a day, and UpdatesOverdue follows",
 	api.CodeMemoryKill:         "a service recovers from one kill, and OutOfMemory follows the third",
 	api.CodeBalancerUnproven:   "a load balancer can work without health checks",
