@@ -352,7 +352,7 @@ func runRedisDelete(ctx context.Context, d *session.Session, name string, noBack
 		show := d.Display()
 		defer show.Close()
 		if !noBackup {
-			if err := backups.SaveServerFirst(ctx, d.Stack(c), found[0].RedisServer); err != nil {
+			if err := backups.SaveKeysFirst(ctx, d.Stack(c), found[0].RedisServer); err != nil {
 				return err
 			}
 		}
