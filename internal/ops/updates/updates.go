@@ -16,10 +16,15 @@ import (
 	deb "github.com/knqyf263/go-deb-version"
 	"github.com/ulikunitz/xz"
 	"golang.org/x/sync/errgroup"
+
+	"devctl/internal/base/downloads"
 )
 
 // timeout is for ten megabytes, maybe over a slow line.
 const timeout = 5 * time.Minute
+
+// streamTimeout is short, because `stack init` asks too, maybe behind a firewall that drops packets.
+const streamTimeout = 20 * time.Second
 
 // Servers are the addresses to ask.
 type Servers struct {
@@ -125,6 +130,12 @@ func (c CoreOS) In(cloud, region string) string { return cmp.Or(c[cloud][region]
 
 // CoreOS returns the newest stable release of Fedora CoreOS.
 func (s Servers) CoreOS(ctx context.Context) (CoreOS, error) {
+	if downloads.Off() && s.Fedora == Public().Fedora {
+		return nil, fmt.Errorf("look for a newer Fedora CoreOS: %s is set", downloads.Variable)
+	}
+	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
+	defer cancel()
+
 	type image struct {
 		Release string `json:"release"`
 	}
@@ -140,6 +151,7 @@ func (s Servers) CoreOS(ctx context.Context) (CoreOS, error) {
 	if err != nil {
 		return nil, fmt.Errorf("look for a newer Fedora CoreOS: %w", err)
 	}
+
 	found := stream.Architectures["x86_64"]
 	newest := CoreOS{}
 	for cloud, image := range found.Artifacts {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/ulikunitz/xz"
+
+	"devctl/internal/base/downloads"
 )
 
 // The files in testdata are parts of real lists: dpkg's list on a machine, and Debian's indexes of the same year.
@@ -107,5 +109,12 @@ func TestNewest(t *testing.T) {
 		if a, b := Newest(pair[0], pair[1]), Newest(pair[1], pair[0]); a != pair[1] || b != pair[1] {
 			t.Errorf("of %q, the newest are %q and %q", pair, a, b)
 		}
+	}
+}
+
+func TestFedoraIsNotAskedWithoutDownloads(t *testing.T) {
+	t.Setenv(downloads.Variable, "1")
+	if _, err := Public().CoreOS(t.Context()); err == nil || !strings.Contains(err.Error(), downloads.Variable) {
+		t.Errorf("got %v, want an error that names %s", err, downloads.Variable)
 	}
 }
