@@ -19,7 +19,7 @@ const (
 type RedisUsage struct {
 	Keys   int64 `json:"keys"`
 	Memory int64 `json:"memory"`         // maximum size of the data, in bytes
-	Used   int64 `json:"used,omitempty"` // bytes of Memory; only for a server
+	Used   int64 `json:"used,omitempty"` // bytes of Memory
 }
 
 // RedisUsage asks a Redis server, or the Redis Cluster if server is empty.

@@ -137,12 +137,13 @@ func importAndExport(t *testing.T, s *stack, c *redis.ClusterClient, total int) 
 		t.Errorf("the export of the cluster says:\n%s", r.stderr)
 	}
 
-	// The file of these keys is small, so only the server finds that they do not fit.
+	// The file of these keys is small, but they do not fit. The cache would evict its own keys.
 	old.FlushAll(t.Context())
 	old.Eval(t.Context(), "for i = 1, 100 do redis.call('SET', i, string.rep('x', 1e6)) end", nil)
-	if r := s.run(t, "redis", "import", "cache", "redis://"+old.Address, "--yes"); r.code != 1 || !strings.Contains(r.stderr, "has evicted") {
+	if r := s.run(t, "redis", "import", "cache", "redis://"+old.Address, "--yes"); r.code != 1 || !strings.Contains(r.stderr, "nothing was imported") {
 		t.Errorf("an import into a cache that is too small: exit %d:\n%s", r.code, r.stderr)
 	}
+	want.Equal(t, cache())
 }
 
 // keys returns the number of keys in all primaries.

@@ -90,6 +90,7 @@ type Reader struct {
 	skim bool
 	// foreign is set for values of any version.
 	foreign bool
+	saved   int64 // bytes that the compression of the values so far has saved
 }
 
 // NewReader returns a Reader for the file that r contains.
@@ -132,6 +133,20 @@ func Count(r io.Reader) (keys int64, err error) {
 			return keys, err
 		case e.Key != nil:
 			keys++
+		}
+	}
+}
+
+// Saved returns how many bytes more than in a file its values take in a server, which does not compress them.
+func Saved(r io.Reader) (int64, error) {
+	d := NewReader(r)
+	d.skim = true
+	for {
+		switch _, err := d.Next(); {
+		case errors.Is(err, io.EOF):
+			return d.saved, nil
+		case err != nil:
+			return 0, err
 		}
 	}
 }

@@ -60,6 +60,7 @@ func (d *Reader) rawString() (plain uint64) {
 	case size == packedLZF:
 		size = d.length()
 		plain = d.length()
+		d.saved += int64(plain) - int64(size)
 		d.pass(size)
 	default:
 		d.fail(errDamaged)

@@ -20,7 +20,7 @@ import (
 )
 
 func newRedisImportCommand(d *session.Session) *cobra.Command {
-	var cluster, partial, noBackup bool
+	var cluster, partial, allowFull, noBackup bool
 	cmd := &cobra.Command{
 		Use:   "import NAME|--cluster FILE|URL",
 		Short: "Copy keys from another Redis, or from an RDB file",
@@ -55,16 +55,17 @@ the data, nothing changes. If it fails later, run it again.`,
 				return err
 			}
 			defer closeSource()
-			return runImport(cmd, d, redisops.Import{From: source, To: target, Partial: partial}, noBackup)
+			return runImport(cmd, d, redisops.Import{From: source, To: target, Partial: partial, AllowFull: allowFull}, noBackup)
 		},
 	}
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "import into the Redis Cluster")
 	cmd.Flags().BoolVar(&partial, "partial", false, "leave out what the target cannot store, such as the types of modules")
+	cmd.Flags().BoolVar(&allowFull, "allow-full", false, "import keys that only fit if they replace present ones")
 	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not save the present keys first")
 	return cmdutil.WithTimeout(cmd)
 }
 
-// exactlyWithoutURLs is session.Exactly with errors that show no password.
+// exactlyWithoutURLs is cmdutil.Exactly with errors that show no password.
 func exactlyWithoutURLs(cmd *cobra.Command, args []string, names ...string) error {
 	shown := lists.Map(args, func(arg string) string {
 		if isURL(arg) {
@@ -139,7 +140,7 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import, noB
 			return err
 		}
 
-		work.Memory = usage.Memory
+		work.Usage = usage
 		defer d.Display().Close()
 		if usage.Keys > 0 && !noBackup {
 			if err := d.KeepKeys(ctx, d.Stack(c), work.To); err != nil {

@@ -199,3 +199,27 @@ func TestImportRefuses(t *testing.T) {
 		})
 	}
 }
+
+func TestImportLeavesRoomForPresentKeys(t *testing.T) {
+	t.Parallel()
+	from := redisdata.Start(t, "redis-server")
+	from.Set(t.Context(), "large", strings.Repeat("x", 30<<20), 0) // a file has it in less than 1 MiB
+	file := write(t, save(t, from))
+
+	for _, target := range []string{"cache", "--cluster"} {
+		w := importing(t)
+		run := func(used, memory int64, flags ...string) clitest.Result {
+			usage := api.RedisUsage{Keys: 2, Used: used << 20, Memory: memory << 20}
+			w.Cluster.Holding = map[string]api.RedisUsage{"cache": usage, "": usage}
+			return w.Run(append([]string{"redis", "import", target, file, "--yes", "--no-backup"}, flags...)...)
+		}
+
+		run(40, 64).Want(t, 1, "nothing was imported", "already uses 40", "could evict keys", "add --allow-full")
+		run(1, 16, "--allow-full").Want(t, 1, "nothing was imported", "needs at least 30")
+		if w.Cluster.Imported != nil {
+			t.Fatalf("%s: it has imported keys that do not fit", target)
+		}
+		run(30, 64).Want(t, 0, "Imported 1 key")
+		run(40, 64, "--allow-full").Want(t, 0, "Imported 1 key")
+	}
+}

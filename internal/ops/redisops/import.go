@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"devctl/api"
+	"devctl/internal/backup/rdb"
 	"devctl/internal/base/bytesize"
 	"devctl/internal/base/lists"
 	"devctl/internal/ops"
@@ -36,9 +38,11 @@ func (t Target) databases() uint64 {
 type Import struct {
 	From    Source
 	To      Target
-	Memory  int64  // of the target
-	TempDir string // needs room for the data
-	Partial bool   // what the target cannot store may be left out
+	Usage   api.RedisUsage // of the target
+	TempDir string         // needs room for the data
+	Partial bool           // what the target cannot store may be left out
+	// AllowFull imports data that only fits if it replaces present keys.
+	AllowFull bool
 }
 
 // Run reads the whole source first. So it only changes the target if the source is complete, and nothing is lost.
@@ -54,7 +58,7 @@ func (im Import) Run(ctx context.Context, s ops.Stack) (Result, error) {
 
 	size, err := im.read(ctx, s, staged)
 	if err == nil {
-		err = im.check(staged.Result, size)
+		err = im.check(staged, size)
 	}
 	if err != nil {
 		return staged.Result, fmt.Errorf("nothing was imported: %w", err)
@@ -89,35 +93,53 @@ func (im Import) read(ctx context.Context, s ops.Stack, staged *staging) (int64,
 // keyOverhead is the least memory that a key takes in addition to its size in a file, in bytes.
 const keyOverhead = 32
 
-// check refuses data that the target cannot store.
-func (im Import) check(found Result, size int64) error {
-	if len(found.Losses) > 0 && !im.Partial {
-		err := fmt.Errorf("%s cannot store:\n  %s", im.To, strings.Join(lists.Map(found.Losses, Loss.String), "\n  "))
+// check refuses data that the target cannot store. size is that of the temporary file.
+func (im Import) check(staged *staging, size int64) error {
+	if len(staged.Losses) > 0 && !im.Partial {
+		err := fmt.Errorf("%s cannot store:\n  %s", im.To, strings.Join(lists.Map(staged.Losses, Loss.String), "\n  "))
 		return ops.WithNext(err, "add --partial to import everything else")
 	}
-	if least := size + keyOverhead*int64(found.Keys); least > im.Memory {
-		err := fmt.Errorf("the data needs at least %s of memory, but %s has %s",
-			bytesize.Rounded(least), im.To, bytesize.Rounded(im.Memory))
-		return im.needsMemory(err, least)
+
+	saved, err := rdb.Saved(io.NewSectionReader(staged.file, 0, size))
+	if err != nil {
+		return fmt.Errorf("read the temporary file: %w", err)
 	}
-	return nil
+	return im.checkRoom(size + saved + keyOverhead*int64(staged.Keys))
+}
+
+// checkRoom refuses data that would fill the target, which then evicts its own keys or refuses its clients' writes.
+// least is the memory that the data takes.
+func (im Import) checkRoom(least int64) error {
+	has := im.Usage
+	if least > has.Memory {
+		err := fmt.Errorf("the data needs at least %s of memory, but %s has %s",
+			bytesize.Rounded(least), im.To, bytesize.Rounded(has.Memory))
+		return im.needsMemory(err, least, "")
+	}
+	if has.Keys == 0 || has.Used+least <= has.Memory || im.AllowFull {
+		return nil
+	}
+
+	err := fmt.Errorf("the data needs at least %s of memory, but %s already uses %s of %s, so it could evict keys or refuse writes",
+		bytesize.Rounded(least), im.To, bytesize.Rounded(has.Used), bytesize.Rounded(has.Memory))
+	return im.needsMemory(err, has.Used+least, "; if the keys replace present ones, add --allow-full instead")
 }
 
 // explain adds the next step to an error of the upload.
 func (im Import) explain(err error) error {
 	if ops.Refused(err, http.StatusInsufficientStorage) || strings.Contains(err.Error(), "OOM command not allowed") {
-		return im.needsMemory(err, im.Memory)
+		return im.needsMemory(err, im.Usage.Memory, "")
 	}
 	return ops.WithNext(err, "run the import again; %s shows the state of the stack", "status")
 }
 
-// needsMemory suggests at least twice the memory that is too little.
-func (im Import) needsMemory(err error, tooLittle int64) error {
+// needsMemory suggests at least twice the memory that is too little. otherwise ends that advice.
+func (im Import) needsMemory(err error, tooLittle int64, otherwise string) error {
 	if im.To == "" {
-		return ops.WithNext(err, "raise devctl:redis.maxmemory in the spec, run %s, and import again", "up")
+		return ops.WithNext(err, "raise devctl:redis.maxmemory in the spec, run %s, and import again"+otherwise, "up")
 	}
 	mib := 1 << bits.Len64(uint64(2*tooLittle-1)>>20)
-	return ops.WithNext(err, "run %s, and import again", fmt.Sprintf("redis update %s --memory %dMiB", string(im.To), mib))
+	return ops.WithNext(err, "run %s, and import again"+otherwise, fmt.Sprintf("redis update %s --memory %dMiB", string(im.To), mib))
 }
 
 // upload shows how much of a file was sent.

@@ -8,6 +8,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
+	"devctl/internal/redis"
 )
 
 // importable returns the latest state, if the cluster can take keys now.
@@ -33,13 +34,23 @@ func (k keeper) getUsage(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	keys, err := countKeys(r.Context(), k.Controller, s)
+	admin, err := rediscluster.Admin(r.Context(), k.Controller)
 	if err != nil {
-		return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
+		return k.Unavailable(r.Context(), err)
 	}
 
 	spec := s.Deployment.Redis
-	return httpbody.OK(w, api.RedisUsage{Keys: keys, Memory: int64(spec.Shards) * spec.MaxMemory})
+	usage := api.RedisUsage{Memory: int64(spec.Shards) * spec.MaxMemory}
+	shards, _ := s.wholeShards() // importable has checked them
+	for _, address := range primaries(shards) {
+		info, err := redis.Info(r.Context(), address, admin)
+		if err != nil {
+			return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
+		}
+		usage.Keys += info.Keys()
+		usage.Used += info.Used()
+	}
+	return httpbody.OK(w, usage)
 }
 
 // postImport writes the keys of a file into the cluster.
