@@ -28,11 +28,13 @@ func (s Source) primaries(ctx context.Context) (addresses, slots []string, err e
 
 	//lint:ignore SA1019 its successor only came with Redis 7.0
 	ranges, err := c.ClusterSlots(ctx).Result()
-	if unavailable(err) {
-		if strings.Contains(c.Info(ctx, "cluster").Val(), "cluster_enabled:1") {
+	if errors.As(err, new(redis.Error)) {
+		switch info := c.Info(ctx, "cluster").Val(); {
+		case strings.Contains(info, "cluster_enabled:1"):
 			return nil, nil, fmt.Errorf("it is a cluster, but does not list its shards: %w", err)
+		case strings.Contains(info, "cluster_enabled:0"), unavailable(err):
+			return []string{s.options.Addr}, nil, nil
 		}
-		return []string{s.options.Addr}, nil, nil
 	}
 	if err != nil {
 		return nil, nil, err

@@ -176,6 +176,10 @@ func unavailable(err error) bool {
 		return false
 	}
 	text := strings.ToLower(reply.Error())
-	return slices.ContainsFunc([]string{"noperm", "unknown", "not allowed", "not supported", "unsupported", "disabled"},
-		func(word string) bool { return strings.Contains(text, word) })
+	return slices.ContainsFunc(refusals, func(words string) bool { return strings.Contains(text, words) })
+}
+
+// refusals are the words with which Redis and its hosting services refuse a command.
+var refusals = []string{
+	"noperm", "unknown", "not allowed", "not supported", "unsupported", "does not support", "disabled", "not available",
 }
