@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -44,6 +45,22 @@ func (p *Project) isForeign() bool {
 	// Each project that devctl has written has a folder for its specs.
 	module, _ := os.ReadFile(filepath.Join(p.Root, "go.mod")) // most have none
 	return p.StackDir == filepath.Clean(p.Root) && bytes.Contains(module, []byte("github.com/pulumi/pulumi/sdk"))
+}
+
+// hasOwnProgram reports whether a project file gives devctl's plugin to a Go program other than devctl's cmd/stack.
+func hasOwnProgram(root string, projectText []byte) bool {
+	type plugin struct{ Name string }
+	var project struct {
+		Main    string
+		Plugins struct{ Providers []plugin }
+	}
+	_ = yaml.Unmarshal(projectText, &project) // only Pulumi needs valid values
+	if !slices.Contains(project.Plugins.Providers, plugin{"devctl"}) || strings.HasSuffix(path.Clean(project.Main), "cmd/stack") {
+		return false
+	}
+
+	sources, _ := fs.Glob(os.DirFS(filepath.Join(root, project.Main)), "*.go") // the pattern is valid
+	return len(sources) > 0
 }
 
 // hasSpec reports whether the file of a stack has one of devctl's keys. It may still have mistakes.

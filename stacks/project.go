@@ -26,6 +26,8 @@ type Project struct {
 	Version     string // of devctl; "" if the project pins none
 	Root        string // readable path of the folder with Pulumi.yaml; "" for the built-in project
 	StackDir    string // readable path of the folder with the stack files
+	// OwnProgram is set if the project's own Pulumi program creates its clusters, with devctl's plugin.
+	OwnProgram bool
 
 	files   fs.FS  // of StackDir
 	runtime string // Pulumi's name for the language of its program
@@ -75,6 +77,7 @@ func openProject(root string, data []byte) (*Project, error) {
 		p.StackDir = filepath.Join(root, stackDir)
 	}
 	p.files = os.DirFS(p.StackDir)
+	p.OwnProgram = hasOwnProgram(root, data)
 	return p, nil
 }
 

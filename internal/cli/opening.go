@@ -100,6 +100,11 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.spec != nil {
+		if err := stackstate.CheckOwn(ctx, o.stack, opened); err != nil {
+			return nil, err
+		}
+	}
 	if err := o.lookAround(ctx, work, opened); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ type stateResource struct {
 	Created, Modified          time.Time
 	Inputs, Outputs            map[string]any
 	Dependencies               []string
+	SourcePosition             string // where a program has registered it; empty after Adopt
 }
 
 func decodeResources(deployment []byte) ([]stateResource, error) {

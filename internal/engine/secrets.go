@@ -173,10 +173,40 @@ type Resource struct {
 	URN, Type, Name   string
 	Created, Modified time.Time
 	Inputs            map[string]any // with encrypted secrets
+	// Foreign is set if its place in the state shows that another program than devctl's has created it.
+	Foreign bool
 }
 
 // Resources returns the resources in the stack's state, in the same order. It returns ErrNoStack if there is no stack.
 func (s *Stack) Resources(ctx context.Context) ([]Resource, error) {
+	saved, err := s.savedResources(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var all []Resource
+	isForeign := foreignIn(saved)
+	for _, r := range saved {
+		if !structural(r.Type) {
+			all = append(all, Resource{
+				URN: flat(r.URN), Type: r.Type, Name: urnName(r.URN), Created: r.Created, Modified: r.Modified,
+				Inputs: r.Inputs, Foreign: isForeign(r),
+			})
+		}
+	}
+	return all, nil
+}
+
+// savedResources reads the state without its key. It only starts a process for a remote one.
+func (s *Stack) savedResources(ctx context.Context) ([]stateResource, error) {
+	if own, isFiles := s.backend.(files); isFiles && s.Exists() {
+		saved, err := own.resources(s.options.Stack)
+		if err != nil {
+			return nil, fmt.Errorf("read state of stack %q: %w", s.options.Stack, err)
+		}
+		return saved, nil
+	}
+
 	data, err := s.Export(ctx)
 	if err != nil {
 		return nil, err
@@ -185,12 +215,5 @@ func (s *Stack) Resources(ctx context.Context) ([]Resource, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read state of stack %q: %w", s.options.Stack, err)
 	}
-	var all []Resource
-	for _, r := range state.Deployment.Resources {
-		if structural(r.Type) {
-			continue
-		}
-		all = append(all, Resource{URN: flat(r.URN), Type: r.Type, Name: urnName(r.URN), Created: r.Created, Modified: r.Modified, Inputs: r.Inputs})
-	}
-	return all, nil
+	return state.Deployment.Resources, nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 	"devctl/test/size"
 )
@@ -75,6 +76,7 @@ func TestReleasedState(t *testing.T) {
 			if err := s.open(v).Import(t.Context(), before, false); err != nil {
 				t.Fatal(err)
 			}
+			check(t, stackstate.CheckOwn(t.Context(), pkg, s.open(v)))
 			if pkg == stacks.ProviderAWS {
 				s.plans("the released group of workers", v, "update Group worker: instanceRefresh maxSize", "update RolePolicy main: policy")
 				before = withUpdatedMachines(t, withImageRights(before), s.spec(v))
@@ -95,6 +97,7 @@ func TestReleasedState(t *testing.T) {
 				t.Fatal(err)
 			}
 			checkParents(t, after)
+			check(t, stackstate.CheckOwn(t.Context(), pkg, s.open(v)))
 			varying := cmpopts.IgnoreMapEntries(func(key string, _ any) bool {
 				return strings.HasSuffix(key, "::main-addresses") ||
 					slices.Contains([]string{"ciphertext", "path"}, key) // of a secret, and of the daemon's file

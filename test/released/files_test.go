@@ -14,6 +14,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops/access"
 	"devctl/internal/ops/planfile"
+	"devctl/internal/ops/stackstate"
 	"devctl/internal/pki"
 	"devctl/stacks"
 	"devctl/test/program"
@@ -90,6 +91,7 @@ func checkState(t *testing.T, s *engine.Stack) {
 	}
 	_, err = pki.ClientTLS(out.CACert, pki.Pair{Cert: out.AdminCert, Key: out.AdminKey})
 	check(t, err)
+	check(t, stackstate.CheckOwn(t.Context(), "released", s))
 	all, err := s.Resources(t.Context())
 	check(t, err)
 	for _, role := range api.Roles() {

@@ -85,6 +85,14 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 	defer release()
 
+	state, err := d.State(ctx, stack, false)
+	if err != nil {
+		return err
+	}
+	if err := stackstate.CheckOwn(ctx, stack, state); err != nil {
+		return err
+	}
+
 	if spec != nil {
 		d.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
 	}

@@ -150,8 +150,13 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 		s.deployment.Packages = deploy.ChangedPackages(spec, last)
 	}
 
-	s.Stack, err = engine.Open(ctx, program(spec, set))
-	return s, err
+	if s.Stack, err = engine.Open(ctx, program(spec, set)); err != nil {
+		return nil, err
+	}
+	if err := stackstate.CheckOwn(ctx, spec.Stack, s.Stack); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // baseImages returns the images of the spec to compare with. Its services may need others, such as PostgreSQL.

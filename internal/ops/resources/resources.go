@@ -43,6 +43,16 @@ func TypeOf(resourceType string) driver.Type {
 	return driver.Type{One: name, Many: name}
 }
 
+// Known reports whether devctl creates resources of this type.
+func Known(resourceType string) bool {
+	pkg, _, _ := strings.Cut(resourceType, ":")
+	if !slices.Contains(facts.Names(), pkg) {
+		return pkg == "devctl"
+	}
+	_, known := clouds.Driver(pkg).Types[Kind(resourceType)]
+	return known
+}
+
 // Kind returns the last part of a type's name.
 func Kind(resourceType string) string { return resourceType[strings.LastIndex(resourceType, ":")+1:] }
 
