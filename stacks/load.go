@@ -14,6 +14,7 @@ import (
 	"github.com/agext/levenshtein"
 	"go.yaml.in/yaml/v3"
 
+	"devctl/api/facts"
 	"devctl/internal/base/suggest"
 	"devctl/internal/base/textfile"
 	"devctl/internal/base/version"
@@ -138,7 +139,7 @@ func (l *loader) file(root *yaml.Node) {
 	}
 }
 
-// config reads the devctl: keys in config. It ignores keys with other namespaces.
+// config reads the devctl: keys in config. Of other namespaces, it only notes the keys of the clouds' providers.
 func (l *loader) config(n *yaml.Node) {
 	const want = "a mapping with at least the key devctl:provider"
 	if n = resolve(n); n.Kind != yaml.MappingNode {
@@ -156,6 +157,9 @@ func (l *loader) config(n *yaml.Node) {
 			l.report(name, name.Value, name.Value, "has no namespace"+hint(namespace+name.Value, l.children("")))
 		case space+":" == namespace || levenshtein.Distance(strings.TrimSpace(space), "devctl", nil) <= 2:
 			l.report(name, name.Value, name.Value, "unknown devctl key"+hint(namespace+rest, l.children("")))
+		case slices.Contains(facts.Names(), space):
+			l.spec.source.providerKeys = append(l.spec.source.providerKeys,
+				providerKey{name.Value, resolve(value).Value, position{name.Line, name.Column}})
 		}
 	})
 	for _, k := range keys() {

@@ -106,8 +106,9 @@ type position struct{ line, column int }
 
 // source contains the positions of a spec's values.
 type source struct {
-	file      string
-	positions map[string]position // by path; "" is the config mapping
+	file         string
+	positions    map[string]position // by path; "" is the config mapping
+	providerKeys []providerKey
 }
 
 // has reports whether the file contains the key at path.

@@ -100,10 +100,8 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.spec != nil {
-		if err := stackstate.CheckOwn(ctx, o.stack, opened); err != nil {
-			return nil, err
-		}
+	if err := o.checkOwnership(ctx, opened); err != nil {
+		return nil, err
 	}
 	if err := o.lookAround(ctx, work, opened); err != nil {
 		return nil, err
@@ -186,6 +184,17 @@ func (o opening) completeSpec(ctx context.Context, set *images.Set) error {
 	}
 	state := func() (*engine.Stack, error) { return o.d.Engine(ctx, engine.Options{Stack: o.stack}) }
 	return stackstate.CompleteSpec(ctx, state, o.spec, o.allowed)
+}
+
+// checkOwnership refuses the credentials of another account, and to run devctl's program on the resources of another.
+func (o opening) checkOwnership(ctx context.Context, opened *engine.Stack) error {
+	spec := o.spec
+	if spec == nil {
+		spec, _ = o.d.Spec() // a stack without a valid one can still be destroyed
+	} else if err := stackstate.CheckOwn(ctx, o.stack, opened); err != nil {
+		return err
+	}
+	return stackstate.CheckAccount(o.d.InSession(ctx), o.stack, spec, opened, o.d.Getenv)
 }
 
 // lookAround checks the servers and the DNS zone. It changes the spec, which the program only reads when it runs.

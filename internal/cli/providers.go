@@ -12,9 +12,11 @@ import (
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/clouds/program"
+	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -34,12 +36,23 @@ func (providers) Credentials(ctx context.Context, spec *stacks.Spec) error {
 	return clouds.CheckCredentials(ctx, spec)
 }
 
+func (p providers) CheckAccount(ctx context.Context, spec *stacks.Spec) error {
+	state, err := p.d.Engine(ctx, engine.Options{Stack: spec.Stack})
+	if err != nil {
+		return err
+	}
+	return stackstate.CheckAccount(p.d.InSession(ctx), spec.Stack, spec, state, p.d.Getenv)
+}
+
 func (p providers) Account(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error) {
 	return clouds.Driver(spec.Provider).Account(ctx, spec, token, p.d.AccessKey)
 }
 
-func (providers) Slots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error) {
+func (p providers) Slots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error) {
 	if !clouds.Driver(spec.Provider).Rolls {
+		if err := p.CheckAccount(ctx, spec); err != nil {
+			return nil, err
+		}
 		return clouds.OpenSlots(ctx, spec)
 	}
 	err := localcloud.Supervised(ctx, spec.Stack)

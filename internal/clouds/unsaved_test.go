@@ -216,3 +216,21 @@ func TestUntaggedBucket(t *testing.T) {
 		}
 	}
 }
+
+func TestAStackStaysInItsTeam(t *testing.T) {
+	t.Parallel()
+	_, account := answering(t, map[string]string{
+		"/v2/projects": `{"projects": [{"id": "seen", "owner_uuid": "ours", "created_at": "2025-01-01T00:00:00Z"}]}`,
+	})
+	account.API.Token = "token"
+	for _, tc := range []struct {
+		project, owner string
+		refused        bool
+	}{{"seen", "", false}, {"deleted", "ours", false}, {"unseen", "theirs", true}} {
+		saved := driver.Resource{Type: "digitalocean:index/project:Project", ID: tc.project, Properties: map[string]any{"ownerUuid": tc.owner}}
+		err := account.CheckTeam(t.Context(), []driver.Resource{saved})
+		if (err != nil) != tc.refused || err != nil && !strings.Contains(err.Error(), "another team") {
+			t.Errorf("%+v: got %v", tc, err)
+		}
+	}
+}

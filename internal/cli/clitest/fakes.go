@@ -32,13 +32,14 @@ type Fakes struct {
 	List   func(ctx context.Context) ([]engine.StackInfo, error)
 	Revive func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error)
 
-	Cloud       func(spec *stacks.Spec, set *images.Set, bin string, keep func(string) bool) components.Cloud
-	Driver      func(provider string) driver.Driver
-	Credentials func(ctx context.Context, spec *stacks.Spec) error
-	Account     func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
-	Slots       func(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)
-	Sweeper     func(cloud, token string) driver.Sweeper
-	Buckets     serviceimages.Buckets // for any keys
+	Cloud        func(spec *stacks.Spec, set *images.Set, bin string, keep func(string) bool) components.Cloud
+	Driver       func(provider string) driver.Driver
+	Credentials  func(ctx context.Context, spec *stacks.Spec) error
+	OtherAccount error // of CheckAccount
+	Account      func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
+	Slots        func(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)
+	Sweeper      func(cloud, token string) driver.Sweeper
+	Buckets      serviceimages.Buckets // for any keys
 
 	Images     func() (*images.Set, error)
 	ImageDates map[string]time.Time

@@ -89,6 +89,8 @@ func (s simulated) Credentials(ctx context.Context, spec *stacks.Spec) error {
 	return s.w.Fake.Credentials(ctx, spec)
 }
 
+func (s simulated) CheckAccount(context.Context, *stacks.Spec) error { return s.w.Fake.OtherAccount }
+
 func (s simulated) Account(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error) {
 	return s.w.Fake.Account(ctx, spec, token)
 }

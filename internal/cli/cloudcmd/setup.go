@@ -103,6 +103,11 @@ func plan(ctx context.Context, d *session.Session, setup driver.Setup) ([]driver
 	if err := d.Credentials(ctx, setup.Spec); err != nil {
 		return nil, err
 	}
+	if d.Exists(setup.Spec.Stack) { // otherwise the bucket of its state may be missing
+		if err := d.CheckAccount(ctx, setup.Spec); err != nil {
+			return nil, err
+		}
+	}
 	account, err := d.Account(ctx, setup.Spec, "")
 	if err != nil {
 		return nil, err

@@ -77,6 +77,9 @@ func checkStack(ctx context.Context, d *session.Session) error {
 	if err != nil {
 		return err
 	}
+	if err := d.CheckProviderKeys(spec); err != nil {
+		return err
+	}
 	if err := checkServices(d, spec); err != nil {
 		return err
 	}
@@ -98,6 +101,9 @@ func checkFile(d *session.Session, file string) error {
 	}
 	spec, err := stacks.Parse(name, data, stackOf(file, d.Global.Stack))
 	if err != nil {
+		return err
+	}
+	if err := d.CheckProviderKeys(spec); err != nil {
 		return err
 	}
 	if err := d.CheckSize(spec, nil); err != nil {

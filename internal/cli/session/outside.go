@@ -70,6 +70,8 @@ type Clouds interface {
 	Driver(provider string) driver.Driver
 	// Credentials checks this machine's credentials for the stack's cloud.
 	Credentials(ctx context.Context, spec *stacks.Spec) error
+	// CheckAccount refuses credentials of another account than the one that has the stack. Opener does so too.
+	CheckAccount(ctx context.Context, spec *stacks.Spec) error
 	// Account opens the account of the stack's cloud.
 	Account(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
 	Slots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)

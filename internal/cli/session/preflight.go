@@ -18,6 +18,9 @@ import (
 // Doctor returns what checks the selected stack.
 func (d *Session) Doctor() host.Doctor {
 	spec, mistakes := d.CheckedSpec()
+	if mistakes == nil {
+		mistakes = d.CheckProviderKeys(spec)
+	}
 	var nodes *driver.Host
 	if spec != nil {
 		nodes = d.Driver(spec.Provider).Host

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"devctl/internal/base/shellwords"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/provision"
@@ -38,6 +40,35 @@ func (d *Session) CheckBuild(ctx context.Context, stack string) error {
 	}
 	last, _ := ReadOutputs(ctx, d, stack) // an update continues without complete outputs, and reports other errors
 	return provision.CheckBuild(stack, last, set)
+}
+
+// CheckProviderKeys refuses keys such as aws:profile, unless the project's own program reads them.
+func (d *Session) CheckProviderKeys(spec *stacks.Spec) error {
+	problems := spec.IgnoredKeys()
+	if len(problems) == 0 || d.hasOwnProgram() {
+		return nil
+	}
+	return &stacks.SpecError{Problems: problems, Next: "remove these keys; " + d.Command("config check") + " checks the stack again"}
+}
+
+// hasOwnProgram reports whether the project's own Pulumi program creates its stacks.
+func (d *Session) hasOwnProgram() bool {
+	project, err := stacks.FindProject(d.Global.Dir)
+	return err == nil && project.OwnProgram // the code that needs a project reports the error
+}
+
+// nextCommand is Command for a hint. Only Pulumi changes the resources of an own program.
+func (d *Session) nextCommand(rest string) string {
+	verb, _, _ := strings.Cut(rest, " ")
+	if !slices.Contains([]string{"up", "preview", "refresh", "destroy"}, verb) || !d.hasOwnProgram() {
+		return d.Command(rest)
+	}
+
+	command := "pulumi " + verb + " -s " + shellwords.Readable(d.Global.Stack)
+	if d.Global.Dir != "" && d.Global.Dir != "." {
+		command += " -C " + shellwords.Readable(d.Global.Dir)
+	}
+	return command
 }
 
 // risks returns what a valid spec may get wrong about its environment.

@@ -188,7 +188,12 @@ func (d *Session) NotUp(ctx context.Context, stack string) error {
 		err = fmt.Errorf("this machine has no state of stack %q, and cannot ask its servers: %s", stack, oneLine(away))
 		return ops.WithNext(err, "%s fetches the state of a running stack, %s creates a new one", statecopy.ImportCommand, "up")
 	}
-	return ops.WithNext(d.AdviseApp(fmt.Errorf("stack %q is not up", stack)), d.Command("up"))
+
+	next := d.nextCommand("up")
+	if d.hasOwnProgram() {
+		next += "; if that has run, set devctl:state to Pulumi's backend and secrets provider"
+	}
+	return ops.WithNext(d.AdviseApp(fmt.Errorf("stack %q is not up", stack)), next)
 }
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

@@ -85,11 +85,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 	defer release()
 
-	state, err := d.State(ctx, stack, false)
-	if err != nil {
-		return err
-	}
-	if err := stackstate.CheckOwn(ctx, stack, state); err != nil {
+	if err := checkOwnership(ctx, d, stack, spec); err != nil {
 		return err
 	}
 
@@ -159,6 +155,18 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		d.Say("Removed cached images and volumes. The next up builds them again.")
 	}
 	return nil
+}
+
+// checkOwnership refuses the resources of another program, and the credentials of another account. spec may be nil.
+func checkOwnership(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec) error {
+	state, err := d.State(ctx, stack, false)
+	if err != nil {
+		return err
+	}
+	if err := stackstate.CheckOwn(ctx, stack, state); err != nil || spec == nil {
+		return err
+	}
+	return d.CheckAccount(ctx, spec)
 }
 
 // describeLoss says what destroy removes. spec may be nil.

@@ -81,6 +81,7 @@ type Resource struct {
 	ID, Description string
 	Range           string    // of a VPC
 	Created         time.Time // of a project
+	Owner           string    // of a project: the UUID of its team
 }
 
 // VPCs returns the VPCs of the account.
@@ -104,7 +105,7 @@ func (c Client) Projects(ctx context.Context) (all []Resource, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("read project %s: %w", r.ID, err)
 		}
-		all = append(all, Resource{ID: r.ID, Description: r.Description, Created: created})
+		all = append(all, Resource{ID: r.ID, Description: r.Description, Created: created, Owner: r.OwnerUUID})
 	}
 	return all, err
 }

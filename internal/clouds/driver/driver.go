@@ -35,6 +35,8 @@ type Driver struct {
 	Token Credential
 	// CheckCredentials checks credentials that are not secrets of the stack. Its error says what to do.
 	CheckCredentials func(ctx context.Context, spec *stacks.Spec) error
+	// CheckAccount refuses credentials of another account than the one with the saved resources. region may be empty.
+	CheckAccount func(ctx context.Context, region, token string, saved []Resource) error
 	// UsualRegion returns the region in the user's own settings for the cloud, or "". It sends no request.
 	UsualRegion func(ctx context.Context, getenv func(string) string) string
 	// Environment signs in where Pulumi cannot, and returns the variables that give it the credentials.

@@ -25,6 +25,7 @@ var Driver = driver.Driver{
 	Types:            types,
 	Remedies:         remedies,
 	CheckCredentials: checkCredentials,
+	CheckAccount:     checkAccount,
 	UsualRegion:      usualRegion,
 	Environment:      environment,
 	Schemes:          []string{"s3", "awskms"},

@@ -1,14 +1,18 @@
 package awsdriver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )
 
@@ -42,6 +46,38 @@ func checkCredentials(ctx context.Context, spec *stacks.Spec) error {
 		return fmt.Errorf("AWS does not respond; `preview --offline` works without it: %w", aws.Cause(err))
 	}
 	return nil
+}
+
+// checkAccount compares the account of this machine's credentials with that in the ARNs of a state.
+func checkAccount(ctx context.Context, region, _ string, saved []driver.Resource) error {
+	own := accountOf(saved)
+	if own == "" {
+		return nil
+	}
+
+	client, err := newClient(ctx, cmp.Or(region, globalRegion))
+	if err != nil {
+		return err
+	}
+	caller, err := sts.NewFromConfig(client.Config("sts")).GetCallerIdentity(ctx, nil)
+	if err != nil {
+		return fmt.Errorf("ask AWS for the account of the credentials: %w; %s", aws.Cause(err), signIn)
+	}
+	if found := sdk.ToString(caller.Account); found != own {
+		return fmt.Errorf("it is in AWS account %s, and these credentials are for account %s; %s", own, found, signIn)
+	}
+	return nil
+}
+
+// accountOf returns the account that has the resources, or "" if none of them names it. Buckets do not.
+func accountOf(saved []driver.Resource) string {
+	for _, r := range saved {
+		text, _ := r.Properties["arn"].(string)
+		if name, err := arn.Parse(text); err == nil && name.AccountID != "" {
+			return name.AccountID
+		}
+	}
+	return ""
 }
 
 // environment gives Pulumi the credentials of a profile with MFA, because it cannot ask for a code, and those of

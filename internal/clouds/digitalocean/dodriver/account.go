@@ -61,7 +61,7 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 	}
 	kinds := []kind{
 		{a.API.VPCs, "digitalocean:index/vpc:Vpc", "network"},
-		{a.API.Projects, "digitalocean:index/project:Project", "project"},
+		{a.API.Projects, projectType, "project"},
 		{a.API.Images, "digitalocean:index/customImage:CustomImage", "coreos"},
 	}
 	if spec.Nodes.Data.Disk > 0 || spec.HasEtcdDisk() { // other stacks' tokens need no scope for them

@@ -24,9 +24,12 @@ var Driver = driver.Driver{
 	Account: func(_ context.Context, spec *stacks.Spec, token string, keys driver.Keys) (driver.Account, error) {
 		return Account{newClient(token), spaces(spec.DigitalOcean.Region, keys)}, nil
 	},
-	Types:       types,
-	Remedies:    remedies,
-	Token:       driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
+	Types:    types,
+	Remedies: remedies,
+	Token:    driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
+	CheckAccount: func(ctx context.Context, _, token string, saved []driver.Resource) error {
+		return Account{API: newClient(token)}.CheckTeam(ctx, saved)
+	},
 	Usage:       usage,
 	Prices:      listPrices,
 	SecretParts: secretParts,
