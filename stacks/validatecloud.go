@@ -112,14 +112,22 @@ var (
 // awsXen matches the machine types of AWS from before Nitro. Their disks are not NVMe devices, and so have no ID.
 var awsXen = regexp.MustCompile(`^(t[12]|m[1-4]|c[134]|r[34]|x1e?|i[23]|d2|h1|g3s?|p[23]|f1)\.`)
 
-// UnfitMachines returns a warning for each machine type that cannot do what the spec asks of it.
-func (s *Spec) UnfitMachines() []Problem {
-	data := s.Nodes.Data
-	if data.Disk == 0 || !awsXen.MatchString(data.MachineType) {
-		return nil
+// UnfitMachines returns the machine types that cannot find the disks that the spec gives them. Parse accepts them,
+// because a stack must stay reachable.
+func (s *Spec) UnfitMachines() (problems []Problem) {
+	check := func(role, machineType, disk string) {
+		if awsXen.MatchString(machineType) {
+			message := machineType + " machines cannot find their " + disk + ": choose a newer type, such as t3.medium"
+			problems = append(problems, s.source.problem("devctl:nodes."+role+".machineType", "", message))
+		}
 	}
-	message := data.MachineType + " machines cannot find their disks for volumes: choose a newer type, such as t3.medium"
-	return []Problem{s.source.problem("devctl:nodes.data.machineType", "", message)}
+	if s.HasEtcdDisk() {
+		check("main", s.Nodes.Main.MachineType, "disk for etcd")
+	}
+	if s.Nodes.Data.Disk > 0 {
+		check("data", s.Nodes.Data.MachineType, "disks for volumes")
+	}
+	return problems
 }
 
 // awsElsewhere matches regions of separate AWS partitions, which have their own accounts, endpoints and ARNs.

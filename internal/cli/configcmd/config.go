@@ -77,7 +77,7 @@ func checkStack(ctx context.Context, d *session.Session) error {
 	if err != nil {
 		return err
 	}
-	if err := d.CheckProviderKeys(spec); err != nil {
+	if err := d.CheckFeasible(spec); err != nil {
 		return err
 	}
 	if err := checkServices(d, spec); err != nil {
@@ -103,7 +103,7 @@ func checkFile(d *session.Session, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.CheckProviderKeys(spec); err != nil {
+	if err := d.CheckFeasible(spec); err != nil {
 		return err
 	}
 	if err := d.CheckSize(spec, nil); err != nil {
@@ -113,7 +113,6 @@ func checkFile(d *session.Session, file string) error {
 		d.Global.Stack = spec.Stack
 		d.Say("This does not check its Compose files: %s does.", d.Command("config check"))
 	}
-	d.Warn(spec.UnfitMachines())
 	d.Warn(spec.OpenToAll())
 	d.Warn(spec.Risks())
 	return checked(d, name, spec)

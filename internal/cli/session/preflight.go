@@ -19,7 +19,7 @@ import (
 func (d *Session) Doctor() host.Doctor {
 	spec, mistakes := d.CheckedSpec()
 	if mistakes == nil {
-		mistakes = d.CheckProviderKeys(spec)
+		mistakes = d.CheckFeasible(spec)
 	}
 	var nodes *driver.Host
 	if spec != nil {

@@ -42,13 +42,16 @@ func (d *Session) CheckBuild(ctx context.Context, stack string) error {
 	return provision.CheckBuild(stack, last, set)
 }
 
-// CheckProviderKeys refuses keys such as aws:profile, unless the project's own program reads them.
-func (d *Session) CheckProviderKeys(spec *stacks.Spec) error {
-	problems := spec.IgnoredKeys()
-	if len(problems) == 0 || d.hasOwnProgram() {
+// CheckFeasible refuses a valid spec that an update could not carry out.
+func (d *Session) CheckFeasible(spec *stacks.Spec) error {
+	problems := spec.UnfitMachines()
+	if !d.hasOwnProgram() { // it may read them
+		problems = append(problems, spec.IgnoredKeys()...)
+	}
+	if len(problems) == 0 {
 		return nil
 	}
-	return &stacks.SpecError{Problems: problems, Next: "remove these keys; " + d.Command("config check") + " checks the stack again"}
+	return &stacks.SpecError{Problems: problems, Next: "change the spec; " + d.Command("config check") + " checks the stack again"}
 }
 
 // hasOwnProgram reports whether the project's own Pulumi program creates its stacks.
