@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
+	"unicode"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Container is the podman container of one of devctl's own services. It uses the node's network. Paths inside and
@@ -13,7 +16,7 @@ import (
 type Container struct {
 	Image      string   // reference of a local image; units never pull images
 	Entrypoint string   // program in the image
-	Args       []string // its arguments
+	Args       []string // its arguments, each of which arrives as it is
 	EnvFile    string   // file with its environment, written before each start, or ""
 	Reads      []string // paths mounted read-only
 	Writes     []string // paths mounted writable
@@ -25,6 +28,8 @@ type Container struct {
 	Notifies bool
 	// Grace is how many seconds the program has to stop before it is killed.
 	Grace int
+
+	expands bool // Args are a Command
 }
 
 // Podman has the same path on Debian and Fedora CoreOS.
@@ -62,7 +67,20 @@ func (c Container) Service() Service {
 		options = append(options, "--volume="+volume)
 	}
 	options = append(options, "--entrypoint="+c.Entrypoint)
-	return run(options, c.Image, c.Args, c.Grace)
+
+	args := c.Args
+	if !c.expands {
+		args = lists.Map(args, argument)
+	}
+	return run(options, c.Image, args, c.Grace)
+}
+
+// argument is quoted with single quotes where they do, so that scripts stay readable.
+func argument(word string) string {
+	if quoted(word) == word || strings.ContainsAny(word, `'\`) || strings.ContainsFunc(word, unicode.IsControl) {
+		return quoted(word)
+	}
+	return "'" + literal(word) + "'"
 }
 
 // cgroups is podman's cgroup mode: "split" on cgroup v2. On v1, a nested podman cannot create cgroups, so the program

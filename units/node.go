@@ -219,6 +219,7 @@ func (a NodeArgs) etcd() Unit {
 			// keys.
 			"--auto-compaction-mode=periodic", "--auto-compaction-retention=5m",
 		},
+		expands: true,
 		EnvFile: EtcdEnvFile,
 		// etcd reads its certificate again for every connection. The container sees a renewed one only in a mounted folder.
 		// The CA's certificate is mounted as a file, because its folder also contains the key.

@@ -38,7 +38,7 @@ type Service struct {
 	notifyAccess     string   // which processes may send READY=1
 	delegate         bool     // the service manages its own cgroup subtree
 	killMode         string   // KillMode=
-	Environment      []string // KEY=VALUE
+	Environment      []string // KEY=VALUE; %N stands for the unit's name
 	environmentFiles []string // a leading - means that the file may be missing
 	StartPre         Command
 	Start            Command
@@ -64,7 +64,16 @@ type Service struct {
 // setting is one line of a section.
 type setting struct{ name, value string }
 
-// Command is an argument list. systemd expands %N and ${VARIABLE} in it.
+// assignment returns KEY=VALUE as one word of Environment=, in which systemd expands specifiers, but no variables.
+func assignment(pair string) string {
+	pair = strings.NewReplacer("%N", "%N", "%", "%%", "\x00", "").Replace(pair)
+	if !strings.ContainsAny(pair, " \t\r\n\"'\\") {
+		return pair
+	}
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\t", `\t`, "\r", `\r`).Replace(pair) + `"`
+}
+
+// Command is an argument list that its author has quoted. systemd expands %N and ${VARIABLE} in it.
 type Command []string
 
 // String returns the command in systemd's format. A long command has one option per line, so that a diff of two units
@@ -120,7 +129,7 @@ func (s Service) Unit(name string) Unit {
 		{"KillMode", s.killMode},
 	}
 	for _, e := range s.Environment {
-		body = append(body, setting{"Environment", e})
+		body = append(body, setting{"Environment", assignment(e)})
 	}
 	for _, f := range s.environmentFiles {
 		body = append(body, setting{"EnvironmentFile", f})

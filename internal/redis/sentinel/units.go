@@ -62,7 +62,7 @@ func SentinelUnit(image string) units.Unit {
 		Image:      image,
 		Entrypoint: "/bin/sh",
 		// It rewrites this file, which must exist.
-		Args: []string{"-c", `'touch "$$0" && exec redis-server "$$0" --sentinel "$$@"'`, stateFile,
+		Args: []string{"-c", `touch "$0" && exec redis-server "$0" --sentinel "$@"`, stateFile,
 			"--port", strconv.Itoa(api.SentinelPort), "--aclfile", units.Config(name, "users.acl"), "--dir", units.Data(name), "--supervised", "systemd", "--daemonize", "no"},
 		Reads:    []string{units.Config(name)},
 		Writes:   []string{units.Data(name)},
