@@ -17,6 +17,7 @@ var accessible = []string{
 	"deploy", "status", "console", "top", "logs", "run", "ssh", "forward", "service list", "service show", "service mark",
 	"service restart", "service stop", "service start", "history", "rollback", "access link", "access logout", "metrics show", "metrics config",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis switchover", "redis delete", "redis send", "redis bench",
+	"redis import", "redis export", "redis connect",
 	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres restore", "postgres delete",
 	"postgres import", "postgres export", "postgres connect", "postgres rotate", "backup create",
 	"exec", "cp", "volume list", "volume export", "volume import", "volume move", "volume delete",
