@@ -144,6 +144,13 @@ func TestAnAppCannotChangeAnothersData(t *testing.T) {
 	s := startServers(t)
 	s.deployment.Services[0].Server = "cache"
 	wiki := s.addApp("wiki")
+	_, updating := wiki.client.UpdateRedis(t.Context(), api.RedisServerRequest{Name: "cache", Engine: api.EngineValkey})
+	for _, err := range []error{updating, wiki.client.SwitchoverRedis(t.Context(), api.SwitchoverRequest{Name: "cache"})} {
+		if !controllertest.Refused(err, http.StatusConflict, "has data of the stack's owner") {
+			t.Errorf("a change of the server gives %v", err)
+		}
+	}
+
 	for _, request := range []string{
 		http.MethodDelete + " " + api.PathRedis + "?name=cache",
 		http.MethodPost + " " + api.PathRedisImport + "?name=cache",

@@ -21,7 +21,6 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
 	"devctl/internal/controller/volumes"
-	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
 
@@ -47,13 +46,13 @@ func (c *controller) routes(caExpires time.Time) []kind.Route {
 }
 
 // checkOwner refuses an app's request that would change the data of another owner.
-func (c *controller) checkOwner(r *http.Request) error {
+func (c *controller) checkOwner(rt kind.Route, r *http.Request) error {
 	app := r.Header.Get(api.AppHeader)
-	if app == "" {
+	if app == "" || rt.Changes == nil {
 		return nil
 	}
-	data, changes := kinds.ChangedData(r)
-	if !changes {
+	data := rt.Changes(r)
+	if data == nil {
 		return nil
 	}
 

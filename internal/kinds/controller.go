@@ -16,6 +16,7 @@ import (
 	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/kinds/observability/alarms"
 	"devctl/internal/kinds/postgres/postgresservers"
+	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/environments"
 	"devctl/internal/kinds/web/balancer"
@@ -112,7 +113,15 @@ func NoteBuilds(ctx context.Context, store kind.Store, d api.Deployment, built m
 
 // IsDatabaseAction reports whether a request for a command is about a database.
 func IsDatabaseAction(action api.ExecAction) bool {
-	return action == postgresservers.ExecClient || action == postgresservers.ExecImport
+	return action == postgresservers.ExecClient || action == postgresservers.ExecImport || action == redisservers.ExecClient
+}
+
+// ChangedByCommand is the kind.Changes of requests for commands. Clients may use the data of other owners.
+func ChangedByCommand(r *http.Request) kind.Owned {
+	if req := containers.Peek[api.ExecRequest](r); req.Action == postgresservers.ExecImport {
+		return containers.Data{Kind: containers.Database, Name: req.Name}
+	}
+	return nil
 }
 
 // DatabaseCommand returns what a node runs for such a request.
@@ -121,5 +130,9 @@ func DatabaseCommand(s kind.State, req api.ExecRequest) (execstream.Command, err
 		return execstream.Command{}, kind.Refuse(http.StatusConflict, "", "nothing is deployed yet")
 	}
 	unrestricted := api.Service{Disk: s.Deployment.Disks[req.Node].ID}
-	return postgresservers.Command(s, req, containers.Firewall(*s.Deployment, unrestricted, ""))
+	firewall := containers.Firewall(*s.Deployment, unrestricted, "")
+	if req.Action == redisservers.ExecClient {
+		return redisservers.Command(s, req, firewall)
+	}
+	return postgresservers.Command(s, req, firewall)
 }

@@ -35,9 +35,9 @@ type API struct {
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPost, Path: api.PathAccess, Role: api.Admin, Handle: h.postAccess},
+		{Method: http.MethodPost, Path: api.PathAccess, Role: api.Admin, Changes: kind.NoData, Handle: h.postAccess},
 		{Method: http.MethodGet, Path: api.PathAccess, Role: api.Admin, Handle: h.getAccess},
-		{Method: http.MethodDelete, Path: api.PathAccess, Role: api.Admin, Handle: h.deleteAccess},
+		{Method: http.MethodDelete, Path: api.PathAccess, Role: api.Admin, Changes: kind.NoData, Handle: h.deleteAccess},
 	}
 }
 

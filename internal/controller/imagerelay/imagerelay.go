@@ -37,7 +37,7 @@ type Relay struct {
 func (x Relay) Routes() []kind.Route {
 	return []kind.Route{
 		{Method: http.MethodGet, Path: api.PathImageObject, Role: api.Previewer, Handle: x.has},
-		{Method: http.MethodPost, Path: api.PathImageObject, Role: api.Previewer, Stream: true, Handle: x.put},
+		{Method: http.MethodPost, Path: api.PathImageObject, Role: api.Previewer, Stream: true, Changes: kind.NoData, Handle: x.put},
 		{Method: http.MethodGet, Path: api.PathImageContent, Role: api.Previewer, Handle: x.get},
 	}
 }

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresservers"
+	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/postgres/dump"
 )
 
@@ -81,5 +83,34 @@ func TestRequestsForDatabases(t *testing.T) {
 		if got := fmt.Sprintf("%q %v", command.Argv, err); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s, want %s", c.req, got, c.want)
 		}
+	}
+}
+
+func TestOperatorsGetTheirOwnRedisClient(t *testing.T) {
+	t.Parallel()
+	s := withDatabase()
+	var servers redisservers.List
+	if err := json.Unmarshal([]byte(`{"all": [{"name": "cache", "password": "hunter2"}]}`), &servers); err != nil {
+		t.Fatal(err)
+	}
+	redisservers.Key.Set(s.Values, servers)
+	s.Assignments = []api.Assignment{{
+		Node: "main-1", Unit: "app-cache_redis-1.service", Service: "cache_redis",
+		Instance: &api.Instance{Number: 1, Ports: map[int]int{6379: 20001}},
+	}}
+
+	req := api.ExecRequest{Action: redisservers.ExecClient, Node: "main-1", Name: "cache", Number: 7, Argv: []string{"redis-cli", "PING"}}
+	command, err := commandFor(s, req, api.Operator)
+	text := strings.Join(command.Argv, " ")
+	if err != nil || !strings.HasSuffix(text, " redis-cli -h 10.0.0.11 -p 20001 PING") || !strings.Contains(text, "podman run") {
+		t.Errorf("it runs %s: %v", text, err)
+	}
+	if strings.Contains(text, "hunter2") || !slices.Equal(command.Env, []string{"REDISCLI_AUTH=hunter2"}) {
+		t.Errorf("the password must only be in the environment, which is %q", command.Env)
+	}
+
+	req.Node = "main-2"
+	if _, err := commandFor(s, req, api.Operator); err == nil || !strings.Contains(err.Error(), "does not run on") {
+		t.Errorf("another node gives %v", err)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
 
@@ -36,7 +37,7 @@ func (h Agents) Routes() []kind.Route {
 		{Method: http.MethodGet, Path: api.PathJournal, Role: api.Viewer, Handle: h.getJournal},
 		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: h.getLogs},
 		{Method: http.MethodGet, Path: api.PathForward, Role: api.Operator, Handle: h.getForward},
-		{Method: http.MethodPost, Path: api.PathExec, Role: api.Operator, Handle: server.WithState(h, h.postExec)},
+		{Method: http.MethodPost, Path: api.PathExec, Role: api.Operator, Changes: kinds.ChangedByCommand, Handle: server.WithState(h, h.postExec)},
 		{Method: http.MethodGet, Path: api.PathMetricTargets, Role: api.Viewer, Foreign: true, Scraped: true, Handle: h.getTargets},
 	}
 }

@@ -23,8 +23,8 @@ type API struct{ server.Backend }
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPost, Path: api.PathRun, Role: api.Operator, Handle: server.WithState(h, h.postRun)},
-		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Handle: server.WithState(h, h.putMark)},
+		{Method: http.MethodPost, Path: api.PathRun, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.postRun)},
+		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.putMark)},
 	}
 }
 

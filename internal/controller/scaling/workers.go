@@ -28,8 +28,8 @@ type API struct {
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPut, Path: api.PathWorkers, Role: api.Admin, Handle: server.WithState(h, h.putWorkers)},
-		{Method: http.MethodPut, Path: api.PathDrain, Role: api.Admin, Handle: server.WithState(h, h.putDrain)},
+		{Method: http.MethodPut, Path: api.PathWorkers, Role: api.Admin, Changes: kind.NoData, Handle: server.WithState(h, h.putWorkers)},
+		{Method: http.MethodPut, Path: api.PathDrain, Role: api.Admin, Changes: kind.NoData, Handle: server.WithState(h, h.putDrain)},
 	}
 }
 

@@ -73,7 +73,7 @@ type Router struct {
 	// Access returns the role that the user who sends a request has now.
 	Access func(*http.Request) (api.AccessRole, error)
 	// Guard may refuse a request that the role allows. It may be nil.
-	Guard func(*http.Request) error
+	Guard func(kind.Route, *http.Request) error
 	Log   *slog.Logger
 }
 
@@ -150,7 +150,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 		r = r.WithContext(context.WithValue(r.Context(), roleKey{}, role))
 	}
 	if m.Guard != nil {
-		if err := m.Guard(r); err != nil {
+		if err := m.Guard(rt, r); err != nil {
 			return err
 		}
 	}

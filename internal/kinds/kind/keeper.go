@@ -75,7 +75,20 @@ type Route struct {
 	Foreign      bool           // other programs than devctl use it, so requests need no version
 	Scraped      bool           // the stack's own monitoring may use it
 	ForNodes     bool           // only nodes may use it, with their own certificates; it has no Role
+	Changes      Changes        // required if it has a Role, and is not GET
 	Handle       func(http.ResponseWriter, *http.Request) error
+}
+
+// Changes returns the data that a request changes, or nil. The controller refuses apps that do not own it.
+type Changes func(*http.Request) Owned
+
+// NoData is the Changes of a route that leaves the data of all owners alone.
+func NoData(*http.Request) Owned { return nil }
+
+// Owned is data that belongs to the project or to apps.
+type Owned interface {
+	// CheckChange refuses an app that may not change it.
+	CheckChange(in api.Deployment, app string) error
 }
 
 // Has reports whether the route has this path. A Path that ends in a slash has all paths below it.

@@ -58,7 +58,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Key: key, Secrets: []string{takeover.Secret}, Wakes: true,
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathChaos, Role: api.Admin, Handle: k.WithState(k.getPlan)},
-			{Method: http.MethodPost, Path: api.PathChaos, Role: api.Admin, Handle: httpbody.WithJSON(k.postFault)},
+			{Method: http.MethodPost, Path: api.PathChaos, Role: api.Admin, Changes: kind.NoData, Handle: httpbody.WithJSON(k.postFault)},
 		},
 		Pass: kind.WakeIf(due, func(s kind.State) bool { return key.In(s.Values).Fault.Open() || len(dueIn(s)) > 0 }),
 		Work: func(ctx context.Context, l kind.Leader) error {

@@ -100,8 +100,8 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Key: kind.Maintenance, Secrets: []string{takeover.Secret}, Wakes: true,
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathMaintenance, Role: api.Admin, Handle: k.WithState(k.getPlan)},
-			{Method: http.MethodPost, Path: api.PathMaintenance, Role: api.Admin, Handle: httpbody.WithJSON(k.postStart)},
-			{Method: http.MethodDelete, Path: api.PathMaintenance, Role: api.Admin, Handle: k.WithState(k.cancel)},
+			{Method: http.MethodPost, Path: api.PathMaintenance, Role: api.Admin, Changes: kind.NoData, Handle: httpbody.WithJSON(k.postStart)},
+			{Method: http.MethodDelete, Path: api.PathMaintenance, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.cancel)},
 		},
 		Pass: kind.WakeIf(due, hasWork),
 		Work: serve(due),

@@ -54,7 +54,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 
 	return kind.Keeper{Routes: []kind.Route{
 		{Method: http.MethodPost, Path: api.PathLogBatch, ForNodes: true, Stream: true, Handle: r.postBatch},
-		{Method: http.MethodPost, Path: api.PathTestLog, Role: api.Operator, Handle: r.postTest},
+		{Method: http.MethodPost, Path: api.PathTestLog, Role: api.Operator, Changes: kind.NoData, Handle: r.postTest},
 	}}
 }
 

@@ -21,7 +21,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	q := queries{Controller: c, turns: make(chan struct{}, maxQueries)}
 	return kind.Keeper{Secrets: []string{certificateSecret}, Pass: keepCertificate, Routes: []kind.Route{
 		{Method: http.MethodGet, Path: api.PathPrometheus + "/", Role: api.Viewer, Foreign: true, Handle: q.relay},
-		{Method: http.MethodPost, Path: api.PathPrometheus + "/", Role: api.Viewer, Foreign: true, Stream: true, Handle: q.relay},
+		{Method: http.MethodPost, Path: api.PathPrometheus + "/", Role: api.Viewer, Foreign: true, Stream: true, Changes: kind.NoData, Handle: q.relay},
 	}}
 }
 

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/postgres"
 )
 
@@ -130,14 +131,14 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work, Guard: k.guard,
 		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|database-proxy|services-proxy)\.service`},
 		Routes: []kind.Route{
-			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Handle: httpbody.WithJSON(k.post)},
-			{Method: http.MethodPut, Path: api.PathPostgres, Role: api.Operator, Handle: httpbody.WithJSON(k.put)},
+			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Changes: kind.NoData, Handle: httpbody.WithJSON(k.post)},
+			{Method: http.MethodPut, Path: api.PathPostgres, Role: api.Operator, Changes: containers.NamedInBody(containers.PostgresServer), Handle: httpbody.WithJSON(k.put)},
 			{Method: http.MethodGet, Path: api.PathPostgres, Role: api.Operator, Handle: k.get},
-			{Method: http.MethodDelete, Path: api.PathPostgres, Role: api.Operator, Handle: k.delete},
-			{Method: http.MethodPut, Path: api.PathPostgresPrimary, Role: api.Operator, Handle: httpbody.WithJSON(k.switchover)},
+			{Method: http.MethodDelete, Path: api.PathPostgres, Role: api.Operator, Changes: containers.NamedInQuery(containers.PostgresServer), Handle: k.delete},
+			{Method: http.MethodPut, Path: api.PathPostgresPrimary, Role: api.Operator, Changes: containers.NamedInBody(containers.PostgresServer), Handle: httpbody.WithJSON(k.switchover)},
 			{Method: http.MethodGet, Path: api.PathPostgresPromotion, Role: api.Operator, Handle: k.planPromotion},
-			{Method: http.MethodPost, Path: api.PathPostgresPromotion, Role: api.Operator, Handle: httpbody.WithJSON(k.promote)},
-			{Method: http.MethodPost, Path: api.PathPostgresPassword, Role: api.Operator, Handle: k.rotate},
+			{Method: http.MethodPost, Path: api.PathPostgresPromotion, Role: api.Operator, Changes: containers.NamedInBody(containers.PostgresServer), Handle: httpbody.WithJSON(k.promote)},
+			{Method: http.MethodPost, Path: api.PathPostgresPassword, Role: api.Operator, Changes: containers.NamedInQuery(containers.Database), Handle: k.rotate},
 		},
 	}
 }

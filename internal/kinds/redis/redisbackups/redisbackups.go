@@ -10,6 +10,7 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
 )
 
 // Kind has no units: the controllers copy the data.
@@ -27,11 +28,11 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Pass: kind.WakeIf(k.due, func(s kind.State) bool { return stateOf(s).restoreDue() }),
 		Work: k.work,
 		Routes: []kind.Route{
-			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: httpbody.WithJSON(k.postRestore)},
+			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Changes: containers.ChangesCluster, Handle: httpbody.WithJSON(k.postRestore)},
 			{Method: http.MethodGet, Path: api.PathShard, Role: api.Admin, Handle: k.getShard},
-			{Method: http.MethodPost, Path: api.PathKeys, Role: api.Admin, Stream: true, Handle: k.postKeys},
+			{Method: http.MethodPost, Path: api.PathKeys, Role: api.Admin, Stream: true, Changes: containers.ChangesCluster, Handle: k.postKeys},
 			{Method: http.MethodGet, Path: api.PathClusterUsage, Role: api.Viewer, Handle: k.getUsage},
-			{Method: http.MethodPost, Path: api.PathClusterImport, Role: api.Admin, Stream: true, Handle: k.postImport},
+			{Method: http.MethodPost, Path: api.PathClusterImport, Role: api.Admin, Stream: true, Changes: containers.ChangesCluster, Handle: k.postImport},
 		},
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/redis"
 	"devctl/internal/redis/sentinel"
 )
@@ -51,6 +52,13 @@ func (k *keeper) getServerData(w http.ResponseWriter, r *http.Request) error {
 		httpbody.SendFile(w, r, data, k.Log)
 	}
 	return err
+}
+
+// restoredServer is the kind.Changes of postServerData.
+func restoredServer(r *http.Request) kind.Owned {
+	var saved api.SavedServer
+	_ = json.Unmarshal([]byte(r.URL.Query().Get("server")), &saved) // the route refuses what this cannot read
+	return containers.Data{Kind: containers.RedisServer, Name: saved.Name}
 }
 
 // postServerData restores a Redis server, from the request or from a stored backup.

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
 )
 
 // Kind is the Redis servers on request.
@@ -46,16 +47,16 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Work:   k.watchMemory,
 		Latest: &kind.Latest{Volumes: api.CopyVolumes, Units: `(.*_redis.*|sentinel|database-proxy|services-proxy)\.service`},
 		Routes: []kind.Route{
-			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},
-			{Method: http.MethodPut, Path: api.PathRedis, Role: api.Operator, Handle: k.putServer},
+			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Changes: kind.NoData, Handle: k.postServer},
+			{Method: http.MethodPut, Path: api.PathRedis, Role: api.Operator, Changes: containers.NamedInBody(containers.RedisServer), Handle: k.putServer},
 			{Method: http.MethodGet, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.getServers)},
 			{Method: http.MethodGet, Path: api.PathRedisList, Role: api.Viewer, Handle: k.WithState(k.getList)},
-			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.deleteServer)},
-			{Method: http.MethodPut, Path: api.PathRedisPrimary, Role: api.Operator, Handle: httpbody.WithJSON(k.switchover)},
+			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Changes: containers.NamedInQuery(containers.RedisServer), Handle: k.WithState(k.deleteServer)},
+			{Method: http.MethodPut, Path: api.PathRedisPrimary, Role: api.Operator, Changes: containers.NamedInBody(containers.RedisServer), Handle: httpbody.WithJSON(k.switchover)},
 			{Method: http.MethodGet, Path: api.PathRedisData, Role: api.Operator, Handle: k.getServerData},
-			{Method: http.MethodPost, Path: api.PathRedisData, Role: api.Admin, Stream: true, Handle: k.postServerData},
+			{Method: http.MethodPost, Path: api.PathRedisData, Role: api.Admin, Stream: true, Changes: restoredServer, Handle: k.postServerData},
 			{Method: http.MethodGet, Path: api.PathRedisUsage, Role: api.Viewer, Handle: k.getUsage},
-			{Method: http.MethodPost, Path: api.PathRedisImport, Role: api.Operator, Stream: true, Handle: k.postImport},
+			{Method: http.MethodPost, Path: api.PathRedisImport, Role: api.Operator, Stream: true, Changes: containers.NamedInQuery(containers.RedisServer), Handle: k.postImport},
 		},
 	}
 }

@@ -26,7 +26,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{Controller: c, due: wake.New()}
 	return kind.Keeper{
 		Key: Key, Wakes: true, Pass: k.pass, Work: k.work,
-		Routes: []kind.Route{{Method: http.MethodDelete, Path: api.PathEnvironments, Role: api.Previewer, Handle: k.delete}},
+		Routes: []kind.Route{{Method: http.MethodDelete, Path: api.PathEnvironments, Role: api.Previewer, Changes: kind.NoData, Handle: k.delete}},
 	}
 }
 

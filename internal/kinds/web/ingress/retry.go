@@ -83,5 +83,5 @@ func retryRoute(c kind.Controller) kind.Route {
 		}
 		return httpbody.OK(w, struct{}{})
 	}
-	return kind.Route{Method: http.MethodPost, Path: api.PathCertificateRetry, Role: api.Operator, Handle: httpbody.WithJSON(handle)}
+	return kind.Route{Method: http.MethodPost, Path: api.PathCertificateRetry, Role: api.Operator, Changes: kind.NoData, Handle: httpbody.WithJSON(handle)}
 }

@@ -28,8 +28,8 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			return kind.Visitor{Name: name, Role: role, Logout: sso.LogoutPath}, err
 		},
 		Routes: []kind.Route{
-			{Method: http.MethodPost, Path: api.PathLoginLink, Role: api.Viewer, Handle: k.postLink},
-			{Method: http.MethodPost, Path: api.PathLogout, Role: api.Admin, Handle: k.postLogout},
+			{Method: http.MethodPost, Path: api.PathLoginLink, Role: api.Viewer, Changes: kind.NoData, Handle: k.postLink},
+			{Method: http.MethodPost, Path: api.PathLogout, Role: api.Admin, Changes: kind.NoData, Handle: k.postLogout},
 		},
 	}
 }

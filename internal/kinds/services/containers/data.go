@@ -1,0 +1,102 @@
+package containers
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+)
+
+// DataKind is the sort of thing that holds data.
+type DataKind string
+
+const (
+	Database       DataKind = "database" // SERVER or SERVER/DATABASE
+	PostgresServer DataKind = "PostgreSQL server"
+	RedisServer    DataKind = "Redis server"
+	RedisCluster   DataKind = "Redis Cluster" // it has no name, and belongs to the project
+)
+
+// Data is something that belongs to the owners of the services that use it. If none does, it belongs to nobody.
+type Data struct {
+	Kind DataKind
+	Name string
+}
+
+func (d Data) String() string { return strings.TrimSpace(string(d.Kind) + " " + d.Name) }
+
+// partUsedBy returns the part of the data that a service uses, by its name in `shares`. It returns "" for none.
+func (d Data) partUsedBy(s api.Service) string {
+	server, _ := api.SplitPostgres(s.Postgres)
+	database := DatabaseName(s.Postgres)
+	switch {
+	case d.Kind == RedisServer && s.Server == d.Name:
+		return s.Server
+	case d.Kind == Database && database == DatabaseName(d.Name), d.Kind == PostgresServer && server == d.Name:
+		return database
+	}
+	return ""
+}
+
+// Users returns the services that use the data.
+func (d Data) Users(in api.Deployment) []api.Service {
+	return lists.Filter(in.Services, func(s api.Service) bool { return d.partUsedBy(s) != "" })
+}
+
+// OtherOwner describes the owner of a part that an app neither uses nor shares, or returns "". The project, which has
+// no name, runs the whole stack.
+func (d Data) OtherOwner(in api.Deployment, app string) string {
+	if app == "" {
+		return ""
+	}
+	if d.Kind == RedisCluster {
+		return describeOwner("")
+	}
+
+	own := in.Apps.Only(app, in.Services)
+	for _, user := range d.Users(in) {
+		part := d.partUsedBy(user)
+		has := func(s api.Service) bool { return d.partUsedBy(s) == part || slices.Contains(s.Claims.Shares, part) }
+		if !slices.ContainsFunc(own, has) {
+			return fmt.Sprintf("%s (service %s)", describeOwner(in.Apps.Of(user.Name)), user.Name)
+		}
+	}
+	return ""
+}
+
+func describeOwner(app string) string {
+	if app == "" {
+		return "the stack's owner"
+	}
+	return "app " + app
+}
+
+// CheckChange refuses to let an app change another owner's data, its server or its password.
+func (d Data) CheckChange(in api.Deployment, app string) error {
+	other := d.OtherOwner(in, app)
+	if other == "" {
+		return nil
+	}
+	return &api.Error{
+		Status:  http.StatusConflict,
+		Message: fmt.Sprintf("the %s has data of %s, and this is app %s, so nothing was changed", d, other, app),
+		Hint:    d.advice(in, app),
+	}
+}
+
+// advice names the app's own data of that kind, which the user has probably meant.
+func (d Data) advice(in api.Deployment, app string) string {
+	const elsewhere = "To change this one, run the command in its owner's repository."
+	for _, s := range in.Apps.Only(app, in.Services) {
+		switch {
+		case d.Kind == Database && s.Postgres != "":
+			return fmt.Sprintf("The app's own database is %s. %s", s.Postgres, elsewhere)
+		case d.Kind == RedisServer && s.Server != "":
+			return fmt.Sprintf("The app's own server is %s. %s", s.Server, elsewhere)
+		}
+	}
+	return elsewhere
+}
