@@ -59,6 +59,11 @@ func (w wikiRepository) useDatabase(t *testing.T, owner *stack) {
 	}
 	owner.must(t, "postgres", "import", "shop/wiki", filepath.Join(w.dir, "wiki.dump"), "--yes")
 
+	w.must(t, "redis", "create", "drafts")
+	w.prints(t, "PONG", "redis", "connect", "drafts", "PING")
+	w.must(t, "redis", "delete", "drafts", "--yes", "--no-backup")
+	w.refusesWith(t, "has data of", "postgres", "update", "shop", "--replicas", "0")
+
 	w.refusesWith(t, "needs the role admin", "postgres", "connect", "--superuser", "shop/wiki")
 	w.refusesWith(t, "authentication failed", "postgres", "connect", "shop/wiki", "-U", "postgres", "-c", "SELECT 1")
 	w.refusesWith(t, "permission denied", psql("COPY pages TO PROGRAM 'true'")...)

@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
+	"devctl/internal/engine"
 	"devctl/test/redisdata"
 )
 
@@ -27,4 +28,10 @@ func TestRedisWithAnOperatorsFile(t *testing.T) {
 	run("export cache "+dump).Want(t, 0, "Wrote 1 key")
 	run("import cache "+dump).Want(t, 0, "Imported 1 key")
 	run("connect other PING").Want(t, 1, "there is no Redis server other")
+
+	w.Cluster.ServerPort = fakeRedis(t)
+	w.Env.Outputs = clitest.EngineOutputs(clitest.Outputs())
+	w.Env.Outputs["redis"] = engine.Output{Value: map[string]any{"address": "127.0.0.1"}}
+	w.Run("redis", "create", "cache").Want(t, 0)
+	run("connect cache PING").Want(t, 1, "the fake relays nothing")
 }

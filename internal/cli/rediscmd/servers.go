@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strings"
@@ -222,6 +224,12 @@ runs on the server's node.`,
 			return withServer(cmd.Context(), d, args[0], func(_ *stacks.Outputs, s api.RedisServerStatus) error {
 				if s.State != api.ServerRunning {
 					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), d.Command("redis show "+s.Name)+" shows its state")
+				}
+				if d.Global.Access != "" && d.Access.Role != api.Admin {
+					return nodecmd.AttachRelayed(cmd.Context(), d, api.ExecRequest{
+						Action: redisservers.ExecClient, Node: s.Node, Name: s.Name, Number: 1 + rand.N[uint16](math.MaxUint16),
+						Argv: append([]string{"redis-cli"}, args[1:]...),
+					})
 				}
 				enter := nodecmd.EnterContainer(d, fmt.Sprintf("%s%s-%d", api.InstancePrefix, s.Service(), max(1, s.Primary)), "--env=REDISCLI_AUTH")
 				return nodecmd.RunOnNode(cmd.Context(), d, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", sentinel.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
