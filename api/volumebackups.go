@@ -2,8 +2,10 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
+	"time"
 )
 
 // Paths for the backups of volumes.
@@ -17,6 +19,31 @@ const VolumeBackupsPort = 9449
 
 // ServiceVolumeBackups is the service of the units that listen there.
 const ServiceVolumeBackups = "devctl/volume-backups"
+
+// The labels of a service that devctl reads.
+const (
+	LabelBackupCommand = "devctl.backup.command" // makes its files consistent, in place of a pause
+	LabelBackupTimeout = "devctl.backup.timeout" // the time limit of that command
+)
+
+// The default and the maximum of LabelBackupTimeout.
+const (
+	DefaultBackupTimeout = time.Hour
+	MaxBackupTimeout     = 3 * time.Hour
+)
+
+// BackupTimeout returns the time limit of the service's backup command. With an error, it returns the default.
+func (s Service) BackupTimeout() (time.Duration, error) {
+	text, set := s.Labels[LabelBackupTimeout]
+	if !set {
+		return DefaultBackupTimeout, nil
+	}
+	limit, err := time.ParseDuration(text)
+	if err != nil || limit < time.Second || limit > MaxBackupTimeout {
+		return DefaultBackupTimeout, fmt.Errorf("is %.40q, must be a duration from 1s to %.0fh, such as 10m", text, MaxBackupTimeout.Hours())
+	}
+	return limit, nil
+}
 
 // VolumeJob sends one step of a backup or restore to a node, and returns its answer. open is as for Keys.
 func (c *Client) VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (answer io.ReadCloser, err error) {

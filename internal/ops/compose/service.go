@@ -67,6 +67,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 
 	l.checkVolumes(path, out)
+	l.checkLabels(path, out)
 	l.checkOverlap(path, out, s)
 	if out.Autoscale != nil && !containers.Scalable(out.Service) {
 		l.report(path+"."+extensionKey+".autoscale", "only works for a service that runs all the time, has no volumes, and is neither global nor a singleton")
