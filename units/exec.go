@@ -45,7 +45,7 @@ func Exec(r api.ExecRequest, s api.Service) ([]string, error) {
 		if IsRun(r.Unit) {
 			argv = Held(r.Unit, argv)
 		}
-		return argv, nil
+		return afterPauses(s, argv), nil
 	case api.ExecCancel:
 		return CancelOnce(r.Unit, r.Number), nil
 	case api.ExecUpload:

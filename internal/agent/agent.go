@@ -233,6 +233,7 @@ func (a *agent) newReconciler(node kind.Node, owned map[string]applied) *reconci
 		log:        a.Log,
 		unitDir:    units.Dir,
 		stateFile:  stateFile,
+		pausesDir:  units.PausesDir,
 		base:       baseUnits(a.Identity.Role, a.Platform),
 		report:     a.board.setUnits,
 		pace:       a.board.pace,

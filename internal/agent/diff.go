@@ -13,6 +13,7 @@ type wanted struct {
 	// Broken means that the files cannot be created now, for example because a secret is missing. The unit stays as it is.
 	Broken  bool
 	Volumes []string
+	Folders []string
 	Ports   []int  // of the node
 	Image   string // the unit that downloads its image, if there is one
 	Task    bool   // it is a run of a task, whose attempts are limited
@@ -32,6 +33,7 @@ type applied struct {
 	Shard    int      `json:"shard,omitempty"`
 	Endpoint string   `json:"endpoint,omitempty"`
 	Volumes  []string `json:"volumes,omitempty"`
+	Folders  []string `json:"folders,omitempty"`
 	Ports    []int    `json:"ports,omitempty"`
 	// Singleton is that of an instance.
 	Singleton bool `json:"singleton,omitempty"`

@@ -45,6 +45,7 @@ type reconciler struct {
 	log        *slog.Logger
 	unitDir    string
 	stateFile  string
+	pausesDir  string
 	base       []string // units that came with the machine: reported, never changed
 	report     func(owned map[string]applied, base, assigned []api.UnitStatus, rest *api.Summary)
 	pace       func() time.Duration // time until the next check of the units
@@ -168,6 +169,8 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 		if !full { // failed units wait for the next full pass
 			tasks = slices.DeleteFunc(tasks, func(t task) bool { return r.problems[t.Unit] != "" })
 		}
+		tasks, release := r.awaitBackups(tasks)
+		defer release()
 		if len(tasks) > 0 {
 			r.apply(ctx, tasks, live)
 			live, err = r.unitStates(ctx)
@@ -228,6 +231,7 @@ func (r *reconciler) render(ctx context.Context) {
 		want := wanted{Hash: a.Hash, Content: content, Broken: err != nil, Adapted: reason}
 		if a.Instance != nil {
 			want.Volumes = a.Instance.Volumes
+			want.Folders = a.Instance.Folders
 			want.Task = a.Instance.Run > 0
 			want.Ports = slices.Sorted(slices.Values(scheduler.NodePorts(a)))
 		}

@@ -18,8 +18,13 @@ import (
 var ErrHeld = errors.New("another process has its lock")
 
 // Try takes the only lock on a file, or returns ErrHeld.
-func Try(file *os.File) error {
-	err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+func Try(file *os.File) error { return try(file, unix.LOCK_EX) }
+
+// TryShare is Share, but returns ErrHeld instead of waiting.
+func TryShare(file *os.File) error { return try(file, unix.LOCK_SH) }
+
+func try(file *os.File, how int) error {
+	err := unix.Flock(int(file.Fd()), how|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return ErrHeld
 	}

@@ -8,6 +8,7 @@ type Unit struct {
 	ID          string
 	ActiveState string
 	MainPID     string // "0" if it has no process
+	ControlPID  string // of a command before or after the main process, or "0"
 }
 
 // ParseShow reads the output of `systemctl show`, which must include the property Id. Lines may end as in a terminal.
@@ -32,6 +33,8 @@ func parseUnit(block string) Unit {
 			unit.ActiveState = value
 		case "MainPID":
 			unit.MainPID = value
+		case "ControlPID":
+			unit.ControlPID = value
 		}
 	}
 	return unit
