@@ -216,6 +216,12 @@ func TestBackupOfServers(t *testing.T) {
 	if diff := cmp.Diff([]string{name + " cache", name + " queue", name + " queue"}, w.Cluster.Restored); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)
 	}
+	const missing = "Servers that were missing"
+	if said := w.Run("backup", "restore", name, "--redis", "cache").Want(t, 0).Err; strings.Contains(said, missing) {
+		t.Errorf("for a server that exists, it says %s", said)
+	}
+	w.Cluster.Requested = w.Cluster.Requested[1:]
+	w.Run("backup", "restore", name, "--redis", "cache").Want(t, 0, missing)
 	w.Cluster.Refuse = &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty"}
 	w.Run("backup", "restore", name).Want(t, 1, "it is not empty")
 	w.Cluster.Refuse = errors.New("the connection is lost")

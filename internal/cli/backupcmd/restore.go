@@ -176,7 +176,7 @@ func sayRestored(d *session.Session, name string, done backups.Restored) {
 	for _, volume := range done.Replaced {
 		d.Say("The replaced data stays until you run %s.", d.Command("volume delete "+volume))
 	}
-	if done.Servers > 0 {
+	if done.NewServers > 0 {
 		d.Say("Servers that were missing have new passwords. %s prints the URL of one.",
 			d.Command("redis show NAME --show-secrets"))
 	}

@@ -94,7 +94,8 @@ func (r *restoring) afterShards(err error, writing bool) error {
 func (r *restoring) servers(ctx context.Context, names []string) error {
 	var errs []error
 	var failed []backup.Part
-	for _, one := range r.serverOrder(ctx, names) {
+	now, _ := ops.Ask(ctx, r.stack.API.Assignments) // without an answer, the restore says more
+	for _, one := range r.serverOrder(now.Servers, names) {
 		part := backup.ServerPart.Named(one.Name)
 		r.stack.Show.Start("Restoring " + part.String())
 		open, err := r.checkFile(ctx, part)
@@ -109,7 +110,9 @@ func (r *restoring) servers(ctx context.Context, names []string) error {
 		case err == nil:
 			r.stack.Show.Done("Restored " + part.String())
 			r.done.Keys += one.Keys
-			r.done.Servers++
+			if !slices.ContainsFunc(now.Servers, func(o api.RedisServer) bool { return o.Name == one.Name && !o.Deleted }) {
+				r.done.NewServers++
+			}
 		case r.recovering != nil && ops.Refused(err, http.StatusPreconditionFailed): // an earlier attempt has filled it
 			r.stack.Show.Done("Skipped " + part.String() + ", which already has its keys")
 		default:
@@ -120,12 +123,11 @@ func (r *restoring) servers(ctx context.Context, names []string) error {
 }
 
 // serverOrder returns the servers. Those whose port is taken come last, because they could get the port of another one.
-func (r *restoring) serverOrder(ctx context.Context, names []string) []backup.Server {
-	now, _ := ops.Ask(ctx, r.stack.API.Assignments) // without an answer, the restore says more
+func (r *restoring) serverOrder(existing []api.RedisServer, names []string) []backup.Server {
 	var first, last []backup.Server
 	for _, name := range names {
 		one, _ := r.From.Server(name)
-		if slices.ContainsFunc(now.Servers, func(o api.RedisServer) bool { return o.Port == one.Port && o.Name != name }) {
+		if slices.ContainsFunc(existing, func(o api.RedisServer) bool { return o.Port == one.Port && o.Name != name }) {
 			last = append(last, one)
 		} else {
 			first = append(first, one)

@@ -33,7 +33,7 @@ type Restore struct {
 // Restored is what a restore has done.
 type Restored struct {
 	Keys              int64
-	Servers           int // on request
+	NewServers        int // Redis servers that were missing
 	Volumes, Postgres int
 	Replaced          []string // the new volumes with the replaced data
 }

@@ -1,25 +1,13 @@
 package backups
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/ops"
 )
-
-// hosts are controllers that only know their servers.
-type hosts struct {
-	ops.Controllers
-	servers []api.RedisServer
-}
-
-func (h hosts) Assignments(context.Context) (api.Assigned, error) {
-	return api.Assigned{Servers: h.servers}, nil
-}
 
 // TestRestoreOrder checks that a server without its old port does not take that of the next one.
 func TestRestoreOrder(t *testing.T) {
@@ -28,11 +16,11 @@ func TestRestoreOrder(t *testing.T) {
 	for i, name := range []string{"a", "b", "c"} {
 		saved = append(saved, backup.Server{SavedServer: api.SavedServer{Name: name, Port: 30000 + i}})
 	}
-	s := ops.Stack{API: hosts{servers: []api.RedisServer{{Name: "new", Port: 30000}, {Name: "b", Port: 30001}}}}
-	r := restoring{stack: s}
+	existing := []api.RedisServer{{Name: "new", Port: 30000}, {Name: "b", Port: 30001}}
+	var r restoring
 	r.From.Servers = saved
 	var got []string
-	for _, one := range r.serverOrder(t.Context(), []string{"a", "b", "c"}) {
+	for _, one := range r.serverOrder(existing, []string{"a", "b", "c"}) {
 		got = append(got, one.Name)
 	}
 	if !slices.Equal(got, []string{"b", "c", "a"}) {
