@@ -102,11 +102,28 @@ type BackupStatus struct {
 	LacksCluster bool `json:"lacksCluster,omitempty"`
 	// Gap is set if the last attempt could not copy all parts.
 	Gap *BackupGap `json:"gap,omitempty"`
+	// FullSince is when a full backup was last asked for. Later backups build on nothing older.
+	FullSince time.Time `json:"fullSince,omitzero"`
+	// Cancelled names the last backup that a user has cancelled.
+	Cancelled string `json:"cancelled,omitempty"`
+	// Verify is the current or last task that reads a backup against its checksums. NextVerify is when another is due.
+	Verify     *BackupTask `json:"verify,omitempty"`
+	NextVerify time.Time   `json:"nextVerify,omitzero"`
+	// Damage says what that task has found, until a full backup is complete.
+	Damage string `json:"damage,omitempty"`
 	// Encrypted is always set. Without it, devctl 0.7.0 stores the files of Redis as they are.
 	Encrypted bool `json:"encrypted,omitempty"`
 
 	Snapshot        time.Time `json:"snapshot,omitzero"`         // time of the last etcd snapshot
 	SnapshotProblem string    `json:"snapshotProblem,omitempty"` // why there is no newer one
+}
+
+// FullFrom returns FullSince, unless that is from a clock that was ahead. Each backup would be a full one until then.
+func (b BackupStatus) FullFrom(now time.Time) time.Time {
+	if b.FullSince.After(now.Add(time.Minute)) {
+		return time.Time{}
+	}
+	return b.FullSince
 }
 
 // BackupGap lists what a backup lacks.
@@ -150,12 +167,20 @@ type Backup struct {
 	// Parts are the largest ones, and MoreParts counts the others.
 	Parts     []BackupPart `json:"parts,omitempty"`
 	MoreParts int          `json:"moreParts,omitempty"`
+	// Verification is only set in the list of backups.
+	Verification Verification `json:"verification,omitzero"`
 }
 
 // BackupPart is data that a backup has.
 type BackupPart struct {
 	Name string `json:"name"`           // such as "volume uploads"
 	Size int64  `json:"size,omitempty"` // bytes; 0 for a PostgreSQL server, whose archive is next to the backups
+}
+
+// Verification is when the stack has last checked the files of a backup, and what it has found.
+type Verification struct {
+	Time   time.Time `json:"time"`
+	Damage string    `json:"damage,omitempty"`
 }
 
 // BackupTask is a backup or restore in progress, or a finished one.
@@ -178,6 +203,10 @@ type BackupTask struct {
 	Missing string `json:"missing,omitempty"`
 	// Unchecked says which parts of a finished backup devctl has stored without understanding them.
 	Unchecked string `json:"unchecked,omitempty"`
+	// OldDumps says which backup commands a finished backup could not run.
+	OldDumps string `json:"oldDumps,omitempty"`
+	// Step is what a running backup saves now, if that may take long.
+	Step string `json:"step,omitempty"`
 	// Problem is why the task failed or makes no progress.
 	Problem string `json:"problem,omitempty"`
 }
@@ -203,6 +232,33 @@ type RestoreRequest struct {
 // Backup starts a backup and returns the task. The backup has all writes from before the call. Status shows the progress.
 func (c *Client) Backup(ctx context.Context) (BackupTask, error) {
 	return ask[BackupTask](ctx, c, "take a backup", http.MethodPost, PathBackup, struct{}{})
+}
+
+// Paths that answer POST with a BackupTask.
+const (
+	PathBackupFull   = "/v1/backup/full"
+	PathBackupCancel = "/v1/backup/cancel"
+	PathBackupVerify = "/v1/backup/verify"
+)
+
+// FullBackup is Backup for one that builds on no earlier backup.
+func (c *Client) FullBackup(ctx context.Context) (BackupTask, error) {
+	return ask[BackupTask](ctx, c, "take a full backup", http.MethodPost, PathBackupFull, struct{}{})
+}
+
+// CancelBackup ends the backup that is running, and returns its task.
+func (c *Client) CancelBackup(ctx context.Context) (BackupTask, error) {
+	return ask[BackupTask](ctx, c, "cancel the backup", http.MethodPost, PathBackupCancel, struct{}{})
+}
+
+// VerifyBackup starts to read the latest backup against its checksums, and returns the task.
+func (c *Client) VerifyBackup(ctx context.Context) (BackupTask, error) {
+	return ask[BackupTask](ctx, c, "verify the latest backup", http.MethodPost, PathBackupVerify, struct{}{})
+}
+
+// ListBackups returns the latest backups that the controllers have taken, the latest first.
+func (c *Client) ListBackups(ctx context.Context) ([]Backup, error) {
+	return ask[[]Backup](ctx, c, "list the backups", http.MethodGet, PathBackupList, nil)
 }
 
 // Restore starts to restore the keys of a backup and returns the task. Status shows the progress.

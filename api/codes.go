@@ -120,6 +120,8 @@ var (
 var (
 	CodeBackupFailed          = define("backup-failed", AboutStack, SeverityDegraded)
 	CodeBackupIncomplete      = define("backup-incomplete", AboutStack, SeverityDegraded) // a part has failed
+	CodeBackupDamaged         = define("backup-damaged", AboutStack, SeverityDegraded)    // until a full backup is complete
+	CodeBackupOldDump         = define("backup-old-dump", AboutStack, SeverityNote)
 	CodeBackupOverdue         = define("backup-overdue", AboutStack, SeverityDegraded)
 	CodeBackupUnchecked       = define("backup-unchecked", AboutStack, SeverityDegraded)
 	CodeSnapshotFailed        = define("snapshot-failed", AboutStack, SeverityDegraded) // of etcd

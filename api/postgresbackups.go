@@ -48,6 +48,8 @@ type PostgresBackups struct {
 	Archive string          `json:"archive"`          // the one that gets its changes
 	Ranges  []PostgresRange `json:"ranges,omitempty"` // of all its archives, oldest first
 	Off     bool            `json:"off,omitempty"`    // the stack has no place for backups
+	// LastBase is the time of the latest base backup in Archive.
+	LastBase time.Time `json:"lastBase,omitzero"`
 	// Problem is why the archive has not worked for some time.
 	Problem string `json:"problem,omitempty"`
 }

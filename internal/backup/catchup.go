@@ -62,7 +62,7 @@ func (c CatchUp) copyBackup(ctx context.Context, info Info) error {
 
 // entries copies those that have not expired, oldest first. So a base backup comes after its pieces.
 func (c CatchUp) entries(ctx context.Context, kept []Info) error {
-	own, err := c.Dir.Entries(ctx, "")
+	own, err := c.Dir.indexed("")
 	if err != nil {
 		return err
 	}

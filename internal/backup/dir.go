@@ -222,3 +222,12 @@ func (d Dir) Find(_ context.Context, name string) (Info, error) {
 func (d Dir) Open(_ context.Context, i Info, number int) (io.ReadCloser, error) {
 	return os.Open(d.file(i.Name, number))
 }
+
+// CheckSize implements Place.
+func (d Dir) CheckSize(_ context.Context, i Info, number int) error {
+	stat, err := os.Stat(d.file(i.Name, number))
+	if err != nil {
+		return err
+	}
+	return i.Files()[number].CompareSize(stat.Size())
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,6 +17,11 @@ type Draft struct {
 	To   Place
 	Last string // name of the latest backup there, or ""
 	Key  string // for WriteEncrypted
+	// Since is the time of the oldest data that the backup may build on.
+	Since time.Time
+	// Step reports what is saved next. Damaged reports why the backup cannot build on Last.
+	Step    func(what string)
+	Damaged func(why error)
 	// Progress reports how many of the cluster's keys are copied. total is 0 if it is unknown.
 	Progress func(keys, total int64)
 }
@@ -26,7 +32,10 @@ func NewDraft(to Place, name string) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Draft{Info: Info{Name: name, Time: begun}, To: to, Progress: func(int64, int64) {}}, nil
+	return &Draft{
+		Info: Info{Name: name, Time: begun}, To: to,
+		Step: func(string) {}, Damaged: func(error) {}, Progress: func(int64, int64) {},
+	}, nil
 }
 
 // WriteEncrypted stores the next file, for data that has no encryption of its own.

@@ -12,10 +12,12 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"devctl/internal/backup/wal"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/lists"
 )
 
 // LogReader reads the archives of PostgreSQL servers.
@@ -36,7 +38,7 @@ type LogWriter interface {
 const (
 	// LogDir is the folder with the entries, in a Dir or a bucket.
 	LogDir = "postgres"
-	// LogIndexDir has an empty file for each entry of a Dir. Docker can only list a folder by reading all of it.
+	// LogIndexDir has a file for each entry of a Dir, with its size. Docker can only list a folder by reading all of it.
 	LogIndexDir = "postgres-index"
 )
 
@@ -91,11 +93,31 @@ func (d Dir) AddEntry(_ context.Context, e wal.Entry, content []byte) error {
 	if err := create(LogDir, content); err != nil {
 		return err
 	}
-	return create(LogIndexDir, nil)
+
+	stored, err := os.Stat(d.entry(LogDir, e)) // an earlier try may have written it
+	if err != nil {
+		return fmt.Errorf("write a backup: %w", err)
+	}
+	return create(LogIndexDir, strconv.AppendInt(nil, stored.Size(), 10))
 }
 
-// Entries implements LogReader.
+// Entries implements LogReader. It leaves out those whose file is lost or has another size, so nothing builds on them.
 func (d Dir) Entries(_ context.Context, server string) ([]wal.Entry, error) {
+	all, err := d.indexed(server)
+	return lists.Filter(all, d.hasEntry), err
+}
+
+func (d Dir) hasEntry(e wal.Entry) bool {
+	stored, err := os.Stat(d.entry(LogDir, e))
+	if err != nil {
+		return false
+	}
+	size, _ := os.ReadFile(d.entry(LogIndexDir, e)) // older entries have none
+	return len(size) == 0 || string(size) == strconv.FormatInt(stored.Size(), 10)
+}
+
+// indexed is Entries with the damaged ones.
+func (d Dir) indexed(server string) ([]wal.Entry, error) {
 	names, err := d.entryNames()
 	return wal.Select(names, server), err
 }
@@ -170,12 +192,12 @@ func (s server) addEntry(_ http.ResponseWriter, r *http.Request) error {
 	return s.dir.AddEntry(r.Context(), e, content.Bytes())
 }
 
-func (s server) entries(w http.ResponseWriter, _ *http.Request) error {
-	names, err := s.dir.entryNames()
+func (s server) entries(w http.ResponseWriter, r *http.Request) error {
+	all, err := s.dir.Entries(r.Context(), "")
 	if err != nil {
 		return err
 	}
-	return json.NewEncoder(w).Encode(names)
+	return json.NewEncoder(w).Encode(lists.Map(all, wal.Entry.Name))
 }
 
 func (s server) readEntry(w http.ResponseWriter, r *http.Request) error {

@@ -163,6 +163,23 @@ func (m Mirror) Open(ctx context.Context, info Info, number int) (io.ReadCloser,
 	return all.Open(ctx, info, number)
 }
 
+// CheckSize implements Place. One copy is enough, because the other machines repair theirs with it.
+func (m Mirror) CheckSize(ctx context.Context, info Info, number int) error {
+	lacking := m.Own.CheckSize(ctx, info, number)
+	if lacking == nil {
+		return nil
+	}
+
+	m.Damaged.Send()
+	peers, err := m.Peers(ctx)
+	for _, peer := range peers {
+		if peer.CheckSize(ctx, info, number) == nil {
+			return nil
+		}
+	}
+	return errors.Join(lacking, err)
+}
+
 // Entries implements LogReader. It needs two answers, because an entry may only have two copies.
 func (m Mirror) Entries(ctx context.Context, server string) ([]wal.Entry, error) {
 	all, err := m.replicas(ctx)

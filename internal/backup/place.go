@@ -14,6 +14,8 @@ type Place interface {
 	Store
 	LogWriter
 	Reader
+	// CheckSize fails unless the place has a file with the size in its description. It does not read the file.
+	CheckSize(ctx context.Context, info Info, number int) error
 }
 
 // Reader reads backups.

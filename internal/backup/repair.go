@@ -26,7 +26,7 @@ func (c CatchUp) Repair(ctx context.Context, since time.Time) (repaired []string
 	for _, name := range names {
 		r.backup(ctx, name)
 	}
-	entries, err := c.Dir.Entries(ctx, "")
+	entries, err := c.Dir.indexed("")
 	for _, e := range entries {
 		r.entry(ctx, e)
 	}

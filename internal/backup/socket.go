@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -97,7 +98,25 @@ func (s Remote) Check(ctx context.Context, info Info, number int) error {
 	return nil
 }
 
+// CheckSize implements Place.
+func (s Remote) CheckSize(ctx context.Context, info Info, number int) error {
+	resp, err := s.send(ctx, http.MethodHead, fmt.Sprint(url.PathEscape(info.Name), "/", number), nil)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	return info.Files()[number].CompareSize(resp.ContentLength)
+}
+
 func (s Remote) ask(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
+	resp, err := s.send(ctx, method, path, body)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
+func (s Remote) send(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, s.URL+"/"+path, body)
 	if err != nil {
 		return nil, err
@@ -107,14 +126,14 @@ func (s Remote) ask(ctx context.Context, method, path string, body io.Reader) (i
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusOK {
-		return resp.Body, nil
+		return resp, nil
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusNotFound {
 		return nil, fmt.Errorf("backup %s: %w", path, fs.ErrNotExist)
 	}
 	reason, err := io.ReadAll(io.LimitReader(resp.Body, maxInfo))
-	return nil, errors.Join(errors.New(string(bytes.TrimSpace(reason))), err)
+	return nil, errors.Join(errors.New(cmp.Or(string(bytes.TrimSpace(reason)), resp.Status)), err)
 }
 
 func dialSocket(ctx context.Context, path string) (net.Conn, error) {

@@ -44,6 +44,14 @@ func (f File) Check(what string, open func() (io.ReadCloser, error)) error {
 	return nil
 }
 
+// CompareSize returns ErrDamaged unless a stored file has the size in its description.
+func (f File) CompareSize(size int64) error {
+	if size != f.Size {
+		return fmt.Errorf("the file is %w: it has %d bytes, want %d", ErrDamaged, size, f.Size)
+	}
+	return nil
+}
+
 // ErrNoFile means that a backup lacks the wanted file.
 var ErrNoFile = &api.Error{Status: http.StatusNotFound, Message: "the backup does not have it"}
 

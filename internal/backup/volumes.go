@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
+
+	"devctl/api"
 )
 
 // Volume describes a tar.gz file with what one snapshot has added to the restic repository of a volume.
@@ -57,4 +60,13 @@ func copyPart(ctx context.Context, w io.Writer, from Reader, name, volume string
 	defer file.Close()
 	_, err = io.Copy(w, file)
 	return err
+}
+
+// OldDumpsWarning describes the OldDumps in one line. It returns "" if there are none.
+func (i Info) OldDumpsWarning() string {
+	if len(i.OldDumps) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("backup %s has the files of %s without a new dump, because no instance was there to run %s: "+
+		"use the files, and do not load the older dump over them", i.Name, strings.Join(i.OldDumps, ", "), api.LabelBackupCommand)
 }

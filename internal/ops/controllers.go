@@ -61,6 +61,10 @@ type Deployer interface {
 type BackupAPI interface {
 	backup.Origin
 	Backup(ctx context.Context) (api.BackupTask, error)
+	FullBackup(ctx context.Context) (api.BackupTask, error)
+	CancelBackup(ctx context.Context) (api.BackupTask, error)
+	VerifyBackup(ctx context.Context) (api.BackupTask, error)
+	ListBackups(ctx context.Context) ([]api.Backup, error)
 	SetWrappedKey(ctx context.Context, key api.WrappedKey) error
 	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
 	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)

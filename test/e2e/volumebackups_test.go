@@ -2,11 +2,14 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/test/program"
@@ -16,13 +19,19 @@ import (
 const backedUpFile = `services:
   store: {build: web, ports: ['80:8080'], volumes: ['data:/data', 'unused:/unused']}
   db:
-    image: %s
+    image: %[1]s
     entrypoint: [sleep, infinity]
     user: root
     stop_signal: SIGKILL
     healthcheck: {test: [CMD, 'true'], interval: 1h}
     volumes: ['dumps:/dumps']
-    labels: {devctl.backup.command: '[ ! -e /dumps/broken ] || cat /missing && echo dumped >/dumps/dump'}
+    labels: {devctl.backup.command: '[ ! -e /dumps/hang ] || sleep 4711; [ ! -e /dumps/broken ] || cat /missing | cat; echo dumped >/dumps/dump'}
+  tidy:
+    image: %[1]s
+    entrypoint: [sh, -c, 'echo tidied >/data/tidied']
+    user: root
+    volumes: ['data:/data']
+    x-devctl: {schedule: '0 0 1 1 *'}
 volumes: {data: {}, dumps: {}, unused: {}}
 `
 
@@ -32,7 +41,7 @@ func TestVolumeBackups(t *testing.T) {
 	s := newStack(t, "e2erestic", "198.18.173.0/24")
 	s.small(t)
 	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
-	s.serve(t, fmt.Sprintf(backedUpFile, program.Shell(t)))
+	s.serve(t, fmt.Sprintf(backedUpFile, program.Shell(t, "bash")))
 	s.must(t, "deploy", "--yes")
 	note := "http://" + s.endpoint() + "/note"
 	worker := "worker-1"
@@ -139,6 +148,75 @@ func TestVolumeBackups(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want+"later")
 		}
 	})
+	s.step(t, "a task and a restart wait for the pause", func(t *testing.T, s *stack) {
+		// A stopped restic keeps the pause open, until the task's unit is assigned.
+		onNode(t, `systemd-run --quiet sh -c 'until pgrep -r T -x app && pkill -STOP -x restic; do sleep 0.01; done'`)
+		backedUp, tidied := make(chan result, 1), make(chan result, 1)
+		go func() { backedUp <- s.run(t, "backup", "create") }()
+		onNode(t, "timeout 60 sh -c 'until pgrep -r T -x restic; do sleep 0.1; done'")
+		go func() { tidied <- s.run(t, "run", "tidy") }()
+		s.waitStatus(t, "the task's run", func(st api.Status) error {
+			if !slices.ContainsFunc(st.Services, func(one api.ServiceStatus) bool { return one.Running != nil }) {
+				return errors.New("no task runs")
+			}
+			return nil
+		})
+		onNode(t, `systemctl show --property=After 'app-store-*' | grep -q run-
+			! timeout 3 sh -c 'until [ -e data/_data/tidied ]; do sleep 0.1; done' || exit 1
+			pkill -CONT -x restic`)
+		if backup, task := <-backedUp, <-tidied; backup.code != 0 || task.code != 0 {
+			t.Fatalf("the backup gives %+v, and the task %+v", backup, task)
+		}
+		onNode(t, "rm data/_data/tidied")
+	})
+	s.step(t, "a command that hangs is named, blocks no restore, and is cancelled", func(t *testing.T, s *stack) {
+		onNode(t, "touch dumps/_data/hang")
+		fails(t, "devctl.backup.command of db", "backup", "create", "--timeout", "15s")
+		if said := s.run(t, "status").stdout; !strings.Contains(said, "devctl.backup.command of db") {
+			t.Errorf("the status is %s", said)
+		}
+		s.must(t, "backup", "restore", "--latest", "--volume", "data", "--yes")
+		s.must(t, "backup", "cancel")
+		onNode(t, "rm dumps/_data/hang; timeout 30 sh -c 'while pgrep -f \"^sleep 4711\"; do sleep 0.1; done'")
+		waitForPage(t, note, "second")
+	})
+	s.step(t, "damage in the store leads to a full backup", func(t *testing.T, s *stack) {
+		// damage changes the largest file of the latest backup, which is that of the volume data.
+		damage := func(command string) {
+			t.Helper()
+			if list(t); all[0].Size < 4<<20 {
+				t.Fatalf("the latest backup is not a full one: %+v", all[0])
+			}
+			script := fmt.Sprintf("cd /store/%s; file=$(ls -S | head -1); %s", all[0].Name, command)
+			program.Must(t, "docker", "run", "--rm", "--network=none", "--user=0", "--volume=devctl-e2erestic-backups:/store",
+				"--entrypoint=sh", program.Shell(t, "dd", "head", "truncate"), "-ec", script)
+		}
+		s.must(t, "backup", "create", "--full")
+		for _, command := range []string{"rm $file", "truncate -s 1M $file"} {
+			damage(command)
+			s.must(t, "backup", "create")
+		}
+
+		damage("printf flipped | dd of=$file bs=1 seek=100000 conv=notrunc")
+		fails(t, "is damaged", "backup", "verify")
+		s.waitStatus(t, "a full backup", func(st api.Status) error {
+			if st.Backups.Damage != "" {
+				return errors.New(st.Backups.Damage)
+			}
+			return nil
+		})
+		s.must(t, "backup", "verify")
+		s.prints(t, "damaged", "backup", "list")
+		s.must(t, "backup", "restore", "--latest", "--yes")
+		waitForPage(t, note, "second")
+	})
+	s.step(t, "a stopped service has no new dump", func(t *testing.T, s *stack) {
+		s.must(t, "service", "stop", "db")
+		if said := s.must(t, "backup", "create").stderr; !strings.Contains(said, "files of db without a new dump") {
+			t.Errorf("it says %s", said)
+		}
+		s.must(t, "service", "start", "db")
+	})
 	s.step(t, "a volume moves to another node", func(t *testing.T, s *stack) {
 		fails(t, "worker-2 is not a worker", "volume", "move", "data", "worker-2", "--yes")
 		s.editSpec(t, "min: 1", "min: 2")
@@ -158,10 +236,11 @@ func TestVolumeBackups(t *testing.T) {
 		onNode(t, "test ! -e data; test ! -e unused")
 	})
 	s.step(t, "the schedule backs them up", func(t *testing.T, s *stack) {
+		begun := time.Now()
 		s.editSpec(t, "every: 6h", "every: 1m")
 		s.must(t, "up", "--yes")
 		s.waitStatus(t, "a backup with both volumes", func(st api.Status) error {
-			if last := st.Backups.Last; last == nil || last.Volumes != 2 {
+			if last := st.Backups.Last; last == nil || last.Volumes != 2 || last.Time.Before(begun) {
 				return fmt.Errorf("the status is %+v", st.Backups)
 			}
 			return nil

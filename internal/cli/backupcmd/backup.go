@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
+	"devctl/stacks"
 )
 
 const (
@@ -43,11 +45,22 @@ The controllers take backups as devctl:backups says:
   devctl backup list
   devctl backup restore --latest`,
 	}, newBackupCreateCommand(d), newBackupSaveCommand(d), newBackupListCommand(d), newBackupRestoreCommand(d),
-		newBackupCheckCommand(d), newBackupExportCommand(d))
+		newBackupCheckCommand(d), newBackupExportCommand(d), newBackupVerifyCommand(d), newBackupCancelCommand(d))
+}
+
+// takeOptions are those of the commands that take a backup.
+type takeOptions struct {
+	full    bool
+	timeout time.Duration
+}
+
+func (o *takeOptions) addFlags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&o.full, "full", false, "copy all data, and build on no earlier backup")
+	cmdutil.AddTimeout(cmd, &o.timeout, backupTimeout, "time limit for the backup")
 }
 
 func newBackupCreateCommand(d *session.Session) *cobra.Command {
-	var timeout time.Duration
+	var opts takeOptions
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Create a backup now",
@@ -57,14 +70,14 @@ If a part cannot be copied, it saves the others and exits with 1.`,
 		Example: `  devctl backup create
   devctl backup create --timeout 1h`,
 		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), d, timeout) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), d, opts) },
 	}
-	cmdutil.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
+	opts.addFlags(cmd)
 	return cmd
 }
 
 func newBackupSaveCommand(d *session.Session) *cobra.Command {
-	var timeout time.Duration
+	var opts takeOptions
 	cmd := &cobra.Command{
 		Use:   "save",
 		Short: "Save a backup on this machine",
@@ -74,9 +87,9 @@ files. They are encrypted, except those of Redis in stacks that were created bef
 		Example: `  devctl backup save
   devctl -s prod backup save --timeout 1h`,
 		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), d, timeout) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), d, opts) },
 	}
-	cmdutil.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
+	opts.addFlags(cmd)
 	return cmd
 }
 
@@ -85,7 +98,8 @@ func newBackupListCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the backups of a stack, the latest first",
-		Long:  `Lists all backups, wherever they are stored, and the parts that they lack. It also works for a destroyed stack.`,
+		Long: `Lists all backups, wherever they are stored, and the parts that they lack. It also works for a destroyed stack.
+While the controllers respond, it shows which ones they have verified.`,
 		Example: `  devctl backup list
   devctl backup list -o json | jq -r '.[0].name'`,
 		Args: cmdutil.Exactly(),
@@ -105,6 +119,8 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 		return err
 	}
 
+	addVerifications(ctx, d, all)
+
 	none := "There is no backup of stack %s."
 	if len(unreadable) > 0 {
 		none = "There is no readable backup of stack %s."
@@ -113,25 +129,38 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 	return d.WriteList(format, all, backupGrid(all, d.Now()), none, catalog.Spec.Stack)
 }
 
-// backupGrid only has the column of missing parts if a backup lacks some.
+// backupGrid only has the columns of verifications and missing parts if a backup has some.
 func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
+	verified := slices.ContainsFunc(all, func(b backups.Stored) bool { return !b.Verification.Time.IsZero() })
 	header := []string{"NAME", "AGE", "CONTENTS", "SIZE", "WHERE"}
+	if verified {
+		header = append(header, "VERIFIED")
+	}
 	if slices.ContainsFunc(all, func(b backups.Stored) bool { return len(b.Missing) > 0 }) {
 		header = append(header, "LACKS")
 	}
+
 	g := output.NewGrid(header...)
 	for _, b := range all {
 		contents := view.Contents(b.Keys, len(b.Volumes), len(b.Postgres))
 		if parts := b.UncheckedParts(); len(parts) > 0 {
 			contents += "; unchecked: " + backup.JoinParts(parts)
 		}
-		row := []string{b.Name, view.Age(now.Sub(b.Time)), contents, bytesize.Rounded(b.Size), b.Where, backup.JoinParts(b.MissingParts())}
+		if len(b.OldDumps) > 0 {
+			contents += "; old dump: " + strings.Join(b.OldDumps, ", ")
+		}
+
+		row := []string{b.Name, view.Age(now.Sub(b.Time)), contents, bytesize.Rounded(b.Size), b.Where}
+		if verified {
+			row = append(row, verificationText(b.Verification, now))
+		}
+		row = append(row, backup.JoinParts(b.MissingParts()))
 		g.Row(row[:len(header)]...)
 	}
 	return g
 }
 
-func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Duration) error {
+func runBackupCreate(ctx context.Context, d *session.Session, opts takeOptions) error {
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
 		return err
@@ -148,12 +177,17 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 	}
 	show := d.Display()
 	defer show.Close()
-	done, err := backups.Create(ctx, d.Stack(c), timeout)
+	create := backups.Create
+	if opts.full {
+		create = backups.CreateFull
+	}
+	done, err := create(ctx, d.Stack(c), opts.timeout)
 	if err != nil && done.Missing == "" {
 		return err
 	}
 	show.Close()
 	warnOfUnchecked(d, done.Unchecked)
+	warnOfOldDumps(d, done.OldDumps)
 	if done.Keys == 0 && done.Unchecked == "" && done.Volumes+done.Postgres == 0 && err == nil {
 		d.Say("Stack %s has no data, so there is nothing to back up.", d.Global.Stack)
 		return nil
@@ -163,7 +197,7 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 	return err
 }
 
-func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duration) error {
+func runBackupSave(ctx context.Context, d *session.Session, opts takeOptions) error {
 	catalog, err := d.Backups()
 	if err != nil {
 		return err
@@ -179,12 +213,13 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 	}
 	show := d.Display()
 	defer show.Close()
-	info, err := backups.Save(ctx, d.Stack(c), dir, d.Now(), timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
+	info, err := backups.Save(ctx, d.Stack(c), dir, d.Now(), opts.full, opts.timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
 	if err != nil {
 		return err
 	}
 	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes), len(info.Postgres)), dir)
 	warnOfUnchecked(d, info.Unchecked())
+	warnOfOldDumps(d, info.OldDumpsWarning())
 	if len(info.Missing) > 0 {
 		return ops.WithNext(errors.New(info.Lacks()), "%s shows the state of the stack", "status")
 	}
@@ -195,5 +230,32 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 func warnOfUnchecked(d *session.Session, text string) {
 	if text != "" {
 		d.Warnf("%s. %s loads it into its engine.", text, d.Command("backup check"))
+	}
+}
+
+// warnOfOldDumps prints which backup commands did not run, if there are any.
+func warnOfOldDumps(d *session.Session, text string) {
+	if text != "" {
+		d.Warnf("%s.", text)
+	}
+}
+
+func newBackupCancelCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "cancel",
+		Short: "End the backup that the controllers are taking",
+		Long: `Ends the running backup, kills its backup commands, and lets paused services continue. Earlier backups stay.
+If the schedule is due, the controllers try again after 10 minutes.`,
+		Example: `  devctl backup cancel`,
+		Args:    cmdutil.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return d.WithControllers(cmd.Context(), func(c session.Cluster, _ *stacks.Outputs) error {
+				task, err := ops.Ask(cmd.Context(), c.CancelBackup)
+				if err == nil {
+					d.Say("Cancelled backup %s. %s takes another one.", task.Backup, d.Command("backup create"))
+				}
+				return err
+			})
+		},
 	}
 }

@@ -110,8 +110,9 @@ func (o openOptions) run(ctx context.Context, d *session.Session, name, success 
 	}
 	if err := report.Err(); err != nil {
 		const next = "their rows say why; if data is damaged or missing, %s shows other backups, and %s takes a new one"
-		return ops.WithNext(err, next, "backup list", "backup create")
+		return ops.WithNext(err, next, "backup list", "backup create --full")
 	}
+	warnOfOldDumps(d, b.Info.OldDumpsWarning())
 	d.Say("Backup %s (%s old) %s.", report.Backup, view.Age(d.Now().Sub(b.Info.Time)), success)
 	return nil
 }

@@ -134,6 +134,7 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 
 // warnOfMissing names the parts that a backup lacks, and their last copies.
 func warnOfMissing(d *session.Session, from backups.Stored) {
+	warnOfOldDumps(d, from.OldDumpsWarning())
 	if len(from.Missing) == 0 {
 		return
 	}

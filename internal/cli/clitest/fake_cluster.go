@@ -55,6 +55,8 @@ type fakeCluster struct {
 	Deaf         error // error of Assignments
 	SnapshotData []byte
 	Task         api.BackupTask // result of Backup and Restore
+	Full         bool           // a full backup was requested
+	Listed       []api.Backup   // result of ListBackups
 	Marked       []api.MarkRequest
 	Restored     []string // requests to Restore
 	Shards       []string // Redis files
@@ -88,6 +90,17 @@ func (c *fakeCluster) Backup(context.Context) (api.BackupTask, error) {
 	}
 	return c.Task, c.Refuse
 }
+
+func (c *fakeCluster) FullBackup(ctx context.Context) (api.BackupTask, error) {
+	c.Full = true
+	return c.Backup(ctx)
+}
+
+func (c *fakeCluster) CancelBackup(ctx context.Context) (api.BackupTask, error) { return c.Backup(ctx) }
+
+func (c *fakeCluster) VerifyBackup(ctx context.Context) (api.BackupTask, error) { return c.Backup(ctx) }
+
+func (c *fakeCluster) ListBackups(context.Context) ([]api.Backup, error) { return c.Listed, nil }
 
 func (c *fakeCluster) Restore(_ context.Context, req api.RestoreRequest) (api.BackupTask, error) {
 	if req.Replace {

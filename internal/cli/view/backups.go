@@ -33,6 +33,8 @@ func BackupText(st api.Status, now time.Time) string {
 		text += ", restoring one: " + b.Restore.Progress()
 	case b.Backup.Running() && b.Backup.Keys < b.Backup.Of:
 		text += ", taking one: " + b.Backup.Progress()
+	case b.Backup.Running() && b.Backup.Step != "":
+		text += fmt.Sprintf(", taking one for %s (now %s)", Age(now.Sub(b.Backup.Begun)), b.Backup.Step)
 	case b.Backup.Running():
 		text += ", taking one"
 	}

@@ -167,6 +167,19 @@ func (c Client) Exists(ctx context.Context, object string) (bool, error) {
 	return err == nil, Cause(err)
 }
 
+// Size returns how many bytes an object (s3://bucket/key) has. Unlike List, it only needs the right to read the object.
+func (c Client) Size(ctx context.Context, object string) (int64, error) {
+	bucket, key, err := split(object)
+	if err != nil {
+		return 0, err
+	}
+	found, err := c.S3().HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
+	if err != nil {
+		return 0, fmt.Errorf("look up %s: %w", object, Cause(err))
+	}
+	return aws.ToInt64(found.ContentLength), nil
+}
+
 // Object is an object that List has found.
 type Object struct {
 	Key  string

@@ -4,7 +4,9 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"sync"
 	"time"
 
 	"devctl/api"
@@ -26,14 +28,18 @@ func (all Sources) Kind() kind.Kind {
 // keeper answers the requests to one controller.
 type keeper struct {
 	kind.Controller
-	sources Sources
-	due     wake.Signal
+	sources   Sources
+	due       wake.Signal
+	verifyDue wake.Signal
 }
 
 func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{c, all, wake.New()}
+	k := keeper{c, all, wake.New(), wake.New()}
 	routes := []kind.Route{
 		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.WithState(k.postBackup)},
+		{Method: http.MethodPost, Path: api.PathBackupFull, Role: api.Admin, Handle: k.WithState(k.postBackup)},
+		{Method: http.MethodPost, Path: api.PathBackupCancel, Role: api.Admin, Handle: k.WithState(k.postCancel)},
+		{Method: http.MethodPost, Path: api.PathBackupVerify, Role: api.Admin, Handle: k.WithState(k.postVerify)},
 		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 		{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.WithState(k.getSecrets)},
 		{Method: http.MethodPut, Path: api.PathBackupWrappedKey, Role: api.Admin, Handle: httpbody.WithJSON(k.putWrappedKey)},
@@ -51,16 +57,26 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 	}
 }
 
-// pass wakes the loop if something is due.
+// pass wakes the loops if something is due.
 func (k keeper) pass(_ context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
-	if l.Backups(s.Deployment) != nil && k.sources.stateOf(s).next(l.Now()) != nothing {
+	if l.Backups(s.Deployment) == nil {
+		return nil, nil
+	}
+	now := k.sources.stateOf(s)
+	if now.next(l.Now()) != nothing {
 		k.due.Send()
+	}
+	if now.backups.Verify.Running() || now.verifyIsDue(l.Now()) {
+		k.verifyDue.Send()
 	}
 	return nil, nil
 }
 
 func (k keeper) work(ctx context.Context, elected kind.Leader) error {
 	l := &leader{Leader: elected, sources: k.sources}
+	var verifying sync.WaitGroup // it takes hours, in which backups continue
+	defer verifying.Wait()
+	verifying.Go(func() { _ = Work(ctx, k.verifyDue, l.Log, l.verifyStep) }) // both return the cause
 	return Work(ctx, k.due, l.Log, l.step)
 }
 
@@ -73,19 +89,45 @@ func (k keeper) postBackup(w http.ResponseWriter, r *http.Request, s kind.State)
 	if err := kind.CheckRecovered(s.Deployment); err != nil {
 		return err
 	}
+
 	var task api.BackupTask
-	err := Note(r.Context(), k.Store, func(b *api.BackupStatus) {
-		begun := s.Time
-		if b.Backup.Running() && !b.Backup.Begun.Before(begun) { // the leader's clock may be ahead
-			begun = b.Backup.Begun.Add(time.Millisecond)
-		}
-		task = api.BackupTask{Backup: backup.Name(begun), Begun: begun}
-		b.Backup = &task
-	})
+	err := Note(r.Context(), k.Store, func(b *api.BackupStatus) { task = request(b, s.Time, r.URL.Path == api.PathBackupFull) })
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
 	k.Record(r, "backup requested")
+	return httpbody.OK(w, task)
+}
+
+// request replaces the task to take a backup, and returns the new one.
+func request(b *api.BackupStatus, now time.Time, full bool) api.BackupTask {
+	if b.Backup.Running() && !b.Backup.Begun.Before(now) { // the leader's clock may be ahead
+		now = b.Backup.Begun.Add(time.Millisecond)
+	}
+	b.Backup = &api.BackupTask{Backup: backup.Name(now), Begun: now}
+	if full {
+		b.FullSince = now.Truncate(time.Millisecond) // as in the backup's name
+	}
+	return *b.Backup
+}
+
+var errCancelled = errors.New("it was cancelled")
+
+// postCancel ends the task to take a backup. The leader then stops its attempt.
+func (k keeper) postCancel(w http.ResponseWriter, r *http.Request, s kind.State) error {
+	var task api.BackupTask
+	err := kind.Backups.Update(r.Context(), k.Store, func(b *api.BackupStatus) error {
+		if !b.Backup.Running() {
+			return kind.Refuse(http.StatusConflict, "`devctl status` shows the last one.", "no backup is running")
+		}
+		b.Cancelled, b.Backup.Ended, b.Backup.Problem = b.Backup.Backup, s.Time, errCancelled.Error()
+		task = *b.Backup
+		return nil
+	})
+	if err != nil {
+		return k.Explain(r.Context(), err)
+	}
+	k.Record(r, "backup cancelled")
 	return httpbody.OK(w, task)
 }
 

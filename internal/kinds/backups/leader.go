@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 )
 
@@ -59,7 +61,12 @@ func (l *leader) attempt(ctx context.Context, s state, now time.Time) error {
 		return err
 	}
 	o := outcome{name: s.backups.Backup.Backup, place: s.Deployment.Backups.Place(), begun: now}
-	o.info, o.err = l.backUp(ctx, s, o.name)
+	limited, stop := l.untilCancelled(ctx, s)
+	o.info, o.err = l.backUp(limited, s, o.name)
+	if o.err != nil && limited.Err() != nil {
+		o.err = Final(errCancelled)
+	}
+	stop()
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // the next leader starts again
 	}
@@ -70,6 +77,19 @@ func (l *leader) attempt(ctx context.Context, s state, now time.Time) error {
 		o.missing = l.keepLastCopies(ctx, s, o.info)
 	}
 	return Note(ctx, l.Store, func(b *api.BackupStatus) { l.conclude(b, o) })
+}
+
+// untilCancelled returns a context that ends when a user cancels a backup.
+func (l *leader) untilCancelled(ctx context.Context, before state) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		for backoff.Sleep(ctx, pause) == nil {
+			if s, err := l.sources.look(ctx, l.Controller); err == nil && s.backups.Cancelled != before.backups.Cancelled {
+				cancel()
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // backUp takes a backup. If there is no data, it takes none and returns an empty description.
@@ -88,7 +108,13 @@ func (l *leader) backUp(ctx context.Context, s state, name string) (backup.Info,
 	if last := s.backups.Last; last != nil {
 		d.Last = last.Name
 	}
-	d.Progress = func(keys, total int64) { l.noteProgress(ctx, name, keys, total) }
+	d.Since = s.backups.FullFrom(l.Now())
+	d.Damaged = func(why error) { l.noteUnusable(ctx, d.Last, why) }
+	d.Step = func(what string) { l.noteProgress(ctx, name, func(t *api.BackupTask) { t.Step = what }) }
+	d.Progress = func(keys, total int64) {
+		l.noteProgress(ctx, name, func(t *api.BackupTask) { t.Keys, t.Of = keys, total })
+	}
+
 	info, err := l.sources.save(ctx, l.Controller, d)
 	if errors.Is(err, ErrEmpty) {
 		return backup.Info{}, nil
@@ -96,10 +122,10 @@ func (l *leader) backUp(ctx context.Context, s state, name string) (backup.Info,
 	return info, err
 }
 
-func (l *leader) noteProgress(ctx context.Context, name string, keys, total int64) {
+func (l *leader) noteProgress(ctx context.Context, name string, change func(*api.BackupTask)) {
 	err := Note(ctx, l.Store, func(b *api.BackupStatus) {
 		if b.Backup != nil && b.Backup.Backup == name {
-			b.Backup.Keys, b.Backup.Of = keys, total
+			change(b.Backup)
 		}
 	})
 	if err != nil {
@@ -149,11 +175,17 @@ func (l *leader) conclude(b *api.BackupStatus, o outcome) {
 	if o.err == nil && !info.Empty() {
 		b.Last = info.Summary()
 		b.Last.Place = o.place
+		b.NextVerify = cmp.Or(b.NextVerify, o.begun.Add(firstVerifyAfter))
 	}
+	if o.err == nil && len(info.Missing) == 0 && o.name >= backup.Name(b.FullFrom(l.Now())) {
+		b.Damage = ""
+	}
+
 	task := b.Backup
 	if task == nil || task.Backup != o.name {
 		return
 	}
+	task.Step = ""
 	l.attempts.Conclude(task, o.err, l.Now())
 	switch {
 	case o.err == nil:

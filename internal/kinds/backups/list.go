@@ -38,7 +38,16 @@ func (k keeper) getList(w http.ResponseWriter, r *http.Request, now kind.State) 
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
-	return httpbody.OK(w, s.listed(earlier))
+	verified, err := read(r.Context(), k.Controller, verifiedKey)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+
+	all := s.listed(earlier)
+	for i, b := range all {
+		all[i].Verification = verified[b.Name]
+	}
+	return httpbody.OK(w, all)
 }
 
 // read returns the value of a key that is not in the state.

@@ -9,8 +9,21 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// conditions returns the most urgent thing that is wrong with the backups of the stack.
+// conditions returns what is wrong with the backups of the stack.
 func (s state) conditions(now time.Time) api.Conditions {
+	all := s.mostUrgent(now)
+	if damage := s.backups.Damage; damage != "" {
+		c := api.CodeBackupDamaged.Of("", "%s", damage)
+		all = append(all, c.WithNext("the controllers replace it with a full backup; if that has failed, run `devctl backup create`"))
+	}
+	if task := s.backups.Backup; task != nil && task.OldDumps != "" {
+		all = append(all, api.CodeBackupOldDump.Of("", "%s", task.OldDumps))
+	}
+	return all
+}
+
+// mostUrgent returns at most one condition about the attempts to take backups.
+func (s state) mostUrgent(now time.Time) api.Conditions {
 	b, spec := s.backups, s.Deployment.Backups
 	age, every := now.Sub(b.Checked), spec.Every()
 

@@ -18,7 +18,16 @@ import (
 
 // Create takes a backup and waits until it has ended. One that lacks parts is an error, and sets the task's Missing.
 func Create(ctx context.Context, s ops.Stack, timeout time.Duration) (api.BackupTask, error) {
-	task, err := s.API.Backup(ctx)
+	return create(ctx, s, timeout, s.API.Backup)
+}
+
+// CreateFull is Create for a backup that builds on no earlier one.
+func CreateFull(ctx context.Context, s ops.Stack, timeout time.Duration) (api.BackupTask, error) {
+	return create(ctx, s, timeout, s.API.FullBackup)
+}
+
+func create(ctx context.Context, s ops.Stack, timeout time.Duration, start func(context.Context) (api.BackupTask, error)) (api.BackupTask, error) {
+	task, err := start(ctx)
 	if err != nil {
 		return task, err
 	}
@@ -31,11 +40,26 @@ func Create(ctx context.Context, s ops.Stack, timeout time.Duration) (api.Backup
 	return task, ops.WithNext(err, "%s tries again", "backup create")
 }
 
+// Verify lets the controllers read their latest backup against its checksums, and waits for the result.
+func Verify(ctx context.Context, s ops.Stack, timeout time.Duration) (api.BackupTask, error) {
+	task, err := s.API.VerifyBackup(ctx)
+	if err != nil {
+		return task, err
+	}
+
+	current := func(b api.BackupStatus) *api.BackupTask { return b.Verify }
+	task, err = follow(ctx, s, "Verifying the latest backup of stack "+s.Name, "Verified the latest backup of stack "+s.Name, timeout, task, current)
+	if task.Problem != "" {
+		return task, ops.WithNext(err, "the controllers take a full backup now: %s shows their progress", "status")
+	}
+	return task, err
+}
+
 // savedKeep is how many backups of a stack devctl's data folder keeps.
 const savedKeep = 28
 
 // Save takes a backup, and stores it on this machine. It calls progress with the number of keys so far.
-func Save(ctx context.Context, s ops.Stack, dir backup.Dir, now time.Time, timeout time.Duration, progress func(keys int64)) (backup.Info, error) {
+func Save(ctx context.Context, s ops.Stack, dir backup.Dir, now time.Time, full bool, timeout time.Duration, progress func(keys int64)) (backup.Info, error) {
 	s.Show.Start("Saving a backup of stack " + s.Name)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -44,7 +68,7 @@ func Save(ctx context.Context, s ops.Stack, dir backup.Dir, now time.Time, timeo
 		return backup.Info{}, err
 	}
 	draft.Progress = func(keys, _ int64) { progress(keys) }
-	if all, _ := dir.List(); len(all) > 0 { // without them, it is a full copy
+	if all, _ := dir.List(); len(all) > 0 && !full { // without them, it is a full copy
 		draft.Last = all[0].Name
 	}
 	info, err := downloadBackup(ctx, s, draft)
@@ -92,6 +116,8 @@ func follow(ctx context.Context, s ops.Stack, title, done string, timeout time.D
 			s.Show.Wait("the next try (" + task.Problem + ")")
 		case task.Keys < task.Of:
 			s.Show.Wait(task.Progress())
+		case task.Step != "":
+			s.Show.Wait(task.Step)
 		default:
 			s.Show.Wait("the data to be copied")
 		}
@@ -100,6 +126,9 @@ func follow(ctx context.Context, s ops.Stack, title, done string, timeout time.D
 	switch {
 	case ctx.Err() != nil:
 		return task, ops.WithNext(ctx.Err(), "the controllers continue: %s shows their progress", "status")
+	case errors.Is(err, ops.ErrLate) && task.Step != "":
+		err = fmt.Errorf("%w %s for %s", ops.ErrLate, timeout, task.Step)
+		return task, ops.WithNext(err, "the controllers continue: %s shows their progress, and %s ends the backup", "status", "backup cancel")
 	case err != nil:
 		return task, ops.WithNext(err, "%s shows the progress of the controllers", "status")
 	case task.Problem != "":

@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
@@ -47,6 +48,8 @@ type Stored struct {
 	Keys  int64  `json:"keys"`
 	Size  int64  `json:"size"`  // bytes
 	Where string `json:"where"` // a Docker volume, or a folder
+	// Verification is only known while the controllers respond. See AddVerifications.
+	Verification api.Verification `json:"verification,omitzero"`
 
 	// Selected are the parts to restore. LastCopies are older backups with the parts that it lacks. Choose sets both.
 	Selected   []backup.Part `json:"-"`
@@ -106,6 +109,15 @@ func (c Catalog) Survey(ctx context.Context) ([]Stored, backup.Unreadable, error
 	slices.SortStableFunc(all, func(a, b Stored) int { return strings.Compare(b.Name, a.Name) })
 	unreadable, err := backup.SplitUnreadable(err)
 	return all, unreadable, err
+}
+
+// AddVerifications sets the results that the controllers have for their own backups.
+func AddVerifications(all []Stored, known []api.Backup) {
+	for i, b := range all {
+		if listed, found := lists.Find(known, func(k api.Backup) bool { return k.Name == b.Name }); found && b.files == nil {
+			all[i].Verification = listed.Verification
+		}
+	}
 }
 
 // Reader returns what reads a backup on this machine.

@@ -2,6 +2,7 @@ package awsnode
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -84,13 +85,25 @@ func TestBackupsInABucket(t *testing.T) {
 	if got, err := read(); got != noKeys || err != nil {
 		t.Errorf("the file is %q, %v", got, err)
 	}
+	if err := kept.CheckSize(t.Context(), info, 0); err != nil {
+		t.Errorf("the size of a whole file: %v", err)
+	}
 	mu.Lock()
 	last := "/kept/prod/" + info.Name + "/shard-1.rdb." + file.Try + ".2"
 	if len(objects) != 5 || !bytes.Equal(objects[last], []byte(noKeys[16:])) { // one is of the first try
 		t.Errorf("%d objects, want 5, and the last piece is %q", len(objects), objects[last])
 	}
+	objects[last] = objects[last][:1]
+	mu.Unlock()
+	if err := kept.CheckSize(t.Context(), info, 0); !errors.Is(err, backup.ErrDamaged) {
+		t.Errorf("the size with a short piece: %v", err)
+	}
+	mu.Lock()
 	delete(objects, last)
 	mu.Unlock()
+	if err := kept.CheckSize(t.Context(), info, 0); err == nil {
+		t.Error("the size is right without the last piece")
+	}
 	if _, err := read(); err == nil || !strings.Contains(err.Error(), file.Try+".2: Forbidden (403)") {
 		t.Errorf("without its last piece: %v", err)
 	}

@@ -11,6 +11,9 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/backup"
 )
@@ -152,6 +155,33 @@ func (b Backups) Open(ctx context.Context, info backup.Info, shard int) (io.Read
 		next++
 		return resp.Body, nil
 	}}, nil
+}
+
+// parallelLookups is how many pieces CheckSize asks for at once.
+const parallelLookups = 16
+
+// CheckSize implements backup.Place. It asks for each piece, because main nodes may not list the backups.
+func (b Backups) CheckSize(ctx context.Context, info backup.Info, shard int) error {
+	client, err := b.Connect(ctx)
+	if err != nil {
+		return err
+	}
+
+	file, size := info.Files()[shard], int64(cmp.Or(b.Piece, pieceSize))
+	var total atomic.Int64
+	lookups, ctx := errgroup.WithContext(ctx)
+	lookups.SetLimit(parallelLookups)
+	for piece := range int((file.Size + size - 1) / size) {
+		lookups.Go(func() error {
+			stored, err := client.Size(ctx, b.object(info.Name, shard, file.Try, piece))
+			total.Add(stored)
+			return err
+		})
+	}
+	if err := lookups.Wait(); err != nil {
+		return err
+	}
+	return file.CompareSize(total.Load())
 }
 
 // pieceReader joins the pieces again.

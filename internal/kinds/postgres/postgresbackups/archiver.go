@@ -84,6 +84,7 @@ type archiver struct {
 	entries   []wal.Entry // of all archives of the server
 	listed    time.Time
 	listedIn  string // see placeOf
+	listedFor string // the name of the stack's latest attempt at a backup
 	marked    time.Time
 	preserved time.Time
 	// ranges, lastBase and broken follow from the entries, for the archive in summed.
@@ -117,7 +118,7 @@ func (a *archiver) run(ctx context.Context, changed wake.Signal) {
 		place := a.Backups(s.Deployment)
 		state := api.PostgresBackups{Server: a.name, Archive: one.Archive, Off: place == nil}
 		state.Problem = a.problem(a.round(ctx, s, one, place))
-		state.Ranges = a.ranges
+		state.Ranges, state.LastBase = a.ranges, a.lastBase
 		if unread := !state.Off && a.summed == (wal.Archive{}); unread && state.Problem == "" {
 			continue // without ranges, the state would say that there is no backup
 		}
@@ -171,6 +172,13 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 	if now := placeOf(s); now != a.listedIn { // a new place needs a base backup at once
 		a.listed, a.listedIn = time.Time{}, now
 	}
+	if task := kind.Backups.In(s.Values).Backup; task != nil && task.Backup != a.listedFor { // a lost file needs a new base backup
+		a.listedFor = task.Backup
+		if !a.listed.IsZero() {
+			a.listed = time.Now().Add(-listEvery)
+		}
+	}
+
 	failed := a.list(ctx, place)
 	if a.listed.IsZero() {
 		return failed
@@ -266,7 +274,8 @@ func (a *archiver) fetch(ctx context.Context, s kind.State, j job, one postgress
 func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers.Server, place backup.Place) error {
 	now := a.Now()
 	latest, _ := api.PostgresBackups{Archive: one.Archive, Ranges: a.ranges}.Latest()
-	switch due := a.broken || now.Sub(a.lastBase).Abs() >= baseEvery; {
+	distrusted := a.lastBase.Before(kind.Backups.In(s.Values).FullFrom(now))
+	switch due := a.broken || distrusted || now.Sub(a.lastBase).Abs() >= baseEvery; {
 	case !due && a.base == nil:
 		if a.baseErr = nil; now.Sub(a.lastBase) > baseRetry { // gaps that repeat must not cause one base backup after the other
 			a.basePause.Reset()

@@ -148,6 +148,7 @@ func (r *rig) state(context.Context) (kind.State, error) {
 		Nodes: kind.Nodes{{Identity: api.Identity{Name: "worker-1", Address: "127.0.0.1"}}},
 	}
 	err := errors.Join(key.Decode(s.Values, r.texts[key.String()]), postgresservers.Key.Decode(s.Values, r.texts[postgresservers.Key.String()]))
+	err = errors.Join(err, kind.Backups.Decode(s.Values, r.texts[kind.Backups.String()]))
 	s.Units = readyUnits(running(s)[0].PostgresServer)
 	return s, err
 }
@@ -194,14 +195,18 @@ func (r *rig) sql(statement string) string {
 // flush returns the point that a backup would have now.
 func (r *rig) flush() wal.Point {
 	r.Helper()
-	var info backup.Info
+	var d *backup.Draft
 	poll.Until(r, "the archive has all commits", func() error {
-		if info = (backup.Info{}); r.k.addPoints(r.Context(), &info) != nil || len(info.Postgres) != 1 {
-			return errors.New(info.Lacks())
+		d = must(backup.NewDraft(r.place, backup.Name(time.Now())))
+		must(0, kind.Backups.Change(r.Context(), r.store, func(b *api.BackupStatus) {
+			b.Backup, d.Since = &api.BackupTask{Backup: d.Name}, b.FullSince
+		}))
+		if r.k.addPoints(r.Context(), d) != nil || len(d.Postgres) != 1 {
+			return errors.New(d.Lacks())
 		}
 		return nil
 	})
-	return info.Postgres[0]
+	return d.Postgres[0]
 }
 
 // wantRows restores a request, and checks the table.
@@ -340,6 +345,42 @@ func TestRealServer(t *testing.T) {
 	if err := write(io.Discard); err == nil || !strings.Contains(err.Error(), "is damaged") {
 		t.Errorf("a damaged entry gives %v", err)
 	}
+}
+
+func TestNoBackupBuildsOnADamagedFile(t *testing.T) {
+	size.Long(t, "it takes four base backups")
+	t.Parallel()
+	r := newRig(t)
+	r.sql("CREATE ROLE " + postgres.Replicator)
+	r.sql("CREATE TABLE words AS SELECT 'a' AS word")
+	r.flush()
+	plan := func() wal.Plan { return must(backup.PlanRestore(t.Context(), r.place, r.flush())) }
+	file := func(e wal.Entry) string { return filepath.Join(string(r.place.Dir), backup.LogDir, e.Name()) }
+	scrub := func() error {
+		s := backup.Scrub{From: r.place, Cipher: must(backup.NewLogCipher("key")), Rate: 1 << 40}
+		return s.Run(t.Context(), backup.Info{Postgres: []wal.Point{r.flush()}})
+	}
+
+	t.Log("a piece of the base backup is lost")
+	must(0, os.Remove(file(plan().Pieces[0])))
+	r.sql("INSERT INTO words VALUES ('b')")
+	must(0, scrub())
+
+	t.Log("a segment is cut short")
+	must(0, os.Truncate(file(plan().Last), 100))
+	r.sql("INSERT INTO words VALUES ('c')")
+	must(0, scrub())
+
+	t.Log("a flipped byte needs a full backup")
+	piece := file(plan().Pieces[0])
+	content := must(os.ReadFile(piece))
+	content[len(content)/2]++
+	must(0, os.WriteFile(piece, content, 0o600))
+	if err := scrub(); !errors.Is(err, backup.ErrDamaged) {
+		t.Errorf("the scrub gives %v", err)
+	}
+	must(0, kind.Backups.Change(t.Context(), r.store, func(b *api.BackupStatus) { b.FullSince = time.Now() }))
+	r.wantRows(Restore{From: r.flush()}, nil, "a b c")
 }
 
 // TestRestoreBeforeDropDatabase covers the changes that take effect without their commit.

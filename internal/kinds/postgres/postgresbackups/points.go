@@ -49,11 +49,14 @@ func (m Marker) Flush(ctx context.Context, server api.PostgresServer) (wal.Point
 	return wal.Point{}, err
 }
 
-// flushTimeout is how long a backup waits for one server.
-const flushTimeout = 5 * time.Minute
+// How long a backup waits for the last commits of one server, and a full one for its base backup.
+const (
+	flushTimeout = 5 * time.Minute
+	awaitTimeout = time.Hour
+)
 
 // addPoints adds the present time of each server to a backup, and notes those that are missing.
-func (k keeper) addPoints(ctx context.Context, info *backup.Info) error {
+func (k keeper) addPoints(ctx context.Context, d *backup.Draft) error {
 	s, err := k.Look(ctx)
 	if err != nil {
 		return err
@@ -66,13 +69,55 @@ func (k keeper) addPoints(ctx context.Context, info *backup.Info) error {
 		},
 	}
 	for _, one := range running(s) {
-		limited, cancel := context.WithTimeout(ctx, flushTimeout)
-		if point, err := m.Flush(limited, one.PostgresServer); err != nil {
-			info.Miss(backup.MissingPostgres+one.Name, err)
+		if point, err := m.pointFor(ctx, d, one.PostgresServer); err != nil {
+			d.MissPart(backup.PostgresPart.Named(one.Name), err)
 		} else {
-			info.Postgres = append(info.Postgres, point)
+			d.Postgres = append(d.Postgres, point)
 		}
-		cancel()
+	}
+	return context.Cause(ctx)
+}
+
+// pointFor returns the point of a server in a backup. A full one waits for the archiver's next base backup.
+func (m Marker) pointFor(ctx context.Context, d *backup.Draft, server api.PostgresServer) (wal.Point, error) {
+	point, base, err := m.flushInto(ctx, d.To, server)
+	if err != nil || !base.Before(d.Since) {
+		return point, err
+	}
+
+	d.Step("a base backup of PostgreSQL server " + server.Name)
+	defer d.Step("")
+	if err := m.awaitBase(ctx, server.Name, d.Since); err != nil {
+		return wal.Point{}, err
+	}
+	point, _, err = m.flushInto(ctx, d.To, server)
+	return point, err
+}
+
+// flushInto is Flush, and then finds all files of the point in the place. It also returns the time of their base backup.
+func (m Marker) flushInto(ctx context.Context, place backup.LogReader, server api.PostgresServer) (_ wal.Point, base time.Time, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	point, err := m.Flush(ctx, server)
+	if err != nil {
+		return point, base, err
+	}
+	plan, err := backup.PlanRestore(ctx, place, point)
+	return point, plan.Base.Time, err
+}
+
+func (m Marker) awaitBase(ctx context.Context, server string, since time.Time) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, awaitTimeout, errors.New("its new base backup is not complete yet"))
+	defer cancel()
+	for range backoff.Ticks(ctx, time.Second) {
+		switch b, err := m.State(ctx, server); {
+		case err != nil:
+			return err
+		case !b.LastBase.Before(since):
+			return nil
+		case b.Problem != "":
+			return errors.New(b.Problem)
+		}
 	}
 	return context.Cause(ctx)
 }

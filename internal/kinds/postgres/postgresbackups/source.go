@@ -13,7 +13,7 @@ import (
 // a user's machine has no archive next to it, so it gets base backups.
 var Source = kind.BackupSource{
 	Save: func(ctx context.Context, c kind.Controller, d *backup.Draft) error {
-		return keeper{Controller: c}.addPoints(ctx, &d.Info)
+		return keeper{Controller: c}.addPoints(ctx, d)
 	},
 	Download: downloadServers,
 }

@@ -11,13 +11,11 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
-
-// commandLabel is the label of a service whose command makes its files consistent.
-const commandLabel = "devctl.backup.command"
 
 // Relay is a controller that passes jobs on to nodes.
 type Relay struct{ kind.Controller }
@@ -117,12 +115,52 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 				return "", fmt.Errorf("the copy on %s is not complete", j.Node)
 			}
 		}
-		u := user{Unit: a.Unit, Writes: true}
-		if service := s.Deployment.Service(a.Service); service != nil {
-			u.Writes = slices.ContainsFunc(service.Stored(), func(v api.Volume) bool { return !v.ReadOnly })
-			u.Command = service.Labels[commandLabel]
-		}
-		j.Users = append(j.Users, u)
+		j.Users = append(j.Users, userOf(a, s.Deployment.Service(a.Service)))
+	}
+	if j.Step == Snapshot {
+		j.addIdleServices(s.Deployment.Services)
 	}
 	return node.Address, j.check()
+}
+
+// userOf describes the unit of a service. service is nil for the copy of a replicated folder.
+func userOf(a api.Assignment, service *api.Service) user {
+	if service == nil {
+		return user{Unit: a.Unit, Writes: true}
+	}
+
+	u := user{Unit: a.Unit, Service: service.Name, Writes: writes(*service)}
+	if !units.IsRun(a.Unit) && !service.Control.Stopped {
+		u.Command = service.Labels[api.LabelBackupCommand]
+		u.Timeout, _ = service.BackupTimeout() // devctl has refused a wrong one
+	}
+	return u
+}
+
+func writes(s api.Service) bool {
+	return slices.ContainsFunc(s.Stored(), func(v api.Volume) bool { return !v.ReadOnly })
+}
+
+// addIdleServices adds what the assignments do not show: the runs that start before the pause, and the commands that cannot run.
+func (j *Job) addIdleServices(all []api.Service) {
+	j.OldDumps = nil
+	for _, s := range mounting(all, j.Volumes) {
+		j.Users = append(j.Users, user{Unit: units.RunName(s.Name, "*"), Service: s.Name, Writes: writes(s)})
+
+		dumps := slices.ContainsFunc(j.Users, func(u user) bool { return u.Service == s.Name && u.hasCommand() })
+		if s.Labels[api.LabelBackupCommand] != "" && !dumps {
+			j.OldDumps = append(j.OldDumps, s.Name)
+		}
+	}
+}
+
+// mounting returns the services that mount one of the volumes, in any of their instances.
+func mounting(all []api.Service, volumes []backup.Volume) []api.Service {
+	isAmong := func(v api.Volume) bool {
+		return slices.ContainsFunc(volumes, func(other backup.Volume) bool { return other.Name == v.Name })
+	}
+	return lists.Filter(all, func(s api.Service) bool {
+		instances := append(api.VolumeUsers([]api.Service{s}), s)
+		return slices.ContainsFunc(instances, func(i api.Service) bool { return slices.ContainsFunc(i.Stored(), isAmong) })
+	})
 }

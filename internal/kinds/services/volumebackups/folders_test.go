@@ -31,7 +31,8 @@ func TestReplicatedFolderIsSavedOnceFromACompleteCopy(t *testing.T) {
 			api.Assignment{Node: node, Unit: fmt.Sprint("wiki-", i+1), Service: "wiki", Instance: mounts})
 	}
 	job := Job{Step: Snapshot, Node: "worker-1", Volumes: []backup.Volume{{Name: "uploads"}}}
-	if _, err := job.complete(s); err != nil || fmt.Sprint(job.Users) != "[{folder-uploads.service true } {wiki-1 true }]" {
+	_, err := job.complete(s)
+	if want := "[folder-uploads.service wiki-1 app-mail_run-*.service app-wiki_run-*.service]"; err != nil || fmt.Sprint(pausedUnits(job)) != want {
 		t.Errorf("it pauses %v: %v", job.Users, err)
 	}
 	job.Node = "worker-2"

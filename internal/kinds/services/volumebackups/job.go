@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"devctl/internal/backup"
 	"devctl/internal/kinds/backups/nodejob"
@@ -39,13 +40,17 @@ type Job struct {
 	Users []user `json:"users,omitempty"`
 	// Gaps say why the snapshot of a replicated folder may lack the files of other nodes, by their names.
 	Gaps map[string]string `json:"gaps,omitempty"`
+	// OldDumps are the services that mount the volumes and have a command, but no instance on the node.
+	OldDumps []string `json:"oldDumps,omitempty"`
 }
 
 // user is a unit that mounts one of a job's volumes.
 type user struct {
-	Unit    string `json:"unit"`
-	Writes  bool   `json:"writes,omitempty"`
-	Command string `json:"command,omitempty"` // replaces its pause
+	Unit    string        `json:"unit"` // or a pattern for the runs of a service
+	Service string        `json:"service,omitempty"`
+	Writes  bool          `json:"writes,omitempty"`
+	Command string        `json:"command,omitempty"` // replaces its pause
+	Timeout time.Duration `json:"timeout,omitempty"` // of the command
 }
 
 // result is the first line of a node's answer.
@@ -53,6 +58,8 @@ type result struct {
 	Error string            `json:"error,omitempty"`
 	Taken map[string]taken  `json:"taken,omitempty"` // by volume; empty ones are missing
 	Gaps  map[string]string `json:"gaps,omitempty"`  // those of the job
+	// OldDumps are those of the job.
+	OldDumps []string `json:"oldDumps,omitempty"`
 	// Occupied is set after Stage if the node already has files under the volume's name.
 	Occupied bool `json:"occupied,omitempty"`
 }

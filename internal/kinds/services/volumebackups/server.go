@@ -16,11 +16,13 @@ import (
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/containers"
+	"devctl/units"
 )
 
 // node does the jobs of one node.
 type node struct {
 	dir      string // has the volumes
+	locks    string // units.PausesDir
 	restic   restic
 	services services
 	log      *slog.Logger
@@ -28,7 +30,7 @@ type node struct {
 }
 
 func serve(ctx context.Context, c kind.Call) error {
-	n := &node{dir: api.VolumesDir, restic: restic{c.Args[0]}, services: services{c.Output}, log: c.Log}
+	n := &node{dir: api.VolumesDir, locks: units.PausesDir, restic: restic{c.Args[0]}, services: services{c.Output}, log: c.Log}
 	return nodejob.Serve(ctx, c.Args[1], api.VolumeBackupsPort, n, c.Log)
 }
 
@@ -45,6 +47,13 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer os.RemoveAll(received)
 	}
 	nodejob.Accept(w, r)
+
+	if err == nil && job.Step == Snapshot { // other jobs continue meanwhile, because a user's command may hang
+		var unlock func()
+		unlock, err = n.dump(r.Context(), job)
+		defer unlock()
+	}
+
 	n.busy.Lock()
 	defer n.busy.Unlock()
 	if err == nil {
@@ -62,12 +71,24 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	nodejob.Answer(w, n.log, out, files)
 }
 
+// dump runs the commands of a job. The caller calls unlock after the snapshot, or after an error.
+func (n *node) dump(ctx context.Context, job Job) (unlock func(), err error) {
+	unlock, err = n.lock(ctx, dumpLock, job.Volumes)
+	if err != nil {
+		return unlock, err
+	}
+
+	ctx, stop := nodejob.Disk(n.dir).WhileRoom(ctx)
+	defer stop()
+	return unlock, n.services.runCommands(ctx, job.Users, restartTime)
+}
+
 func (n *node) do(ctx context.Context, job Job, received string) (out result, err error) {
 	ctx, stop := nodejob.Disk(n.dir).WhileRoom(ctx)
 	defer stop()
 	switch v := job.Volumes[0]; job.Step {
 	case Snapshot:
-		out.Gaps = job.Gaps
+		out.Gaps, out.OldDumps = job.Gaps, job.OldDumps
 		out.Taken, err = n.snapshot(ctx, job)
 	case Fetch:
 		if !n.repository(job, v.Name).is(takenFile, v.Snapshot) {

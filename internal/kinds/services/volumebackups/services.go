@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/systemctl"
 	"devctl/units"
 )
@@ -21,36 +22,33 @@ type services struct {
 	output func(ctx context.Context, name string, args ...string) (string, error)
 }
 
-// running returns the main process of each user that has one, by unit. A new version that starts first is a user too,
-// even if the controller did not know it yet.
-func (s services) running(ctx context.Context, users []user) (map[string]string, error) {
-	out := map[string]string{}
+// show returns the units of the users. A new version that starts first is a user too, even if the controller did not know it yet.
+func (s services) show(ctx context.Context, users []user) (all []systemctl.Unit, err error) {
 	for _, u := range users {
-		text, err := s.output(ctx, "systemctl", "show", "--property=Id,MainPID", u.Unit, units.VersionsOf(u.Unit))
+		text, err := s.output(ctx, "systemctl", "show", "--property=Id,MainPID,ControlPID", u.Unit, units.VersionsOf(u.Unit))
 		if err != nil {
 			return nil, fmt.Errorf("find the processes of %s: %w", u.Unit, err)
 		}
-		for _, unit := range systemctl.ParseShow(text) {
-			if unit.MainPID != "0" {
-				out[unit.ID] = unit.MainPID
-			}
-		}
+		all = append(all, systemctl.ParseShow(text)...)
 	}
-	return out, nil
+	return all, nil
 }
 
-// prepare runs the commands of the users in their containers.
-func (s services) prepare(ctx context.Context, users []user) error {
-	running, err := s.running(ctx, users)
-	for _, u := range users {
-		if u.Command == "" || running[u.Unit] == "" {
-			continue
-		}
-		if err := u.runCommand(ctx); err != nil {
-			return err
+// running returns the main process of each user that has one, by unit.
+func (s services) running(ctx context.Context, users []user) (map[string]string, error) {
+	all, err := s.show(ctx, users)
+	out := map[string]string{}
+	for _, unit := range all {
+		if unit.MainPID != "0" {
+			out[unit.ID] = unit.MainPID
 		}
 	}
-	return err
+	return out, err
+}
+
+// unitNames returns the sorted names of units.
+func unitNames(all []systemctl.Unit) []string {
+	return lists.Union(lists.Map(all, func(u systemctl.Unit) string { return u.ID }))
 }
 
 // fences matches the fence of each singleton. It must continue during a pause, or systemd kills the unit.
@@ -72,14 +70,18 @@ pkill -CONT -f "` + fences + `" || true
 [ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
 }
 
-// paused calls do while those users wait that can write and have no command.
-func (s services) paused(ctx context.Context, users []user, do func() error) error {
-	users = slices.DeleteFunc(slices.Clone(users), func(u user) bool { return !u.Writes || u.Command != "" })
-	before, err := s.running(ctx, users)
+// paused calls do while those users wait that can write and have no command. The caller has locked the file lock.
+func (s services) paused(ctx context.Context, lock string, users []user, do func() error) error {
+	users = lists.Filter(users, user.isPaused)
+	if err := s.delayStarts(ctx, lock, users); err != nil {
+		return err
+	}
+	all, err := s.show(ctx, users)
 	if err != nil {
 		return err
 	}
-	names := slices.Sorted(maps.Keys(before))
+
+	names := unitNames(lists.Filter(all, func(u systemctl.Unit) bool { return u.MainPID != "0" || u.ControlPID != "0" }))
 	return s.owing(ctx, []string{"kill", "--signal=CONT"}, names, func() error {
 		for _, name := range names {
 			if _, err := s.output(ctx, "systemctl", "kill", "--signal=STOP", name); err != nil {
@@ -87,15 +89,36 @@ func (s services) paused(ctx context.Context, users []user, do func() error) err
 			}
 			_, _ = s.output(ctx, "pkill", "-CONT", "-f", fences+name) // it fails if there is none
 		}
+
+		before, err := s.running(ctx, users)
+		if err != nil {
+			return err
+		}
 		if err := do(); err != nil {
 			return err
 		}
 		after, err := s.running(ctx, users)
 		if err == nil && !maps.Equal(before, after) {
-			err = errors.New("a service started during the copy")
+			err = errors.New("a service started or stopped during the copy")
 		}
 		return err
 	})
+}
+
+// delayStarts keeps systemd from restarting users while the file lock is locked. It orders them after a unit that waits
+// for the lock, so their own time limits do not run yet.
+func (s services) delayStarts(ctx context.Context, lock string, users []user) error {
+	all, err := s.show(ctx, users)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	_, err = s.output(ctx, "systemd-run", "--quiet", "--collect", "--no-block", "--service-type=oneshot",
+		"--description=Wait for the backup of a volume", "--property=Before="+strings.Join(unitNames(all), " "),
+		"flock", "--shared", lock, "true")
+	if err != nil {
+		return fmt.Errorf("delay the restarts of services: %w", err)
+	}
+	return nil
 }
 
 // restartAfter calls do, restarts the users that run, and waits until new containers have replaced theirs.

@@ -38,3 +38,23 @@ func TestNewVersionIsAUserOfTheVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartsWaitForThePause(t *testing.T) {
+	t.Parallel()
+	var gate string
+	s := services{func(_ context.Context, program string, args ...string) (string, error) {
+		if program == "systemd-run" {
+			gate = strings.Join(args, " ")
+		}
+		return "Id=app-web-1.service\nMainPID=0\nControlPID=0\n\nId=app-tidy_run-7.service\nMainPID=0\nControlPID=0", nil
+	}}
+	err := s.paused(t.Context(), "/run/db", []user{{Unit: "app-web-1.service", Writes: true}}, func() error {
+		if want := "--property=Before=app-tidy_run-7.service app-web-1.service flock --shared /run/db true"; !strings.HasSuffix(gate, want) {
+			t.Errorf("during the copy, restarts wait for %q, want %q", gate, want)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}

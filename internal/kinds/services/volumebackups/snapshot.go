@@ -12,6 +12,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"devctl/internal/backup"
 )
@@ -49,9 +51,6 @@ func (n *node) snapshot(ctx context.Context, job Job) (_ map[string]taken, err e
 			}
 		}
 	}()
-	if err := n.services.prepare(ctx, job.Users); err != nil {
-		return nil, err
-	}
 	for _, v := range job.Volumes {
 		filled, err := HasFiles(filepath.Join(n.dir, v.Name, top))
 		if r := n.repository(job, v.Name); filled {
@@ -65,17 +64,40 @@ func (n *node) snapshot(ctx context.Context, job Job) (_ map[string]taken, err e
 	if len(out) == 0 {
 		return nil, nil
 	}
-	return out, n.services.paused(ctx, job.Users, func() error {
-		// restic skips files by their times. A mapped file only gets a new time at the first write after a flush.
-		err := n.flush(ctx)
-		for name, t := range out {
-			if err == nil {
-				t.Snapshot, err = n.copy(ctx, job.Key, n.repository(job, name), name)
-				out[name] = t
-			}
-		}
+
+	unlock, err := n.lock(ctx, pauseLock, job.Volumes)
+	defer unlock()
+	if err != nil {
+		return out, err
+	}
+	lock := filepath.Join(n.locks, pauseLock+job.Volumes[0].Name)
+	return out, n.services.paused(ctx, lock, job.Users, func() error { return n.copyAll(ctx, job, out) })
+}
+
+// copyAll copies volumes during their pause, and adds the snapshots to out.
+func (n *node) copyAll(ctx context.Context, job Job, out map[string]taken) (err error) {
+	// restic skips files by their times. A mapped file only gets a new time at the first write after a flush.
+	if err := n.flush(ctx); err != nil {
 		return err
-	})
+	}
+
+	begun := time.Now()
+	for name, t := range out {
+		if t.Snapshot, err = n.copy(ctx, job.Key, n.repository(job, name), name); err != nil {
+			return err
+		}
+		out[name] = t
+	}
+
+	if slices.ContainsFunc(job.Users, user.hasCommand) { // that service still writes
+		return nil
+	}
+	for name := range out {
+		if err := n.checkUnchanged(name, begun); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (n *node) flush(ctx context.Context) error {

@@ -20,14 +20,14 @@ func saveVolumes(ctx context.Context, c kind.Controller, d *backup.Draft) error 
 	if err != nil {
 		return err
 	}
-	t := Taker{Send: Relay{c}.Send, Deployment: kind.Complete(*s.Deployment, s.Values), Locations: s.Volumes, To: d.To, Last: d.Last}
-	return t.Add(ctx, &d.Info)
+	t := Taker{Send: Relay{c}.Send, Deployment: kind.Complete(*s.Deployment, s.Values), Locations: s.Volumes}
+	return t.Add(ctx, d)
 }
 
 func downloadVolumes(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 	now := c.Assigned
-	t := Taker{Send: c.VolumeJob, Deployment: now.WithVolumeOwners(), Locations: now.Volumes, To: d.To, Last: d.Last, Saved: true}
-	return t.Add(ctx, &d.Info)
+	t := Taker{Send: c.VolumeJob, Deployment: now.WithVolumeOwners(), Locations: now.Volumes, Saved: true}
+	return t.Add(ctx, d)
 }
 
 // volumesAway returns the volumes that are lost, or whose nodes cannot take jobs.

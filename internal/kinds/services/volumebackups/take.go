@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/scheduler"
 )
@@ -27,9 +28,7 @@ type Taker struct {
 	Send       Sender
 	Deployment api.Deployment    // with all that owns volumes
 	Locations  map[string]string // of the volumes
-	To         backup.Place
-	Last       string // name of the latest backup there, or ""
-	Saved      bool   // as in a Job
+	Saved      bool              // as in a Job
 }
 
 // Groups returns the existing volumes of services. Those that a service mounts together are in one group, and so on one node. Each
@@ -59,16 +58,16 @@ func Groups(services []api.Service, locations map[string]string) (out [][]string
 }
 
 // Add stores all volumes that have files, and notes those that are missing.
-func (t Taker) Add(ctx context.Context, info *backup.Info) error {
-	last := t.base(ctx, info.Time)
-	for _, group := range t.groups(t.withoutLost(info)) {
-		err := t.addGroup(ctx, info, last, group)
+func (t Taker) Add(ctx context.Context, d *backup.Draft) error {
+	last := t.base(ctx, d)
+	for _, group := range t.groups(t.withoutLost(&d.Info)) {
+		err := t.addGroup(ctx, d, last, group)
 		if err == nil {
 			continue
 		}
 		for _, name := range group {
-			if _, file := info.Volume(name); file < 0 {
-				info.MissPart(backup.VolumePart.Named(name), err)
+			if _, file := d.Volume(name); file < 0 {
+				d.MissPart(backup.VolumePart.Named(name), err)
 			}
 		}
 	}
@@ -106,10 +105,10 @@ func (t Taker) withoutLost(info *backup.Info) map[string]string {
 	return intact
 }
 
-// base returns the backup to build on. It is empty if a full copy is due, or if a part is gone. All volumes get their full copies
+// base returns the backup to build on. It is empty if a full copy is due, or if a file is lost or cut short. All volumes get their full copies
 // together: otherwise each backup could need an older one, and none could ever be removed.
-func (t Taker) base(ctx context.Context, now time.Time) (none backup.Info) {
-	last, err := t.To.Find(ctx, t.Last)
+func (t Taker) base(ctx context.Context, d *backup.Draft) (none backup.Info) {
+	last, err := d.To.Find(ctx, d.Last)
 	if err != nil {
 		return none
 	}
@@ -120,19 +119,28 @@ func (t Taker) base(ctx context.Context, now time.Time) (none backup.Info) {
 	slices.Sort(needs)
 	needs = slices.Compact(needs)
 	// The full copy must outlast the wait for the next backup, and a day in which that one fails.
-	if backup.ExpiresBefore(ctx, t.To, needs[0], now.Add(t.Deployment.Backups.Every()).AddDate(0, 0, 1)) {
+	if backup.ExpiresBefore(ctx, d.To, needs[0], d.Time.Add(t.Deployment.Backups.Every()).AddDate(0, 0, 1)) {
 		return none
 	}
-	oldest := now.AddDate(0, 0, -kind.Value[int](t.Deployment, fullSetting))
+
+	oldest := d.Time.AddDate(0, 0, -kind.Value[int](t.Deployment, fullSetting))
 	for _, name := range needs {
-		if part, err := t.To.Find(ctx, name); err != nil || !part.Time.After(oldest) || !part.Time.Before(now) || len(needs) > maxNeeds {
+		begun, err := backup.Begun(name)
+		if err != nil || !begun.After(oldest) || begun.Before(d.Since) || !begun.Before(d.Time) || len(needs) > maxNeeds {
+			return none
+		}
+	}
+
+	for _, v := range last.Volumes {
+		if err := backup.CheckSizes(ctx, d.To, last, backup.VolumePart.Named(v.Name)); err != nil {
+			d.Damaged(err)
 			return none
 		}
 	}
 	return last
 }
 
-func (t Taker) addGroup(ctx context.Context, info *backup.Info, last backup.Info, group []string) error {
+func (t Taker) addGroup(ctx context.Context, d *backup.Draft, last backup.Info, group []string) error {
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()
 	job := Job{Step: Snapshot, Saved: t.Saved}
@@ -141,13 +149,15 @@ func (t Taker) addGroup(ctx context.Context, info *backup.Info, last backup.Info
 		old, _ := last.Volume(name)
 		job.Volumes = append(job.Volumes, backup.Volume{Name: name, Snapshot: old.Snapshot, KeyID: old.KeyID})
 	}
+
+	d.Step(t.describe(job.Volumes))
 	r, rest, err := t.Send.open(ctx, job, nil)
 	if err != nil {
 		return err
 	}
 	_ = rest.Close() // there is nothing more
 	for node, why := range r.Gaps {
-		info.MissPart(backup.VolumePart.Named(group[0]+" on "+node), errors.New(why))
+		d.MissPart(backup.VolumePart.Named(group[0]+" on "+node), errors.New(why))
 	}
 	for _, name := range group {
 		now, filled := r.Taken[name]
@@ -156,7 +166,7 @@ func (t Taker) addGroup(ctx context.Context, info *backup.Info, last backup.Info
 		}
 		v := backup.Volume{Name: name, Snapshot: now.Snapshot, KeyID: now.KeyID}
 		job.Step, job.Volumes = Fetch, []backup.Volume{v}
-		v.File, err = info.Write(ctx, t.To, func() (io.ReadCloser, error) {
+		v.File, err = d.Write(ctx, d.To, func() (io.ReadCloser, error) {
 			_, file, err := t.Send.open(ctx, job, nil)
 			return file, err
 		})
@@ -166,7 +176,18 @@ func (t Taker) addGroup(ctx context.Context, info *backup.Info, last backup.Info
 		if old, _ := last.Volume(name); now.Incremental {
 			v.Needs = append(slices.Clone(old.Needs), last.Name)
 		}
-		info.Volumes = append(info.Volumes, v)
+		d.Volumes, d.OldDumps = append(d.Volumes, v), lists.Union(d.OldDumps, r.OldDumps)
 	}
 	return nil
+}
+
+// describe names a group of volumes for the status, with the commands that may hang.
+func (t Taker) describe(group []backup.Volume) string {
+	text := "volume " + strings.Join(lists.Map(group, func(v backup.Volume) string { return v.Name }), ", ")
+	for _, s := range mounting(t.Deployment.Services, group) {
+		if s.Labels[api.LabelBackupCommand] != "" {
+			text += ", with the " + api.LabelBackupCommand + " of " + s.Name
+		}
+	}
+	return text
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,12 +38,14 @@ func (fiveDayBucket) Expires(_ context.Context, name string) (time.Time, error) 
 	return begun.AddDate(0, 0, 5), err
 }
 
-func TestFullCopyIsDue(t *testing.T) {
-	t.Parallel()
-	dir, first := backup.Dir(t.TempDir()), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	var names []string
+var firstDay = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// twoBackups returns a folder with a full backup, and the next day's with the changes.
+func twoBackups(t *testing.T) (dir backup.Dir, names []string) {
+	t.Helper()
+	dir = backup.Dir(t.TempDir())
 	for day := range 2 {
-		info := backup.Info{Time: first.AddDate(0, 0, day)}
+		info := backup.Info{Time: firstDay.AddDate(0, 0, day)}
 		info.Name = backup.Name(info.Time)
 		file, err := dir.Write(t.Context(), info.Name, 0, part(t, "config"))
 		info.Volumes = []backup.Volume{{Name: "db", Needs: names, File: file}}
@@ -51,24 +54,73 @@ func TestFullCopyIsDue(t *testing.T) {
 		}
 		names = append(names, info.Name)
 	}
-	taker := Taker{To: dir, Last: names[1], Deployment: api.Deployment{Settings: map[string]json.RawMessage{fullSetting: []byte("7")}}}
+	return dir, names
+}
+
+var weekly = Taker{Deployment: api.Deployment{
+	Settings: map[string]json.RawMessage{fullSetting: []byte("7")}, Backups: api.BackupSpec{Minutes: 360},
+}}
+
+func draftOn(day int, to backup.Place, last string) *backup.Draft {
+	return &backup.Draft{Info: backup.Info{Time: firstDay.AddDate(0, 0, day)}, To: to, Last: last}
+}
+
+func TestFullCopyIsDue(t *testing.T) {
+	t.Parallel()
+	dir, names := twoBackups(t)
 	for day, want := range map[int]string{0: "", 6: names[1], 7: ""} {
-		if got := taker.base(t.Context(), first.AddDate(0, 0, day)).Name; got != want {
+		if got := weekly.base(t.Context(), draftOn(day, dir, names[1])).Name; got != want {
 			t.Errorf("on day %d it builds on %q, want %q", day, got, want)
 		}
 	}
-	inBucket := taker
-	inBucket.To, inBucket.Deployment.Backups.Minutes = fiveDayBucket{dir}, 360
 	for day, want := range map[int]string{3: names[1], 4: ""} {
-		if got := inBucket.base(t.Context(), first.AddDate(0, 0, day)).Name; got != want {
+		if got := weekly.base(t.Context(), draftOn(day, fiveDayBucket{dir}, names[1])).Name; got != want {
 			t.Errorf("on day %d of 5 it builds on %q, want %q", day, got, want)
 		}
 	}
-	if err := os.Remove(filepath.Join(string(dir), backup.InfoDir, names[0]+".json")); err != nil {
-		t.Fatal(err)
+	for day, want := range map[int]string{0: names[1], 1: ""} {
+		d := draftOn(2, dir, names[1])
+		d.Since = firstDay.AddDate(0, 0, day)
+		if got := weekly.base(t.Context(), d).Name; got != want {
+			t.Errorf("after a request for a full backup on day %d, it builds on %q, want %q", day, got, want)
+		}
 	}
-	if got := taker.base(t.Context(), first.AddDate(0, 0, 2)).Name; got != "" {
-		t.Errorf("it builds on %s, whose full copy is gone", got)
+}
+
+func TestNothingBuildsOnALostFile(t *testing.T) {
+	t.Parallel()
+	full, changes := backup.Name(firstDay), backup.Name(firstDay.AddDate(0, 0, 1))
+	cut := func(file string) error { return os.Truncate(file, 10) }
+	for name, tc := range map[string]struct {
+		file   string
+		damage func(string) error
+	}{
+		"the full copy is gone":        {filepath.Join(full, backup.FileName(0)), os.Remove},
+		"the full copy is short":       {filepath.Join(full, backup.FileName(0)), cut},
+		"the last changes are gone":    {filepath.Join(changes, backup.FileName(0)), os.Remove},
+		"an older description is gone": {filepath.Join(backup.InfoDir, full+".json"), os.Remove},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, _ := twoBackups(t)
+			web := httptest.NewServer(backup.Handler(dir, backup.Rule{Keep: 2}))
+			defer web.Close()
+			remote := backup.Remote{URL: web.URL, Transport: web.Client().Transport}
+			if got := weekly.base(t.Context(), draftOn(2, remote, changes)).Name; got != changes {
+				t.Fatalf("without damage, it builds on %q", got)
+			}
+
+			if err := tc.damage(filepath.Join(string(dir), tc.file)); err != nil {
+				t.Fatal(err)
+			}
+			for _, place := range []backup.Place{dir, remote} {
+				var why error
+				d := draftOn(2, place, changes)
+				d.Damaged = func(err error) { why = err }
+				if got := weekly.base(t.Context(), d).Name; got != "" || !backup.IsLost(why) {
+					t.Errorf("in a %T, it builds on %q, and reports %v", place, got, why)
+				}
+			}
+		})
 	}
 }
 

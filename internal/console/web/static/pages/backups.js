@@ -15,6 +15,10 @@ const columns = {
   Taken: (backup) => ago(backup.time),
   Size: (backup) => bytes(backup.size),
   Parts: ({ parts = [], moreParts }) => several([...parts.map(partChip), ...(moreParts ? [`and ${moreParts} smaller`] : [])]),
+  Verified: ({ verification }) => {
+    if (!verification) return "never";
+    return verification.damage ? html`<${Problem} title="Damaged:" text=${verification.damage} />` : ago(verification.time);
+  },
 };
 
 const counts = { "Redis keys": "keys", "Missing parts": "missing" };
@@ -34,6 +38,7 @@ const postgresColumns = {
 };
 
 function taskState(task) {
+  if (!task.ended && task.step) return busy(`running: ${task.step}`);
   if (!task.ended) return busy(task.of ? `running: ${task.keys} of ${count(task.of, "key")}` : "running");
   if (task.problem) return bad("failed");
   return task.missing ? warn("incomplete") : ok("finished");
@@ -47,10 +52,11 @@ async function backUp() {
 }
 
 export function Backups({ stack }) {
-  const { last, backup, restore, backupProblem, snapshot, snapshotProblem } = stack.backups ?? {};
+  const { last, backup, restore, verify, damage, backupProblem, snapshot, snapshotProblem } = stack.backups ?? {};
   const facts = {
     "Last backup": last ? ago(last.time) : "none yet",
     "Last attempt": progress(backup),
+    "Last verification": progress(verify),
     "Last restore": progress(restore),
     "Snapshot of etcd": ago(snapshot),
   };
@@ -67,6 +73,7 @@ export function Backups({ stack }) {
     <//>
     <${Card}>
       <${Problem} title="Backup:" text=${backup?.problem ?? backupProblem ?? backup?.missing} />
+      <${Problem} title="Damage:" text=${damage} />
       <${Problem} title="Restore:" text=${restore?.problem} />
       <${Problem} title="Snapshot:" text=${snapshotProblem} />
       <${Facts} of=${facts} />

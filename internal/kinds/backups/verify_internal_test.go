@@ -1,0 +1,208 @@
+package backups
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/kind"
+)
+
+// rig is a leader whose backups have one volume. Each builds on all earlier ones, unless it has to be a full one.
+type rig struct {
+	*leader
+	t   *testing.T
+	dir backup.Dir
+	now time.Time
+
+	mu     sync.Mutex
+	stored map[string][]byte // in place of etcd
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{t: t, dir: backup.Dir(t.TempDir()), now: noon, stored: map[string][]byte{}}
+	r.leader = &leader{sources: Sources{{Save: r.saveVolume}}, Leader: kind.Leader{Now: func() time.Time { return r.now }}}
+	r.Controller = kind.Controller{
+		Log: slog.New(slog.DiscardHandler), Look: r.look, Store: r.store,
+		Backups:      func(*api.Deployment) backup.Place { return r.dir },
+		Secret:       func(context.Context, string) (string, error) { return "key", nil },
+		CreateSecret: func(context.Context, string) error { return nil },
+		Record:       func(*http.Request, string, ...any) {},
+		List: func(_ context.Context, key string) (map[string][]byte, error) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return map[string][]byte{"": r.stored[key]}, nil
+		},
+	}
+	return r
+}
+
+func (r *rig) store(_ context.Context, key string, change func([]byte) ([]byte, error)) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	text, err := change(r.stored[key])
+	if err == nil {
+		r.stored[key] = text
+	}
+	return err
+}
+
+func (r *rig) look(context.Context) (kind.State, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := scheduled().State
+	s.Values = kind.Values{}
+	return s, kind.Backups.Decode(s.Values, r.stored[kind.Backups.String()])
+}
+
+func (r *rig) saveVolume(ctx context.Context, _ kind.Controller, d *backup.Draft) error {
+	v := backup.Volume{Name: "uploads"}
+	if last, err := d.To.Find(ctx, d.Last); err == nil && !last.Time.Before(d.Since) {
+		v.Needs = append(last.Volumes[0].Needs, last.Name)
+	}
+
+	var file bytes.Buffer
+	packed := gzip.NewWriter(&file)
+	_, err := io.WriteString(packed, "photos")
+	r.must(errors.Join(err, packed.Close()))
+	v.File, err = d.To.Write(ctx, d.Name, 0, &file)
+	d.Volumes = append(d.Volumes, v)
+	return err
+}
+
+func (r *rig) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *rig) state() state {
+	s, err := r.sources.look(r.t.Context(), r.Controller)
+	r.must(err)
+	return s
+}
+
+func (r *rig) requestBackup() (name string) {
+	r.now = r.now.Add(time.Minute)
+	r.must(Note(r.t.Context(), r.Store, func(b *api.BackupStatus) { name = request(b, r.now, false).Backup }))
+	return name
+}
+
+func (r *rig) takeBackup() string {
+	name := r.requestBackup()
+	r.must(r.step(r.t.Context()))
+	return name
+}
+
+// verifyAfter lets time pass, and returns the stored result for the latest backup.
+func (r *rig) verifyAfter(wait time.Duration) api.Verification {
+	r.now = r.now.Add(wait)
+	r.must(errors.Join(r.verifyStep(r.t.Context()), r.verifyStep(r.t.Context()))) // the first creates the task
+	all, err := read(r.t.Context(), r.Controller, verifiedKey)
+	r.must(err)
+	return all[r.state().backups.Last.Name]
+}
+
+func TestDamageStartsAFullBackup(t *testing.T) {
+	t.Parallel()
+	for name, damage := range map[string]func(file string) error{
+		"a deleted file": os.Remove,
+		"a short file":   func(file string) error { return os.Truncate(file, 10) },
+		"a flipped byte": func(file string) error {
+			content, err := os.ReadFile(file)
+			content[len(content)/2]++
+			return errors.Join(err, os.WriteFile(file, content, 0o600))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			first := r.takeBackup()
+			r.takeBackup()
+			if got := r.verifyAfter(firstVerifyAfter); !got.Time.Equal(r.now) || got.Damage != "" {
+				t.Fatalf("an intact backup gets %+v", got)
+			}
+
+			r.must(damage(filepath.Join(string(r.dir), first, backup.FileName(0))))
+			if got := r.verifyAfter(verifyEvery - time.Hour); got.Damage != "" {
+				t.Fatalf("before the week is over, it gets %+v", got)
+			}
+			if got := r.verifyAfter(time.Hour); !strings.Contains(got.Damage, "the volume uploads in backup "+first) {
+				t.Fatalf("after a week, it gets %+v", got)
+			}
+			if got := r.state().conditions(r.now); len(got.With(api.CodeBackupDamaged)) != 1 {
+				t.Errorf("the conditions are %v", got)
+			}
+
+			r.must(r.step(t.Context()))
+			if got := r.state().conditions(r.now); len(got) > 0 {
+				t.Errorf("after the full backup, the conditions are %v", got)
+			}
+			if got := r.verifyAfter(firstVerifyAfter); got.Time.IsZero() || got.Damage != "" {
+				t.Errorf("the full backup gets %+v", got)
+			}
+		})
+	}
+}
+
+func TestExpiredBackupIsNotDamaged(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	first := r.takeBackup()
+	r.must(Note(t.Context(), r.Store, func(b *api.BackupStatus) {
+		requestVerify(b, r.now)
+		b.FullSince = r.now.Add(time.Second)
+	}))
+	r.takeBackup()
+	r.must(os.Remove(filepath.Join(string(r.dir), backup.InfoDir, first+".json")))
+
+	if got := r.verifyAfter(0); got.Time.IsZero() || got.Damage != "" || r.state().backups.Damage != "" {
+		t.Errorf("the latest backup gets %+v, and the status is %+v", got, r.state().backups)
+	}
+}
+
+func TestCancelEndsAHangingBackup(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	hangs := make(chan struct{})
+	r.sources = Sources{{Save: func(ctx context.Context, _ kind.Controller, d *backup.Draft) error {
+		d.Step("volume ledger")
+		close(hangs)
+		<-ctx.Done()
+		return nil
+	}}}
+	r.requestBackup()
+	ended := make(chan error)
+	go func() { ended <- r.step(t.Context()) }()
+
+	<-hangs
+	if got := r.state().backups.Backup.Step; got != "volume ledger" {
+		t.Errorf("the status names the step %q", got)
+	}
+	cancel := func() error {
+		post := httptest.NewRequest(http.MethodPost, api.PathBackupCancel, nil)
+		return keeper{Controller: r.Controller}.postCancel(httptest.NewRecorder(), post, kind.State{Time: r.now})
+	}
+	r.must(cancel())
+	r.must(<-ended)
+
+	if b := r.state().backups; b.Backup.Running() || b.Last != nil || !strings.Contains(b.BackupProblem, "cancelled") {
+		t.Errorf("the status is %+v", b)
+	}
+	if err := cancel(); err == nil {
+		t.Error("it cancels a backup that has ended")
+	}
+}
