@@ -100,6 +100,14 @@ func (i *Instance) Mounts(name string) bool {
 	return i != nil && (slices.Contains(i.Volumes, name) || slices.Contains(i.Folders, name))
 }
 
+// Mounted returns the names of an instance's volumes and replicated folders. i may be nil.
+func (i *Instance) Mounted() []string {
+	if i == nil {
+		return nil
+	}
+	return slices.Concat(i.Volumes, i.Folders)
+}
+
 // FolderReport is what a node says about its copy of a replicated folder.
 type FolderReport struct {
 	Name     string `json:"name"`

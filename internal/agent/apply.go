@@ -169,7 +169,7 @@ func (r *reconciler) activateInstalls(ctx context.Context, b *batch) {
 			Shard:     a.Shard,
 			Endpoint:  a.Endpoint,
 			Volumes:   want.Volumes,
-			Folders:   want.Folders,
+			Mounted:   want.Mounted,
 			Ports:     want.Ports,
 			Singleton: a.Instance != nil && a.Instance.Singleton,
 		}

@@ -13,11 +13,11 @@ type wanted struct {
 	// Broken means that the files cannot be created now, for example because a secret is missing. The unit stays as it is.
 	Broken  bool
 	Volumes []string
-	Folders []string
-	Ports   []int  // of the node
-	Image   string // the unit that downloads its image, if there is one
-	Task    bool   // it is a run of a task, whose attempts are limited
-	Adapted string // why its files differ from those of the assignment
+	Mounted []string // Volumes and the replicated ones
+	Ports   []int    // of the node
+	Image   string   // the unit that downloads its image, if there is one
+	Task    bool     // it is a run of a task, whose attempts are limited
+	Adapted string   // why its files differ from those of the assignment
 }
 
 // applied is what the agent created for an assignment. The agent removes only what it owns.
@@ -33,7 +33,7 @@ type applied struct {
 	Shard    int      `json:"shard,omitempty"`
 	Endpoint string   `json:"endpoint,omitempty"`
 	Volumes  []string `json:"volumes,omitempty"`
-	Folders  []string `json:"folders,omitempty"`
+	Mounted  []string `json:"mounted,omitempty"`
 	Ports    []int    `json:"ports,omitempty"`
 	// Singleton is that of an instance.
 	Singleton bool `json:"singleton,omitempty"`

@@ -32,10 +32,6 @@ func (r *reconciler) awaitBackups(tasks []task) (left []task, release func()) {
 
 // volumesOf returns the volumes that a unit has or will have, with the replicated ones.
 func (r *reconciler) volumesOf(unit string) []string {
-	owned := r.owned[unit]
-	all := slices.Concat(owned.Volumes, owned.Folders)
-	if i := r.desired[unit].Instance; i != nil {
-		all = slices.Concat(all, i.Volumes, i.Folders)
-	}
-	return all
+	owned := r.owned[unit] // the last release has only stored Volumes
+	return slices.Concat(owned.Volumes, owned.Mounted, r.desired[unit].Instance.Mounted())
 }

@@ -17,7 +17,7 @@ func TestUsersOfAVolumeWaitForItsBackup(t *testing.T) {
 	other := task{Kind: install, Unit: "app-wiki-1.service"}
 	r := &reconciler{
 		pausesDir: t.TempDir(),
-		owned:     map[string]applied{deploy.Unit: {Folders: []string{"db"}}},
+		owned:     map[string]applied{deploy.Unit: {Mounted: []string{"db"}}},
 		desired: map[string]api.Assignment{
 			run.Unit:   {Instance: &api.Instance{Volumes: []string{"logs", "db"}}},
 			other.Unit: {Instance: &api.Instance{Volumes: []string{"pages"}}},

@@ -231,7 +231,7 @@ func (r *reconciler) render(ctx context.Context) {
 		want := wanted{Hash: a.Hash, Content: content, Broken: err != nil, Adapted: reason}
 		if a.Instance != nil {
 			want.Volumes = a.Instance.Volumes
-			want.Folders = a.Instance.Folders
+			want.Mounted = a.Instance.Mounted()
 			want.Task = a.Instance.Run > 0
 			want.Ports = slices.Sorted(slices.Values(scheduler.NodePorts(a)))
 		}
