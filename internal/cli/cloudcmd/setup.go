@@ -33,7 +33,8 @@ func newSetupCommand(d *session.Session) *cobra.Command {
 		Short: "Create the buckets for state and backups, the KMS key and the role for CI",
 		Long: `Creates what the spec names in devctl:state and devctl:backups: the buckets with their rules, and the KMS key.
 It shows the list and asks first. It does not change a bucket that has your own files or rules.
-"up" also creates them, but "secrets" and "preview" need the state's bucket before that. "destroy" removes none of these.
+"up" also creates them, but "secrets" and "preview" need the state's bucket before that.
+"destroy" removes none of these.
 
 On AWS, --github or --gitlab also creates the role for the jobs of "ci init", and prints its variables. Run this for
 each stack of these jobs, and again after you change a bucket or the hosted zone. The role can gain any permission, so

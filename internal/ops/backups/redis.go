@@ -213,20 +213,3 @@ func clusterSetting(spec *stacks.Spec, b backup.Info) string {
 	}
 	return ""
 }
-
-// SaveServerFirst is SaveFirst for a Redis server that has keys. The deletion is also the repair of a server whose
-// disks are lost, so one that does not respond only keeps its earlier backups.
-func SaveServerFirst(ctx context.Context, s ops.Stack, server api.RedisServer) error {
-	if len(api.Saved([]api.RedisServer{server})) == 0 {
-		return nil
-	}
-	usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, server.Name) })
-	if err != nil {
-		s.Say("warning: the backups may lack the last writes of Redis server %s: %s.", server.Name, err)
-		return ctx.Err()
-	}
-	if usage.Keys == 0 {
-		return nil
-	}
-	return SaveFirst(ctx, s, backup.ServerPart.Named(server.Name))
-}
