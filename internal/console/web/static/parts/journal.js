@@ -26,8 +26,15 @@ export function Journal({ source, title = "Logs" }) {
   const all = paused?.entries ?? entries;
   const rows = useMemo(() => (all ?? []).filter(({ node, text }) => contains(`${node} ${text}`, filter)).map(line), [all, filter]);
   const box = useRef();
+  const followed = useRef(0); // the position after the last automatic scroll
   useLayoutEffect(() => {
-    if (!paused) box.current.scrollTop = box.current.scrollHeight;
+    const { scrollTop, scrollHeight, clientHeight } = box.current;
+    if (paused) {
+      followed.current = 0;
+    } else if (scrollTop >= Math.min(followed.current, scrollHeight - clientHeight) - nearEnd) { // or the event of a scroll is on its way
+      box.current.scrollTop = scrollHeight;
+      followed.current = box.current.scrollTop;
+    }
   }, [rows, paused]);
   function scrolled({ target }) {
     const atEnd = target.scrollHeight - target.scrollTop - target.clientHeight <= nearEnd;
