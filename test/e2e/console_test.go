@@ -179,6 +179,7 @@ func (p consoleTab) changeData(s *stack) {
 	p.act("redis", "Create server", "cache")
 	p.Shows("running", "64 MiB")
 	s.must(p.t, "redis", "connect", "cache", "SET", "greeting", "hello")
+	s.must(p.t, "exec", "wiki", "--", "/app", "note", "an article") // backups leave out empty volumes
 	p.act("backups", "Back up now", "")
 	p.Shows("finished", "Redis keys", "Redis server cache", "volume articles")
 	p.Picture("backups")
