@@ -1,6 +1,7 @@
 package volumebackups
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -106,10 +107,11 @@ func (u user) runCommand(ctx context.Context, podman string) error {
 	if err != nil {
 		return fmt.Errorf("run the %s of %s: %w", api.LabelBackupCommand, u.name(), err)
 	}
-	stderr := &commandLog{user: u}
+	stderr := &commandLog{log: u.log}
 	cmd.Stderr, cmd.Cancel, cmd.WaitDelay = stderr, input.Close, killTime
 
 	err = cmd.Run()
+	stderr.endLine()
 	if err == nil {
 		return nil
 	}
@@ -134,17 +136,29 @@ func (u user) log(line string) {
 
 // commandLog logs a command's stderr as it arrives, so the log also has that of a command that hangs.
 type commandLog struct {
-	user user
+	log  func(line string)
+	line []byte // unfinished: programs write a line in pieces
 	end  []byte
 }
 
 func (l *commandLog) Write(text []byte) (int, error) {
-	for line := range strings.Lines(string(text)) {
-		l.user.log(strings.TrimSpace(line))
+	const longestLine = 4096
+	for piece := range bytes.Lines(text) {
+		l.line = append(l.line, piece...)
+		if bytes.HasSuffix(piece, []byte("\n")) || len(l.line) >= longestLine {
+			l.endLine()
+		}
 	}
 
 	const kept = 300
 	l.end = append(l.end, text...)
 	l.end = l.end[max(0, len(l.end)-kept):]
 	return len(text), nil
+}
+
+func (l *commandLog) endLine() {
+	if line := bytes.TrimSpace(l.line); len(line) > 0 {
+		l.log(string(line))
+	}
+	l.line = nil
 }
