@@ -37,9 +37,9 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, all, wake.New(), wake.New()}
 	routes := []kind.Route{
 		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.WithState(k.postBackup)},
-		{Method: http.MethodPost, Path: api.PathBackupFull, Role: api.Admin, Handle: k.WithState(k.postBackup)},
-		{Method: http.MethodPost, Path: api.PathBackupCancel, Role: api.Admin, Handle: k.WithState(k.postCancel)},
-		{Method: http.MethodPost, Path: api.PathBackupVerify, Role: api.Admin, Handle: k.WithState(k.postVerify)},
+		{Method: http.MethodPost, Path: api.PathBackupFull, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postBackup)},
+		{Method: http.MethodPost, Path: api.PathBackupCancel, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postCancel)},
+		{Method: http.MethodPost, Path: api.PathBackupVerify, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postVerify)},
 		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 		{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.WithState(k.getSecrets)},
 		{Method: http.MethodPut, Path: api.PathBackupWrappedKey, Role: api.Admin, Handle: httpbody.WithJSON(k.putWrappedKey)},
