@@ -3,7 +3,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -32,7 +32,8 @@ func TestRecoverFromBackup(t *testing.T) {
 	s.withOneMain(t)
 	s.withOneWorker(t)
 	s.editSpec(t, "replicas: 1", "replicas: 0")
-	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
+	s.must(t, "up", "--yes")
+	key := onlyFile(t, filepath.Join(s.home, "backup-keys", s.name))
 	s.write(t, "stacks/team.yaml", fmt.Sprintf(recoveredFile, program.Shell(t)))
 	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
 	s.must(t, "deploy")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,7 +41,8 @@ func TestVolumeBackups(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2erestic", "198.18.173.0/24")
 	s.small(t)
-	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
+	s.must(t, "up", "--yes")
+	key := onlyFile(t, filepath.Join(s.home, "backup-keys", s.name))
 	s.serve(t, fmt.Sprintf(backedUpFile, program.Shell(t, "bash")))
 	s.must(t, "deploy", "--yes")
 	note := "http://" + s.endpoint() + "/note"
