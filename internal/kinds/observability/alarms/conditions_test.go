@@ -23,6 +23,7 @@ var quiet = map[api.Code]string{
 	api.CodeRolledBack:         "the command that has deployed fails, and the services run as before",
 	api.CodeNodeDrained:        "a user has asked for it",
 	api.CodeServiceStopped:     "a user has asked for it",
+	api.CodeBackupOldDump:      "a user has stopped the service, and BackupFailed fires if it is down for another reason",
 	api.CodeUpdateSourceFailed: "a mirror may be offline for a day, and UpdatesOverdue follows",
 	api.CodeMemoryKill:         "a service recovers from one kill, and OutOfMemory follows the third",
 	api.CodeBalancerUnproven:   "a load balancer can work without health checks",
