@@ -54,7 +54,7 @@ type WrappedKey struct {
 
 // SetWrappedKey lets the controllers add the key to all further backups.
 func (c *Client) SetWrappedKey(ctx context.Context, key WrappedKey) error {
-	return wrap("store the encrypted key of the backups", c.call(ctx, http.MethodPut, PathBackupWrappedKey, key, nil))
+	return wrap("store the encrypted key of the backups", c.call(ctx, http.MethodPut, PathBackupWrappedKey, key, &struct{}{}))
 }
 
 // BackupSecrets returns the secrets that belong into a backup. It returns nil if the controllers are too old for that.
