@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
-	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
@@ -65,21 +63,6 @@ func (s *Spec) HasReceiver(name string) bool { return s.source.has(alarms.Settin
 // SendsAlarms reports whether a receiver gets the messages of alarms. A ping has none.
 func (s *Spec) SendsAlarms() bool {
 	return slices.ContainsFunc([]string{"mail", ReceiverChat, ReceiverWebhook}, s.HasReceiver)
-}
-
-// setReceivers writes Answers.Alarms to a spec, and turns on the monitoring that they need.
-func setReceivers(config *yaml.Node, names []string) error {
-	for _, name := range names {
-		if !slices.Contains(URLReceivers(), name) {
-			return fmt.Errorf("unknown receiver of alarms %.80q: use %s", name, strings.Join(URLReceivers(), ", "))
-		}
-		for _, n := range []*yaml.Node{entry(config, api.SettingMonitoring), entry(config, alarms.Setting, name)} {
-			if n.Kind != yaml.MappingNode { // a copied spec keeps its settings
-				*n = yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
-			}
-		}
-	}
-	return nil
 }
 
 func (l *loader) validateAlarms() {

@@ -71,29 +71,27 @@ func readAppFolder(dir string) (AppFolder, error) {
 	return AppFolder{Dir: dir, Name: content.App}, nil
 }
 
-// Remember writes the folder's AppFile.
-func (f AppFolder) Remember(name string) error {
-	const text = "# This app runs on the stack of another repository. Commit this file.\napp: %s\n%s # for CI\n"
-	return writeNew(filepath.Join(f.Dir, AppFile), fmt.Appendf(nil, text, name, pinLine))
-}
-
 // Spec returns the spec of a running stack, with the files of this folder as its only project.
 func (f AppFolder) Spec(name string, d api.Deployment) (*Spec, error) {
 	spec, err := Parse(filepath.Join(f.Dir, AppFile), []byte(d.Apps.Spec), d.Stack)
 	if err != nil {
 		return nil, fmt.Errorf("read the spec of stack %q, use the devctl of its owner: %s", d.Stack, err.Error())
 	}
-	found := composeFilesIn(f.Dir)
+
+	found := ComposeFilesIn(f.Dir)
 	if len(found) == 0 {
 		return nil, fmt.Errorf("app %s has no compose.yaml in the folder %s", name, f.Dir)
 	}
 	files := []string{found[0]}
-	for _, part := range []AppPart{{Files: files}, {Name: name, Files: files}} { // the second is from the time as a project
-		if override := part.overrideFile(d.Stack); isFile(override) {
+	for _, project := range []string{"", name} { // the second is from the time as a project
+		if override := OverrideFile(found[0], project, d.Stack); isFile(override) {
 			files = append(slices.Clip(files), override)
 		}
 	}
-	spec.App, spec.Services, spec.EnvFile = name, nil, ownEnvFile(d.Stack)
+
+	spec.App = name
+	spec.EnvFile = OwnEnvFile(d.Stack)
+	spec.Services = nil
 	for _, file := range files {
 		spec.Services = append(spec.Services, name+"="+filepath.Base(file))
 	}
@@ -105,8 +103,8 @@ func (f AppFolder) Spec(name string, d api.Deployment) (*Spec, error) {
 
 // Named returns a spec that only has the name of a stack, because another repository has the real one.
 func Named(stack string) (*Spec, error) {
-	if message := checkStackName(stack); message != "" {
-		return nil, errors.New(message)
+	if err := CheckStackName(stack); err != nil {
+		return nil, err
 	}
 	return &Spec{Stack: stack}, nil
 }

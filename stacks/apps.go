@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
+	"devctl/internal/base/yamledit"
 )
 
 // The keys for apps from other repositories.
@@ -115,11 +116,11 @@ func textForApps(data []byte, known map[string]key) string {
 	maps.DeleteFunc(file.Config, func(name string, _ yaml.Node) bool { return known[name].path == "" })
 	config := &yaml.Node{Kind: yaml.MappingNode}
 	for _, name := range slices.Sorted(maps.Keys(file.Config)) {
-		*entry(config, name) = *bare(new(file.Config[name]))
+		*yamledit.Entry(config, name) = *bare(new(file.Config[name]))
 	}
 	root := &yaml.Node{Kind: yaml.MappingNode}
-	*entry(root, "config") = *config
-	return string(encodeYAML(root))
+	*yamledit.Entry(root, "config") = *config
+	return string(yamledit.Encode(root))
 }
 
 // bare returns a copy of a value without comments and aliases.

@@ -54,7 +54,7 @@ func TestAppGetsTheSpec(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := (AppFolder{Dir: dir}).Remember("wiki"); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, AppFile), []byte("app: wiki\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	folder, err := FindAppFolder(filepath.Join(dir, "src"))

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"runtime"
 
-	"go.yaml.in/yaml/v3"
-
 	"devctl/api"
 	"devctl/internal/base/arch"
 )
@@ -44,13 +42,4 @@ func (s *Spec) CheckArchitecture(running *api.Deployment) error {
 	deployed := cmp.Or(running.Architecture, arch.AMD64)
 	return fmt.Errorf("stack %q runs on %s, but its spec is for %s, nothing was changed: write `%s: %[2]s` into the spec",
 		s.Stack, deployed, s.NodeArchitecture(), ArchitectureKey)
-}
-
-// setArchitecture writes the processors of a new stack's servers, if they are known.
-func setArchitecture(config *yaml.Node, architecture string) {
-	if architecture == arch.AMD64 {
-		removeKey(config, ArchitectureKey)
-		return
-	}
-	setKey(config, ArchitectureKey, architecture)
 }

@@ -1,12 +1,8 @@
 package stacks
 
 import (
-	"errors"
-	"fmt"
 	"regexp"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
 )
@@ -50,9 +46,9 @@ var (
 	storeSecretKey = storeSecret(api.SecretStoreSecretKey, "Secret key for "+api.SecretStoreAccessKey+".")
 )
 
-// bucketNextTo returns the default name of a bucket that outlives a cloud stack. It follows from the stack's own bucket,
+// BucketNextTo returns the default name of a bucket that outlives a cloud stack. It follows from the stack's own bucket,
 // so the spec is enough to find it after a loss.
-func bucketNextTo(own, purpose string) string {
+func BucketNextTo(own, purpose string) string {
 	const longest, hashLength = 63, 8
 	suffix := "-" + purpose
 	if len(own+suffix) > longest {
@@ -83,29 +79,4 @@ func (l *loader) validateBackupStore() {
 	if has(backupsKeep) {
 		l.invalid(backupsKeep, "given", "must be left out with a bucket, whose own rule deletes old backups")
 	}
-}
-
-// setBackups writes Answers.Backups to a spec.
-func setBackups(config *yaml.Node, model *Spec, answer string) error {
-	if answer == "" || !model.Facts().Depot {
-		setKey(config, backupsBucket, answer)
-		return nil
-	}
-	store, bucket, err := api.ParseObjectURL(answer)
-	if err == nil && bucket == "" {
-		err = errors.New("it names no bucket")
-	}
-	if err != nil {
-		return fmt.Errorf("the place for backups must be a URL such as https://s3.example.com/BUCKET: %w", err)
-	}
-	for _, copied := range []string{backupsKeep, backupsRegion, backupsVirtual} {
-		removeKey(config, copied)
-	}
-	setKey(config, backupsBucket, bucket)
-	setKey(config, backupsEndpoint, store.Endpoint)
-	setKey(config, backupsRegion, store.Region)
-	if store.VirtualHosted {
-		return entry(config, "devctl:backups", "virtualHosted").Encode(true)
-	}
-	return nil
 }

@@ -1,42 +1,9 @@
 package stacks
 
 import (
-	"slices"
 	"strings"
 	"testing"
-
-	"go.yaml.in/yaml/v3"
-
-	"devctl/api"
 )
-
-func TestBackupsOfServers(t *testing.T) {
-	t.Parallel()
-	store := api.ObjectStore{Endpoint: "http://nas:3900", Region: "garage", VirtualHosted: true}
-	for answer, want := range map[string]api.BackupSpec{
-		"": {Minutes: 360, Keep: 28},
-		"http://nas:3900/shop?region=garage&virtualHosted=true": {Minutes: 360, Folder: "s3://shop/prod", Store: store},
-	} {
-		var file yaml.Node
-		if err := yaml.Unmarshal([]byte(oneServer), &file); err != nil {
-			t.Fatal(err)
-		}
-		if err := setBackups(entry(file.Content[0], "config"), &Spec{Provider: ProviderServers}, answer); err != nil {
-			t.Fatal(err)
-		}
-		spec, err := Parse("spec", encodeYAML(&file), "prod")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if d := spec.Deployment(api.ServiceImages{}, nil); d.Backups != want || d.Images.Source != api.DepotImages {
-			t.Errorf("%q: got %+v, and images from %q", answer, d.Backups, d.Images.Source)
-		}
-		needsKey := slices.ContainsFunc(spec.Secrets(), func(s Secret) bool { return s.Key == api.SecretStoreSecretKey })
-		if needsKey != (answer != "") {
-			t.Errorf("%q: it needs a key: %v", answer, needsKey)
-		}
-	}
-}
 
 func TestWrongBackupsOfServers(t *testing.T) {
 	t.Parallel()
@@ -56,7 +23,7 @@ func TestWrongBackupsOfServers(t *testing.T) {
 func TestBucketNextToALongName(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", 62)
-	one, other := bucketNextTo(long+"1", "backups"), bucketNextTo(long+"2", "backups")
+	one, other := BucketNextTo(long+"1", "backups"), BucketNextTo(long+"2", "backups")
 	if len(one) != 63 || one == other || !strings.HasSuffix(one, "-backups") {
 		t.Errorf("the buckets are %s and %s", one, other)
 	}

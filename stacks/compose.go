@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 )
 
 // inProject matches an item of devctl:services that names its project, such as shop=shop/compose.yaml.
@@ -42,4 +44,44 @@ func (s *Spec) ComposeFiles() []string {
 // UnreadableComposeFile returns the problem that the i-th of ComposeFiles cannot be read.
 func (s *Spec) UnreadableComposeFile(i int, cause error) Problem {
 	return s.source.problem(fmt.Sprintf("devctl:services[%d]", i), s.Services[i], fmt.Sprintf("must be a Compose file, relative to this file: %s", cause))
+}
+
+// ComposeFilesIn returns the files that `docker compose` reads in a folder.
+func ComposeFilesIn(dir string) (found []string) {
+	for _, names := range [][]string{
+		{"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"},
+		{"compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"},
+	} {
+		i := slices.IndexFunc(names, func(name string) bool {
+			_, err := os.Stat(filepath.Join(dir, name))
+			return err == nil
+		})
+		if i < 0 {
+			break
+		}
+		found = append(found, filepath.Join(dir, names[i]))
+	}
+	return found
+}
+
+// OverrideFile returns the path of the file with what differs on a stack: compose.prod.yaml for compose.yaml. project is
+// empty for the stack's own Compose project.
+func OverrideFile(file, project, stack string) string {
+	extension := filepath.Ext(file)
+	if project != "" { // two projects can have the same file
+		stack = project + "." + stack
+	}
+	return strings.TrimSuffix(file, extension) + "." + stack + extension
+}
+
+// Running returns a local spec that runs the Compose files.
+func Running(stack string, files []string) *Spec {
+	spec := defaults()
+	spec.Stack = stack
+	spec.Provider = ProviderLocal
+	spec.Services = files
+	spec.EnvFile = DefaultEnvFile
+	spec.Redis.Shards = 0
+	spec.fillIn()
+	return &spec
 }

@@ -26,8 +26,8 @@ const (
 )
 
 const (
-	// balancers is the number of workers that run HAProxy and keepalived, if there are as many. One of them may fail.
-	balancers = 2
+	// Balancers is the number of workers that run HAProxy and keepalived, if there are as many. One of them may fail.
+	Balancers = 2
 	// nodeTimeoutMS is Redis Cluster's node timeout. After a primary dies, its shard accepts writes again after twice
 	// this time. With a shorter timeout, a primary that only waits for a busy disk would be replaced.
 	nodeTimeoutMS = 2000
@@ -277,7 +277,7 @@ func (s *Spec) wanted() api.Deployment {
 		Open:          s.Redis.Open,
 		Engine:        api.Engine(s.Redis.Engine).Stored(),
 	}
-	balancer := api.BalancerSpec{Instances: min(balancers, s.Nodes.Worker.Min), Port: s.EndpointPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
+	balancer := api.BalancerSpec{Instances: min(Balancers, s.Nodes.Worker.Min), Port: s.EndpointPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
 	balancer.Shards = s.ShardPorts()
 	if s.MainsWork() {
 		balancer.Instances = s.Nodes.Main.Count

@@ -38,3 +38,8 @@ func (s *Spec) FindEtcdDisk(ctx *pulumi.Context) error {
 	}
 	return nil
 }
+
+// HasEtcdDisk reports whether the first main node of a cloud stack keeps etcd's data on a disk that outlives its machine.
+func (s *Spec) HasEtcdDisk() bool {
+	return s.Facts().Disks && (s.Nodes.Main.Count == 1 || s.KeepEtcdDisk)
+}

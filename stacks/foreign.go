@@ -65,14 +65,14 @@ func hasOwnProgram(root string, projectText []byte) bool {
 
 // hasSpec reports whether the file of a stack has one of devctl's keys. It may still have mistakes.
 func (p *Project) hasSpec(stack string) bool {
-	text, _ := p.read(stack) // Load reports an unreadable file
+	text, _ := p.SpecText(stack) // Load reports an unreadable file
 	text, _ = textfile.Decode(text)
 	return bytes.Contains(text, []byte(namespace))
 }
 
 // hasForeignStack reports whether the file of a stack has Pulumi's settings, and none of devctl's keys.
 func (p *Project) hasForeignStack(stack string) bool {
-	text, err := p.read(stack)
+	text, err := p.SpecText(stack)
 	if err != nil || p.hasSpec(stack) {
 		return false
 	}
@@ -91,18 +91,9 @@ func (p *Project) hasForeignStack(stack string) bool {
 // CheckOwn refuses a stack whose file belongs to another Pulumi program.
 func (p *Project) CheckOwn(stack string) error {
 	if p.hasForeignStack(stack) {
-		return &ForeignError{File: p.file(stack), Next: "use `pulumi` for this stack"}
+		return &ForeignError{File: p.SpecFile(stack), Next: "use `pulumi` for this stack"}
 	}
 	return nil
-}
-
-// checkRoom refuses a new project in the folder of another Pulumi program.
-func (p *Project) checkRoom(dir string) error {
-	file := filepath.Join(dir, projectFile)
-	if _, err := os.Stat(file); p.Root != "" || err != nil {
-		return nil
-	}
-	return &ForeignError{File: file, Next: "devctl needs its own folder, so move your Compose files into one, and run the command there"}
 }
 
 // stackFiles returns the names of all stacks that have a file, sorted.

@@ -53,28 +53,6 @@ func TestForeignProjects(t *testing.T) {
 			if names, err := p.Stacks(); err != nil || slices.Contains(names, "dev") {
 				t.Errorf("stacks: %q, %v", names, err)
 			}
-			if tc.own {
-				return
-			}
-
-			if _, err := p.Create(root, "prod", ProviderLocal); !errors.As(err, new(*ForeignError)) {
-				t.Errorf("a project in the same folder: %v", err)
-			}
-			created, err := p.CreateSmall(filepath.Join(root, "app"), "shop", nil)
-			if err != nil || filepath.Base(filepath.Dir(created.Project)) != "app" {
-				t.Errorf("a project in its own folder: %+v, %v", created, err)
-			}
 		})
-	}
-}
-
-func TestForeignStackStays(t *testing.T) {
-	t.Parallel()
-	root := writeFiles(t, map[string]string{"Pulumi.yaml": "name: infra", "Pulumi.dev.yaml": foreignStack, "Pulumi.app.yaml": local})
-
-	_, err := findProject(t, root).Delete("dev")
-
-	if !errors.As(err, new(*ForeignError)) || !isFile(filepath.Join(root, "Pulumi.dev.yaml")) {
-		t.Errorf("delete: %v", err)
 	}
 }

@@ -80,6 +80,12 @@ func keys() []key {
 	return slices.Concat(commonKeys(), cloudKeys(), []key{serversKey, architectureKey, format})
 }
 
+// KeyDoc returns the description of a key, which must exist.
+func KeyDoc(path string) string {
+	all := keys()
+	return all[slices.IndexFunc(all, func(k key) bool { return k.path == path })].doc
+}
+
 func inEndpoint(k key) bool { return strings.HasPrefix(k.path, "devctl:endpoint.") }
 
 // commonKeys returns the keys that are not specific to one provider.

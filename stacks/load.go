@@ -18,6 +18,7 @@ import (
 	"devctl/internal/base/suggest"
 	"devctl/internal/base/textfile"
 	"devctl/internal/base/version"
+	"devctl/internal/base/yamledit"
 )
 
 // pulumiKeys are the keys next to config that Pulumi stores in a stack file.
@@ -37,8 +38,8 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 	for _, k := range keys() {
 		l.keys[k.path] = k
 	}
-	if message := checkStackName(stack); message != "" {
-		l.problems = append(l.problems, Problem{File: file, Value: shorten(stack), Message: message})
+	if err := CheckStackName(stack); err != nil {
+		l.problems = append(l.problems, Problem{File: file, Value: shorten(stack), Message: err.Error()})
 	}
 	if root := l.document(data); root != nil && l.knowsFormat(root) {
 		l.file(root)
@@ -104,7 +105,7 @@ func (l *loader) knowsFormat(root *yaml.Node) bool {
 // valueOf returns the value of a key in a mapping, or an empty node.
 func valueOf(n *yaml.Node, key string) *yaml.Node {
 	n = resolve(n)
-	if i := keyIndex(n, key); n.Kind == yaml.MappingNode && i >= 0 {
+	if i := yamledit.Index(n, key); n.Kind == yaml.MappingNode && i >= 0 {
 		return n.Content[i+1]
 	}
 	return &yaml.Node{}

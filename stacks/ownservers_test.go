@@ -56,22 +56,3 @@ func TestServersKeepTheirPlaces(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
-
-func TestDraftOnServers(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	project, err := FindProject(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, app := range []App{{}, {Redis: true, Parts: []AppPart{{Files: []string{dir + "/compose.yaml"}}}}} {
-		answers := Answers{Servers: []Server{{SSH: "admin@203.0.113.1:2222"}}}
-		d, err := project.Draft(Request{Dir: dir, Stack: "prod", From: ProviderServers, App: app, Answers: answers})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, want := d.Spec.Servers.String(), "{main-1: {ssh: admin@203.0.113.1:2222, address: 203.0.113.1}}"; got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-}

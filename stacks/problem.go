@@ -117,6 +117,15 @@ func (s source) has(path string) bool {
 	return found
 }
 
+// Has reports whether the spec's file contains a key, such as devctl:network.cidr.
+func (s *Spec) Has(key string) bool { return s.source.has(key) }
+
+// Position returns where the spec's file has the value of a key. Both count from 1, and are 0 for a missing key.
+func (s *Spec) Position(key string) (line, column int) {
+	at := s.source.positions[key]
+	return at.line, at.column
+}
+
 // problem returns a problem with the value at path. If the value is a default, it uses the position of the nearest
 // mapping around it.
 func (s source) problem(path, value, message string) Problem {

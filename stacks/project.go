@@ -17,7 +17,8 @@ import (
 	"devctl/internal/base/textfile"
 )
 
-const projectFile = "Pulumi.yaml"
+// ProjectFile is the name of the file that makes a folder a project.
+const ProjectFile = "Pulumi.yaml"
 
 // Project is a folder with a Pulumi.yaml and stack files, or the project built into devctl.
 type Project struct {
@@ -49,12 +50,12 @@ func FindProject(dir string) (*Project, error) {
 		absolute, dir = physical, physical
 	}
 	for at, root := absolute, dir; ; at, root = filepath.Dir(at), filepath.Join(root, "..") {
-		data, err := os.ReadFile(filepath.Join(at, projectFile))
+		data, err := os.ReadFile(filepath.Join(at, ProjectFile))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("find the project of %s: %w", dir, err)
 		}
 		if err == nil {
-			if project, err := openProject(root, data); err != nil || !project.isForeign() {
+			if project, err := ParseProject(root, data); err != nil || !project.isForeign() {
 				return project, err
 			}
 		}
@@ -65,10 +66,11 @@ func FindProject(dir string) (*Project, error) {
 }
 
 // IsProject reports whether dir itself has a Pulumi.yaml.
-func IsProject(dir string) bool { return isFile(filepath.Join(dir, projectFile)) }
+func IsProject(dir string) bool { return isFile(filepath.Join(dir, ProjectFile)) }
 
-func openProject(root string, data []byte) (*Project, error) {
-	p, stackDir, err := parseProject(filepath.Join(root, projectFile), data)
+// ParseProject returns the project in the folder root, whose ProjectFile has this text.
+func ParseProject(root string, data []byte) (*Project, error) {
+	p, stackDir, err := parseProject(filepath.Join(root, ProjectFile), data)
 	if err != nil {
 		return nil, err
 	}
@@ -82,11 +84,11 @@ func openProject(root string, data []byte) (*Project, error) {
 }
 
 func defaultProject() (*Project, error) {
-	data, err := devctl.DefaultProject.ReadFile(projectFile)
+	data, err := devctl.DefaultProject.ReadFile(ProjectFile)
 	if err != nil {
 		return nil, fmt.Errorf("open the built-in project: %w", err)
 	}
-	p, stackDir, err := parseProject(projectFile, data)
+	p, stackDir, err := parseProject(ProjectFile, data)
 	if err != nil {
 		return nil, fmt.Errorf("open the built-in project: %w", err)
 	}
@@ -128,10 +130,10 @@ type NotFoundError struct {
 }
 
 func (e *NotFoundError) Error() string {
-	if message := checkStackName(e.Stack); message != "" {
-		return message + "; " + e.choice()
+	if err := CheckStackName(e.Stack); err != nil {
+		return err.Error() + "; " + e.choice()
 	}
-	return fmt.Sprintf("stack %q does not exist: there is no %s; %s", e.Stack, e.Project.file(e.Stack), e.choice())
+	return fmt.Sprintf("stack %q does not exist: there is no %s; %s", e.Stack, e.Project.SpecFile(e.Stack), e.choice())
 }
 
 func (e *NotFoundError) choice() string {
@@ -141,7 +143,7 @@ func (e *NotFoundError) choice() string {
 	case len(e.Existing) == 0:
 		return "the project has no stack yet: create one with " + create
 	case e.Project.Root == "":
-		return fmt.Sprintf("outside a project (a folder with %s), the stacks are: %s; choose one with --stack, or create one with %s", projectFile, stacks, create)
+		return fmt.Sprintf("outside a project (a folder with %s), the stacks are: %s; choose one with --stack, or create one with %s", ProjectFile, stacks, create)
 	default:
 		return fmt.Sprintf("the stacks are: %s; choose one with --stack, or create one with %s", stacks, create)
 	}
@@ -149,8 +151,8 @@ func (e *NotFoundError) choice() string {
 
 func fileName(stack string) string { return "Pulumi." + stack + ".yaml" }
 
-// file returns the readable path of a stack's file.
-func (p *Project) file(stack string) string { return filepath.Join(p.StackDir, fileName(stack)) }
+// SpecFile returns the readable path of a stack's spec.
+func (p *Project) SpecFile(stack string) string { return filepath.Join(p.StackDir, fileName(stack)) }
 
 // Stacks returns the names of the stacks that have a file, sorted. It leaves out those of other Pulumi programs.
 func (p *Project) Stacks() ([]string, error) {
@@ -160,14 +162,15 @@ func (p *Project) Stacks() ([]string, error) {
 
 // MayNameBackend reports whether a spec that has mistakes may keep its state outside the data folder.
 func (p *Project) MayNameBackend(stack string) bool {
-	text, _ := p.read(stack) // Load reports an unreadable file
+	text, _ := p.SpecText(stack) // Load reports an unreadable file
 	return namesBackend.Match(text)
 }
 
 // namesBackend matches the value of devctl:state.backend outside a comment, also under a mistyped key.
 var namesBackend = regexp.MustCompile(`(?m)^[^#\n]*\b(s3|file)://`)
 
-func (p *Project) read(stack string) ([]byte, error) {
+// SpecText returns the text of a stack's spec. If it has none, the error is fs.ErrNotExist.
+func (p *Project) SpecText(stack string) ([]byte, error) {
 	f, err := p.files.Open(fileName(stack))
 	if err != nil {
 		return nil, err
@@ -178,7 +181,7 @@ func (p *Project) read(stack string) ([]byte, error) {
 
 // Load reads the spec of a stack. If you can fix the error, it is a *NotFoundError or a *SpecError.
 func (p *Project) Load(stack string) (*Spec, error) {
-	data, err := p.read(stack)
+	data, err := p.SpecText(stack)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrInvalid):
 		existing, err := p.Stacks()
@@ -189,7 +192,7 @@ func (p *Project) Load(stack string) (*Spec, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read stack %q: %w", stack, err)
 	}
-	spec, err := Parse(p.file(stack), data, stack)
+	spec, err := Parse(p.SpecFile(stack), data, stack)
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +230,7 @@ func (p *Project) Overlaps(s *Spec) []Problem {
 	var problems []Problem
 	for _, other := range overlapping {
 		message := fmt.Sprintf("is %q, must not overlap %s of stack %q (%s)", own, other.Network.CIDR, other.Stack, other.source.file)
-		if free, found := freeRange(localRanges, own.Bits(), taken); found {
+		if free, found := FreeRange(LocalRanges, own.Bits(), taken); found {
 			message += fmt.Sprintf("; %s is free", free)
 		}
 		problems = append(problems, s.source.problem("devctl:network.cidr", s.Network.CIDR, message))
@@ -235,12 +238,12 @@ func (p *Project) Overlaps(s *Spec) []Problem {
 	return problems
 }
 
-// localRanges is the recommended range for the networks of local stacks. RFC 2544 reserves it, so real networks do not
+// LocalRanges is the recommended range for the networks of local stacks. RFC 2544 reserves it, so real networks do not
 // use it.
-var localRanges = netip.MustParsePrefix("198.18.0.0/16")
+var LocalRanges = netip.MustParsePrefix("198.18.0.0/16")
 
-// freeRange returns the first free range of the given size in a pool.
-func freeRange(pool netip.Prefix, bits int, taken []netip.Prefix) (netip.Prefix, bool) {
+// FreeRange returns the first free range of the given size in a pool.
+func FreeRange(pool netip.Prefix, bits int, taken []netip.Prefix) (netip.Prefix, bool) {
 	all := addressPlan{Prefix: pool}
 	size := 1 << (32 - bits)
 	for offset := 0; offset < 1<<(32-all.Bits()); offset += size {

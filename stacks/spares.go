@@ -1,13 +1,9 @@
 package stacks
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"devctl/api"
-	"devctl/internal/base/atomicfile"
 )
 
 // Spares returns the nodes that only run while they are needed, in slot order. They are the workers beyond min on a local
@@ -41,24 +37,4 @@ func (l *loader) validateDataMax() {
 	case data.Max < data.Count || data.Max > l.spec.plan().maxData():
 		l.invalid(path, data.Max, "must be a number from count, %d, to %d", data.Count, min(api.MaxMembers, l.spec.plan().maxData()))
 	}
-}
-
-// SetDataCount changes the number of data nodes in a stack's file, and returns its name. It never writes an invalid spec.
-func (p *Project) SetDataCount(stack string, count int) (file string, err error) {
-	const key = "devctl:nodes.data.count"
-	file = p.file(stack)
-	spec, data, err := parseFile(file, stack)
-	if err != nil {
-		return "", err
-	}
-	lines := strings.Split(string(data), "\n")
-	spec.source.replace(lines, key, strconv.Itoa(spec.Nodes.Data.Count), strconv.Itoa(count))
-	data = []byte(strings.Join(lines, "\n"))
-	if spec, err = Parse(file, data, stack); err != nil {
-		return "", err
-	}
-	if spec.Nodes.Data.Count != count {
-		return "", fmt.Errorf("cannot find %s in %s; set it to %d yourself, and run `devctl up`", key, file, count)
-	}
-	return file, atomicfile.Write(file, data, 0o644)
 }

@@ -327,7 +327,7 @@ func defaults() Spec {
 		format:   1,
 		Settings: emptySettings(),
 		Network:  Network{CIDR: "198.18.0.0/24", Zones: []string{"a", "b", "c"}},
-		Nodes:    Nodes{Main: MainNodes{Count: 3}, Worker: WorkerNodes{Min: balancers}, Data: DataNodes{Count: 3}},
+		Nodes:    Nodes{Main: MainNodes{Count: 3}, Worker: WorkerNodes{Min: Balancers}, Data: DataNodes{Count: 3}},
 		Redis: Redis{
 			Shards: 3, Replicas: 1, MaxMemory: 64 * MiB,
 			Failover: Failover{MaxLag: Duration(api.RedisMaxLag * time.Second), MaxWait: Duration(api.RedisMaxWait * time.Second)},
@@ -370,7 +370,7 @@ func (s *Spec) fillIn() {
 	}
 	if s.Facts().BackupBucket {
 		_, own := s.Bucket()
-		setDefault(&s.Backups.Bucket, bucketNextTo(own, "backups"))
+		setDefault(&s.Backups.Bucket, BucketNextTo(own, "backups"))
 		setDefault(&s.Backups.Every, "6h")
 	}
 	if s.Endpoint.TLS == tlsNone {

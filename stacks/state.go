@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+
+	"devctl/api/facts"
 )
 
 // InSpaces reports whether the state is in a bucket of DigitalOcean.
@@ -26,7 +28,7 @@ func (s *Spec) UnsharedState() []Problem {
 	region, own := s.Bucket()
 	const text = "is missing, so only this machine would have the state: add the line `devctl:state: {backend: %q}`, " +
 		"or name a directory with file://"
-	url := backendURL(s.Provider, region, bucketNextTo(own, "state"))
+	url := BackendURL(s.Provider, region, BucketNextTo(own, "state"))
 	return []Problem{s.source.problem(stateBackendKey, "", fmt.Sprintf(text, url))}
 }
 
@@ -61,4 +63,15 @@ func storeDomain(endpoint string) string {
 	}
 	labels := strings.Split(host, ".")
 	return strings.Join(labels[max(0, len(labels)-2):], ".")
+}
+
+// BackendURL returns the URL for the name of a bucket. It returns other values as they are.
+func BackendURL(provider, region, state string) string {
+	switch {
+	case state == "" || strings.Contains(state, "://") || !facts.For(provider).Rented:
+		return state
+	case provider == ProviderDigitalOcean:
+		return fmt.Sprintf("s3://%s?region=%s&endpoint=https://%[2]s.digitaloceanspaces.com", state, region)
+	}
+	return fmt.Sprintf("s3://%s?region=%s", state, region)
 }

@@ -16,12 +16,12 @@ import (
 
 var stackName = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,18}[a-z0-9])?$`)
 
-// checkStackName says what is wrong with a stack's name. The name is part of host, container and network names.
-func checkStackName(name string) string {
+// CheckStackName says what is wrong with a stack's name. The name is part of host, container and network names.
+func CheckStackName(name string) error {
 	if stackName.MatchString(name) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("stack name %q must be at most 20 lower-case letters, digits and hyphens, "+
+	return fmt.Errorf("stack name %q must be at most 20 lower-case letters, digits and hyphens, "+
 		"start with a letter and not end with a hyphen, for example staging-2", shorten(name))
 }
 

@@ -20,8 +20,8 @@ var envFileKey = key{path: "devctl:envFile", example: ".env.prod",
 	pattern: `^\.?[A-Za-z0-9_][A-Za-z0-9._-]*$`,
 	field:   func(s *Spec) any { return &s.EnvFile }}
 
-// ownEnvFile returns the usual name of a stack's own file with variables.
-func ownEnvFile(stack string) string { return DefaultEnvFile + "." + stack }
+// OwnEnvFile returns the usual name of a stack's own file with variables.
+func OwnEnvFile(stack string) string { return DefaultEnvFile + "." + stack }
 
 // VariablesFile returns the name of the file with the plain variables of the stack's services. Only a local stack reads
 // the .env of a laptop by default.
@@ -30,12 +30,17 @@ func (s *Spec) VariablesFile() string {
 	case s.EnvFile != "":
 		return s.EnvFile
 	case s.Facts().Remote:
-		return ownEnvFile(s.Stack)
+		return OwnEnvFile(s.Stack)
 	}
 	return DefaultEnvFile
 }
 
 func secretsName(stack string) string { return "Pulumi." + stack + ".secrets" }
+
+// SecretsFile returns the readable path of the file with a stack's secret variables.
+func (p *Project) SecretsFile(stack string) string {
+	return filepath.Join(p.StackDir, secretsName(stack))
+}
 
 // SecretsFile returns the path of the file with the encrypted variables of the stack's services.
 func (s *Spec) SecretsFile() string { return cmp.Or(s.OwnSecretsFile, s.SharedSecretsFile()) }
@@ -69,7 +74,7 @@ func (s *Spec) envFileWarnings() []Problem {
 	if s.EnvFile != "" || s.Facts().Remote {
 		return nil
 	}
-	own := ownEnvFile(s.Stack)
+	own := OwnEnvFile(s.Stack)
 	for _, file := range s.ComposeFiles() {
 		if isFile(filepath.Join(filepath.Dir(file), own)) {
 			return []Problem{s.source.problem("devctl:services", "", fmt.Sprintf(

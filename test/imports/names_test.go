@@ -106,7 +106,7 @@ var folders = rule{
 var clouds = rule{
 	pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
 	homes: []string{
-		"stacks", "components/aws", "components/digitalocean", "clouds/aws/...", "clouds/digitalocean/...",
+		"stacks", "ops/drafts", "components/aws", "components/digitalocean", "clouds/aws/...", "clouds/digitalocean/...",
 		"api/facts", "clouds/drivers.go", "clouds/program", "daemon/clouds.go",
 		"daemon/depot.go", "clouds/servers/serverstore/serverstore.go", // any store has the protocol of S3
 		"postgres/dump/extensions.go", // dumps come from the clouds' hosted servers
@@ -147,7 +147,7 @@ func TestNames(t *testing.T) {
 	}
 	for _, r := range products {
 		check(r, func(file string) bool {
-			return within(file, "stacks", "kinds") || r.pattern.MatchString(file) && !within(file, general...)
+			return within(file, "stacks", "ops/drafts", "kinds") || r.pattern.MatchString(file) && !within(file, general...)
 		})
 	}
 	for _, r := range []rule{folders, clouds} {

@@ -125,7 +125,7 @@ var owners = []owner{
 			"ignition/... internal/ops/orphans test/rehearsal/..."},
 	{area: cloudsArea, packages: "test/clouds",
 		paths: "stacks internal/clouds/price internal/engine/fakeprovider/... internal/ops/cloudaccount internal/cli/cloudcmd " +
-			"test/clouds/..."},
+			"internal/ops/drafts internal/ops/specedit test/clouds/..."},
 	{area: cloudsArea, tests: "ServersGrow", paths: "internal/clouds/servers/... components/servers internal/ops/ownservers"},
 	{area: cloudsArea, tests: chains, paths: "test/rehearsal/servers*"},
 	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/network/hostnet internal/clouds/preflight"},

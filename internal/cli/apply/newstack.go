@@ -10,6 +10,7 @@ import (
 	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/ops"
 	"devctl/internal/ops/outdated"
+	"devctl/internal/ops/specedit"
 	"devctl/stacks"
 )
 
@@ -77,7 +78,7 @@ func withNewestCoreOS(ctx context.Context, d *session.Session, spec *stacks.Spec
 	if err != nil {
 		return nil, err
 	}
-	changed, err := project.Update(spec, nil, newer)
+	changed, err := specedit.Update(project, spec, nil, newer)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,8 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/drafts"
+	"devctl/internal/ops/specedit"
 	"devctl/internal/ops/workflows"
 	"devctl/stacks"
 )
@@ -148,11 +150,11 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 func pin(d *session.Session, project *stacks.Project, app string) error {
 	switch {
 	case app != "" && d.AppFolder.Name == "":
-		return d.AppFolder.Remember(app)
+		return drafts.NameApp(d.AppFolder.Dir, app)
 	case app != "", project.Version != "":
 		return nil
 	}
-	if err := project.Pin(); err != nil {
+	if err := specedit.Pin(project); err != nil {
 		return err
 	}
 	d.Say("Pulumi.yaml now pins this version of devctl.")

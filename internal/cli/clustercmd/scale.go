@@ -20,6 +20,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
+	"devctl/internal/ops/specedit"
 	"devctl/stacks"
 )
 
@@ -123,7 +124,7 @@ func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout tim
 		return err
 	}
 
-	file, err := project.SetDataCount(spec.Stack, count)
+	file, err := specedit.SetDataCount(project, spec.Stack, count)
 	if err != nil {
 		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)
 	}

@@ -18,6 +18,7 @@ import (
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/ops/postgresops"
+	"devctl/internal/ops/specedit"
 	"devctl/internal/postgres"
 	"devctl/stacks"
 )
@@ -128,7 +129,7 @@ func turnOn(ctx context.Context, d *session.Session) error {
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("The nodes have no PostgreSQL yet. Add `%s: {}` to the spec, and run up?", postgreshost.Setting)); err != nil {
 		return err
 	}
-	file, err := project.TurnOn(spec.Stack, postgreshost.Setting)
+	file, err := specedit.TurnOn(project, spec.Stack, postgreshost.Setting)
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
@@ -166,7 +167,7 @@ func (d *Session) RememberApp() error {
 	if !d.InApp() || d.AppFolder.Name != "" {
 		return nil
 	}
-	if err := d.AppFolder.Remember(d.Global.App); err != nil {
+	if err := drafts.NameApp(d.AppFolder.Dir, d.Global.App); err != nil {
 		return err
 	}
 	d.AppFolder.Name = d.Global.App

@@ -13,15 +13,16 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
 // derive writes a stack for the project's app, or a copy of another stack.
-func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r stacks.Request, format output.Format) error {
+func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r drafts.Request, format output.Format) error {
 	if err := compose.Survey(&r.App, r.Stack, d.Environ()); err != nil {
 		return err
 	}
-	draft, err := project.Draft(r)
+	draft, err := drafts.New(project, r)
 	if err != nil {
 		return notCreated(cmd, r.Stack, err)
 	}
@@ -30,7 +31,7 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 		return fmt.Errorf("nothing was written: %w", err)
 	}
 	if r.Answers.Architecture != "" {
-		if draft, err = project.Draft(r); err != nil {
+		if draft, err = drafts.New(project, r); err != nil {
 			return notCreated(cmd, r.Stack, err)
 		}
 	}
@@ -62,7 +63,7 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 }
 
 // describe says what was derived.
-func describe(d *session.Session, draft *stacks.Draft) []string {
+func describe(d *session.Session, draft *drafts.Draft) []string {
 	spec := draft.Spec
 	region, _ := spec.Bucket()
 	g := output.NewGrid()

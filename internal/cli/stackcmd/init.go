@@ -12,6 +12,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
@@ -35,7 +36,7 @@ never overwrites a file. For a larger stack or a cloud, use "devctl stack init".
 			if err != nil {
 				return err
 			}
-			name := stacks.NameFor(dir)
+			name := drafts.NameFor(dir)
 			if len(args) > 0 {
 				name = args[0]
 			} else if cmd.Flags().Changed("stack") || d.Getenv("DEVCTL_STACK") != "" {
@@ -59,10 +60,10 @@ func runInit(cmd *cobra.Command, d *session.Session, name string, format output.
 	if other, _ := d.Services().Namesake(name); other != "" {
 		return ops.WithNext(fmt.Errorf("the project %s has a stack %q, nothing was written", other, name), "%s uses another name", "init NAME")
 	}
-	if err := project.NameAfter(d.Global.Dir); err != nil {
+	if err := drafts.NameProject(project, d.Global.Dir); err != nil {
 		return err
 	}
-	created, err := project.CreateSmall(d.Global.Dir, name, ownNetworks())
+	created, err := drafts.Small(project, d.Global.Dir, name, ownNetworks())
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}

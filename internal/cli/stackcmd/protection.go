@@ -10,6 +10,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
@@ -48,7 +49,7 @@ func (i *interview) lacks(q question) bool {
 	case "alarms":
 		return !i.draft.Spec.SendsAlarms()
 	}
-	return slices.ContainsFunc(i.draft.Edit, func(e stacks.EditedNext) bool { return e.Key == q.key })
+	return slices.ContainsFunc(i.draft.Edit, func(e drafts.EditedNext) bool { return e.Key == q.key })
 }
 
 // askSecrets asks once for each secret that the draft needs.

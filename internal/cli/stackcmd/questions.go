@@ -15,6 +15,7 @@ import (
 	"devctl/internal/base/textfile"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/servers/shell"
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
@@ -24,11 +25,11 @@ type question struct {
 	prompt      string // empty if only the flag sets it
 	key         string // of the spec; the prompt is skipped if a copied stack has a value
 	onServers   string // the prompt for the user's own servers; empty if they need no answer
-	set         func(a *stacks.Answers, value string) error
+	set         func(a *drafts.Answers, value string) error
 }
 
-func text(field func(*stacks.Answers) *string) func(*stacks.Answers, string) error {
-	return func(a *stacks.Answers, value string) error {
+func text(field func(*drafts.Answers) *string) func(*drafts.Answers, string) error {
+	return func(a *drafts.Answers, value string) error {
 		*field(a) = value
 		return nil
 	}
@@ -37,31 +38,31 @@ func text(field func(*stacks.Answers) *string) func(*stacks.Answers, string) err
 var questions = []question{
 	{flag: "server", usage: "your own server, as `USER@HOST` or an alias of ssh; repeatable", set: addServer},
 	{flag: "region", usage: "`REGION` of the cloud", prompt: "Region",
-		set: text(func(a *stacks.Answers) *string { return &a.Region })},
+		set: text(func(a *drafts.Answers) *string { return &a.Region })},
 	{flag: "domain", usage: "`DOMAIN` for the hosts of services", prompt: "Domain of the app", key: "devctl:domain",
 		onServers: "Domain of the app",
-		set:       text(func(a *stacks.Answers) *string { return &a.Domain })},
+		set:       text(func(a *drafts.Answers) *string { return &a.Domain })},
 	{flag: "hosted-zone", usage: "create DNS records in this `ZONE` of the cloud",
-		set: text(func(a *stacks.Answers) *string { return &a.HostedZone })},
+		set: text(func(a *drafts.Answers) *string { return &a.HostedZone })},
 	{flag: "ssh-key", usage: "`FILE` with public SSH keys; repeatable", prompt: "File with your public SSH key",
 		key: "devctl:sshKeys", set: addKeys},
 	{flag: "admin-cidr", usage: "address or `RANGE` that can use SSH; repeatable", key: "devctl:adminCidrs",
 		prompt: "Your public address or range, for SSH", set: addRanges},
 	{flag: "backups", usage: "your `BUCKET` for backups; for servers, https://HOST/BUCKET",
 		key: "devctl:backups.bucket", onServers: "Bucket for backups, as https://HOST/BUCKET",
-		set: text(func(a *stacks.Answers) *string { return &a.Backups })},
+		set: text(func(a *drafts.Answers) *string { return &a.Backups })},
 	{flag: "alarms", usage: "turn on monitoring, with this `RECEIVER`: chat, webhook or ping; repeatable",
 		onServers: "Where alarms go, chat or webhook (monitoring takes up to 700 MiB of memory)", set: addReceivers},
 	{flag: "state", usage: "your `BUCKET` for the shared state, or the URL of a backend", key: "devctl:state.backend",
-		set: text(func(a *stacks.Answers) *string { return &a.State })},
+		set: text(func(a *drafts.Answers) *string { return &a.State })},
 }
 
-func addServer(a *stacks.Answers, target string) error {
+func addServer(a *drafts.Answers, target string) error {
 	a.Servers = append(a.Servers, stacks.Server{SSH: target})
 	return nil
 }
 
-func addReceivers(a *stacks.Answers, list string) error {
+func addReceivers(a *drafts.Answers, list string) error {
 	a.Alarms = slices.Concat(a.Alarms, strings.Fields(strings.ReplaceAll(list, ",", " ")))
 	return nil
 }
@@ -79,7 +80,7 @@ func resolve(ctx context.Context, servers []stacks.Server) (err error) {
 	return nil
 }
 
-func addKeys(a *stacks.Answers, file string) error {
+func addKeys(a *drafts.Answers, file string) error {
 	content, err := textfile.HeadOf(file)
 	if err != nil {
 		return err
@@ -92,7 +93,7 @@ func addKeys(a *stacks.Answers, file string) error {
 	return nil
 }
 
-func addRanges(a *stacks.Answers, list string) error {
+func addRanges(a *drafts.Answers, list string) error {
 	for item := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
 		if address, err := netip.ParseAddr(item); err == nil && address.Is4() {
 			item += "/32"
@@ -103,7 +104,7 @@ func addRanges(a *stacks.Answers, list string) error {
 }
 
 // answersOf returns the answers in the flags, and reports whether there are any.
-func answersOf(cmd *cobra.Command) (a stacks.Answers, given bool, err error) {
+func answersOf(cmd *cobra.Command) (a drafts.Answers, given bool, err error) {
 	for _, q := range questions {
 		values, _ := cmd.Flags().GetStringArray(q.flag) // the command has defined it
 		for _, value := range values {
@@ -120,8 +121,8 @@ func answersOf(cmd *cobra.Command) (a stacks.Answers, given bool, err error) {
 type interview struct {
 	d       *session.Session
 	project *stacks.Project
-	request stacks.Request
-	draft   *stacks.Draft
+	request drafts.Request
+	draft   *drafts.Draft
 	secrets []stacks.SecretValue // that it has asked for; a value is empty if the user had none
 }
 
@@ -132,7 +133,7 @@ func (i *interview) run(cmd *cobra.Command) error {
 	}
 	copied := !slices.Contains(stacks.Providers(), i.request.From)
 	for _, q := range questions {
-		missing := slices.ContainsFunc(i.draft.Edit, func(e stacks.EditedNext) bool { return e.Key == q.key })
+		missing := slices.ContainsFunc(i.draft.Edit, func(e drafts.EditedNext) bool { return e.Key == q.key })
 		if q.prompt == "" || cmd.Flags().Changed(q.flag) || copied && !missing {
 			continue
 		}
@@ -170,7 +171,7 @@ func (i *interview) try(q question, answer string) error {
 	if err := q.set(&request.Answers, answer); err != nil {
 		return err
 	}
-	draft, err := i.project.Draft(request)
+	draft, err := drafts.New(i.project, request)
 	if err == nil {
 		i.request, i.draft = request, draft
 	}

@@ -9,6 +9,7 @@ import (
 
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops/specedit"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
@@ -84,7 +85,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	}
 
 	if removesSpec {
-		file, err := project.Delete(stack)
+		file, err := specedit.Delete(project, stack)
 		if err != nil {
 			return err
 		}

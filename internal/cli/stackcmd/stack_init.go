@@ -15,7 +15,9 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/drafts"
 	"devctl/internal/ops/outdated"
+	"devctl/internal/ops/specedit"
 	"devctl/stacks"
 )
 
@@ -66,7 +68,7 @@ the spec of another stack, but not its secrets or its override file.`,
 	cmd.Flags().BoolVar(&opts.example, "example", false, "write the provider's example, without your services")
 	cmd.Flags().StringVar(&opts.size, "size", "", "number of machines: small, ha")
 	cmd.MarkFlagsMutuallyExclusive("size", "example")
-	sizes := []string{string(stacks.PresetSmall), string(stacks.PresetHA)}
+	sizes := []string{string(drafts.PresetSmall), string(drafts.PresetHA)}
 	cmdutil.MustRegister(cmd, "size", cobra.FixedCompletions(sizes, cobra.ShellCompDirectiveNoFileComp))
 	for _, q := range questions {
 		cmd.Flags().StringArray(q.flag, nil, q.usage)
@@ -81,29 +83,29 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 	if err != nil {
 		return err
 	}
-	request := stacks.Request{Dir: d.Global.Dir, Stack: name, From: opts.from, Taken: ownNetworks()}
-	request.Preset = stacks.Preset(opts.size)
+	request := drafts.Request{Dir: d.Global.Dir, Stack: name, From: opts.from, Taken: ownNetworks()}
+	request.Preset = drafts.Preset(opts.size)
 	var answered bool
 	if request.Answers, answered, err = answersOf(cmd); err != nil {
 		return cmdutil.Usagef(cmd, "%w", err)
 	}
 	copies := !slices.Contains(stacks.Providers(), opts.from)
 	if copies || !opts.example {
-		if request.App, err = project.FindApp(d.Global.Dir, opts.from); err != nil {
+		if request.App, err = drafts.FindApp(project, d.Global.Dir, opts.from); err != nil {
 			return err
 		}
 	}
 	hasApp := len(request.App.Parts) > 0
 	// Without an app, a new project gets the built-in stack, which must keep its state.
 	if project.Root == "" && (hasApp || !d.Exists(session.DefaultStack)) {
-		if err := project.NameAfter(d.Global.Dir); err != nil {
+		if err := drafts.NameProject(project, d.Global.Dir); err != nil {
 			return err
 		}
 	}
 	if hasApp || copies || answered || opts.size != "" {
 		return derive(cmd, d, project, request, opts.format)
 	}
-	created, err := project.Create(d.Global.Dir, name, opts.from)
+	created, err := drafts.FromExample(project, d.Global.Dir, name, opts.from)
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}
@@ -136,7 +138,7 @@ func writeNewestCoreOS(ctx context.Context, d *session.Session, stack string) er
 	if err != nil {
 		return err
 	}
-	_, err = project.Update(spec, nil, release)
+	_, err = specedit.Update(project, spec, nil, release)
 	return err
 }
 
@@ -154,7 +156,7 @@ func notCreated(cmd *cobra.Command, name string, err error) error {
 }
 
 // createdLines describes a new spec and the next steps.
-func createdLines(d *session.Session, c *stacks.Created) []string {
+func createdLines(d *session.Session, c *drafts.Created) []string {
 	s := d.OutStyle()
 	lines := []string{fmt.Sprintf("Wrote %s from the example for %s: network %s, domain %s.", s.Bold(c.File), c.From, c.CIDR, c.Domain)}
 	if c.Project != "" {
@@ -164,10 +166,10 @@ func createdLines(d *session.Session, c *stacks.Created) []string {
 }
 
 // nextSteps returns what a new stack lacks, and the commands that create it.
-func nextSteps(d *session.Session, c *stacks.Created, provider string, unset []stacks.Secret) (lines []string) {
+func nextSteps(d *session.Session, c *drafts.Created, provider string, unset []stacks.Secret) (lines []string) {
 	s := d.OutStyle()
 	list := func(title string, optional bool) {
-		edits := lists.Filter(c.Edit, func(e stacks.EditedNext) bool { return e.Optional == optional })
+		edits := lists.Filter(c.Edit, func(e drafts.EditedNext) bool { return e.Optional == optional })
 		if len(edits) == 0 {
 			return
 		}

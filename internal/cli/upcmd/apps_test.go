@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/engine"
+	"devctl/internal/ops/drafts"
 	"devctl/internal/planner"
 	"devctl/stacks"
 )
@@ -191,7 +192,7 @@ func TestAnotherRepositoryNeedsTakeOver(t *testing.T) {
 			w.deploy(w.folder(same, own), "wiki")
 			dir := w.folder(tc.compose, tc.remote)
 			if tc.named {
-				if err := (stacks.AppFolder{Dir: dir}).Remember("wiki"); err != nil {
+				if err := drafts.NameApp(dir, "wiki"); err != nil {
 					t.Fatal(err)
 				}
 			}

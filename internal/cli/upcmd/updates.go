@@ -17,6 +17,7 @@ import (
 	"devctl/internal/image/pins"
 	"devctl/internal/ops"
 	"devctl/internal/ops/outdated"
+	"devctl/internal/ops/specedit"
 	"devctl/stacks"
 )
 
@@ -103,7 +104,7 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 	}
 
 	if opts.update {
-		changed, err := project.Update(spec, found.Packages, found.CoreOS)
+		changed, err := specedit.Update(project, spec, found.Packages, found.CoreOS)
 		if err != nil {
 			return err
 		}

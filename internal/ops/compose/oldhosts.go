@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
@@ -19,7 +20,7 @@ type OldHost struct {
 var hostInText = regexp.MustCompile(`[a-z0-9-]+(\.[a-z0-9-]+)*`)
 
 // OldHosts returns the variables in which a new stack still has the hosts of the app from which it was derived.
-func OldHosts(spec *stacks.Spec, app stacks.App) (found []OldHost) {
+func OldHosts(spec *stacks.Spec, app drafts.App) (found []OldHost) {
 	instead := map[string]string{} // by host
 	for _, part := range app.Parts {
 		for _, service := range slices.Sorted(maps.Keys(part.Sites)) {

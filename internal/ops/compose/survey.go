@@ -5,19 +5,20 @@ import (
 	"path/filepath"
 	"slices"
 
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
 // Survey reads the files of an app, and adds what they need from a new stack. It only fails if it cannot read them:
 // their other mistakes may depend on the spec, which does not exist yet.
-func Survey(app *stacks.App, stack string, env []string) error {
+func Survey(app *drafts.App, stack string, env []string) error {
 	for i := range app.Parts {
 		part := &app.Parts[i]
 		l := newReader(env, &Vault{Offline: true, StackUnknown: true})
-		if _, err := l.load(part.Spec(stack)); l.project == nil {
+		if _, err := l.load(stacks.Running(stack, part.Files)); l.project == nil {
 			return err
 		}
-		part.Sites = map[string][]stacks.AppSite{}
+		part.Sites = map[string][]drafts.AppSite{}
 		for name, written := range l.project.Services {
 			s := l.service(written)
 			app.Volumes = app.Volumes || len(s.Stored()) > 0
@@ -29,7 +30,7 @@ func Survey(app *stacks.App, stack string, env []string) error {
 				if e.Host == nil || e.Host.ports == nil {
 					site.Port = 0
 				}
-				part.Sites[inFiles] = append(part.Sites[inFiles], stacks.AppSite{Host: site.Host, Path: site.Path, Port: site.Port, Redirect: site.Redirect})
+				part.Sites[inFiles] = append(part.Sites[inFiles], drafts.AppSite{Host: site.Host, Path: site.Path, Port: site.Port, Redirect: site.Redirect})
 			}
 		}
 	}

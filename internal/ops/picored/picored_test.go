@@ -37,7 +37,7 @@ func TestConvert(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	got, err := compose.Load(stacks.AppPart{Files: []string{file}}.Spec("team"), nil, &compose.Vault{})
+	got, err := compose.Load(stacks.Running("team", []string{file}), nil, &compose.Vault{})
 	if err != nil {
 		t.Fatalf("%v in\n%s", err, text)
 	}

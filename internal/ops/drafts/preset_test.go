@@ -1,11 +1,10 @@
-package stacks
+package drafts
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
-	"devctl/api"
+	"devctl/stacks"
 )
 
 func TestPresets(t *testing.T) {
@@ -30,11 +29,11 @@ func TestPresets(t *testing.T) {
 		{"local", PresetHA, App{Parts: parts}, "3+2+0  in 3"},
 		{"aws", "huge", App{}, `unknown size "huge": use small or ha`},
 	} {
-		project, err := FindProject(dir)
+		project, err := stacks.FindProject(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		d, err := project.Draft(Request{Dir: dir, Stack: fmt.Sprint("s", i), From: c.from, Preset: c.preset, App: c.app})
+		d, err := New(project, Request{Dir: dir, Stack: fmt.Sprint("s", i), From: c.from, Preset: c.preset, App: c.app})
 		if err == nil {
 			err = d.Write()
 		}
@@ -45,26 +44,6 @@ func TestPresets(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("case %d: got %q, want %q", i, got, c.want)
-		}
-	}
-}
-
-func TestSmallMachines(t *testing.T) {
-	t.Parallel()
-	for machineType, want := range map[string]string{
-		"t3.nano": "main worker data", "s-1vcpu-512mb-10gb": "main worker data", "t3a.micro": "worker data",
-		"s-1vcpu-1gb-amd": "worker data", "s-1vcpu-2gb": "", "m7i.large": "",
-	} {
-		s, _, _ := exampleOf(ProviderAWS)
-		s.Redis.Shards, s.Nodes.Data.Disk = 0, GiB
-		s.Composed = []api.Service{{Name: "web", Instances: 1, Memory: int64(512 * MiB), Postgres: "main"}}
-		s.Nodes.Main.MachineType, s.Nodes.Worker.MachineType, s.Nodes.Data.MachineType = machineType, machineType, machineType
-		var roles []string
-		for _, p := range s.smallMachines() {
-			roles = append(roles, strings.Split(p.Path, ".")[1])
-		}
-		if got := strings.Join(roles, " "); got != want {
-			t.Errorf("%s is too small for %q, want %q", machineType, got, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package stacks
+package drafts
 
 import (
 	"errors"
@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"devctl/stacks"
 )
 
 func TestNameFor(t *testing.T) {
@@ -25,14 +27,14 @@ func TestNameFor(t *testing.T) {
 func TestCreateSmall(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	create := func(folder, stack string, taken ...netip.Prefix) (*Spec, error) {
+	create := func(folder, stack string, taken ...netip.Prefix) (*stacks.Spec, error) {
 		dir := filepath.Join(root, folder)
-		p, err := FindProject(dir)
+		p, err := stacks.FindProject(dir)
 		if err == nil {
-			_, err = p.CreateSmall(dir, stack, taken)
+			_, err = Small(p, dir, stack, taken)
 		}
 		if err == nil {
-			p, err = FindProject(dir)
+			p, err = stacks.FindProject(dir)
 		}
 		if err != nil {
 			return nil, err
@@ -47,7 +49,7 @@ func TestCreateSmall(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	first, _ := networkFor("shop", nil)
+	first, _ := localNetwork(findProject(t, root), "shop", nil)
 	shop, err := create("", "shop", first)
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package stacks
+package drafts
 
 import (
 	"cmp"
@@ -11,6 +11,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/base/yamledit"
+	"devctl/stacks"
 )
 
 // App is what the Compose files of a project need from a new stack.
@@ -40,16 +42,18 @@ type AppSite struct {
 
 // FindApp returns the Compose files that all stacks of an app share. It takes them from the stack from, or else from
 // another stack, or else from dir. It leaves out the override files of that stack and of `docker compose`.
-func (p *Project) FindApp(dir, from string) (app App, err error) {
-	model := p.model(from)
+func FindApp(p *stacks.Project, dir, from string) (app App, err error) {
+	model := modelOf(p, from)
 	if model == nil {
-		model = &Spec{Services: composeFilesIn(dir)}
+		model = &stacks.Spec{Services: stacks.ComposeFilesIn(dir)}
 	}
 	if len(model.Services) == 0 && p.Root != "" && model.Stack == "" {
-		model.Services = composeFilesIn(p.Root)
+		model.Services = stacks.ComposeFilesIn(p.Root)
 	}
+
 	app.Redis = model.Redis.Shards > 0
 	app.Valkey = api.Engine(model.Redis.Engine) == api.EngineValkey
+
 	for i := range model.Services {
 		file, name := model.ComposeFile(i)
 		folder, err := physical(filepath.Dir(file))
@@ -57,6 +61,7 @@ func (p *Project) FindApp(dir, from string) (app App, err error) {
 			return app, err
 		}
 		file = filepath.Join(folder, filepath.Base(file))
+
 		switch at := slices.IndexFunc(app.Parts, func(part AppPart) bool { return part.Name == name }); {
 		case at < 0:
 			app.Parts = append(app.Parts, AppPart{Name: name, Files: []string{file}})
@@ -67,13 +72,14 @@ func (p *Project) FindApp(dir, from string) (app App, err error) {
 	return app, nil
 }
 
-// model returns the stack that knows the app's files, or nil.
-func (p *Project) model(from string) *Spec {
-	if !slices.Contains(Providers(), from) {
-		spec, _ := p.Load(from) // Draft reports the error
+// modelOf returns the stack that knows the app's files, or nil.
+func modelOf(p *stacks.Project, from string) *stacks.Spec {
+	if !slices.Contains(stacks.Providers(), from) {
+		spec, _ := p.Load(from) // New reports the error
 		return spec
 	}
-	var found *Spec
+
+	var found *stacks.Spec
 	names, _ := p.Stacks() // likewise
 	for _, name := range names {
 		if spec, err := p.Load(name); err == nil && len(spec.Services) > 0 && (found == nil || spec.Private()) {
@@ -83,22 +89,8 @@ func (p *Project) model(from string) *Spec {
 	return found
 }
 
-// Spec returns a local spec that runs the part.
-func (a AppPart) Spec(stack string) *Spec {
-	spec := defaults()
-	spec.Stack, spec.Provider, spec.Services, spec.EnvFile = stack, ProviderLocal, a.Files, DefaultEnvFile
-	spec.Redis.Shards = 0
-	spec.fillIn()
-	return &spec
-}
-
-// overrideFile returns the path of the file with what differs on a stack: compose.prod.yaml for compose.yaml.
 func (a AppPart) overrideFile(stack string) string {
-	extension := filepath.Ext(a.Files[0])
-	if a.Name != "" { // two projects can have the same file
-		stack = a.Name + "." + stack
-	}
-	return strings.TrimSuffix(a.Files[0], extension) + "." + stack + extension
+	return stacks.OverrideFile(a.Files[0], a.Name, stack)
 }
 
 func (a App) hosts() (all []string) {
@@ -114,11 +106,12 @@ func (a App) hosts() (all []string) {
 // shop.test and api.shop.test become DOMAIN and api.DOMAIN.
 func prefixOf(host string, all []string, domain string) string {
 	shared := func(end string) bool {
-		return !slices.ContainsFunc(all, func(other string) bool { return !InZone(other, end) })
+		return !slices.ContainsFunc(all, func(other string) bool { return !stacks.InZone(other, end) })
 	}
 	if shared(domain) {
 		return strings.TrimSuffix(host, domain)
 	}
+
 	name := strings.TrimPrefix(host, api.WildcardPrefix)
 	for end := name; end != ""; _, end, _ = strings.Cut(end, ".") {
 		if shared(end) {
@@ -132,7 +125,8 @@ func prefixOf(host string, all []string, domain string) string {
 func (a App) override(part AppPart, stack, domain string) (text []byte, urls []string) {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	root.HeadComment = "What differs on stack " + stack + ". DEVCTL_DOMAIN is devctl:domain in its spec."
-	*entry(root, "services") = yaml.Node{Kind: yaml.MappingNode}
+	*yamledit.Entry(root, "services") = yaml.Node{Kind: yaml.MappingNode}
+
 	for _, service := range slices.Sorted(maps.Keys(part.Sites)) {
 		var list []string
 		ports := map[string]int{}
@@ -144,17 +138,19 @@ func (a App) override(part AppPart, stack, domain string) (text []byte, urls []s
 				ports[prefix+domain+site.Path] = site.Port // Compose replaces no variables in keys
 			}
 		}
-		host := entry(root, "services", service, "x-devctl", "host")
-		setNode(host, list)
+
+		host := yamledit.Entry(root, "services", service, "x-devctl", "host")
+		yamledit.Set(host, list)
 		if len(ports) > 0 {
-			setNode(host, ports)
+			yamledit.Set(host, ports)
 		}
 		host.Tag = "!override" // otherwise, Compose adds them to the laptop's
+
 		if redirects := lists.Filter(part.Sites[service], AppSite.redirects); len(redirects) > 0 {
-			a.setRedirects(entry(root, "services", service, "x-devctl", "redirect"), redirects, part.Sites[service][0].Host, domain)
+			a.setRedirects(yamledit.Entry(root, "services", service, "x-devctl", "redirect"), redirects, part.Sites[service][0].Host, domain)
 		}
 	}
-	return encodeYAML(root), urls
+	return yamledit.Encode(root), urls
 }
 
 func (s AppSite) redirects() bool { return s.Redirect != "" }
@@ -164,15 +160,18 @@ func (a App) setRedirects(node *yaml.Node, sites []AppSite, first, domain string
 	var list []string
 	targets := map[string]string{}
 	for _, site := range sites {
-		prefix, target := prefixOf(site.Host, a.hosts(), domain), site.Redirect
+		prefix := prefixOf(site.Host, a.hosts(), domain)
+		target := site.Redirect
 		if slices.Contains(a.hosts(), target) {
 			target = prefixOf(target, a.hosts(), domain) + domain
 		}
-		list, targets[prefix+domain] = append(list, prefix+"${DEVCTL_DOMAIN}"), target
+		list = append(list, prefix+"${DEVCTL_DOMAIN}")
+		targets[prefix+domain] = target
 	}
-	setNode(node, list)
+
+	yamledit.Set(node, list)
 	if slices.ContainsFunc(sites, func(site AppSite) bool { return site.Redirect != first }) {
-		setNode(node, targets)
+		yamledit.Set(node, targets)
 	}
 	node.Tag = "!override"
 }

@@ -1,4 +1,4 @@
-package stacks
+package specedit_test
 
 import (
 	"os"
@@ -9,21 +9,24 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/images"
+	"devctl/internal/ops/drafts"
+	"devctl/internal/ops/specedit"
+	"devctl/stacks"
 )
 
 func TestUpdate(t *testing.T) {
 	t.Parallel()
 	packages := images.Packages{{Image: images.Common, Name: "openssl", Old: "3.0.17-1", New: "3.0.18-1"}}
-	for _, provider := range Providers() {
+	for _, provider := range stacks.Providers() {
 		dir := t.TempDir()
-		outside, err := FindProject(dir)
+		outside, err := stacks.FindProject(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := outside.Create(dir, "prod", provider); err != nil {
+		if _, err := drafts.FromExample(outside, dir, "prod", provider); err != nil {
 			t.Fatal(err)
 		}
-		project, err := FindProject(dir)
+		project, err := stacks.FindProject(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +41,7 @@ func TestUpdate(t *testing.T) {
 		}
 		_, old := spec.CoreOS()
 		want := strings.ReplaceAll(old, "44.20261023.3.1", "44.20261123.3.1")
-		changed, err := project.Update(spec, packages, want)
+		changed, err := specedit.Update(project, spec, packages, want)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +65,7 @@ func TestUpdate(t *testing.T) {
 		if _, now := spec.CoreOS(); now != want || cmp.Diff(packages, spec.Packages) != "" {
 			t.Errorf("%s: the spec has %q and %v", provider, now, spec.Packages)
 		}
-		if _, err := project.Delete("prod"); err != nil {
+		if _, err := specedit.Delete(project, "prod"); err != nil {
 			t.Fatal(err)
 		}
 		if left, err := filepath.Glob(filepath.Join(dir, "stacks", "*prod*")); err != nil || len(left) > 0 {

@@ -1,10 +1,13 @@
-package stacks
+package drafts
 
 import (
 	"fmt"
 	"strconv"
 
 	"go.yaml.in/yaml/v3"
+
+	"devctl/internal/base/yamledit"
+	"devctl/stacks"
 )
 
 // Preset chooses the number of machines of a new stack.
@@ -20,7 +23,7 @@ const (
 const haNodes = 3
 
 // preset returns the preset to apply, or "" for an example or a copy that stays as it is.
-func (r Request) preset(model *Spec) Preset {
+func (r Request) preset(model *stacks.Spec) Preset {
 	switch {
 	case r.Preset != "" || r.From != model.Provider || len(r.App.Parts) == 0 || !model.Facts().Rented:
 		return r.Preset
@@ -31,13 +34,14 @@ func (r Request) preset(model *Spec) Preset {
 }
 
 // apply sets the nodes and the zones in a spec. A Redis Cluster keeps the data nodes and zones that it needs.
-func (p Preset) apply(config *yaml.Node, model *Spec) error {
-	nodes := entry(config, "devctl:nodes")
+func (p Preset) apply(config *yaml.Node, model *stacks.Spec) error {
+	nodes := yamledit.Entry(config, "devctl:nodes")
 	count := func(role, key string, n int) {
-		*entry(nodes, role, key) = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(n)}
+		*yamledit.Entry(nodes, role, key) = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(n)}
 	}
 	cluster := model.Redis.Shards > 0
 	disks := !cluster && model.Nodes.Data.Count > 0
+
 	switch p {
 	case PresetSmall:
 		count("main", "count", 1)
@@ -45,20 +49,20 @@ func (p Preset) apply(config *yaml.Node, model *Spec) error {
 		if disks {
 			count("data", "count", 1)
 		}
-		if model.Provider == ProviderAWS && !cluster { // AWS charges for each zone of a VPC endpoint, and between zones
-			setKey(config, "devctl:network.zones", []string{entry(config, "devctl:aws", "region").Value + "a"})
+		if model.Provider == stacks.ProviderAWS && !cluster { // AWS charges for each zone of a VPC endpoint, and between zones
+			yamledit.SetKey(config, "devctl:network.zones", []string{yamledit.Entry(config, "devctl:aws", "region").Value + "a"})
 		}
 	case PresetHA:
 		count("main", "count", max(haNodes, model.Nodes.Main.Count))
-		count("worker", "min", max(balancers, model.Nodes.Worker.Min))
-		if model.Nodes.Worker.Max < balancers {
-			removeKey(nodes, "worker.max")
+		count("worker", "min", max(stacks.Balancers, model.Nodes.Worker.Min))
+		if model.Nodes.Worker.Max < stacks.Balancers {
+			yamledit.RemoveKey(nodes, "worker.max")
 		}
 		if disks {
 			count("data", "count", max(haNodes, model.Nodes.Data.Count))
 		}
 		if len(model.Network.Zones) < haNodes {
-			removeKey(config, "devctl:network.zones")
+			yamledit.RemoveKey(config, "devctl:network.zones")
 		}
 	default:
 		return fmt.Errorf("unknown size %.80q: use %s or %s", p, PresetSmall, PresetHA)
@@ -76,13 +80,8 @@ var unusualZones = map[string][]string{
 
 // nameUnusualZones writes them into a new spec without zones. Another default would move the nodes of existing stacks.
 func nameUnusualZones(config *yaml.Node) {
-	zones, unusual := unusualZones[entry(config, "devctl:aws", "region").Value]
-	if unusual && keyIndex(entry(config, "devctl:network"), "zones") < 0 {
-		setKey(config, "devctl:network.zones", zones)
+	zones, unusual := unusualZones[yamledit.Entry(config, "devctl:aws", "region").Value]
+	if unusual && yamledit.Index(yamledit.Entry(config, "devctl:network"), "zones") < 0 {
+		yamledit.SetKey(config, "devctl:network.zones", zones)
 	}
-}
-
-// HasEtcdDisk reports whether the first main node of a cloud stack keeps etcd's data on a disk that outlives its machine.
-func (s *Spec) HasEtcdDisk() bool {
-	return s.Facts().Disks && (s.Nodes.Main.Count == 1 || s.KeepEtcdDisk)
 }
