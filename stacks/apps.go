@@ -58,6 +58,7 @@ func (l *loader) validateApps() {
 			l.invalid(path, "given", "only works with %s", AppsKey)
 		}
 	}
+
 	if !l.sound(AppsKey) {
 		return
 	}
@@ -65,6 +66,7 @@ func (l *loader) validateApps() {
 		l.invalid(AppsKey, len(s.Apps), "must have at most %d names", maxApps)
 		return
 	}
+
 	for i, app := range s.Apps {
 		path := fmt.Sprintf("%s[%d]", AppsKey, i)
 		overlaps := func(other string) bool {

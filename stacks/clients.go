@@ -90,16 +90,19 @@ func (l *loader) validateClients() {
 		l.invalid(portCIDRsKey, "given", "must be left out on the local provider, whose endpoint only this machine reaches")
 		return
 	}
+
 	own := kinds.Ports(l.spec.onCloud())
 	for _, key := range all.keys() {
 		ports, numbers := parsePorts(key)
 		if !numbers {
 			continue
 		}
+
 		path := child(portCIDRsKey, key)
 		if other := all.keyOf(ports); other != key {
 			l.refuse(path, "overlaps %s: list each port once", other)
 		}
+
 		for _, p := range own {
 			switch taken := (api.PortRange{First: p.First, Last: p.Last}); {
 			case p.Role != api.RoleWorker || !ports.Overlaps(taken):

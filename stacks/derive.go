@@ -221,48 +221,74 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		placed.Keep(out.Zones, out.Nodes, nil)
 		s = &placed
 	}
+
+	d := s.wanted()
+	d.Endpoint = s.deployedEndpoint(out)
+	d.Nodes = s.deployedNodes(out)
+	d.Spares = s.Spares()
+	d.Disks = s.disks(out)
+	d.Egress = s.destinations()
+	d.Architecture = s.deployedArchitecture()
+	d.Autoscale = s.Nodes.Worker.autoscale()
+	if s.Facts().ElasticWorkers {
+		d.Workers = &api.ElasticWorkers{Network: s.Network.CIDR, Min: s.Nodes.Worker.Min}
+	}
+	if d.Balancer.Shards > 0 {
+		d.Redis.Endpoint = d.Endpoint.Address
+	}
+
+	d.Images = images
+	switch {
+	case s.Facts().OwnBucket:
+		d.Images.Source = s.BucketURL() + "/" + components.FolderImages
+	case s.Facts().Depot:
+		d.Images.Source = api.DepotImages
+	}
+	return d
+}
+
+// deployedNodes returns the nodes by name, with the addresses that a cloud has chosen.
+func (s *Spec) deployedNodes(out *Outputs) []api.Identity {
 	nodes := s.Identities()
 	slices.SortFunc(nodes, func(a, b api.Identity) int { return cmp.Compare(a.Name, b.Name) })
-	endpoint := api.EndpointSpec{Address: s.EndpointAddress(), Prefix: s.plan().Bits(), RouterID: routerID, TrustedProxies: s.Endpoint.TrustedProxies}
-	var workers *api.ElasticWorkers
-	if s.Facts().ElasticWorkers {
-		workers = &api.ElasticWorkers{Network: s.Network.CIDR, Min: s.Nodes.Worker.Min}
+	if out == nil || !s.Facts().Rented {
+		return nodes
 	}
-	if s.Facts().Depot {
-		images.Source = api.DepotImages
+
+	for i, node := range nodes {
+		nodes[i].Address = cmp.Or(node.Address, out.Nodes[node.Name])
 	}
-	if s.Facts().OwnBucket {
-		images.Source = s.BucketURL() + "/" + components.FolderImages
+	return nodes
+}
+
+// deployedEndpoint returns the endpoint, with the address that a cloud has chosen.
+func (s *Spec) deployedEndpoint(out *Outputs) api.EndpointSpec {
+	endpoint := api.EndpointSpec{
+		Address:        s.EndpointAddress(),
+		Prefix:         s.plan().Bits(),
+		RouterID:       routerID,
+		TrustedProxies: s.Endpoint.TrustedProxies,
 	}
 	if s.Facts().Remote {
 		endpoint.Platform = api.Platform(s.Provider)
 	}
-	if s.Facts().Rented {
-		if out != nil {
-			endpoint.Address = out.Endpoint.Address
-			for i, node := range nodes {
-				nodes[i].Address = cmp.Or(node.Address, out.Nodes[node.Name])
-			}
-		}
-		if out != nil && s.Provider == ProviderAWS {
-			endpoint.Allocation = out.EndpointID
-		}
-		if name := s.EndpointName(); name != "" {
-			endpoint.Names = []string{name}
-		}
-	}
 	if len(s.Servers) > 0 {
-		endpoint = s.onServers(endpoint)
+		return s.onServers(endpoint)
 	}
-	d := s.wanted()
-	d.Endpoint, d.Nodes, d.Spares, d.Workers, d.Disks, d.Images = endpoint, nodes, s.Spares(), workers, s.disks(out), images
-	d.Egress = s.destinations()
-	d.Architecture = s.deployedArchitecture()
-	d.Autoscale = s.Nodes.Worker.autoscale()
-	if d.Balancer.Shards > 0 {
-		d.Redis.Endpoint = endpoint.Address
+	if !s.Facts().Rented {
+		return endpoint
 	}
-	return d
+
+	if out != nil {
+		endpoint.Address = out.Endpoint.Address
+	}
+	if out != nil && s.Provider == ProviderAWS {
+		endpoint.Allocation = out.EndpointID
+	}
+	if name := s.EndpointName(); name != "" {
+		endpoint.Names = []string{name}
+	}
+	return endpoint
 }
 
 // wanted returns the part of the deployment that does not depend on machines.
@@ -277,11 +303,13 @@ func (s *Spec) wanted() api.Deployment {
 		Open:          s.Redis.Open,
 		Engine:        api.Engine(s.Redis.Engine).Stored(),
 	}
+
 	balancer := api.BalancerSpec{Instances: min(Balancers, s.Nodes.Worker.Min), Port: s.EndpointPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
 	balancer.Shards = s.ShardPorts()
 	if s.MainsWork() {
 		balancer.Instances = s.Nodes.Main.Count
 	}
+
 	return api.Deployment{
 		Stack:    s.Stack,
 		Redis:    redis,
@@ -340,9 +368,11 @@ func ControllerSettings(d api.Deployment) map[string]string {
 		"backups.every": "never", "backups.keep": fmt.Sprint(d.Backups.Keep),
 		"redis.failover.maxLag": seconds(redis.MaxLag), "redis.failover.maxWait": seconds(redis.MaxWait),
 	}
+
 	if a := d.Autoscale; a != nil {
 		out["nodes.worker.autoscale"] = fmt.Sprintf("%d to %d workers, cpu %d, upAfter %s, downAfter %s", a.Min, a.Max, a.CPU, seconds(a.UpAfter), seconds(a.DownAfter))
 	}
+
 	if d.Backups.Minutes > 0 {
 		out["backups.every"] = Duration(d.Backups.Every()).String()
 	}
@@ -350,18 +380,24 @@ func ControllerSettings(d api.Deployment) map[string]string {
 		out["backups.bucket"] = d.Backups.Folder
 	}
 	if store := d.Backups.Store; store.Endpoint != "" {
-		out["backups.endpoint"], out["backups.region"] = store.Endpoint, store.SigningRegion()
+		out["backups.endpoint"] = store.Endpoint
+		out["backups.region"] = store.SigningRegion()
 		out["backups.virtualHosted"] = fmt.Sprint(store.VirtualHosted)
 	}
+
 	for key, value := range d.Settings { // only their kind knows whether a unit contains them
 		out[strings.TrimPrefix(key, namespace)] = string(value)
 	}
 	for _, to := range d.Egress { // a file has them too, but only if there are services
 		out["egress."+to.Ports.String()] = "[" + strings.Join(to.CIDRs(), ", ") + "]"
 	}
+
 	if p := d.Page; p != nil {
-		out["page.memory"], out["page.connections"], out["page.time"] = Size(p.Memory).String(), fmt.Sprint(p.Connections), seconds(p.Seconds)
-		out["page.perCaller"], out["page.total"] = fmt.Sprint(p.PerCaller), fmt.Sprint(p.Total)
+		out["page.memory"] = Size(p.Memory).String()
+		out["page.connections"] = fmt.Sprint(p.Connections)
+		out["page.time"] = seconds(p.Seconds)
+		out["page.perCaller"] = fmt.Sprint(p.PerCaller)
+		out["page.total"] = fmt.Sprint(p.Total)
 	}
 	return out
 }

@@ -35,6 +35,7 @@ func (s *Spec) Firewall() []components.Rule {
 				r.From = ""
 				r.CIDRs = s.ruleClients(p, listeners)
 			}
+
 			if r.From != "" || len(r.CIDRs) > 0 {
 				rules = append(rules, r)
 			}

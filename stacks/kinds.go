@@ -37,6 +37,7 @@ func keyOf(one kind.Setting) key {
 		path: one.Key, doc: one.Doc, want: one.Want, min: one.Min, max: one.Max, pattern: one.Pattern, check: one.Check,
 		required: one.Required, example: one.Default, preset: one.Default,
 	}
+
 	switch value := one.Default.(type) {
 	case string:
 		k.example = cmp.Or(value, one.Example)
@@ -49,6 +50,7 @@ func keyOf(one kind.Setting) key {
 	case time.Duration:
 		k.preset, k.example, k.pattern = Duration(value), cmp.Or(one.Example, Duration(value).String()), patternDuration
 	}
+
 	if one.Items != nil {
 		example := map[string]any{}
 		for _, setting := range one.Items {
@@ -57,6 +59,7 @@ func keyOf(one kind.Setting) key {
 		}
 		k.example = []any{example}
 	}
+
 	if k.preset != nil {
 		k.field = func(s *Spec) any {
 			return cmp.Or(s.ownFields()[k.path], s.Settings[k.path], reflect.New(reflect.TypeOf(k.preset)).Interface())

@@ -31,6 +31,7 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 	if err != nil {
 		return nil, newSpecError([]Problem{{File: file, Message: err.Error()}})
 	}
+
 	spec := defaults()
 	spec.Stack = stack
 	spec.source = source{file: file, positions: map[string]position{}}
@@ -38,6 +39,7 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 	for _, k := range keys() {
 		l.keys[k.path] = k
 	}
+
 	if err := CheckStackName(stack); err != nil {
 		l.problems = append(l.problems, Problem{File: file, Value: shorten(stack), Message: err.Error()})
 	}
@@ -46,6 +48,7 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 		spec.fillIn()
 		l.validate()
 	}
+
 	if len(l.problems) > 0 {
 		return nil, newSpecError(l.problems)
 	}
@@ -71,6 +74,7 @@ func (l *loader) document(data []byte) *yaml.Node {
 	report := func(line int, message string) {
 		l.problems = append(l.problems, Problem{File: l.spec.source.file, Line: line, Message: message})
 	}
+
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var first, second yaml.Node
 	err := decoder.Decode(&first)
@@ -78,11 +82,13 @@ func (l *loader) document(data []byte) *yaml.Node {
 		report(1, "is empty, must be a mapping with the key config")
 		return nil
 	}
+
 	if err == nil {
 		if err = decoder.Decode(&second); errors.Is(err, io.EOF) {
 			return first.Content[0]
 		}
 	}
+
 	if err == nil {
 		report(second.Line, "is a second YAML document, must be the only one")
 		return nil
@@ -119,6 +125,7 @@ func (l *loader) file(root *yaml.Node) {
 		return
 	}
 	l.spec.source.positions[""] = position{root.Line, root.Column}
+
 	known := append([]string{"config"}, pulumiKeys...)
 	config := false
 	l.eachKey(root, "", want, func(name, value *yaml.Node) {
@@ -135,6 +142,7 @@ func (l *loader) file(root *yaml.Node) {
 			l.report(name, name.Value, name.Value, message)
 		}
 	})
+
 	if !config {
 		l.report(root, "config", "", "is missing, must be a mapping with at least the key devctl:provider")
 	}
@@ -147,6 +155,7 @@ func (l *loader) config(n *yaml.Node) {
 		l.mustBe(n, "config", want)
 		return
 	}
+
 	l.eachKey(n, "", want, func(name, value *yaml.Node) {
 		space, rest, found := strings.Cut(name.Value, ":")
 		switch _, known := l.keys[name.Value]; {
@@ -163,6 +172,7 @@ func (l *loader) config(n *yaml.Node) {
 				providerKey{name.Value, resolve(value).Value, position{name.Line, name.Column}})
 		}
 	})
+
 	for _, k := range keys() {
 		if in, _ := parent(k.path); in == "" && k.required && k.provider == "" && !l.spec.source.has(k.path) {
 			l.report(n, k.path, "", "is missing, must be "+k.want)
@@ -205,6 +215,7 @@ func (l *loader) value(k key, n *yaml.Node) {
 		*field = l.portCIDRs(k, n)
 	case *Servers:
 		*field = l.servers(k, n)
+
 	case *Size:
 		var size Size
 		if n.Kind != yaml.ScalarNode || size.UnmarshalText([]byte(n.Value)) != nil || size < Size(k.min) || k.wholeGiB && size%GiB != 0 {
@@ -212,6 +223,7 @@ func (l *loader) value(k key, n *yaml.Node) {
 			return
 		}
 		*field = size
+
 	case *Duration:
 		var length Duration
 		unreadable := n.Kind != yaml.ScalarNode || length.UnmarshalText([]byte(n.Value)) != nil
@@ -220,6 +232,7 @@ func (l *loader) value(k key, n *yaml.Node) {
 			return
 		}
 		*field = length
+
 	case *[]string:
 		if n.Kind != yaml.SequenceNode || len(n.Content) < k.min {
 			l.mustBe(n, k.path, k.want)
@@ -234,6 +247,7 @@ func (l *loader) value(k key, n *yaml.Node) {
 			}
 		}
 		*field = items
+
 	default:
 		l.items(k, n)
 	}
@@ -266,11 +280,13 @@ func (l *loader) text(k key, n *yaml.Node, path string, field *string) bool {
 	case n.Kind != yaml.ScalarNode || n.Tag != "!!str":
 		return wrong(fmt.Sprintf("is %s, must be %s", describe(n), k.want))
 	}
+
 	if k.check != nil {
 		if message := k.check(n.Value); message != "" {
 			return wrong(fmt.Sprintf("is %s, %s", describe(n), message))
 		}
 	}
+
 	if len(k.enum) > 0 && !slices.Contains(k.enum, n.Value) || !regexp.MustCompile(k.pattern).MatchString(n.Value) {
 		return wrong(fmt.Sprintf("is %s, must be %s", describe(n), k.want))
 	}

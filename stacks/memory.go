@@ -49,6 +49,7 @@ func (s *Spec) smallMachines() (out []Problem) {
 		if has == 0 || role == api.RoleData && s.Nodes.Data.Count == 0 {
 			continue
 		}
+
 		var needs Size
 		var parts []string
 		for _, use := range append([]memoryUse{{"Fedora CoreOS and devctl", systemMemory}}, s.memoryUses(role)...) {
@@ -57,6 +58,7 @@ func (s *Spec) smallMachines() (out []Problem) {
 				parts = append(parts, fmt.Sprintf("%d for %s", use.size/MiB, use.what))
 			}
 		}
+
 		if needs > has {
 			message := fmt.Sprintf("%s has %d MiB of memory, but needs about %d (%s): choose a larger type",
 				s.machineType(role), has/MiB, needs/MiB, strings.Join(parts, ", "))

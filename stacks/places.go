@@ -76,6 +76,7 @@ func (s *Spec) zonesOf(role api.Role, size int) []string {
 			nodes[zones[i]]++
 		}
 	}
+
 	for i := range zones {
 		if zones[i] != "" {
 			continue

@@ -67,12 +67,14 @@ func (l *loader) portCIDRs(k key, n *yaml.Node) PortCIDRs {
 			l.report(name, path, name.Value, fmt.Sprintf("is given twice, first in line %d: keep one of them", first.line))
 			return
 		}
+
 		var cidrs []string
 		l.value(key{path: path, want: wantCIDRs, check: CheckCIDR, field: func(*Spec) any { return &cidrs }}, value)
 		if !valid && !slices.Contains(k.names, port) {
 			l.report(name, path, name.Value, unknownPort(port, k.names))
 			return
 		}
+
 		out[port], l.spec.source.positions[path] = cidrs, position{name.Line, name.Column}
 	})
 	return out

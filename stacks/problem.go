@@ -51,10 +51,12 @@ func Summarize(problems []Problem) (lines []string) {
 	if len(problems) <= shortList {
 		return lists.Map(problems, Problem.String)
 	}
+
 	total, shown, left := map[string]int{}, map[string]int{}, len(problems)
 	for _, p := range problems {
 		total[p.Message]++
 	}
+
 	for _, p := range problems {
 		if shown[p.Message]++; shown[p.Message] > maxAlike {
 			continue
@@ -62,6 +64,7 @@ func Summarize(problems []Problem) (lines []string) {
 		if len(lines) == maxShown {
 			return append(lines, fmt.Sprintf("and %d more", left))
 		}
+
 		line := p.String()
 		if more := total[p.Message] - maxAlike; shown[p.Message] == maxAlike && more > 0 {
 			line += fmt.Sprintf(" (and %d more like this)", more)

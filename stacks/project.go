@@ -41,6 +41,7 @@ func FindProject(dir string) (*Project, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the project of %s: %w", dir, err)
 	}
+
 	// Behind a symbolic link, ".." is not the parent in the path. One folder must also be one project, however you reach it.
 	uncleaned := dir
 	if here, err := os.Getwd(); err == nil && !filepath.IsAbs(dir) {
@@ -49,6 +50,7 @@ func FindProject(dir string) (*Project, error) {
 	if physical, err := filepath.EvalSymlinks(uncleaned); err == nil && physical != absolute {
 		absolute, dir = physical, physical
 	}
+
 	for at, root := absolute, dir; ; at, root = filepath.Dir(at), filepath.Join(root, "..") {
 		data, err := os.ReadFile(filepath.Join(at, ProjectFile))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -211,6 +213,7 @@ func (p *Project) Overlaps(s *Spec) []Problem {
 	if err != nil {
 		return []Problem{{File: p.StackDir, Message: err.Error()}}
 	}
+
 	own := s.plan().Prefix
 	taken := []netip.Prefix{own}
 	var overlapping []*Spec
@@ -227,6 +230,7 @@ func (p *Project) Overlaps(s *Spec) []Problem {
 			overlapping = append(overlapping, other)
 		}
 	}
+
 	var problems []Problem
 	for _, other := range overlapping {
 		message := fmt.Sprintf("is %q, must not overlap %s of stack %q (%s)", own, other.Network.CIDR, other.Stack, other.source.file)

@@ -64,12 +64,14 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 	if k.items != nil {
 		return k.itemsSchema(initial)
 	}
+
 	s := &jsonschema.Schema{Description: k.doc, Examples: []any{k.example}}
 	text := s
 	switch field := k.field(initial).(type) {
 	case *bool:
 		s.Type = "boolean"
 		return s
+
 	case *int:
 		s.Type, s.Minimum = "integer", number(k.min)
 		if k.max > 0 {
@@ -82,6 +84,7 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 			s.Default = *field
 		}
 		return s
+
 	case *[]string:
 		s.Type, text = "array", &jsonschema.Schema{}
 		s.Items = text
@@ -91,6 +94,7 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 		if len(*field) > 0 {
 			s.Default = *field
 		}
+
 	case *PortCIDRs:
 		s.Type, s.PropertyNames = "object", &jsonschema.Schema{Pattern: portsPattern.String()}
 		for _, name := range k.names {
@@ -98,23 +102,28 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 		}
 		s.AdditionalProperties = &jsonschema.Schema{Type: "array", Items: &jsonschema.Schema{Type: "string", Pattern: patternCIDR}}
 		return s
+
 	case *Servers:
 		describeServers(s)
 		return s
+
 	case *Size:
 		text.Pattern = patternSize
 		if *field > 0 {
 			s.Default = field.String()
 		}
+
 	case *Duration:
 		if *field > 0 {
 			s.Default = field.String()
 		}
+
 	case *string:
 		if *field != "" {
 			s.Default = *field
 		}
 	}
+
 	text.Type = "string"
 	text.Pattern = cmp.Or(k.pattern, text.Pattern)
 	for _, value := range k.enum {

@@ -62,6 +62,7 @@ func Secrets() []Secret {
 	digitalocean := func(key, config, doc string, env ...string) Secret {
 		return Secret{Key: key, Doc: doc, Config: config, Env: env, Providers: []string{ProviderDigitalOcean}, want: wantToken, pattern: tokenPattern}
 	}
+
 	return append([]Secret{
 		password(api.SecretRedisAdmin, "Redis user admin: the controllers create and repair the cluster with it."),
 		password(api.SecretRedisReplication, "Redis user replication: replicas read from their primary with it."),
@@ -202,6 +203,7 @@ func (s *Spec) ParseSecrets(file string, data []byte) ([]SecretValue, error) {
 	if err != nil {
 		return nil, &SecretsError{Problems: []Problem{{File: file, Message: err.Error()}}}
 	}
+
 	var values []SecretValue
 	var problems []Problem
 	first := map[string]int{}
@@ -212,6 +214,7 @@ func (s *Spec) ParseSecrets(file string, data []byte) ([]SecretValue, error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
+
 		report := func(path, message string) {
 			problems = append(problems, Problem{File: file, Line: number, Path: path, Message: message})
 		}
@@ -220,6 +223,7 @@ func (s *Spec) ParseSecrets(file string, data []byte) ([]SecretValue, error) {
 			report("", "must be KEY=VALUE") // do not repeat the line, it may be only a value
 			continue
 		}
+
 		key, value := strings.TrimSpace(match[1]), match[2]+match[3]+strings.TrimSpace(match[4])
 		secret, err := s.FindSecret(key)
 		if err != nil {
@@ -231,12 +235,14 @@ func (s *Spec) ParseSecrets(file string, data []byte) ([]SecretValue, error) {
 			continue
 		}
 		first[key] = number
+
 		if message := secret.Check(value); message != "" {
 			report(key, message)
 			continue
 		}
 		values = append(values, SecretValue{Secret: secret, Value: value})
 	}
+
 	if len(values) == 0 && len(problems) == 0 {
 		problems = append(problems, Problem{File: file, Message: "has no line KEY=VALUE; secrets.example shows every key"})
 	}
@@ -257,6 +263,7 @@ func SecretsExample() []byte {
 #
 # devctl encrypts the values, never shows them, and rejects placeholders. "devctl secrets list" lists which are set.
 `)
+
 	section := ""
 	for _, s := range Secrets() {
 		heading := "Passwords, for every provider. devctl generates those that you leave out."
@@ -277,6 +284,7 @@ func SecretsExample() []byte {
 		}
 		fmt.Fprintf(&b, "\n# %s\n# %s.\n%s=%s\n", s.Doc, strings.ToUpper(s.want[:1])+s.want[1:], s.Key, Placeholder)
 	}
+
 	b.WriteString("\n# --- AWS: nothing to import. devctl uses the same credentials as the AWS CLI (profile, environment, SSO, role).\n")
 	return []byte(b.String())
 }

@@ -65,11 +65,13 @@ func (s *Spec) ServerNetwork() string {
 	for _, name := range s.Servers.Names() {
 		servers = append(servers, s.Servers[name].Address+"/32")
 	}
+
 	for _, r := range s.Firewall() {
 		// Nodes use WireGuard, and each server knows its own port for SSH.
 		if r.From != "" || r.Name == "ssh-from-"+string(kind.Admins) {
 			continue
 		}
+
 		ports := api.PortRange{First: r.First, Last: r.Last, UDP: r.Protocol == components.UDP}
 		if r.First == api.HTTPSPort && !slices.Contains(r.CIDRs, hostnet.Anywhere) {
 			r.CIDRs = slices.Concat(r.CIDRs, servers) // a service that calls a host may get any server from DNS

@@ -110,6 +110,7 @@ func (l *loader) server(path string, n *yaml.Node) (s Server) {
 			l.report(name, full, name.Value, "unknown key of a server"+hint(name.Value, []string{"ssh", "address"}))
 		}
 	})
+
 	setDefault(&s.Address, s.AddressInSSH())
 	switch {
 	case !l.sound(path+".ssh", path+".address"):
@@ -155,6 +156,7 @@ func (l *loader) validateServers() {
 			l.invalid(unused.path, "given", "must be left out with provider servers: %s", unused.why)
 		}
 	}
+
 	if shards := l.spec.Redis.Shards; shards > 0 {
 		l.invalid("devctl:redis.shards", shards, "must be 0 with provider servers: use Redis servers instead of the cluster")
 		l.spec.Redis.Shards = 0 // its other problems do not matter
@@ -162,6 +164,7 @@ func (l *loader) validateServers() {
 	if count := len(l.spec.Servers); (count == 0 || count == 2) && l.sound(serversPath) {
 		l.invalid(serversPath, fmt.Sprint("a mapping of ", count), "must have one server, or at least three: two stop if either fails")
 	}
+
 	owners := map[string]string{}
 	for _, name := range l.spec.Servers.Names() {
 		text, path := l.spec.Servers[name].Address, child(serversPath, name)

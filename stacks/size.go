@@ -15,12 +15,14 @@ func (s *Spec) CheckSize(running *api.Deployment) error {
 			elastic = running.Workers.Min
 		}
 	}
+
 	l := loader{spec: s}
 	nodes, plan := s.Nodes, s.plan()
 	room := 1<<(32-plan.Bits()) - cloudReserved - nodes.Main.Count - nodes.Data.Count
 	if plan.zoneBits > 0 { // the upper half of each zone, without its broadcast address
 		room = len(s.Network.Zones) * (1<<(32-plan.zone(0).slots().Bits()) - 1)
 	}
+
 	switch excess := s.Size() + len(s.Spares()) - max(api.MaxNodes, listed+elastic); {
 	case excess > 0:
 		l.invalid("devctl:nodes.data.count", nodes.Data.Count, "must be at most %d: a stack has at most %d nodes", nodes.Data.Count-excess, api.MaxNodes)

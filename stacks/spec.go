@@ -340,18 +340,21 @@ func defaults() Spec {
 func (s *Spec) fillIn() {
 	s.fillInKinds()
 	setDefault(&s.Domain, s.Stack+".devctl.test")
+
 	if s.source.has(autoscaleKey) {
 		setDefault(&s.Nodes.Worker.Autoscale.CPU, 70)
 	}
 	if !s.source.has("devctl:nodes.worker.max") {
 		s.Nodes.Worker.Max = s.Nodes.Worker.Min
 	}
+
 	if s.MainsWork() && !s.source.has("devctl:redis.shards") {
 		s.Redis.Shards = 0
 	}
 	if s.Redis.Shards == 0 && s.Nodes.Data.Disk == 0 && !s.source.has("devctl:nodes.data.count") {
 		s.Nodes.Data.Count = 0
 	}
+
 	switch s.Provider {
 	case ProviderLocal:
 		s.fillInKeptBackups()
@@ -368,11 +371,13 @@ func (s *Spec) fillIn() {
 		setDefault(&s.DigitalOcean.Bucket, components.Bucket(s.Stack, s.Domain))
 		setDefault(&s.DigitalOcean.Project, api.ResourceName(s.Stack))
 	}
+
 	if s.Facts().BackupBucket {
 		_, own := s.Bucket()
 		setDefault(&s.Backups.Bucket, BucketNextTo(own, "backups"))
 		setDefault(&s.Backups.Every, "6h")
 	}
+
 	if s.Endpoint.TLS == tlsNone {
 		s.Endpoint.TLS = ""
 	}

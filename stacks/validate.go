@@ -59,12 +59,14 @@ func (l *loader) validateRedis() {
 		l.unsound["devctl:redis.shards"] = true
 		l.invalid("devctl:redis.shards", redis.Shards, "must be %s", wantShards)
 	}
+
 	if redis.Shards == 0 {
 		if l.sound("devctl:redis.shards", "devctl:nodes.data.count", "devctl:nodes.data.disk") && data > 0 && l.spec.Nodes.Data.Disk == 0 {
 			l.invalid("devctl:nodes.data.count", data, "must be 0: only Redis uses data nodes without a disk, and devctl:redis.shards is 0")
 		}
 		return
 	}
+
 	if l.sound("devctl:redis.shards", "devctl:nodes.data.count") && data < redis.Shards {
 		l.invalid("devctl:nodes.data.count", data, "must be at least %d, one node for the primary of each of the %d shards: "+
 			"losing one data node must leave a majority of primaries", redis.Shards, redis.Shards)
@@ -73,6 +75,7 @@ func (l *loader) validateRedis() {
 		l.invalid("devctl:nodes.data.count", data, "must be at least %d: a primary and its %d replicas each need their own node",
 			redis.Replicas+1, redis.Replicas)
 	}
+
 	if l.sound("devctl:nodes.data.count") && data > api.MaxMembers {
 		l.invalid("devctl:nodes.data.count", data, "must be at most %d, the limit of members in a Redis Cluster, because every data node runs one",
 			api.MaxMembers)
@@ -81,6 +84,7 @@ func (l *loader) validateRedis() {
 		l.invalid("devctl:redis.replicas", redis.Replicas, "must be at most %d with %d shards: a Redis Cluster has at most %d members",
 			api.MaxMembers/redis.Shards-1, redis.Shards, api.MaxMembers)
 	}
+
 	if l.spec.Provider != ProviderDigitalOcean && l.sound("devctl:redis.replicas", "devctl:network.zones") && redis.Replicas > 0 && zones < redis.Replicas+1 {
 		l.invalid("devctl:redis.replicas", redis.Replicas, "must be at most %d, one fewer than the %d zones in devctl:network.zones: "+
 			"a primary and its replicas each need their own zone", zones-1, zones)
@@ -151,9 +155,11 @@ func (l *loader) validatePorts() {
 			l.invalid(wanted.path, wanted.number, "must be another port: each Redis shard has one from %d", api.RedisPort(1))
 		}
 	}
+
 	if l.sound(port, statsPort) && endpoint.Port == endpoint.StatsPort {
 		l.invalid(statsPort, endpoint.StatsPort, "must differ from %s", port)
 	}
+
 	d := l.spec.wanted()
 	used := kinds.WorkerPorts(d)
 	for _, wanted := range kinds.Listeners(d) {

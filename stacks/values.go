@@ -49,23 +49,27 @@ func DeployedValues(d api.Deployment) Values {
 		delete(values, strings.TrimPrefix(k.path, namespace))
 		values.set(k.path, k.decode(text))
 	}
+
 	values.set("redis.shards", d.Redis.Shards)
 	values.set("endpoint.statsPort", d.Balancer.StatsPort)
 	values.set("endpoint.tls", d.Balancer.TLS)
 	values.set("endpoint.trustedProxies", d.Endpoint.TrustedProxies)
 	values.set("redis.open", d.Redis.Open)
 	values.set("redis.engine", d.Redis.Engine)
+
 	if d.Redis.Shards > 0 {
 		values.set("redis.replicas", d.Redis.Replicas)
 		values.set("redis.maxmemory", Size(d.Redis.MaxMemory))
 		values.set("endpoint.port", d.Balancer.Port)
 	}
+
 	if d.Endpoint.Platform == "" { // a cloud chooses it
 		values.set("endpoint.address", d.Endpoint.Address)
 	}
 	if d.Endpoint.Floating != "" {
 		values.set("endpoint.address", d.Endpoint.Floating)
 	}
+
 	if d.Page != nil {
 		values.set("page.port", d.Page.Port)
 	}
