@@ -10,6 +10,10 @@ import (
 const claims = `'^((x.)?(original.)?forwarded(.+)?|x.real.ip|((x|true|fastly|x.cluster).)?client.ip|cf.connecting.ip(v6)?|` +
 	`x.(url.)?scheme|front.end.https)$' -m reg`
 
+// passedOn matches the claims of a client's address that behindProxy does not replace, and other spellings of the rest.
+const passedOn = `'^((x.)?forwarded|(x.)?original.forwarded.*|forwarded.for|((x|fastly|x.cluster).)?client.ip|` +
+	`x([^-]forwarded.|.forwarded[^-])for|x([^-]real.|.real[^-])ip)$' -m reg`
+
 // forwarded is Listener.forwarded. It needs fewer rules for each request if all clients are alike.
 func (f Front) forwarded() string {
 	if len(f.Trusted) > 0 {
@@ -51,9 +55,10 @@ func (l Listener) forwarded() string {
 // to X-Forwarded-For, but passes on what that client claims in other headers. The proxy itself is then added to the
 // first line, because many programs read no other.
 const behindProxy = `    acl has_list req.fhdr(X-Forwarded-For) -m found
-    http-request del-header Forwarded if has_list%[1]s
+    http-request del-header ` + passedOn + ` if has_list%[1]s
     http-request set-header X-Real-IP %%[req.hdr(X-Forwarded-For,-1)] if has_list%[1]s
     http-request replace-header True-Client-IP .* %%[req.hdr(X-Forwarded-For,-1)] if has_list%[1]s
+    http-request replace-header CF-Connecting-IP .* %%[req.hdr(X-Forwarded-For,-1)] if has_list%[1]s
     http-request set-header X-Forwarded-For "%%[req.fhdr(X-Forwarded-For)], %%[src]" if { req.fhdr_cnt(X-Forwarded-For) eq 1 }%[1]s
     http-request add-header X-Forwarded-For %%[src] if { req.fhdr_cnt(X-Forwarded-For) gt 1 }%[1]s
 `
