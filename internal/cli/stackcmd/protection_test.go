@@ -72,7 +72,7 @@ func TestQuestionsForServers(t *testing.T) {
 		t.Errorf("it has stored %v", w.State.Values)
 	}
 	spec := read(w, "stacks/Pulumi.prod.yaml")
-	clitest.WantWords(t, spec, "devctl:monitoring: {}", "chat: {}", "ping: {}", "bucket: shop")
+	clitest.WantWords(t, spec, "devctl:alarms:", "chat: {}", "ping: {}", "bucket: shop")
 	clitest.WantWords(t, r.Out, "secrets set backup-secret-key")
 	if all := r.Out + r.Err + spec; strings.Contains(all, "/hook") || strings.Contains(all, "Not protected") {
 		t.Errorf("it shows a secret, or misses an answer:\n%s", all)

@@ -8,7 +8,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"devctl/api"
 	"devctl/internal/base/yamledit"
 	"devctl/internal/kinds/observability/alarms"
 	"devctl/stacks"
@@ -63,10 +62,9 @@ func setReceivers(config *yaml.Node, names []string) error {
 		if !slices.Contains(stacks.URLReceivers(), name) {
 			return fmt.Errorf("unknown receiver of alarms %.80q: use %s", name, strings.Join(stacks.URLReceivers(), ", "))
 		}
-		for _, n := range []*yaml.Node{yamledit.Entry(config, api.SettingMonitoring), yamledit.Entry(config, alarms.Setting, name)} {
-			if n.Kind != yaml.MappingNode { // a copied spec keeps its settings
-				*n = yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
-			}
+
+		if n := yamledit.Entry(config, alarms.Setting, name); n.Kind != yaml.MappingNode { // a copied spec keeps its settings
+			*n = yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 		}
 	}
 	return nil

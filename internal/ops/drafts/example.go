@@ -104,7 +104,7 @@ var ownersKeys = []string{
 // listOwnersKeys notes the values of the new spec that its owner must replace.
 func (c *Created) listOwnersKeys(spec *stacks.Spec) {
 	for _, key := range ownersKeys {
-		if line, _ := spec.Position(key); line > 0 && c.From != stacks.ProviderLocal {
+		if line, _ := spec.Position(key); line > 0 && spec.Facts().Remote {
 			c.Edit = append(c.Edit, EditedNext{Key: key, Line: line, Doc: stacks.KeyDoc(key)})
 		}
 	}
