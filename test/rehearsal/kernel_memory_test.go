@@ -5,18 +5,23 @@ import (
 	"strings"
 )
 
-// fillBuffers makes the checkpointer larger than any process of the shop.
-const fillBuffers = "CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 50000); CHECKPOINT; DROP TABLE ballast"
+// fillBuffers and checkpoint make the checkpointer larger than any process of the shop. The owner of a database may not
+// ask for a checkpoint, but the signal does.
+const (
+	fillBuffers = "CREATE TABLE ballast (t text); INSERT INTO ballast SELECT repeat('x', 1000) FROM generate_series(1, 50000)"
+	checkpoint  = "pkill --signal INT --full '^postgres: .*checkpointer'"
+)
 
-// findRivals prints the databases and parts of devctl that the kernel would pick before the smallest process of a service.
-const findRivals = `first=$(cat /proc/$(pgrep --oldest --exact podman-init)/oom_score)
+// findRivals prints the databases and parts of devctl that the kernel would pick before the shop.
+const findRivals = `first=$(cat /proc/$(pgrep --oldest --exact app)/oom_score)
 for pid in $(pgrep --exact 'postgres|patroni|redis-server|haproxy|etcd|devctld'); do
 	[ "$(cat /proc/$pid/oom_score 2>/dev/null || echo 0)" -lt "$first" ] || ps -o comm= -p $pid
 done`
 
-// runOutOfMemory lets the kernel choose a process as if the server had no memory left. It needs the step new-host.
+// runOutOfMemory lets the kernel choose a process as if the server had no memory left.
 func (s *guestShop) runOutOfMemory() {
 	s.Check(s.sql(fillBuffers))
+	s.Sh(s.server, checkpoint)
 	s.Check(wantText(s.Sh(s.server, findRivals), nil, ""))
 
 	const findPostgres = "pgrep --oldest --exact postgres"
@@ -35,4 +40,5 @@ func (s *guestShop) runOutOfMemory() {
 
 	s.waitHealthy()
 	s.Check(wantText(s.Sh(s.server, findPostgres), nil, before))
+	s.Check(s.sql("DROP TABLE ballast"))
 }

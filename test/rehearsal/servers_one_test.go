@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -78,6 +79,32 @@ func (s *shop) install() {
 func (s *shop) writeKey() {
 	s.Devctl("-s", "prod", "redis", "send", "--to", "cache", "SET", "key", value)
 	s.checkData()
+}
+
+// deployDevelopmentFile checks that nothing for the laptop reaches the server: a published port, a fallback, or the .env.
+func (s *shop) deployDevelopmentFile() {
+	before := s.composeFile()
+	development := strings.NewReplacer(
+		"GREETING: Welcome!", "GREETING: ${GREETING:-Hello}\n      SECRET_KEY: ${SECRET_KEY:-dev}",
+		"expose: [8080]", "ports: [\"8080:8080\"]",
+	)
+	s.Write("compose.yaml", development.Replace(before))
+	s.Write(".env", "GREETING=From the laptop\n")
+	said, err := s.run("up")
+	s.wantRefusal(said, err, "GREETING", ".env.prod", "SECRET_KEY", "secrets set")
+
+	s.releaseNumber++
+	s.Write(".env.prod", "GREETING="+s.greeting()+"\n")
+	s.setSecret("SECRET_KEY", "only-for-the-server")
+	if said := s.must("up"); !strings.Contains(said, "portCidrs") {
+		s.T.Error("up does not say how to open the port")
+	}
+	s.awaitRelease()
+	s.scan("main-1")
+
+	s.Write("compose.yaml", before)
+	s.Check(os.Remove(filepath.Join(s.Dir, ".env")))
+	s.must("up")
 }
 
 func (s *shop) backUp() {

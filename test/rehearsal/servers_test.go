@@ -38,6 +38,7 @@ func TestServersGrow(t *testing.T) {
 			s.step("other-stack", s.refuseOtherStack),
 			s.step("scan-one", func() { s.scan("main-1") }),
 			s.step("clients", s.writeKey),
+			s.step("development", s.deployDevelopmentFile),
 			s.step("backup", s.backUp),
 			s.step("laptop", s.loseLaptop),
 			s.busyStep("deploy", s.deploy),
