@@ -20,41 +20,44 @@ const foreignBackups = "the latest backup in %s, %s, is from another stack of th
 	"give this one its own bucket, or recover may choose the wrong data"
 
 // refuseBurying refuses to create a remote stack next to the backups of an earlier one. Its own would soon be the
-// latest, and push the others out. If the place cannot be read, the checks of the account and of the place say so.
+// latest, and push the others out. A bucket that cannot be read may have such backups.
 func refuseBurying(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
 	if last, err := session.ReadOutputs(ctx, d, spec.Stack); !spec.Facts().Remote || err != nil || last != nil {
 		return nil
 	}
 	catalog := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}
-	kept, _ := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) { return catalog.Cloud.Backups(ctx, spec) })
-	if len(kept) == 0 {
+	kept, err := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) { return catalog.Cloud.Backups(ctx, spec) })
+
+	switch {
+	case len(kept) > 0:
+		const text = "nothing was changed: %s has backup %s of an earlier stack %q, " +
+			"and an empty stack would replace it with its own"
+		err := fmt.Errorf(text, catalog.KeptIn(), kept[0].Name, spec.Stack)
+		return ops.WithNext(err, "%s creates the stack with that data; %s gives the data up", "recover", "up --start-empty")
+	case err != nil && spec.BackupFolder() != "" && !backups.IsMissingBucket(err):
+		err = fmt.Errorf("nothing was changed: look for backups of an earlier stack in %s: %w", catalog.KeptIn(), err)
+		return ops.WithNext(err, "check devctl:backups and its key; if there are no such backups, run %s", "up --start-empty")
+	}
+	return nil
+}
+
+// protect makes sure that a running stack takes backups, and that they open after a loss.
+func protect(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) error {
+	_, err := d.KeepBackupKey(ctx, spec)
+	err = errors.Join(err, d.ShareVariablesKey(ctx, spec))
+	if spec.Facts().BackupBucket {
+		err = errors.Join(err, fillCloudBucket(ctx, d, spec, running, isNew))
+	}
+	if err == nil {
 		return nil
 	}
 
-	err := fmt.Errorf("nothing was changed: %s has backup %s of an earlier stack %q, and an empty stack would replace it with its own",
-		catalog.KeptIn(), kept[0].Name, spec.Stack)
-	return ops.WithNext(err, "%s creates the stack with that data; %s gives the data up", "recover", "up --start-empty")
+	err = fmt.Errorf("stack %q runs, but its backups are not ready: %w", spec.Stack, err)
+	return ops.WithNext(err, "%s tries again", "up")
 }
 
-// shareVariablesKey lets the next backups, and operators, open the secret variables. It warns of a failure, because the
-// stack runs.
-func shareVariablesKey(ctx context.Context, d *session.Session, spec *stacks.Spec) {
-	if err := d.ShareVariablesKey(ctx, spec); err != nil {
-		d.Warnf("%s. %s tries again.", err, d.Command("up"))
-	}
-}
-
-// startBackups takes a backup of a cloud stack if its bucket has none of it, or still holds those from before a destroy.
-// Only then may the old ones expire. It warns of a failure, because the stack runs.
-func startBackups(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) {
-	if !spec.Facts().BackupBucket {
-		return
-	}
-	if err := fillCloudBucket(ctx, d, spec, running, isNew); err != nil && ctx.Err() == nil {
-		WarnAboutBackups(d, fmt.Sprintf("start the backups in bucket %s: %s; %s tries again", spec.Backups.Bucket, err, d.Command("up")))
-	}
-}
-
+// fillCloudBucket takes a backup of a cloud stack if its bucket has none of it, or still holds those from before a
+// destroy. Only then may the old ones expire.
 func fillCloudBucket(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) error {
 	expiry, err := ExpiryOf(ctx, d, spec)
 	if expiry == nil {
@@ -104,10 +107,7 @@ func ExpiryOf(ctx context.Context, d *session.Session, spec *stacks.Spec) (drive
 // server or in another bucket. It fails if the bucket takes no backups. It only warns of other trouble, because the
 // servers may reach a store that this machine does not.
 func checkBackupPlace(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running, isNew bool) error {
-	shareVariablesKey(ctx, d, spec)
-
 	if !spec.Facts().Depot {
-		startBackups(ctx, d, spec, running, isNew)
 		return nil
 	}
 

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"devctl/internal/cli/session"
@@ -19,14 +20,13 @@ func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild
 		return err
 	}
 
-	shareVariablesKey(ctx, d, spec)
-	startBackups(ctx, d, spec, running, false)
+	backupErr := protect(ctx, d, spec, running, false)
 
 	d.Say("Recovered stack %s from backup %s.", spec.Stack, rebuild.From.Name)
 	if len(spec.Apps) > 0 {
 		sayAppsWait(d, spec, rebuild.Backups.Spec.Stack)
 	}
-	return writeSummary(d, spec, running.Outputs, running.Status, true)
+	return errors.Join(writeSummary(d, spec, running.Outputs, running.Status, true), backupErr)
 }
 
 // sayAppsWait says how the apps of a recovered stack run again. lost is the name of the stack that had the backup.

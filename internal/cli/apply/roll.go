@@ -88,7 +88,10 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots
 		return rollError(d, roll.Cloud, nodes, done, stopped && slots != nil, err)
 	}
 	show.Done("Rolled " + what)
-	d.KeepBackupKey(ctx, spec) // the old controllers may not have taken it
+
+	if _, err := d.KeepBackupKey(ctx, spec); err != nil { // the old controllers may not have taken it
+		return ops.WithNext(fmt.Errorf("after the roll: %w", err), "%s tries again", "backup create")
+	}
 	return nil
 }
 

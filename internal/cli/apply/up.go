@@ -80,7 +80,7 @@ func Up(ctx context.Context, d *session.Session, opts Options) error {
 	}
 
 	// The stack runs, so its addresses are printed even if it cannot store backups.
-	backupErr := checkBackupPlace(ctx, d, spec, running, isNew)
+	backupErr := errors.Join(protect(ctx, d, spec, running, isNew), checkBackupPlace(ctx, d, spec, running, isNew))
 	publishErr := PublishAndWrite(ctx, d, spec, running)
 	if isNew {
 		for _, line := range view.Unprotected(d.ErrStyle(), spec) {
@@ -169,7 +169,6 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, savedPl
 	}
 
 	WarnOfBroken(d, running.Status)
-	d.KeepBackupKey(ctx, spec)
 	if running.Unsupervised != nil {
 		d.Warnf("%s.", running.Unsupervised)
 	}

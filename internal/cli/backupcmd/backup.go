@@ -166,14 +166,16 @@ func runBackupCreate(ctx context.Context, d *session.Session, opts takeOptions) 
 		return err
 	}
 	defer c.Close()
+
 	var where string
+	var keyErr error           // the backup is still better than none
 	if d.Global.Access == "" { // a user of --access may have no spec
 		catalog, err := d.Backups()
 		if err != nil {
 			return err
 		}
 		where = " It is in " + catalog.KeptIn() + "."
-		d.KeepBackupKey(ctx, catalog.Spec)
+		_, keyErr = d.KeepBackupKey(ctx, catalog.Spec)
 	}
 	show := d.Display()
 	defer show.Close()
@@ -194,7 +196,7 @@ func runBackupCreate(ctx context.Context, d *session.Session, opts takeOptions) 
 	}
 	contents := view.Contents(done.Keys, done.Volumes, done.Postgres)
 	d.Say("Backup %s of stack %s has %s.%s", done.Backup, d.Global.Stack, contents, where)
-	return err
+	return errors.Join(err, keyErr)
 }
 
 func runBackupSave(ctx context.Context, d *session.Session, opts takeOptions) error {
@@ -208,7 +210,12 @@ func runBackupSave(ctx context.Context, d *session.Session, opts takeOptions) er
 		return err
 	}
 	defer c.Close()
-	if !d.KeepBackupKey(ctx, spec) {
+
+	wrapped, err := d.KeepBackupKey(ctx, spec)
+	if err != nil {
+		return err
+	}
+	if !wrapped {
 		d.Say("The key for the backups is in %s. Another machine needs it to read them.", backups.KeysOf(catalog.Home, spec.Stack))
 	}
 	show := d.Display()

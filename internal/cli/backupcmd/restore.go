@@ -107,7 +107,7 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 	if err := confirmRestore(cmd, d, from, occupied); err != nil {
 		return err
 	}
-	d.KeepBackupKey(ctx, spec)
+	_, _ = d.KeepBackupKey(ctx, spec) // the restore names a key that it lacks
 	show := d.Display()
 	defer show.Close()
 	if !noBackup {

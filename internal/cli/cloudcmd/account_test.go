@@ -29,7 +29,7 @@ type account struct {
 
 	mu     sync.Mutex
 	things map[string]string // settings by kind and name
-	denied string            // the kind or action that is refused once
+	denied string            // the kind or action that is refused once; "list" refuses all listings
 	keys   int
 }
 
@@ -79,6 +79,8 @@ func (a *account) serveS3(w http.ResponseWriter, r *http.Request) {
 	kind := strings.TrimSuffix(r.URL.RawQuery, "=")
 	name, puts := strings.TrimSpace(kind+" "+strings.Trim(r.URL.Path, "/")), r.Method == http.MethodPut
 	switch {
+	case a.denied == "list" && r.URL.Query().Has("list-type"):
+		refuse(http.StatusForbidden, "AccessDenied")
 	case kind != "lifecycle" && kind != "versioning":
 		if puts && kind == "" {
 			a.things[name] = bodyOf(r)

@@ -87,12 +87,17 @@ func TestBackupsOutliveTheirStack(t *testing.T) {
 
 	outputs := w.Env.Outputs
 	w.Env.Outputs, w.Env.Calls = nil, nil
+	a.denied = "list"
+	w.Run("up", "--yes").Want(t, 1, "nothing was changed: look for backups of an earlier stack", "--start-empty")
+	a.denied = ""
 	w.Run("up", "--yes").Want(t, 1, "has backup "+name+" of an earlier stack", "devctl -s prod recover", "--start-empty")
 	if w.Touched() {
 		t.Errorf("up has started: %v", w.Env.Calls)
 	}
 
 	w.Env.Outputs = outputs // as after a recovery
+	a.denied = "lifecycle"
+	w.Run("up", "--yes").Want(t, 1, "its backups are not ready", "devctl -s prod up tries again")
 	w.Run("up", "--yes").Want(t, 0, "Backed up stack prod")
 	wantRules("staging/Enabled prod/Enabled")
 }

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
 	"devctl/internal/clouds/driver"
@@ -11,26 +12,25 @@ import (
 	"devctl/stacks"
 )
 
-// KeepBackupKey copies the key for backups to this machine, if the stack is up. A remote stack also gets it back
-// encrypted, for its next backups, so that its passphrase or KMS key is enough after a loss. It reports whether it has
-// done both.
-func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped bool) {
+// KeepBackupKey copies the key for backups to this machine. A remote stack also gets it back encrypted, for its next
+// backups, so that its passphrase or KMS key is enough after a loss. It reports whether it has done both.
+func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped bool, err error) {
+	home, err := host.DataDir(d.Getenv)
+	if err != nil {
+		return false, err
+	}
 	c, _, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
-		return false
+		return false, err
 	}
 	defer c.Close()
 
-	var key string
-	home, err := host.DataDir(d.Getenv)
-	if err == nil {
-		key, err = backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
-	}
+	key, err := backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
 	if err != nil {
-		d.Warnf("this machine may lack the key for the backups: %s.", err)
+		return false, fmt.Errorf("copy the key for the backups to this machine: %w", err)
 	}
-	if err != nil || !spec.Facts().Remote {
-		return false
+	if !spec.Facts().Remote {
+		return false, nil
 	}
 
 	keys, err := d.VariableKeys(spec)
@@ -38,9 +38,9 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped
 		err = backups.WrapKey(ctx, c, key, keys.Ciphers[0])
 	}
 	if err != nil && !ops.Refused(err, http.StatusNotFound) { // in an upgrade, until the controllers are replaced
-		d.Warnf("new backups may lack their key, so keep a copy of %s: %s.", backups.KeysOf(home, spec.Stack), err)
+		return false, fmt.Errorf("add the key to the next backups: %w", err)
 	}
-	return err == nil
+	return err == nil, nil
 }
 
 // BackupKeys returns this machine's keys for the backups in a catalog. It first adds those in the backups that open with

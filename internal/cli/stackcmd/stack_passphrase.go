@@ -110,8 +110,11 @@ func rotatePassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec
 
 // backUpWithNewPassphrase takes a backup whose key opens with the new passphrase. That key also opens the older ones.
 func backUpWithNewPassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	err := errors.New("the controllers have not taken their key")
-	if d.KeepBackupKey(ctx, spec) {
+	wrapped, err := d.KeepBackupKey(ctx, spec)
+	if err == nil && !wrapped {
+		err = errors.New("the controllers have not taken their key")
+	}
+	if err == nil {
 		err = d.WithStack(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 			_, err := backups.Create(ctx, s, time.Hour)
 			return err

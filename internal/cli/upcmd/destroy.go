@@ -89,13 +89,17 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		return err
 	}
 
-	if spec != nil {
-		d.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
-	}
 	lastBackup, err := planLastBackup(ctx, d, stack, spec, opts)
 	if err != nil {
 		return err
 	}
+	if spec != nil {
+		_, err := d.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
+		if err != nil && lastBackup.Obstacle == nil {
+			return refuseLoss(d, err)
+		}
+	}
+
 	var unsaved []backup.Part
 	if spec != nil && opts.noBackup {
 		unsaved = warnOfUnsaved(ctx, d, spec)
