@@ -31,3 +31,12 @@ func ExampleAccessFile_Client() {
 	}
 	fmt.Println(status.Stack, "is healthy:", status.Healthy)
 }
+
+func ExampleParseAccess() {
+	access, err := api.ParseAccess("alice.json", []byte(`{"stack": "prod", "controllers": ["192.0.2.1:9443"]}`))
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(access.Stack, access.Controllers)
+	// Output: prod [192.0.2.1:9443]
+}

@@ -31,14 +31,15 @@ func NewBundles(ctx *pulumi.Context, args BundleArgs, opts ...pulumi.ResourceOpt
 	var all []pulumi.Resource
 	for _, ref := range args.Images {
 		service, _, _ := strings.Cut(path.Base(ref), ":")
-		var b bundle
-		err := Register(ctx, "devctl:"+string(args.Platform)+":Bundle", service, pulumi.Map{
+		inputs := pulumi.Map{
 			"region": pulumi.String(args.Region),
 			"bucket": args.Bucket,
 			"key":    pulumi.String(FolderImages + "/" + api.ImageArchive(ref)),
 			"image":  pulumi.String(ref),
-		}, &b, opts...)
-		if err != nil {
+		}
+
+		var b bundle
+		if err := Register(ctx, "devctl:"+string(args.Platform)+":Bundle", service, inputs, &b, opts...); err != nil {
 			return nil, err
 		}
 		all = append(all, &b)

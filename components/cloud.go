@@ -55,7 +55,12 @@ type Zone struct {
 
 // Network is a created network.
 type Network struct {
-	ID pulumi.StringOutput
+	ID pulumi.StringOutput // of the VPC
+
+	// These are nil if the cloud has no such resources.
+	SubnetIDs        pulumi.StringArray // one for each zone that is not Old
+	RouteTableIDs    pulumi.StringArray
+	SecurityGroupIDs pulumi.StringMap // by role
 }
 
 // ArtifactsArgs are the settings for Artifacts.
@@ -134,6 +139,8 @@ type NodeGroup struct {
 	Disks pulumi.Map
 	// Directory is the URL at which the cloud publishes the Addresses, if they change with the machines.
 	Directory string
+	// RoleARN names the role whose permissions the machines have. It is nil if the cloud has no roles.
+	RoleARN pulumi.StringInput
 }
 
 // Disk returns an api.Disk as an output.
@@ -158,4 +165,9 @@ type Endpoint struct {
 	// ID identifies the address when a load balancer asks the cloud to move it: the allocation's ID on AWS, the address
 	// itself on DigitalOcean. It is empty if the cloud does not have to move the address.
 	ID pulumi.StringOutput
+}
+
+// FixedEndpoint returns the endpoint of a Cloud that does not have to reserve or move its address.
+func FixedEndpoint(address string) Endpoint {
+	return Endpoint{Address: pulumi.String(address).ToStringOutput(), ID: pulumi.String("").ToStringOutput()}
 }

@@ -1,6 +1,8 @@
 package components
 
 import (
+	"fmt"
+
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
@@ -22,6 +24,9 @@ func (a NodeGroupArgs) DiskOf(node api.Identity) int {
 func EtcdDiskConfig(id pulumi.IDOutput, device pulumi.StringOutput) pulumi.StringOutput {
 	return pulumi.All(id.ToStringOutput(), device).ApplyT(func(v []any) (string, error) {
 		layer, err := ignition.EtcdDisk(api.Disk{ID: v[0].(string), Device: v[1].(string)})
-		return string(layer.Ignition), err
+		if err != nil {
+			return "", fmt.Errorf("render the config for the disk of etcd: %w", err)
+		}
+		return string(layer.Ignition), nil
 	}).(pulumi.StringOutput)
 }

@@ -38,5 +38,8 @@ func (a NetworkArgs) EgressOf(role api.Role, open ...api.PortRange) []api.Destin
 	case role == api.RoleData && !a.Disks:
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(d api.Destination) bool { return len(d.To) == 0 || slices.Contains(open, d.Ports) })
+
+	return slices.DeleteFunc(slices.Clone(all), func(d api.Destination) bool {
+		return len(d.To) == 0 || slices.Contains(open, d.Ports)
+	})
 }

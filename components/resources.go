@@ -16,7 +16,8 @@ type NetworkComponent struct {
 }
 
 // NewNetwork creates a network. Call it first, because the cloud's other parts need it.
-func NewNetwork(ctx *pulumi.Context, name string, cloud Cloud, args NetworkArgs, opts ...pulumi.ResourceOption) (*NetworkComponent, error) {
+func NewNetwork(ctx *pulumi.Context, name string, cloud Cloud, args NetworkArgs,
+	opts ...pulumi.ResourceOption) (*NetworkComponent, error) {
 	if args.ID == nil {
 		args.ID = pulumi.String(args.Stack)
 	}
@@ -35,7 +36,8 @@ type EndpointComponent struct {
 }
 
 // NewEndpoint reserves the address that moves between the load balancers.
-func NewEndpoint(ctx *pulumi.Context, name string, cloud Cloud, args EndpointArgs, opts ...pulumi.ResourceOption) (*EndpointComponent, error) {
+func NewEndpoint(ctx *pulumi.Context, name string, cloud Cloud, args EndpointArgs,
+	opts ...pulumi.ResourceOption) (*EndpointComponent, error) {
 	c := &EndpointComponent{}
 	return c, RegisterComponent(ctx, "Endpoint", name, c, func(ctx *pulumi.Context) (err error) {
 		c.Endpoint, err = cloud.Endpoint(ctx, args)
@@ -49,8 +51,9 @@ type NodeGroupComponent struct {
 	NodeGroup
 }
 
-// NewNodeGroup creates the machines of one role.
-func NewNodeGroup(ctx *pulumi.Context, name string, cloud Cloud, args NodeGroupArgs, opts ...pulumi.ResourceOption) (*NodeGroupComponent, error) {
+// NewNodeGroup creates the machines of one role. Call it after Cloud.Artifacts and NewEndpoint, once for each role.
+func NewNodeGroup(ctx *pulumi.Context, name string, cloud Cloud, args NodeGroupArgs,
+	opts ...pulumi.ResourceOption) (*NodeGroupComponent, error) {
 	c := &NodeGroupComponent{}
 	return c, RegisterComponent(ctx, "NodeGroup", name, c, func(ctx *pulumi.Context) (err error) {
 		c.NodeGroup, err = cloud.NodeGroup(ctx, args)
@@ -60,19 +63,56 @@ func NewNodeGroup(ctx *pulumi.Context, name string, cloud Cloud, args NodeGroupA
 
 // Keys of values in a context.
 type (
-	parentKey struct{}
-	insideKey struct{}
+	parentKey      struct{}
+	insideKey      struct{}
+	unprotectedKey struct{}
 )
 
 // RegisterComponent registers c with the type TypePrefix+kind. It then calls children with a context for Child.
-func RegisterComponent(ctx *pulumi.Context, kind, name string, c pulumi.ComponentResource, children pulumi.RunFunc, opts ...pulumi.ResourceOption) error {
+func RegisterComponent(ctx *pulumi.Context, kind, name string, c pulumi.ComponentResource, children pulumi.RunFunc,
+	opts ...pulumi.ResourceOption) error {
+	// The options only tell Protect(false) from no option if it overrides an earlier one.
+	options, err := pulumi.NewResourceOptions(pulumi.Protect(true), pulumi.Composite(opts...))
+	if err != nil {
+		return fmt.Errorf("read the options of %s %s: %w", kind, name, err)
+	}
 	if err := ctx.RegisterComponentResource(TypePrefix+kind, name, c, Child(ctx), pulumi.Composite(opts...)); err != nil {
 		return fmt.Errorf("register %s %s: %w", kind, name, err)
 	}
-	if err := children(ctx.WithValue(parentKey{}, c)); err != nil {
+
+	inner := ctx.WithValue(parentKey{}, c)
+	if !options.Protect {
+		inner = inner.WithValue(unprotectedKey{}, true)
+	}
+	if err := children(inner); err != nil {
 		return err
 	}
-	return ctx.RegisterResourceOutputs(c, pulumi.Map{})
+
+	if err := ctx.RegisterResourceOutputs(c, pulumi.Map{}); err != nil {
+		return fmt.Errorf("complete %s %s: %w", kind, name, err)
+	}
+	return nil
+}
+
+// HoldsData protects a resource that cannot be deleted or replaced without a loss of data, so Pulumi refuses both.
+// It does nothing inside a component with pulumi.Protect(false).
+func HoldsData(ctx *pulumi.Context) pulumi.ResourceOption {
+	if ctx.Value(unprotectedKey{}) != nil {
+		return pulumi.Composite()
+	}
+	return pulumi.Protect(true)
+}
+
+// Provider returns the provider that the caller has given to the component of ctx or to its parents, or nil. pkg is the
+// name of a Pulumi package.
+func Provider(ctx *pulumi.Context, pkg string) pulumi.ProviderResource {
+	parent, found := ctx.Value(parentKey{}).(interface {
+		GetProvider(token string) pulumi.ProviderResource
+	})
+	if !found {
+		return nil
+	}
+	return parent.GetProvider(pkg + "::")
 }
 
 // Child puts a resource into the component that ctx belongs to, if any. A Cloud passes it to each of its resources.
@@ -92,10 +132,12 @@ func Unmoved(ctx *pulumi.Context, inside func(token, name string) bool) *pulumi.
 }
 
 // Register registers a resource by its type token, such as devctl:pki:Password, as a Child. devctl's own provider has no SDK.
-func Register(ctx *pulumi.Context, token, name string, inputs pulumi.Map, r pulumi.CustomResource, opts ...pulumi.ResourceOption) error {
+func Register(ctx *pulumi.Context, token, name string, inputs pulumi.Map, r pulumi.CustomResource,
+	opts ...pulumi.ResourceOption) error {
 	if inside, set := ctx.Value(insideKey{}).(func(string, string) bool); set && !inside(token, name) {
 		ctx = ctx.WithValue(parentKey{}, nil)
 	}
+
 	if err := ctx.RegisterResource(token, name, inputs, r, Child(ctx), pulumi.Composite(opts...)); err != nil {
 		return fmt.Errorf("register %s %s: %w", token, name, err)
 	}

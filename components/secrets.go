@@ -25,11 +25,12 @@ const AuthorityType = "devctl:pki:Authority"
 // NewAuthority returns the certificate authority of a stack. It is created once and stored in the stack's state. If advance is the
 // fingerprint of its pki.Bundle, it goes to the next phase of a rotation.
 func NewAuthority(ctx *pulumi.Context, stack, advance string) (*Authority, error) {
-	var a Authority
 	args := pulumi.Map{"stack": pulumi.String(stack)}
 	if advance != "" {
 		args["advance"] = pulumi.String(advance)
 	}
+
+	var a Authority
 	err := Register(ctx, AuthorityType, "authority", args, &a,
 		pulumi.AdditionalSecretOutputs([]string{"caKey", "nextKey", "adminKey", "bootstrapKeys"}))
 	if err != nil {
@@ -52,13 +53,16 @@ type Password struct {
 
 // NewPassword returns a password that is created once and stored in the stack's state. If given is not nil, it is the
 // password.
-func NewPassword(ctx *pulumi.Context, name string, given pulumi.StringInput, opts ...pulumi.ResourceOption) (*Password, error) {
-	var p Password
+func NewPassword(ctx *pulumi.Context, name string, given pulumi.StringInput,
+	opts ...pulumi.ResourceOption) (*Password, error) {
 	args := pulumi.Map{"length": pulumi.Int(32)}
 	if given != nil {
 		args["value"] = pulumi.ToSecret(given)
 	}
-	err := Register(ctx, "devctl:pki:Password", name, args, &p, append(opts, pulumi.AdditionalSecretOutputs([]string{"result"}))...)
+
+	var p Password
+	err := Register(ctx, "devctl:pki:Password", name, args, &p,
+		pulumi.Composite(opts...), pulumi.AdditionalSecretOutputs([]string{"result"}))
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/base/textfile"
 )
 
@@ -47,20 +48,26 @@ func (p *Project) isForeign() bool {
 	return p.StackDir == filepath.Clean(p.Root) && bytes.Contains(module, []byte("github.com/pulumi/pulumi/sdk"))
 }
 
-// hasOwnProgram reports whether a project file gives devctl's plugin to a Go program other than devctl's cmd/stack.
-func hasOwnProgram(root string, projectText []byte) bool {
-	type plugin struct{ Name string }
+// readProgram sets what the project file says about a program that Pulumi runs with devctl's plugin.
+func (p *Project) readProgram(projectText []byte) {
+	type plugin struct{ Name, Path string }
 	var project struct {
 		Main    string
 		Plugins struct{ Providers []plugin }
 	}
 	_ = yaml.Unmarshal(projectText, &project) // only Pulumi needs valid values
-	if !slices.Contains(project.Plugins.Providers, plugin{"devctl"}) || strings.HasSuffix(path.Clean(project.Main), "cmd/stack") {
-		return false
+	own, found := lists.Find(project.Plugins.Providers, func(one plugin) bool { return one.Name == "devctl" })
+	if !found {
+		return
 	}
 
-	sources, _ := fs.Glob(os.DirFS(filepath.Join(root, project.Main)), "*.go") // the pattern is valid
-	return len(sources) > 0
+	p.PluginDir = own.Path
+	if !filepath.IsAbs(own.Path) {
+		p.PluginDir = filepath.Join(p.Root, own.Path)
+	}
+
+	sources, _ := fs.Glob(os.DirFS(filepath.Join(p.Root, project.Main)), "*.go") // the pattern is valid
+	p.OwnProgram = len(sources) > 0 && !strings.HasSuffix(path.Clean(project.Main), "cmd/stack")
 }
 
 // hasSpec reports whether the file of a stack has one of devctl's keys. It may still have mistakes.

@@ -158,10 +158,15 @@ func (s *Spec) Images(set *images.Set) (*images.Set, error) {
 // LoadImages is images.Load for this stack.
 func (s *Spec) LoadImages(bin fs.FS) (*images.Set, error) {
 	set, err := images.Load(bin, s.Packages)
-	if err != nil || !slices.ContainsFunc(s.kindImages(), func(i kind.Image) bool { return i.Sources != nil }) {
+	if err != nil || !s.needsOwnImages() {
 		return set, err
 	}
 	return s.Images(set)
+}
+
+// needsOwnImages reports whether the stack has images that images.Load does not know.
+func (s *Spec) needsOwnImages() bool {
+	return slices.ContainsFunc(s.kindImages(), func(i kind.Image) bool { return i.Sources != nil })
 }
 
 // RoleImages returns the names of the images that the machines of each role may download.

@@ -24,6 +24,9 @@ import (
 // pulumiKeys are the keys next to config that Pulumi stores in a stack file.
 var pulumiKeys = []string{"secretsprovider", "encryptedkey", "encryptionsalt"}
 
+// environmentKey is the key next to config with which Pulumi ESC adds settings and credentials.
+const environmentKey = "environment"
+
 // Parse reads the spec of a stack. file is only the name in error messages. Every error is a *SpecError with all
 // problems.
 func Parse(file string, data []byte, stack string) (*Spec, error) {
@@ -126,7 +129,7 @@ func (l *loader) file(root *yaml.Node) {
 	}
 	l.spec.source.positions[""] = position{root.Line, root.Column}
 
-	known := append([]string{"config"}, pulumiKeys...)
+	known := append([]string{"config", environmentKey}, pulumiKeys...)
 	config := false
 	l.eachKey(root, "", want, func(name, value *yaml.Node) {
 		switch {
@@ -134,6 +137,8 @@ func (l *loader) file(root *yaml.Node) {
 			config = true
 			l.spec.source.positions[""] = position{name.Line, name.Column}
 			l.config(value)
+		case name.Value == environmentKey:
+			l.noteProviderKey(name, value)
 		case !slices.Contains(known, name.Value):
 			message := "unknown key in a stack file" + hint(name.Value, known)
 			if strings.HasPrefix(name.Value, namespace) {
@@ -168,8 +173,7 @@ func (l *loader) config(n *yaml.Node) {
 		case space+":" == namespace || levenshtein.Distance(strings.TrimSpace(space), "devctl", nil) <= 2:
 			l.report(name, name.Value, name.Value, "unknown devctl key"+hint(namespace+rest, l.children("")))
 		case slices.Contains(facts.Names(), space):
-			l.spec.source.providerKeys = append(l.spec.source.providerKeys,
-				providerKey{name.Value, resolve(value).Value, position{name.Line, name.Column}})
+			l.noteProviderKey(name, value)
 		}
 	})
 

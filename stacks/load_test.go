@@ -56,7 +56,7 @@ func badSpecs() []badSpec {
 		{"config empty", "config:\n", "1:8: config: is empty, must be a mapping with at least the key devctl:provider", true},
 		{"no provider", "config:\n  aws:region: eu-central-1\n", "2:3: devctl:provider: is missing, must be local, servers, aws or digitalocean", true},
 		{"misspelt key of Pulumi", "encryptionslat: v1:abc\n" + local, "1:1: encryptionslat: unknown key in a stack file: did you mean encryptionsalt?", true},
-		{"unlike any key of Pulumi", "environment: [a]\n" + local, "1:1: environment: unknown key in a stack file; valid: config, secretsprovider, encryptedkey, encryptionsalt", true},
+		{"unlike any key of Pulumi", "resources: [a]\n" + local, "1:1: resources: unknown key in a stack file; valid: config, environment, secretsprovider, encryptedkey, encryptionsalt", true},
 		{"key outside config", "devctl:domain: a.test\n" + local, "1:1: devctl:domain: is at the top of the file, must be under config", true},
 
 		// Names of keys.

@@ -5,15 +5,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
-	"devctl/components"
 	"devctl/internal/base/lists"
-	"devctl/internal/base/version"
 )
 
 // Outputs are the exports of a stack: everything that you and the deploy stage need to connect to it.
@@ -62,6 +61,26 @@ type Outputs struct {
 	Packages string `json:"packages,omitempty"`
 	// Build names the devctl whose programs the last update has given to the machines.
 	Build string `json:"build,omitempty"`
+	// Provisioned is Spec.Provisioned of the last update. It is only set if Pulumi itself has run that update.
+	Provisioned string `json:"provisioned,omitempty"`
+
+	CloudIDs
+}
+
+// CloudIDs identify a stack's resources on a cloud, so that you can connect your own to them. A field is empty if the
+// cloud has no such resources.
+type CloudIDs struct {
+	VPCID            string              `json:"vpcId,omitempty"`
+	SubnetIDs        []string            `json:"subnetIds,omitempty"` // one for each zone of the spec
+	RouteTableIDs    []string            `json:"routeTableIds,omitempty"`
+	SecurityGroupIDs map[api.Role]string `json:"securityGroupIds,omitempty"`
+	RoleARNs         map[api.Role]string `json:"roleArns,omitempty"`
+}
+
+// Provisioned returns a hash of what a deployment needs from the cloud besides machines and ports: devctl's images in
+// the bucket, and the firewall's outgoing rules.
+func (s *Spec) Provisioned(images api.ServiceImages) string {
+	return api.HashOf(fmt.Sprint(images, s.destinations()))
 }
 
 // Client returns a client for the controllers, which signs in with AdminCert.
@@ -105,28 +124,31 @@ type EndpointOutput struct {
 	TLS      string `json:"tls,omitempty"` // as in api.BalancerSpec; clients check the certificate with Outputs.CACert
 }
 
-// exported contains the sources of the outputs.
-type exported struct {
-	authority *components.Authority
-	secrets   pulumi.StringMap
-	services  pulumi.StringOutput // ServiceKey
-	artifacts components.Artifacts
-	configs   pulumi.StringMap // by role
-}
+// outputCACert is an output that every cluster has.
+const outputCACert = "caCert"
 
 // outputs returns all outputs. Their names are the JSON names of Outputs.
-func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
-	controllers := pulumi.StringArray{}
-	for _, address := range c.Groups[api.RoleMain].Addresses {
-		controllers = append(controllers, pulumi.Sprintf("%s:%d", address, api.ControllerPort))
+func (b *builder) outputs() pulumi.Map {
+	outputs := pulumi.Map{
+		outputCACert: b.authority.CACert,
+		"adminCert":  b.authority.AdminCert,
+		"adminKey":   pulumi.ToSecret(b.authority.AdminKey),
+		"secrets":    pulumi.ToSecret(b.secrets),
+		"serviceKey": pulumi.ToSecret(b.serviceKey),
+		"configs":    b.configs,
 	}
-	nodes := pulumi.StringMap{}
-	for role, group := range c.Groups {
-		for i, address := range group.Inside {
-			nodes[s.Slots(role)[i].Name] = address
-		}
-	}
-	authority, endpoint := from.authority, c.Endpoint
+
+	b.describeEndpoint(outputs)
+	b.describeNodes(outputs)
+	b.describeNetwork(outputs)
+	b.describePorts(outputs)
+	b.describeArtifacts(outputs)
+	return outputs
+}
+
+func (b *builder) describeEndpoint(outputs pulumi.Map) {
+	s := b.Spec
+	endpoint := b.cluster.Endpoint
 	redis := pulumi.Map{
 		"address":  endpoint.Address,
 		"port":     pulumi.Int(s.EndpointPort()),
@@ -135,79 +157,110 @@ func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 	if s.Endpoint.TLS != "" {
 		redis["tls"] = pulumi.String(s.Endpoint.TLS)
 	}
-	outputs := pulumi.Map{
-		"controllers": controllers,
-		"caCert":      authority.CACert,
-		"adminCert":   authority.AdminCert,
-		"adminKey":    pulumi.ToSecret(authority.AdminKey),
-		"secrets":     pulumi.ToSecret(from.secrets),
-		"serviceKey":  pulumi.ToSecret(from.services),
-		"redis":       redis,
-		"statsUrl":    pulumi.Sprintf("%s://%s:%d/stats", api.StatsScheme(s.Endpoint.TLS), endpoint.Address, s.Endpoint.StatsPort),
-		"configs":     from.configs,
-	}
+	outputs["redis"] = redis
+
+	scheme := api.StatsScheme(s.Endpoint.TLS)
+	outputs["statsUrl"] = pulumi.Sprintf("%s://%s:%d/stats", scheme, endpoint.Address, s.Endpoint.StatsPort)
 	if s.Facts().MappedEndpoint {
 		outputs["endpointID"] = endpoint.ID
-	}
-	if url := c.Groups[api.RoleMain].Directory; url != "" {
-		outputs["directory"] = pulumi.String(url)
 	}
 	if len(s.Servers) > 0 {
 		outputs["addresses"] = pulumi.ToStringArray(s.clientAddresses())
 	}
+}
+
+func (b *builder) describeNodes(outputs pulumi.Map) {
+	mains := b.cluster.Groups[api.RoleMain]
+	controllers := pulumi.StringArray{}
+	for _, address := range mains.Addresses {
+		controllers = append(controllers, pulumi.Sprintf("%s:%d", address, api.ControllerPort))
+	}
+	outputs["controllers"] = controllers
+	if mains.Directory != "" {
+		outputs["directory"] = pulumi.String(mains.Directory)
+	}
+
+	nodes := pulumi.StringMap{}
+	roles := pulumi.StringMap{}
+	for role, group := range b.cluster.Groups {
+		for i, address := range group.Inside {
+			nodes[b.Spec.Slots(role)[i].Name] = address
+		}
+		if group.RoleARN != nil {
+			roles[string(role)] = group.RoleARN
+		}
+	}
 	if len(nodes) > 0 {
 		outputs["nodes"] = nodes
 	}
-	if data := c.Groups[api.RoleData]; data != nil && len(data.Disks) > 0 {
+	if len(roles) > 0 {
+		outputs["roleArns"] = roles
+	}
+
+	if data := b.cluster.Groups[api.RoleData]; data != nil && len(data.Disks) > 0 {
 		outputs["disks"] = data.Disks
 	}
-	if len(s.Servers) > 0 {
+	if len(b.Spec.Servers) > 0 {
 		disks := pulumi.Map{}
-		for name, disk := range s.serverDisks(nil) {
+		for name, disk := range b.Spec.serverDisks(nil) {
 			disks[name] = pulumi.Map{"id": pulumi.String(disk.ID), "device": pulumi.String(disk.Device)}
 		}
 		outputs["disks"] = disks
 	}
-	if s.plan().zoneBits > 0 {
+}
+
+func (b *builder) describeNetwork(outputs pulumi.Map) {
+	if b.Spec.plan().zoneBits > 0 {
 		zones := pulumi.StringMap{}
-		for _, zone := range s.zones() {
+		for _, zone := range b.Spec.zones() {
 			zones[zone.Name] = pulumi.String(zone.CIDR)
 		}
 		outputs["zones"] = zones
 	}
-	if s.UsesUDP {
-		outputs["usesUdp"], outputs["publishedUdp"] = pulumi.Bool(true), pulumi.ToIntArray(s.PublishedUDP)
+
+	network := b.cluster.Network
+	if b.Spec.Facts().Rented {
+		outputs["vpcId"] = network.ID
 	}
+	if network.SubnetIDs != nil {
+		outputs["subnetIds"] = network.SubnetIDs
+		outputs["routeTableIds"] = network.RouteTableIDs
+		outputs["securityGroupIds"] = network.SecurityGroupIDs
+	}
+}
+
+func (b *builder) describePorts(outputs pulumi.Map) {
+	s := b.Spec
 	if len(s.Published) > 0 {
 		outputs["published"] = pulumi.ToIntArray(s.Published)
+	}
+	if s.UsesUDP {
+		outputs["usesUdp"] = pulumi.Bool(true)
+		outputs["publishedUdp"] = pulumi.ToIntArray(s.PublishedUDP)
 	}
 	if closed := s.closedPorts(); len(closed) > 0 && len(s.Servers) > 0 {
 		outputs["closed"] = pulumi.ToStringArray(lists.Map(closed, api.PortRange.String))
 	}
-	if from.artifacts.Reader != nil {
-		outputs["reader"] = pulumi.ToSecret(from.artifacts.Reader)
-	}
-	if len(from.artifacts.Lookups) > 0 {
-		outputs["images"] = from.artifacts.Lookups
-	}
-	if len(s.Packages) > 0 {
-		outputs["packages"] = pulumi.String(s.Packages.String())
-	}
-	if s.Build != "" {
-		outputs["build"] = pulumi.String(s.Build)
-	}
-	return outputs
 }
 
-// export exports the outputs. If made is not nil, it is called as soon as they are known, long before the machines are ready.
-func export(ctx *pulumi.Context, outputs pulumi.Map, made func(*Outputs)) {
-	for name, value := range outputs {
-		ctx.Export(name, value)
+func (b *builder) describeArtifacts(outputs pulumi.Map) {
+	if b.artifacts.Reader != nil {
+		outputs["reader"] = pulumi.ToSecret(b.artifacts.Reader)
 	}
-	ctx.Export(version.StateOutput, pulumi.Int(version.StateFormat))
-	if made == nil {
-		return
+	if len(b.artifacts.Lookups) > 0 {
+		outputs["images"] = b.artifacts.Lookups
 	}
+
+	if len(b.Spec.Packages) > 0 {
+		outputs["packages"] = pulumi.String(b.Spec.Packages.String())
+	}
+	if b.Spec.Build != "" {
+		outputs["build"] = pulumi.String(b.Spec.Build)
+	}
+}
+
+// whenKnown calls made as soon as the outputs are known, long before the machines are ready.
+func whenKnown(outputs pulumi.Map, made func(*Outputs)) {
 	outputs.ToMapOutput().ApplyT(func(values map[string]any) (string, error) {
 		o, err := DecodeOutputs(values)
 		if err == nil {
@@ -229,11 +282,12 @@ func DecodeOutputs(values map[string]any) (*Outputs, error) {
 	if err := json.Unmarshal(data, &o); err != nil {
 		return nil, fmt.Errorf("decode stack outputs: %w", err)
 	}
+
 	complete := len(o.Controllers) > 0 && o.CACert != "" && o.AdminCert != "" && o.AdminKey != "" &&
 		o.Endpoint.Address != "" && o.StatsURL != "" &&
 		!slices.ContainsFunc(secretNames(), func(name string) bool { return o.Secrets[name] == "" })
 	if !complete {
-		return nil, fmt.Errorf("the stack's outputs are incomplete: its last update did not finish; run `devctl up`")
+		return nil, errors.New("the stack's outputs are incomplete: its last update did not finish")
 	}
 	return &o, nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // places says where the zones and nodes of an existing stack are. Only AWS needs it: there, each zone has its own part
@@ -96,6 +97,12 @@ func (s *Spec) zonesOf(role api.Role, size int) []string {
 		nodes[zones[i]]++
 	}
 	return zones
+}
+
+// SlotNames returns the names of the main and data nodes, with those that only run on demand.
+func (s *Spec) SlotNames() []string {
+	slots := slices.Concat(s.Group(api.RoleMain), s.Slots(api.RoleData))
+	return lists.Map(slots, func(node api.Identity) string { return node.Name })
 }
 
 // NodeName returns the name of the node in a role's i-th slot, counted from 0.

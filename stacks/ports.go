@@ -11,6 +11,7 @@ import (
 // next free port.
 func (s *Spec) Publish(services []api.Service) {
 	s.Composed = services
+	s.composed = true
 	tcp, udp := api.PublishedPorts(services)
 	s.Published, s.PublishedUDP = s.withAppPorts(tcp, false), s.withAppPorts(udp, true)
 	s.UsesUDP = len(s.Apps) > 0 || slices.ContainsFunc(services, func(one api.Service) bool { return len(one.UDP) > 0 })

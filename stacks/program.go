@@ -10,23 +10,32 @@ import (
 	"devctl/api/facts"
 	"devctl/components"
 	"devctl/ignition"
+	"devctl/internal/base/version"
 )
 
-// Program returns the one Pulumi program for all stacks on all clouds. The same spec always registers the same
-// resources with the same inputs.
+// Program returns the Pulumi program that devctl runs, for all stacks on all clouds. The same spec always registers the
+// same resources with the same inputs. None is protected, because devctl checks what an update would lose.
 //
 // etcdImage is the reference of etcd's image on main nodes. If made is not nil, it is called with the outputs as soon
 // as an update knows them. A preview of a new stack never calls it.
 func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outputs)) pulumi.RunFunc {
 	return func(ctx *pulumi.Context) error {
-		c, err := NewCluster(ctx, "cluster", ClusterArgs{Spec: s, Cloud: cloud, EtcdImage: etcdImage})
+		args := ClusterArgs{Spec: s, Cloud: cloud, EtcdImage: etcdImage}
+		c, err := newCluster(ctx, ClusterName, args, pulumi.Protect(false))
 		if err != nil {
 			return err
 		}
-		export(ctx, c.Outputs, made)
+
+		ctx.Export(version.StateOutput, pulumi.Int(version.StateFormat))
+		if made != nil {
+			whenKnown(c.Outputs, made)
+		}
 		return nil
 	}
 }
+
+// ClusterName is the name of the Cluster in devctl's own program.
+const ClusterName = "cluster"
 
 // ClusterArgs describe a cluster. All fields are required.
 type ClusterArgs struct {
@@ -35,131 +44,238 @@ type ClusterArgs struct {
 	EtcdImage string // reference of etcd's image on main nodes
 }
 
-// Cluster is a component resource with everything that a spec describes: secrets, network, artifacts, endpoint and machines.
+// Cluster is a component resource with everything that a spec describes: secrets, network, artifacts, endpoint and
+// machines.
 type Cluster struct {
 	pulumi.ResourceState
 
 	Network  *components.NetworkComponent
 	Endpoint *components.EndpointComponent
 	Groups   map[api.Role]*components.NodeGroupComponent // without roles that have no nodes
-	Outputs  pulumi.Map                                  // DecodeOutputs reads their values
+	Outputs  pulumi.Map                                  // they are exported; DecodeOutputs reads their values
 }
 
-// NewCluster creates a cluster. A Pulumi stack can contain only one, because the names of its resources are fixed.
+// NewCluster creates a cluster on a Cloud that you have configured, and exports its outputs. Most programs call
+// cluster.New instead, which also reads the Compose files and the state.
+//
+// A Pulumi stack can contain only one cluster, because the names of its resources are fixed.
 func NewCluster(ctx *pulumi.Context, name string, args ClusterArgs, opts ...pulumi.ResourceOption) (*Cluster, error) {
 	if args.Spec == nil || args.Cloud == nil {
-		return nil, fmt.Errorf("cluster %q: ClusterArgs needs a Spec and a Cloud", name)
+		return nil, fmt.Errorf("create cluster %q: ClusterArgs needs a Spec and a Cloud", name)
 	}
-	c := &Cluster{Groups: map[api.Role]*components.NodeGroupComponent{}}
-	return c, components.RegisterComponent(ctx, "Cluster", name, c, func(ctx *pulumi.Context) error {
-		return c.register(ctx, args.Spec, args.Cloud, args.EtcdImage)
-	}, opts...)
+	if lacking := args.Spec.lacking(); lacking != "" {
+		return nil, fmt.Errorf("create cluster %q: it would lack %s: call New of package devctl/cluster instead",
+			name, lacking)
+	}
+	if _, exported := ctx.GetCurrentExportMap()[outputCACert]; exported {
+		return nil, fmt.Errorf("create cluster %q: the stack already has a cluster, or another output named %s: "+
+			"give each cluster its own Pulumi stack", name, outputCACert)
+	}
+
+	return newCluster(ctx, name, args, opts...)
 }
 
-func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud, etcdImage string) error {
-	authority, err := components.NewAuthority(ctx, s.Stack, s.Authority.Advance)
-	if err != nil {
-		return err
+// lacking returns what a cluster needs, and a spec that was only loaded does not know. It is empty if there is nothing.
+func (s *Spec) lacking() string {
+	switch {
+	case s.composed, !s.Facts().Rented:
+	case len(s.Services) > 0, len(s.Apps) > 0:
+		return "the ports and images of its services"
+	case s.needsOwnImages():
+		return "the images that its spec turns on"
 	}
-	secrets := pulumi.StringMap{}
-	var passwords []pulumi.Resource
-	for _, secret := range s.Secrets() {
-		if !secret.InDeployment() {
-			continue
-		}
-		password, err := components.NewPassword(ctx, secret.Key, cmp.Or(imported(ctx, secret.Key), s.recovered(secret.Key)))
-		if err != nil {
-			return err
-		}
-		secrets[secret.Key] = password.Result
-		passwords = append(passwords, password)
+	return ""
+}
+
+func newCluster(ctx *pulumi.Context, name string, args ClusterArgs, opts ...pulumi.ResourceOption) (*Cluster, error) {
+	c := &Cluster{Groups: map[api.Role]*components.NodeGroupComponent{}}
+	b := &builder{ClusterArgs: args, cluster: c, secrets: pulumi.StringMap{}, configs: pulumi.StringMap{}}
+	if err := components.RegisterComponent(ctx, "Cluster", name, c, b.register, opts...); err != nil {
+		return nil, err
 	}
-	// The generated secrets of services depend on it, and databases keep them. So it never changes. Older versions of devctl
-	// gave it a value, which stays.
-	serviceKey, err := components.NewPassword(ctx, "service-secrets", s.givenServiceKey(), pulumi.IgnoreChanges([]string{"value"}))
-	if err != nil {
-		return err
+
+	for name, value := range c.Outputs {
+		ctx.Export(name, value)
 	}
-	id := authority.CACert.ApplyT(components.StackID).(pulumi.StringOutput)
-	c.Network, err = components.NewNetwork(ctx, "network", cloud, s.networkArgs(id))
-	if err != nil {
+	return c, nil
+}
+
+// builder registers the parts of a cluster, and keeps what later parts and the outputs need.
+type builder struct {
+	ClusterArgs
+	cluster *Cluster
+
+	authority  *components.Authority
+	passwords  []pulumi.Resource
+	serviceKey pulumi.StringOutput
+	secrets    pulumi.StringMap // see Outputs.Secrets
+	artifacts  components.Artifacts
+	configs    pulumi.StringMap // see Outputs.Configs
+}
+
+func (b *builder) register(ctx *pulumi.Context) error {
+	s := b.Spec
+	if err := b.addSecrets(ctx); err != nil {
+		return fmt.Errorf("secrets of stack %q: %w", s.Stack, err)
+	}
+	if err := b.addNetwork(ctx); err != nil {
 		return fmt.Errorf("network of stack %q: %w", s.Stack, err)
 	}
-	artifacts, err := cloud.Artifacts(ctx, components.ArtifactsArgs{Stack: s.Stack, Services: len(s.Services) > 0})
-	if err != nil {
+	if err := b.addArtifacts(ctx); err != nil {
 		return fmt.Errorf("artifacts of stack %q: %w", s.Stack, err)
 	}
-	if artifacts.ImageKey != nil {
-		secrets[api.SecretImageBucket] = artifacts.ImageKey
-	}
-	if artifacts.BackupKey != nil {
-		secrets[api.SecretBackupBucket] = artifacts.BackupKey
-	}
-	c.Endpoint, err = components.NewEndpoint(ctx, "endpoint", cloud, components.EndpointArgs{Stack: s.Stack, Domain: s.Domain, Address: s.EndpointAddress()})
-	if err != nil {
+	if err := b.addEndpoint(ctx); err != nil {
 		return fmt.Errorf("endpoint of stack %q: %w", s.Stack, err)
 	}
-	// If destroy fails halfway, it must not have deleted passwords that machines still use.
-	group := components.NodeGroupArgs{
-		Stack: s.Stack, Network: c.Network.Network, Artifacts: artifacts, Endpoint: c.Endpoint.Endpoint, DependsOn: append(passwords, serviceKey),
-	}
-	delegator, canDelegate := cloud.(components.Delegator)
-	group.Delegated = canDelegate && s.ManagesMachines()
-	configs := pulumi.StringMap{}
+
 	for _, role := range api.Roles() {
 		if role == api.RoleData && s.Nodes.Data.Count == 0 || role == api.RoleWorker && s.MainsWork() {
 			continue
 		}
-		config, err := ignition.Role(s.RoleConfig(role, etcdImage, cloud.Boot()))
-		if err == nil {
-			c.Groups[role], err = nodeGroup(ctx, s, cloud, authority, role, config, group)
-		}
-		if err != nil {
+		if err := b.addGroup(ctx, role); err != nil {
 			return fmt.Errorf("%s nodes of stack %q: %w", role, s.Stack, err)
 		}
-		configs[string(role)] = pulumi.String(config.Hash)
 	}
-	if group.Delegated {
-		if secrets[facts.FleetSecret], err = delegator.Delegate(ctx, s.Stack); err != nil {
+	if delegator := b.delegator(); delegator != nil {
+		templates, err := delegator.Delegate(ctx, s.Stack)
+		if err != nil {
 			return fmt.Errorf("machine templates of stack %q: %w", s.Stack, err)
 		}
+		b.secrets[facts.FleetSecret] = templates
 	}
-	c.Outputs = c.outputs(s, exported{authority, secrets, serviceKey.Result, artifacts, configs})
-	return c.addRecords(ctx, s, cloud)
+
+	b.cluster.Outputs = b.outputs()
+	return b.cluster.addRecords(ctx, s, b.Cloud)
 }
 
-// nodeGroup registers the machines of one role, with the arguments that all groups share. The groups do not depend on
-// each other. Workers and data nodes boot while the main nodes form their quorum, and join when it responds.
-func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *components.Authority,
-	role api.Role, config ignition.Rendered, args components.NodeGroupArgs) (*components.NodeGroupComponent, error) {
-	cert, key := authority.Bootstrap(role)
-	caKey := pulumi.String("").ToStringOutput()
-	if role == api.RoleMain {
-		caKey = authority.CAKey
+// addSecrets registers the certificate authority and the passwords.
+func (b *builder) addSecrets(ctx *pulumi.Context) (err error) {
+	s := b.Spec
+	b.authority, err = components.NewAuthority(ctx, s.Stack, s.Authority.Advance)
+	if err != nil {
+		return err
 	}
-	secrets := pulumi.All(authority.CACert, cert, key, caKey).ApplyT(func(pems []any) (string, error) {
-		rendered, err := ignition.Secrets(role, ignition.SecretFiles{
-			CACert:        pems[0].(string),
-			BootstrapCert: pems[1].(string),
-			BootstrapKey:  pems[2].(string),
-			CAKey:         pems[3].(string),
-		})
-		return string(rendered.Ignition), err
-	}).(pulumi.StringOutput)
 
-	args.Role, args.Nodes, args.MachineType = role, s.Group(role), s.machineType(role)
-	args.Spares, args.StartsSpares = s.Slots(role)[len(args.Nodes):], role == api.RoleMain && len(s.Spares()) > 0
+	for _, secret := range s.Secrets() {
+		if !secret.InDeployment() {
+			continue
+		}
+		given := cmp.Or(imported(ctx, secret.Key), s.recovered(secret.Key))
+		password, err := components.NewPassword(ctx, secret.Key, given)
+		if err != nil {
+			return err
+		}
+		b.secrets[secret.Key] = password.Result
+		b.passwords = append(b.passwords, password)
+	}
+
+	// The generated secrets of services depend on it, and databases keep them. So it never changes. Older versions of
+	// devctl gave it a value, which stays.
+	key, err := components.NewPassword(ctx, "service-secrets", s.givenServiceKey(), pulumi.IgnoreChanges([]string{"value"}))
+	if err != nil {
+		return err
+	}
+	b.serviceKey = key.Result
+	b.passwords = append(b.passwords, key)
+	return nil
+}
+
+func (b *builder) addNetwork(ctx *pulumi.Context) (err error) {
+	id := b.authority.CACert.ApplyT(components.StackID).(pulumi.StringOutput)
+	b.cluster.Network, err = components.NewNetwork(ctx, "network", b.Cloud, b.Spec.networkArgs(id))
+	return err
+}
+
+func (b *builder) addArtifacts(ctx *pulumi.Context) (err error) {
+	args := components.ArtifactsArgs{Stack: b.Spec.Stack, Services: len(b.Spec.Services) > 0}
+	b.artifacts, err = b.Cloud.Artifacts(ctx, args)
+	if err != nil {
+		return err
+	}
+
+	if b.artifacts.ImageKey != nil {
+		b.secrets[api.SecretImageBucket] = b.artifacts.ImageKey
+	}
+	if b.artifacts.BackupKey != nil {
+		b.secrets[api.SecretBackupBucket] = b.artifacts.BackupKey
+	}
+	return nil
+}
+
+func (b *builder) addEndpoint(ctx *pulumi.Context) (err error) {
+	args := components.EndpointArgs{Stack: b.Spec.Stack, Domain: b.Spec.Domain, Address: b.Spec.EndpointAddress()}
+	b.cluster.Endpoint, err = components.NewEndpoint(ctx, "endpoint", b.Cloud, args)
+	return err
+}
+
+// delegator returns the cloud if the controllers replace lost machines, and otherwise nil.
+func (b *builder) delegator() components.Delegator {
+	if delegator, can := b.Cloud.(components.Delegator); can && b.Spec.ManagesMachines() {
+		return delegator
+	}
+	return nil
+}
+
+// addGroup registers the machines of one role. The groups do not depend on each other. Workers and data nodes boot
+// while the main nodes form their quorum, and join when it responds.
+func (b *builder) addGroup(ctx *pulumi.Context, role api.Role) error {
+	s := b.Spec
+	config, err := ignition.Role(s.RoleConfig(role, b.EtcdImage, b.Cloud.Boot()))
+	if err != nil {
+		return err
+	}
+	b.configs[string(role)] = pulumi.String(config.Hash)
+
+	nodes := s.Group(role)
+	args := components.NodeGroupArgs{
+		Stack:        s.Stack,
+		Role:         role,
+		Nodes:        nodes,
+		Spares:       s.Slots(role)[len(nodes):],
+		StartsSpares: role == api.RoleMain && len(s.Spares()) > 0,
+		Delegated:    b.delegator() != nil,
+		MachineType:  s.machineType(role),
+		EtcdDisk:     role == api.RoleMain && s.HasEtcdDisk(),
+		Network:      b.cluster.Network.Network,
+		Artifacts:    b.artifacts,
+		Endpoint:     b.cluster.Endpoint.Endpoint,
+		Config:       string(config.Ignition),
+		Secrets:      b.keyFiles(role),
+		DependsOn:    b.passwords, // if destroy fails halfway, machines may still use them
+	}
 	if role == api.RoleWorker && s.Facts().ElasticWorkers {
 		args.Elastic = &components.Elastic{Min: s.Nodes.Worker.Min, Max: s.Nodes.Worker.Max}
 	}
 	if role == api.RoleData {
 		args.DiskGiB = int(s.Nodes.Data.Disk / GiB)
 	}
-	args.EtcdDisk = role == api.RoleMain && s.HasEtcdDisk()
-	args.Config = string(config.Ignition)
-	args.Secrets = pulumi.ToSecret(secrets).(pulumi.StringOutput)
+
 	// A run that targets the local resource NodeGroup::main must not match its component.
-	return components.NewNodeGroup(ctx, string(role)+"-nodes", cloud, args)
+	b.cluster.Groups[role], err = components.NewNodeGroup(ctx, string(role)+"-nodes", b.Cloud, args)
+	return err
+}
+
+// keyFiles returns the Ignition config with the certificates and keys of a role, as a secret.
+func (b *builder) keyFiles(role api.Role) pulumi.StringOutput {
+	cert, key := b.authority.Bootstrap(role)
+	caKey := pulumi.String("").ToStringOutput()
+	if role == api.RoleMain {
+		caKey = b.authority.CAKey
+	}
+
+	config := pulumi.All(b.authority.CACert, cert, key, caKey).ApplyT(func(pems []any) (string, error) {
+		rendered, err := ignition.Secrets(role, ignition.SecretFiles{
+			CACert:        pems[0].(string),
+			BootstrapCert: pems[1].(string),
+			BootstrapKey:  pems[2].(string),
+			CAKey:         pems[3].(string),
+		})
+		if err != nil {
+			return "", fmt.Errorf("render the key files of the %s nodes: %w", role, err)
+		}
+		return string(rendered.Ignition), nil
+	})
+	return pulumi.ToSecret(config).(pulumi.StringOutput)
 }
 
 func (s *Spec) machineType(role api.Role) string {

@@ -29,6 +29,8 @@ type Project struct {
 	StackDir    string // readable path of the folder with the stack files
 	// OwnProgram is set if the project's own Pulumi program creates its clusters, with devctl's plugin.
 	OwnProgram bool
+	// PluginDir is the folder in which Pulumi finds that plugin, or "" if the project file names none.
+	PluginDir string
 
 	files   fs.FS  // of StackDir
 	runtime string // Pulumi's name for the language of its program
@@ -81,7 +83,7 @@ func ParseProject(root string, data []byte) (*Project, error) {
 		p.StackDir = filepath.Join(root, stackDir)
 	}
 	p.files = os.DirFS(p.StackDir)
-	p.OwnProgram = hasOwnProgram(root, data)
+	p.readProgram(data)
 	return p, nil
 }
 

@@ -1,15 +1,23 @@
 package stacks
 
-// providerKey is a key for Pulumi's provider of a cloud, such as aws:profile.
+import "go.yaml.in/yaml/v3"
+
+// providerKey is a key that configures Pulumi's provider of a cloud, such as aws:profile.
 type providerKey struct {
 	name, value string
 	at          position
+}
+
+func (l *loader) noteProviderKey(name, value *yaml.Node) {
+	key := providerKey{name: name.Value, value: resolve(value).Value, at: position{name.Line, name.Column}}
+	l.spec.source.providerKeys = append(l.spec.source.providerKeys, key)
 }
 
 const useProfile = "put it into a profile in ~/.aws/config, and choose that with AWS_PROFILE"
 
 // insteadOf says what takes the place of a provider's key.
 var insteadOf = map[string]string{
+	environmentKey:                 "run devctl with `pulumi env run`",
 	"aws:profile":                  "choose the profile with AWS_PROFILE",
 	"aws:region":                   "set devctl:aws.region",
 	"aws:assumeRole":               "set role_arn in a profile in ~/.aws/config, and choose that with AWS_PROFILE",

@@ -44,6 +44,7 @@ func Schema() []byte {
 	for _, name := range pulumiKeys {
 		file.Properties.Set(name, &jsonschema.Schema{Type: "string", Description: "Managed by Pulumi."})
 	}
+	file.Properties.Set(environmentKey, &jsonschema.Schema{Description: "Pulumi ESC's environments, for your own program."})
 
 	data, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {

@@ -96,10 +96,11 @@ type Spec struct {
 	// App is set if Services are the files of one of the Apps, see AppFolder.
 	App string `json:"-"`
 
-	forApps string // see textForApps
-	format  int
-	places  places // see Keep
-	source  source
+	composed bool   // Publish was called
+	forApps  string // see textForApps
+	format   int
+	places   places // see Keep
+	source   source
 }
 
 // Authority is what the program must know about a rotation of the stack's CA. Both fields are fingerprints of a pki.Bundle.

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -14,7 +15,6 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/base/arch"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/localcloud"
@@ -37,15 +37,11 @@ func serve(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find the folder of this program: %w", err)
 	}
-	bin := host.MachineDir(filepath.Dir(self), arch.AMD64)
-	set, err := images.Load(os.DirFS(bin), nil)
-	if err != nil {
-		return fmt.Errorf("load programs from %s: %w; run `make build`", bin, err)
-	}
-	sets, refs, err := ofProject(set)
+	sources, err := imagesOfProject(cmp.Or(os.Getenv("DEVCTL_BIN_DIR"), filepath.Dir(self)))
 	if err != nil {
 		return err
 	}
+
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return fmt.Errorf("find a folder for image bundles: %w", err)
@@ -55,41 +51,54 @@ func serve(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = docker.Close() }()
-	return provider.Main(ctx, provider.Options{Images: set, Bundles: &bundle.Store{
-		Dir: filepath.Join(cache, "devctl", "bundles"), Images: refs,
+
+	return provider.Main(ctx, provider.Options{Bundles: &bundle.Store{
+		Dir:    filepath.Join(cache, "devctl", "bundles"),
+		Images: slices.Sorted(maps.Keys(sources)),
 		Buckets: func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
 			return clouds.Buckets(ctx, cloud, region, accessKey)
 		},
 		Save: func(ctx context.Context, image string, w io.Writer, log func(string)) error {
-			return docker.For(arch.AMD64).SaveService(ctx, sets[image], image, w, log)
+			from := sources[image]
+			return docker.For(from.architecture).SaveService(ctx, from.set, image, w, log)
 		},
 	}})
 }
 
-// ofProject returns the images of all stacks in the project, by reference. Each stack can have its own versions of Debian
-// packages. Pulumi starts plugins in the project's folder, and does not name the stack.
-func ofProject(set *images.Set) (sets map[string]*images.Set, refs []string, err error) {
+// source is what an image is built from.
+type source struct {
+	set          *images.Set
+	architecture string
+}
+
+// imagesOfProject returns the images of all cloud stacks in the project, by reference. Pulumi starts plugins in the
+// project's folder, and does not name the stack.
+func imagesOfProject(bin string) (map[string]source, error) {
 	project, err := stacks.FindProject(".")
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	names, err := project.Stacks()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	sets = map[string]*images.Set{}
+
+	// The program reports the mistakes of its stack. Those of other stacks must not stop it.
+	sources := map[string]source{}
 	for _, name := range names {
-		if spec, err := project.Load(name); err == nil { // Pulumi reports errors in the spec that it uses
-			own, err := spec.Images(set)
-			if err != nil {
-				return nil, nil, err
-			}
-			for _, ref := range own.Refs() {
-				sets[ref] = own
-			}
+		spec, err := project.Load(name)
+		if err != nil || !spec.Facts().Rented {
+			continue
+		}
+		set, err := host.LoadForPulumi(bin, spec)
+		if err != nil {
+			continue
+		}
+		for _, ref := range set.Refs() {
+			sources[ref] = source{set: set, architecture: spec.NodeArchitecture()}
 		}
 	}
-	return sets, slices.Sorted(maps.Keys(sets)), nil
+	return sources, nil
 }
 
 // accessKey returns the value of a key from the same variables as Pulumi's providers.

@@ -1,72 +1,28 @@
 package main
 
 import (
-	"maps"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 
-	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
-
-	"devctl/api"
+	"devctl/components/componentstest"
 )
-
-// mocks replace the engine and the clouds. They count resources by type.
-type mocks struct {
-	mu    sync.Mutex
-	types map[string]int
-}
-
-func (m *mocks) NewResource(args pulumi.MockResourceArgs) (string, resource.PropertyMap, error) {
-	m.mu.Lock()
-	m.types[args.TypeToken]++
-	m.mu.Unlock()
-	text := resource.NewStringProperty
-	pairs := resource.PropertyMap{}
-	for _, role := range api.Roles() {
-		pairs[resource.PropertyKey(role)] = text("PEM")
-	}
-	outputs := args.Inputs.Copy()
-	for name, value := range map[resource.PropertyKey]resource.PropertyValue{
-		"caCert": text("PEM"), "caKey": text("PEM"), "adminCert": text("PEM"), "adminKey": text("PEM"),
-		"bootstrapCerts": resource.NewObjectProperty(pairs), "bootstrapKeys": resource.NewObjectProperty(pairs),
-		"result": text("a password"), "publicIp": text("192.0.2.1"), "arn": text("arn"), "latestVersion": resource.NewNumberProperty(1),
-		"ipAddress": text("192.0.2.2"), "accessKey": text("access"), "secretKey": text("secret"),
-	} {
-		outputs[name] = value
-	}
-	return "1", outputs, nil
-}
-
-func (*mocks) Call(pulumi.MockCallArgs) (resource.PropertyMap, error) {
-	return resource.PropertyMap{"id": resource.NewStringProperty("ami-1"), "imageId": resource.NewStringProperty("ami-1")}, nil
-}
-
-// runProgram runs the program for a stack of this repository, like Pulumi does in this folder.
-func runProgram(stack string) (map[string]int, error) {
-	m := &mocks{types: map[string]int{}}
-	err := pulumi.RunErr(func(ctx *pulumi.Context) error { return run(ctx, ".", "") }, pulumi.WithMocks("devctl", stack, m))
-	return m.types, err
-}
 
 // TestCloudStacks runs the whole program with mocks. TestPulumiProjects in test/clouds runs it with `pulumi preview`.
 func TestCloudStacks(t *testing.T) {
 	t.Parallel()
 	for stack, want := range map[string]map[string]int{
-		"aws":          {"devctl:pki:Authority": 1, "devctl:pki:Password": 6, "aws:ec2/vpc:Vpc": 1},
-		"digitalocean": {"devctl:pki:Authority": 1, "devctl:pki:Password": 7, "digitalocean:index/vpc:Vpc": 1},
+		"aws":          {"Authority": 1, "Password": 6, "Vpc": 1},
+		"digitalocean": {"Authority": 1, "Password": 7, "Vpc": 1},
 	} {
 		t.Run(stack, func(t *testing.T) {
 			t.Parallel()
-			types, err := runProgram(stack)
-			if err != nil {
+			var engine componentstest.Engine
+			if err := engine.Run(stack, run, componentstest.Preview); err != nil {
 				t.Fatal(err)
 			}
-			for token, n := range want {
-				if types[token] != n {
-					t.Errorf("%d of %s, want %d, among %q", types[token], token, n, slices.Sorted(maps.Keys(types)))
+			for kind, n := range want {
+				if names := engine.Names(kind); len(names) != n {
+					t.Errorf("the program has %q, want %d", names, n)
 				}
 			}
 		})
@@ -76,11 +32,12 @@ func TestCloudStacks(t *testing.T) {
 func TestOtherStacks(t *testing.T) {
 	t.Parallel()
 	for stack, want := range map[string]string{
-		"local":   "only devctl can manage the local stack \"local\": use `devctl -s local preview`",
+		"local":   "only devctl can run stack \"local\", because it is not on a cloud: use `devctl -s local up`",
 		"nowhere": `stack "nowhere" does not exist`,
 	} {
-		if types, err := runProgram(stack); err == nil || !strings.Contains(err.Error(), want) || len(types) > 0 {
-			t.Errorf("%s: %v, want %q in it; registered %v", stack, err, want, types)
+		var engine componentstest.Engine
+		if err := engine.Run(stack, run); err == nil || !strings.Contains(err.Error(), want) || len(engine.Resources) > 0 {
+			t.Errorf("%s: %v, want %q in it; registered %v", stack, err, want, engine.Resources)
 		}
 	}
 }

@@ -23,6 +23,10 @@ func (c *Cloud) url(key string) string {
 
 // Artifacts creates the bucket with the files that machines download, and looks up their machine image.
 func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (components.Artifacts, error) {
+	if err := c.parts.AddArtifacts(); err != nil {
+		return components.Artifacts{}, err
+	}
+
 	guards, err := c.newBucket(ctx, args.Stack)
 	if err != nil {
 		return components.Artifacts{}, err
@@ -61,7 +65,7 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Re
 		// by one.
 		ForceDestroy: pulumi.Bool(true),
 		Tags:         c.tags(name, components.NewTags(stack, name)),
-	}, c.child(ctx))
+	}, c.child(ctx), components.HoldsData(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,6 @@
 package aws
 
 import (
-	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
@@ -47,9 +46,10 @@ type Options struct {
 // Cloud registers the resources of one stack during one run.
 type Cloud struct {
 	options  Options
-	provider pulumi.ResourceOrInvokeOption
-	id       pulumi.StringInput // of the stack
-	egress   bool               // the spec says where containers can connect
+	parts    components.Parts
+	provider pulumi.ResourceOrInvokeOption // of the network
+	id       pulumi.StringInput            // of the stack
+	egress   bool                          // the spec says where containers can connect
 
 	network pulumi.Resource // the VPC
 	vpc     pulumi.IDOutput
@@ -80,6 +80,9 @@ func (c *Cloud) Boot() components.Boot {
 
 // child returns the options that every resource needs.
 func (c *Cloud) child(ctx *pulumi.Context) pulumi.ResourceOption {
+	if components.Provider(ctx, facts.AWS) != nil { // the resource inherits it
+		return components.Child(ctx)
+	}
 	return pulumi.Composite(c.provider, components.Child(ctx))
 }
 
@@ -94,21 +97,4 @@ func (c *Cloud) tags(name string, owned components.Tags) pulumi.StringMap {
 // mark returns the text that shows whose resource this is, and its name in the program.
 func (c *Cloud) mark(name string) pulumi.StringOutput {
 	return c.id.ToStringOutput().ApplyT(func(id string) string { return components.Made(id, name) }).(pulumi.StringOutput)
-}
-
-// ProviderVersion is the version of the provider's SDK and plugin. Package internal/engine/fakeprovider has a part of its schema.
-const ProviderVersion = "6.83.2"
-
-// openProvider registers the provider. It uses the same credentials as the AWS CLI.
-// All components share it, so it has no parent: each additional provider would cost seconds and hundreds of megabytes.
-func (c *Cloud) openProvider(ctx *pulumi.Context) error {
-	provider, err := aws.NewProvider(ctx, "aws", &aws.ProviderArgs{
-		Region:               pulumi.String(c.options.Region),
-		SkipRegionValidation: pulumi.Bool(true), // the plugin does not know regions that are newer
-	})
-	if err != nil {
-		return err
-	}
-	c.provider = pulumi.Provider(provider)
-	return nil
 }

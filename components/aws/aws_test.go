@@ -300,6 +300,13 @@ func TestOutputs(t *testing.T) {
 		Nodes: map[string]string{"main-1": "10.10.0.11", "main-2": "10.10.32.12", "main-3": "10.10.64.13",
 			"data-1": "10.10.0.101", "data-2": "10.10.32.102", "data-3": "10.10.64.103"},
 		Zones: map[string]string{"eu-central-1a": "10.10.0.0/19", "eu-central-1b": "10.10.32.0/19", "eu-central-1c": "10.10.64.0/19"},
+		CloudIDs: stacks.CloudIDs{
+			VPCID:            "id of network",
+			SubnetIDs:        []string{"id of eu-central-1a", "id of eu-central-1b", "id of eu-central-1c"},
+			RouteTableIDs:    []string{"id of public"},
+			SecurityGroupIDs: map[api.Role]string{"main": "id of main", "worker": "id of worker", "data": "id of data"},
+			RoleARNs:         map[api.Role]string{"main": "arn of Role main", "worker": "arn of Role worker", "data": "arn of Role data"},
+		},
 	}
 	for _, name := range []string{api.SecretRedisAdmin, api.SecretRedisReplication, api.SecretRedisCheck, api.SecretRedisApp, api.SecretStats} {
 		want.Secrets[name] = "a password"

@@ -11,6 +11,10 @@ import (
 // Endpoint reserves an Elastic IP, and a DNS name if there is a hosted zone. The program does not assign the address to
 // a load balancer. The load balancers do that themselves, and the next run must not undo it.
 func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
+	if err := c.parts.AddEndpoint(); err != nil {
+		return components.Endpoint{}, err
+	}
+
 	ip, err := ec2.NewEip(ctx, "endpoint", &ec2.EipArgs{
 		Domain: pulumi.String("vpc"),
 		Tags:   c.tags("endpoint", components.NewTags(args.Stack, "endpoint")),

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,6 +26,7 @@ import (
 // group contains what the machines of a role have in common.
 type group struct {
 	components.NodeGroupArgs
+	role    pulumi.StringOutput // ARN of the IAM role
 	profile pulumi.StringOutput // ARN of the instance profile
 	ready   []pulumi.Resource   // must exist before the first machine boots
 	disks   pulumi.Map          // by node; each slot adds its own
@@ -33,6 +35,13 @@ type group struct {
 
 // NodeGroup creates the machines of one role: slots, or an elastic group.
 func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
+	if err := c.parts.AddGroup(args); err != nil {
+		return components.NodeGroup{}, err
+	}
+	if args.Endpoint.ID.OutputState == nil {
+		return components.NodeGroup{}, errors.New("NodeGroupArgs needs the Endpoint")
+	}
+
 	g := &group{NodeGroupArgs: args, ready: slices.Concat(c.ready, args.DependsOn), disks: pulumi.Map{}}
 	if err := c.identity(ctx, g); err != nil {
 		return components.NodeGroup{}, err
@@ -47,9 +56,9 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 	}
 	g.ready = append(g.ready, secrets)
 	if args.Elastic != nil {
-		return components.NodeGroup{}, c.elastic(ctx, g)
+		return components.NodeGroup{RoleARN: g.role}, c.elastic(ctx, g)
 	}
-	made := components.NodeGroup{Disks: g.disks}
+	made := components.NodeGroup{Disks: g.disks, RoleARN: g.role}
 	for _, node := range slices.Concat(args.Nodes, args.Spares) {
 		own := *g
 		own.ready = slices.Clone(g.ready)
@@ -110,7 +119,9 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 	if err != nil {
 		return err
 	}
-	g.profile, g.ready = profile.Arn, append(g.ready, rights)
+	g.role = role.Arn
+	g.profile = profile.Arn
+	g.ready = append(g.ready, rights)
 	return nil
 }
 
@@ -124,7 +135,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		PrivateIps:     pulumi.ToStringArray([]string{node.Address}),
 		SecurityGroups: pulumi.StringArray{c.groups[g.Role]},
 		Tags:           c.tags(node.Name, owned),
-	}, c.child(ctx))
+	}, c.child(ctx), components.HoldsData(ctx))
 	if err != nil {
 		return address, err
 	}
@@ -183,6 +194,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 	}
 	inputs.Tags = c.groupTags(node.Name, owned)
 	_, err = autoscaling.NewGroup(ctx, node.Name, inputs, c.child(ctx), pulumi.DependsOn(g.ready), pulumi.IgnoreChanges(ignored),
+		components.HoldsData(ctx),
 		// A new network requires a new interface. AWS does not delete the old one while a machine uses it, and does not
 		// stop a group's machine because of a change. Therefore delete the group with its machine first.
 		pulumi.ReplaceWith([]pulumi.Resource{nic}), pulumi.DeleteBeforeReplace(true),
@@ -201,7 +213,7 @@ func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pul
 		Size:             pulumi.Int(g.DiskOf(node)),
 		Encrypted:        pulumi.Bool(true),
 		Tags:             c.tags(name, components.NewTags(g.Stack, name).OfNode(node)),
-	}, c.child(ctx),
+	}, c.child(ctx), components.HoldsData(ctx),
 		// The controllers of a new network would not know which volumes it has. An interrupted run may have replaced only the interface.
 		pulumi.ReplaceWith([]pulumi.Resource{nic}), pulumi.ReplacementTrigger(pulumi.String(node.Address)),
 	)

@@ -16,6 +16,7 @@ const SlotRange = facts.SlotRange
 
 // Network creates the VPC, a public subnet in each zone, and the security groups of the roles.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
+	c.parts.AddNetwork()
 	c.id, c.current, c.ready = args.ID, nil, nil // the program runs twice with one Cloud: for the preview, and for the update
 	c.egress = len(args.Egress) > 0
 	if err := c.checkRules(args); err != nil {
@@ -29,7 +30,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 		EnableDnsSupport:   pulumi.Bool(true),
 		EnableDnsHostnames: pulumi.Bool(true),
 		Tags:               c.tags("network", components.NewTags(args.Stack)),
-	}, c.child(ctx))
+	}, c.child(ctx), components.HoldsData(ctx))
 	if err != nil {
 		return components.Network{}, err
 	}
@@ -49,7 +50,17 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err := c.privateEC2(ctx, args); err != nil {
 		return components.Network{}, err
 	}
-	return components.Network{ID: c.vpc.ToStringOutput()}, nil
+
+	groups := pulumi.StringMap{}
+	for role, id := range c.groups {
+		groups[string(role)] = id
+	}
+	return components.Network{
+		ID:               c.vpc.ToStringOutput(),
+		SubnetIDs:        c.current,
+		RouteTableIDs:    pulumi.StringArray{table},
+		SecurityGroupIDs: groups,
+	}, nil
 }
 
 // routes registers the routes to the internet, and to the bucket for machines without a public address.

@@ -43,6 +43,7 @@ type Options struct {
 // Cloud registers the resources of one stack during one run.
 type Cloud struct {
 	options Options
+	parts   components.Parts
 	id      pulumi.StringInput // of the stack
 	// description ends with the stack's ID. It finds a resource if an interrupted run has not saved it in the state.
 	description pulumi.StringOutput

@@ -15,6 +15,10 @@ import (
 // The address is not in the stack's project: DigitalOcean lists it there under another name than its own, so each run
 // would add it again.
 func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
+	if err := c.parts.AddEndpoint(); err != nil {
+		return components.Endpoint{}, err
+	}
+
 	ip, err := do.NewReservedIp(ctx, "endpoint", &do.ReservedIpArgs{
 		Region: pulumi.String(c.options.Region),
 	}, components.Child(ctx), pulumi.IgnoreChanges([]string{"dropletId"}), c.afterID())

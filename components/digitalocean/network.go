@@ -22,6 +22,7 @@ func Description(stack string) string { return facts.StackDescription(stack) }
 // Network creates the VPC, the project, and a firewall for each role. A firewall applies to all machines with the
 // role's tag. This includes machines that a pool creates later, and traffic inside the VPC.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
+	c.parts.AddNetwork()
 	c.id, c.description = args.ID, pulumi.Sprintf("%s, %s", Description(args.Stack), args.ID)
 	var err error
 	c.project, err = do.NewProject(ctx, "project", &do.ProjectArgs{
@@ -39,7 +40,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 		Description: c.description,
 		IpRange:     pulumi.String(args.CIDR),
 		Region:      pulumi.String(c.options.Region),
-	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false))
+	}, components.Child(ctx), components.HoldsData(ctx), pulumi.DeleteBeforeReplace(false))
 	if err != nil {
 		return components.Network{}, err
 	}

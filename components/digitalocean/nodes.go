@@ -19,6 +19,10 @@ import (
 // Redis uses no volume. It stores its data on the droplet's own disk, and a new machine copies it from the other
 // members of its shards. A volume would be slower, and its data would be older than theirs.
 func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
+	if err := c.parts.AddGroup(args); err != nil {
+		return components.NodeGroup{}, err
+	}
+
 	keys, err := fingerprints(c.options.SSHKeys)
 	if err != nil {
 		return components.NodeGroup{}, err
@@ -85,7 +89,7 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 	var urns pulumi.StringArray
 	for _, node := range m.Nodes {
 		opts := []pulumi.ResourceOption{
-			components.Child(ctx), m.after,
+			components.Child(ctx), components.HoldsData(ctx), m.after,
 			pulumi.ReplaceOnChanges([]string{"size"}),
 			pulumi.DeleteBeforeReplace(true), // two machines must not both be main-1
 			pulumi.Timeouts(&pulumi.CustomTimeouts{Delete: shutdown}),
@@ -158,7 +162,7 @@ func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*do.
 		Description: pulumi.Sprintf("%s: %s", name, c.description),
 		Region:      pulumi.String(c.options.Region),
 		Size:        pulumi.Int(m.DiskOf(node)),
-	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false), // its droplet still uses it
+	}, components.Child(ctx), components.HoldsData(ctx), pulumi.DeleteBeforeReplace(false), // its droplet still uses it
 		pulumi.IgnoreChanges([]string{"description", "initialFilesystemType", "initialFilesystemLabel"})) // each would replace it
 }
 

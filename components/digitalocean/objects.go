@@ -55,6 +55,10 @@ func (c *Cloud) object(ctx *pulumi.Context, name string, inputs *do.SpacesBucket
 
 // Artifacts creates the bucket with the files that machines download, and imports their machine image.
 func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (components.Artifacts, error) {
+	if err := c.parts.AddArtifacts(); err != nil {
+		return components.Artifacts{}, err
+	}
+
 	var err error
 	c.bucket, err = do.NewSpacesBucket(ctx, "bucket", &do.SpacesBucketArgs{
 		Name:   pulumi.String(c.options.Bucket),
@@ -62,7 +66,7 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		Acl:    pulumi.String(aclPrivate),
 		// The program does not know older images.
 		ForceDestroy: pulumi.Bool(true),
-	}, components.Child(ctx), c.afterID())
+	}, components.Child(ctx), components.HoldsData(ctx), c.afterID())
 	if err != nil {
 		return components.Artifacts{}, err
 	}

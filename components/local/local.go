@@ -3,8 +3,9 @@
 package local
 
 import (
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 	"slices"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
 	"devctl/components"
@@ -53,6 +54,7 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, _ components.ArtifactsArgs) (comp
 	for _, s := range c.images.Services {
 		services = append(services, pulumi.String(s.Ref))
 	}
+
 	var i image
 	err := components.Register(ctx, "devctl:local:Image", "image", pulumi.Map{
 		"nodeImage": pulumi.String(c.images.Node.Ref),
@@ -69,10 +71,6 @@ type nodeGroup struct{ pulumi.CustomResourceState }
 
 // NodeGroup creates the machines of one role as containers.
 func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
-	var addresses pulumi.StringArray // this machine can reach the network directly
-	for _, n := range args.Nodes {
-		addresses = append(addresses, pulumi.String(n.Address))
-	}
 	inputs := pulumi.Map{
 		"stack":   pulumi.String(args.Stack),
 		"role":    pulumi.String(args.Role),
@@ -90,17 +88,27 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 	if slices.ContainsFunc(args.Nodes, func(n api.Identity) bool { return n.Works }) {
 		inputs["works"] = pulumi.Bool(true)
 	}
-	var g nodeGroup
-	err := components.Register(ctx, "devctl:local:NodeGroup", string(args.Role), inputs, &g, pulumi.DependsOn(args.DependsOn))
+
+	err := components.Register(ctx, "devctl:local:NodeGroup", string(args.Role), inputs, &nodeGroup{},
+		pulumi.DependsOn(args.DependsOn))
 	if err != nil {
 		return components.NodeGroup{}, err
+	}
+
+	var addresses pulumi.StringArray // this machine can reach the network directly
+	for _, n := range args.Nodes {
+		addresses = append(addresses, pulumi.String(n.Address))
 	}
 	return components.NodeGroup{Addresses: addresses}, nil
 }
 
 func slots(nodes []api.Identity) (out pulumi.MapArray) {
 	for _, n := range nodes {
-		out = append(out, pulumi.Map{"name": pulumi.String(n.Name), "zone": pulumi.String(n.Zone), "address": pulumi.String(n.Address)})
+		out = append(out, pulumi.Map{
+			"name":    pulumi.String(n.Name),
+			"zone":    pulumi.String(n.Zone),
+			"address": pulumi.String(n.Address),
+		})
 	}
 	return out
 }
@@ -115,5 +123,5 @@ func bootUnits(role api.Role) []string {
 
 // Endpoint reserves nothing. The address is in the stack's own network, and its machines do not use it.
 func (c *Cloud) Endpoint(_ *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
-	return components.Endpoint{Address: pulumi.String(args.Address).ToStringOutput(), ID: pulumi.String("").ToStringOutput()}, nil
+	return components.FixedEndpoint(args.Address), nil
 }

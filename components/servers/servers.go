@@ -48,7 +48,10 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err != nil {
 		return components.Network{}, err
 	}
-	c.stackID, c.network, c.key = args.ID, c.options.Network(), key.Result
+
+	c.stackID = args.ID
+	c.network = c.options.Network()
+	c.key = key.Result
 	return components.Network{ID: pulumi.String(args.CIDR).ToStringOutput()}, nil
 }
 
@@ -68,6 +71,7 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 			"name": n.Name, "zone": n.Zone, "address": n.Address, "ssh": s.SSH, "public": s.Address, "machine": s.Machine,
 		}))
 	}
+
 	var resource struct{ pulumi.CustomResourceState }
 	return group, components.Register(ctx, GroupType, string(args.Role), pulumi.Map{
 		"stack":   pulumi.String(args.Stack),
@@ -83,5 +87,5 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 
 // Endpoint reserves nothing.
 func (c *Cloud) Endpoint(_ *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
-	return components.Endpoint{Address: pulumi.String(args.Address).ToStringOutput(), ID: pulumi.String("").ToStringOutput()}, nil
+	return components.FixedEndpoint(args.Address), nil
 }

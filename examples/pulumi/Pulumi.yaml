@@ -1,7 +1,7 @@
 name: shop
-description: A devctl cluster, and a security group of your own in its VPC
+description: A devctl cluster, and a database of your own in its VPC
 runtime: go
 plugins:
   providers:
-    - name: devctl           # `make build plugin` builds it
-      path: ../../bin
+    - name: devctl
+      path: ../../bin   # of your clone, after `make build plugin`

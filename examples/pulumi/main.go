@@ -1,66 +1,72 @@
-// Command shop is a Pulumi program that uses devctl as a library. See docs/guides/pulumi.md.
+// Command shop is a Pulumi program with a devctl cluster, and a database of its own. See docs/guides/pulumi.md.
 package main
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"os"
-	"path/filepath"
 
-	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws"
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/rds"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/cluster"
 	"devctl/components"
-	devctlaws "devctl/components/aws"
-	"devctl/images"
-	"devctl/stacks"
 )
-
-// bin contains the programs that machines run. `make build` creates it.
-const bin = "../../bin"
 
 func main() { pulumi.Run(run) }
 
 func run(ctx *pulumi.Context) error {
-	project, err := stacks.FindProject(".")
+	shop, err := cluster.New(ctx, "shop", cluster.Args{})
 	if err != nil {
 		return err
-	}
-	spec, err := project.Load(ctx.Stack())
-	if err != nil {
-		return err
-	}
-	if err := spec.FindEtcdDisk(ctx); err != nil {
-		return err
-	}
-	set, err := images.Load(os.DirFS(bin), spec.Packages)
-	if err != nil {
-		return err
-	}
-	cloud := devctlaws.New(devctlaws.Options{
-		Region: spec.AWS.Region, CIDR: spec.Network.CIDR, Bucket: spec.AWS.Bucket, Release: spec.AWS.CoreOS.Release,
-		HostedZone: spec.AWS.HostedZone, Backups: spec.Backups.Bucket,
-		RulesPerGroup: spec.AWS.RulesPerGroup, RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
-		Daemon: components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: fmt.Sprintf("%x", sha256.Sum256(set.Daemon.Data))},
-		Images: set.Refs(), RoleImages: spec.RoleImages(),
-	})
-	cluster, err := stacks.NewCluster(ctx, "shop", stacks.ClusterArgs{Spec: spec, Cloud: cloud, EtcdImage: set.Etcd()})
-	if err != nil {
-		return err
-	}
-	for name, value := range cluster.Outputs {
-		ctx.Export(name, value)
 	}
 
-	provider, err := aws.NewProvider(ctx, "shop", &aws.ProviderArgs{Region: pulumi.String(spec.AWS.Region)})
+	orders, err := newDatabase(ctx, "orders", shop.Network)
 	if err != nil {
 		return err
 	}
-	_, err = ec2.NewSecurityGroup(ctx, "database", &ec2.SecurityGroupArgs{
-		Name:        pulumi.String("shop-database"),
-		Description: pulumi.String("The database of the shop"),
-		VpcId:       cluster.Network.ID,
-	}, pulumi.Provider(provider))
-	return err
+	ctx.Export("ordersAddress", orders.Address)
+	return nil
+}
+
+// newDatabase creates PostgreSQL on RDS in the cluster's network. Only the workers can reach it.
+func newDatabase(ctx *pulumi.Context, name string, network *components.NetworkComponent) (*rds.Instance, error) {
+	firewall, err := ec2.NewSecurityGroup(ctx, name, &ec2.SecurityGroupArgs{VpcId: network.ID})
+	if err != nil {
+		return nil, fmt.Errorf("create the security group: %w", err)
+	}
+	_, err = ec2.NewSecurityGroupRule(ctx, name, &ec2.SecurityGroupRuleArgs{
+		SecurityGroupId:       firewall.ID(),
+		SourceSecurityGroupId: network.SecurityGroupIDs["worker"],
+		Type:                  pulumi.String("ingress"),
+		Protocol:              pulumi.String("tcp"),
+		FromPort:              pulumi.Int(5432),
+		ToPort:                pulumi.Int(5432),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("admit the workers: %w", err)
+	}
+
+	// The network must be complete, because it reserves the addresses of the nodes.
+	subnets, err := rds.NewSubnetGroup(ctx, name, &rds.SubnetGroupArgs{SubnetIds: network.SubnetIDs},
+		pulumi.DependsOn([]pulumi.Resource{network}))
+	if err != nil {
+		return nil, fmt.Errorf("choose the subnets: %w", err)
+	}
+
+	database, err := rds.NewInstance(ctx, name, &rds.InstanceArgs{
+		Engine:                   pulumi.String("postgres"),
+		InstanceClass:            pulumi.String("db.t4g.micro"),
+		AllocatedStorage:         pulumi.Int(20),
+		StorageEncrypted:         pulumi.Bool(true),
+		Username:                 pulumi.String(name),
+		ManageMasterUserPassword: pulumi.Bool(true), // in AWS Secrets Manager
+		BackupRetentionPeriod:    pulumi.Int(7),
+		FinalSnapshotIdentifier:  pulumi.Sprintf("%s-%s-last", name, ctx.Stack()),
+		DbSubnetGroupName:        subnets.Name,
+		VpcSecurityGroupIds:      pulumi.StringArray{firewall.ID()},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("create the database: %w", err)
+	}
+	return database, nil
 }

@@ -13,7 +13,7 @@ import (
 const (
 	ownPackage  = "devctl:"
 	clusterType = components.TypePrefix + "Cluster"
-	clusterName = "cluster" // in stacks.Program
+	clusterName = "cluster" // stacks.ClusterName
 )
 
 // foreignIn returns what tells the resources of another program from those of devctl's program in a state.

@@ -28,6 +28,7 @@ import (
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
+	"devctl/test/clouds/example"
 )
 
 // Each run of the engine takes about a second of processor time, so only `make soak` sets this.
@@ -94,7 +95,9 @@ func newStack(t *testing.T, pkg string, known map[string]string, cloud func(*tes
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.served, err = fakeprovider.Serve(ctx, fakeprovider.Options{Packages: []string{pkg}, World: s.world, Known: known})
+	s.served, err = fakeprovider.Serve(ctx, fakeprovider.Options{
+		Packages: []string{pkg}, World: s.world, Known: known, MoreTypes: example.Types,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

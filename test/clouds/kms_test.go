@@ -1,7 +1,6 @@
 package clouds
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
-	rpc "github.com/pulumi/pulumi/sdk/v3/proto/go"
 
 	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/engine"
+	"devctl/test/clouds/example"
 	"devctl/test/program"
 	"devctl/test/size"
 )
@@ -43,8 +42,8 @@ func TestGuideWithKMS(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(dir, "Pulumi.yaml"), []byte("name: test\nruntime: go\nstackConfigDir: stacks\n"), 0o600))
 	guide, err := os.ReadFile("../../docs/guides/pulumi.md")
 	check(t, err)
-	script := regexp.MustCompile("export PULUMI_BACKEND_URL.*\n([^`]+)").FindStringSubmatch(string(guide))[1]
-	script = strings.Replace(script, "pulumi preview", "pulumi preview --client "+serveRuntime(t, emptyProgram{}), 1)
+	script := regexp.MustCompile("export PULUMI_FALLBACK[^`]+").FindString(string(guide))
+	script = strings.Replace(script, "pulumi preview", "pulumi preview --client "+example.ServeLanguage(t, nil, "true"), 1)
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
 	cmd.Dir = dir
 	cmd.Env = append(cmd.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "TMPDIR="+t.TempDir(), "PULUMI_HOME="+t.TempDir(),
@@ -56,10 +55,4 @@ func TestGuideWithKMS(t *testing.T) {
 	if now, err := os.ReadFile(specFile); err != nil || string(now) != spec {
 		t.Errorf("Pulumi has changed the spec: %v\n%s", err, now)
 	}
-}
-
-type emptyProgram struct{ goRun }
-
-func (emptyProgram) Run(context.Context, *rpc.RunRequest) (*rpc.RunResponse, error) {
-	return &rpc.RunResponse{}, nil
 }

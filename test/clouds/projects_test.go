@@ -1,10 +1,8 @@
 package clouds
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,11 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
-	rpc "github.com/pulumi/pulumi/sdk/v3/proto/go"
-	"google.golang.org/grpc"
-	"google.golang.org/protobuf/types/known/emptypb"
-
+	"devctl/test/clouds/example"
 	"devctl/test/program"
 	"devctl/test/size"
 )
@@ -27,7 +21,7 @@ func TestPulumiProjects(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ name, dir, spec, inVPC string }{
 		{"repository", "../..", "stacks/Pulumi.aws.yaml", "$aws:ec2/securityGroup:SecurityGroup::main"},
-		{"example", "../../examples/pulumi", "Pulumi.aws.yaml", "::aws:ec2/securityGroup:SecurityGroup::database"},
+		{"example", "../../examples/pulumi", "Pulumi.aws.yaml", "::aws:ec2/securityGroup:SecurityGroup::orders"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -58,7 +52,7 @@ func TestPulumiProjects(t *testing.T) {
 			args := []string{"preview", "--json", "--config-file", filepath.Join(copied, tc.spec)}
 			if _, err := exec.LookPath("pulumi-language-go"); err != nil {
 				t.Log("pulumi-language-go is not installed, so the test starts the program")
-				args = append(args, "--client", serveRuntime(t, goRun{}))
+				args = append(args, "--client", example.ServeLanguage(t, os.Environ(), "go", "run", "."))
 			}
 			var plan struct {
 				Steps []struct{ NewState savedResource }
@@ -73,7 +67,7 @@ func TestPulumiProjects(t *testing.T) {
 				t.Fatalf("none of the %d steps is for %s", len(plan.Steps), suffix)
 				return savedResource{}
 			}
-			planned("::devctl:index:Cluster$devctl:index:NodeGroup$aws:autoscaling/group:Group::data-3")
+			planned("::devctl:index:Cluster$devctl:index:NodeGroup$aws:autoscaling/group:Group::data-1")
 			planned("::devctl:index:Cluster$devctl:index:Endpoint$aws:ec2/eip:Eip::endpoint")
 			vpc := planned("::devctl:index:Cluster$devctl:index:Network$aws:ec2/vpc:Vpc::network")
 			if from := planned(tc.inVPC).PropertyDependencies["vpcId"]; !slices.Equal(from, []string{vpc.URN}) {
@@ -81,39 +75,4 @@ func TestPulumiProjects(t *testing.T) {
 			}
 		})
 	}
-}
-
-// goRun starts a project's program for Pulumi, where its Go language host is not installed.
-type goRun struct {
-	rpc.UnimplementedLanguageRuntimeServer
-}
-
-func serveRuntime(t *testing.T, runtime rpc.LanguageRuntimeServer) (address string) {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	server := grpc.NewServer()
-	rpc.RegisterLanguageRuntimeServer(server, runtime)
-	go func() { _ = server.Serve(listener) }() // pulumi fails if this does
-	t.Cleanup(server.Stop)
-	return listener.Addr().String()
-}
-
-func (goRun) GetPluginInfo(context.Context, *emptypb.Empty) (*rpc.PluginInfo, error) {
-	return &rpc.PluginInfo{}, nil
-}
-
-func (goRun) GetRequiredPackages(context.Context, *rpc.GetRequiredPackagesRequest) (*rpc.GetRequiredPackagesResponse, error) {
-	return &rpc.GetRequiredPackagesResponse{}, nil
-}
-
-func (goRun) Run(ctx context.Context, req *rpc.RunRequest) (*rpc.RunResponse, error) {
-	cmd := exec.CommandContext(ctx, "go", "run", ".")
-	cmd.Dir = req.Info.ProgramDirectory
-	cmd.Env = append(cmd.Environ(), pulumi.EnvProject+"="+req.Project, pulumi.EnvStack+"="+req.Stack, pulumi.EnvDryRun+"=true",
-		pulumi.EnvMonitor+"="+req.MonitorAddress, pulumi.EnvEngine+"="+req.Args[0])
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return &rpc.RunResponse{Error: fmt.Sprintf("%v: %s", err, out)}, nil
-	}
-	return &rpc.RunResponse{}, nil
 }

@@ -8,7 +8,7 @@ import (
 
 // order lists the folders of the product, at the top level and in internal. Each may only import those after it.
 var order = []string{
-	"cmd", "cli", "docs", "release", "ops", "daemon", "clouds", "controller", "console", "agent", "image", "engine",
+	"cmd", "cluster", "cli", "docs", "release", "ops", "daemon", "clouds", "controller", "console", "agent", "image", "engine",
 	"stacks", "components", "ignition", "planner", "kinds", "postgres", "redis", "sso", "proxy", "network",
 	"etcd", "backup", "units", "images", "pki", "api", "base",
 }

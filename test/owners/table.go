@@ -39,7 +39,7 @@ var owners = []owner{
 	{area: restArea, paths: ".github/... scripts test/owners", packages: "test/suite"},
 	{area: restArea,
 		paths: ".ci tools/... test/... internal/cli/clitest internal/ops/opstest internal/controller/controllertest " +
-			"examples/pulumi/... examples/zookeeper/..."},
+			"examples/zookeeper/..."},
 
 	{area: "services", tests: "Services Containers Singleton Drain", packages: "internal/controller",
 		paths: "internal/kinds/services/containers internal/planner internal/kinds/scheduler internal/ops/rollout " +
@@ -124,8 +124,9 @@ var owners = []owner{
 		paths: "internal/clouds internal/clouds/driver/... internal/clouds/metadata internal/clouds/program components " +
 			"ignition/... internal/ops/orphans test/rehearsal/..."},
 	{area: cloudsArea, packages: "test/clouds",
-		paths: "stacks internal/clouds/price internal/engine/fakeprovider/... internal/ops/cloudaccount internal/cli/cloudcmd " +
+		paths: "stacks components/componentstest internal/clouds/price internal/engine/fakeprovider/... internal/ops/cloudaccount internal/cli/cloudcmd " +
 			"internal/ops/drafts internal/ops/specedit test/clouds/..."},
+	{area: cloudsArea, tests: "OwnProgram", packages: "test/clouds", paths: "cluster examples/pulumi/..."},
 	{area: cloudsArea, tests: "ServersGrow", paths: "internal/clouds/servers/... components/servers internal/ops/ownservers"},
 	{area: cloudsArea, tests: chains, paths: "test/rehearsal/servers*"},
 	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/network/hostnet internal/clouds/preflight"},

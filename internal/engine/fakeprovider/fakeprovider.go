@@ -26,6 +26,8 @@ type Options struct {
 	World *World
 	// Known are the answers to lookups in the cloud: image IDs by name. An empty one means that there is no such image.
 	Known map[string]string
+	// MoreTypes are the types of a program other than devctl's. They are JSON, like the resources of a schema.
+	MoreTypes []byte
 }
 
 // Served are running stand-ins.
@@ -47,6 +49,10 @@ func Serve(ctx context.Context, o Options) (*Served, error) {
 		if err != nil {
 			return nil, err
 		}
+		if schema, err = schema.with(o.MoreTypes); err != nil {
+			return nil, err
+		}
+
 		port, done, err := plugin.Serve(ctx, name, schema.Version, (&provider{schema, o.World, s.lookup}).plugin())
 		if err != nil {
 			return nil, err

@@ -135,6 +135,18 @@ func schemaOf(name string) (*schema, error) {
 	return s, nil
 }
 
+// with returns a copy of the schema that has more types, see Options.MoreTypes.
+func (s schema) with(types []byte) (*schema, error) {
+	if types == nil {
+		return &s, nil
+	}
+	s.Resources = maps.Clone(s.Resources)
+	if err := json.Unmarshal(types, &s.Resources); err != nil {
+		return nil, fmt.Errorf("add types to the schema of %s: %w", s.Provider, err)
+	}
+	return &s, nil
+}
+
 func (s *schema) resourceType(token string) (*resourceType, error) {
 	r := s.Resources[token]
 	if r == nil {

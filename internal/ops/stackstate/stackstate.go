@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
@@ -104,28 +105,31 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 	if err != nil {
 		return err
 	}
-	var current []driver.Resource
-	for _, r := range basis.Resources {
-		switch {
-		case r.Replaced:
-		case r.Type == components.AuthorityType:
-			if text, _ := r.Properties["caCert"].Value.(string); pki.Bundle(text).Rotated() {
-				spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
-			}
-		case r.Name == stacks.EtcdDisk:
+
+	current := lists.Filter(basis.Resources, func(r engine.BasisResource) bool { return !r.Replaced })
+	CompleteFrom(lists.Map(current, resourceOf), spec, allowed)
+	return nil
+}
+
+// CompleteFrom is CompleteSpec for a state that was read already.
+func CompleteFrom(saved []driver.Resource, spec *stacks.Spec, allowed []string) {
+	for _, r := range saved {
+		if text, _ := r.Properties["caCert"].(string); r.Type == components.AuthorityType && pki.Bundle(text).Rotated() {
+			spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
+		}
+		if r.Name == stacks.EtcdDisk {
 			spec.KeepEtcdDisk = true
-		default:
-			current = append(current, resourceOf(r))
 		}
 	}
-	if complete := clouds.Driver(spec.Provider).Complete; complete != nil {
-		complete(spec, current)
+
+	cloud := clouds.Driver(spec.Provider)
+	if cloud.Complete != nil {
+		cloud.Complete(spec, saved)
 	}
-	if places := clouds.Driver(spec.Provider).Places; places != nil {
-		ranges, addresses := places(current)
+	if cloud.Places != nil {
+		ranges, addresses := cloud.Places(saved)
 		spec.Keep(ranges, addresses, allowed)
 	}
-	return nil
 }
 
 // Displaced returns the names of the nodes that CompleteSpec keeps in zones that the spec no longer lists.

@@ -18,6 +18,7 @@ import (
 
 	"devctl/internal/engine/fakeprovider"
 	"devctl/test/clouds/account"
+	"devctl/test/clouds/example"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/rehearsal/machine"
@@ -73,7 +74,9 @@ func newLab(t *testing.T, provider string) *Lab {
 
 // installProvider installs a stand-in as the provider's plugin. To Pulumi, a plugin is a program that prints a port.
 func (l *Lab) installProvider(home, name string) {
-	served, err := fakeprovider.Serve(l.T.Context(), fakeprovider.Options{Packages: []string{name}, World: l.World})
+	served, err := fakeprovider.Serve(l.T.Context(), fakeprovider.Options{
+		Packages: []string{name}, World: l.World, MoreTypes: example.Types,
+	})
 	l.Check(err)
 	version, err := fakeprovider.Version(name)
 	l.Check(err)

@@ -1,0 +1,128 @@
+// Package cluster puts a devctl cluster into your own Pulumi program. See docs/guides/pulumi.md.
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+
+	"devctl/internal/base/lists"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/program"
+	"devctl/internal/ops/host"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
+	"devctl/stacks"
+)
+
+// Args are the settings that a spec does not have. All are optional.
+type Args struct {
+	// Replace names a main or data node, such as main-2, whose machine this update may replace. The others keep theirs,
+	// so that etcd and the databases never lose two members at once.
+	Replace string
+}
+
+// New creates the cluster that `devctl up` creates for the program's stack, and exports its outputs. It reads the spec
+// in Pulumi.<stack>.yaml, its Compose files, and the stack's state. `devctl deploy` then starts the services.
+//
+// All resources inherit the parent, providers and transformations in opts. Those with data are protected, unless opts
+// has pulumi.Protect(false).
+func New(ctx *pulumi.Context, name string, args Args, opts ...pulumi.ResourceOption) (*stacks.Cluster, error) {
+	spec, bin, err := loadSpec(ctx)
+	if err != nil {
+		return nil, err
+	}
+	set, err := host.LoadForPulumi(bin, spec)
+	if err != nil {
+		return nil, err
+	}
+	spec.Build = provision.BuildOf(set)
+
+	saved, err := stacks.ReadSaved(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stackstate.CompleteFrom(lists.Map(saved.Resources, resourceOf), spec, []string{args.Replace})
+	if err := check(ctx, spec, saved, args); err != nil {
+		return nil, err
+	}
+
+	cloud := program.Cloud(spec, set, host.NodeDir(bin, spec), func(node string) bool { return node != args.Replace })
+	c, err := stacks.NewCluster(ctx, name, stacks.ClusterArgs{Spec: spec, Cloud: cloud, EtcdImage: set.Etcd()},
+		pulumi.Composite(opts...), unprotect(args.Replace))
+	if err != nil {
+		return nil, err
+	}
+
+	const provisioned = "provisioned" // see stacks.Outputs
+	c.Outputs[provisioned] = pulumi.String(spec.Provisioned(set.Deployed()))
+	ctx.Export(provisioned, c.Outputs[provisioned])
+	return c, nil
+}
+
+// loadSpec returns the spec of the program's stack, and the folder with devctl's programs.
+func loadSpec(ctx *pulumi.Context) (spec *stacks.Spec, bin string, err error) {
+	project, err := stacks.FindProject(cmp.Or(ctx.RootDirectory(), "."))
+	if err != nil {
+		return nil, "", err
+	}
+	if err := project.CheckVersion(); err != nil {
+		return nil, "", err
+	}
+	bin = cmp.Or(os.Getenv("DEVCTL_BIN_DIR"), project.PluginDir)
+	if project.Root == "" || bin == "" {
+		return nil, "", errors.New("find devctl's project: it needs a spec in the stack's file, " +
+			"and devctl under plugins.providers in Pulumi.yaml; see `devctl docs pulumi`")
+	}
+
+	spec, err = project.Load(ctx.Stack())
+	if err != nil {
+		return nil, "", err
+	}
+	if !spec.Facts().Rented {
+		return nil, "", fmt.Errorf("only devctl can run stack %q, because it is not on a cloud: use `devctl -s %[1]s up`",
+			spec.Stack)
+	}
+	return spec, bin, nil
+}
+
+func resourceOf(r stacks.SavedResource) driver.Resource {
+	return driver.Resource{Type: r.Type, Name: r.Name, Properties: r.Outputs}
+}
+
+// check refuses a spec that `devctl up` would refuse.
+func check(ctx *pulumi.Context, spec *stacks.Spec, saved stacks.Saved, args Args) error {
+	if args.Replace != "" && !slices.Contains(spec.SlotNames(), args.Replace) {
+		return fmt.Errorf("cannot replace %q: the main and data nodes are %v", args.Replace, spec.SlotNames())
+	}
+
+	problems := slices.Concat(spec.UnfitMachines(), spec.StateAmongBackups())
+	last, _ := stacks.DecodeOutputs(saved.Outputs) // a new stack has none
+	switch {
+	case last != nil:
+		problems = append(problems, spec.Lockouts(last)...)
+	case !ctx.DryRun(): // a preview of an example is useful
+		problems = append(problems, spec.ExampleValues()...)
+	}
+
+	if len(problems) > 0 {
+		return &stacks.SpecError{Problems: problems}
+	}
+	return nil
+}
+
+// unprotect lets Pulumi replace the machine of a node. Its disk has another name, and stays protected.
+func unprotect(node string) pulumi.ResourceOption {
+	transform := func(r *pulumi.ResourceTransformationArgs) *pulumi.ResourceTransformationResult {
+		if r.Name != node {
+			return nil
+		}
+		opts := append(slices.Clone(r.Opts), pulumi.Protect(false))
+		return &pulumi.ResourceTransformationResult{Props: r.Props, Opts: opts}
+	}
+	return pulumi.Transformations([]pulumi.ResourceTransformation{transform})
+}
