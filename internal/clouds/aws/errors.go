@@ -3,6 +3,7 @@ package aws
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"strings"
 
@@ -25,6 +26,11 @@ const (
 	PolicyRemedy = "a policy above the account forbids this. A new account of AWS only allows its own region, and no role " +
 		"for CI: put that region into the spec, or activate the account's advanced features. In an organization, ask its admin"
 )
+
+// Is lets a missing object count as fs.ErrNotExist. The answer to HEAD has no code of its own.
+func (r refusal) Is(target error) bool {
+	return target == fs.ErrNotExist && (r.code == "NoSuchKey" || r.code == http.StatusText(http.StatusNotFound))
+}
 
 func (r refusal) Error() string {
 	text := fmt.Sprintf("%s (%d): %s", r.code, r.status, r.text)

@@ -1,31 +1,18 @@
 package s3store_test
 
 import (
-	"context"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/johannesboyne/gofakes3"
-	"github.com/johannesboyne/gofakes3/backend/s3mem"
-
+	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
-	"devctl/internal/clouds/aws"
-	"devctl/internal/clouds/aws/s3store"
-	"devctl/internal/clouds/digitalocean"
+	"devctl/internal/clouds/aws/s3store/s3storetest"
 )
 
 func TestLog(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(gofakes3.New(s3mem.New(), gofakes3.WithAutoBucket(true)).Server())
-	t.Cleanup(server.Close)
-	client := digitalocean.Spaces("fra1", "id", "secret")
-	client.Endpoint = func(string) string { return server.URL }
-	ctx, place := t.Context(), s3store.Backups{
-		Connect: func(context.Context) (aws.Client, error) { return client, nil }, Folder: "s3://kept/prod", Header: http.Header{"If-None-Match": {"*"}},
-	}
+	ctx, place := t.Context(), s3storetest.New(t)
 	entry := func(server string) wal.Entry {
 		return wal.Entry{Kind: wal.Changes, Point: wal.Point{Archive: wal.Archive{Server: server, ID: "1", KeyID: "ab"}, Time: time.Unix(1800000000, 0).UTC()}}
 	}
@@ -48,5 +35,13 @@ func TestLog(t *testing.T) {
 	})
 	if err == nil || !slices.Equal(read, []string{"first"}) {
 		t.Errorf("read %q, and then: %v", read, err)
+	}
+
+	if err := place.AddEntry(ctx, entry("wiki"), nil); err != nil { // it exists, so its size stays
+		t.Fatal(err)
+	}
+	place.Damage(backup.LogDir+"/"+entry("wiki-old").Name(), s3storetest.Damage{Apply: func(b []byte) []byte { return b[1:] }})
+	if all, err := place.Entries(ctx, ""); err != nil || !slices.Equal(all, own) {
+		t.Errorf("with a short entry, all servers have %v: %v", all, err)
 	}
 }

@@ -26,6 +26,7 @@ import (
 	"devctl/images"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/clouds/aws/s3store/s3storetest"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/kinds/kind"
@@ -50,7 +51,7 @@ type rig struct {
 
 // flaky is a place that can refuse entries.
 type flaky struct {
-	backup.Dir
+	backup.Place
 	down atomic.Bool
 }
 
@@ -58,7 +59,7 @@ func (f *flaky) AddEntry(ctx context.Context, e wal.Entry, content []byte) error
 	if f.down.Load() {
 		return errors.New("the bucket is gone")
 	}
-	return f.Dir.AddEntry(ctx, e, content)
+	return f.Place.AddEntry(ctx, e, content)
 }
 
 // docker stands in for podman.
@@ -94,9 +95,11 @@ func buildImage(t *testing.T) string {
 	return own[0].Ref
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T) *rig { return newRigWith(t, backup.Dir(t.TempDir())) }
+
+func newRigWith(t *testing.T, place backup.Place) *rig {
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
-	r := &rig{T: t, image: buildImage(t), place: &flaky{Dir: backup.Dir(t.TempDir())}, node: &node{dir: t.TempDir(), podman: docker, log: log}}
+	r := &rig{T: t, image: buildImage(t), place: &flaky{Place: place}, node: &node{dir: t.TempDir(), podman: docker, log: log}}
 	one := postgresservers.Server{Secret: "secret", PostgresServer: api.PostgresServer{
 		Name: fmt.Sprint("test", rand.Uint32()), ID: "abcd1234", Port: api.FirstPostgresPort, Version: postgres.Version, Archive: backup.Name(time.Now()),
 		Copies: []api.PostgresCopy{{Number: 1, Node: "worker-1", State: api.CopyDown}},
@@ -348,39 +351,51 @@ func TestRealServer(t *testing.T) {
 }
 
 func TestNoBackupBuildsOnADamagedFile(t *testing.T) {
-	size.Long(t, "it takes four base backups")
+	size.Long(t, "it takes four base backups in each place")
 	t.Parallel()
-	r := newRig(t)
+	t.Run("directory", func(t *testing.T) {
+		t.Parallel()
+		dir := t.TempDir()
+		testDamages(newRigWith(t, backup.Dir(dir)), func(name string, damage s3storetest.Damage) {
+			file := filepath.Join(dir, name)
+			if content := damage.Apply(must(os.ReadFile(file))); content == nil {
+				must(0, os.Remove(file))
+			} else {
+				must(0, os.WriteFile(file, content, 0o600))
+			}
+		})
+	})
+	t.Run("bucket", func(t *testing.T) {
+		t.Parallel()
+		bucket := s3storetest.New(t)
+		testDamages(newRigWith(t, bucket), bucket.Damage)
+	})
+}
+
+// testDamages deletes a piece of the base backup, cuts a segment short, and flips a byte in a piece.
+func testDamages(r *rig, apply func(name string, damage s3storetest.Damage)) {
 	r.sql("CREATE ROLE " + postgres.Replicator)
 	r.sql("CREATE TABLE words AS SELECT 'a' AS word")
 	r.flush()
-	plan := func() wal.Plan { return must(backup.PlanRestore(t.Context(), r.place, r.flush())) }
-	file := func(e wal.Entry) string { return filepath.Join(string(r.place.Dir), backup.LogDir, e.Name()) }
 	scrub := func() error {
 		s := backup.Scrub{From: r.place, Cipher: must(backup.NewLogCipher("key")), Rate: 1 << 40}
-		return s.Run(t.Context(), backup.Info{Postgres: []wal.Point{r.flush()}})
+		return s.Run(r.Context(), backup.Info{Postgres: []wal.Point{r.flush()}})
 	}
 
-	t.Log("a piece of the base backup is lost")
-	must(0, os.Remove(file(plan().Pieces[0])))
-	r.sql("INSERT INTO words VALUES ('b')")
-	must(0, scrub())
+	for n, damage := range s3storetest.Damages {
+		plan := must(backup.PlanRestore(r.Context(), r.place, r.flush()))
+		victims := []wal.Entry{plan.Pieces[0], plan.Last}
+		apply(backup.LogDir+"/"+victims[n%2].Name(), damage)
+		r.sql(fmt.Sprintf("INSERT INTO words VALUES ('%c')", 'b'+n))
 
-	t.Log("a segment is cut short")
-	must(0, os.Truncate(file(plan().Last), 100))
-	r.sql("INSERT INTO words VALUES ('c')")
-	must(0, scrub())
-
-	t.Log("a flipped byte needs a full backup")
-	piece := file(plan().Pieces[0])
-	content := must(os.ReadFile(piece))
-	content[len(content)/2]++
-	must(0, os.WriteFile(piece, content, 0o600))
-	if err := scrub(); !errors.Is(err, backup.ErrDamaged) {
-		t.Errorf("the scrub gives %v", err)
+		// Unless the size is right, the next backup has already replaced the file.
+		if err := scrub(); damage.KeepsSize != errors.Is(err, backup.ErrDamaged) || !damage.KeepsSize && err != nil {
+			r.Fatalf("after %s, the verification gives %v", damage.Name, err)
+		}
 	}
-	must(0, kind.Backups.Change(t.Context(), r.store, func(b *api.BackupStatus) { b.FullSince = time.Now() }))
-	r.wantRows(Restore{From: r.flush()}, nil, "a b c")
+
+	must(0, kind.Backups.Change(r.Context(), r.store, func(b *api.BackupStatus) { b.FullSince = time.Now() }))
+	r.wantRows(Restore{From: r.flush()}, nil, "a b c d")
 }
 
 // TestRestoreBeforeDropDatabase covers the changes that take effect without their commit.
