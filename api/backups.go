@@ -15,6 +15,9 @@ import (
 type BackupSpec struct {
 	Minutes int `json:"minutes"` // between two backups; 0 means only on request
 	Keep    int `json:"keep"`
+	// Hours, such as 01:00-03:00, are when full backups and verifications start. Both fields are empty by default.
+	Hours    string `json:"hours,omitempty"`
+	TimeZone string `json:"timeZone,omitempty"`
 	// Folder is the location of the backups, as s3://bucket/folder. It is empty without a bucket.
 	Folder string `json:"folder,omitempty"`
 	// Store has that bucket, unless the stack's cloud has it.

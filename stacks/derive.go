@@ -376,6 +376,12 @@ func ControllerSettings(d api.Deployment) map[string]string {
 	if d.Backups.Minutes > 0 {
 		out["backups.every"] = Duration(d.Backups.Every()).String()
 	}
+	if d.Backups.Hours != "" {
+		out["backups.hours"] = d.Backups.Hours
+	}
+	if d.Backups.TimeZone != "" {
+		out["backups.timeZone"] = d.Backups.TimeZone
+	}
 	if d.Backups.Folder != "" {
 		out["backups.bucket"] = d.Backups.Folder
 	}
@@ -408,7 +414,10 @@ func (s *Spec) BackupSchedule() api.BackupSpec {
 	store := api.ObjectStore{
 		Endpoint: strings.TrimSuffix(s.Backups.Endpoint, "/"), Region: s.Backups.Region, VirtualHosted: s.Backups.VirtualHosted,
 	}
-	return api.BackupSpec{Minutes: int(every / time.Minute), Keep: s.Backups.Keep, Folder: s.BackupFolder(), Store: store}
+	return api.BackupSpec{
+		Minutes: int(every / time.Minute), Keep: s.Backups.Keep, Hours: s.Backups.Hours, TimeZone: s.Backups.TimeZone,
+		Folder: s.BackupFolder(), Store: store,
+	}
 }
 
 // SnapshotFolder returns where the controllers of a cloud stack store snapshots, as s3://bucket/folder. It is empty if they cannot.

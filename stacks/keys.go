@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
+	"devctl/internal/kinds/window"
 )
 
 type key struct {
@@ -250,7 +251,7 @@ func commonKeys() []key {
 			field: func(s *Spec) any { return &s.Endpoint.TrustedProxies }},
 	}, lists.Filter(kindKeys(), inEndpoint), []key{
 		{path: "devctl:backups", doc: "Backups of the stack, which the controllers create. They are kept when the stack is deleted.",
-			want: "a mapping with the keys every, keep, bucket, endpoint, region and virtualHosted"},
+			want: "a mapping with the keys every, keep, hours, timeZone, bucket, endpoint, region and virtualHosted"},
 		{path: "devctl:backups.every", example: "6h",
 			doc:     "Time between two backups, in minutes or hours. Default: 6h. With never, only `devctl backup create` and `devctl destroy` create them.",
 			want:    "never, or a number of minutes or hours, for example 30m or 6h",
@@ -260,6 +261,14 @@ func commonKeys() []key {
 			doc:   "Number of backups to keep. Default: 28. Additional backups do not make one go earlier than the schedule would. Not for a bucket, whose lifecycle rules delete old ones.",
 			want:  "a number from 1 to 1000",
 			field: func(s *Spec) any { return &s.Backups.Keep }},
+		{path: "devctl:backups.hours", example: "03:30-05:00",
+			doc:  "Hours in which full backups and the weekly verification start. Default: 01:00-03:00.",
+			want: window.WantHours, check: window.CheckHours,
+			field: func(s *Spec) any { return &s.Backups.Hours }},
+		{path: "devctl:backups.timeZone", example: "America/New_York",
+			doc:  "Time zone of these hours. Default: UTC.",
+			want: window.WantZone, check: window.CheckZone,
+			field: func(s *Spec) any { return &s.Backups.TimeZone }},
 		{path: "devctl:backups.bucket", example: "example-backups",
 			doc:     "Bucket for the backups, which are under the stack's name. On a cloud, `up` creates it in the stack's region. Default there: the name of the stack's own bucket with -backups. At devctl:backups.endpoint, you create it.",
 			want:    "the name of a bucket, for example example-backups",

@@ -157,6 +157,10 @@ func badSpecs() []badSpec {
 		// Backups.
 		{"backups every day", local + "  devctl:backups: {every: 1d}\n", `3:27: devctl:backups.every: is "1d", must be never, or a number of minutes or hours, for example 30m or 6h`, true},
 		{"backups every second", local + "  devctl:backups: {every: 1s}\n", `3:27: devctl:backups.every: is "1s", must be never, or a number of minutes or hours, for example 30m or 6h`, true},
+		{"backups over midnight", local + "  devctl:backups: {hours: 23:00-01:00}\n",
+			`3:27: devctl:backups.hours: is "23:00-01:00", must be two times of one day, the earlier one first, for example 09:00-15:00`, false},
+		{"backups in the laptop's zone", local + "  devctl:backups: {timeZone: Local}\n",
+			`3:30: devctl:backups.timeZone: is "Local", must be the name of a time zone, for example America/New_York`, false},
 		{"no backup to keep", local + "  devctl:backups: {keep: 0}\n", "3:26: devctl:backups.keep: is 0, must be a number from 1 to 1000", true},
 
 		{"backups in the stack's own bucket", awsSpec + "  devctl:backups: {bucket: devctl-local-local-devctl-test}\n",

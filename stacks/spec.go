@@ -231,6 +231,9 @@ type Endpoint struct {
 type Backups struct {
 	Every string `json:"every"`          // never, or the interval, for example 6h
 	Keep  int    `json:"keep,omitempty"` // maximum number of backups without a bucket
+	// Hours and TimeZone are as in an api.BackupSpec.
+	Hours    string `json:"hours,omitempty"`
+	TimeZone string `json:"timeZone,omitempty"`
 	// Bucket contains the backups. It is not part of the stack, so it is kept when the stack is destroyed.
 	Bucket string `json:"bucket,omitempty"`
 	// Endpoint, Region and VirtualHosted are as in an api.ObjectStore, for the provider servers.

@@ -19,6 +19,8 @@ type Draft struct {
 	Key  string // for WriteEncrypted
 	// Since is the time of the oldest data that the backup may build on.
 	Since time.Time
+	// NextNight is only set for the first backup of a night. That takes the full copies that are due before the next one.
+	NextNight time.Time
 	// Step reports what is saved next. Damaged reports why the backup cannot build on Last.
 	Step    func(what string)
 	Damaged func(why error)

@@ -88,7 +88,7 @@ var owners = []owner{
 	{area: "faults", tests: "Faults SmallStack", steps: "restore-etcd", packages: "internal/controller",
 		paths: "internal/etcd/... internal/ops/etcdrestore internal/controller/snapshots internal/controller/etcdmaintenance"},
 	{area: "faults", tests: "Chaos", packages: "internal/controller",
-		paths: "internal/kinds/maintenance/chaos internal/kinds/maintenance/disruption internal/kinds/maintenance/window internal/ops/chaosprobe"},
+		paths: "internal/kinds/maintenance/chaos internal/kinds/maintenance/disruption internal/kinds/window internal/ops/chaosprobe"},
 	{area: "faults", steps: "reboot updates", packages: "internal/controller", paths: "internal/kinds/maintenance/patching"},
 	{area: "faults", tests: "NoDocker DockerDiesHalfWay DockerRestarted Interrupted SmallStack",
 		paths: "internal/clouds/localcloud/... components/local internal/engine internal/engine/plugin " +

@@ -187,7 +187,8 @@ var variants = map[string][]string{
 	"x-devctl.egress": {"egress", "", "[]", "[192.0.2.0/24]"}, "x-devctl.metrics": {"metrics", "", "8080"},
 
 	"devctl:backups.every": {"backups.every", "2h", "never"},
-	"devctl:redis.shards":  {"redis.shards", "3", "4"}, "devctl:redis.replicas": {"redis.replicas", "0", "1"},
+	"devctl:backups.hours": {"backups.hours", "", "04:00-05:00"}, "devctl:backups.timeZone": {"backups.timeZone", "", "Asia/Tokyo"},
+	"devctl:redis.shards": {"redis.shards", "3", "4"}, "devctl:redis.replicas": {"redis.replicas", "0", "1"},
 	"devctl:redis.maxmemory": {"redis.maxmemory", "64MiB", "128MiB"}, "devctl:redis.failover.maxLag": {"maxLag", "", "77s"},
 	"devctl:endpoint.port": {"endpoint.port", "7010", "7011"}, "devctl:endpoint.statsPort": {"statsPort", "7020", "7021"},
 	"devctl:endpoint.tls":            {"endpoint.tls", "required", "optional"},

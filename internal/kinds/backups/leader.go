@@ -107,6 +107,9 @@ func (l *leader) backUp(ctx context.Context, s state, name string) (backup.Info,
 	}
 	if last := s.backups.Last; last != nil {
 		d.Last = last.Name
+		if night := s.night(d.Time); last.Time.Before(night.Start) {
+			d.NextNight = night.Next
+		}
 	}
 	d.Since = s.backups.FullFrom(l.Now())
 	d.Damaged = func(why error) { l.noteUnusable(ctx, d.Last, why) }

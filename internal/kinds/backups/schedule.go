@@ -45,7 +45,9 @@ func (s state) due(now time.Time) bool {
 	if t := s.backups.Backup; t != nil && t.Problem != "" && !past(now, t.Ended, min(every, retryAfter)) {
 		return false
 	}
-	return past(now, s.backups.Checked, every)
+
+	last := s.backups.Checked
+	return past(now, last, every) || s.night(now).Advances(last, last.Add(every))
 }
 
 // partIsBack reports whether a part that was away during the last backup has returned. One that has failed for another

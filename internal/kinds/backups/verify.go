@@ -36,7 +36,10 @@ func (s state) verifyIsDue(now time.Time) bool {
 	if !s.canVerify() || s.Deployment.Backups.Every() == 0 || next.IsZero() {
 		return false
 	}
-	return !now.Before(next) || next.Sub(now) > verifyEvery+time.Hour // the latter is from a wrong clock
+	if !now.Before(next) || next.Sub(now) > verifyEvery+time.Hour { // the latter is from a wrong clock
+		return true
+	}
+	return next.Before(s.night(now).Next) && s.next(now) == nothing // it reads the backup of that night
 }
 
 // requestVerify creates a task for the latest backup, unless one is running.

@@ -18,7 +18,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/maintenance/window"
+	"devctl/internal/kinds/window"
 )
 
 // monday is at 14:00 in New York, six days before its clocks change.

@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/maintenance/window"
+	"devctl/internal/kinds/window"
 )
 
 // rest is the least time from the end of a fault to the next scheduled one.

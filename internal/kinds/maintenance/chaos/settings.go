@@ -5,7 +5,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/maintenance/window"
+	"devctl/internal/kinds/window"
 )
 
 // Keys in the spec.

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/api/takeover"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/maintenance/window"
+	"devctl/internal/kinds/window"
 )
 
 // Kind is the maintenance of servers. It has no units: the agents carry out its steps.

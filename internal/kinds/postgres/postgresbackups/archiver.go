@@ -18,6 +18,7 @@ import (
 	"devctl/internal/backup/wal"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/wake"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/postgres"
@@ -204,8 +205,8 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 // placeOf returns a text that changes when the backups may be in another place. Without a bucket, they may be on the
 // machine of a main node.
 func placeOf(s kind.State) (place string) {
-	if backups := s.Deployment.Backups; backups.Folder != "" {
-		return backups.Store.Endpoint + " " + backups.Folder
+	if spec := s.Deployment.Backups; spec.Folder != "" {
+		return spec.Store.Endpoint + " " + spec.Folder
 	}
 	for _, n := range s.Nodes {
 		if n.Role == api.RoleMain {
@@ -275,7 +276,8 @@ func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers
 	now := a.Now()
 	latest, _ := api.PostgresBackups{Archive: one.Archive, Ranges: a.ranges}.Latest()
 	distrusted := a.lastBase.Before(kind.Backups.In(s.Values).FullFrom(now))
-	switch due := a.broken || distrusted || now.Sub(a.lastBase).Abs() >= baseEvery; {
+	nightly := backups.NightAt(s.Deployment.Backups, now).Advances(a.lastBase, a.lastBase.Add(baseEvery))
+	switch due := a.broken || distrusted || nightly || now.Sub(a.lastBase).Abs() >= baseEvery; {
 	case !due && a.base == nil:
 		if a.baseErr = nil; now.Sub(a.lastBase) > baseRetry { // gaps that repeat must not cause one base backup after the other
 			a.basePause.Reset()

@@ -1,4 +1,4 @@
-// Package window reads the days and hours in which the controllers may disturb a stack.
+// Package window reads the days and hours in which the controllers may disturb a stack, or load it.
 package window
 
 import (
@@ -19,6 +19,11 @@ type Window struct {
 	Days  []string // such as mon
 	Hours Hours
 	Zone  *time.Location
+}
+
+// Daily returns the window with these hours on each day.
+func Daily(hours Hours, zone *time.Location) Window {
+	return Window{Days: []string{"mon", "tue", "wed", "thu", "fri", "sat", "sun"}, Hours: hours, Zone: zone}
 }
 
 // Hours are minutes since midnight on the wall clock. Until is not included.
@@ -48,9 +53,10 @@ func (w Window) Opened(now time.Time) time.Time {
 	return time.Date(year, month, day, 0, w.Hours.From, 0, 0, w.Zone).UTC()
 }
 
+// These complete the sentence "must be …".
 const (
-	wantHours = "two times of one day, the earlier one first, for example 09:00-15:00"
-	wantZone  = "the name of a time zone, for example America/New_York"
+	WantHours = "two times of one day, the earlier one first, for example 09:00-15:00"
+	WantZone  = "the name of a time zone, for example America/New_York"
 )
 
 // Days returns the key for the days, in the mapping with the given key.
@@ -61,12 +67,12 @@ func Days(mapping, doc string, preset ...string) kind.Setting {
 
 // DailyHours returns the key for the hours.
 func DailyHours(mapping, doc, preset string) kind.Setting {
-	return kind.Setting{Key: mapping + ".hours", Default: preset, Check: check(ParseHours), Want: wantHours, Doc: doc}
+	return kind.Setting{Key: mapping + ".hours", Default: preset, Check: CheckHours, Want: WantHours, Doc: doc}
 }
 
 // TimeZone returns the key for the time zone.
 func TimeZone(mapping string) kind.Setting {
-	return kind.Setting{Key: mapping + ".timeZone", Default: "UTC", Check: check(ParseZone), Want: wantZone,
+	return kind.Setting{Key: mapping + ".timeZone", Default: "UTC", Check: CheckZone, Want: WantZone,
 		Doc: "Time zone of the days and hours. Default: UTC."}
 }
 
@@ -77,14 +83,17 @@ func Of(d api.Deployment, mapping string) (Window, error) {
 	return Window{Days: kind.Value[[]string](d, mapping+".days"), Hours: hours, Zone: zone}, cmp.Or(badHours, badZone)
 }
 
-// check turns a parser into the Check of a setting.
-func check[T any](parse func(string) (T, error)) func(string) string {
-	return func(text string) string {
-		if _, err := parse(text); err != nil {
-			return err.Error()
-		}
-		return ""
+// CheckHours is the Check of a key with hours.
+func CheckHours(text string) string { return complaint(ParseHours(text)) }
+
+// CheckZone is the Check of a key with a time zone.
+func CheckZone(name string) string { return complaint(ParseZone(name)) }
+
+func complaint[T any](_ T, err error) string {
+	if err != nil {
+		return err.Error()
 	}
+	return ""
 }
 
 // ParseHours reads a text such as 09:00-15:00.
@@ -93,7 +102,7 @@ func ParseHours(text string) (Hours, error) {
 	_, err := fmt.Sscanf(text, "%d:%d-%d:%d", &fromHour, &fromMinute, &untilHour, &untilMinute)
 	h := Hours{60*int(fromHour) + int(fromMinute), 60*int(untilHour) + int(untilMinute)}
 	if err != nil || h.String() != text || h.From >= h.Until || h.Until > 24*60 {
-		return h, errors.New("must be " + wantHours)
+		return h, errors.New("must be " + WantHours)
 	}
 	return h, nil
 }
@@ -102,7 +111,7 @@ func ParseHours(text string) (Hours, error) {
 func ParseZone(name string) (*time.Location, error) {
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "" || name == "Local" || name == "localtime" {
-		return nil, errors.New("must be " + wantZone)
+		return nil, errors.New("must be " + WantZone)
 	}
 	return zone, nil
 }
