@@ -17,6 +17,10 @@ const (
 	maxArrival  = 2.0 // seconds
 )
 
+const folderService = `services: {idle: {image: %s, entrypoint: [sleep, infinity], stop_signal: SIGKILL, volumes: ['uploads:/uploads']}}
+volumes: {uploads: {x-devctl: {replicated: true}}}
+`
+
 // folders measures how long a file takes to reach the replicas of a replicated folder.
 func (b *bench) folders() (section, error) {
 	s := section{
@@ -25,7 +29,7 @@ func (b *bench) folders() (section, error) {
 			"All times are those of the file system.", folderFiles),
 		head: []string{"what", "value", "bound", ""},
 	}
-	if err := b.standWithFolder(); err != nil {
+	if err := b.standWithServices(3, folderService); err != nil {
 		return s, err
 	}
 	enter := "cd " + units.VolumeFolder("uploads") + "; "
@@ -56,18 +60,21 @@ func (b *bench) folders() (section, error) {
 	return s, errors.Join(b.destroy(), b.spec())
 }
 
-// standWithFolder replaces the stack with one that has three workers, no Redis, and the replicated folder uploads.
-func (b *bench) standWithFolder() error {
-	const file = "bench-folders.yaml"
-	small := []string{"main:\n      count: 3", "main:\n      count: 1", "data:\n      count: 3", "data:\n      count: 0", "shards: 3", "shards: 0", "min: 2", "min: 3", "max: 2", "max: 3"}
+// standWithServices replaces the stack with one that has no Redis. services is a Compose file, with %s for an image.
+func (b *bench) standWithServices(workers int, services string) error {
+	const file = "bench-services.yaml"
+	small := []string{
+		"main:\n      count: 3", "main:\n      count: 1", "data:\n      count: 3", "data:\n      count: 0", "shards: 3", "shards: 0",
+		"min: 2", fmt.Sprint("min: ", workers), "max: 2", fmt.Sprint("max: ", workers),
+	}
 	if err := errors.Join(b.destroy(), b.spec(small...)); err != nil {
 		return err
 	}
 	if err := b.stand(); err != nil { // this builds the image of the service
 		return err
 	}
-	text := fmt.Sprintf("services: {idle: {image: %s, entrypoint: [sleep, infinity], stop_signal: SIGKILL, volumes: ['uploads:/uploads']}}\n"+
-		"volumes: {uploads: {x-devctl: {replicated: true}}}\n", b.images.Deployed().HAProxy)
+
+	text := fmt.Sprintf(services, b.images.Deployed().HAProxy)
 	err := errors.Join(b.spec(append(small, "  devctl:redis:", "  devctl:services: ["+file+"]\n  devctl:redis:")...),
 		os.WriteFile(filepath.Join(b.dir, "stacks", file), []byte(text), 0o644))
 	if err == nil {

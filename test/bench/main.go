@@ -40,6 +40,7 @@ var parts = []part{
 	{"sites", (*bench).sites},
 	{"valkey", (*bench).engines},
 	{"folders", (*bench).folders},
+	{"volume-backups", (*bench).volumeBackups},
 	{"postgres-failover", (*bench).postgresFailover},
 	{"postgres-throughput", (*bench).postgresThroughput},
 	{"queries", (*bench).queries},

@@ -116,10 +116,22 @@ func TestVolumeBackups(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+	// inPause changes a file until the next backup prepares its pause, and runs a command during that pause. The holes
+	// of a new file keep restic busy meanwhile.
+	inPause := func(t *testing.T, command string) {
+		t.Helper()
+		onNode(t, `systemd-run --quiet --same-dir sh -c '
+			until [ -p .backups/data/stored/gate ]; do touch data/_data/note; sleep 0.05; done
+			truncate -s 1G data/_data/slow
+			until pgrep -r T -x app; do sleep 0.05; done
+			`+command+`'`)
+	}
 	s.step(t, "a killed backup ends its pause", func(t *testing.T, s *stack) {
-		onNode(t, `systemd-run --quiet sh -c 'until pgrep -r T -x app; do sleep 0.05; done; systemctl kill --signal=KILL --kill-who=main volume-backups'`)
-		fails(t, "lacks the volume data", "backup", "create")
+		inPause(t, "systemctl kill --signal=KILL --kill-who=main volume-backups")
+		fails(t, "volume data", "backup", "create")
 		waitForPage(t, note, "saved")
+		s.prints(t, "paused for a backup", "logs", "store")
+		onNode(t, "rm data/_data/slow")
 	})
 	s.step(t, "a new stack restores them with the key", func(t *testing.T, s *stack) {
 		s.must(t, "destroy", "--yes", "--no-backup")
@@ -152,7 +164,7 @@ func TestVolumeBackups(t *testing.T) {
 	})
 	s.step(t, "a task and a restart wait for the pause", func(t *testing.T, s *stack) {
 		// A stopped restic keeps the pause open, until the task's unit is assigned.
-		onNode(t, `systemd-run --quiet sh -c 'until pgrep -r T -x app && pkill -STOP -x restic; do sleep 0.01; done'`)
+		inPause(t, "pkill -STOP -x restic")
 		backedUp, tidied := make(chan result, 1), make(chan result, 1)
 		go func() { backedUp <- s.run(t, "backup", "create") }()
 		onNode(t, "timeout 60 sh -c 'until pgrep -r T -x restic; do sleep 0.1; done'")
@@ -169,7 +181,9 @@ func TestVolumeBackups(t *testing.T) {
 		if backup, task := <-backedUp, <-tidied; backup.code != 0 || task.code != 0 {
 			t.Fatalf("the backup gives %+v, and the task %+v", backup, task)
 		}
-		onNode(t, "rm data/_data/tidied")
+		onNode(t, "rm data/_data/tidied data/_data/slow")
+		s.prints(t, "the pause for a backup took", "logs", "store")
+		s.must(t, "backup", "create") // the next steps restore the latest one
 	})
 	s.step(t, "a command that hangs is named, blocks no restore, and is cancelled", func(t *testing.T, s *stack) {
 		onNode(t, "touch dumps/_data/hang")

@@ -63,6 +63,12 @@ func (u user) hasCommand() bool { return u.Command != "" }
 
 func (u user) isPaused() bool { return u.Writes && !u.hasCommand() }
 
+// onlyDumps reports whether the job has commands, and no instance to pause.
+func (j Job) onlyDumps() bool {
+	pausesInstance := slices.ContainsFunc(j.Users, func(u user) bool { return u.isPaused() && !units.IsRun(u.Unit) })
+	return !pausesInstance && slices.ContainsFunc(j.Users, user.hasCommand)
+}
+
 func (u user) container() string { return strings.TrimSuffix(u.Unit, ".service") }
 
 // name returns that of the service. The controllers of the last release only send the unit.
@@ -130,8 +136,7 @@ func (u user) runCommand(ctx context.Context, podman string) error {
 
 // log adds a line about the command to the log of the service.
 func (u user) log(line string) {
-	fields := map[string]string{"SYSLOG_IDENTIFIER": u.container(), "OBJECT_SYSTEMD_UNIT": u.Unit}
-	_ = journal.Send(api.LabelBackupCommand+": "+line, journal.PriErr, fields) // an error has the end of it too
+	logFor(u.Unit, journal.PriErr, api.LabelBackupCommand+": "+line)
 }
 
 // commandLog logs a command's stderr as it arrives, so the log also has that of a command that hangs.

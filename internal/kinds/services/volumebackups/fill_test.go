@@ -12,7 +12,7 @@ import (
 
 func TestFillReplacesNothing(t *testing.T) {
 	t.Parallel()
-	n := &node{dir: t.TempDir(), services: services{func(context.Context, string, ...string) (string, error) { return "", nil }}}
+	n := &node{dir: t.TempDir(), services: services{output: func(context.Context, string, ...string) (string, error) { return "", nil }}}
 	v := backup.Volume{Name: "data", Snapshot: "0123abcd"}
 	if err := n.fill(t.Context(), v); err == nil {
 		t.Error("a volume is created without a copy")

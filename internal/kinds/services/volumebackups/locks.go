@@ -2,14 +2,9 @@ package volumebackups
 
 import (
 	"context"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"devctl/internal/backup"
 	"devctl/internal/base/filelock"
@@ -47,25 +42,4 @@ func (n *node) lock(ctx context.Context, prefix string, volumes []backup.Volume)
 		held = append(held, release)
 	}
 	return unlock, nil
-}
-
-// checkUnchanged fails if something has written to a volume since a time. That finds the writers that no pause reaches.
-func (n *node) checkUnchanged(volume string, since time.Time) error {
-	folder := filepath.Join(n.dir, volume, top)
-	return filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
-		var stat unix.Stat_t
-		if err == nil {
-			err = unix.Lstat(path, &stat)
-		}
-		if err != nil {
-			return fmt.Errorf("look for changes in volume %s: %w", volume, err)
-		}
-
-		changed := time.Unix(stat.Ctim.Unix())
-		if changed.Before(since) || changed.After(time.Now()) { // the latter is from a clock that was wrong
-			return nil
-		}
-		name, _ := filepath.Rel(folder, path) // path is in the folder
-		return fmt.Errorf("%.200q in volume %s has changed during the copy, perhaps by `devctl run` or `devctl exec`", name, volume)
-	})
 }

@@ -30,7 +30,10 @@ type node struct {
 }
 
 func serve(ctx context.Context, c kind.Call) error {
-	n := &node{dir: api.VolumesDir, locks: units.PausesDir, restic: restic{c.Args[0]}, services: services{c.Output}, log: c.Log}
+	n := &node{
+		dir: api.VolumesDir, locks: units.PausesDir, log: c.Log,
+		restic: restic{units.Podman, c.Args[0]}, services: services{c.Output, units.OwedFile},
+	}
 	return nodejob.Serve(ctx, c.Args[1], api.VolumeBackupsPort, n, c.Log)
 }
 

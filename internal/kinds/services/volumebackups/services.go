@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/journal"
+
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/lists"
@@ -20,6 +22,8 @@ import (
 // services pauses and restarts the users of volumes.
 type services struct {
 	output func(ctx context.Context, name string, args ...string) (string, error)
+	// owedFile is units.OwedFile.
+	owedFile string
 }
 
 // show returns the units of the users. A new version that starts first is a user too, even if the controller did not know it yet.
@@ -82,8 +86,16 @@ func (s services) paused(ctx context.Context, lock string, users []user, do func
 	}
 
 	names := unitNames(lists.Filter(all, func(u systemctl.Unit) bool { return u.MainPID != "0" || u.ControlPID != "0" }))
+	begun := time.Now()
+	defer func() {
+		for _, name := range names {
+			logFor(name, journal.PriInfo, fmt.Sprintf("devctl: the pause for a backup took %.2fs", time.Since(begun).Seconds()))
+		}
+	}()
+
 	return s.owing(ctx, []string{"kill", "--signal=CONT"}, names, func() error {
 		for _, name := range names {
+			logFor(name, journal.PriInfo, "devctl: paused for a backup of its volumes")
 			if _, err := s.output(ctx, "systemctl", "kill", "--signal=STOP", name); err != nil {
 				return err
 			}
@@ -103,6 +115,12 @@ func (s services) paused(ctx context.Context, lock string, users []user, do func
 		}
 		return err
 	})
+}
+
+// logFor adds a line to the log of a unit.
+func logFor(unit string, priority journal.Priority, line string) {
+	fields := map[string]string{"SYSLOG_IDENTIFIER": strings.TrimSuffix(unit, ".service"), "OBJECT_SYSTEMD_UNIT": unit}
+	_ = journal.Send(line, priority, fields) // a backup does not depend on it
 }
 
 // delayStarts keeps systemd from restarting users while the file lock is locked. It orders them after a unit that waits
@@ -167,12 +185,12 @@ func (s services) owing(ctx context.Context, command, names []string, do func() 
 		return do()
 	}
 	args := slices.Concat(command, names)
-	if err := os.WriteFile(units.OwedFile, []byte(strings.Join(args, " ")), 0o600); err != nil {
+	if err := os.WriteFile(s.owedFile, []byte(strings.Join(args, " ")), 0o600); err != nil {
 		return err
 	}
 	failed := do()
 	if _, err := s.output(context.WithoutCancel(ctx), "systemctl", args...); err != nil {
 		return errors.Join(failed, err)
 	}
-	return errors.Join(failed, os.Remove(units.OwedFile))
+	return errors.Join(failed, os.Remove(s.owedFile))
 }

@@ -11,7 +11,7 @@ import (
 
 // showProcesses answers as `systemctl show` does, for units with these main processes.
 func showProcesses(pids map[string]string) services {
-	return services{func(_ context.Context, _ string, args ...string) (string, error) {
+	return services{output: func(_ context.Context, _ string, args ...string) (string, error) {
 		var shown []string
 		for unit, pid := range pids {
 			matches := func(pattern string) bool {
@@ -42,7 +42,7 @@ func TestNewVersionIsAUserOfTheVolume(t *testing.T) {
 func TestRestartsWaitForThePause(t *testing.T) {
 	t.Parallel()
 	var gate string
-	s := services{func(_ context.Context, program string, args ...string) (string, error) {
+	s := services{output: func(_ context.Context, program string, args ...string) (string, error) {
 		if program == "systemd-run" {
 			gate = strings.Join(args, " ")
 		}

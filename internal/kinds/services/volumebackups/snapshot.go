@@ -2,10 +2,8 @@ package volumebackups
 
 import (
 	"archive/tar"
-	"bytes"
 	"compress/gzip"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +14,7 @@ import (
 	"time"
 
 	"devctl/internal/backup"
+	"devctl/internal/base/backoff"
 )
 
 // repository is a folder with restic's repository and cache.
@@ -41,63 +40,174 @@ func (r repository) is(file, snapshot string) bool {
 	return err == nil && snapshot != "" && string(text) == snapshot
 }
 
-// snapshot copies the volumes that have files into their repositories.
-func (n *node) snapshot(ctx context.Context, job Job) (_ map[string]taken, err error) {
-	out := map[string]taken{}
+// snapshot copies the volumes that have files into their repositories, all as of one moment.
+func (n *node) snapshot(ctx context.Context, job Job) (out map[string]taken, err error) {
+	var copies []*volumeCopy
 	defer func() {
-		for name := range out {
-			if err != nil {
-				err = errors.Join(err, os.RemoveAll(string(n.repository(job, name))))
-			}
+		if err == nil {
+			return
+		}
+		for _, c := range copies {
+			err = errors.Join(err, os.RemoveAll(string(c.repo)))
 		}
 	}()
+
 	for _, v := range job.Volumes {
 		filled, err := HasFiles(filepath.Join(n.dir, v.Name, top))
-		if r := n.repository(job, v.Name); filled {
-			out[v.Name] = taken{KeyID: backup.KeyID(job.Key), Incremental: v.KeyID == backup.KeyID(job.Key) && r.is(sentFile, v.Snapshot)}
-			err = n.begin(ctx, job.Key, r, out[v.Name].Incremental)
-		}
 		if err != nil {
 			return nil, err
 		}
+		if !filled {
+			continue
+		}
+
+		c := &volumeCopy{node: n, name: v.Name, key: job.Key, repo: n.repository(job, v.Name)}
+		c.KeyID = backup.KeyID(job.Key)
+		c.Incremental = v.KeyID == c.KeyID && c.repo.is(sentFile, v.Snapshot)
+		copies = append(copies, c)
+		if err := n.begin(ctx, job.Key, c.repo, c.Incremental); err != nil {
+			return nil, err
+		}
 	}
-	if len(out) == 0 {
+	if len(copies) == 0 {
 		return nil, nil
 	}
 
-	unlock, err := n.lock(ctx, pauseLock, job.Volumes)
-	defer unlock()
-	if err != nil {
-		return out, err
+	if err := n.copyAll(ctx, job, copies); err != nil {
+		return nil, err
 	}
-	lock := filepath.Join(n.locks, pauseLock+job.Volumes[0].Name)
-	return out, n.services.paused(ctx, lock, job.Users, func() error { return n.copyAll(ctx, job, out) })
+
+	out = map[string]taken{}
+	for _, c := range copies {
+		if err := os.WriteFile(c.repo.path(takenFile), []byte(c.Snapshot), 0o600); err != nil {
+			return nil, fmt.Errorf("note the snapshot of volume %s: %w", c.name, err)
+		}
+		out[c.name] = c.taken
+	}
+	return out, nil
 }
 
-// copyAll copies volumes during their pause, and adds the snapshots to out.
-func (n *node) copyAll(ctx context.Context, job Job, out map[string]taken) (err error) {
-	// restic skips files by their times. A mapped file only gets a new time at the first write after a flush.
-	if err := n.flush(ctx); err != nil {
+// copyAll reads volumes while their services run. It only pauses these if something has changed meanwhile.
+func (n *node) copyAll(ctx context.Context, job Job, copies []*volumeCopy) error {
+	if job.onlyDumps() { // more than one reading would only add more versions of their busy files
+		if err := n.flush(ctx); err != nil {
+			return err
+		}
+		return n.copyChanges(ctx, job, copies, nil)
+	}
+
+	for _, c := range copies {
+		if err := c.readLive(ctx); err != nil {
+			return err
+		}
+	}
+
+	var outdated []*volumeCopy
+	for _, c := range copies {
+		current, err := c.isCurrent()
+		if err != nil {
+			return err
+		}
+		if !current {
+			outdated = append(outdated, c)
+		}
+	}
+	if len(outdated) == 0 {
+		return nil
+	}
+	return n.copyChanges(ctx, job, copies, outdated[:min(len(outdated), maxPrepared)])
+}
+
+// maxPrepared limits how many restics run at once. Each needs about 100 MB.
+const maxPrepared = 3
+
+// copyChanges pauses the users, and completes the copies. It prepares some of them first.
+func (n *node) copyChanges(ctx context.Context, job Job, copies, prepared []*volumeCopy) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		for _, c := range copies {
+			if c.final != nil {
+				c.final.release()
+				<-c.final.ended
+			}
+		}
+	}()
+
+	for _, c := range prepared {
+		if err := c.prepare(ctx); err != nil {
+			return err
+		}
+	}
+	if err := n.pauseFor(ctx, job, func() error { return readPaused(ctx, job, copies) }); err != nil {
 		return err
 	}
 
-	begun := time.Now()
-	for name, t := range out {
-		if t.Snapshot, err = n.copy(ctx, job.Key, n.repository(job, name), name); err != nil {
+	for _, c := range copies {
+		if c.final == nil {
+			continue
+		}
+		var err error
+		if c.Snapshot, err = c.final.wait(); err != nil {
 			return err
 		}
-		out[name] = t
+	}
+	return nil
+}
+
+func (n *node) pauseFor(ctx context.Context, job Job, do func() error) error {
+	unlock, err := n.lock(ctx, pauseLock, job.Volumes)
+	defer unlock()
+	if err != nil {
+		return err
+	}
+	return n.services.paused(ctx, filepath.Join(n.locks, pauseLock+job.Volumes[0].Name), job.Users, do)
+}
+
+// clockTick is how far the clock for the times of files can be behind.
+const clockTick = 10 * time.Millisecond
+
+// readPaused reads what has changed since the live readings. The restics exit after the pause.
+func readPaused(ctx context.Context, job Job, copies []*volumeCopy) error {
+	begun := time.Now()
+	if err := backoff.Sleep(ctx, clockTick); err != nil {
+		return err
+	}
+
+	for _, c := range copies {
+		if c.final == nil {
+			current, err := c.isCurrent()
+			if err != nil {
+				return err
+			}
+			if current {
+				continue
+			}
+			c.final = c.start(ctx)
+		}
+		c.final.release()
+		<-c.final.saved
 	}
 
 	if slices.ContainsFunc(job.Users, user.hasCommand) { // that service still writes
 		return nil
 	}
-	for name := range out {
-		if err := n.checkUnchanged(name, begun); err != nil {
+	for _, c := range copies {
+		if err := c.checkUnchanged(begun); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// checkUnchanged fails if something has written to the volume since a time. That finds the writers that no pause reaches.
+func (c *volumeCopy) checkUnchanged(since time.Time) error {
+	changed, err := c.findChanges(since)
+	if err != nil || !changed.found() {
+		return err
+	}
+	const text = "%.200q in volume %s has changed during the copy, perhaps by `devctl run` or `devctl exec`"
+	return fmt.Errorf(text, changed.last, c.name)
 }
 
 func (n *node) flush(ctx context.Context) error {
@@ -115,22 +225,6 @@ func (n *node) begin(ctx context.Context, key string, r repository, incremental 
 	}
 	_, err := n.restic.run(ctx, key, string(r), "", "init", "--repository-version=2")
 	return err
-}
-
-func (n *node) copy(ctx context.Context, key string, r repository, volume string) (snapshot string, err error) {
-	out, err := n.restic.run(ctx, key, string(r), filepath.Join(n.dir, volume), "backup", "--json", top)
-	if err != nil {
-		return "", err
-	}
-	for line := range bytes.Lines(out) {
-		var summary struct {
-			ID string `json:"snapshot_id"`
-		}
-		if json.Unmarshal(line, &summary) == nil && summary.ID != "" {
-			return summary.ID, os.WriteFile(r.path(takenFile), []byte(summary.ID), 0o600)
-		}
-	}
-	return "", fmt.Errorf("restic has named no snapshot: %.200q", out)
 }
 
 // handOver writes the repository as a tar.gz file, and removes its data. The next snapshot only needs the index and the cache.

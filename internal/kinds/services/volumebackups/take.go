@@ -1,27 +1,21 @@
 package volumebackups
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"io"
 	"maps"
 	"slices"
 	"strings"
-	"time"
+	"sync"
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/base/lists"
-	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/scheduler"
 )
 
-const (
-	// maxNeeds limits the backups that one restore reads.
-	maxNeeds = 200
-	// copyTimeout keeps a node that hangs from blocking all later backups.
-	copyTimeout = 4 * time.Hour
-)
+// maxNeeds limits the backups that one restore reads.
+const maxNeeds = 200
 
 // Taker adds volumes to a backup.
 type Taker struct {
@@ -59,18 +53,22 @@ func Groups(services []api.Service, locations map[string]string) (out [][]string
 
 // Add stores all volumes that have files, and notes those that are missing.
 func (t Taker) Add(ctx context.Context, d *backup.Draft) error {
-	last := t.base(ctx, d)
+	a := &adder{Taker: t, draft: d, last: t.base(ctx, d)}
+
+	var plain [][]string
+	var dumping sync.WaitGroup // a command may hang, so no other group waits for it
 	for _, group := range t.groups(t.withoutLost(&d.Info)) {
-		err := t.addGroup(ctx, d, last, group)
-		if err == nil {
+		if len(t.dumpers(group)) == 0 {
+			plain = append(plain, group)
 			continue
 		}
-		for _, name := range group {
-			if _, file := d.Volume(name); file < 0 {
-				d.MissPart(backup.VolumePart.Named(name), err)
-			}
-		}
+		dumping.Go(func() { a.add(ctx, group) })
 	}
+
+	for _, group := range plain {
+		a.add(ctx, group)
+	}
+	dumping.Wait()
 	return context.Cause(ctx)
 }
 
@@ -118,17 +116,8 @@ func (t Taker) base(ctx context.Context, d *backup.Draft) (none backup.Info) {
 	}
 	slices.Sort(needs)
 	needs = slices.Compact(needs)
-	// The full copy must outlast the wait for the next backup, and a day in which that one fails.
-	if backup.ExpiresBefore(ctx, d.To, needs[0], d.Time.Add(t.Deployment.Backups.Every()).AddDate(0, 0, 1)) {
+	if t.fullIsDue(ctx, d, needs) {
 		return none
-	}
-
-	oldest := d.Time.AddDate(0, 0, -kind.Value[int](t.Deployment, fullSetting))
-	for _, name := range needs {
-		begun, err := backup.Begun(name)
-		if err != nil || !begun.After(oldest) || begun.Before(d.Since) || !begun.Before(d.Time) || len(needs) > maxNeeds {
-			return none
-		}
 	}
 
 	for _, v := range last.Volumes {
@@ -140,54 +129,23 @@ func (t Taker) base(ctx context.Context, d *backup.Draft) (none backup.Info) {
 	return last
 }
 
-func (t Taker) addGroup(ctx context.Context, d *backup.Draft, last backup.Info, group []string) error {
-	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
-	defer cancel()
-	job := Job{Step: Snapshot, Saved: t.Saved}
-	job.Node, _ = api.SplitLocation(t.Locations[group[0]])
-	for _, name := range group {
-		old, _ := last.Volume(name)
-		job.Volumes = append(job.Volumes, backup.Volume{Name: name, Snapshot: old.Snapshot, KeyID: old.KeyID})
+// fullIsDue reports whether the sorted backups are too old or too many to build on. The first backup of a night looks
+// a day ahead, so that no full copy is due in between.
+func (t Taker) fullIsDue(ctx context.Context, d *backup.Draft, needs []string) bool {
+	until, every := cmp.Or(d.NextNight, d.Time), t.Deployment.Backups.Every()
+	coming := 0
+	if every > 0 {
+		coming = int(until.Sub(d.Time) / every)
+	}
+	// The full copy must outlast the wait for the next backup, and a day in which that one fails.
+	if len(needs)+coming > maxNeeds || backup.ExpiresBefore(ctx, d.To, needs[0], until.Add(every).AddDate(0, 0, 1)) {
+		return true
 	}
 
-	d.Step(t.describe(job.Volumes))
-	r, rest, err := t.Send.open(ctx, job, nil)
-	if err != nil {
-		return err
-	}
-	_ = rest.Close() // there is nothing more
-	for node, why := range r.Gaps {
-		d.MissPart(backup.VolumePart.Named(group[0]+" on "+node), errors.New(why))
-	}
-	for _, name := range group {
-		now, filled := r.Taken[name]
-		if !filled {
-			continue
-		}
-		v := backup.Volume{Name: name, Snapshot: now.Snapshot, KeyID: now.KeyID}
-		job.Step, job.Volumes = Fetch, []backup.Volume{v}
-		v.File, err = d.Write(ctx, d.To, func() (io.ReadCloser, error) {
-			_, file, err := t.Send.open(ctx, job, nil)
-			return file, err
-		})
-		if err != nil {
-			return err
-		}
-		if old, _ := last.Volume(name); now.Incremental {
-			v.Needs = append(slices.Clone(old.Needs), last.Name)
-		}
-		d.Volumes, d.OldDumps = append(d.Volumes, v), lists.Union(d.OldDumps, r.OldDumps)
-	}
-	return nil
-}
-
-// describe names a group of volumes for the status, with the commands that may hang.
-func (t Taker) describe(group []backup.Volume) string {
-	text := "volume " + strings.Join(lists.Map(group, func(v backup.Volume) string { return v.Name }), ", ")
-	for _, s := range mounting(t.Deployment.Services, group) {
-		if s.Labels[api.LabelBackupCommand] != "" {
-			text += ", with the " + api.LabelBackupCommand + " of " + s.Name
-		}
-	}
-	return text
+	return slices.ContainsFunc(needs, func(name string) bool {
+		begun, err := backup.Begun(name)
+		due := begun.AddDate(0, 0, FullEveryDays(t.Deployment))
+		isOld := !due.After(d.Time) || due.Before(d.NextNight)
+		return err != nil || isOld || begun.Before(d.Since) || !begun.Before(d.Time)
+	})
 }

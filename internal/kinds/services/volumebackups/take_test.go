@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/kinds/backups/nodejob"
 )
 
 func TestGroups(t *testing.T) {
@@ -84,6 +86,69 @@ func TestFullCopyIsDue(t *testing.T) {
 		if got := weekly.base(t.Context(), d).Name; got != want {
 			t.Errorf("after a request for a full backup on day %d, it builds on %q, want %q", day, got, want)
 		}
+	}
+}
+
+func TestFullCopyIsTakenAtNight(t *testing.T) {
+	t.Parallel()
+	dir, names := twoBackups(t)
+	for name, tc := range map[string]struct {
+		age  time.Duration // of the full copy
+		want string
+	}{
+		"it is due in the next night": {6 * 24 * time.Hour, names[1]},
+		"it is due at noon":           {6*24*time.Hour + 12*time.Hour, ""},
+		"it is due in a second":       {7*24*time.Hour - time.Second, ""},
+	} {
+		d := draftOn(0, dir, names[1])
+		d.Time = d.Time.Add(tc.age)
+		if got := weekly.base(t.Context(), d).Name; got != names[1] {
+			t.Errorf("%s: by day, it builds on %q", name, got)
+		}
+		d.NextNight = d.Time.AddDate(0, 0, 1)
+		if got := weekly.base(t.Context(), d).Name; got != tc.want {
+			t.Errorf("%s: at night, it builds on %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestHangingCommandDelaysNoOtherVolume(t *testing.T) {
+	t.Parallel()
+	dumps := map[string]string{api.LabelBackupCommand: "dump"}
+	taker := Taker{
+		Locations: map[string]string{"a": "n", "b": "n", "c": "n"},
+		Deployment: api.Deployment{Services: []api.Service{
+			{Name: "hangs", Volumes: []api.Volume{{Name: "a"}}, Labels: dumps},
+			{Name: "works", Volumes: []api.Volume{{Name: "b"}}, Labels: dumps},
+			{Name: "plain", Volumes: []api.Volume{{Name: "c"}}},
+		}},
+	}
+	othersSaved := make(chan struct{})
+	taker.Send = func(_ context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error) {
+		var job Job
+		body, _ := open()
+		defer body.Close()
+		if _, err := nodejob.ReadLine(body, &job); err != nil {
+			return nil, err
+		}
+		switch name := job.Volumes[0].Name; {
+		case name == "a":
+			<-othersSaved
+			return nil, errors.New("it took too long")
+		case job.Step == Snapshot:
+			return nodejob.Body(result{Taken: map[string]taken{name: {}}}, nil), nil
+		}
+		return nodejob.Body(result{}, func(w io.Writer) error { _, err := io.Copy(w, part(t, "config")); return err }), nil
+	}
+
+	d := must(backup.NewDraft(backup.Dir(t.TempDir()), backup.Name(firstDay)))
+	d.Step = func(what string) {
+		if what == "volume a, with the devctl.backup.command of hangs" && len(d.Volumes) == 2 {
+			close(othersSaved)
+		}
+	}
+	if err := taker.Add(t.Context(), d); err != nil || len(d.Volumes) != 2 || !strings.Contains(d.Lacks(), "the volume a (") {
+		t.Errorf("got %v, %+v and %q", err, d.Volumes, d.Lacks())
 	}
 }
 
