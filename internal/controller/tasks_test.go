@@ -141,7 +141,7 @@ func TestEnvironmentIsSeededAndControlled(t *testing.T) {
 	if st := ready(control(api.Start, "pr1-web"), 1); st[web].Ready != 1 {
 		t.Errorf("after the start: %+v", st)
 	}
-	if err := control(api.Stop, "pr1-seed"); err == nil || !strings.Contains(err.Error(), "ends by itself") {
+	if err := control(api.Stop, "pr1-seed"); err == nil || !strings.Contains(err.Error(), "only runs once") {
 		t.Errorf("stop a task: %v", err)
 	}
 	ready(admin.RemoveEnvironment(ctx, "pr1"), 0)

@@ -53,7 +53,7 @@ func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assig
 // ControlOf returns the stop and the restart that another version of a service keeps from the running one.
 func ControlOf(s api.Service, running []api.Service) api.Control {
 	at := slices.IndexFunc(running, func(old api.Service) bool { return old.Name == s.Name })
-	if at < 0 || s.Trigger != nil {
+	if at < 0 || s.Trigger.Once() {
 		return api.Control{}
 	}
 	return running[at].Control

@@ -23,8 +23,11 @@ func NewControlCommands(d *session.Session) []*cobra.Command {
 images and settings stay the same. A stopped service starts.`),
 		newControlCommand(d, api.Stop, "Stop services until you start them again",
 			`Stops all instances of services, and keeps their volumes. They stay stopped until "service start", also after
-"deploy" and "up".`),
-		newControlCommand(d, api.Start, "Start stopped services", `Starts services after "service stop", and waits until they are ready.`),
+"deploy" and "up".
+
+A stopped task ends its present run, and skips those of its schedule, its watched services and its alarms.`),
+		newControlCommand(d, api.Start, "Start stopped services",
+			`Starts services after "service stop", and waits until they are ready. A task runs at its next regular time.`),
 	}
 }
 

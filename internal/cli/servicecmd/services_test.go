@@ -336,6 +336,10 @@ func TestRunAService(t *testing.T) {
 	w.Run("run", "clean").Want(t, 0, "Ran clean on worker-1")
 	w.Cluster.Statuses = []api.Status{now(&run, nil), now(nil, &api.RunResult{Run: run, Error: "no disk"})}
 	w.Run("run", "clean").Want(t, 1, "clean failed on worker-1:\nno disk", "devctl logs clean")
+	stopped := now(nil, &before)
+	stopped.Services[0].Stopped = true
+	w.Cluster.Statuses = []api.Status{now(&run, &before), stopped}
+	w.Run("run", "clean").Want(t, 1, "clean was stopped during its run", "devctl service start clean")
 	w.Cluster.Refuse = &api.Error{Status: 404, Message: `there is no service "web" that ends by itself`}
 	w.Run("run", "web").Want(t, 1, "there is no service", "devctl run web -- COMMAND")
 }

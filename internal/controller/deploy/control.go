@@ -61,9 +61,12 @@ func checkControl(req api.ControlRequest, d api.Deployment) error {
 		switch service := d.Service(name); {
 		case service == nil:
 			return kind.Refuse(http.StatusConflict, "`devctl service list` shows all.", "there is no service %q", name)
-		case service.Trigger != nil:
+		case service.Trigger.Once():
 			return kind.Refuse(http.StatusConflict, "`devctl run "+name+"` runs it now.",
-				"cannot %s service %s, which ends by itself", req.Action, name)
+				"cannot %s task %s, which only runs once for each version", req.Action, name)
+		case service.Trigger != nil && req.Action == api.Restart:
+			return kind.Refuse(http.StatusConflict, "`devctl run "+name+"` runs it now.",
+				"cannot restart task %s, which ends by itself", name)
 		}
 	}
 	return nil

@@ -35,6 +35,10 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest,
 	if service == nil || service.Trigger == nil && !req.Hold {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that ends by itself", req.Service)}
 	}
+	if service.Control.Stopped && !req.Hold {
+		hint := "`devctl service start " + req.Service + "` lets it run again."
+		return kind.Refuse(http.StatusConflict, hint, "task %s is stopped", req.Service)
+	}
 
 	alone := *cluster.Deployment
 	alone.Services = []api.Service{*service}

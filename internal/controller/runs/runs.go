@@ -67,7 +67,7 @@ func Next(runs state.Runs, cluster state.State, now time.Time) (state.Runs, []ap
 	return runs, emitted
 }
 
-// removeEnded removes the runs that have ended, or whose service or version is gone.
+// removeEnded removes the runs that have ended, or whose service is gone, stopped or has another version.
 func removeEnded(runs *state.Runs, cluster state.State, now time.Time) []api.Event {
 	last, succeeded := resultsToKeep(*runs, cluster)
 
@@ -213,13 +213,18 @@ func addCalled(runs *state.Runs, cluster state.State, now time.Time) {
 	}
 }
 
-// add adds a run with the next number.
+// add adds a run with the next number. A stopped task skips it, so that no runs pile up until its start.
 func add(runs *state.Runs, cluster state.State, run api.Run) {
+	if !run.Hold {
+		task := cluster.Deployment.Service(run.Service)
+		if task.Control.Stopped {
+			return
+		}
+		run.Version = state.VersionOf(*task)
+	}
+
 	runs.Number++
 	run.Number = runs.Number
-	if !run.Hold {
-		run.Version = state.VersionOf(*cluster.Deployment.Service(run.Service))
-	}
 	runs.Due = append(runs.Due, run)
 }
 

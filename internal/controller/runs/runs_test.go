@@ -42,6 +42,26 @@ func TestSchedule(t *testing.T) {
 	s.Expect("after a new schedule, whose time has passed today", s.Step(time.Second))
 }
 
+func TestStoppedTask(t *testing.T) {
+	t.Parallel()
+	daily := &api.Trigger{Schedule: "0 3 * * *", Attempts: 1}
+	s := controllertest.NewStory(t, api.Service{Name: "clean", Image: "image", Trigger: daily})
+	control := &s.State.Deployment.Services[0].Control
+	s.Expect("when it is new", s.Step(0))
+	s.Expect("at its time", s.Step(time.Minute), "clean")
+
+	control.Stopped = true
+	s.Expect("after the stop", s.Step(time.Second))
+	if len(s.State.Assignments)+len(s.State.Runs.Last) > 0 {
+		t.Errorf("the run has left %+v and %+v", s.State.Assignments, s.State.Runs.Last)
+	}
+	s.Expect("at its next time", s.Step(24*time.Hour))
+
+	control.Stopped = false
+	s.Expect("after the start", s.Step(time.Hour))
+	s.Expect("at the time after that", s.Step(23*time.Hour), "clean")
+}
+
 // TestLogsGetNoSecrets has a service whose last log line looks like a placeholder for a secret. An alert contains this line, and
 // the agent must not fill in the secret there.
 func TestLogsGetNoSecrets(t *testing.T) {

@@ -65,8 +65,8 @@ func (s State) Succeeded(r Runs, task api.Service) bool {
 	return worked || s.Skipped[task.Name] == version
 }
 
-// Obsolete reports whether a run is for a task or a version that is no longer deployed. It may hang, and must not hold
-// back its own correction.
+// Obsolete reports whether a run is for a stopped task, or for a task or a version that is no longer deployed. It may
+// hang, and must not hold back its own correction.
 func (s State) Obsolete(run api.Run) bool {
 	service := s.Deployment.Service(run.Service)
 	switch {
@@ -74,6 +74,8 @@ func (s State) Obsolete(run api.Run) bool {
 		return true
 	case run.Hold:
 		return false
+	case service.Control.Stopped:
+		return true
 	}
 	return service.Trigger == nil || service.Trigger.Once() && run.Version != VersionOf(*service)
 }

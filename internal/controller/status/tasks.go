@@ -14,10 +14,11 @@ import (
 // startTime is how long a scheduled run may wait for a worker, its image and its dependencies.
 const startTime = 5 * time.Minute
 
-// nextRun returns the time in a task's schedule for which no run is due yet. It is zero without a schedule.
+// nextRun returns the time in a task's schedule for which no run is due yet. It is zero without a schedule, and
+// for a stopped task.
 func nextRun(s state.State, task api.Service) time.Time {
 	tick, known := s.Runs.Schedules[task.Name]
-	if !known || task.Trigger == nil || task.Trigger.Schedule == "" {
+	if !known || task.Trigger == nil || task.Trigger.Schedule == "" || task.Control.Stopped {
 		return time.Time{}
 	}
 	times, err := kinds.Times(*task.Trigger)

@@ -326,11 +326,11 @@ func (r *Rebuild) Run(ctx context.Context, on rollout.Rollout, out *stacks.Outpu
 	return req, nil
 }
 
-// withStops returns the services with the stops of the lost stack. One that has become a task cannot be stopped.
+// withStops returns the services with the stops of the lost stack. A task that runs once cannot be stopped.
 func (r *Rebuild) withStops(services []api.Service) []api.Service {
 	services = slices.Clone(services)
 	for i, s := range services {
-		services[i].Control.Stopped = s.Trigger == nil && slices.Contains(r.From.Stopped, s.Name)
+		services[i].Control.Stopped = !s.Trigger.Once() && slices.Contains(r.From.Stopped, s.Name)
 	}
 	return services
 }

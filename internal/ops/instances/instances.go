@@ -154,6 +154,8 @@ func RunTask(ctx context.Context, s ops.Stack, name string) error {
 			case now.Last != nil && now.Last.Number >= run.Number:
 				s.Show.Done("Ran " + name + " on " + now.Last.Node)
 				return nil
+			case now.Stopped:
+				return ops.WithNext(fmt.Errorf("%s was stopped during its run", name), "%s lets it run again", "service start "+name)
 			case now.Running != nil:
 				s.Show.Wait(cmp.Or(now.Running.Node, "a worker"))
 			}
@@ -168,6 +170,8 @@ func RunTask(ctx context.Context, s ops.Stack, name string) error {
 func explainRefusedRun(name string, err error) error {
 	refusal, refused := errors.AsType[*api.Error](err)
 	switch {
+	case refused && refusal.Hint != "":
+		return err
 	case refused && refusal.Status == http.StatusConflict:
 		return ops.WithNext(err, "%s follows that run", "logs "+name+" -f")
 	case refused && refusal.Status == http.StatusNotFound:

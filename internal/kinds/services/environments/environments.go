@@ -44,7 +44,7 @@ func (all List) With(req api.EnvironmentRequest, now time.Time) (List, api.Envir
 	e.Expires = now.UTC().Truncate(time.Second).Add(time.Duration(req.Seconds) * time.Second)
 	before := api.Deployment{Services: e.Services}
 	e.Services = edited(isolate(*e, req.Services), func(s *api.Service) {
-		if old := before.Service(s.Name); old != nil && s.Trigger == nil {
+		if old := before.Service(s.Name); old != nil && !s.Trigger.Once() {
 			s.Control = old.Control
 		}
 	})

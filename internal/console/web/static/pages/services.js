@@ -20,8 +20,13 @@ const controls = {
   start: { label: "Start", progress: "Starting", text: "Its instances start again." },
 };
 
-function Control({ action, name }) {
-  const { label, progress, text, look } = controls[action];
+const taskControls = {
+  stop: { ...controls.stop, text: "Its present run ends, and it skips all runs until you start it again." },
+  start: { ...controls.start, text: "It runs again at its next regular time." },
+};
+
+function Control({ action, name, among = controls }) {
+  const { label, progress, text, look } = among[action];
   async function run() {
     await change("POST", "v1/control", { action, services: [name], base: status.value.data.deployed });
     return `${progress} ${name}.`;
@@ -72,8 +77,11 @@ function Task({ task }) {
     "Next run": nextRun(task),
     Reason: (running ?? last)?.reason,
   };
+  const repeats = trigger.schedule || trigger.watches || trigger.alarm;
   return html`
-    <${Heading} title=${name} state=${state} />
+    <${Heading} title=${name} state=${state}>
+      ${repeats && html`<${Control} action=${task.stopped ? "start" : "stop"} name=${name} among=${taskControls} />`}
+    <//>
     <${Conditions} of=${task} />
     ${last?.error && html`<${Card} title="Log of the failed run"><pre>${last.error}</pre><//>`}
     <${Card}><${Facts} of=${facts} /><//>
