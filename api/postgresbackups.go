@@ -19,6 +19,9 @@ const (
 	PathPostgresRestore = "/v1/postgres/restore" // POST a line of JSON and tar files → nothing
 )
 
+// PathPostgresUnlogged lists the tables whose rows are in no backup: GET ?name=NAME → []string.
+const PathPostgresUnlogged = "/v1/postgres/unlogged"
+
 // PostgresBackupsPort is where nodes with PostgreSQL take jobs from the controllers.
 const PostgresBackupsPort = 32040
 
@@ -88,6 +91,12 @@ func (st Status) BackupsOfPostgres(server string) PostgresBackups {
 func (c *Client) PostgresRanges(ctx context.Context, server string) (out []PostgresRange, err error) {
 	err = c.call(ctx, http.MethodGet, PathPostgresRanges+"?name="+url.QueryEscape(server), nil, &out)
 	return out, wrap("list the backups of PostgreSQL", err)
+}
+
+// UnloggedTables returns the tables of a server whose rows are in no backup, each as DATABASE/SCHEMA.TABLE.
+func (c *Client) UnloggedTables(ctx context.Context, server string) ([]string, error) {
+	path := PathPostgresUnlogged + "?name=" + url.QueryEscape(server)
+	return ask[[]string](ctx, c, "list the unlogged tables", http.MethodGet, path, nil)
 }
 
 // MarkPostgres lets a server archive its commits now, and returns the time. Status shows when the archive has reached it.

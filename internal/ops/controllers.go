@@ -73,6 +73,7 @@ type BackupAPI interface {
 	RestoreOverServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
 	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
 	PostgresRanges(ctx context.Context, server string) ([]api.PostgresRange, error)
+	UnloggedTables(ctx context.Context, server string) ([]string, error)
 	MarkPostgres(ctx context.Context, server string) (time.Time, error)
 	RestorePostgres(ctx context.Context, open func() (io.ReadCloser, error)) error
 }

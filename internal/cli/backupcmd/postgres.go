@@ -1,8 +1,10 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,13 +27,14 @@ func NewPostgresRestoreCommand(d *session.Session) *cobra.Command {
 		Use:   "restore NAME --to TIME",
 		Short: "Restore a PostgreSQL server to a point in time (PITR)",
 		Long: `Restores all databases of a server as they were at a time. TIME needs its zone, as in 2026-11-21T07:56:00Z or
-"2026-11-21 08:56:00+01". It can also be "15m ago", or "latest" for the last commit in the backups.
+"2026-11-21 08:56:00+01". It can also be "15m ago", "2d ago", "yesterday" for 24 hours ago, or "latest" for the last
+commit in the backups.
 
 The server keeps running until the restored data is complete. Then its members restart with that data, at the same
 address and with the same passwords. The replaced data stays in the backups, so another restore brings it back.
 
 A server that was deleted, or that belonged to a destroyed stack of this name, is created again. With --as, the data
-goes into a new server instead.`,
+goes into a new server instead. Unlogged tables come back empty, and the command names them.`,
 		Example: `  devctl postgres restore wiki --to "15m ago"
   devctl postgres restore wiki --to 2026-11-21T07:56:00Z --as wiki-old
   devctl postgres restore wiki --to latest`,
@@ -79,10 +82,14 @@ func parseTarget(text string, now time.Time) (time.Time, error) {
 }
 
 func parseTime(text string, now time.Time) (_ time.Time, valid bool) {
-	if span, relative := strings.CutSuffix(text, " ago"); relative {
-		age, err := time.ParseDuration(span)
-		return now.Add(-age), err == nil
+	if text == "yesterday" {
+		text = "1d ago"
 	}
+	if span, relative := strings.CutSuffix(text, " ago"); relative {
+		age, valid := parseAge(span)
+		return now.Add(-age), valid
+	}
+
 	text = strings.Replace(strings.Replace(text, " UTC", "Z", 1), " ", "T", 1)
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"} {
 		for _, clock := range []string{time.TimeOnly, "15:04"} {
@@ -92,6 +99,22 @@ func parseTime(text string, now time.Time) (_ time.Time, valid bool) {
 		}
 	}
 	return time.Time{}, false
+}
+
+// parseAge reads a duration that may start with days, such as 1d12h.
+func parseAge(text string) (_ time.Duration, valid bool) {
+	count, rest, hasDays := strings.Cut(text, "d")
+	if !hasDays {
+		age, err := time.ParseDuration(text)
+		return age, err == nil
+	}
+
+	days, err := strconv.ParseUint(count, 10, 16)
+	if err != nil {
+		return 0, false
+	}
+	age, err := time.ParseDuration(cmp.Or(rest, "0"))
+	return time.Duration(days)*24*time.Hour + age, err == nil
 }
 
 func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string, to time.Time, timeout time.Duration) error {
@@ -121,7 +144,8 @@ func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string,
 	show.Close()
 	d.Say("PostgreSQL server %s has the data of %s.", plan.Name, api.ExactTime(plan.From.Time))
 	if as != "" {
-		d.Say("Its databases have their old names: %s opens one.", d.Command("postgres connect "+as+"/"+name))
+		d.Say("Its databases have their old names: %s opens one, and %s copies a table.",
+			d.Command("postgres connect "+as+"/"+name), d.Command("postgres export "+as+"/"+name+" --table TABLE"))
 	}
 	return nil
 }

@@ -19,12 +19,17 @@ func TestParseTarget(t *testing.T) {
 			t.Errorf("%s: %s, %v", text, got, err)
 		}
 	}
+	for text, hours := range map[string]time.Duration{"yesterday": 24, "1d ago": 24, "2d12h ago": 60} {
+		if got, err := parseTarget(text, now); err != nil || now.Sub(got) != hours*time.Hour {
+			t.Errorf("%s: %s, %v", text, got, err)
+		}
+	}
 	if got, err := parseTarget("latest", now); err != nil || !got.IsZero() {
 		t.Errorf("latest: %s, %v", got, err)
 	}
 	for text, want := range map[string]string{
-		"": "must be", "2026-11-21 07:56:00": "with its zone", "yesterday": "must be", "0001-01-01T00:00:00Z": "must be", "'; DROP TABLE t": "must be",
-		"2027-01-01T00:00:00Z": "in the future", "-1h ago": "in the future",
+		"": "must be", "2026-11-21 07:56:00": "with its zone", "d ago": "must be", "0001-01-01T00:00:00Z": "must be", "'; DROP TABLE t": "must be",
+		"2027-01-01T00:00:00Z": "in the future", "-1h ago": "in the future", "1day ago": "must be",
 	} {
 		if _, err := parseTarget(text, now); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)

@@ -46,7 +46,8 @@ func TestPostgresRestore(t *testing.T) {
 		t.Fatalf("refused commands have sent %+v", w.Cluster.PostgresRestores)
 	}
 
-	restore("wiki", "--to", "90m ago", "--yes").Want(t, 0, "may lack the last commits", "has the data of")
+	w.Cluster.Unlogged = []string{"wiki/public.carts"}
+	restore("wiki", "--to", "90m ago", "--yes").Want(t, 0, "may lack the last commits", "has the data of", "wiki/public.carts")
 	if got := w.Cluster.PostgresRestores; len(got) != 1 || got[0].Replace != "2" || got[0].From.ID != "1" || !got[0].From.Time.Equal(from.Add(30*time.Minute)) {
 		t.Errorf("it has sent %+v", got)
 	}

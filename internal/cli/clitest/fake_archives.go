@@ -16,12 +16,17 @@ import (
 type fakeArchives struct {
 	Ranges           []api.PostgresRange
 	PostgresRestores []postgresbackups.Restore
+	Unlogged         []string
 }
 
 var errNoPrimary = errors.New("it has no primary")
 
 func (c *fakeArchives) PostgresRanges(_ context.Context, server string) ([]api.PostgresRange, error) {
 	return slices.DeleteFunc(slices.Clone(c.Ranges), func(r api.PostgresRange) bool { return r.Server != server }), nil
+}
+
+func (c *fakeArchives) UnloggedTables(context.Context, string) ([]string, error) {
+	return c.Unlogged, nil
 }
 
 func (c *fakeArchives) MarkPostgres(context.Context, string) (time.Time, error) {

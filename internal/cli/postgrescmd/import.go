@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/session"
@@ -30,7 +32,10 @@ compressed. "-" reads the standard input. All objects then belong to the databas
 leaves out, such as event triggers and the extensions of hosting providers.
 
 The data goes into a new database, which replaces the old one at the end. Clients then reconnect. A failed import
-changes nothing. If the database has tables, the command asks first.`,
+changes nothing. If the database has tables, the command asks first.
+
+A file of "postgres export --table" only changes its own tables, in one transaction. Missing ones are created. Existing
+ones keep their definitions, and get the file's rows in place of theirs. Their clients wait meanwhile.`,
 		Example: `  devctl postgres import shop shop.sql.gz
   devctl postgres import shop "$OLD_DATABASE_URL"
   docker compose exec -T db pg_dump -U postgres shop | devctl postgres import shop - --yes`,
@@ -39,7 +44,7 @@ changes nothing. If the database has tables, the command asks first.`,
 			name, from := args[0], args[1]
 			switch scheme, _, isURL := strings.Cut(from, "://"); {
 			case from == "-":
-				return runImport(cmd, d, name, dump.FromFile(d.Streams.In), 0)
+				return importStream(cmd, d, name, d.Streams.In, 0)
 			case !isURL:
 				return importFile(cmd, d, name, from)
 			case scheme != "postgres" && scheme != "postgresql":
@@ -50,7 +55,7 @@ changes nothing. If the database has tables, the command asks first.`,
 			if err != nil {
 				return cmdutil.Usagef(cmd, "%v", err)
 			}
-			return runImport(cmd, d, name, source, 0)
+			return runImport(cmd, d, name, source)
 		},
 	})
 }
@@ -70,13 +75,39 @@ func importFile(cmd *cobra.Command, d *session.Session, name, path string) error
 		if err != nil {
 			return fmt.Errorf("%s is a folder, but not one of pg_dump --format=directory: %w", path, err)
 		}
-		return runImport(cmd, d, name, source, 0)
+		return runImport(cmd, d, name, source)
 	}
-	return runImport(cmd, d, name, dump.FromFile(file), stat.Size())
+	return importStream(cmd, d, name, file, stat.Size())
 }
 
-// runImport gets the size of the source, or 0.
-func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.Source, size int64) error {
+func importStream(cmd *cobra.Command, d *session.Session, name string, file io.Reader, size int64) error {
+	tables, file, err := dump.TablesIn(file)
+	if err != nil {
+		return fmt.Errorf("import into %s: %w", name, err)
+	}
+	return withTarget(cmd, d, name, size, func(to importTarget) error {
+		if len(tables) > 0 {
+			return to.loadTables(tables, file)
+		}
+		return to.replace(dump.FromFile(file))
+	})
+}
+
+func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.Source) error {
+	return withTarget(cmd, d, name, 0, func(to importTarget) error { return to.replace(from) })
+}
+
+// importTarget is the database that an import changes.
+type importTarget struct {
+	cmd   *cobra.Command
+	d     *session.Session
+	name  string // as the user has written it
+	db    dump.Database
+	users []string // the services that use it
+	size  int64    // of the source, or 0
+}
+
+func withTarget(cmd *cobra.Command, d *session.Session, name string, size int64, use func(importTarget) error) error {
 	ctx := cmd.Context()
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
@@ -88,39 +119,95 @@ func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.So
 	if err != nil {
 		return err
 	}
-	db, err := openDatabase(ctx, d, c, name)
+	db, _, err := openDatabase(ctx, d, c, name)
 	if err != nil {
 		return err
 	}
+	return use(importTarget{cmd: cmd, d: d, name: name, db: db, users: users, size: size})
+}
 
-	tables, err := db.Tables(ctx)
+func (to importTarget) confirm(question string) error {
+	if err := session.MayAsk(to.cmd, to.d); err != nil {
+		return err
+	}
+	return to.d.Prompt().Confirm(to.cmd.Context(), view.WithUsers(question, to.users))
+}
+
+// load shows the progress of an import.
+func (to importTarget) load(do func(dump.Database) error) error {
+	show := to.d.Display()
+	defer show.Close()
+	show.Start("Importing into " + to.name)
+
+	to.db.Progress = showBytes(show, to.size)
+	to.db.Step = show.Wait
+	if err := do(to.db); err != nil {
+		return fmt.Errorf("import into %s: %w", to.name, err)
+	}
+	show.Done("Imported into " + to.name)
+	return nil
+}
+
+// replace imports a whole database.
+func (to importTarget) replace(from dump.Source) error {
+	ctx := to.cmd.Context()
+	tables, err := to.db.Tables(ctx)
 	if err != nil {
-		return fmt.Errorf("read database %s: %w", name, err)
+		return fmt.Errorf("read database %s: %w", to.name, err)
 	}
 	if tables > 0 {
-		if err := session.MayAsk(cmd, d); err != nil {
-			return err
-		}
-		question := fmt.Sprintf("Replace database %s, with all data in its %s?", name, ops.Count(tables, "table", "tables"))
-		if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
+		const question = "Replace database %s, with all data in its %s?"
+		if err := to.confirm(fmt.Sprintf(question, to.name, ops.Count(tables, "table", "tables"))); err != nil {
 			return err
 		}
 	}
-	show := d.Display()
-	defer show.Close()
-	show.Start("Importing into " + name)
-	db.Progress, db.Step = showBytes(show, size), show.Wait
-	leftOut, err := db.Import(ctx, from)
+
+	var leftOut []string
+	err = to.load(func(db dump.Database) (err error) {
+		leftOut, err = db.Import(ctx, from)
+		return err
+	})
 	if err != nil {
-		return explain(fmt.Errorf("import into %s: %w", name, err), name)
+		return explain(err, to.name)
 	}
-	show.Done("Imported into " + name)
-	show.Close()
-	d.Say("The user %s owns all objects. Owners, rights and tablespaces are not imported.", db.Name)
+
+	to.d.Say("The user %s owns all objects. Owners, rights and tablespaces are not imported.", to.db.Name)
 	if len(leftOut) > 0 {
-		d.Say("The import also left out:\n  %s", strings.Join(leftOut, "\n  "))
+		to.d.Say("The import also left out:\n  %s", strings.Join(leftOut, "\n  "))
 	}
 	return nil
+}
+
+// loadTables imports a file of `postgres export --table`.
+func (to importTarget) loadTables(tables []string, file io.Reader) error {
+	ctx := to.cmd.Context()
+	existing, err := to.db.Existing(ctx, tables)
+	if err != nil {
+		return fmt.Errorf("read database %s: %w", to.name, err)
+	}
+	if len(existing) == 0 {
+		return explainTables(to.load(func(db dump.Database) error { return db.CreateTables(ctx, file) }))
+	}
+
+	names := strings.Join(existing, ", ")
+	if missing := lists.Without(tables, existing); len(missing) > 0 {
+		const text = "nothing was changed: database %s has %s, but lacks %s"
+		return ops.WithNext(fmt.Errorf(text, to.name, names, strings.Join(missing, ", ")),
+			"export and import the missing tables first, and then the others")
+	}
+	const question = "Replace all rows of %s in database %s? Other tables stay as they are."
+	if err := to.confirm(fmt.Sprintf(question, names, to.name)); err != nil {
+		return err
+	}
+	return explainTables(to.load(func(db dump.Database) error { return db.RefillTables(ctx, tables, file) }))
+}
+
+// explainTables is explain for an import of some tables. err may be nil.
+func explainTables(err error) error {
+	if err != nil && strings.Contains(err.Error(), "violates foreign key constraint") {
+		return ops.WithNext(err, "nothing was changed: export both tables into one file, with --table for each")
+	}
+	return err
 }
 
 // explain adds the next step to the usual errors of an import.
@@ -139,7 +226,7 @@ func explain(err error, name string) error {
 	return err
 }
 
-func openDatabase(ctx context.Context, d *session.Session, c session.Cluster, name string) (dump.Database, error) {
+func openDatabase(ctx context.Context, d *session.Session, c session.Cluster, name string) (dump.Database, api.PostgresServer, error) {
 	server, primary, err := findPrimary(ctx, c, name)
 	enter := []string{"podman", "exec", "--interactive", postgres.Container(server.PostgresServer, primary.Number)}
 	exec := func(ctx context.Context, p dump.Program, in io.Reader, out, errs io.Writer) (int, error) {
@@ -148,7 +235,7 @@ func openDatabase(ctx context.Context, d *session.Session, c session.Cluster, na
 	if !entersMembers(d) {
 		exec = execAsOperator(d, server, primary.Node)
 	}
-	return dump.Database{Name: server.Database, Exec: exec, Progress: func(int64) {}}, err
+	return dump.Database{Name: server.Database, Exec: exec, Progress: func(int64) {}}, server.PostgresServer, err
 }
 
 // showBytes returns a function that shows each new MiB. size may be 0.

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -182,7 +184,21 @@ func awaitRestored(ctx context.Context, s ops.Stack, name string) error {
 		return ops.WithNext(err, "the data is restored: %s shows why the server does not run", "logs "+api.PostgresServer{Name: name}.Service())
 	}
 	s.Show.Done("Restored PostgreSQL server " + name)
+	warnOfUnlogged(ctx, s, name)
 	return nil
+}
+
+// warnOfUnlogged names the tables that a restore has brought back without rows. The restore is complete, so it only
+// warns of an error too.
+func warnOfUnlogged(ctx context.Context, s ops.Stack, server string) {
+	tables, err := ops.Ask(ctx, func(ctx context.Context) ([]string, error) { return s.API.UnloggedTables(ctx, server) })
+	switch {
+	case err != nil:
+		s.Say("warning: any unlogged tables of PostgreSQL server %s are empty, and devctl cannot name them: %s.", server, err)
+	case len(tables) > 0:
+		s.Say("warning: backups have no rows of unlogged tables, so these are empty in PostgreSQL server %s: %s.",
+			server, strings.Join(lists.Map(tables, strconv.Quote), ", "))
+	}
 }
 
 func (b Stored) postgresRestore(p wal.Point) PostgresRestore {

@@ -72,6 +72,8 @@ func (s *script) next(line []byte) ([]byte, error) {
 	case !s.between():
 	case string(text) == "-- PostgreSQL database cluster dump":
 		return nil, errSeveral
+	case bytes.HasPrefix(text, []byte(tablesMark)) && s.filter.scope == wholeDatabase:
+		return nil, errors.New("the file only has some tables, but its first line does not name them")
 	case string(text) == "-- PostgreSQL database dump":
 		s.inDump, s.inHead = true, true
 	case string(text) == "-- PostgreSQL database dump complete":

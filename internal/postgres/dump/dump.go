@@ -33,8 +33,10 @@ type Program struct {
 	Step    Step
 }
 
-// Dump writes the database without owners and rights, so that any user can load it. The end of file's name chooses the
-// format.
+// pgDump leaves out owners and rights, so that any user can load the dump.
+const pgDump = `exec pg_dump --no-owner --no-privileges "$@"`
+
+// Dump writes the database. The end of file's name chooses the format.
 func (db Database) Dump(ctx context.Context, file string, to io.Writer) error {
 	format := "--format=plain"
 	switch {
@@ -43,9 +45,12 @@ func (db Database) Dump(ctx context.Context, file string, to io.Writer) error {
 	case strings.HasSuffix(file, ".gz"):
 		format = "--compress=gzip"
 	}
+	return db.dump(ctx, to, format)
+}
+
+func (db Database) dump(ctx context.Context, to io.Writer, options ...string) error {
 	counted := io.MultiWriter(to, &counter{report: db.Progress})
-	argv := shell(`exec pg_dump --no-owner --no-privileges "$@"`, format, db.Name)
-	return db.run(ctx, Program{Argv: argv}, nil, counted)
+	return db.run(ctx, Program{Argv: shell(pgDump, append(options, db.Name)...)}, nil, counted)
 }
 
 // prelude starts each script. The server's settings are for apps, and must not end a long statement.

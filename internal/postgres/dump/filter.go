@@ -11,6 +11,7 @@ import (
 // filter takes out of a dump what belongs to the old server, or needs a superuser.
 type filter struct {
 	target
+	scope scope
 
 	leftOut        []string // in words
 	settings       []setting
@@ -74,6 +75,9 @@ var subject = statement(`(?:SELECT pg_catalog\.setval\('|` +
 
 // apply returns what runs in place of a statement, or "".
 func (f *filter) apply(sql string) string {
+	if f.scope != wholeDatabase {
+		return f.scope.apply(sql)
+	}
 	if found := subject.FindStringSubmatch(sql); found != nil {
 		if slices.Contains(f.foreignTables, found[1]) || slices.Contains(f.skippedSchemas, unquoted(found[2])) {
 			return ""

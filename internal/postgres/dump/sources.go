@@ -87,8 +87,9 @@ func (l *load) loadArchive(ctx context.Context, store string, write func(io.Writ
 	return l.restoreArchive(ctx)
 }
 
-// feed runs a script with what write writes. It fails unless all of that was sent.
-func (l *load) feed(ctx context.Context, script string, write func(io.Writer) error) error {
+// feed runs a script with what write writes. It fails unless all of that was sent. $3 is a random key, and args
+// follow it.
+func (l *load) feed(ctx context.Context, script string, write func(io.Writer) error, args ...string) error {
 	r, w := io.Pipe()
 	defer r.Close()
 	written := make(chan error, 1)
@@ -96,7 +97,7 @@ func (l *load) feed(ctx context.Context, script string, write func(io.Writer) er
 		written <- write(w)
 		w.Close()
 	}()
-	err := l.script(ctx, r, io.Discard, script, rand.Text())
+	err := l.script(ctx, r, io.Discard, script, append([]string{rand.Text()}, args...)...)
 	select {
 	case unread := <-written:
 		return cmp.Or(unread, err)

@@ -61,6 +61,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Pass: kind.WakeIf(k.due, func(s kind.State) bool { return len(running(s)) > 0 }),
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathPostgresRanges, Role: api.Viewer, Handle: k.WithState(k.getRanges)},
+			{Method: http.MethodGet, Path: api.PathPostgresUnlogged, Role: api.Admin, Handle: k.getUnlogged},
 			{Method: http.MethodPost, Path: api.PathPostgresMark, Role: api.Operator, Changes: kind.NoData, Handle: k.postMark},
 			{Method: http.MethodGet, Path: api.PathPostgresBase, Role: api.Admin, Handle: k.getBase},
 			{Method: http.MethodPost, Path: api.PathPostgresRestore, Role: api.Admin, Stream: true, Changes: containers.NamedInBody(containers.PostgresServer), Handle: k.postRestore},

@@ -52,6 +52,18 @@ func (k keeper) getRanges(w http.ResponseWriter, r *http.Request, s kind.State) 
 	return refuse(err)
 }
 
+func (k keeper) getUnlogged(w http.ResponseWriter, r *http.Request) error {
+	s, one, err := k.look(r.Context(), r.URL.Query().Get("name"))
+	if err != nil {
+		return err
+	}
+	tables, err := postgresservers.UnloggedTables(r.Context(), k.Controller, s, one)
+	if err != nil {
+		return refuse(err)
+	}
+	return httpbody.OK(w, append([]string{}, tables...))
+}
+
 func (k keeper) mark(ctx context.Context, name string) (time.Time, error) {
 	s, one, err := k.look(ctx, name)
 	if err != nil {

@@ -1,6 +1,9 @@
 package postgresservers
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"maps"
 
 	"devctl/internal/kinds/kind"
@@ -22,4 +25,17 @@ func ResetRoles(snapshot kind.Snapshot) error {
 		maps.Copy(roles, postgres.RestoredRoles(s.PostgresServer))
 	}
 	return snapshot.Replace("^("+postgres.Roles+")$", roles)
+}
+
+// UnloggedTables asks the primary of a server for the tables that a restore brings back empty.
+func UnloggedTables(ctx context.Context, c kind.Controller, now kind.State, s Server) ([]string, error) {
+	if _, err := Observe(ctx, c, now, &s); err != nil {
+		return nil, fmt.Errorf("find its primary: %w", err)
+	}
+	primary, leads := s.Primary()
+	node, live := now.Node(primary.Node)
+	if !leads || !live {
+		return nil, errors.New("it has no primary")
+	}
+	return s.admin().UnloggedTables(ctx, node.Address)
 }
