@@ -4,7 +4,8 @@ package units
 func Bridge(subcommand string, args ...string) Service {
 	s := daemon(subcommand)
 	s.Start = append(s.Start, args...)
-	s.Environment, s.StartTimeout = small, "1min"
+	s.Environment = small
+	s.StartTimeout = "1min"
 	s.hardening = append(hardening(nil, nil), setting{"OOMScoreAdjust", "-500"}) // as for the agent
 	return s
 }

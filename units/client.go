@@ -23,6 +23,7 @@ func (c Client) Command(argv []string) []string {
 		Podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none",
 		"--oom-score-adj=" + oomScore, "--stop-timeout=1", "--name=" + onceName(c.Unit, c.Number),
 	}
+
 	if c.Terminal {
 		out = append(out, "--tty")
 	}

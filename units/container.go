@@ -35,44 +35,43 @@ type Container struct {
 // Podman has the same path on Debian and Fedora CoreOS.
 const Podman = "/usr/bin/podman"
 
+const podmanRunManual = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
+
 // Service returns the service that runs the container. The caller adds the specific settings.
 func (c Container) Service() Service {
+	args := c.Args
+	if !c.expands {
+		args = lists.Map(args, argument)
+	}
+	return run(c.options(), c.Image, args, c.Grace)
+}
+
+func (c Container) options() options {
 	sdnotify := "conmon"
 	if c.Notifies {
 		// With podman 4.3, conmon forwards READY=1 and podman does not wait for it. `podman ps` and `podman exec`
 		// therefore work even on a node whose etcd has no quorum yet.
 		sdnotify = "container"
 	}
-	options := []string{
-		"--network=host",
-		"--cgroups=" + cgroups,
-		"--sdnotify=" + sdnotify,
-		"--log-driver=passthrough",
-	}
-	options = append(options, Confinement()...)
-	for _, name := range c.Capabilities {
-		options = append(options, "--cap-add="+name)
-	}
-	options = append(options, "--stop-signal=SIGTERM", "--stop-timeout="+strconv.Itoa(c.Grace))
+	out := options{"--network=host", "--cgroups=" + cgroups, "--sdnotify=" + sdnotify, "--log-driver=passthrough"}
+
+	out = append(out, Confinement()...)
+	out.add("--cap-add", c.Capabilities...)
+	out.add("--stop-signal", "SIGTERM")
+	out.add("--stop-timeout", strconv.Itoa(c.Grace))
 	if c.EnvFile != "" {
-		options = append(options, "--env-file="+c.EnvFile)
+		out.add("--env-file", c.EnvFile)
 	}
+
 	for _, path := range c.Reads {
-		options = append(options, "--volume="+path+":"+path+":ro")
+		out.add("--volume", path+":"+path+":ro")
 	}
 	for _, path := range c.Writes {
-		options = append(options, "--volume="+path+":"+path)
+		out.add("--volume", path+":"+path)
 	}
-	for _, volume := range c.Volumes {
-		options = append(options, "--volume="+volume)
-	}
-	options = append(options, "--entrypoint="+c.Entrypoint)
-
-	args := c.Args
-	if !c.expands {
-		args = lists.Map(args, argument)
-	}
-	return run(options, c.Image, args, c.Grace)
+	out.add("--volume", c.Volumes...)
+	out.add("--entrypoint", c.Entrypoint)
+	return out
 }
 
 // argument is quoted with single quotes where they do, so that scripts stay readable.

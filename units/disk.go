@@ -24,9 +24,14 @@ func Disk(d api.Disk, unused bool) Unit {
 	s := daemon("disk") // without hardening, which would hide its mount from other units
 	s.Description = "Disk for the volumes of services"
 	s.Documentation = "https://docs.podman.io/en/latest/markdown/podman-volume.1.html"
-	s.kind, s.remainAfterExit, s.restart, s.StartTimeout = "oneshot", true, "on-failure", "1h"
+	s.runOnce()
+	s.StartTimeout = "1h"
+
 	s.Environment = []string{
-		KeyDisk + "=" + d.ID, KeyDiskDevice + "=" + d.Device, KeyDiskGiB + "=" + strconv.Itoa(d.GiB), KeyDiskUnused + "=" + strconv.FormatBool(unused),
+		KeyDisk + "=" + d.ID,
+		KeyDiskDevice + "=" + d.Device,
+		KeyDiskGiB + "=" + strconv.Itoa(d.GiB),
+		KeyDiskUnused + "=" + strconv.FormatBool(unused),
 	}
 	return s.Unit(DiskName(d.ID))
 }
@@ -37,7 +42,8 @@ func RequireDisk(id string) string {
 	if id == "" {
 		return ""
 	}
-	return fmt.Sprintf(`[ -e %s ] || { echo "disk %s with the volumes is not mounted" >&2; exit 1; }; `, path.Join(api.VolumesDir, api.DiskMarker(id)), id)
+	marker := path.Join(api.VolumesDir, api.DiskMarker(id))
+	return fmt.Sprintf(`[ -e %s ] || { echo "disk %s with the volumes is not mounted" >&2; exit 1; }; `, marker, id)
 }
 
 // prerequisites returns the units for which a container of a service waits at boot.

@@ -13,7 +13,7 @@ func EtcdDisk(d api.Disk) Unit {
 	s := daemon("etcd-disk") // without hardening, which would hide its mount from other units
 	s.Description = "Disk for the data of etcd"
 	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
-	s.kind, s.remainAfterExit, s.restart = "oneshot", true, "on-failure"
+	s.runOnce()
 	s.Environment = []string{KeyDisk + "=" + d.ID, KeyDiskDevice + "=" + d.Device}
 	return s.Unit(EtcdDiskName)
 }

@@ -25,6 +25,7 @@ func Exec(r api.ExecRequest, s api.Service) ([]string, error) {
 	if len(r.Argv) == 0 && slices.Contains([]api.ExecAction{api.ExecOnNode, api.ExecEnter, api.ExecRun}, r.Action) {
 		return nil, errors.New("the command is missing")
 	}
+
 	switch r.Action {
 	case api.ExecOnNode:
 		return r.Argv, nil

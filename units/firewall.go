@@ -62,7 +62,8 @@ table inet devctl {
 //
 // bus is a range of ports that only data nodes may use among each other. The cloud's firewall cannot keep their containers from it.
 func Firewall(s api.Service, unit, network, bus string) string {
-	text := fmt.Sprintf(sharedRules, refuse, network, ContainerNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.ControllerPort, api.PagePort)
+	text := fmt.Sprintf(sharedRules, refuse, network, ContainerNetwork,
+		api.EtcdClientPort, api.EtcdPeerPort, api.ControllerPort, api.PagePort)
 	if s.Disk != "" { // it runs on a data node
 		for _, hook := range []string{"input", "forward"} {
 			text += fmt.Sprintf(`add chain inet devctl bus_%[1]s { type filter hook %[1]s priority filter; }
@@ -70,6 +71,7 @@ add rule inet devctl bus_%[1]s iifname podman0 ip daddr %[2]s tcp dport %[3]s %[
 `, hook, network, bus, refuse)
 		}
 	}
+
 	if s.Egress == nil {
 		return text
 	}
@@ -111,6 +113,7 @@ func JoinFirewalls(files []string) string {
 			}
 		}
 	}
+
 	slices.Sort(elements)
 	return rules + strings.Join(slices.Compact(elements), "")
 }

@@ -26,16 +26,23 @@ func FolderName(name string) string { return "folder-" + name + ".service" }
 
 // Folder returns the unit that keeps a node's copy of a replicated folder in sync. It sees no other volume. disk is as for RequireDisk.
 func Folder(name, image, disk string) Unit {
-	data, run := path.Join(api.VolumesDir, name), FolderRunDir(name)
+	data := path.Join(api.VolumesDir, name)
+	state := FolderRunDir(name)
 	s := Container{
-		Image: image, Entrypoint: api.Daemon, Args: []string{"keep-copy", name}, Grace: 20,
-		Reads: []string{api.Daemon, path.Join(api.ServicesDir, FolderName(name))}, Writes: []string{data, run},
+		Image:        image,
+		Entrypoint:   api.Daemon,
+		Args:         []string{"keep-copy", name},
+		Reads:        []string{api.Daemon, Config(FolderName(name))},
+		Writes:       []string{data, state},
 		Capabilities: []string{"CHOWN", "DAC_OVERRIDE", "FOWNER"}, // files keep their owners
+		Grace:        20,
 	}.Service()
-	s.Description, s.Documentation = "Copy of the replicated folder "+name, "https://docs.syncthing.net"
+
+	s.Description = "Copy of the replicated folder " + name
+	s.Documentation = "https://docs.syncthing.net"
 	s.Directory = path.Join(folderRuntime, name)
-	s.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(disk) + "mkdir -p -m 700 " + data + "'"}
-	s.Mend = Command{"/bin/rm", "-f", path.Join(run, FolderOpenFile), path.Join(run, FolderReportFile)}
+	s.StartPre = shell(RequireDisk(disk) + "mkdir -p -m 700 " + data)
+	s.Mend = Command{"/bin/rm", "-f", path.Join(state, FolderOpenFile), path.Join(state, FolderReportFile)}
 	if disk != "" {
 		s.wants = append(s.wants, DiskName(disk))
 	}
@@ -44,9 +51,10 @@ func Folder(name, image, disk string) Unit {
 
 // awaitFolders returns the start of a shell script that waits until the node's copies of a service's replicated folders are complete.
 func awaitFolders(s api.Service) (script string) {
+	const await = `[ -e %s ] || echo "waiting for a complete copy of the folder %s" >&2; ` +
+		`until [ -e %[1]s ]; do sleep 0.5; done; `
 	for _, name := range api.FolderNames(s) {
-		script += fmt.Sprintf(`[ -e %s ] || echo "waiting for a complete copy of the folder %s" >&2; until [ -e %[1]s ]; do sleep 0.5; done; `,
-			path.Join(FolderRunDir(name), FolderOpenFile), name)
+		script += fmt.Sprintf(await, path.Join(FolderRunDir(name), FolderOpenFile), name)
 	}
 	return script
 }

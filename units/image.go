@@ -32,14 +32,16 @@ func Image(service, ref, folder string, before ...string) Unit {
 	s.Documentation = "https://docs.podman.io/en/latest/markdown/podman-load.1.html"
 	s.wants = []string{"network-online.target"}
 	s.Before = before
-	s.kind = "oneshot"
-	s.remainAfterExit = true
-	s.restart = "on-failure"
+	s.runOnce()
 	s.StartTimeout = "infinity" // it retries by itself, and ends each step that makes no progress
-	s.Environment, s.environmentFiles = []string{KeyImage + "=" + ref, KeyImages + "=" + folder}, nil
+
 	name := imagePrefix + service + ".service"
+	s.Environment = []string{KeyImage + "=" + ref}
 	if folder == "" {
-		s.Environment, s.environmentFiles = s.Environment[:1], []string{Config(name, EnvironmentFile)}
+		s.environmentFiles = []string{Config(name, EnvironmentFile)}
+	} else {
+		s.Environment = append(s.Environment, KeyImages+"="+folder)
+		s.environmentFiles = nil
 	}
 	return s.Unit(name)
 }

@@ -34,22 +34,35 @@ func Network() (socket, service Unit) { return NodeArgs{}.Network() }
 // Network returns the units of `devctld network`. The socket keeps queries while the service restarts. The service also
 // restores rules and routes, so it starts with the first unit that has some.
 func (a NodeArgs) Network() (socket, service Unit) {
+	socket = Unit{Name: "devctl-network.socket", Text: fmt.Sprintf(networkSocket, NetworkSocket, Gateway, api.NamesPort)}
+
 	s := daemon("network")
 	s.Description = "Connect the containers of services"
 	s.Documentation = "https://docs.kernel.org/networking/vxlan.html"
-	s.kind, s.StartTimeout = "exec", ""
-	if !a.Platform.Facts().Installed { // a server always has its firewall
+	s.kind = "exec"
+	s.StartTimeout = ""
+	s.Environment = idle
+	s.Directory = strings.TrimPrefix(NetworkDir, "/run/")
+
+	s.wants = append(s.wants, socket.Name)
+	s.Before = []string{ServicesReachable} // at shutdown, instances stop first
+	if !a.Platform.Facts().Installed {     // a server always has its firewall
 		s.wantedBy = ServicesProxyName
 	}
-	s.wants = append(s.wants, "devctl-network.socket")
-	s.Environment, s.Directory = idle, strings.TrimPrefix(NetworkDir, "/run/")
+
 	// It has no mounts of its own, because it would not see the network namespaces that podman mounts later.
 	s.hardening = []setting{
-		{"CapabilityBoundingSet", "CAP_NET_ADMIN CAP_NET_RAW CAP_SYS_ADMIN"}, {"RestrictNamespaces", "net"}, {"NoNewPrivileges", "yes"},
-		{"MemoryDenyWriteExecute", "yes"}, {"OOMScoreAdjust", "-500"},
+		{"CapabilityBoundingSet", "CAP_NET_ADMIN CAP_NET_RAW CAP_SYS_ADMIN"},
+		{"RestrictNamespaces", "net"},
+		{"NoNewPrivileges", "yes"},
+		{"MemoryDenyWriteExecute", "yes"},
+		{"OOMScoreAdjust", "-500"},
 	}
-	s.Before = []string{ServicesReachable} // at shutdown, instances stop first
-	return Unit{Name: "devctl-network.socket", Text: fmt.Sprintf(`[Unit]
+	return socket, s.Unit("devctl-network.service")
+}
+
+// networkSocket is the format of the socket's unit.
+const networkSocket = `[Unit]
 Description=New containers of services, and their DNS queries
 
 [Socket]
@@ -62,15 +75,15 @@ TriggerLimitIntervalSec=0
 
 [Install]
 WantedBy=sockets.target
-`, NetworkSocket, Gateway, api.NamesPort)}, s.Unit("devctl-network.service")
-}
+`
 
 // requireNetwork returns the start of a script that fails on a node that would ignore the network settings of a service.
 func requireNetwork(s api.Service) string {
 	if s.Network.IsZero() {
 		return ""
 	}
-	return "[ -e " + NetworkHook + ` ] || { echo "this node is too old for the network settings of the service: run devctl roll" >&2; exit 1; }; `
+	const tooOld = "this node is too old for the network settings of the service: run devctl roll"
+	return "[ -e " + NetworkHook + ` ] || { echo "` + tooOld + `" >&2; exit 1; }; `
 }
 
 // networkOptions returns podman's options for the network settings of a service.

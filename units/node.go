@@ -55,19 +55,19 @@ const limitRetries = "echo 6 >/proc/sys/net/ipv4/tcp_retries2"
 func (a NodeArgs) setup(role api.Role) Unit {
 	s := daemon("setup")
 	s.Description = "Prepare this node for devctl"
-	s.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
-	s.wants = nil
-	s.kind = "oneshot"
-	s.remainAfterExit = true
-	s.restart = "on-failure" // systemd does not allow "always" for a oneshot unit
-	s.StartTimeout = ""      // a oneshot unit has none by default
+	s.Documentation = podmanRunManual
+	s.runOnce()
+	s.StartTimeout = "" // a oneshot unit has none by default
+
 	s.Before = []string{EtcdName, ControllerName, AgentName}
-	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile} // it writes the platform's file itself
-	s.Directory = "devctl"
-	s.hardening = hardening([]string{api.NodePKIDir}, nil)
+	s.wants = nil
 	if a.Platform.Facts().Rented {
 		s.wants = []string{"network-online.target"} // it asks the cloud for the machine's identity
 	}
+
+	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile} // it writes the platform's file itself
+	s.Directory = "devctl"
+	s.hardening = hardening([]string{api.NodePKIDir}, nil)
 	if a.RunsServices(role) {
 		s.StartPre = Command{"+/bin/sh", "-c", "'" + limitRetries + "'"}
 	}
@@ -96,12 +96,14 @@ func (a NodeArgs) agent() Unit {
 	s.Description = "devctl node agent"
 	s.Documentation = "https://www.freedesktop.org/software/systemd/man/latest/org.freedesktop.systemd1.html"
 	s.Environment = idle
+
 	s.hardening = append(hardening(
 		// It installs the units assigned to the node, with their files, data folders and its own key.
 		[]string{Dir, api.ServicesDir, "/var/lib/devctl", "/run/devctl"},
 		// The files and folders of a service belong to the service's user.
 		[]string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER"},
 	), setting{"OOMScoreAdjust", "-500"}) // the agent must keep running when Redis has filled the node's memory
+
 	// A worker whose agent hangs would keep the endpoint, with routes that get older and older.
 	s.hardening = append(s.hardening, setting{"WatchdogSec", "90"})
 	if a.Works {
@@ -119,6 +121,7 @@ func (a NodeArgs) etcdGate() Unit {
 	s.Description = "Limit what each node sends to etcd"
 	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
 	s.Environment = small
+
 	s.hardening = append(hardening(nil, nil), setting{"OOMScoreAdjust", "-500"}) // as for the agent
 	s.Urgent = a.Works
 	relaxTimers(&s)
@@ -130,6 +133,7 @@ func (a NodeArgs) controller() Unit {
 	s := daemon("controller")
 	s.Description = "devctl controller"
 	s.Documentation = "https://etcd.io/docs/v3.7/dev-guide/api_concurrency_reference_v3/"
+
 	// Do not add After=etcd.service. Without a quorum, the controller still serves and reports that there is none.
 	var writable []string
 	if a.Platform.Facts().SnapshotsOnNodes {
@@ -139,6 +143,7 @@ func (a NodeArgs) controller() Unit {
 		writable = append(writable, api.DepotDir, api.SystemBackupsDir)
 		s.StartPre = Command{"+/bin/mkdir", "-p", api.SnapshotsDir, api.DepotDir, api.SystemBackupsDir}
 	}
+
 	s.hardening = hardening(writable, nil)
 	if a.Works {
 		favorController(&s)
@@ -167,6 +172,7 @@ func hardening(writable, capabilities []string) []setting {
 	if len(writable) > 0 {
 		settings = append(settings, setting{"ReadWritePaths", strings.Join(writable, " ")})
 	}
+
 	return append(settings, []setting{
 		{"ProtectHome", "yes"},
 		{"PrivateTmp", "yes"},
@@ -185,57 +191,75 @@ func hardening(writable, capabilities []string) []setting {
 	}...)
 }
 
+// etcd's certificates. It reads its own again for every connection.
+const (
+	etcdAuthority = api.PKIDir + "/ca.crt"
+	etcdPKIDir    = api.NodePKIDir + "/" + api.EtcdPKIFolder
+)
+
 // etcd returns the unit of the etcd member on a main node. It is ready when there is a quorum. After replacing one main
 // node, you can wait for this unit and then continue with the next.
-//
-// The flags are for etcd 3.7. Static ones are here, and those that depend on the cluster's state are in EtcdEnvFile.
 func (a NodeArgs) etcd() Unit {
-	const address = "https://${DEVCTL_ADDRESS}"
-	client, peer := fmt.Sprintf(":%d", api.EtcdClientPort), fmt.Sprintf(":%d", api.EtcdPeerPort)
-	own := api.NodePKIDir + "/" + api.EtcdPKIFolder
-	ca, cert, key := api.PKIDir+"/ca.crt", own+"/etcd.crt", own+"/etcd.key"
 	s := Container{
 		Image:      a.EtcdImage,
 		Entrypoint: "/usr/local/bin/etcd",
-		Args: []string{
-			"--name=${DEVCTL_NODE}",
-			"--data-dir=" + api.EtcdDataDir,
-			"--initial-cluster-token=devctl-${DEVCTL_STACK}",
-			"--initial-advertise-peer-urls=" + address + peer,
-			"--listen-peer-urls=" + address + peer,
-			"--listen-client-urls=https://127.0.0.1" + client, // devctl-etcd-gate.service listens on the node's address
-			"--advertise-client-urls=" + address + client,
-			"--client-cert-auth",
-			"--trusted-ca-file=" + ca, "--cert-file=" + cert, "--key-file=" + key,
-			"--peer-client-cert-auth",
-			"--peer-trusted-ca-file=" + ca, "--peer-cert-file=" + cert, "--peer-key-file=" + key,
-			// Every node has a certificate of this CA, but only members may act as peers.
-			"--peer-cert-allowed-cn=etcd",
-			"--tls-min-version=TLS1.3",
-			"--enable-grpc-gateway=false",
-			fmt.Sprint("--max-txn-ops=", api.EtcdMaxChanges),
-			"--heartbeat-interval=100", fmt.Sprint("--election-timeout=", a.electionTimeout()),
-			// Nodes write every few seconds and old values are never read. A watch that missed some of them lists all
-			// keys.
-			"--auto-compaction-mode=periodic", "--auto-compaction-retention=5m",
-		},
-		expands: true,
-		EnvFile: EtcdEnvFile,
-		// etcd reads its certificate again for every connection. The container sees a renewed one only in a mounted folder.
-		// The CA's certificate is mounted as a file, because its folder also contains the key.
-		Reads:    []string{ca, own},
+		Args:       a.etcdFlags(),
+		expands:    true,
+		EnvFile:    EtcdEnvFile,
+		// The container sees a renewed certificate only in a mounted folder. The CA's certificate is mounted as a file,
+		// because its folder also contains the key.
+		Reads:    []string{etcdAuthority, etcdPKIDir},
 		Writes:   []string{api.EtcdDataDir},
 		Notifies: true,
 		Grace:    10,
 	}.Service()
+
 	s.Description = "etcd member"
 	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
 	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile, api.PlatformEnvFile}
 	s.StartPre = Command{api.Daemon, "etcd-prepare"}
 	s.StartTimeout = "infinity" // finding a quorum may take long
+
 	if a.Works {
 		favorEtcd(&s)
 	}
 	relaxTimers(&s)
 	return s.Unit(EtcdName)
+}
+
+// etcdFlags returns the static flags for etcd 3.7. Those that depend on the cluster's state are in EtcdEnvFile.
+func (a NodeArgs) etcdFlags() []string {
+	const address = "https://${DEVCTL_ADDRESS}"
+	client := fmt.Sprintf(":%d", api.EtcdClientPort)
+	peer := fmt.Sprintf(":%d", api.EtcdPeerPort)
+	member := []string{
+		"--name=${DEVCTL_NODE}",
+		"--data-dir=" + api.EtcdDataDir,
+		"--initial-cluster-token=devctl-${DEVCTL_STACK}",
+		"--initial-advertise-peer-urls=" + address + peer,
+		"--listen-peer-urls=" + address + peer,
+		"--listen-client-urls=https://127.0.0.1" + client, // devctl-etcd-gate.service listens on the node's address
+		"--advertise-client-urls=" + address + client,
+	}
+
+	const cert = etcdPKIDir + "/etcd.crt"
+	const key = etcdPKIDir + "/etcd.key"
+	security := []string{
+		"--client-cert-auth",
+		"--trusted-ca-file=" + etcdAuthority, "--cert-file=" + cert, "--key-file=" + key,
+		"--peer-client-cert-auth",
+		"--peer-trusted-ca-file=" + etcdAuthority, "--peer-cert-file=" + cert, "--peer-key-file=" + key,
+		// Every node has a certificate of this CA, but only members may act as peers.
+		"--peer-cert-allowed-cn=etcd",
+		"--tls-min-version=TLS1.3",
+		"--enable-grpc-gateway=false",
+	}
+
+	tuning := []string{
+		fmt.Sprint("--max-txn-ops=", api.EtcdMaxChanges),
+		"--heartbeat-interval=100", fmt.Sprint("--election-timeout=", a.electionTimeout()),
+		// Nodes write every few seconds and old values are never read. A watch that missed some of them lists all keys.
+		"--auto-compaction-mode=periodic", "--auto-compaction-retention=5m",
+	}
+	return slices.Concat(member, security, tuning)
 }

@@ -3,7 +3,6 @@ package units
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 
 	"devctl/api"
@@ -23,6 +22,7 @@ func processOptions(p api.Process, unit string) (out []string) {
 	for _, group := range p.Groups {
 		out = append(out, "--group-add="+group)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(p.Sysctls)) {
 		out = append(out, "--sysctl="+name+"="+p.Sysctls[name])
 	}
@@ -47,7 +47,7 @@ func streamOptions(p api.Process) (out []string) {
 // only have single lines. In podman's own environment, a variable could change what podman does.
 func TextFiles(p api.Process, unit string) (out []api.File) {
 	for i, name := range slices.Sorted(maps.Keys(p.Texts)) {
-		out = append(out, api.File{Path: path.Join(api.ServicesDir, unit, textFile(i)), Mode: 0o400, Content: p.Texts[name]})
+		out = append(out, api.File{Path: Config(unit, textFile(i)), Mode: 0o400, Content: p.Texts[name]})
 	}
 	return out
 }
@@ -72,13 +72,16 @@ func textCommands(s api.Service, unit string) []setting {
 	if len(s.Process.Texts) == 0 {
 		return nil
 	}
+
 	remove := Podman + " secret rm"
 	for i := range len(s.Process.Texts) {
 		remove += " " + textSecret(unit, i)
 	}
-	if remove += " >/dev/null 2>&1; "; s.Singleton {
+	remove += " >/dev/null 2>&1; "
+	if s.Singleton {
 		remove = extendLimit + remove
 	}
+
 	return []setting{
 		{"ExecStartPre", "/bin/sh -c '" + remove + createTexts(s.Process, unit) + "'"},
 		{"ExecStopPost", "-/bin/sh -c '" + remove + "'"},

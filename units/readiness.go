@@ -18,16 +18,18 @@ func admission(s api.Service, address string, reach api.Instance) Command {
 	case s.Check != nil: // the unit is active at once, and the agent reports the check
 		check := *s.Check
 		check.Port = reach.Ports[check.Port]
-		await, args := "await-url", []string{check.URL(address), check.Expect}
+		await := "await-url"
+		args := []string{check.URL(address), check.Expect}
 		if check.Host != "" {
 			await = "await-visit"
 			args = append(args, check.Host)
 		}
-		script := `'{ "$$0" ` + await + ` "$$@"; ` + open + `; } &'`
-		return append(Command{"/bin/sh", "-c", script, api.Daemon}, quotedAll(args)...)
+		script := `{ "$$0" ` + await + ` "$$@"; ` + open + `; } &`
+		return append(shell(script, api.Daemon), quotedAll(args)...)
 	case s.Health != nil:
 		return Command{open}
 	}
+
 	var addresses []string
 	for _, port := range slices.Sorted(maps.Values(reach.Ports)) {
 		addresses = append(addresses, fmt.Sprint(address, ":", port))
@@ -43,12 +45,14 @@ func checked(s Service, h api.HealthCheck, data bool) Service {
 	const timer = "health-${INVOCATION_ID}"
 	repeat := fmt.Sprintf("systemd-run --quiet --collect --unit=%s --on-active=%[2]dms --on-unit-inactive=%[2]dms "+
 		"--timer-property=AccuracySec=1s --property=LogLevelMax=notice /bin/sh -c \"$$0\"", timer, h.Interval.Milliseconds())
+
 	// systemd waits for this command even if the container has ended.
 	wait := `until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done`
 	script := repeat + "; " + wait
 	if data {
 		script = wait + "; " + repeat
 	}
+
 	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + script + "'", "'" + healthScript(&h) + "'",
 		"timeout", fmt.Sprint(h.Timeout.Seconds()), Podman, "exec", "%N"}, quotedAll(h.Command)...)
 	s.Mend = Command{"/usr/bin/systemctl", "stop", "--no-block", timer + ".timer"}

@@ -8,8 +8,10 @@ func Relay() Unit {
 	s := daemon("relay")
 	s.Description = "Relay for the UDP ports of the stack's own services"
 	s.Documentation = "man:udp(7)"
-	s.Reload = Command{"/bin/sh", "-c", "'kill -HUP $$MAINPID'"}
+	s.Reload = shell("kill -HUP $$MAINPID")
+
 	const lowPorts = "CAP_NET_BIND_SERVICE"
-	s.hardening = append(hardening(nil, []string{lowPorts}), setting{"DynamicUser", "yes"}, setting{"AmbientCapabilities", lowPorts})
+	s.hardening = hardening(nil, []string{lowPorts})
+	s.hardening = append(s.hardening, setting{"DynamicUser", "yes"}, setting{"AmbientCapabilities", lowPorts})
 	return s.Unit(RelayName)
 }

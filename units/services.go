@@ -19,6 +19,7 @@ func Endpoint(balancer string) Unit {
 	s.Environment = small
 	s.Urgent = true // where etcd elects the holder, a late sign of life moves the address
 	s.environmentFiles = append(s.environmentFiles, Config(name, "endpoint.env"))
+
 	// Units stop in reverse order, so the address moves before the load balancer stops.
 	s.After = []string{balancer}
 	s.hardening = hardening([]string{"/run/devctl"}, nil)
@@ -41,6 +42,6 @@ func (s *Service) Host(of api.Service) {
 	s.hardening = append([]setting{{"Slice", "app.slice"}}, quotas(of)...)
 	s.wants = append(s.wants, prerequisites(of)...)
 	if of.Disk != "" {
-		s.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(of.Disk) + "'"}
+		s.StartPre = shell(RequireDisk(of.Disk))
 	}
 }

@@ -70,7 +70,7 @@ func assignment(pair string) string {
 	if !strings.ContainsAny(pair, " \t\r\n\"'\\") {
 		return pair
 	}
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\t", `\t`, "\r", `\r`).Replace(pair) + `"`
+	return `"` + escape(pair) + `"`
 }
 
 // Command is an argument list that its author has quoted. systemd expands %N and ${VARIABLE} in it.
@@ -82,6 +82,7 @@ func (c Command) String() string {
 	if len(c) <= 5 {
 		return strings.Join(c, " ")
 	}
+
 	var b strings.Builder
 	for i, arg := range c {
 		switch {
@@ -103,84 +104,112 @@ const FirstRestart = 100 * time.Millisecond
 // setupUnit is the unit that nearly all others wait for.
 const setupUnit = "devctl-setup.service"
 
+// runOnce makes s a unit that is active after its command has succeeded, and repeats it until then.
+func (s *Service) runOnce() {
+	s.kind = "oneshot"
+	s.remainAfterExit = true
+	s.restart = "on-failure" // systemd does not allow "always" for a oneshot unit
+}
+
 // Unit renders the service as a unit file with the given name.
 func (s Service) Unit(name string) Unit {
-	after := slices.Concat(s.wants, s.After)
-	// By default, systemd stops after 5 starts in 10 s, and nothing would start the unit again.
-	interval, burst := "0", ""
-	if s.attempts > 0 {
-		interval, burst = "infinity", strconv.Itoa(s.attempts)
+	var lines []*unit.UnitOption
+	add := func(section string, settings []setting) {
+		for _, line := range settings {
+			lines = append(lines, unit.NewUnitOption(section, line.name, line.value))
+		}
 	}
-	head := []setting{
+
+	add("Unit", given(s.unitSection()))
+	add("Service", given(slices.Concat(s.process(), s.commands(), s.supervision())))
+	add("Service", s.hardening) // keep empty values: an empty list has a meaning
+	if !s.notAtBoot {
+		add("Install", []setting{{"WantedBy", cmp.Or(s.wantedBy, "multi-user.target")}})
+	}
+
+	var text strings.Builder
+	_, _ = io.Copy(&text, unit.Serialize(lines)) // neither a buffer nor a string can fail
+	return Unit{Name: name, Text: text.String()}
+}
+
+// given returns the settings that have a value.
+func given(settings []setting) []setting {
+	return slices.DeleteFunc(settings, func(s setting) bool { return s.value == "" })
+}
+
+// unitSection returns the settings of the section [Unit].
+func (s Service) unitSection() []setting {
+	out := []setting{
 		{"Description", s.Description},
 		{"Documentation", s.Documentation},
 		// Use Wants, not Requires: systemd 252 does not retry a unit after its requirement failed once. A unit that
 		// starts too early has no environment file and is restarted until the file exists.
 		{"Wants", strings.Join(s.wants, " ")},
-		{"After", strings.Join(after, " ")},
+		{"After", strings.Join(slices.Concat(s.wants, s.After), " ")},
 		{"Before", strings.Join(s.Before, " ")},
-		{"StartLimitIntervalSec", interval},
-		{"StartLimitBurst", burst},
 	}
-	body := []setting{
+
+	if s.attempts == 0 { // by default, systemd stops after 5 starts in 10 s, and nothing would start the unit again
+		return append(out, setting{"StartLimitIntervalSec", "0"})
+	}
+	return append(out, setting{"StartLimitIntervalSec", "infinity"}, setting{"StartLimitBurst", strconv.Itoa(s.attempts)})
+}
+
+// process returns the type of the service and its environment.
+func (s Service) process() []setting {
+	out := []setting{
 		{"Type", s.kind},
 		{"NotifyAccess", s.notifyAccess},
 		{"Delegate", yes(s.delegate)},
 		{"KillMode", s.killMode},
 	}
+
 	for _, e := range s.Environment {
-		body = append(body, setting{"Environment", assignment(e)})
+		out = append(out, setting{"Environment", assignment(e)})
 	}
 	for _, f := range s.environmentFiles {
-		body = append(body, setting{"EnvironmentFile", f})
+		out = append(out, setting{"EnvironmentFile", f})
 	}
-	body = append(body,
-		setting{"ExecStartPre", s.StartPre.String()},
-		setting{"ExecStart", s.Start.String()},
-		setting{"ExecStartPost", s.StartPost.String()},
-		setting{"ExecStartPost", tolerant(s.Admit)},
-		setting{"ExecReload", s.Reload.String()},
-		setting{"ExecStop", tolerant(s.Yield)},
-		setting{"ExecStop", s.stop.String()},
+	return out
+}
+
+// commands returns the commands of the service, in the order in which they run.
+func (s Service) commands() []setting {
+	return []setting{
+		{"ExecStartPre", s.StartPre.String()},
+		{"ExecStart", s.Start.String()},
+		{"ExecStartPost", s.StartPost.String()},
+		{"ExecStartPost", tolerant(s.Admit)},
+		{"ExecReload", s.Reload.String()},
+
+		{"ExecStop", tolerant(s.Yield)},
+		{"ExecStop", s.stop.String()},
 		// Run it with all rights (+) and ignore its failure (-), because otherwise the next commands would not run.
-		setting{"ExecStopPost", Command{"-+" + api.Daemon, "ended", "%n"}.String()},
-		setting{"ExecStopPost", tolerant(s.Mend)},
-		setting{"ExecStopPost", s.stopPost.String()},
-		setting{"RemainAfterExit", yes(s.remainAfterExit)},
-		setting{"Restart", s.restart},
-		setting{"RestartSec", fmt.Sprintf("%dms", FirstRestart.Milliseconds())},
-		setting{"TimeoutStartSec", s.StartTimeout},
-		setting{"TimeoutStopSec", s.stopTimeout},
-		// The output of containers is passed through, so it is logged under the unit's name too.
-		setting{"SyslogIdentifier", "%N"},
-	)
-	if s.Urgent { // which of them counts depends on whether the unit has its own cgroup for the processors
-		body = append(body, setting{"Nice", "-20"}, setting{"CPUWeight", urgentWeight})
+		{"ExecStopPost", Command{"-+" + api.Daemon, "ended", "%n"}.String()},
+		{"ExecStopPost", tolerant(s.Mend)},
+		{"ExecStopPost", s.stopPost.String()},
 	}
-	if s.Directory != "" {
-		body = append(body, setting{"RuntimeDirectory", s.Directory}, setting{"RuntimeDirectoryPreserve", "yes"})
+}
+
+// supervision returns how systemd restarts, logs and schedules the service.
+func (s Service) supervision() []setting {
+	out := []setting{
+		{"RemainAfterExit", yes(s.remainAfterExit)},
+		{"Restart", s.restart},
+		{"RestartSec", fmt.Sprintf("%dms", FirstRestart.Milliseconds())},
+		{"TimeoutStartSec", s.StartTimeout},
+		{"TimeoutStopSec", s.stopTimeout},
+		// The output of containers is passed through, so it is logged under the unit's name too.
+		{"SyslogIdentifier", "%N"},
 	}
 
-	var options []*unit.UnitOption
-	section := func(name string, settings []setting) {
-		for _, o := range settings {
-			if o.value != "" {
-				options = append(options, unit.NewUnitOption(name, o.name, o.value))
-			}
-		}
+	if s.Urgent { // which of them counts depends on whether the unit has its own cgroup for the processors
+		out = append(out, setting{"Nice", "-20"}, setting{"CPUWeight", urgentWeight})
 	}
-	section("Unit", head)
-	section("Service", body)
-	for _, o := range s.hardening { // keep empty values: an empty list has a meaning
-		options = append(options, unit.NewUnitOption("Service", o.name, o.value))
+	if s.Directory != "" {
+		out = append(out, setting{"RuntimeDirectory", s.Directory}, setting{"RuntimeDirectoryPreserve", "yes"})
 	}
-	if !s.notAtBoot {
-		section("Install", []setting{{"WantedBy", cmp.Or(s.wantedBy, "multi-user.target")}})
-	}
-	var text strings.Builder
-	// Neither side can fail: the reader is a buffer, the writer a string.
-	_, _ = io.Copy(&text, unit.Serialize(options))
-	return Unit{Name: name, Text: text.String()}
+	return out
 }
 
 // tolerant returns a command whose failure is ignored.

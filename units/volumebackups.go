@@ -16,7 +16,7 @@ func VolumeBackups(image, address string) Unit {
 		Description: "Backups of the volumes", Documentation: "https://restic.readthedocs.io",
 		kind: "notify", restart: "always", StartTimeout: "1min",
 		Start:    Command{api.Daemon, "serve-volumes", image, address},
-		stopPost: Command{"/bin/sh", "-c", `'[ ! -e "$$0" ] || { xargs -r -a "$$0" systemctl; rm "$$0"; }'`, OwedFile},
+		stopPost: shell(`[ ! -e "$$0" ] || { xargs -r -a "$$0" systemctl; rm "$$0"; }`, OwedFile),
 	}.Unit("volume-backups.service")
 }
 

@@ -35,12 +35,17 @@ func prepareVolumes(s api.Service) string {
 	if s.Copies.Image != "" {
 		script += fmt.Sprintf("%s unpack-copies %s || exit 1; ", api.Daemon, s.Copies.Image)
 	}
+
+	const create = "[ -e %s/%s ] || { mkdir -p %[1]s && touch %[1]s/%[2]s && chown -R %[3]s %[1]s; } || exit 1; "
 	var names []string
 	for _, v := range s.Stored() {
-		if names = append(names, v.Name); v.Part > 0 {
-			script += fmt.Sprintf("%s merge-copy %s %s %s || exit 1; ", api.Daemon, CopyPath(s.Copies.Image, strconv.Itoa(v.Part)), v.Name, copyOwner(s.User))
-		} else if v.IsFile() {
-			script += fmt.Sprintf("[ -e %s/%s ] || { mkdir -p %[1]s && touch %[1]s/%[2]s && chown -R %[3]s %[1]s; } || exit 1; ", VolumeFolder(v.Name), api.VolumeFile, copyOwner(s.User))
+		names = append(names, v.Name)
+		switch {
+		case v.Part > 0:
+			source := CopyPath(s.Copies.Image, strconv.Itoa(v.Part))
+			script += fmt.Sprintf("%s merge-copy %s %s %s || exit 1; ", api.Daemon, source, v.Name, copyOwner(s.User))
+		case v.IsFile():
+			script += fmt.Sprintf(create, VolumeFolder(v.Name), api.VolumeFile, copyOwner(s.User))
 		}
 	}
 	return script + RegisterVolumes(names...)
@@ -54,7 +59,8 @@ func CopyPath(image, part string) string {
 // copyOwner returns UID:GID for the writable copies of a service. Unless its user is a number, they belong to the first user of a
 // Linux machine, as a checkout usually does.
 func copyOwner(user string) string {
-	uid, gid := uint32(1000), uint32(1000)
+	uid := uint32(1000)
+	gid := uint32(1000)
 	_, _ = fmt.Sscanf(user, "%d:%d", &uid, &gid) // names change nothing
 	return fmt.Sprint(uid, ":", gid)
 }
@@ -62,7 +68,8 @@ func copyOwner(user string) string {
 // mounts returns a service's volumes and copies, as podman expects them.
 func mounts(s api.Service) (out []string) {
 	for _, v := range s.Stored() {
-		source, options := v.Name, []string(nil)
+		source := v.Name
+		var options []string
 		if v.ReadOnly {
 			options = append(options, "ro")
 		}
@@ -73,11 +80,9 @@ func mounts(s api.Service) (out []string) {
 		}
 		out = append(out, strings.TrimSuffix(source+":"+v.Target+":"+strings.Join(options, ","), ":"))
 	}
+
 	for _, target := range slices.Sorted(maps.Keys(s.Copies.Mounts)) {
 		out = append(out, CopyPath(s.Copies.Image, strconv.Itoa(s.Copies.Mounts[target]))+":"+target+":ro")
 	}
 	return out
 }
-
-// literal keeps systemd from replacing variables and specifiers in a script.
-var literal = strings.NewReplacer("%", "%%", "$", "$$").Replace

@@ -33,6 +33,7 @@ func Parse(text string, fetch func(source string) (content string, found bool)) 
 	if fetch == nil {
 		fetch = func(string) (string, bool) { return "", false }
 	}
+
 	r := reader{fetch: fetch, parts: map[string]Part{}}
 	data, err := unpack(text)
 	if err != nil {
@@ -41,6 +42,7 @@ func Parse(text string, fetch func(source string) (content string, found bool)) 
 	if err := r.config(data, 0); err != nil {
 		return Config{}, err
 	}
+
 	var c Config
 	for _, p := range r.parts {
 		slices.SortFunc(p.Attributes, func(a, b Attribute) int { return cmp.Compare(a.Name, b.Name) })
@@ -100,6 +102,7 @@ func (r *reader) config(data []byte, depth int) error {
 	if head.text("version") == "" {
 		return fmt.Errorf("read Ignition config: %w", errNoConfig)
 	}
+
 	if replace := head.object("config").object("replace"); replace.text("source") != "" {
 		return r.layer("replaced by", replace, depth) // the rest of this config is ignored
 	}
@@ -108,12 +111,14 @@ func (r *reader) config(data []byte, depth int) error {
 			return err
 		}
 	}
+
 	r.put(Part{Kind: Setting, Name: "ignition", Attributes: []Attribute{{Name: "version", Value: head.text("version")}}})
 	r.passwd(top.object("passwd"))
 	r.storage(top.object("storage"))
 	for _, unit := range top.object("systemd").list("units") {
 		r.unit(unit)
 	}
+
 	if arguments := top.object("kernelArguments"); len(arguments) > 0 {
 		r.put(Part{Kind: Kernel, Name: "of the machine", Text: strings.Join(kernelArguments(arguments), "\n")})
 	}
@@ -141,6 +146,7 @@ func (r *reader) layer(how string, resource object, depth int) error {
 		}
 		text = known
 	}
+
 	data, err := unpack(text)
 	if err != nil {
 		return err
@@ -158,6 +164,7 @@ func (r *reader) passwd(passwd object) {
 		p := Part{Kind: User, Name: u.text("name"), Text: lines(keys), Attributes: flat(u, "name", "sshAuthorizedKeys")}
 		r.put(p)
 	}
+
 	for _, g := range passwd.list("groups") {
 		r.put(Part{Kind: Group, Name: g.text("name"), Attributes: flat(g, "name")})
 	}
@@ -178,6 +185,7 @@ func (r *reader) storage(storage object) {
 		}
 		r.put(p)
 	}
+
 	for _, d := range storage.list("directories") {
 		r.put(Part{Kind: Directory, Name: d.text("path"), Attributes: node(d, 0o755)})
 	}
@@ -188,6 +196,7 @@ func (r *reader) storage(storage object) {
 		}
 		r.put(p)
 	}
+
 	for _, key := range []string{"disks", "filesystems", "luks", "raid"} {
 		for _, d := range storage.list(key) {
 			name := cmp.Or(d.text("device"), d.text("name"))
@@ -198,11 +207,13 @@ func (r *reader) storage(storage object) {
 
 func (r *reader) unit(u object) {
 	p := Part{Kind: Unit, Name: u.text("name"), Text: u.text("contents")}
-	for _, key := range []string{"enabled", "mask"} {
-		if on, given := u[key].(bool); given && (on || key == "enabled") {
-			p.Attributes = append(p.Attributes, Attribute{Name: map[string]string{"enabled": "enabled", "mask": "masked"}[key], Value: yes(on)})
-		}
+	if enabled, given := u["enabled"].(bool); given {
+		p.Attributes = append(p.Attributes, Attribute{Name: "enabled", Value: yes(enabled)})
 	}
+	if u["mask"] == true {
+		p.Attributes = append(p.Attributes, Attribute{Name: "masked", Value: "yes"})
+	}
+
 	// An entry that only contains drop-ins does not change the unit itself.
 	if dropIns := u.list("dropins"); p.Text != "" || len(p.Attributes) > 0 || len(dropIns) == 0 {
 		r.put(p)
@@ -218,6 +229,7 @@ func node(o object, mode int) []Attribute {
 		mode = int(given)
 	}
 	attributes := []Attribute{{Name: "mode", Value: "0" + strconv.FormatInt(int64(mode), 8)}}
+
 	for _, key := range []string{"user", "group"} {
 		owner := o.object(key)
 		value := owner.text("name")
@@ -253,6 +265,7 @@ func content(resource object) contents {
 	if headers, given := resource["httpHeaders"]; given {
 		c.attributes = append(c.attributes, Attribute{Name: "headers", Value: compact(headers), Secret: true})
 	}
+
 	if source == "" {
 		return c
 	}
@@ -264,6 +277,7 @@ func content(resource object) contents {
 		}
 		return c
 	}
+
 	compression := resource.text("compression")
 	data, _, err := ignition.Content(types.Resource{Source: &source, Compression: &compression})
 	if err != nil {
@@ -273,6 +287,7 @@ func content(resource object) contents {
 		c.text = string(data)
 		return c
 	}
+
 	sum := sha256.Sum256(data)
 	c.attributes = append(c.attributes, Attribute{Name: "content", Value: fmt.Sprintf("%d bytes, sha256 %x", len(data), sum[:6])})
 	return c

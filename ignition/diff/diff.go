@@ -86,11 +86,13 @@ func Compare(before, after Config) []Change {
 	for _, p := range before.Parts {
 		old[p.key()] = p
 	}
+
 	var changes []Change
 	for _, p := range after.Parts {
 		was, existed := old[p.key()]
 		delete(old, p.key())
-		c := Change{Op: Changed, Kind: p.Kind, Name: p.Name, Before: was.Text, After: p.Text, Attributes: compareAttributes(was, p)}
+		c := Change{Op: Changed, Kind: p.Kind, Name: p.Name, Before: was.Text, After: p.Text}
+		c.Attributes = compareAttributes(was, p)
 		if !existed {
 			c.Op = Added
 		} else if c.Before == c.After && len(c.Attributes) == 0 {
@@ -98,11 +100,14 @@ func Compare(before, after Config) []Change {
 		}
 		changes = append(changes, c)
 	}
+
 	for _, p := range before.Parts {
 		if _, gone := old[p.key()]; gone {
-			changes = append(changes, Change{Op: Removed, Kind: p.Kind, Name: p.Name, Before: p.Text, Attributes: compareAttributes(p, Part{})})
+			attributes := compareAttributes(p, Part{})
+			changes = append(changes, Change{Op: Removed, Kind: p.Kind, Name: p.Name, Before: p.Text, Attributes: attributes})
 		}
 	}
+
 	slices.SortFunc(changes, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), cmp.Compare(a.Name, b.Name))
 	})
@@ -122,11 +127,13 @@ func compareAttributes(before, after Part) []AttributeChange {
 			changes = append(changes, AttributeChange{Name: a.Name, Old: a.shown(), New: after.Attributes[i].shown()})
 		}
 	}
+
 	for _, b := range after.Attributes {
 		if !slices.ContainsFunc(before.Attributes, func(a Attribute) bool { return a.Name == b.Name }) {
 			changes = append(changes, AttributeChange{Name: b.Name, New: b.shown()})
 		}
 	}
+
 	slices.SortFunc(changes, func(a, b AttributeChange) int { return cmp.Compare(a.Name, b.Name) })
 	return changes
 }
