@@ -49,7 +49,7 @@ var (
 	CodeDiskFull           = define("disk-full", AboutNode, SeverityDegraded)       // or nearly full
 	CodeUnitFailing        = blocking("unit-failing", AboutNode, SeverityDegraded)  // one of devctl's own parts
 	CodeUnitChanging       = blocking("unit-changing", AboutNode, SeverityProgress) // it starts, stops or reloads
-	CodeAddonFailing       = define("addon-failing", AboutNode, SeverityDegraded)   // monitoring, or log shipping
+	CodeAddonFailing       = define("addon-failing", AboutNode, SeverityDegraded)   // monitoring, log shipping or snippets
 	CodeAddonChanging      = define("addon-changing", AboutNode, SeverityProgress)
 	CodeUpdateSourceFailed = define("update-source-failed", AboutNode, SeverityNote)
 )

@@ -10,6 +10,8 @@ import (
 	butane "github.com/coreos/butane/config"
 	"github.com/coreos/butane/config/common"
 	"go.yaml.in/yaml/v3"
+
+	"devctl/units"
 )
 
 // config is the part of Butane's schema that devctl uses (variant fcos, version 1.4.0). The fields are in the order of
@@ -20,7 +22,22 @@ type config struct {
 	Ignition *ignitionBlock `yaml:"ignition,omitempty"`
 	Passwd   *passwd        `yaml:"passwd,omitempty"`
 	Storage  storage        `yaml:"storage,omitempty"`
-	Systemd  *systemd       `yaml:"systemd,omitempty"`
+	Systemd  systemd        `yaml:"systemd,omitempty"`
+}
+
+func (c *config) addFiles(files ...file) {
+	c.Storage.Files = append(c.Storage.Files, files...)
+}
+
+func (c *config) addDirectories(dirs ...directory) {
+	c.Storage.Directories = append(c.Storage.Directories, dirs...)
+}
+
+// enable adds units that start at boot.
+func (c *config) enable(all ...units.Unit) {
+	for _, u := range all {
+		c.Systemd.Units = append(c.Systemd.Units, unitFile{Name: u.Name, Enabled: true, Contents: u.Text})
+	}
 }
 
 type ignitionBlock struct {
@@ -74,7 +91,7 @@ func newFile(path string, m mode, content string) file {
 }
 
 type systemd struct {
-	Units []unitFile `yaml:"units"`
+	Units []unitFile `yaml:"units,omitempty"`
 }
 
 type unitFile struct {
@@ -99,7 +116,9 @@ func (m mode) MarshalYAML() (any, error) {
 func render(comment string, c config) (Rendered, error) {
 	// Butane 1.4.0 creates Ignition 3.3.0 (docs/specs.md of Butane). This is the newest version that Ignition 2.14 of
 	// Debian 12 supports. Current versions of Fedora CoreOS support it too.
-	c.Variant, c.Version = "fcos", "1.4.0"
+	c.Variant = "fcos"
+	c.Version = "1.4.0"
+
 	var text bytes.Buffer
 	fmt.Fprintf(&text, "# %s\n", comment)
 	encoder := yaml.NewEncoder(&text)
@@ -110,6 +129,7 @@ func render(comment string, c config) (Rendered, error) {
 	if err := encoder.Close(); err != nil {
 		return Rendered{}, fmt.Errorf("write Butane: %w", err)
 	}
+
 	ignition, report, err := butane.TranslateBytes(text.Bytes(), common.TranslateBytesOptions{
 		TranslateOptions: common.TranslateOptions{NoResourceAutoCompression: true},
 	})

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clarketm/json" // same as Butane; the standard library writes empty structs
+	"github.com/clarketm/json"
 	v33 "github.com/coreos/ignition/v2/config/v3_3"
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 
@@ -34,10 +34,12 @@ func (s Source) resource() (resource, error) {
 	if !strings.HasPrefix(s.URL, "s3://") && !strings.HasPrefix(s.URL, "https://") {
 		return resource{}, fmt.Errorf("source %q is neither s3:// nor https://", s.URL)
 	}
+
 	out := resource{Source: s.URL}
 	if s.SHA256 == "" {
 		return out, nil
 	}
+
 	if sum, err := hex.DecodeString(s.SHA256); err != nil || len(sum) != 32 || strings.ToLower(s.SHA256) != s.SHA256 {
 		return resource{}, fmt.Errorf("source %q: %q is not a SHA-256 in lower-case hex", s.URL, s.SHA256)
 	}
@@ -84,19 +86,38 @@ const (
 
 // addCloud adds the additional config of Fedora CoreOS machines to a role's config.
 func addCloud(out *config, c RoleConfig) error {
-	out.Storage.Files = append(out.Storage.Files, newFile(zincatiFile, 0o644, zincatiOff), newFile(zramFile, 0o644, zramOff))
+	out.addFiles(newFile(zincatiFile, 0o644, zincatiOff), newFile(zramFile, 0o644, zramOff))
 	switch c.Role {
 	case api.RoleWorker:
-		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanDefaults))
+		out.addFiles(newFile(podmanFile, 0o644, podmanDefaults))
 	case api.RoleData:
-		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanDefaults+podmanVolumes))
+		out.addFiles(newFile(podmanFile, 0o644, podmanDefaults+podmanVolumes))
 	}
 	if c.Role != api.RoleMain {
-		out.Storage.Files = append(out.Storage.Files, newFile(units.RedirectionsFile, 0o644, units.Redirections),
-			newFile(resolvedFile, 0o644, resolvedQuiet), newFile(swapFile, 0o644, swapOff))
+		out.addFiles(
+			newFile(units.RedirectionsFile, 0o644, units.Redirections),
+			newFile(resolvedFile, 0o644, resolvedQuiet),
+			newFile(swapFile, 0o644, swapOff),
+		)
 	}
-	downloads := slices.SortedFunc(slices.Values(c.Downloads), func(a, b Download) int { return cmp.Compare(a.Path, b.Path) })
-	for _, d := range downloads {
+
+	if err := addDownloads(out, c.Downloads); err != nil {
+		return err
+	}
+	if c.Role == api.RoleMain && c.Images == "" {
+		return errors.New("no folder for image archives")
+	}
+
+	for _, name := range units.MaskedOnCoreOS {
+		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: name, Mask: true})
+	}
+	return nil
+}
+
+// addDownloads adds the files that a machine downloads, sorted by path.
+func addDownloads(out *config, downloads []Download) error {
+	byPath := func(a, b Download) int { return cmp.Compare(a.Path, b.Path) }
+	for _, d := range slices.SortedFunc(slices.Values(downloads), byPath) {
 		contents, err := d.Source.resource()
 		if err != nil {
 			return fmt.Errorf("download %s: %w", d.Path, err)
@@ -104,20 +125,20 @@ func addCloud(out *config, c RoleConfig) error {
 		if contents.Verification == nil {
 			return fmt.Errorf("download %s: no SHA-256", d.Path)
 		}
-		out.Storage.Files = append(out.Storage.Files, file{Path: d.Path, Mode: mode(d.Mode), Overwrite: true, Contents: contents})
+		out.addFiles(file{Path: d.Path, Mode: mode(d.Mode), Overwrite: true, Contents: contents})
 	}
-	if !slices.ContainsFunc(downloads, func(d Download) bool { return d.Path == api.Daemon }) {
-		return fmt.Errorf("%s is not in the downloads", api.Daemon)
+
+	_, err := daemonIn(downloads)
+	return err
+}
+
+// daemonIn returns the download of devctld.
+func daemonIn(downloads []Download) (Download, error) {
+	i := slices.IndexFunc(downloads, func(d Download) bool { return d.Path == api.Daemon })
+	if i < 0 {
+		return Download{}, fmt.Errorf("%s is not in the downloads", api.Daemon)
 	}
-	if c.Role == api.RoleMain && c.Images == "" {
-		return errors.New("no folder for image archives")
-	}
-	// Docker would start at the first use of its socket, although nodes use podman, and would change the firewall's
-	// rules. systemd-oomd would kill units that are within their limits.
-	for _, name := range []string{"docker.service", "docker.socket", "systemd-oomd.service", "systemd-oomd.socket"} {
-		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: name, Mask: true})
-	}
-	return nil
+	return downloads[i], nil
 }
 
 // CloudMachine renders the Ignition config for the machine of a slot, or for all machines of an elastic group. The
@@ -130,6 +151,7 @@ func CloudMachine(role []byte, secrets Source, id api.Identity) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
+
 	below, err := parse(role)
 	if err != nil {
 		return nil, fmt.Errorf("render role %s: %w", id.Role, err)
@@ -138,7 +160,7 @@ func CloudMachine(role []byte, secrets Source, id api.Identity) ([]byte, error) 
 	if err != nil {
 		return nil, fmt.Errorf("render role %s: %w", id.Role, err)
 	}
-	return json.Marshal(v33.Merge(below, above))
+	return encode(v33.Merge(below, above))
 }
 
 // CloudPointer is CloudMachine for machines that also download their role's config. Use it if user data must be secret
@@ -155,6 +177,7 @@ func cloudOwn(hash string, id api.Identity, layers ...Source) ([]byte, error) {
 	fail := func(err error) ([]byte, error) {
 		return nil, fmt.Errorf("render %s of role %s: %w", cmp.Or(id.Name, "any node"), id.Role, err)
 	}
+
 	pairs := []string{"DEVCTL_STACK", id.Stack, "DEVCTL_ROLE", string(id.Role), "DEVCTL_CONFIG", hash}
 	if id.Name != "" || id.Role != api.RoleWorker {
 		pairs = append(pairs, "DEVCTL_NODE", id.Name)
@@ -169,6 +192,7 @@ func cloudOwn(hash string, id api.Identity, layers ...Source) ([]byte, error) {
 	if err != nil {
 		return fail(err)
 	}
+
 	block := &ignitionBlock{}
 	for _, layer := range layers {
 		fetched, err := layer.resource()
@@ -177,7 +201,9 @@ func cloudOwn(hash string, id api.Identity, layers ...Source) ([]byte, error) {
 		}
 		block.Config.Merge = append(block.Config.Merge, fetched)
 	}
-	own, err := render("", config{Ignition: block, Storage: storage{Files: []file{newFile(api.NodeEnvFile, 0o644, node)}}})
+
+	identity := newFile(api.NodeEnvFile, 0o644, node)
+	own, err := render("", config{Ignition: block, Storage: storage{Files: []file{identity}}})
 	if err != nil {
 		return fail(err)
 	}
@@ -196,6 +222,15 @@ func parse(config []byte) (types.Config, error) {
 	return parsed, nil
 }
 
+// encode writes an Ignition config with the library that Butane uses. The standard library writes empty structs.
+func encode(c types.Config) ([]byte, error) {
+	text, err := json.Marshal(c)
+	if err != nil {
+		return nil, fmt.Errorf("write Ignition: %w", err)
+	}
+	return text, nil
+}
+
 // MainsEnv returns the content of the object api.RegistryMains.
 func MainsEnv(mains []api.Peer) (string, error) { return clusterEnv(RoleConfig{Mains: mains}) }
 
@@ -204,8 +239,11 @@ func MainsEnv(mains []api.Peer) (string, error) { return clusterEnv(RoleConfig{M
 func FoundersEnv(mains []api.Peer, ids []string) (string, error) {
 	founders, err := env("DEVCTL_FOUNDERS", strings.Join(slices.Sorted(slices.Values(ids)), ","))
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("list the founders: %w", err)
 	}
 	text, err := MainsEnv(mains)
-	return text + founders, err
+	if err != nil {
+		return "", fmt.Errorf("list the founders: %w", err)
+	}
+	return text + founders, nil
 }

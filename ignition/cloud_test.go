@@ -181,7 +181,7 @@ func TestRegistry(t *testing.T) {
 	if err != nil || founders != mains+"DEVCTL_FOUNDERS=3,7\n" {
 		t.Errorf("FoundersEnv = %q, %v", founders, err)
 	}
-	if _, err := FoundersEnv(peers, nil); err == nil || err.Error() != "DEVCTL_FOUNDERS is empty" {
+	if _, err := FoundersEnv(peers, nil); err == nil || err.Error() != "list the founders: DEVCTL_FOUNDERS is empty" {
 		t.Errorf("FoundersEnv of nobody: error = %v", err)
 	}
 }

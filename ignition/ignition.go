@@ -8,7 +8,7 @@
 //   - Machine merges these two and adds the machine's identity. CloudMachine does this for machines that download their
 //     secrets, and UserData makes the result small enough for a cloud.
 //
-// Services are not included, because they are deployed.
+// Role also merges a team's own Butane snippets. Services are not included, because they are deployed.
 //
 // The package is pure: the same arguments always give the same bytes.
 package ignition
@@ -25,7 +25,7 @@ import (
 	"devctl/units"
 )
 
-// RoleConfig is the input for a role's config. The order of its lists does not matter.
+// RoleConfig is the input for a role's config. Only the order of Snippets matters.
 type RoleConfig struct {
 	Stack     string
 	Role      api.Role
@@ -34,6 +34,7 @@ type RoleConfig struct {
 	EtcdImage string       // container image reference; main nodes only
 	SSHKeys   []string     // authorized_keys lines of user core
 	Works     bool         // see api.Identity
+	Snippets  []Snippet    // are merged into the config, the last one on top
 
 	// The other fields are only for clouds.
 
@@ -49,7 +50,7 @@ type RoleConfig struct {
 
 // Rendered is a config in both formats.
 type Rendered struct {
-	Butane   []byte // YAML, easy to read
+	Butane   []byte // YAML, easy to read; without snippets
 	Ignition []byte // JSON, for machines
 	Hash     string // Hash(Ignition)
 }
@@ -83,59 +84,77 @@ func Role(c RoleConfig) (Rendered, error) {
 	if !slices.Contains(api.Roles(), c.Role) {
 		return Rendered{}, fmt.Errorf("render role %q: must be one of %v", c.Role, api.Roles())
 	}
-	if c.Role == api.RoleMain && c.EtcdImage == "" {
-		return Rendered{}, errors.New("render role main: no etcd image")
-	}
-	cluster, err := clusterEnv(c)
+	own, err := ownConfig(c)
 	if err != nil {
 		return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
 	}
-	out := config{
-		Storage: storage{
-			Directories: directories,
-			Files: []file{
-				newFile(api.ClusterEnvFile, 0o644, cluster),
-				newFile(journalFile, 0o644, journalLimit),
-			},
-		},
-		Systemd: &systemd{},
+
+	var out Rendered
+	title := fmt.Sprintf("Every %s node of stack %s.", c.Role, c.Stack)
+	if len(c.Snippets) == 0 {
+		out, err = render(title, own)
+	} else {
+		out, err = renderWithSnippets(title, own, c.Snippets)
 	}
-	switch c.Role {
-	case api.RoleMain:
-		out.Storage.Directories = append(slices.Clone(directories), directory{api.EtcdDataDir, 0o700})
-	case api.RoleData:
-		out.Storage.Files = append(out.Storage.Files, newFile(sysctlFile, 0o644, overcommit))
+	if err != nil {
+		return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
+	}
+	return out, nil
+}
+
+// ownConfig returns what devctl puts on the machines of a role.
+func ownConfig(c RoleConfig) (config, error) {
+	if c.Role == api.RoleMain && c.EtcdImage == "" {
+		return config{}, errors.New("no etcd image")
+	}
+	var out config
+	if err := addSettings(&out, c); err != nil {
+		return config{}, err
+	}
+
+	args := units.NodeArgs{Platform: c.Platform, EtcdImage: c.EtcdImage, Images: c.Images, Works: c.Works}
+	out.enable(units.Node(c.Role, args)...)
+	if args.RunsServices(c.Role) {
+		addNetwork(&out, args)
+	}
+
+	var err error
+	switch platform := c.Platform.Facts(); {
+	case platform.CoreOS:
+		err = addCloud(&out, c)
+	case platform.Installed:
+		err = addServer(&out, c)
+	}
+	return out, err
+}
+
+// addSettings adds the directories, files and users that a role has on all platforms.
+func addSettings(out *config, c RoleConfig) error {
+	cluster, err := clusterEnv(c)
+	if err != nil {
+		return err
+	}
+	out.addDirectories(directories...)
+	out.addFiles(newFile(api.ClusterEnvFile, 0o644, cluster), newFile(journalFile, 0o644, journalLimit))
+
+	if c.Role == api.RoleMain {
+		out.addDirectories(directory{api.EtcdDataDir, 0o700})
+	}
+	if c.Role == api.RoleData || c.Works {
+		out.addFiles(newFile(sysctlFile, 0o644, overcommit))
 	}
 	if c.Works {
-		out.Storage.Files = append(out.Storage.Files,
-			newFile(sysctlFile, 0o644, overcommit),
-			newFile(units.SystemSliceFile, 0o644, units.SystemSlice))
+		out.addFiles(newFile(units.SystemSliceFile, 0o644, units.SystemSlice))
 	}
 	if c.Machine != "" {
-		out.Storage.Files = append(out.Storage.Files, newFile(machineFile, 0o644, c.Machine))
+		out.addFiles(newFile(machineFile, 0o644, c.Machine))
 	}
+
 	if len(c.SSHKeys) > 0 {
 		keys := slices.Sorted(slices.Values(c.SSHKeys))
 		out.Passwd = &passwd{Users: []user{{Name: "core", SSHAuthorizedKeys: slices.Compact(keys)}}}
 	}
-	args := units.NodeArgs{Platform: c.Platform, EtcdImage: c.EtcdImage, Images: c.Images, Works: c.Works}
-	for _, u := range units.Node(c.Role, args) {
-		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: u.Name, Enabled: true, Contents: u.Text})
-	}
-	if args.RunsServices(c.Role) {
-		addNetwork(&out, args)
-	}
-	if c.Platform.Facts().CoreOS {
-		if err := addCloud(&out, c); err != nil {
-			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
-		}
-	}
-	if c.Platform.Facts().Installed {
-		if err := addServer(&out, c); err != nil {
-			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)
-		}
-	}
-	return render(fmt.Sprintf("Every %s node of stack %s.", c.Role, c.Stack), out)
+	return nil
 }
 
 // SecretFiles are the key files of a role, in PEM format.
@@ -148,8 +167,10 @@ type SecretFiles struct {
 // Secrets renders the secret config of a role. It must never be in user data, logs or previews.
 func Secrets(role api.Role, s SecretFiles) (Rendered, error) {
 	if (role == api.RoleMain) != (s.CAKey != "") {
-		return Rendered{}, fmt.Errorf("render secrets of role %s: main nodes need the CA's key, and other nodes must not have it", role)
+		const rule = "main nodes need the CA's key, and other nodes must not have it"
+		return Rendered{}, fmt.Errorf("render secrets of role %s: %s", role, rule)
 	}
+
 	files := []file{
 		newFile(api.PKIDir+"/ca.crt", 0o644, s.CACert),
 		newFile(api.PKIDir+"/bootstrap.crt", 0o600, s.BootstrapCert),
@@ -163,7 +184,12 @@ func Secrets(role api.Role, s SecretFiles) (Rendered, error) {
 			return Rendered{}, fmt.Errorf("render secrets of role %s: %s is empty", role, f.Path)
 		}
 	}
-	return render(fmt.Sprintf("Secret: the keys of every %s node.", role), config{Storage: storage{Files: files}})
+
+	out, err := render(fmt.Sprintf("Secret: the keys of every %s node.", role), config{Storage: storage{Files: files}})
+	if err != nil {
+		return Rendered{}, fmt.Errorf("render secrets of role %s: %w", role, err)
+	}
+	return out, nil
 }
 
 // Values of DEVCTL_ETCD: how etcd starts on a main node without data.
@@ -177,9 +203,14 @@ const (
 //
 // The machine's Ignition merges the layers from data: URLs, so it needs no network.
 func Machine(role, secrets []byte, id api.Identity, etcd string) ([]byte, error) {
-	if isMain := id.Role == api.RoleMain; isMain && etcd != EtcdNew && etcd != EtcdJoin || !isMain && etcd != "" {
+	modes := []string{""}
+	if id.Role == api.RoleMain {
+		modes = []string{EtcdNew, EtcdJoin}
+	}
+	if !slices.Contains(modes, etcd) {
 		return nil, fmt.Errorf("render node %s: etcd mode %q is not valid for role %s", id.Name, etcd, id.Role)
 	}
+
 	node, err := env(
 		"DEVCTL_STACK", id.Stack,
 		"DEVCTL_NODE", id.Name,
@@ -194,6 +225,7 @@ func Machine(role, secrets []byte, id api.Identity, etcd string) ([]byte, error)
 	if etcd != "" {
 		node += "DEVCTL_ETCD=" + etcd + "\n"
 	}
+
 	layers := &ignitionBlock{}
 	layers.Config.Merge = []resource{{Inline: string(role)}}
 	if len(secrets) > 0 {
@@ -214,6 +246,7 @@ func clusterEnv(c RoleConfig) (string, error) {
 	if len(c.Mains) == 0 {
 		return "", errors.New("no main node")
 	}
+
 	sorted := slices.SortedFunc(slices.Values(c.Mains), func(a, b api.Peer) int { return cmp.Compare(a.Name, b.Name) })
 	var names, peers []string
 	for _, m := range known(c.Role, sorted) {
@@ -224,11 +257,13 @@ func clusterEnv(c RoleConfig) (string, error) {
 	if c.Works {
 		mains = append(mains, "DEVCTL_WORKS", "true")
 	}
+
 	switch {
 	case c.Platform == "" || c.Platform == api.PlatformLocal:
 		return env(mains...)
 	case !c.Platform.Facts().Remote:
-		return "", fmt.Errorf("unknown platform %q: must be %s, %s", c.Platform, api.PlatformLocal, strings.Join(facts.Names(), " or "))
+		clouds := strings.Join(facts.Names(), " or ")
+		return "", fmt.Errorf("unknown platform %q: must be %s, %s", c.Platform, api.PlatformLocal, clouds)
 	case !c.Platform.Facts().OwnBucket:
 		return env(append(mains, "DEVCTL_PLATFORM", string(c.Platform))...)
 	case !facts.Of(c.Platform).FixedMains:
@@ -253,11 +288,12 @@ func known(role api.Role, mains []api.Peer) []api.Peer {
 func env(pairs ...string) (string, error) {
 	var b strings.Builder
 	for i := 0; i < len(pairs); i += 2 {
-		key, value := pairs[i], pairs[i+1]
+		key := pairs[i]
+		value := pairs[i+1]
 		if value == "" {
 			return "", fmt.Errorf("%s is empty", key)
 		}
-		if i := strings.IndexFunc(value, func(r rune) bool { return !plain(r) }); i >= 0 {
+		if strings.ContainsFunc(value, func(r rune) bool { return !plain(r) }) {
 			return "", fmt.Errorf("%s=%q: must only contain letters, digits and .,:=_/-", key, value)
 		}
 		fmt.Fprintf(&b, "%s=%s\n", key, value)

@@ -423,7 +423,7 @@ func TestErrors(t *testing.T) {
 // TestRenderIsStrict checks that a unit that cannot be enabled is an error. Butane only warns about it.
 func TestRenderIsStrict(t *testing.T) {
 	t.Parallel()
-	_, err := render("test", config{Systemd: &systemd{Units: []unitFile{{Name: "a.service", Enabled: true, Contents: "[Service]\nExecStart=/bin/true\n"}}}})
+	_, err := render("test", config{Systemd: systemd{Units: []unitFile{{Name: "a.service", Enabled: true, Contents: "[Service]\nExecStart=/bin/true\n"}}}})
 	if err == nil || !strings.Contains(err.Error(), `unit "a.service" is enabled, but has no install section`) {
 		t.Errorf("error = %v, want Butane's warning as an error", err)
 	}

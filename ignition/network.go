@@ -20,9 +20,6 @@ const (
 
 // addNetwork adds what connects the containers of services to a role's config.
 func addNetwork(out *config, args units.NodeArgs) {
-	socket, service := args.Network()
-	out.Storage.Files = append(out.Storage.Files, newFile(networkFile, 0o644, networkConfig), newFile(units.NetworkHook, 0o644, networkHook))
-	for _, u := range []units.Unit{socket, service} {
-		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: u.Name, Enabled: true, Contents: u.Text})
-	}
+	out.addFiles(newFile(networkFile, 0o644, networkConfig), newFile(units.NetworkHook, 0o644, networkHook))
+	out.enable(args.Network())
 }

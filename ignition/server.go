@@ -1,9 +1,6 @@
 package ignition
 
 import (
-	"fmt"
-	"slices"
-
 	"devctl/api"
 	"devctl/units"
 )
@@ -27,22 +24,20 @@ $nrconf{override_rc}{qr(^(` + api.InstancePrefix + `|devctl-))} = 0;
 
 // addServer adds what an existing Debian server needs to a role's config. devctl uploads the daemon itself.
 func addServer(out *config, c RoleConfig) error {
-	i := slices.IndexFunc(c.Downloads, func(d Download) bool { return d.Path == api.Daemon })
-	if i < 0 {
-		return fmt.Errorf("%s is not in the downloads", api.Daemon)
+	daemon, err := daemonIn(c.Downloads)
+	if err != nil {
+		return err
 	}
-	out.Storage.Directories = slices.Concat(out.Storage.Directories, []directory{
-		{api.SnapshotsDir, 0o700}, {api.VolumesDir, 0o755},
-	})
-	out.Storage.Files = append(out.Storage.Files,
-		newFile(units.DaemonSumFile, 0o644, c.Downloads[i].Source.SHA256+"\n"),
+
+	out.addDirectories(directory{api.SnapshotsDir, 0o700}, directory{api.VolumesDir, 0o755})
+	out.addFiles(
+		newFile(units.DaemonSumFile, 0o644, daemon.Source.SHA256+"\n"),
 		newFile(podmanFile, 0o644, podmanDefaults+podmanVolumes+podmanDebian),
 		newFile(units.RuntimeFile, 0o755, units.Runtime),
 		newFile(needrestartFile, 0o644, needrestartOff),
 		newFile(units.RedirectionsFile, 0o644, units.Redirections),
 		newFile(swapFile, 0o644, swapOff),
 	)
-	handover := units.Handover()
-	out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: handover.Name, Enabled: true, Contents: handover.Text})
+	out.enable(units.Handover())
 	return nil
 }

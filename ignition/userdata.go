@@ -8,7 +8,6 @@ import (
 	"io"
 	"strings"
 
-	"github.com/clarketm/json"
 	v33 "github.com/coreos/ignition/v2/config/v3_3"
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 	"github.com/vincent-petithory/dataurl"
@@ -45,6 +44,7 @@ func UserData(config []byte, limit int, elsewhere Source) (Encoded, error) {
 	if len(config) <= most {
 		return Encoded{config, Plain, limit - len(config)}, nil
 	}
+
 	packed, err := compressed(config)
 	if err != nil {
 		return Encoded{}, fmt.Errorf("compress user data: %w", err)
@@ -52,9 +52,11 @@ func UserData(config []byte, limit int, elsewhere Source) (Encoded, error) {
 	if len(packed) <= most {
 		return Encoded{packed, Gzip, limit - len(packed)}, nil
 	}
+
 	pointer, err := pointerTo(elsewhere)
 	if err != nil {
-		return Encoded{}, fmt.Errorf("user data of %d bytes, %d compressed, is above the limit of %d and must be downloaded: %w", len(config), len(packed), limit, err)
+		const tooLarge = "user data of %d bytes, %d compressed, is above the limit of %d and must be downloaded: %w"
+		return Encoded{}, fmt.Errorf(tooLarge, len(config), len(packed), limit, err)
 	}
 	return Encoded{pointer, Pointer, limit - len(pointer)}, nil
 }
@@ -65,17 +67,17 @@ func compressed(config []byte) ([]byte, error) {
 	var packed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("start gzip: %w", err)
 	}
 	if _, err := w.Write(config); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("write to gzip: %w", err)
 	}
 	if err := w.Close(); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("finish gzip: %w", err)
 	}
-	kind := "gzip"
+
 	source := "data:;base64," + base64.StdEncoding.EncodeToString(packed.Bytes())
-	return replacedBy(types.Resource{Source: &source, Compression: &kind})
+	return replacedBy(types.Resource{Source: &source, Compression: new("gzip")})
 }
 
 // pointerTo returns a config that Ignition replaces with the one at elsewhere.
@@ -87,11 +89,13 @@ func pointerTo(elsewhere Source) ([]byte, error) {
 	if checked.Verification == nil {
 		return nil, fmt.Errorf("source %q has no SHA-256", elsewhere.URL)
 	}
-	return replacedBy(types.Resource{Source: &checked.Source, Verification: types.Verification{Hash: &checked.Verification.Hash}})
+	verification := types.Verification{Hash: &checked.Verification.Hash}
+	return replacedBy(types.Resource{Source: &checked.Source, Verification: verification})
 }
 
 func replacedBy(by types.Resource) ([]byte, error) {
-	return json.Marshal(types.Config{Ignition: types.Ignition{Version: types.MaxVersion.String(), Config: types.IgnitionConfig{Replace: by}}})
+	head := types.Ignition{Version: types.MaxVersion.String(), Config: types.IgnitionConfig{Replace: by}}
+	return encode(types.Config{Ignition: head})
 }
 
 // Decode returns the config in user data. It unpacks it and merges layers from data: URLs, like Ignition at boot.
@@ -100,11 +104,12 @@ func replacedBy(by types.Resource) ([]byte, error) {
 func Decode(userData []byte) (config []byte, elsewhere *types.Resource, err error) {
 	parsed, err := parse(userData)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, fmt.Errorf("decode user data: %w", err)
 	}
 	if by := parsed.Ignition.Config.Replace; by.Source != nil {
 		return decodeLayer(by)
 	}
+
 	layers := parsed.Ignition.Config.Merge
 	parsed.Ignition.Config.Merge = nil
 	for _, layer := range layers {
@@ -118,11 +123,12 @@ func Decode(userData []byte) (config []byte, elsewhere *types.Resource, err erro
 		}
 		child, err := parse(config)
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, fmt.Errorf("decode a layer of user data: %w", err)
 		}
 		parsed = v33.Merge(parsed, child)
 	}
-	config, err = json.Marshal(parsed)
+
+	config, err = encode(parsed)
 	return config, nil, err
 }
 
@@ -150,26 +156,37 @@ func Content(r types.Resource) (content []byte, here bool, err error) {
 	if !strings.HasPrefix(*r.Source, "data:") {
 		return nil, false, nil
 	}
+
 	url, err := dataurl.DecodeString(*r.Source)
 	if err != nil {
 		return nil, false, fmt.Errorf("decode a data URL: %w", err)
 	}
+
 	switch compression := r.Compression; {
 	case compression == nil || *compression == "":
 		return url.Data, true, nil
 	case *compression != "gzip":
 		return nil, false, fmt.Errorf("decode a data URL: compression %q", *compression)
 	}
-	packed, err := gzip.NewReader(bytes.NewReader(url.Data))
+	content, err = gunzip(url.Data)
 	if err != nil {
 		return nil, false, fmt.Errorf("decode a data URL: %w", err)
-	}
-	content, err = io.ReadAll(io.LimitReader(packed, maxContent+1))
-	if err != nil {
-		return nil, false, fmt.Errorf("decode a data URL: %w", err)
-	}
-	if len(content) > maxContent {
-		return nil, false, fmt.Errorf("decode a data URL: more than %d bytes", maxContent)
 	}
 	return content, true, nil
+}
+
+func gunzip(data []byte) ([]byte, error) {
+	packed, err := gzip.NewReader(bytes.NewReader(data))
+	if err != nil {
+		return nil, fmt.Errorf("read the header of gzip: %w", err)
+	}
+
+	content, err := io.ReadAll(io.LimitReader(packed, maxContent+1))
+	if err != nil {
+		return nil, fmt.Errorf("unpack gzip: %w", err)
+	}
+	if len(content) > maxContent {
+		return nil, fmt.Errorf("more than %d bytes", maxContent)
+	}
+	return content, nil
 }

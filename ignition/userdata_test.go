@@ -165,9 +165,9 @@ func TestContentErrors(t *testing.T) {
 	t.Parallel()
 	gz, other := "gzip", "zstd"
 	for want, r := range map[string]types.Resource{
-		"decode a data URL: invalid data character": {Source: text("data:;base64,?")},
-		"decode a data URL: unexpected EOF":         {Source: text("data:;base64,H4s="), Compression: &gz},
-		`decode a data URL: compression "zstd"`:     {Source: text("data:,x"), Compression: &other},
+		"decode a data URL: invalid data character":                  {Source: text("data:;base64,?")},
+		"decode a data URL: read the header of gzip: unexpected EOF": {Source: text("data:;base64,H4s="), Compression: &gz},
+		`decode a data URL: compression "zstd"`:                      {Source: text("data:,x"), Compression: &other},
 	} {
 		if _, _, err := Content(r); err == nil || err.Error() != want {
 			t.Errorf("error = %v\nwant    %s", err, want)

@@ -116,6 +116,8 @@ func textForApps(data []byte, known map[string]key) string {
 	}
 	_ = yaml.Unmarshal(data, &file) // it is valid
 	maps.DeleteFunc(file.Config, func(name string, _ yaml.Node) bool { return known[name].path == "" })
+	delete(file.Config, butaneKey) // an app has neither the files nor a use for them
+
 	config := &yaml.Node{Kind: yaml.MappingNode}
 	for _, name := range slices.Sorted(maps.Keys(file.Config)) {
 		*yamledit.Entry(config, name) = *bare(new(file.Config[name]))

@@ -317,7 +317,7 @@ func commonKeys() []key {
 			want:    "passphrase, or awskms:// and a key, for example awskms://alias/devctl?region=eu-central-1",
 			pattern: `^(passphrase|awskms://[^\s]+)$`,
 			field:   func(s *Spec) any { return &s.State.Secrets }},
-	}, releaseKeys, appKeys, destroyKeys)
+	}, butaneKeys(), releaseKeys, appKeys, destroyKeys)
 }
 
 // cloudKeys returns the keys that are specific to one provider.

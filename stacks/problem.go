@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"devctl/ignition"
 	"devctl/internal/base/lists"
 )
 
@@ -107,11 +108,12 @@ func newSpecError(problems []Problem) *SpecError {
 
 type position struct{ line, column int }
 
-// source contains the positions of a spec's values.
+// source contains the positions of a spec's values, and the snippets that it names.
 type source struct {
 	file         string
 	positions    map[string]position // by path; "" is the config mapping
 	providerKeys []providerKey
+	snippets     map[string]ignition.Snippet // by file, see ReadSnippets
 }
 
 // has reports whether the file contains the key at path.

@@ -309,7 +309,7 @@ func (s *Spec) RoleConfig(role api.Role, etcdImage string, boot components.Boot)
 	return ignition.RoleConfig{
 		Stack: s.Stack, Role: role, Platform: boot.Platform, Mains: s.Mains(), EtcdImage: etcdImage, SSHKeys: s.SSHKeys,
 		Images: boot.Images, Downloads: boot.Downloads, Registry: boot.Registry, Machine: machine,
-		Works: role == api.RoleMain && s.MainsWork(),
+		Works: role == api.RoleMain && s.MainsWork(), Snippets: s.snippetsOf(role),
 	}
 }
 

@@ -200,6 +200,10 @@ func (p *Project) Load(stack string) (*Spec, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := spec.ReadSnippets(); err != nil {
+		return nil, err
+	}
+
 	spec.ProjectName, spec.ProjectVersion = p.Name, p.Version
 	spec.Packages, err = p.packages(stack)
 	return spec, err

@@ -45,6 +45,7 @@ type Spec struct {
 	AppPorts   []string `json:"appPorts,omitempty"`
 	AppHosts   []string `json:"appHosts,omitempty"`
 	EnvFile    string   `json:"envFile,omitempty"` // takes the place of .env
+	Butane     Butane   `json:"butane,omitzero"`
 	State      State    `json:"state,omitzero"`
 	Releases   Releases `json:"releases,omitzero"`
 	// Egress is where containers can connect outside the stack. Empty is not the same as nil, see destinations.

@@ -1,4 +1,4 @@
-// Package ignitiontest runs Ignition's own validator in tests.
+// Package ignitiontest runs Ignition's own validator in tests, and gives them the snippets of the manual.
 package ignitiontest
 
 import (

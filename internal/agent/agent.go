@@ -269,6 +269,9 @@ func baseUnits(role api.Role, platform api.Platform) []string {
 	for _, u := range units.Node(role, units.NodeArgs{Platform: platform}) {
 		names = append(names, u.Name)
 	}
+	if _, err := os.Stat(units.SnippetUnitsFile); err == nil {
+		names = append(names, units.SnippetsName)
+	}
 	return names
 }
 

@@ -45,6 +45,8 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   fence UNIT COMMAND...
                 start a singleton, and confirm that no other node may run it (workers)
 ` + usageOfKinds() + `  ended UNIT    decide when systemd starts a unit again that has just ended
+  check-snippets
+                wait until the units of the Butane snippets stay up
   old-logs JSON print the requested lines that the journal has deleted
   install LAYER apply the Ignition config on the standard input (servers)
   stand-down    stop a node that the stack has replaced, and keep its data (servers)
@@ -95,6 +97,8 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		run = runAgent
 	case "image":
 		run = loadImage
+	case "check-snippets":
+		run = checkSnippets
 	case "tidy":
 		run = tidyImages
 	case "disk":

@@ -107,7 +107,7 @@ func Reserves(d *api.Deployment, a api.Assignment) int64 { return rediscluster.R
 
 // Dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
 func Dispensable(unit string) bool {
-	return api.IsInstance(unit) || monitoring.IsUnit(unit) || unit == units.LogSenderName
+	return api.IsInstance(unit) || monitoring.IsUnit(unit) || unit == units.LogSenderName || unit == units.SnippetsName
 }
 
 // Grown returns how many instances a service has after alarms have added some.

@@ -68,6 +68,7 @@ func TestDrain(t *testing.T) {
 	if soaking() { // TestUpgrade replaces the workers of the same services
 		s.step(t, "all machines are replaced", replaceUnderLoad)
 	}
+	s.step(t, "snippets come and go", changeSnippets)
 	s.step(t, "no log line is lost", shipLogs)
 }
 

@@ -93,7 +93,7 @@ var only = []struct {
 	{"github.com/docker/...", []string{"internal/clouds/localcloud/...", "internal/image/docker"}, "Docker runs local machines and builds images"},
 	{"go.etcd.io/...", []string{"internal/etcd/discovery/...", "internal/agent", "internal/controller/...", "internal/etcd/jsongateway", "internal/etcd/leased", "internal/etcd/etcdmember", "internal/etcd/snapshot/amend"}, "the rest goes through discovery or the controller's API"},
 	{"devctl/docs", []string{"internal/cli"}, "only devctl has the manual: a changed page must not replace machines, or repeat other tests"},
-	{"github.com/coreos/butane/...", []string{"ignition"}, "one place knows Butane"},
+	{"github.com/coreos/butane/...", []string{"ignition/..."}, "one place knows Butane"},
 	{"devctl/internal/cli/...", []string{"internal/cli/...", "cmd/devctl"}, "the command line is the top"},
 	{"devctl/internal/engine", []string{
 		"internal/cli/...", "internal/ops/offline", "internal/ops/resources", "internal/ops/host", "internal/ops/provision",

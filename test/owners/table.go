@@ -128,6 +128,8 @@ var owners = []owner{
 			"internal/ops/drafts internal/ops/specedit test/clouds/..."},
 	{area: cloudsArea, packages: "test/clouds", paths: "cluster examples/pulumi/..."},
 	{area: cloudsArea, tests: "ServersGrow", paths: "internal/clouds/servers/... components/servers internal/ops/ownservers"},
+	{area: cloudsArea, tests: "Drain", steps: "snippets", paths: "ignition/snippet"},
+	{area: cloudsArea, tests: "ServersGrow", steps: "snippets", paths: "internal/clouds/servers/install"},
 	{area: cloudsArea, tests: chains, paths: "test/rehearsal/servers*"},
 	{area: cloudsArea, steps: "scan-one closed-link grow", paths: "internal/network/hostnet internal/clouds/preflight"},
 	{area: cloudsArea, steps: "laptop", paths: "internal/ops/statecopy internal/clouds/servers/statestore"},
@@ -155,5 +157,6 @@ var stepNeeds = map[string]string{
 // readers names the tests that read a page of the manual. All others keep their results when the manual changes.
 var readers = map[string]string{
 	"docs/start.md":          "Tutorial",
+	"docs/guides/butane.md":  "Drain",
 	"docs/guides/clients.md": "FromNothingToDestroyed",
 }

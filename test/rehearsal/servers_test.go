@@ -105,6 +105,7 @@ func TestServersUpdate(t *testing.T) {
 		return []lab.Step{
 			s.step("three", s.installThree),
 			s.step("clients", s.writeKey),
+			s.busyStep("snippets", func() { s.failsNothing("a change of the snippets", s.changeSnippets) }),
 			s.busyStep("replace-3", s.replaceDead),
 			s.step("verify", s.verify),
 			s.busyStep("keepalived", s.moveAddress),

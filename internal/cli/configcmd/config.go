@@ -103,6 +103,11 @@ func checkFile(d *session.Session, file string) error {
 	if err != nil {
 		return err
 	}
+	if file != "-" { // the files of a spec are relative to it
+		if err := spec.ReadSnippets(); err != nil {
+			return err
+		}
+	}
 	if err := d.CheckFeasible(spec); err != nil {
 		return err
 	}

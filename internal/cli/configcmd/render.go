@@ -59,8 +59,8 @@ prints the config of one machine: the role's config, its secret files (by name o
 			`  devctl render ignition --role main | jq '.systemd.units[].name'
   devctl render ignition --node data-1 | ignition-validate -`, renderer.ignition),
 		newRenderKind(d, "butane", "Print Butane configs",
-			`Prints the Butane config of a role, the readable form of its Ignition config. With --node, also prints the Butane
-config of the role's secret files (by name only).`,
+			`Prints the Butane config of a role, the readable form of its Ignition config, and then your snippets for it.
+With --node, also prints the Butane config of the role's secret files (by name only).`,
 			`  devctl render butane --role data
   devctl render butane --to rendered`, renderer.butane),
 		newRenderKind(d, "units", "Print the systemd units of nodes and the files of services",
@@ -220,6 +220,10 @@ func (r renderer) butane() ([]rendered, error) {
 			return nil, err
 		}
 		files = append(files, rendered{string(role) + ".bu", string(public.Butane)})
+		for i, snippet := range r.spec.RoleConfig(role, r.set.Etcd(), r.boot).Snippets {
+			name := fmt.Sprintf("%s-%d-%s", role, i+1, filepath.Base(snippet.Name))
+			files = append(files, rendered{name, string(snippet.Butane)})
+		}
 		if r.opts.node != "" {
 			files = append(files, rendered{string(role) + "-secrets.bu", string(secrets.Butane)})
 		}

@@ -20,6 +20,7 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/lists"
 	"devctl/internal/image/docker"
+	"devctl/units"
 )
 
 // Group is the desired state of the machines of one role. The supervisor gets it as JSON.
@@ -34,6 +35,14 @@ type Group struct {
 	Config  string         // the role's public Ignition config
 	Secrets string         // the role's secret Ignition config
 	Units   []string       // must be active before a node counts as ready
+}
+
+// readyUnits returns Units, and the check of the snippets if the machines have one.
+func (g Group) readyUnits() []string {
+	if !ignition.HasUnit([]byte(g.Config), units.SnippetsName) {
+		return g.Units
+	}
+	return append(slices.Clip(g.Units), units.SnippetsName)
 }
 
 // Fingerprint returns a hash of everything that defines the machine, except whether its etcd starts or joins a cluster.
@@ -266,7 +275,7 @@ func (c *Cloud) apply(ctx context.Context, g Group, s step, formed bool, log fun
 		waiting, cancel = c.impatient(ctx, stopPatience)
 		defer cancel()
 	}
-	if err := c.waitReady(waiting, name, id, g.Units, settled); err != nil {
+	if err := c.waitReady(waiting, name, id, g.readyUnits(), settled); err != nil {
 		if context.Cause(waiting) == errGivenUp {
 			return errGivenUp
 		}

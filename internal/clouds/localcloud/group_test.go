@@ -138,6 +138,8 @@ func TestFirstInactive(t *testing.T) {
 		"second is not": {"Id=a.service\nActiveState=active\n\nId=b.service\nActiveState=activating\n", "b.service", "activating"},
 		"other order":   {"ActiveState=failed\r\nId=a.service\r\n", "a.service", "failed"},
 		"nothing":       {"", "", ""},
+		"etcd restarts": {"Id=etcd.service\nActiveState=activating\nNRestarts=1\n", "etcd.service", "activating"},
+		"snippets fail": {"Id=devctl-snippets.service\nActiveState=activating\nNRestarts=1\n", "devctl-snippets.service", "failed"},
 	}
 	for name, test := range tests {
 		if unit, state := firstInactive(test.shown); unit != test.unit || state != test.state {

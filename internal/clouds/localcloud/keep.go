@@ -201,7 +201,7 @@ func (k *keeper) await(ctx context.Context, g Group, node, id string) {
 	}
 	retry, begun := k.retries[node], time.Now()
 	k.boots.Go(func() {
-		err := k.cloud.waitReady(ctx, node, id, g.Units, func() {})
+		err := k.cloud.waitReady(ctx, node, id, g.readyUnits(), func() {})
 		if err == nil {
 			retry.Reset()
 			k.log.Info("node is ready", "node", node, "took", time.Since(begun).Round(time.Millisecond))

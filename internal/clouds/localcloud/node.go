@@ -24,6 +24,7 @@ import (
 	"devctl/internal/base/systemctl"
 	"devctl/internal/base/version"
 	"devctl/internal/image/docker"
+	"devctl/units"
 )
 
 const (
@@ -328,7 +329,7 @@ func (c *Cloud) waitUnits(ctx context.Context, id string, units []string) error 
 		return err
 	}
 	for delay := 50 * time.Millisecond; ; delay = min(2*delay, time.Second) {
-		states, _, err := c.run(ctx, id, append([]string{"systemctl", "show", "--property=Id,ActiveState"}, units...)...)
+		states, _, err := c.run(ctx, id, append([]string{"systemctl", "show", systemctl.States}, units...)...)
 		if err != nil {
 			return err
 		}
@@ -343,6 +344,9 @@ func (c *Cloud) waitUnits(ctx context.Context, id string, units []string) error 
 		if unit == "" {
 			return nil
 		}
+		if state == "failed" {
+			return &unitError{unit: unit, state: state}
+		}
 		if backoff.Sleep(ctx, delay) != nil {
 			return &unitError{unit: unit, state: state}
 		}
@@ -356,10 +360,15 @@ func (e *unitError) Error() string {
 	return fmt.Sprintf("its unit %s is %s", e.unit, e.state)
 }
 
-// firstInactive reads the output of `systemctl show --property=Id,ActiveState` and returns an inactive unit.
+// firstInactive reads the output of `systemctl show` and returns an inactive unit. devctl's own units restart until
+// they work, but a restart of the check of the snippets means that it has failed.
 func firstInactive(shown string) (unit, state string) {
 	for _, u := range systemctl.ParseShow(shown) {
-		if u.ActiveState != "active" {
+		switch {
+		case u.ActiveState == "active":
+		case u.ID == units.SnippetsName && (u.Restarts > 0 || u.SubState == "auto-restart"):
+			return u.ID, "failed"
+		default:
 			return u.ID, u.ActiveState
 		}
 	}

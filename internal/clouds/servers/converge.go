@@ -169,12 +169,17 @@ func (u *update) awaitNode(ctx context.Context, s Server) error {
 	}
 	ctx, cancel := u.untilStop(ctx)
 	defer cancel()
+
 	if err := awaitUnits(ctx, s); err != nil {
 		return err
 	}
 	if err := u.pass(ctx, u.Joined, s); err != nil {
 		return err
 	}
+	if err := awaitSnippets(ctx, s); err != nil {
+		return err
+	}
+
 	if isAdded := u.state.Formed && u.found[s.Name].applied.Node == ""; !isAdded {
 		return nil
 	}

@@ -136,6 +136,24 @@ func awaitUnits(ctx context.Context, s Server) error {
 	return err
 }
 
+// A check that has failed waits longer and longer for its next attempt, so the script starts one.
+const awaitSnippetsScript = `[ -e "` + units.SnippetUnitsFile + `" ] || exit 0
+since=$(date +%s)
+systemctl --quiet is-active "$1" || systemctl restart "$1" 2>/dev/null || {
+	journalctl --sync
+	journalctl --quiet --since="@$since" --output=cat --identifier="${1%.service}" |
+		awk 'NF && !seen[$0]++' | tail -n 15 >&2
+	exit 1
+}`
+
+// awaitSnippets waits until the units of the Butane snippets have started and stayed up.
+func awaitSnippets(ctx context.Context, s Server) error {
+	if _, err := s.Host().Script(ctx, nil, awaitSnippetsScript, units.SnippetsName); err != nil {
+		return fmt.Errorf("start the units of the Butane snippets: %w", err)
+	}
+	return nil
+}
+
 const awaitImagesScript = `end=$(($(date +%s) + 3600))
 until [ -e "$1" ]; do
 	[ "$(date +%s)" -le $end ] || { echo "it has not copied the images of your services in an hour" >&2; exit 1; }

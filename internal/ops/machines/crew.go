@@ -105,6 +105,8 @@ func (c crew) lacks(old worker, ignored []string) (out []string) {
 			out = append(out, w.Name+" has not joined the stack; its boot log in the cloud's console shows why")
 		case w.State != api.NodeReady:
 			out = append(out, w.Name+" is "+w.State)
+		case snippetsError(w.NodeStatus) != nil:
+			out = append(out, snippetsError(w.NodeStatus).Error())
 		}
 	}
 	for _, n := range c.status.Nodes { // a deleted machine works for a while, and must not count as a successor

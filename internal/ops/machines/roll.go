@@ -109,7 +109,14 @@ func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err e
 		Who: node.Name, Until: "it is back and the stack is healthy", Timeout: r.Timeout,
 		Fits: func(st api.Status) bool {
 			n, live := ops.NodeOf(st, node.Name)
-			return live && n.ID != old && (r.Configs[node.Role] == "" || n.Config == r.Configs[node.Role]) && healthyWith(st, node)
+			isCurrent := r.Configs[node.Role] == "" || n.Config == r.Configs[node.Role]
+			return live && n.ID != old && isCurrent && healthyWith(st, node) && snippetsError(n) == nil
+		},
+		Vain: func(st api.Status) error {
+			if n, _ := ops.NodeOf(st, node.Name); n.ID != old {
+				return failedSnippets(n)
+			}
+			return nil
 		},
 	})
 	if errors.Is(err, ops.ErrLate) {

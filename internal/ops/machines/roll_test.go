@@ -14,6 +14,7 @@ import (
 	"devctl/internal/ops/guard"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/opstest"
+	"devctl/units"
 )
 
 // slots are the machines that a cloud reports for a node, one for each question. An ID may be followed by a state.
@@ -41,6 +42,8 @@ func TestRollOfOneNode(t *testing.T) {
 		return api.Status{Healthy: true, Deployed: "rev1", Etcd: api.EtcdStatus{Members: 3, Healthy: 3},
 			Nodes: []api.NodeStatus{{Name: "main-2", ID: id, Role: api.RoleMain, State: api.NodeReady, Config: config}}}
 	}
+	broken := with("i-new", "new")
+	broken.Nodes[0].Units = []api.UnitStatus{failedSnippets}
 	sick := with("i-new", "new")
 	sick.Healthy, sick.Problems = false, []string{"data-3 does not beat."}
 	for name, test := range map[string]struct {
@@ -54,6 +57,7 @@ func TestRollOfOneNode(t *testing.T) {
 		"not stopped":          {with("i-2", "old"), slots{ids: []string{"i-2", "i-2"}}, 1, "and the old machine, i-2, still reports as main-2"},
 		"back as it was":       {with("i-new", "old"), slots{ids: []string{"i-2", "i-new"}}, 1, "and i-new has joined with configuration old instead of new"},
 		"back and not healthy": {sick, slots{ids: []string{"i-2", "i-new"}}, 1, ":\n  data-3 does not beat.\n  its slot has i-new (InService), and i-new has joined and is ready, units 0/0"},
+		"a snippet fails":      {broken, slots{ids: []string{"i-2"}}, 1, "snippets fails on main-2:\n    " + failedSnippets.Message},
 		"denied":               {sick, slots{ids: []string{"i-2"}, refuse: errors.New("AccessDenied")}, 1, "replace main-2: AccessDenied"},
 		"an empty slot":        {sick, slots{ids: []string{""}}, 0, "there is no machine in its slot: AWS must create one first"},
 		"replaced already":     {sick, slots{ids: []string{"i-new"}}, 0, "its slot has i-new, but i-2 reports as main-2: it is already being replaced"},
@@ -73,6 +77,28 @@ func TestRollOfOneNode(t *testing.T) {
 				t.Errorf("stopped %q", test.slots.ended)
 			}
 		})
+	}
+}
+
+var failedSnippets = api.UnitStatus{
+	Name: units.SnippetsName, Active: "activating", Sub: "auto-restart", Message: "agent.service has failed",
+}
+
+func TestRepeatedRollStopsAtABrokenSnippet(t *testing.T) {
+	t.Parallel()
+	st := api.Status{Healthy: true, Etcd: api.EtcdStatus{Members: 3, Healthy: 3}, Nodes: []api.NodeStatus{
+		{Name: "main-1", ID: "i-1", Role: api.RoleMain, State: api.NodeReady, Config: "broken"},
+		{Name: "main-2", ID: "i-2", Role: api.RoleMain, State: api.NodeReady, Config: "old"},
+	}}
+	st.Nodes[0].Units = []api.UnitStatus{failedSnippets}
+
+	for config, ended := range map[string]int{"broken": 0, "repaired": 1} {
+		stack, _ := opstest.StackOf(&opstest.Controllers{Statuses: []api.Status{st}})
+		cloud := &slots{ids: []string{"i-2", "i-1"}, refuse: errors.New("enough")}
+		roll := machines.Roll{Stack: stack, Machines: cloud, Configs: map[api.Role]string{api.RoleMain: config}, Hard: t.Context()}
+		if _, _, err := roll.Run(t.Context(), []api.Identity{{Name: "main-2", Role: api.RoleMain}}); len(cloud.ended) != ended {
+			t.Errorf("a roll to the %s config has stopped %q: %v", config, cloud.ended, err)
+		}
 	}
 }
 

@@ -27,6 +27,9 @@ func (r Roll) awaitTurn(ctx context.Context, node api.Identity) (api.Status, err
 		if err != nil {
 			return st, err
 		}
+		if err := r.checkRolledSnippets(st, node); err != nil {
+			return st, err
+		}
 		if complete(st) {
 			return moveWork(ctx, r.Stack, st, node)
 		}

@@ -118,6 +118,9 @@ func (r *WorkerRoll) step(ctx context.Context, c crew) (lacks []string, err erro
 	if found {
 		wanted++
 	}
+	if err := c.failedSnippets(); err != nil {
+		return nil, err
+	}
 	if len(c.workers) < wanted {
 		cloud := facts.Of(r.Spec.Provider)
 		return []string{fmt.Sprintf("%s has started %d of %d machines; %s shows why", cloud.Title, len(c.workers), wanted, cloud.Console)}, r.Workers.Grow(ctx, wanted)

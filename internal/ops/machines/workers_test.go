@@ -21,6 +21,7 @@ import (
 const (
 	neverStarts, neverJoins          = "no quota", "never joins"
 	brokenBalancer, brokenContainers = "broken balancer", "broken containers"
+	brokenSnippet                    = "broken snippet"
 )
 
 type farmMachine struct {
@@ -93,6 +94,9 @@ func (f *farm) Status(context.Context) (api.Status, error) {
 		if m.balances && m.release == brokenBalancer {
 			n.State, n.Units[0].Active = api.NodeDegraded, "failed"
 			st.Problems = append(st.Problems, n.Units[0].On(n.Name))
+		}
+		if m.release == brokenSnippet {
+			n.Units = append(n.Units, failedSnippets)
 		}
 		if st.Services[0].Instances++; m.release != brokenContainers {
 			st.Services[0].Ready++
@@ -204,6 +208,7 @@ func TestBadReleaseOfWorkers(t *testing.T) {
 	for bad, cause := range map[string]string{
 		neverStarts: "has started 2 of 3 machines", neverJoins: "machine 3 has not joined",
 		brokenBalancer: "haproxy.service on worker-3 is failed", brokenContainers: "instances of global are ready",
+		brokenSnippet: "a unit of the Butane snippets fails on worker-",
 	} {
 		for _, next := range []string{"one", "fixed"} {
 			for _, pool := range []bool{false, true} {

@@ -3,7 +3,6 @@
 package install
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,11 +10,9 @@ import (
 	"maps"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/child"
 	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/lists"
@@ -43,6 +40,8 @@ type record struct {
 	Units   []string `json:"units"`
 	NewDirs []string `json:"folders"` // that did not exist before
 	Changed []string `json:"changed"` // files whose units have not restarted yet
+	// Others are the units of Butane snippets, by name. Units only has devctl's.
+	Others map[string]otherUnit `json:"others,omitempty"`
 }
 
 // Machine is where a config is installed.
@@ -75,79 +74,113 @@ func (m Machine) Install(ctx context.Context, layer string, ignition []byte) err
 	if layer != Network && layer != Node {
 		return fmt.Errorf("unknown layer %q: use %s or %s", layer, Network, Node)
 	}
-	c := config{files: map[string]file{}}
-	if err := c.add(ignition); err != nil {
+	c, err := m.parse(ctx, ignition)
+	if err != nil {
 		return fmt.Errorf("read the Ignition config: %w", err)
 	}
-	if len(c.units) == 0 {
-		return errors.New("read the Ignition config: it has no units")
-	}
-	r, err := m.readRecord(layer)
+	r, err := m.begin(ctx, layer, c)
 	if err != nil {
 		return err
 	}
-	if layer == Node && len(r.Files) == 0 {
-		if err := m.remove(podmanDatabases...); err != nil {
-			return err
-		}
+
+	if err := m.retire(ctx, lists.Without(r.Units, c.units)); err != nil {
+		return err
+	}
+	if err := m.stopOthers(ctx, r); err != nil {
+		return fmt.Errorf("stop the units of the snippets: %w", err)
+	}
+	if err := m.replaceFiles(layer, c, &r); err != nil {
+		return err
+	}
+	if err := m.activate(ctx, c, r); err != nil {
+		return err
+	}
+
+	return m.writeRecord(layer, record{Files: r.Files, Units: c.units, NewDirs: r.NewDirs, Others: r.remaining(c.others)})
+}
+
+// begin records what a config changes.
+func (m Machine) begin(ctx context.Context, layer string, c config) (record, error) {
+	r, err := m.readRecord(layer)
+	if err != nil {
+		return r, err
 	}
 	files := slices.Sorted(maps.Keys(c.files))
-	differing := lists.Filter(files, func(name string) bool { return !m.has(name, c.files[name]) })
-	oldFiles, oldUnits := lists.Without(r.Files, files), lists.Without(r.Units, c.units)
-	r = record{
-		Files: lists.Union(r.Files, files), Units: lists.Union(r.Units, c.units),
-		NewDirs: lists.Union(r.NewDirs, m.missingFolders(files)), Changed: lists.Union(r.Changed, differing, oldFiles),
+	for _, name := range lists.Without(files, slices.Concat(r.Files, r.NewDirs)) {
+		if m.exists(name) && m.isDir(name) != c.files[name].mode.IsDir() {
+			return r, fmt.Errorf("%s exists, and only a directory can replace a directory: choose another path", name)
+		}
 	}
-	if err := m.writeRecord(layer, r); err != nil {
+	if layer == Node && len(r.Files) == 0 {
+		if err := m.remove(podmanDatabases...); err != nil {
+			return r, err
+		}
+	}
+
+	differing := lists.Filter(files, func(name string) bool { return !c.files[name].isAt(m.path(name)) })
+	r.Changed = lists.Union(r.Changed, differing, lists.Without(r.Files, files))
+	r.Units = lists.Union(r.Units, c.units)
+	if err := m.noteOthers(ctx, &r, c.others); err != nil {
+		return r, err
+	}
+	return r, m.writeRecord(layer, r)
+}
+
+// replaceFiles releases the files that only the last config had, and writes those of c.
+func (m Machine) replaceFiles(layer string, c config, r *record) error {
+	files := slices.Sorted(maps.Keys(c.files))
+	gone := lists.Without(r.Files, files)
+	if err := m.release(gone); err != nil {
 		return err
 	}
-	if err := m.retire(ctx, oldUnits); err != nil {
+	r.NewDirs = m.pruneFolders(r.NewDirs, files)
+
+	if err := m.saveOriginals(lists.Without(files, r.Files)); err != nil {
 		return err
 	}
-	if err := errors.Join(m.remove(oldFiles...), m.write(c, differing)); err != nil {
+	r.Files = files
+	r.NewDirs = lists.Union(r.NewDirs, m.missingFolders(files))
+	if err := m.writeRecord(layer, *r); err != nil {
 		return err
 	}
-	if err := m.activate(ctx, c, r.Changed); err != nil {
+	if err := m.remove(lists.Map(gone, originalOf)...); err != nil {
 		return err
 	}
-	return m.writeRecord(layer, record{Files: files, Units: c.units, NewDirs: r.NewDirs})
+	return m.write(c)
 }
 
 // podmanDatabases remember the folder for volumes, whatever the configuration says later. Debian's package runs podman
 // while it is installed.
 var podmanDatabases = []string{"/var/lib/containers/storage/libpod", "/var/lib/containers/storage/db.sql"}
 
-func (m Machine) write(c config, files []string) error {
-	for _, d := range c.directories {
-		if err := errors.Join(os.MkdirAll(m.path(d.Path), 0o755), os.Chmod(m.path(d.Path), d.Mode)); err != nil {
-			return err
+func (m Machine) write(c config) error {
+	for name, dir := range c.directories {
+		// The user may have put a link to another disk there.
+		if err := errors.Join(os.MkdirAll(m.path(name), 0o755), os.Chmod(m.path(name), dir.mode)); err != nil {
+			return fmt.Errorf("create %s: %w", name, err)
 		}
 	}
-	for _, name := range files {
-		if err := os.MkdirAll(m.path(path.Dir(name)), 0o755); err != nil {
-			return err
+
+	for _, name := range slices.Sorted(maps.Keys(c.files)) {
+		if c.files[name].isAt(m.path(name)) {
+			continue
 		}
-		if err := atomicfile.Write(m.path(name), c.files[name].content, c.files[name].mode); err != nil {
-			return err
+		if err := c.files[name].writeTo(m.path(name)); err != nil {
+			return fmt.Errorf("install %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-func (m Machine) path(name string) string { return filepath.Join(m.Root, name) }
-
-func (m Machine) exists(name string) bool {
-	_, err := os.Lstat(m.path(name))
-	return err == nil
-}
-
-func (m Machine) has(name string, f file) bool {
-	info, err := os.Stat(m.path(name))
-	if err != nil || info.Mode() != f.mode {
-		return false
+// pruneFolders deletes the empty folders that none of the files needs, and returns the rest.
+func (m Machine) pruneFolders(folders, files []string) []string {
+	for _, folder := range slices.Backward(folders) {
+		needs := func(file string) bool { return strings.HasPrefix(file+"/", folder+"/") }
+		if m.isDir(folder) && !slices.ContainsFunc(files, needs) {
+			_ = os.Remove(m.path(folder)) // it stays if others have added files
+		}
 	}
-	content, err := os.ReadFile(m.path(name))
-	return err == nil && bytes.Equal(content, f.content)
+	return lists.Filter(folders, m.isDir)
 }
 
 func (m Machine) missingFolders(files []string) (folders []string) {

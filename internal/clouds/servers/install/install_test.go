@@ -24,12 +24,12 @@ type release struct{ daemon, etcd, ca string }
 
 var first = release{"aaaa", "localhost/devctl/etcd:1", "CA 100%\n"}
 
-func (r release) config(t *testing.T) []byte {
+func (r release) config(t *testing.T, snippets ...ignition.Snippet) []byte {
 	t.Helper()
 	node := api.Identity{Stack: "prod", Name: "main-1", Role: api.RoleMain, Zone: "a", Address: "10.213.0.11"}
 	role, err := ignition.Role(ignition.RoleConfig{
 		Stack: "prod", Role: api.RoleMain, Works: true, Platform: api.PlatformServers, EtcdImage: r.etcd,
-		Mains: []api.Peer{{Name: node.Name, Address: node.Address}}, Images: api.DepotURL,
+		Mains: []api.Peer{{Name: node.Name, Address: node.Address}}, Images: api.DepotURL, Snippets: snippets,
 		Downloads: []ignition.Download{{Path: api.Daemon, Source: ignition.Source{SHA256: r.daemon}}},
 	})
 	must(t, err)
@@ -231,7 +231,7 @@ sed 's/^enable //' etc/systemd/system-preset/* | sort
 rm -rf etc/selinux etc/systemd/system-preset etc/.ignition-result.json
 `
 
-const describe = `{ find . -mindepth 1 -printf '%p %m\n'; find . -type f -exec sha256sum {} +; } | LC_ALL=C sort`
+const describe = `{ find . -mindepth 1 -printf '%p %m %l\n'; find . -type f -exec sha256sum {} +; } | LC_ALL=C sort`
 
 func TestSameAsIgnition(t *testing.T) {
 	size.Long(t, "it builds an image with Ignition")
@@ -240,17 +240,18 @@ func TestSameAsIgnition(t *testing.T) {
 	_, err := program.Feed("FROM "+program.Debian(t, "bookworm")+ignitionImage,
 		"docker", "build", "--network=host", "--build-arg=http_proxy", "-t", image, "-")
 	must(t, err)
-	config := first.config(t)
+	config := withSnippet(t, maskingSnippet)
 	want, err := program.Feed(string(config), "docker", "run", "--rm", "-i", "--network=none", image, "sh", "-ec", runIgnition+describe)
 	must(t, err)
 
 	var enabled []string
 	m := Machine{Root: t.TempDir(), Run: func(_ context.Context, argv ...string) error {
 		if argv[1] == "enable" {
-			enabled = lists.Union(argv[3:])
+			enabled = lists.Union(enabled, argv[3:])
 		}
 		return nil
 	}}
+	m.Output = (&debian{Machine: m}).show
 	must(t, m.Install(t.Context(), Node, config))
 	must(t, m.remove(Dir))
 	got := strings.Join(enabled, "\n") + "\n" + program.Must(t, "sh", "-ec", `cd "$0"; `+describe, m.Root)

@@ -27,14 +27,16 @@ var readers = map[string]string{
 const crunProfile = "/etc/apparmor.d/crun"
 
 // activate starts the units of a config, and restarts all that use a changed file.
-func (m Machine) activate(ctx context.Context, c config, changed []string) error {
+func (m Machine) activate(ctx context.Context, c config, r record) error {
 	deployed, err := m.deployedUnits()
 	if err != nil {
 		return err
 	}
+	changed := r.Changed
 	if !m.exists(crunProfile) { // the runtime then changes nothing
 		changed = lists.Without(changed, []string{units.RuntimeFile})
 	}
+
 	stale := func(unit string) bool {
 		text, _ := os.ReadFile(m.path(unitFile(unit))) // the agent may just have removed it
 		return slices.ContainsFunc(changed, func(file string) bool { return uses(unit, string(text), file) })
@@ -50,7 +52,27 @@ func (m Machine) activate(ctx context.Context, c config, changed []string) error
 			stopping = append(stopping, name+".service")
 		}
 	}
-	notEnabled := m.systemctl(ctx, "enable --no-reload", c.enabled...)
+
+	notEnabled := errors.Join(m.systemctl(ctx, "enable --no-reload", c.enabled...), m.enableOthers(ctx, r))
+	if err := m.reload(ctx, changed); err != nil {
+		return err
+	}
+
+	first := lists.Without(stopping, []string{units.AgentName}) // it stops last, or the node would count as lost
+	restarting := lists.Filter(lists.Union(lists.Without(c.units, c.enabled), deployed), stale)
+	return errors.Join(
+		notEnabled,
+		m.startOthers(ctx, r),
+		m.stop(ctx, first...),
+		m.stop(ctx, lists.Without(stopping, first)...),
+		m.systemctl(ctx, "try-reload-or-restart", reloading...),
+		m.systemctl(ctx, "start --no-block", c.enabled...),
+		m.systemctl(ctx, "try-restart --no-block", restarting...),
+	)
+}
+
+// reload lets systemd and the readers take up the changed files.
+func (m Machine) reload(ctx context.Context, changed []string) error {
 	if err := m.Run(ctx, "systemctl", "daemon-reload"); err != nil {
 		return err
 	}
@@ -59,15 +81,7 @@ func (m Machine) activate(ctx context.Context, c config, changed []string) error
 			_ = m.systemctl(ctx, "try-restart", unit) // a server in a container may not change its kernel
 		}
 	}
-	others := lists.Without(stopping, []string{units.AgentName}) // it stops last, or the node would count as lost
-	return errors.Join(
-		notEnabled,
-		m.stop(ctx, others...),
-		m.stop(ctx, lists.Without(stopping, others)...),
-		m.systemctl(ctx, "try-reload-or-restart", reloading...),
-		m.systemctl(ctx, "start --no-block", c.enabled...),
-		m.systemctl(ctx, "try-restart --no-block", lists.Filter(lists.Union(lists.Without(c.units, c.enabled), deployed), stale)...),
-	)
+	return nil
 }
 
 // uses reports whether a unit must restart when a file changes.

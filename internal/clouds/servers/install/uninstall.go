@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path"
@@ -28,6 +29,7 @@ func (m Machine) Uninstall(ctx context.Context, user io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	if err := m.stopAll(ctx, r, user); err != nil {
 		return err
 	}
@@ -38,17 +40,22 @@ func (m Machine) Uninstall(ctx context.Context, user io.Writer) error {
 	if err := m.retire(ctx, network.Units); err != nil {
 		return err
 	}
-	others := []string{units.NetworkSocket, units.UpdateWindowFile, units.UpdateRunFile}
-	if err := m.remove(slices.Concat(r.Files, network.Files, ownFolders, others)...); err != nil {
+	if err := m.removeSnippets(ctx, r); err != nil {
 		return err
 	}
-	for _, folder := range slices.Backward(lists.Union(r.NewDirs, network.NewDirs)) {
-		_ = os.Remove(m.path(folder)) // it stays if others have added files
+
+	own := lists.Filter(r.Files, units.IsOwnPath)
+	others := []string{units.NetworkSocket, units.UpdateWindowFile, units.UpdateRunFile}
+	if err := m.remove(slices.Concat(own, network.Files, ownFolders, others)...); err != nil {
+		return err
 	}
+	m.pruneFolders(lists.Union(r.NewDirs, network.NewDirs), nil)
 	if err := m.Run(ctx, "systemctl", "daemon-reload"); err != nil {
 		return err
 	}
-	return m.remove(api.Daemon, Dir)
+
+	// The record goes before the originals, or a second attempt would delete the restored files.
+	return m.remove(api.Daemon, recordFile(Node), Dir)
 }
 
 func (m Machine) stopAll(ctx context.Context, r record, user io.Writer) error {
@@ -101,7 +108,7 @@ func (m Machine) retire(ctx context.Context, names []string) error {
 func (m Machine) remove(names ...string) error {
 	for _, name := range names {
 		if err := os.RemoveAll(m.path(name)); err != nil && !errors.Is(err, syscall.EBUSY) {
-			return err
+			return fmt.Errorf("delete %s: %w", name, err)
 		}
 	}
 	return nil
