@@ -96,7 +96,7 @@ type Deployment struct {
 	Page     *PageSpec     `json:"page,omitempty"`     // nil if there is no page
 	MrRedis  int           `json:"mrRedis,omitempty"`  // port of mr-redis' interface at the endpoint; 0 if it is off
 	Services []Service     `json:"services,omitempty"` // sorted by name
-	// Architecture is arm64 on own servers with such processors. It is empty everywhere else.
+	// Architecture is arm64 on machines with such processors, except local ones. It is empty everywhere else.
 	Architecture string `json:"architecture,omitempty"`
 	// Apps deploy some of these services by themselves.
 	Apps Apps `json:"apps,omitzero"`

@@ -46,7 +46,9 @@ func New(ctx *pulumi.Context, name string, args Args, opts ...pulumi.ResourceOpt
 	if err != nil {
 		return nil, err
 	}
-	stackstate.CompleteFrom(lists.Map(saved.Resources, resourceOf), spec, []string{args.Replace})
+	if err := stackstate.CompleteFrom(lists.Map(saved.Resources, resourceOf), spec, []string{args.Replace}); err != nil {
+		return nil, err
+	}
 	if err := check(ctx, spec, saved, args); err != nil {
 		return nil, err
 	}

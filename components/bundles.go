@@ -7,6 +7,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
+	"devctl/internal/base/arch"
 )
 
 // BundleArgs say which images machines download, and from where.
@@ -15,6 +16,8 @@ type BundleArgs struct {
 	Region   string
 	Bucket   pulumi.StringInput
 	Images   []string // references
+	// Architecture is that of the machines. Empty means amd64.
+	Architecture string
 }
 
 // bundle is the archive of a service's image in a bucket. It is a resource of devctl's own provider, which builds the
@@ -24,6 +27,9 @@ type BundleArgs struct {
 // Archives are only deleted with their bucket. Until the next deployment, assignments may name an older archive, and a
 // new machine must be able to download it.
 type bundle struct{ pulumi.CustomResourceState }
+
+// BundleType returns the type of a cloud's bundles.
+func BundleType(platform api.Platform) string { return "devctl:" + string(platform) + ":Bundle" }
 
 // NewBundles uploads the archive of each image to the bucket. Each is a separate resource named after its service. A
 // changed image therefore affects no other archives and no machines.
@@ -37,9 +43,12 @@ func NewBundles(ctx *pulumi.Context, args BundleArgs, opts ...pulumi.ResourceOpt
 			"key":    pulumi.String(FolderImages + "/" + api.ImageArchive(ref)),
 			"image":  pulumi.String(ref),
 		}
+		if args.Architecture == arch.ARM64 { // images have the same names for all processors
+			inputs["architecture"] = pulumi.String(args.Architecture)
+		}
 
 		var b bundle
-		if err := Register(ctx, "devctl:"+string(args.Platform)+":Bundle", service, inputs, &b, opts...); err != nil {
+		if err := Register(ctx, BundleType(args.Platform), service, inputs, &b, opts...); err != nil {
 			return nil, err
 		}
 		all = append(all, &b)

@@ -41,6 +41,10 @@ type NetworkArgs struct {
 	Egress []api.Destination
 	// MainEgress is where the controllers connect outside the stack, in addition to HTTPS.
 	MainEgress []api.Destination
+	// PublicData is set if the containers on data nodes need a public address to reach the internet.
+	PublicData bool
+	// ZoneLeaves is set if the stack still has a zone that the spec no longer lists. Its workers must move.
+	ZoneLeaves bool
 }
 
 // Zone is a failure zone.

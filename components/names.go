@@ -36,6 +36,13 @@ func shortHash(text string) string {
 // Tags are the tags of one resource.
 type Tags map[string]string
 
+// ForeignTag is a tag that someone else has added to a resource.
+type ForeignTag struct {
+	Key, Value string
+	// PropagateAtLaunch is set if an autoscaling group passes the tag on to its machines.
+	PropagateAtLaunch bool
+}
+
 // NewTags returns the tags of a resource that the whole stack shares. part has the same meaning as in api.ResourceName.
 func NewTags(stack string, part ...string) Tags {
 	return Tags{TagName: api.ResourceName(stack, part...), TagStack: stack}

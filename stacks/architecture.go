@@ -9,13 +9,30 @@ import (
 	"devctl/internal/base/arch"
 )
 
-// ArchitectureKey names the processors of your own servers.
+// ArchitectureKey names the processors of your own servers, or of the machines on AWS.
 const ArchitectureKey = "devctl:architecture"
 
-var architectureKey = key{path: ArchitectureKey, provider: ProviderServers, example: arch.ARM64, enum: arch.All(),
-	doc:   "CPU architecture of all your own servers. A running stack cannot change it. Default: amd64, which is x86-64.",
+var architectureKey = key{path: ArchitectureKey, example: arch.ARM64, enum: arch.All(),
+	doc:   "CPU architecture of all machines, on AWS and your own servers. A running stack cannot change it. Default: amd64, which is x86-64.",
 	want:  "amd64 or arm64",
 	field: func(s *Spec) any { return &s.Architecture },
+}
+
+// AWSFamily returns the family of the default machine types on AWS.
+func AWSFamily(architecture string) string {
+	if architecture == arch.ARM64 {
+		return "t4g"
+	}
+	return "t3"
+}
+
+// validateArchitecture refuses the key where there is no choice.
+func (l *loader) validateArchitecture() {
+	provider := l.spec.Provider
+	if l.spec.source.has(ArchitectureKey) && provider != ProviderServers && provider != ProviderAWS {
+		l.refuse(ArchitectureKey, "is given, must be left out with provider %s: it is for providers aws and servers only",
+			provider)
+	}
 }
 
 // NodeArchitecture returns the processor type of the nodes: amd64 or arm64. Local nodes have that of this machine.

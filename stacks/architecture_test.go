@@ -33,10 +33,21 @@ func TestArchitecture(t *testing.T) {
 	}
 }
 
-func TestArchitectureOnCloud(t *testing.T) {
+func TestArchitectureOnClouds(t *testing.T) {
 	t.Parallel()
-	_, err := Parse("spec", []byte(awsSpec+"  devctl:architecture: arm64\n"), "prod")
-	if !strings.Contains(fmt.Sprint(err), "for provider servers only") {
-		t.Errorf("the error is %v", err)
+	const arm = "  devctl:architecture: arm64\n"
+	nodes := specOfText(t, awsSpec+arm).Nodes
+	if got := fmt.Sprintln(nodes.Main.MachineType, nodes.Worker.MachineType, nodes.Data.MachineType); got != "t4g.small t4g.small t4g.medium\n" {
+		t.Errorf("the default types are %s", got)
+	}
+
+	for text, want := range map[string]string{
+		local + arm:            "for providers aws and servers only",
+		digitaloceanSpec + arm: "for providers aws and servers only",
+		awsSpec + arm + "  devctl:nodes: {main: {machineType: t3.small}}": "must be one for arm64, for example t4g.small",
+	} {
+		if _, err := Parse("spec", []byte(text), "prod"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
 }

@@ -2,8 +2,8 @@ package stacks
 
 import "reflect"
 
-// Difference is a key with different values in two specs. A value is a string, a number, a list of strings, a size or PortCIDRs.
-// It is nil if a spec does not have the key.
+// Difference is a key with different values in two specs. A value is a string, a number, a list of strings, a size,
+// PortCIDRs or Tags. It is nil if a spec does not have the key.
 type Difference struct {
 	Key   string `json:"key"`
 	Left  any    `json:"left"`

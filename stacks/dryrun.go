@@ -13,6 +13,7 @@ func (s *Spec) networkArgs(id pulumi.StringOutput) components.NetworkArgs {
 		Stack: s.Stack, ID: id, CIDR: s.Network.CIDR, Zones: s.zones(), Rules: s.Firewall(),
 		Disks: s.Nodes.Data.Disk > 0, Egress: s.destinations(), MainEgress: s.mainEgress(),
 		EtcdDisk: s.HasEtcdDisk(), NoFailover: s.Nodes.Main.Count == 1 && s.Nodes.Worker.Min == 1,
+		PublicData: s.publicData(), ZoneLeaves: s.zoneLeaves(),
 	}
 }
 

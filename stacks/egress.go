@@ -32,6 +32,25 @@ func (s *Spec) destinations() (out []api.Destination) {
 	return out
 }
 
+// publicData reports whether the containers on data nodes may reach the internet. A list of only private ranges asks
+// for a peered network, and must not expose the databases' machines. Nodes that have an address keep it, because
+// their services may use HTTPS.
+func (s *Spec) publicData() bool {
+	if s.Egress == nil {
+		return false
+	}
+
+	ranges := slices.Concat(slices.Collect(maps.Values(s.Egress))...)
+	isPublic := func(cidr string) bool {
+		to := netip.MustParsePrefix(cidr) // the spec is valid
+		return !within(to, carrierRange) && !slices.ContainsFunc(private, func(p netip.Prefix) bool { return within(to, p) })
+	}
+	return len(ranges) == 0 || s.KeepDataAddresses || slices.ContainsFunc(ranges, isPublic)
+}
+
+// carrierRange is that of RFC 6598. It is not routed on the internet, and many VPCs have a part of it.
+var carrierRange = netip.MustParsePrefix("100.64.0.0/10")
+
 // mainEgress returns where the main nodes connect besides HTTPS: to the login's provider, and to the receiver of logs.
 func (s *Spec) mainEgress() (out []api.Destination) {
 	anywhere := []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
@@ -60,7 +79,8 @@ func (l *loader) validateEgress() {
 			case slices.ContainsFunc(notUnicast, contains):
 				l.invalid(path, cidr, "must be a range of other machines, or 0.0.0.0/0 for all: containers never reach reserved addresses, such as the metadata service")
 			case l.sound("devctl:network.cidr") && contains(l.spec.plan().Prefix):
-				l.invalid(path, cidr, "must be outside devctl:network.cidr: egress opens no port inside the stack")
+				l.invalid(path, cidr, "must be left out: containers reach devctl:network.cidr without this key, "+
+					"if the firewall of the destination admits them")
 			// Nodes only know the private addresses of the controllers.
 			case ports.Overlaps(controllers) && !to.IsSingleIP() && !slices.ContainsFunc(private, contains):
 				l.invalid(path, cidr, "must be one address (/32) or a private range, because on clouds the controllers have port %d at public addresses; or leave out this port",

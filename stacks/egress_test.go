@@ -63,7 +63,7 @@ f:7:10: devctl:egress.587: is "0.0.0.0/0", must be a list of IPv4 ranges, for ex
 f:8:5: devctl:egress.587: is given twice, first in line 7: keep one of them
 f:9:5: devctl:egress.90-80: is not a port from 1 to 65535, must be like 587, 514/udp or 9000-9100
 f:10:10: devctl:egress.80[0]: is 169.254.169.254/32, must be a range of other machines, or 0.0.0.0/0 for all: containers never reach reserved addresses, such as the metadata service
-f:10:30: devctl:egress.80[1]: is 10.10.0.0/24, must be outside devctl:network.cidr: egress opens no port inside the stack
+f:10:30: devctl:egress.80[1]: is 10.10.0.0/24, must be left out: containers reach devctl:network.cidr without this key, if the firewall of the destination admits them
 f:11:15: devctl:egress.1-65535[0]: is 0.0.0.0/0, must be one address (/32) or a private range, because on clouds the controllers have port 9443 at public addresses; or leave out this port`,
 		awsSpec + `  devctl:nodes: {data: {disk: 20GiB}}
   devctl:endpoint:

@@ -15,8 +15,8 @@ type key struct {
 	path string // path in `config`, for example devctl:nodes.main.count
 	doc  string // description for the schema
 	want string // completes the sentence "must be …"
-	// field returns the destination of the value: *bool, *int, *string, *[]string, *PortCIDRs, *Size or *Duration. If it is nil, the key
-	// is a mapping of other keys.
+	// field returns the destination of the value: *bool, *int, *string, *[]string, *PortCIDRs, *Tags, *Size or *Duration.
+	// If it is nil, the key is a mapping of other keys.
 	field    func(*Spec) any
 	min, max int      // limits of a number, a size or the length of a list; max 0 means no limit
 	enum     []string // valid strings
@@ -324,7 +324,7 @@ func commonKeys() []key {
 func cloudKeys() []key {
 	return []key{
 		{path: "devctl:aws", doc: "Settings for the provider aws.", required: true, provider: ProviderAWS,
-			want: "a mapping with the keys region, coreos, bucket, volumes, hostedZone and rulesPerGroup"},
+			want: "a mapping with the keys region, coreos, bucket, volumes, hostedZone, rulesPerGroup, tags and permissionsBoundary"},
 		{path: "devctl:aws.region", example: "eu-central-1", required: true, provider: ProviderAWS,
 			doc:     "AWS region. It contains the zones of the network.",
 			want:    "the name of an AWS region, for example eu-central-1",
@@ -363,6 +363,15 @@ func cloudKeys() []key {
 			doc:   "Your account's quota of inbound or outbound rules per security group. The preview refuses more rules. Default: 60.",
 			want:  "a number from 1 to 1000",
 			field: func(s *Spec) any { return &s.AWS.RulesPerGroup }},
+		{path: "devctl:aws.tags", example: Tags{"team": "shop"}, provider: ProviderAWS,
+			doc:   "Tags for all resources. A machine gets them when it starts, so a change replaces every machine.",
+			want:  "a mapping from keys to texts, for example {team: shop}",
+			field: func(s *Spec) any { return &s.AWS.Tags }},
+		{path: "devctl:aws.permissionsBoundary", example: "arn:aws:iam::123456789012:policy/boundary", provider: ProviderAWS,
+			doc:     "IAM policy that limits all roles that devctl creates. Default: none.",
+			want:    "the ARN of a policy, for example arn:aws:iam::123456789012:policy/boundary",
+			pattern: `^arn:aws:iam::([0-9]{12}|aws):policy/[!-~]+$`,
+			field:   func(s *Spec) any { return &s.AWS.PermissionsBoundary }},
 
 		{path: "devctl:digitalocean", doc: "Settings for the provider digitalocean.", required: true, provider: ProviderDigitalOcean,
 			want: "a mapping with the keys region, coreos, bucket, project, hostedZone and manageDroplets"},
@@ -419,7 +428,7 @@ const (
 
 func machineType(role string, field func(*Spec) any) key {
 	return key{path: "devctl:nodes." + role + ".machineType", example: "t3.small", want: wantMachine, pattern: patternMachine, field: field,
-		doc: "Machine type of the provider, with x86-64 processors. Not for the local provider, whose nodes are containers."}
+		doc: "Machine type of the provider, with the processors of devctl:architecture. Not for the local provider, whose nodes are containers."}
 }
 
 // parent splits a path into the mapping (empty at the top level) and the name of the key.

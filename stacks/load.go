@@ -217,6 +217,8 @@ func (l *loader) value(k key, n *yaml.Node) {
 		l.text(k, n, k.path, field)
 	case *PortCIDRs:
 		*field = l.portCIDRs(k, n)
+	case *Tags:
+		*field = l.tags(k, n)
 	case *Servers:
 		*field = l.servers(k, n)
 

@@ -188,7 +188,7 @@ func badSpecs() []badSpec {
 			"5:30: devctl:endpoint.address: is given, must be left out with provider aws: the cloud assigns it", false},
 		{"nothing about AWS", "config:\n  devctl:provider: aws\n",
 			"1:1: devctl:adminCidrs: is missing, must be a list of at least one IPv4 range on a cloud: devctl must reach the controllers from there\n" +
-				"1:1: devctl:aws: is missing, must be a mapping with the keys region, coreos, bucket, volumes, hostedZone and rulesPerGroup", false},
+				"1:1: devctl:aws: is missing, must be a mapping with the keys region, coreos, bucket, volumes, hostedZone, rulesPerGroup, tags and permissionsBoundary", false},
 		{"no release", "config:\n  devctl:provider: aws\n  devctl:aws: {region: eu-central-1, coreos: {}}\n  devctl:adminCidrs: [192.0.2.0/24]\n",
 			"3:38: devctl:aws.coreos.release: is missing, must be a release of Fedora CoreOS, for example 44.20260802.3.1", true},
 		{"bad region", strings.Replace(awsSpec, "eu-central-1", "Frankfurt", 1),
@@ -202,7 +202,7 @@ func badSpecs() []badSpec {
 		{"more data nodes than slots", awsSpec + "  devctl:network: {cidr: 10.10.0.0/21}\n  devctl:nodes: {data: {count: 28}}\n",
 			"6:32: devctl:nodes.data.count: is 28, must be at most 27, the number of addresses for data nodes in devctl:network.cidr 10.10.0.0/21", false},
 		{"Arm processors", awsSpec + "  devctl:nodes: {data: {machineType: r6gd.large}}\n",
-			`5:38: devctl:nodes.data.machineType: is "r6gd.large", must be one with x86-64 processors, for example t3.small: devctl's daemon and images are built for them`, false},
+			`5:38: devctl:nodes.data.machineType: is "r6gd.large", must be one for amd64, for example t3.small, unless a new stack gets ` + "`devctl:architecture: arm64`", false},
 		{"a droplet on AWS", awsSpec + "  devctl:nodes: {data: {machineType: s-1vcpu-2gb}}\n",
 			`5:38: devctl:nodes.data.machineType: is "s-1vcpu-2gb", must be a machine type of AWS, for example t3.small`, false},
 		{"half a GiB", strings.Replace(awsSpec, "coreos", "volumes: {root: 10752MiB}, coreos", 1),

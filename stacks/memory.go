@@ -19,7 +19,7 @@ const (
 
 var (
 	dropletMemory = regexp.MustCompile(`vcpu-([0-9]{1,4})(mb|gb)`)
-	burstable     = regexp.MustCompile(`^t[23]a?\.(.+)$`)
+	burstable     = regexp.MustCompile(`^t(?:[23]a?|4g)\.(.+)$`)
 	// burstableMemory is by the size of AWS's cheapest machine types.
 	burstableMemory = map[string]Size{"nano": GiB / 2, "micro": GiB, "small": 2 * GiB, "medium": 4 * GiB, "large": 8 * GiB}
 )

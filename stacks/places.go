@@ -50,6 +50,11 @@ func (s *Spec) Displaced() (names []string) {
 	return names
 }
 
+// zoneLeaves reports whether the stack has a zone that the spec no longer lists.
+func (s *Spec) zoneLeaves() bool {
+	return len(lists.Without(slices.Collect(maps.Keys(s.places.parts)), s.Network.Zones)) > 0
+}
+
 // parts returns the number of each zone's part of the network. A new zone gets the first free part.
 func (s *Spec) parts() map[string]int {
 	parts := map[string]int{}

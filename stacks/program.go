@@ -293,7 +293,11 @@ func (s *Spec) machine(role api.Role) string {
 		if role == api.RoleData {
 			disk = s.AWS.Volumes.Data
 		}
-		return fmt.Sprintf("type %s\nimage Fedora CoreOS %s\ndisk %d GiB\n", s.machineType(role), s.AWS.CoreOS.Release, disk/GiB)
+		text := fmt.Sprintf("type %s\nimage Fedora CoreOS %s\ndisk %d GiB\n", s.machineType(role), s.AWS.CoreOS.Release, disk/GiB)
+		if len(s.AWS.Tags) > 0 {
+			text += "tags " + s.AWS.Tags.String() + "\n"
+		}
+		return text
 	case ProviderDigitalOcean:
 		return fmt.Sprintf("type %s\nimage %s\n", s.machineType(role), cmp.Or(s.DigitalOcean.CoreOS.URL, s.DigitalOcean.CoreOS.ImageID))
 	}

@@ -104,6 +104,10 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 		s.AdditionalProperties = &jsonschema.Schema{Type: "array", Items: &jsonschema.Schema{Type: "string", Pattern: patternCIDR}}
 		return s
 
+	case *Tags:
+		s.Type = "object"
+		s.AdditionalProperties = &jsonschema.Schema{Type: "string"}
+		return s
 	case *Servers:
 		describeServers(s)
 		return s

@@ -82,7 +82,7 @@ func TestKeys(t *testing.T) {
 			continue
 		}
 		base := map[string]string{"": local, ProviderLocal: local, ProviderServers: oneServer, ProviderAWS: awsSpec, ProviderDigitalOcean: digitaloceanSpec}[k.provider]
-		if strings.HasSuffix(k.path, ".machineType") || k.path == "devctl:backups.bucket" || k.path == "devctl:endpoint.clientCidrs" || k.path == portCIDRsKey || k.path == "devctl:nodes.data.disk" {
+		if strings.HasSuffix(k.path, ".machineType") || k.path == "devctl:backups.bucket" || k.path == "devctl:endpoint.clientCidrs" || k.path == portCIDRsKey || k.path == "devctl:nodes.data.disk" || k.path == ArchitectureKey {
 			base = awsSpec // not valid for local stacks
 		}
 		if k.path == "devctl:nodes.data.max" {

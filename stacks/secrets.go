@@ -76,7 +76,8 @@ func Secrets() []Secret {
 			"API token with which the load balancers move the reserved IP. Give it only the scope reserved_ip:update. "+
 				"DigitalOcean adds droplet:read, which shows the workers' keys of every stack in the team that does not set manageDroplets."),
 		digitalocean(facts.FleetToken, SecretNamespace+":"+facts.FleetToken,
-			"Only with manageDroplets: API token with which the controllers create and delete droplets. It works for all droplets of the team."),
+			"Only with manageDroplets: API token with which the controllers create and delete droplets. "+
+				"It works for all droplets of the team. It also needs the scopes vpc:read and ssh_key:read."),
 		storeAccessKey,
 		storeSecretKey,
 		dnsSecret,

@@ -57,7 +57,7 @@ type Spec struct {
 	AWS          AWS          `json:"aws,omitzero"`
 	DigitalOcean DigitalOcean `json:"digitalocean,omitzero"`
 	Servers      Servers      `json:"servers,omitempty"`
-	// Architecture is that of the Servers, if the file names it. See NodeArchitecture.
+	// Architecture is that of the machines, if the file names it. See NodeArchitecture.
 	Architecture string `json:"architecture,omitempty"`
 
 	// Published are the ports of the stack's own services for clients, sorted. They are not in the stack file: package
@@ -90,6 +90,8 @@ type Spec struct {
 	ServiceKey string `json:"-"`
 	// KeepEtcdDisk is set if the stack's state has the disk of HasEtcdDisk. It stays when the stack grows.
 	KeepEtcdDisk bool `json:"-"`
+	// KeepDataAddresses is set if the data nodes in the stack's state have public addresses, see publicData.
+	KeepDataAddresses bool `json:"-"`
 	// Away are the Servers that did not answer when they were checked.
 	Away []string `json:"-"`
 	// Build is for Outputs.Build.
@@ -102,6 +104,8 @@ type Spec struct {
 	format   int
 	places   places // see Keep
 	source   source
+
+	foreignTags map[tagged][]components.ForeignTag // see KeepTags
 }
 
 // Authority is what the program must know about a rotation of the stack's CA. Both fields are fingerprints of a pki.Bundle.
@@ -127,6 +131,9 @@ type AWS struct {
 	HostedZone string     `json:"hostedZone,omitempty"` // ID; empty means that the endpoint gets no DNS name
 	// RulesPerGroup is the account's quota of rules in a security group. 0 means that of a new account.
 	RulesPerGroup int `json:"rulesPerGroup,omitempty"`
+
+	Tags                Tags   `json:"tags,omitempty"`
+	PermissionsBoundary string `json:"permissionsBoundary,omitempty"` // ARN of a policy
 }
 
 // AWSCoreOS is the pinned version of the machines' operating system.
@@ -367,7 +374,9 @@ func (s *Spec) fillIn() {
 		s.fillInServers()
 		s.fillInKeptBackups()
 	case ProviderAWS:
-		s.fillInCloud([]string{s.AWS.Region + "a", s.AWS.Region + "b", s.AWS.Region + "c"}, "t3.small", "t3.medium")
+		family := AWSFamily(s.Architecture)
+		zones := []string{s.AWS.Region + "a", s.AWS.Region + "b", s.AWS.Region + "c"}
+		s.fillInCloud(zones, family+".small", family+".medium")
 		setDefault(&s.AWS.Bucket, components.Bucket(s.Stack, s.Domain))
 		setDefault(&s.AWS.Volumes.Root, 16*GiB)
 		setDefault(&s.AWS.Volumes.Data, 16*GiB)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/arch"
 	"devctl/internal/base/lists"
 )
 
@@ -18,6 +19,7 @@ func (l *loader) validateProvider() {
 		return
 	}
 	l.validateKeysOfProvider()
+	l.validateArchitecture()
 	switch l.spec.Provider {
 	case ProviderLocal:
 		l.validateLocal()
@@ -138,21 +140,14 @@ func (l *loader) validateAWS() {
 		l.invalid("devctl:aws.region", strconv.Quote(region), "must be a region of AWS's public cloud, for example eu-central-1: "+
 			"devctl supports no other AWS partition")
 	}
-	for _, group := range l.machineTypes() {
-		switch {
-		case !l.sound(group.path):
-		case !awsMachine.MatchString(group.machineType):
-			l.invalid(group.path, strconv.Quote(group.machineType), "must be a machine type of AWS, for example t3.small")
-		case awsArm.MatchString(group.machineType):
-			l.invalid(group.path, strconv.Quote(group.machineType), "must be one with x86-64 processors, for example t3.small: "+
-				"devctl's daemon and images are built for them")
-		}
-	}
+	l.validateAWSMachines()
+
 	if l.sound("devctl:network.cidr") && l.spec.plan().Bits() > maxPrefix-zoneBits {
 		l.unsound["devctl:network.cidr"] = true
 		l.invalid("devctl:network.cidr", strconv.Quote(l.spec.Network.CIDR), "must be /%d or larger on AWS, where each zone gets an eighth of it",
 			maxPrefix-zoneBits)
 	}
+
 	if !l.sound("devctl:network.zones", "devctl:aws.region") || l.spec.AWS.Region == "" {
 		return
 	}
@@ -165,6 +160,26 @@ func (l *loader) validateAWS() {
 	}
 	if len(zones) > 1<<zoneBits {
 		l.invalid("devctl:network.zones", fmt.Sprintf("a list of %d", len(zones)), "must have at most %d zones", 1<<zoneBits)
+	}
+}
+
+func (l *loader) validateAWSMachines() {
+	wanted := l.spec.NodeArchitecture()
+	example := AWSFamily(wanted) + ".small"
+	for _, group := range l.machineTypes() {
+		has := arch.AMD64
+		if awsArm.MatchString(group.machineType) {
+			has = arch.ARM64
+		}
+
+		switch quoted := strconv.Quote(group.machineType); {
+		case !l.sound(group.path):
+		case !awsMachine.MatchString(group.machineType):
+			l.invalid(group.path, quoted, "must be a machine type of AWS, for example %s", example)
+		case has != wanted && l.sound(ArchitectureKey):
+			l.invalid(group.path, quoted, "must be one for %s, for example %s, unless a new stack gets `%s: %s`",
+				wanted, example, ArchitectureKey, has)
+		}
 	}
 }
 

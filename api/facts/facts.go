@@ -34,6 +34,8 @@ type Cloud struct {
 	UserData int
 	// ResizePause is how long the cloud waits between two changes of the number of workers.
 	ResizePause time.Duration
+	// ImageMonths is how long Fedora keeps the machine image of a release there. It is 0 if the stack has its own copy.
+	ImageMonths int
 	// BucketURL returns the URL that machines use for a bucket, without a slash at the end.
 	BucketURL func(region, bucket string) string
 }

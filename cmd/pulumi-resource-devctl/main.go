@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/arch"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/localcloud"
@@ -52,28 +53,40 @@ func serve(ctx context.Context) error {
 	}
 	defer func() { _ = docker.Close() }()
 
-	return provider.Main(ctx, provider.Options{Bundles: &bundle.Store{
-		Dir:    filepath.Join(cache, "devctl", "bundles"),
-		Images: slices.Sorted(maps.Keys(sources)),
-		Buckets: func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
-			return clouds.Buckets(ctx, cloud, region, accessKey)
-		},
-		Save: func(ctx context.Context, image string, w io.Writer, log func(string)) error {
-			from := sources[image]
-			return docker.For(from.architecture).SaveService(ctx, from.set, image, w, log)
-		},
-	}})
+	all := stores{}
+	for _, architecture := range arch.All() {
+		sets := sources[architecture]
+		all[architecture] = &bundle.Store{
+			Dir:    filepath.Join(cache, "devctl", "bundles"),
+			Images: slices.Sorted(maps.Keys(sets)),
+			Buckets: func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
+				return clouds.Buckets(ctx, cloud, region, accessKey)
+			},
+			Save: func(ctx context.Context, image string, w io.Writer, log func(string)) error {
+				return docker.For(architecture).SaveService(ctx, sets[image], image, w, log)
+			},
+		}
+	}
+	return provider.Main(ctx, provider.Options{Bundles: all})
 }
 
-// source is what an image is built from.
-type source struct {
-	set          *images.Set
-	architecture string
+// stores has a store for each architecture, because an image has the same reference for all of them.
+type stores map[string]*bundle.Store
+
+func (s stores) Upload(ctx context.Context, at bundle.Location, image string, log func(string)) error {
+	return s[cmp.Or(arch.Parse(at.Architecture), arch.AMD64)].Upload(ctx, at, image, log)
 }
 
-// imagesOfProject returns the images of all cloud stacks in the project, by reference. Pulumi starts plugins in the
+func (s stores) Exists(ctx context.Context, at bundle.Location) (bool, error) {
+	return s[arch.AMD64].Exists(ctx, at) // it only asks the bucket
+}
+
+// setsByImage has the set that an image is built from, by its reference.
+type setsByImage map[string]*images.Set
+
+// imagesOfProject returns the images of all cloud stacks in the project, by architecture. Pulumi starts plugins in the
 // project's folder, and does not name the stack.
-func imagesOfProject(bin string) (map[string]source, error) {
+func imagesOfProject(bin string) (map[string]setsByImage, error) {
 	project, err := stacks.FindProject(".")
 	if err != nil {
 		return nil, err
@@ -84,7 +97,7 @@ func imagesOfProject(bin string) (map[string]source, error) {
 	}
 
 	// The program reports the mistakes of its stack. Those of other stacks must not stop it.
-	sources := map[string]source{}
+	sources := map[string]setsByImage{arch.AMD64: {}, arch.ARM64: {}}
 	for _, name := range names {
 		spec, err := project.Load(name)
 		if err != nil || !spec.Facts().Rented {
@@ -95,7 +108,7 @@ func imagesOfProject(bin string) (map[string]source, error) {
 			continue
 		}
 		for _, ref := range set.Refs() {
-			sources[ref] = source{set: set, architecture: spec.NodeArchitecture()}
+			sources[spec.NodeArchitecture()][ref] = set
 		}
 	}
 	return sources, nil

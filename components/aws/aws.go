@@ -36,6 +36,15 @@ type Options struct {
 	DataGiB    int    // disk of data nodes
 	// RulesPerGroup is the account's quota of rules in a security group. 0 means that of a new account.
 	RulesPerGroup int
+	// Architecture is that of the machines and of Daemon: amd64 or arm64. Empty means amd64.
+	Architecture string
+
+	Tags components.Tags // for all resources, in addition to devctl's own
+	// ForeignTags returns the tags that others have added to a resource, which an update would otherwise remove.
+	// kind is the last part of its type, such as Vpc. The function may be nil.
+	ForeignTags func(kind, name string) []components.ForeignTag
+	// PermissionsBoundary is the ARN of the policy that limits all roles, or "".
+	PermissionsBoundary string
 
 	Daemon components.Daemon
 	Images []string // references of the services' images
@@ -50,6 +59,8 @@ type Cloud struct {
 	provider pulumi.ResourceOrInvokeOption // of the network
 	id       pulumi.StringInput            // of the stack
 	egress   bool                          // the spec says where containers can connect
+	// publicData and zoneLeaves are as in components.NetworkArgs.
+	publicData, zoneLeaves bool
 
 	network pulumi.Resource // the VPC
 	vpc     pulumi.IDOutput
@@ -84,17 +95,4 @@ func (c *Cloud) child(ctx *pulumi.Context) pulumi.ResourceOption {
 		return components.Child(ctx)
 	}
 	return pulumi.Composite(c.provider, components.Child(ctx))
-}
-
-// tags returns the tags of the resource with this name. One more tag finds it if an interrupted run has not saved it in the
-// state. Machines do not have that tag: their groups replace them.
-func (c *Cloud) tags(name string, owned components.Tags) pulumi.StringMap {
-	all := pulumi.ToStringMap(owned)
-	all[components.TagMade] = c.mark(name)
-	return all
-}
-
-// mark returns the text that shows whose resource this is, and its name in the program.
-func (c *Cloud) mark(name string) pulumi.StringOutput {
-	return c.id.ToStringOutput().ApplyT(func(id string) string { return components.Made(id, name) }).(pulumi.StringOutput)
 }

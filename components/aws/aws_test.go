@@ -161,6 +161,8 @@ func optionsOf(spec *stacks.Spec, daemon string) Options {
 		RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
 		Daemon: components.Daemon{Path: daemon, SHA256: daemonSum},
 		Images: []string{"localhost/devctl/etcd:1", "localhost/devctl/haproxy:1", "localhost/devctl/keepalived:1", "localhost/devctl/redis:1"},
+
+		Architecture: spec.Architecture, Tags: components.Tags(spec.AWS.Tags), PermissionsBoundary: spec.AWS.PermissionsBoundary,
 	}
 }
 

@@ -24,7 +24,10 @@ func destinations(args components.NetworkArgs, role api.Role) []api.Destination 
 func (c *Cloud) openEgress(ctx *pulumi.Context, role api.Role, args components.NetworkArgs) error {
 	for _, d := range destinations(args, role) {
 		err := c.rule(ctx, role, "to-"+d.Ports.Protocol()+"-"+d.Ports.Numbers(), &ec2.SecurityGroupRuleArgs{
-			Type: pulumi.String("egress"), Protocol: pulumi.String(d.Ports.Protocol()), FromPort: pulumi.Int(d.Ports.First), ToPort: pulumi.Int(d.Ports.Last),
+			Type:       pulumi.String("egress"),
+			Protocol:   pulumi.String(d.Ports.Protocol()),
+			FromPort:   pulumi.Int(d.Ports.First),
+			ToPort:     pulumi.Int(d.Ports.Last),
 			CidrBlocks: pulumi.ToStringArray(d.CIDRs()),
 		})
 		if err != nil {
@@ -53,17 +56,20 @@ func (c *Cloud) checkRules(args components.NetworkArgs) error {
 				"or raise the account's quota and set devctl:aws.rulesPerGroup", role, rules, direction, limit, fix))
 		}
 	}
+
 	for _, role := range api.Roles() {
-		in, out := 0, 2 // see outbound
+		in := 0
 		for _, r := range args.Rules {
 			if r.Role == role {
 				in += max(1, len(r.CIDRs))
 			}
 		}
+		check(role, in, "inbound", "publish fewer ports, list fewer ranges of clients and admins")
+
+		out := 2 // see outbound
 		for _, d := range destinations(args, role) {
 			out += len(d.To)
 		}
-		check(role, in, "inbound", "publish fewer ports, list fewer ranges of clients and admins")
 		check(role, out, "outbound", "list fewer ranges in devctl:egress")
 	}
 	return errors.Join(errs...)

@@ -1,6 +1,8 @@
 package aws
 
 import (
+	"fmt"
+
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/route53"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
@@ -17,11 +19,12 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 
 	ip, err := ec2.NewEip(ctx, "endpoint", &ec2.EipArgs{
 		Domain: pulumi.String("vpc"),
-		Tags:   c.tags("endpoint", components.NewTags(args.Stack, "endpoint")),
+		Tags:   c.tags("Eip", "endpoint", components.NewTags(args.Stack, "endpoint")),
 	}, c.child(ctx), pulumi.IgnoreChanges([]string{"instance", "networkInterface", "associateWithPrivateIp"}))
 	if err != nil {
-		return components.Endpoint{}, err
+		return components.Endpoint{}, fmt.Errorf("register the Elastic IP: %w", err)
 	}
+
 	if c.options.HostedZone != "" {
 		if err := c.Record(ctx, "endpoint", args.Domain, ip.PublicIp); err != nil {
 			return components.Endpoint{}, err
@@ -39,5 +42,8 @@ func (c *Cloud) Record(ctx *pulumi.Context, resource, name string, address pulum
 		Ttl:     pulumi.Int(components.NameTTL),
 		Records: pulumi.StringArray{address},
 	}, c.child(ctx))
-	return err
+	if err != nil {
+		return fmt.Errorf("register the DNS record of %s: %w", name, err)
+	}
+	return nil
 }

@@ -1,6 +1,8 @@
 package aws
 
 import (
+	"fmt"
+
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
@@ -20,6 +22,7 @@ func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, purpose string, inputs 
 	}
 	inputs.SecurityGroupId = c.groups[role]
 	inputs.Description = c.mark(r.Purpose) // this type has no tags
+
 	ranges, _ := inputs.CidrBlocks.(pulumi.StringArray)
 	var first []pulumi.Resource
 	for i := range max(1, len(ranges)) {
@@ -28,9 +31,10 @@ func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, purpose string, inputs 
 			r.CIDR = string(ranges[i].(pulumi.String))
 			own.CidrBlocks = ranges[i : i+1]
 		}
+
 		rule, err := ec2.NewSecurityGroupRule(ctx, r.Name(), &own, c.child(ctx), upgrading(r, first))
 		if err != nil {
-			return err
+			return fmt.Errorf("register the rule %s: %w", r.Name(), err)
 		}
 		if i == 0 {
 			first = []pulumi.Resource{rule}

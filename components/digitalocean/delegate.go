@@ -3,6 +3,7 @@ package digitalocean
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 
 	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
@@ -18,10 +19,19 @@ var _ components.Delegator = (*Cloud)(nil)
 func (c *Cloud) describe(m machines, id api.Identity, volumes pulumi.StringArray, after pulumi.ResourceOption) {
 	name := cmp.Or(id.Name, string(id.Role))
 	c.described = append(c.described, after)
-	c.templates[name] = pulumi.All(m.Artifacts.NodeImage, m.Network.ID, m.keys, c.userData(m, id), volumes).ApplyT(func(v []any) any {
+
+	known := pulumi.All(m.Artifacts.NodeImage, m.Network.ID, m.keys, c.userData(m, id), volumes)
+	c.templates[name] = known.ApplyT(func(v []any) any {
 		return facts.DropletTemplate{
-			Name: api.ResourceName(m.Stack, name), Region: c.options.Region, Size: m.MachineType, Tag: roleTag(m.Stack, m.Role),
-			Image: v[0].(string), Network: v[1].(string), SSHKeys: v[2].([]string), UserData: v[3].(string), Volumes: v[4].([]string),
+			Name:     api.ResourceName(m.Stack, name),
+			Region:   c.options.Region,
+			Size:     m.MachineType,
+			Tag:      roleTag(m.Stack, m.Role),
+			Image:    v[0].(string),
+			Network:  v[1].(string),
+			SSHKeys:  v[2].([]string),
+			UserData: v[3].(string),
+			Volumes:  v[4].([]string),
 		}
 	})
 }
@@ -41,21 +51,25 @@ func (c *Cloud) Delegate(ctx *pulumi.Context, stack string) (pulumi.StringOutput
 	if err != nil {
 		return pulumi.StringOutput{}, err
 	}
-	key, err := do.NewSpacesKey(ctx, "controllers", &do.SpacesKeyArgs{
-		Name:   pulumi.Sprintf("%s-%s", api.ResourceName(stack, "controllers"), c.id),
-		Grants: do.SpacesKeyGrantArray{do.SpacesKeyGrantArgs{Bucket: c.bucket.Name, Permission: pulumi.String("readwrite")}},
-	}, components.Child(ctx))
+
+	key, err := c.bucketKey(ctx, stack, "controllers", readWrite(c.bucket.Name))
 	if err != nil {
 		return pulumi.StringOutput{}, err
 	}
-	return pulumi.ToSecret(pulumi.All(key.AccessKey, key.SecretKey).ApplyT(func(v []any) (string, error) {
+
+	access := pulumi.All(key.AccessKey, key.SecretKey).ApplyT(func(v []any) (string, error) {
 		return encode(facts.FleetAccess{
-			Region: c.options.Region, Bucket: c.options.Bucket, Registry: registry, AccessKey: v[0].(string), SecretKey: v[1].(string),
+			Region: c.options.Region, Bucket: c.options.Bucket, Registry: registry,
+			AccessKey: v[0].(string), SecretKey: v[1].(string),
 		})
-	})).(pulumi.StringOutput), nil
+	})
+	return pulumi.ToSecret(access).(pulumi.StringOutput), nil
 }
 
 func encode[T any](value T) (string, error) {
 	text, err := json.Marshal(value)
-	return string(text), err
+	if err != nil {
+		return "", fmt.Errorf("encode %T: %w", value, err)
+	}
+	return string(text), nil
 }

@@ -10,6 +10,8 @@
 package digitalocean
 
 import (
+	"fmt"
+
 	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
@@ -88,5 +90,26 @@ func (c *Cloud) show(ctx *pulumi.Context, name string, urns ...pulumi.StringInpu
 		Project:   c.project.ID(),
 		Resources: pulumi.StringArray(urns),
 	}, components.Child(ctx))
-	return err
+	if err != nil {
+		return fmt.Errorf("register the place of %s in the project: %w", name, err)
+	}
+	return nil
+}
+
+// bucketKey registers an access key for one bucket. Its name ends with the stack's ID, which finds it if an interrupted
+// run has not saved it.
+func (c *Cloud) bucketKey(ctx *pulumi.Context, stack, use string, grant do.SpacesKeyGrantArgs,
+	opts ...pulumi.ResourceOption) (*do.SpacesKey, error) {
+	key, err := do.NewSpacesKey(ctx, use, &do.SpacesKeyArgs{
+		Name:   pulumi.Sprintf("%s-%s", api.ResourceName(stack, use), c.id),
+		Grants: do.SpacesKeyGrantArray{grant},
+	}, append(opts, components.Child(ctx))...)
+	if err != nil {
+		return nil, fmt.Errorf("register the access key %s: %w", use, err)
+	}
+	return key, nil
+}
+
+func readWrite(bucket pulumi.StringInput) do.SpacesKeyGrantArgs {
+	return do.SpacesKeyGrantArgs{Bucket: bucket, Permission: pulumi.String("readwrite")}
 }

@@ -1,6 +1,7 @@
 package digitalocean
 
 import (
+	"fmt"
 	"strings"
 
 	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
@@ -23,8 +24,9 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 		Region: pulumi.String(c.options.Region),
 	}, components.Child(ctx), pulumi.IgnoreChanges([]string{"dropletId"}), c.afterID())
 	if err != nil {
-		return components.Endpoint{}, err
+		return components.Endpoint{}, fmt.Errorf("register the reserved IP: %w", err)
 	}
+
 	if c.options.HostedZone != "" {
 		if err := c.Record(ctx, "endpoint", args.Domain, ip.IpAddress); err != nil {
 			return components.Endpoint{}, err
@@ -35,16 +37,20 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 
 // Record implements components.Namer. If the name has an A record, DigitalOcean keeps both.
 func (c *Cloud) Record(ctx *pulumi.Context, resource, name string, address pulumi.StringInput) error {
-	name, below := strings.CutSuffix(name, "."+c.options.HostedZone)
+	relative, below := strings.CutSuffix(name, "."+c.options.HostedZone)
 	if !below {
-		name = "@" // the zone itself
+		relative = "@" // the zone itself
 	}
+
 	_, err := do.NewDnsRecord(ctx, resource, &do.DnsRecordArgs{
 		Domain: pulumi.String(c.options.HostedZone),
-		Name:   pulumi.String(name),
+		Name:   pulumi.String(relative),
 		Type:   pulumi.String("A"),
 		Ttl:    pulumi.Int(components.NameTTL),
 		Value:  address,
 	}, components.Child(ctx))
-	return err
+	if err != nil {
+		return fmt.Errorf("register the DNS record of %s: %w", name, err)
+	}
+	return nil
 }

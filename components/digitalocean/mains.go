@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/ignition"
 	"devctl/internal/api/directory"
 )
 
@@ -26,7 +27,8 @@ func (c *Cloud) etcdDiskConfig(ctx *pulumi.Context, config pulumi.StringOutput) 
 // publish uploads the addresses of the main nodes for access files, and returns their URL.
 func (c *Cloud) publish(ctx *pulumi.Context, mains []api.Identity, group components.NodeGroup) (string, error) {
 	content := pulumi.All(group.Addresses, group.Inside).ApplyT(func(v []any) (string, error) {
-		public, private := v[0].([]string), v[1].([]string)
+		public := v[0].([]string)
+		private := v[1].([]string)
 		all := directory.Addresses{Nodes: map[string]string{}}
 		for i, node := range mains {
 			all.Controllers = append(all.Controllers, fmt.Sprint(public[i], ":", api.ControllerPort))
@@ -34,6 +36,7 @@ func (c *Cloud) publish(ctx *pulumi.Context, mains []api.Identity, group compone
 		}
 		return encode(all)
 	}).(pulumi.StringOutput)
+
 	key := components.Registry(c.options.CIDR) + "/" + directory.Object
 	_, err := c.object(ctx, directory.Resource, &do.SpacesBucketObjectArgs{
 		Key:          pulumi.String(key),
@@ -42,4 +45,49 @@ func (c *Cloud) publish(ctx *pulumi.Context, mains []api.Identity, group compone
 		CacheControl: pulumi.String(alwaysAskAgain),
 	})
 	return c.bucketURL() + "/" + key, err
+}
+
+// register uploads what main nodes can only know after they are created. Other nodes find them there as well.
+func (c *Cloud) register(ctx *pulumi.Context, mains []api.Identity, droplets []*do.Droplet) error {
+	var addresses, ids pulumi.StringArray
+	for _, d := range droplets {
+		addresses = append(addresses, d.Ipv4AddressPrivate)
+		ids = append(ids, d.ID().ToStringOutput())
+	}
+	known := pulumi.All(addresses, ids)
+
+	list := known.ApplyT(func(v []any) (string, error) {
+		return ignition.MainsEnv(peers(mains, v[0].([]string)))
+	}).(pulumi.StringOutput)
+	if err := c.registryEntry(ctx, "mains", api.RegistryMains, list); err != nil {
+		return err
+	}
+
+	// Only machines on this list may found a cluster. Later main nodes join it. Ignored properties do not change
+	// even if an object is replaced, so an object in another folder must be another resource.
+	founders := known.ApplyT(func(v []any) (string, error) {
+		return ignition.FoundersEnv(peers(mains, v[0].([]string)), v[1].([]string))
+	}).(pulumi.StringOutput)
+	name := "founders-" + sum(c.bucketURL() + "/" + components.Registry(c.options.CIDR))[:components.HashLength]
+	return c.registryEntry(ctx, name, api.RegistryFounders, founders, pulumi.IgnoreChanges([]string{"content"}))
+}
+
+func peers(mains []api.Identity, addresses []string) []api.Peer {
+	all := make([]api.Peer, len(mains))
+	for i, node := range mains {
+		all[i] = api.Peer{Name: node.Name, Address: addresses[i]}
+	}
+	return all
+}
+
+// registryEntry uploads a file of variables to the network's registry.
+func (c *Cloud) registryEntry(ctx *pulumi.Context, name, key string, content pulumi.StringOutput,
+	opts ...pulumi.ResourceOption) error {
+	_, err := c.object(ctx, name, &do.SpacesBucketObjectArgs{
+		Key:          pulumi.String(components.Registry(c.options.CIDR) + "/" + key),
+		Content:      content,
+		ContentType:  pulumi.String(typeEnv),
+		CacheControl: pulumi.String(alwaysAskAgain),
+	}, opts...)
+	return err
 }

@@ -23,7 +23,9 @@ func Description(stack string) string { return facts.StackDescription(stack) }
 // role's tag. This includes machines that a pool creates later, and traffic inside the VPC.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
 	c.parts.AddNetwork()
-	c.id, c.description = args.ID, pulumi.Sprintf("%s, %s", Description(args.Stack), args.ID)
+	c.id = args.ID
+	c.description = pulumi.Sprintf("%s, %s", Description(args.Stack), args.ID)
+
 	var err error
 	c.project, err = do.NewProject(ctx, "project", &do.ProjectArgs{
 		Name:        pulumi.String(c.options.Project),
@@ -31,8 +33,9 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 		Purpose:     pulumi.String("Service or API"),
 	}, components.Child(ctx))
 	if err != nil {
-		return components.Network{}, err
+		return components.Network{}, fmt.Errorf("register the project: %w", err)
 	}
+
 	// The range is part of the name, because names are unique. A VPC with a new range must exist before the old one can
 	// be deleted. By default, the provider first deletes resources with a fixed name.
 	vpc, err := do.NewVpc(ctx, "network", &do.VpcArgs{
@@ -42,14 +45,16 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 		Region:      pulumi.String(c.options.Region),
 	}, components.Child(ctx), components.HoldsData(ctx), pulumi.DeleteBeforeReplace(false))
 	if err != nil {
-		return components.Network{}, err
+		return components.Network{}, fmt.Errorf("register the VPC: %w", err)
 	}
+
 	if err := c.firewalls(ctx, args, vpc); err != nil {
 		return components.Network{}, err
 	}
 	return components.Network{ID: vpc.ID().ToStringOutput()}, nil
 }
 
+// firewalls registers the tag and the firewall of each role.
 func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc pulumi.Resource) error {
 	made := []pulumi.Resource{vpc} // its range shows whose firewalls they are, if they are in no state
 	for _, role := range api.Roles() {
@@ -57,16 +62,19 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 		tag, err := do.NewTag(ctx, string(role), &do.TagArgs{Name: pulumi.String(roleTag(args.Stack, role))},
 			components.Child(ctx), pulumi.RetainOnDelete(true))
 		if err != nil {
-			return err
+			return fmt.Errorf("register the tag of the %s nodes: %w", role, err)
 		}
 		made = append(made, tag) // a rule can only name existing tags
 	}
+
 	for _, role := range api.Roles() {
-		in, out := inbound(args.Stack, role, args.Rules), outbound(args.CIDR, args.Rules)
-		out = append(out, egress(args, role)...)
+		in := inbound(args.Stack, role, args.Rules)
+		out := append(outbound(args.CIDR, args.Rules), egress(args, role)...)
 		if over := len(in) + len(out) - maxRules; over > 0 {
-			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: publish %d fewer ports, or list fewer in devctl:egress", role, maxRules+over, maxRules, over)
+			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: "+
+				"publish %d fewer ports, or list fewer in devctl:egress", role, maxRules+over, maxRules, over)
 		}
+
 		firewall, err := do.NewFirewall(ctx, string(role), &do.FirewallArgs{
 			Name:          pulumi.String(api.ResourceName(args.Stack, string(role))),
 			Tags:          pulumi.ToStringArray([]string{roleTag(args.Stack, role)}),
@@ -74,7 +82,7 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 			OutboundRules: out,
 		}, components.Child(ctx), pulumi.DependsOn(made))
 		if err != nil {
-			return err
+			return fmt.Errorf("register the firewall of the %s nodes: %w", role, err)
 		}
 		c.ready = append(c.ready, firewall)
 	}
@@ -94,6 +102,7 @@ func inbound(stack string, role api.Role, rules []components.Rule) do.FirewallIn
 		protocol    components.Protocol
 	}
 	type from struct{ tags, cidrs []string }
+
 	opened := map[ports]from{}
 	for _, r := range rules {
 		if r.Role != role || r.Protocol == components.VRRP {
@@ -107,16 +116,22 @@ func inbound(stack string, role api.Role, rules []components.Rule) do.FirewallIn
 		who.cidrs = append(who.cidrs, r.CIDRs...)
 		opened[key] = who
 	}
+
 	order := slices.SortedFunc(maps.Keys(opened), func(a, b ports) int {
 		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.last, b.last), cmp.Compare(a.protocol, b.protocol))
 	})
+
 	var out do.FirewallInboundRuleArray
 	for _, key := range order {
-		rule := do.FirewallInboundRuleArgs{Protocol: pulumi.String(key.protocol), PortRange: pulumi.String(portRange(key.first, key.last))}
-		if who := opened[key]; len(who.tags) > 0 {
+		rule := do.FirewallInboundRuleArgs{
+			Protocol:  pulumi.String(key.protocol),
+			PortRange: pulumi.String(portRange(key.first, key.last)),
+		}
+		who := opened[key]
+		if len(who.tags) > 0 {
 			rule.SourceTags = sorted(who.tags)
 		}
-		if who := opened[key]; len(who.cidrs) > 0 {
+		if len(who.cidrs) > 0 {
 			rule.SourceAddresses = sorted(who.cidrs)
 		}
 		out = append(out, rule)
@@ -135,6 +150,7 @@ func outbound(cidr string, incoming []components.Rule) do.FirewallOutboundRuleAr
 			Protocol: pulumi.String(protocol), PortRange: pulumi.String(ports), DestinationAddresses: pulumi.ToStringArray(to),
 		}
 	}
+
 	out := do.FirewallOutboundRuleArray{
 		rule("tcp", "1-65535", []string{cidr}),
 		rule("tcp", "80", []string{metadata}), // user data and the machine's identity

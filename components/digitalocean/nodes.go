@@ -31,6 +31,7 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 	if err != nil {
 		return components.NodeGroup{}, err
 	}
+
 	m := machines{
 		NodeGroupArgs: args, keys: keys, secrets: secrets,
 		after: pulumi.DependsOn(append(append(ready, c.ready...), args.DependsOn...)),
@@ -60,8 +61,12 @@ func (c *Cloud) userData(m machines, id api.Identity) pulumi.StringOutput {
 		if err != nil || !m.EtcdDisk || m.DiskOf(id) == 0 {
 			return text, err
 		}
+
 		withDisk, err := ignition.WithLayer([]byte(text), c.bucketURL()+"/"+etcdDiskKey)
-		return string(withDisk), err
+		if err != nil {
+			return "", fmt.Errorf("add the disk to the user data of %s: %w", id.Name, err)
+		}
+		return string(withDisk), nil
 	})
 	return pulumi.ToSecret(data).(pulumi.StringOutput)
 }
@@ -71,7 +76,10 @@ func (c *Cloud) userData(m machines, id api.Identity) pulumi.StringOutput {
 func (c *Cloud) pointer(config, secrets string, id api.Identity) (string, error) {
 	role := ignition.Source{URL: c.bucketURL() + "/" + configKey(id.Role, config), SHA256: sum(config)}
 	text, err := ignition.CloudPointer(role, ignition.Source{URL: secrets}, id)
-	return string(text), err
+	if err != nil {
+		return "", fmt.Errorf("render the user data of the %s nodes: %w", id.Role, err)
+	}
+	return string(text), nil
 }
 
 // madeFrom are the properties whose changes replace a droplet. The provider could change the size in place, but it
@@ -83,74 +91,105 @@ var madeFrom = []string{"image", "size", "userData", "sshKeys"}
 // systemd gives a Redis primary more time to hand over.
 const shutdown = "5m"
 
+// droplets registers a droplet for each slot of a group.
 func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup, error) {
 	group := components.NodeGroup{Disks: pulumi.Map{}}
 	var droplets []*do.Droplet
 	var urns pulumi.StringArray
 	for _, node := range m.Nodes {
-		opts := []pulumi.ResourceOption{
-			components.Child(ctx), components.HoldsData(ctx), m.after,
-			pulumi.ReplaceOnChanges([]string{"size"}),
-			pulumi.DeleteBeforeReplace(true), // two machines must not both be main-1
-			pulumi.Timeouts(&pulumi.CustomTimeouts{Delete: shutdown}),
-		}
-		if c.options.Keep != nil && c.options.Keep(node.Name) {
-			opts = append(opts, pulumi.IgnoreChanges(madeFrom))
-		}
-		inputs := &do.DropletArgs{
-			Name:         pulumi.String(api.ResourceName(m.Stack, node.Name)),
-			Region:       pulumi.String(c.options.Region),
-			Size:         pulumi.String(m.MachineType),
-			Image:        m.Artifacts.NodeImage,
-			VpcUuid:      m.Network.ID,
-			SshKeys:      m.keys,
-			Tags:         pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
-			UserData:     c.userData(m, node),
-			DropletAgent: pulumi.Bool(false), // it does not support custom images
-			// A member of a cluster must shut down cleanly.
-			GracefulShutdown: pulumi.Bool(true),
-		}
-		volumes := pulumi.StringArray{}
-		if m.DiskOf(node) > 0 {
-			volume, err := c.volume(ctx, m, node)
-			if err != nil {
-				return components.NodeGroup{}, err
-			}
-			// A separate attachment would be deleted before the droplet has shut down.
-			volumes = append(volumes, volume.ID())
-			inputs.VolumeIds, urns = volumes, append(urns, volume.VolumeUrn)
-			device := pulumi.Sprintf("/dev/disk/by-id/scsi-0DO_Volume_%s", volume.Name)
-			if m.EtcdDisk {
-				config, err := c.etcdDiskConfig(ctx, components.EtcdDiskConfig(volume.ID(), device))
-				if err != nil {
-					return components.NodeGroup{}, err
-				}
-				opts = append(opts, pulumi.DependsOn([]pulumi.Resource{config}))
-			} else {
-				group.Disks[node.Name] = components.Disk(volume.ID(), device, m.DiskGiB)
-			}
-		}
-		droplet, err := do.NewDroplet(ctx, node.Name, inputs, opts...)
+		disk, err := c.disk(ctx, m, node, group.Disks)
 		if err != nil {
 			return components.NodeGroup{}, err
 		}
-		if m.Delegated {
-			c.describe(m, node, volumes, pulumi.DependsOn([]pulumi.Resource{droplet}))
+		droplet, err := c.droplet(ctx, m, node, disk)
+		if err != nil {
+			return components.NodeGroup{}, err
 		}
-		droplets, urns = append(droplets, droplet), append(urns, droplet.DropletUrn)
+
+		droplets = append(droplets, droplet)
+		urns = append(append(urns, disk.urns...), droplet.DropletUrn)
 		group.Addresses = append(group.Addresses, droplet.Ipv4Address)
 		group.Inside = append(group.Inside, droplet.Ipv4AddressPrivate)
 	}
+
 	if m.Role == api.RoleMain {
 		err := c.register(ctx, m.Nodes, droplets)
-		if err == nil {
-			group.Directory, err = c.publish(ctx, m.Nodes, group)
-		}
 		if err != nil {
+			return components.NodeGroup{}, err
+		}
+		if group.Directory, err = c.publish(ctx, m.Nodes, group); err != nil {
 			return components.NodeGroup{}, err
 		}
 	}
 	return group, c.show(ctx, string(m.Role), urns...)
+}
+
+// droplet registers the machine of a node, and its template if the controllers replace it.
+func (c *Cloud) droplet(ctx *pulumi.Context, m machines, node api.Identity, disk attachment) (*do.Droplet, error) {
+	inputs := &do.DropletArgs{
+		Name:         pulumi.String(api.ResourceName(m.Stack, node.Name)),
+		Region:       pulumi.String(c.options.Region),
+		Size:         pulumi.String(m.MachineType),
+		Image:        m.Artifacts.NodeImage,
+		VpcUuid:      m.Network.ID,
+		SshKeys:      m.keys,
+		Tags:         pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
+		UserData:     c.userData(m, node),
+		DropletAgent: pulumi.Bool(false), // it does not support custom images
+		// A member of a cluster must shut down cleanly.
+		GracefulShutdown: pulumi.Bool(true),
+	}
+	if len(disk.ids) > 0 { // a separate attachment would be deleted before the droplet has shut down
+		inputs.VolumeIds = disk.ids
+	}
+
+	opts := []pulumi.ResourceOption{
+		components.Child(ctx), components.HoldsData(ctx), m.after, pulumi.DependsOn(disk.ready),
+		pulumi.ReplaceOnChanges([]string{"size"}),
+		pulumi.DeleteBeforeReplace(true), // two machines must not both be main-1
+		pulumi.Timeouts(&pulumi.CustomTimeouts{Delete: shutdown}),
+	}
+	if c.options.Keep != nil && c.options.Keep(node.Name) {
+		opts = append(opts, pulumi.IgnoreChanges(madeFrom))
+	}
+
+	droplet, err := do.NewDroplet(ctx, node.Name, inputs, opts...)
+	if err != nil {
+		return nil, fmt.Errorf("register the droplet of %s: %w", node.Name, err)
+	}
+	if m.Delegated {
+		c.describe(m, node, disk.ids, pulumi.DependsOn([]pulumi.Resource{droplet}))
+	}
+	return droplet, nil
+}
+
+// attachment is what a droplet needs to know of its disk. The lists are empty if it has none.
+type attachment struct {
+	ids, urns pulumi.StringArray
+	ready     []pulumi.Resource // must exist before the droplet boots
+}
+
+// disk registers the disk of a node, if it has one. It adds a disk for volumes to disks.
+func (c *Cloud) disk(ctx *pulumi.Context, m machines, node api.Identity, disks pulumi.Map) (attachment, error) {
+	if m.DiskOf(node) == 0 {
+		return attachment{ids: pulumi.StringArray{}}, nil
+	}
+
+	volume, err := c.volume(ctx, m, node)
+	if err != nil {
+		return attachment{}, fmt.Errorf("register the disk of %s: %w", node.Name, err)
+	}
+	attached := attachment{ids: pulumi.StringArray{volume.ID()}, urns: pulumi.StringArray{volume.VolumeUrn}}
+
+	device := pulumi.Sprintf("/dev/disk/by-id/scsi-0DO_Volume_%s", volume.Name)
+	if !m.EtcdDisk {
+		disks[node.Name] = components.Disk(volume.ID(), device, m.DiskGiB)
+		return attached, nil
+	}
+
+	config, err := c.etcdDiskConfig(ctx, components.EtcdDiskConfig(volume.ID(), device))
+	attached.ready = []pulumi.Resource{config}
+	return attached, err
 }
 
 // volume registers the disk for a node's volumes or etcd. Its name depends on the network, because the controllers of a new one would not
@@ -191,7 +230,10 @@ func (c *Cloud) pool(ctx *pulumi.Context, m machines) error {
 		pulumi.ReplaceOnChanges([]string{"dropletTemplate.vpcUuid"}),
 		pulumi.DeleteBeforeReplace(true),
 	)
-	return err
+	if err != nil {
+		return fmt.Errorf("register the pool: %w", err)
+	}
+	return nil
 }
 
 // fingerprints returns the fingerprints that identify SSH keys on DigitalOcean. A droplet with a custom image requires
@@ -201,6 +243,7 @@ func fingerprints(keys []string) (pulumi.StringArray, error) {
 	if len(keys) == 0 {
 		return nil, errors.New("no SSH key: DigitalOcean requires one for machines from a custom image")
 	}
+
 	var prints pulumi.StringArray
 	for _, line := range keys {
 		key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line))

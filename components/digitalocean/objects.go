@@ -3,6 +3,7 @@ package digitalocean
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 
 	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
@@ -10,7 +11,6 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
-	"devctl/ignition"
 )
 
 // Machines have no credentials for Spaces, so they download objects without them. Nobody can list the bucket.
@@ -46,11 +46,17 @@ func (c *Cloud) bucketURL() string {
 
 func (c *Cloud) object(ctx *pulumi.Context, name string, inputs *do.SpacesBucketObjectArgs,
 	opts ...pulumi.ResourceOption) (*do.SpacesBucketObject, error) {
-	inputs.Bucket, inputs.Region = c.bucket.Name, pulumi.String(c.options.Region)
+	inputs.Bucket = c.bucket.Name
+	inputs.Region = pulumi.String(c.options.Region)
 	if inputs.Acl == nil {
 		inputs.Acl = pulumi.String(aclPublicRead)
 	}
-	return do.NewSpacesBucketObject(ctx, name, inputs, append(opts, components.Child(ctx))...)
+
+	object, err := do.NewSpacesBucketObject(ctx, name, inputs, append(opts, components.Child(ctx))...)
+	if err != nil {
+		return nil, fmt.Errorf("register the object %s: %w", name, err)
+	}
+	return object, nil
 }
 
 // Artifacts creates the bucket with the files that machines download, and imports their machine image.
@@ -59,7 +65,32 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		return components.Artifacts{}, err
 	}
 
+	if err := c.newBucket(ctx, args.Stack); err != nil {
+		return components.Artifacts{}, err
+	}
+	if err := c.uploadPrograms(ctx); err != nil {
+		return components.Artifacts{}, err
+	}
+
+	made := components.Artifacts{
+		Store:  c.bucket.Name,
+		Reader: pulumi.StringMap{"id": c.reader.AccessKey, "secret": c.reader.SecretKey},
+	}
 	var err error
+	if made.NodeImage, err = c.image(ctx, args.Stack); err != nil {
+		return components.Artifacts{}, err
+	}
+	if made.BackupKey, err = c.backupKey(ctx, args.Stack); err != nil {
+		return components.Artifacts{}, err
+	}
+	if made.ImageKey, err = c.imageKey(ctx, args); err != nil {
+		return components.Artifacts{}, err
+	}
+	return made, nil
+}
+
+// newBucket registers the bucket, and the key that signs URLs for machines.
+func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (err error) {
 	c.bucket, err = do.NewSpacesBucket(ctx, "bucket", &do.SpacesBucketArgs{
 		Name:   pulumi.String(c.options.Bucket),
 		Region: pulumi.String(c.options.Region),
@@ -68,18 +99,20 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		ForceDestroy: pulumi.Bool(true),
 	}, components.Child(ctx), components.HoldsData(ctx), c.afterID())
 	if err != nil {
-		return components.Artifacts{}, err
+		return fmt.Errorf("register the bucket: %w", err)
 	}
 	if err := c.show(ctx, "bucket", c.bucket.BucketUrn); err != nil {
-		return components.Artifacts{}, err
+		return err
 	}
-	c.reader, err = do.NewSpacesKey(ctx, "reader", &do.SpacesKeyArgs{
-		Name:   pulumi.Sprintf("%s-%s", api.ResourceName(args.Stack, "reader"), c.id),
-		Grants: do.SpacesKeyGrantArray{do.SpacesKeyGrantArgs{Bucket: c.bucket.Name, Permission: pulumi.String("read")}},
-	}, components.Child(ctx), pulumi.IgnoreChanges([]string{"name"})) // the key of an older devctl has no ID in its name, and machines depend on it
-	if err != nil {
-		return components.Artifacts{}, err
-	}
+
+	// The key of an older devctl has no ID in its name, and machines depend on it.
+	grant := do.SpacesKeyGrantArgs{Bucket: c.bucket.Name, Permission: pulumi.String("read")}
+	c.reader, err = c.bucketKey(ctx, stack, "reader", grant, pulumi.IgnoreChanges([]string{"name"}))
+	return err
+}
+
+// uploadPrograms registers the daemon and devctl's images in the bucket.
+func (c *Cloud) uploadPrograms(ctx *pulumi.Context) error {
 	// The resource's name also contains the hash. The local path differs between machines, which is not a reason to
 	// upload the file again.
 	daemon, err := c.object(ctx, c.options.Daemon.Name(), &do.SpacesBucketObjectArgs{
@@ -89,31 +122,15 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		CacheControl: pulumi.String(neverChanges),
 	}, pulumi.IgnoreChanges([]string{"source"}))
 	if err != nil {
-		return components.Artifacts{}, err
+		return err
 	}
+	c.ready = append(c.ready, daemon)
+
 	images, err := components.NewBundles(ctx, components.BundleArgs{
 		Platform: facts.DigitalOcean, Region: c.options.Region, Bucket: c.bucket.Name, Images: c.options.Images,
 	})
-	if err != nil {
-		return components.Artifacts{}, err
-	}
-	c.ready = append(append(c.ready, daemon), images...)
-	image, err := c.image(ctx, args.Stack)
-	if err != nil {
-		return components.Artifacts{}, err
-	}
-	backupKey, err := c.backupKey(ctx, args.Stack)
-	if err != nil {
-		return components.Artifacts{}, err
-	}
-	imageKey, err := c.imageKey(ctx, args)
-	if err != nil {
-		return components.Artifacts{}, err
-	}
-	return components.Artifacts{
-		BackupKey: backupKey, ImageKey: imageKey,
-		NodeImage: image, Store: c.bucket.Name, Reader: pulumi.StringMap{"id": c.reader.AccessKey, "secret": c.reader.SecretKey},
-	}, nil
+	c.ready = append(c.ready, images...)
+	return err
 }
 
 // image returns the ID of the machine image. It imports the image if necessary.
@@ -121,15 +138,17 @@ func (c *Cloud) image(ctx *pulumi.Context, stack string) (pulumi.StringOutput, e
 	if c.options.ImageID != "" {
 		return pulumi.String(c.options.ImageID).ToStringOutput(), nil
 	}
+
+	// Create a new image first, because machines that this run keeps use the ID of the old one.
 	image, err := do.NewCustomImage(ctx, "coreos", &do.CustomImageArgs{
 		Name:         pulumi.String(api.ResourceName(stack, "coreos")),
 		Description:  c.description,
 		Distribution: pulumi.String("Fedora"),
 		Url:          pulumi.String(c.options.ImageURL),
 		Regions:      pulumi.ToStringArray([]string{c.options.Region}),
-	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false)) // create the new one first, because machines that this run keeps use the ID of the old one
+	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false))
 	if err != nil {
-		return pulumi.StringOutput{}, err
+		return pulumi.StringOutput{}, fmt.Errorf("register the machine image: %w", err)
 	}
 	return pulumi.Sprintf("%d", image.ImageId), nil
 }
@@ -141,7 +160,8 @@ func configKey(role api.Role, config string) string {
 
 // fetched registers what the machines of a role download. The config is public, so that a preview can show its changes.
 // For the key files, it returns a signed URL.
-func (c *Cloud) fetched(ctx *pulumi.Context, args components.NodeGroupArgs) (ready []pulumi.Resource, secrets pulumi.StringOutput, err error) {
+func (c *Cloud) fetched(ctx *pulumi.Context,
+	args components.NodeGroupArgs) (ready []pulumi.Resource, secrets pulumi.StringOutput, err error) {
 	role := string(args.Role)
 	public, err := c.object(ctx, role+"-config", &do.SpacesBucketObjectArgs{
 		Key:          pulumi.String(configKey(args.Role, args.Config)),
@@ -152,6 +172,7 @@ func (c *Cloud) fetched(ctx *pulumi.Context, args components.NodeGroupArgs) (rea
 	if err != nil {
 		return nil, secrets, err
 	}
+
 	key := folderSecrets + "/" + role + ".ign"
 	secret, err := c.object(ctx, role+"-secrets", &do.SpacesBucketObjectArgs{
 		Key:          pulumi.String(key),
@@ -163,6 +184,7 @@ func (c *Cloud) fetched(ctx *pulumi.Context, args components.NodeGroupArgs) (rea
 	if err != nil {
 		return nil, secrets, err
 	}
+
 	signed := pulumi.All(c.reader.AccessKey, c.reader.SecretKey).ApplyT(func(v []any) string {
 		return SignedURL(c.bucketURL(), key, v[0].(string), v[1].(string))
 	})
@@ -177,43 +199,4 @@ func SignedURL(bucket, object, accessKey, secretKey string) string {
 func sum(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
-}
-
-// register uploads what main nodes can only know after they are created. Other nodes find them there as well.
-func (c *Cloud) register(ctx *pulumi.Context, mains []api.Identity, droplets []*do.Droplet) error {
-	var values []any
-	for _, d := range droplets {
-		values = append(values, d.Ipv4AddressPrivate, d.ID().ToStringOutput())
-	}
-	all := pulumi.All(values...)
-	text := func(write func(peers []api.Peer, ids []string) (string, error)) pulumi.StringOutput {
-		return all.ApplyT(func(v []any) (string, error) {
-			peers, ids := make([]api.Peer, len(mains)), make([]string, len(mains))
-			for i, m := range mains {
-				peers[i], ids[i] = api.Peer{Name: m.Name, Address: v[2*i].(string)}, v[2*i+1].(string)
-			}
-			return write(peers, ids)
-		}).(pulumi.StringOutput)
-	}
-	for _, entry := range []struct {
-		name, key string
-		content   pulumi.StringOutput
-		opts      []pulumi.ResourceOption
-	}{
-		{"mains", api.RegistryMains, text(func(peers []api.Peer, _ []string) (string, error) { return ignition.MainsEnv(peers) }), nil},
-		// Only machines on this list may found a cluster. Later main nodes join it. Ignored properties do not change
-		// even if an object is replaced, so an object in another folder must be another resource.
-		{"founders-" + sum(c.bucketURL() + "/" + components.Registry(c.options.CIDR))[:components.HashLength], api.RegistryFounders, text(ignition.FoundersEnv), []pulumi.ResourceOption{pulumi.IgnoreChanges([]string{"content"})}},
-	} {
-		_, err := c.object(ctx, entry.name, &do.SpacesBucketObjectArgs{
-			Key:          pulumi.String(components.Registry(c.options.CIDR) + "/" + entry.key),
-			Content:      entry.content,
-			ContentType:  pulumi.String(typeEnv),
-			CacheControl: pulumi.String(alwaysAskAgain),
-		}, entry.opts...)
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -54,6 +54,7 @@ func (s *stack) refuses(v setting, words ...string) {
 	s.t.Helper()
 	s.world.Calls()
 	work := provision.Up{Engine: withoutNodes{s.open(v)}, Previewer: s.previewer(v), Leftovers: s.leftovers(v)}
+	work.Last.Outputs = func(context.Context) (*stacks.Outputs, error) { return nil, nil }
 	_, err := work.Approve(s.t.Context(), provision.Approval{Confirmed: true})
 	contains(s.t, fmt.Sprint(err), words...)
 	if calls := s.world.Calls(); len(calls) > 0 {

@@ -29,6 +29,9 @@ func amazon(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
 		RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
 		Daemon: components.Daemon{Path: daemon, SHA256: strings.Repeat("0", 64)},
 		Images: images,
+
+		Architecture: spec.Architecture, PermissionsBoundary: spec.AWS.PermissionsBoundary,
+		Tags: components.Tags(spec.AWS.Tags), ForeignTags: spec.ForeignTags,
 	})
 }
 

@@ -62,7 +62,7 @@ func newReleasedStack(t *testing.T, pkg string) (*stack, setting) {
 	return s, v
 }
 
-// TestReleasedState checks that the program changes no resource of a released stack, except for two settings and a policy on AWS.
+// TestReleasedState checks that the program changes no resource of a released stack, except for three settings and a policy on AWS.
 func TestReleasedState(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
@@ -78,7 +78,7 @@ func TestReleasedState(t *testing.T) {
 			}
 			check(t, stackstate.CheckOwn(t.Context(), pkg, s.open(v)))
 			if pkg == stacks.ProviderAWS {
-				s.plans("the released group of workers", v, "update Group worker: instanceRefresh maxSize", "update RolePolicy main: policy")
+				s.plans("the released group of workers", v, "update Group worker: instanceRefresh maxSize suspendedProcesses", "update RolePolicy main: policy")
 				before = withUpdatedMachines(t, withImageRights(before), s.spec(v))
 				if err := s.open(v).Import(t.Context(), before, false); err != nil {
 					t.Fatal(err)
@@ -150,9 +150,11 @@ func withUpdatedMachines(t *testing.T, exported []byte, spec *stacks.Spec) []byt
 		if prefix, found := strings.CutSuffix(r["urn"].(string), awsGroup+"::worker"); found {
 			r["replaceWith"], r["replacementTrigger"] = []string{prefix + "aws:ec2/vpc:Vpc::network"}, spec.Network.CIDR
 			delete(r["propertyDependencies"].(object), "instanceRefresh")
+			r["propertyDependencies"].(object)["suspendedProcesses"] = []string{}
 			for _, properties := range []object{r["inputs"].(object), r["outputs"].(object)} {
 				delete(properties, "instanceRefresh")
 				properties["maxSize"] = spec.Nodes.Worker.Max + 1
+				properties["suspendedProcesses"] = []string{"AZRebalance"}
 			}
 		} else if r["type"] == awsGroup { // only new groups get this setting
 			const setting = "ignoreFailedScalingActivities"

@@ -42,7 +42,8 @@ func TestManagedDroplets(t *testing.T) {
 		cloud := dosim.New(l)
 		p := digitalOcean(l, cloud, "manageDroplets: true, hostedZone: "+account.Zone)
 		p.scaling = scalesByMemory
-		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
+		token := cloud.Token("droplet:create", "droplet:read", "droplet:delete", "vpc:read", "ssh_key:read")
+		p.secrets += "digitalocean-controller-token=" + token + "\n"
 		p.skip = []string{"leave"}
 		rehearse(l, p)
 	})

@@ -509,6 +509,8 @@ Group worker:
     maxSize: 7
     minSize: 2
     name: devctl-aws-worker
+    suspendedProcesses:
+      - AZRebalance
     tags:
       - key: Name
         propagateAtLaunch: false

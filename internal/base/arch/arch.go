@@ -30,3 +30,11 @@ func (e *Error) Error() string { return e.Text }
 
 // Errorf returns an *Error.
 func Errorf(format string, args ...any) error { return &Error{fmt.Sprintf(format, args...)} }
+
+// Machine returns the name that `uname -m` and Fedora have for an architecture. Empty means AMD64.
+func Machine(architecture string) string {
+	if architecture == ARM64 {
+		return "aarch64"
+	}
+	return "x86_64"
+}

@@ -16,4 +16,4 @@ func (r Releases) Packages(context.Context, string, string) (map[string]string, 
 	return nil, r.Err
 }
 
-func (r Releases) CoreOS(context.Context) (updates.CoreOS, error) { return r.Fedora, r.Err }
+func (r Releases) CoreOS(context.Context, string) (updates.CoreOS, error) { return r.Fedora, r.Err }

@@ -2,6 +2,7 @@ package cloudcmd_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,6 +21,7 @@ import (
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
+	simulated "devctl/test/clouds/account"
 )
 
 // account simulates S3, KMS and IAM.
@@ -61,6 +63,8 @@ func (a *account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch action, isKMS := strings.CutPrefix(r.Header.Get("X-Amz-Target"), "TrentService."); {
 	case isKMS:
 		a.serveKMS(w, r, action)
+	case r.Method == http.MethodPost && r.FormValue("Action") == "DescribeInstanceTypeOfferings":
+		simulated.New(nil).ServeHTTP(w, r)
 	case r.Method == http.MethodPost:
 		a.serveIAM(w, r, r.FormValue("Action"))
 	default:
@@ -81,11 +85,13 @@ func (a *account) serveS3(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case a.denied == "list" && r.URL.Query().Has("list-type"):
 		refuse(http.StatusForbidden, "AccessDenied")
-	case kind != "lifecycle" && kind != "versioning":
+	case kind != "lifecycle" && kind != "versioning" && kind != "tagging":
 		if puts && kind == "" {
 			a.things[name] = bodyOf(r)
 		}
 		gofakes3.New(a.Backend).Server().ServeHTTP(w, r)
+	case !puts && a.things[name] == "" && kind == "tagging":
+		refuse(http.StatusNotFound, "NoSuchTagSet")
 	case !puts && a.things[name] == "":
 		refuse(http.StatusNotFound, "NoSuchLifecycleConfiguration")
 	case !puts:
@@ -104,13 +110,23 @@ func (a *account) serveKMS(w http.ResponseWriter, r *http.Request, action string
 	switch {
 	case action == "CreateKey":
 		a.keys++
+		a.things["key"] = bodyOf(r)
+	case action == "TagResource":
+		a.things["key tags"] = bodyOf(r)
 	case action == "CreateAlias":
 		a.things["alias"] = bodyOf(r)
 	case a.things["alias"] == "":
 		http.Error(w, `{"__type": "NotFoundException"}`, http.StatusBadRequest)
 		return
 	}
-	_, _ = fmt.Fprintf(w, `{"KeyMetadata": {"KeyId": "key-%d"}}`, a.keys)
+
+	var key struct {
+		Description string
+		Tags        any
+	}
+	_ = json.Unmarshal([]byte(a.things["key"]), &key) // it may be the user's own
+	metadata := map[string]string{"KeyId": fmt.Sprint("key-", a.keys), "Description": key.Description}
+	_ = json.NewEncoder(w).Encode(map[string]any{"KeyMetadata": metadata, "Tags": key.Tags})
 }
 
 func (a *account) serveIAM(w http.ResponseWriter, r *http.Request, action string) {
@@ -152,6 +168,9 @@ func (a *account) serveIAM(w http.ResponseWriter, r *http.Request, action string
 		a.things[policy] = r.FormValue("PolicyDocument")
 	case "AttachRolePolicy":
 		a.things["attached "+policy] = r.FormValue("RoleName")
+	}
+	if refusal == "" && r.FormValue("Tags.member.1.Key")+r.FormValue("PermissionsBoundary") != "" {
+		a.things[action] = r.Form.Encode()
 	}
 	if refusal != "" {
 		http.Error(w, "<R><Error><Code>"+refusal+"</Code></Error></R>", http.StatusBadRequest)

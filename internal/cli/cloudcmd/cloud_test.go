@@ -68,6 +68,31 @@ func TestSetup(t *testing.T) {
 	w.Run("cloud", "setup", "--yes").Want(t, 1, "a rule of bucket shop-backups would remove the state after 28 days")
 }
 
+func TestSetupWithTagsAndBoundary(t *testing.T) {
+	w, a := newWorld(t, stacks.ProviderAWS, shared)
+	setup := func(keys string) clitest.Result {
+		spec := strings.Replace(clitest.ExampleSpecs[stacks.ProviderAWS], "{region:", "{"+keys+", region:", 1)
+		w.Write("stacks/Pulumi.prod.yaml", spec+shared)
+		return w.Run("cloud", "setup", "--yes", "--github", "example/shop")
+	}
+	const boundary = "permissionsBoundary: 'arn:aws:iam::123456789012:policy/limit', "
+
+	setup(boundary+"tags: {team: shop}").Want(t, 0)
+	for _, name := range []string{"tagging shop-state", "tagging shop-backups", "key", "CreateRole", "CreatePolicy", "CreateOpenIDConnectProvider"} {
+		a.has(t, name, "team", "shop")
+	}
+	a.has(t, "CreateRole", "policy%2Flimit")
+	clitest.WantWords(t, w.Run("cloud", "policy", "up").Out, "iam:PutRolePermissionsBoundary", "s3:PutBucketTagging")
+
+	setup(boundary+"tags: {team: blog, cost: high}").Want(t, 0, "with the tags cost")
+	a.has(t, "tagging shop-state", "<Value>shop<", "<Value>high<")
+	a.has(t, "tagging shop-backups", "<Value>shop<", "<Value>high<")
+	a.has(t, "key tags", "high")
+	a.has(t, "TagRole", "high")
+	a.has(t, "TagPolicy", "high")
+	a.has(t, "PutRolePermissionsBoundary", "policy%2Flimit")
+}
+
 func TestSetupOnDigitalOcean(t *testing.T) {
 	w, a := newWorld(t, stacks.ProviderDigitalOcean, backups+elsewhere)
 	w.Run("cloud", "setup", "--yes", "--github", "example/shop").Want(t, 1, "DigitalOcean has no roles")

@@ -93,6 +93,9 @@ func (p Plan) markdownHead() string {
 	for _, change := range p.Buckets {
 		fmt.Fprintf(&b, "\n**Outside the stack:** %s\n", literal(change))
 	}
+	for _, rule := range p.ForeignRules {
+		fmt.Fprintf(&b, "\n**Drift:** %s.\n", literal(rule))
+	}
 	b.WriteString(p.priceMarkdown())
 	b.WriteString(p.packagesText())
 	if p.Against != "" {

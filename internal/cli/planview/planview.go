@@ -49,6 +49,8 @@ type Plan struct {
 	Spec []KeyChange `json:"spec,omitempty"`
 	// Buckets are the changes to the buckets that outlive the stack, one sentence each.
 	Buckets []string `json:"buckets,omitempty"`
+	// ForeignRules are firewall rules that others have added, one sentence each. The update leaves them.
+	ForeignRules []string `json:"foreignRules,omitempty"`
 	// Price is what a stack on a cloud costs in a month.
 	Price *price.Estimate `json:"price,omitempty"`
 	// Summary is the number of resources by operation, including unchanged ones ("same").
@@ -119,13 +121,15 @@ type Input struct {
 	// Secrets are all secret values of the stack, old and new. The plan contains none of them.
 	Secrets []string
 	// Outdated are the nodes that run an older machine configuration than the last update's.
-	Outdated   []string
-	Displaced  []string         // nodes that stay in a zone that the spec no longer lists
-	Packages   []images.Package // that change in the images
-	Price      *price.Estimate  // nil for a local stack
-	Refusals   []string         // of the cloud account
-	Buckets    []string         // see Plan
-	Deployment *Deployment      // nil: not checked
+	Outdated  []string
+	Displaced []string         // nodes that stay in a zone that the spec no longer lists
+	Packages  []images.Package // that change in the images
+	Price     *price.Estimate  // nil for a local stack
+	Refusals  []string         // of the cloud account
+	Buckets   []string         // see Plan
+
+	ForeignRules []string    // see Plan
+	Deployment   *Deployment // nil: not checked
 }
 
 // New creates the plan of a preview.
@@ -134,6 +138,7 @@ func New(in Input) Plan {
 		Format: Format, Stack: in.Stack, Provider: in.Provider, Against: in.Against, Unknowns: append([]string{}, in.Unknowns...),
 		Changes: []Change{}, Groups: []Group{}, Summary: counts(), Notice: NoticeNothing,
 		Packages: in.Packages, Price: in.Price, Buckets: in.Buckets, Refusals: slices.Clone(in.Refusals),
+		ForeignRules: in.ForeignRules,
 	}
 	p.Summary[engine.OpSame] = 0
 	b := newBuilder(in)

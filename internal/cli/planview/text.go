@@ -38,6 +38,9 @@ func (p Plan) Lines(s output.Style) []string {
 	for _, change := range p.Buckets {
 		lines = append(lines, s.Bold("outside the stack: ")+change, "")
 	}
+	for _, rule := range p.ForeignRules {
+		lines = append(append(lines, wrap(s.Warn("drift: "), rule+".")...), "")
+	}
 	lines = append(lines, p.priceLines(s)...)
 	if len(p.Unknowns) > 0 {
 		lines = append(lines, s.Bold("What this preview cannot know"))

@@ -27,10 +27,12 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r d
 		return notCreated(cmd, r.Stack, err)
 	}
 	// The first draft has checked the targets for ssh.
-	if r.Answers.Architecture, err = findArchitecture(cmd.Context(), d, r.Answers.Servers); err != nil {
+	architecture, err := findArchitecture(cmd.Context(), d, r.Answers.Servers)
+	if err != nil {
 		return fmt.Errorf("nothing was written: %w", err)
 	}
-	if r.Answers.Architecture != "" {
+	if architecture != "" {
+		r.Answers.Architecture = architecture
 		if draft, err = drafts.New(project, r); err != nil {
 			return notCreated(cmd, r.Stack, err)
 		}

@@ -187,3 +187,20 @@ func TestNewStacksGetTheNewestCoreOS(t *testing.T) {
 		w.Run(strings.Fields("stack init offline "+args)...).Want(t, 0, "no network", "-s offline outdated --update")
 	}
 }
+
+func TestInitWithRangeAndArchitecture(t *testing.T) {
+	t.Parallel()
+	w, _ := newApp(t)
+	w.Run("stack", "init", "prod", "--from", "aws", "--cidr", "10.60.0.1/16").Want(t, 2, "devctl:network.cidr")
+	w.Run("stack", "init", "prod", "--from", "digitalocean", "--architecture", "arm64").Want(t, 2, "aws and servers only")
+	w.Run("stack", "init", "prod", "--from", "aws", "--cidr", "10.60.0.0/16", "--architecture", "arm64").Want(t, 0)
+	w.Run("stack", "init", "intel", "--from", "prod", "--architecture", "amd64").Want(t, 0)
+
+	prod := w.Spec("prod")
+	if prod.Network.CIDR != "10.60.0.0/16" || prod.Architecture != "arm64" || prod.Nodes.Data.MachineType != "t4g.small" {
+		t.Errorf("the spec is:\n%s", read(w, "stacks/Pulumi.prod.yaml"))
+	}
+	if intel := w.Spec("intel"); intel.Architecture != "" || intel.Nodes.Main.MachineType != "t3.small" {
+		t.Errorf("the copy is:\n%s", read(w, "stacks/Pulumi.intel.yaml"))
+	}
+}

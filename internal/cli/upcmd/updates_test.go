@@ -28,7 +28,7 @@ type fakeReleases struct {
 func (f fakeReleases) Packages(context.Context, string, string) (map[string]string, error) {
 	return f.packages, nil
 }
-func (f fakeReleases) CoreOS(context.Context) (updates.CoreOS, error) { return f.coreOS, nil }
+func (f fakeReleases) CoreOS(context.Context, string) (updates.CoreOS, error) { return f.coreOS, nil }
 
 // withPackages returns a world whose machine has images with old packages.
 func withPackages(t *testing.T) (*clitest.World, *clitest.FakeImages) {

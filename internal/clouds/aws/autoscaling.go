@@ -12,10 +12,11 @@ import (
 
 // Group is an Auto Scaling group.
 type Group struct {
-	Name      string
-	Tags      map[string]string
-	Desired   int // how many machines it should have
-	Instances []Instance
+	Name       string
+	Tags       map[string]string
+	Propagated []string // keys of the Tags that its machines get too
+	Desired    int      // how many machines it should have
+	Instances  []Instance
 }
 
 // Instance is a machine of a group.
@@ -64,6 +65,9 @@ func (c Client) groups(ctx context.Context, input *autoscaling.DescribeAutoScali
 			g := Group{Name: aws.ToString(found.AutoScalingGroupName), Tags: map[string]string{}, Desired: int(aws.ToInt32(found.DesiredCapacity))}
 			for _, tag := range found.Tags {
 				g.Tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
+				if aws.ToBool(tag.PropagateAtLaunch) {
+					g.Propagated = append(g.Propagated, aws.ToString(tag.Key))
+				}
 			}
 			for _, i := range found.Instances {
 				g.Instances = append(g.Instances, Instance{aws.ToString(i.InstanceId), string(i.LifecycleState), version(i.LaunchTemplate) != version(found.LaunchTemplate)})

@@ -37,6 +37,23 @@ func (c Client) AvailabilityZones(ctx context.Context) (names []string, _ error)
 	return names, err
 }
 
+// Offerings returns the zones of the region that have each of these machine types. It leaves out unknown types.
+func (c Client) Offerings(ctx context.Context, names []string) (map[string][]string, error) {
+	type offering struct {
+		Name string `xml:"instanceType"`
+		Zone string `xml:"location"`
+	}
+	form := filter("instance-type", names...)
+	form.Set("LocationType", "availability-zone")
+	all, err := describe[offering](ctx, c, "DescribeInstanceTypeOfferings", "instanceTypeOfferingSet", form)
+
+	zones := map[string][]string{}
+	for _, o := range all {
+		zones[o.Name] = append(zones[o.Name], o.Zone)
+	}
+	return zones, err
+}
+
 // RunningInstance is a machine of the account.
 type RunningInstance struct {
 	Type      string `xml:"instanceType"`

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -57,7 +58,8 @@ func (c Client) Attach(ctx context.Context, volume string) error {
 type Resource struct {
 	Type  string `xml:"resourceType"` // vpc, subnet …
 	ID    string `xml:"resourceId"`
-	Value string `xml:"value"` // of the tag
+	Key   string `xml:"key"` // of the tag
+	Value string `xml:"value"`
 }
 
 // Resources returns the resources of EC2 with a tag whose value begins with prefix.
@@ -65,6 +67,27 @@ func (c Client) Resources(ctx context.Context, key, prefix string) ([]Resource, 
 	return describe[Resource](ctx, c, "DescribeTags", "tagSet", url.Values{
 		"Filter.1.Name": {"key"}, "Filter.1.Value.1": {key}, "Filter.2.Name": {"value"}, "Filter.2.Value.1": {prefix + "*"},
 	})
+}
+
+// maxFilterValues is how many values the filters of one request can have.
+const maxFilterValues = 200
+
+// Tags returns the tags of resources of EC2, by their IDs.
+func (c Client) Tags(ctx context.Context, ids []string) (map[string]map[string]string, error) {
+	all := map[string]map[string]string{}
+	for some := range slices.Chunk(ids, maxFilterValues) {
+		found, err := describe[Resource](ctx, c, "DescribeTags", "tagSet", filter("resource-id", some...))
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range found {
+			if all[r.ID] == nil {
+				all[r.ID] = map[string]string{}
+			}
+			all[r.ID][r.Key] = r.Value
+		}
+	}
+	return all, nil
 }
 
 // describe calls an action of EC2, and returns the items of a list from all pages of the answer.

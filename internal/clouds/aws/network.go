@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Rule is a rule of a security group. It has one of CIDR, PrefixList and Group.
+// Rule is a rule of a security group. It has one of CIDR, CIDRv6, PrefixList and Group.
 type Rule struct {
 	Description string `xml:"description"`
 	Egress      bool   `xml:"isEgress"`
@@ -14,6 +14,7 @@ type Rule struct {
 	First       int    `xml:"fromPort"` // -1 if the protocol has no ports
 	Last        int    `xml:"toPort"`
 	CIDR        string `xml:"cidrIpv4"`
+	CIDRv6      string `xml:"cidrIpv6"`
 	PrefixList  string `xml:"prefixListId"`
 	Group       string `xml:"referencedGroupInfo>groupId"`
 }

@@ -230,20 +230,19 @@ func (c Client) BucketCreated(ctx context.Context, bucket string) (time.Time, er
 	return time.Time{}, nil
 }
 
-// BucketTag returns the value of a bucket's tag. It is empty if the bucket or the tag does not exist, or if the bucket is
-// in another account.
-func (c Client) BucketTag(ctx context.Context, bucket, key string) (string, error) {
+// BucketTags returns the tags of a bucket. There are none if it does not exist, or if it is in another account.
+func (c Client) BucketTags(ctx context.Context, bucket string) (map[string]string, error) {
 	found, err := c.S3().GetBucketTagging(ctx, &s3.GetBucketTaggingInput{Bucket: &bucket})
 	if RefusedForGood(err) {
-		return "", nil
+		return nil, nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("look up the tag %s: %w", key, Cause(err))
+		return nil, fmt.Errorf("look up the tags of bucket %s: %w", bucket, Cause(err))
 	}
+
+	tags := map[string]string{}
 	for _, tag := range found.TagSet {
-		if aws.ToString(tag.Key) == key {
-			return aws.ToString(tag.Value), nil
-		}
+		tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
 	}
-	return "", nil
+	return tags, nil
 }

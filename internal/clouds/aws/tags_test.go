@@ -58,24 +58,24 @@ func TestTags(t *testing.T) {
 	account := awsdriver.Account{Client: client}
 	const key = "devctl:made"
 	got, err := client.Resources(t.Context(), key, "0123/")
-	if d := cmp.Diff([]aws.Resource{{Type: "vpc", ID: "vpc-1", Value: "0123/network"}}, got); d != "" || err != nil {
+	if d := cmp.Diff([]aws.Resource{{Type: "vpc", ID: "vpc-1", Key: key, Value: "0123/network"}}, got); d != "" || err != nil {
 		t.Errorf("resources of EC2: %v\n%s", err, d)
 	}
 	for _, tt := range []struct {
 		name string
-		tag  func(ctx context.Context, name, key string) (string, error)
+		tags func(ctx context.Context, name string) (map[string]string, error)
 		want string
 		fail bool
 	}{
-		{"ours", account.RoleTag, "0123/main", false},
-		{"missing", account.RoleTag, "", false},
-		{"missing", account.ProfileTag, "", false},
-		{"ours", client.BucketTag, "0123/artifacts", false},
-		{"missing", client.BucketTag, "", false},
-		{"down", client.BucketTag, "", true},
+		{"ours", account.RoleTags, "0123/main", false},
+		{"missing", account.RoleTags, "", false},
+		{"missing", account.ProfileTags, "", false},
+		{"ours", client.BucketTags, "0123/artifacts", false},
+		{"missing", client.BucketTags, "", false},
+		{"down", client.BucketTags, "", true},
 	} {
-		if got, err := tt.tag(t.Context(), tt.name, key); got != tt.want || (err != nil) != tt.fail {
-			t.Errorf("the tag of %s is %q, %v; want %q", tt.name, got, err, tt.want)
+		if got, err := tt.tags(t.Context(), tt.name); got[key] != tt.want || (err != nil) != tt.fail {
+			t.Errorf("the tag of %s is %q, %v; want %q", tt.name, got[key], err, tt.want)
 		}
 	}
 }

@@ -39,6 +39,11 @@ type statusError int
 
 func (s statusError) Error() string { return fmt.Sprintf("%d %s", int(s), http.StatusText(int(s))) }
 
+// Denied reports whether the API has refused a token, or a request that its scopes do not allow.
+func Denied(err error) bool {
+	return errors.Is(err, statusError(http.StatusUnauthorized)) || errors.Is(err, statusError(http.StatusForbidden))
+}
+
 // call runs requests with godo, and shortens their error.
 func (c Client) call(requests func(*godo.Client) error) error { return c.callWith(retries, requests) }
 

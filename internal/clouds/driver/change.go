@@ -25,6 +25,8 @@ type Inspector interface {
 	Quotas(ctx context.Context, c Change) ([]Quota, error)
 	// Prices returns today's prices. It leaves out the items that the cloud does not know.
 	Prices(ctx context.Context, region string, items []price.Item) (price.List, error)
+	// Offerings returns the zones of the region that have each of these machine types. It leaves out unknown types.
+	Offerings(ctx context.Context, region string, machineTypes []string) (map[string][]string, error)
 	// BackupFolder opens s3://bucket/folder.
 	BackupFolder(folder string) OwnedFolder
 }
@@ -32,6 +34,25 @@ type Inspector interface {
 // ZonedAccount is an Account whose region has several zones.
 type ZonedAccount interface {
 	AvailabilityZones(ctx context.Context) ([]string, error)
+}
+
+// TagKeeper is an Account whose provider would remove the tags that others have added.
+type TagKeeper interface {
+	// KeepTags notes these tags of the saved resources in the spec, see stacks.Spec.KeepTags.
+	KeepTags(ctx context.Context, spec *stacks.Spec, saved []Resource) error
+}
+
+// RuleFinder is an Account whose provider does not notice the rules that others add to a firewall.
+type RuleFinder interface {
+	// ForeignRules describes those in the saved firewalls, one sentence each. id is as for Account.Unsaved.
+	ForeignRules(ctx context.Context, id string, saved []Resource) ([]string, error)
+}
+
+// ScopedAccount is an Account in which the controllers need a token to manage machines.
+type ScopedAccount interface {
+	// LackingScopes tries that token, and returns the scopes that it lacks. It changes nothing, so it only finds those
+	// for reading.
+	LackingScopes(ctx context.Context, token string) ([]string, error)
 }
 
 // Explainer is an Account that knows more about a failed resource than its provider says.

@@ -49,6 +49,8 @@ type Driver struct {
 	Places func(saved []Resource) (ranges, addresses map[string]string)
 	// Complete adds to a spec what else only the state knows.
 	Complete func(spec *stacks.Spec, saved []Resource)
+	// KeepSavedTags is TagKeeper.KeepTags for the tags in a state. They are all that an offline preview knows.
+	KeepSavedTags func(spec *stacks.Spec, saved []Resource)
 	// CheckGone returns an error if a stack still runs after all in its state was destroyed.
 	CheckGone func(ctx context.Context, spec *stacks.Spec) error
 	// Migrate returns the resources that take the place of one in an older state, with the properties that differ.

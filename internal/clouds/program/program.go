@@ -48,9 +48,24 @@ func newServers(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ 
 
 func newAWS(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ func(string) bool) components.Cloud {
 	return aws.New(aws.Options{
-		Region: spec.AWS.Region, CIDR: spec.Network.CIDR, Bucket: spec.AWS.Bucket, Release: spec.AWS.CoreOS.Release, HostedZone: spec.AWS.HostedZone, Backups: spec.Backups.Bucket,
-		RulesPerGroup: spec.AWS.RulesPerGroup, RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
-		Daemon: daemon, Images: set.Refs(), RoleImages: spec.RoleImages(),
+		Region:        spec.AWS.Region,
+		CIDR:          spec.Network.CIDR,
+		Bucket:        spec.AWS.Bucket,
+		Release:       spec.AWS.CoreOS.Release,
+		HostedZone:    spec.AWS.HostedZone,
+		Backups:       spec.Backups.Bucket,
+		RootGiB:       int(spec.AWS.Volumes.Root / stacks.GiB),
+		DataGiB:       int(spec.AWS.Volumes.Data / stacks.GiB),
+		RulesPerGroup: spec.AWS.RulesPerGroup,
+		Architecture:  spec.Architecture,
+
+		Tags:                components.Tags(spec.AWS.Tags),
+		ForeignTags:         spec.ForeignTags,
+		PermissionsBoundary: spec.AWS.PermissionsBoundary,
+
+		Daemon:     daemon,
+		Images:     set.Refs(),
+		RoleImages: spec.RoleImages(),
 	})
 }
 

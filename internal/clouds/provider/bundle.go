@@ -27,6 +27,8 @@ type bundleArgs struct {
 	Bucket string `pulumi:"bucket"`
 	Key    string `pulumi:"key"`
 	Image  string `pulumi:"image"`
+	// Architecture is nil for amd64. A stack cannot change it.
+	Architecture *string `pulumi:"architecture,optional"`
 }
 
 type bundleState struct{ bundleArgs }
@@ -39,7 +41,11 @@ type imageBundle struct {
 }
 
 func (b imageBundle) at(args bundleArgs) bundle.Location {
-	return bundle.Location{Platform: b.platform, Region: args.Region, Bucket: args.Bucket, Key: args.Key}
+	at := bundle.Location{Platform: b.platform, Region: args.Region, Bucket: args.Bucket, Key: args.Key}
+	if args.Architecture != nil {
+		at.Architecture = *args.Architecture
+	}
+	return at
 }
 
 func (b imageBundle) Create(ctx context.Context, req infer.CreateRequest[bundleArgs]) (infer.CreateResponse[bundleState], error) {

@@ -167,7 +167,8 @@ func (r *repair) check(ctx context.Context, now time.Time) error {
 		return err
 	}
 	if !slices.Contains(addresses[r.Self.Name], r.Self.Address) {
-		return errors.New("the cloud does not list this machine: its answer is incomplete, or the token is for another account")
+		return errors.New("the cloud does not list this machine: its answer is incomplete, " +
+			"or the token is for another account or lacks vpc:read; it also needs ssh_key:read")
 	}
 	for _, n := range s.Deployment.Nodes {
 		if found, described := addresses[n.Name]; described {

@@ -109,7 +109,11 @@ func (s *provider) read(_ context.Context, req p.ReadRequest) (p.ReadResponse, e
 	}
 	inputs := r.returned(t.Inputs)
 	if !imports {
+		tags := inputs.Get("tags")
 		inputs = refreshed(property.New(req.Inputs), property.New(inputs)).AsMap()
+		if tags.IsMap() { // the next diff must see added tags, as that of a real provider does
+			inputs = inputs.Set("tags", tags)
+		}
 	}
 	return p.ReadResponse{ID: t.ID, Properties: t.Outputs, Inputs: inputs}, nil
 }

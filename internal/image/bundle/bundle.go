@@ -39,6 +39,8 @@ type Location struct {
 	Region   string
 	Bucket   string // empty for the folders of the main nodes
 	Key      string
+	// Architecture is that of the machines that use the bucket. It is empty for amd64.
+	Architecture string
 }
 
 func (l Location) String() string { return path.Join(l.Bucket, l.Key) }
@@ -73,7 +75,7 @@ func (s *Store) Upload(ctx context.Context, at Location, image string, log func(
 	if !slices.Contains(s.Images, image) {
 		return fmt.Errorf("upload %s: this devctl does not build %s", at, image)
 	}
-	file, err := s.archive(ctx, image, log)
+	file, err := s.archive(ctx, image, at.Architecture, log)
 	if err != nil {
 		return fmt.Errorf("create image bundle of %s: %w", image, err)
 	}
@@ -93,8 +95,11 @@ func (s *Store) Upload(ctx context.Context, at Location, image string, log func(
 }
 
 // archive ensures that the archive is in the folder. Only a complete archive has its final name.
-func (s *Store) archive(ctx context.Context, image string, log func(string)) (file string, err error) {
+func (s *Store) archive(ctx context.Context, image, architecture string, log func(string)) (file string, err error) {
 	name := api.ImageArchive(image)
+	if architecture != "" { // images have the same names for all processors
+		name = architecture + "-" + name
+	}
 	file = filepath.Join(s.Dir, name)
 	if _, err := os.Stat(file); err == nil {
 		return file, nil

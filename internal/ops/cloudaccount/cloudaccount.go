@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/price"
@@ -22,6 +23,8 @@ type Update struct {
 	New     bool           // no update of the stack was ever complete
 	Account driver.Account // nil for an offline preview
 	Say     func(format string, args ...any)
+	// FleetToken is the value of facts.FleetToken, if the stack has one.
+	FleetToken string
 	// Buckets are the changes to the bucket for backups, which is not in the state. PlanBuckets sets them.
 	Buckets []driver.Step
 }
@@ -52,7 +55,7 @@ func (u Update) Check(ctx context.Context) error {
 		return nil
 	}
 	return errors.Join(u.checkName(ctx, account), u.checkBackups(ctx, account), u.checkDomain(ctx),
-		u.checkZones(ctx), u.checkQuotas(ctx, account))
+		u.checkZones(ctx), u.checkMachineTypes(ctx, account), u.checkQuotas(ctx, account), u.checkFleetToken(ctx))
 }
 
 // checkName keeps two stacks with one name apart. They would share the names of resources, and the tags that firewalls
@@ -142,6 +145,38 @@ func (u Update) checkQuotas(ctx context.Context, account driver.Inspector) error
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// checkFleetToken refuses a token with which the controllers could replace no machine.
+func (u Update) checkFleetToken(ctx context.Context) error {
+	account, hasFleet := u.Account.(driver.ScopedAccount)
+	if !hasFleet || !u.Spec.ManagesMachines() || u.FleetToken == "" {
+		return nil
+	}
+
+	lacking, err := account.LackingScopes(ctx, u.FleetToken)
+	if err != nil {
+		u.Say("warning: cannot try the secret %s: %v.", facts.FleetToken, err)
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the secret %s has expired or lacks %s, so the controllers could replace no machine: "+
+		"create a token with these scopes too, and run `devctl secrets set %[1]s`",
+		facts.FleetToken, strings.Join(lacking, " and "))
+}
+
+// ForeignRules describes the firewall rules that others have added, and that an update would leave.
+func (u Update) ForeignRules(ctx context.Context) []string {
+	account, finds := u.Account.(driver.RuleFinder)
+	if !finds {
+		return nil
+	}
+	found, err := account.ForeignRules(ctx, u.ID, u.Saved)
+	if err != nil {
+		u.Say("warning: cannot look for added firewall rules: %v.", err)
+	}
+	return found
 }
 
 // priceTimeout is how long a preview waits for today's prices.

@@ -8,6 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"devctl/api"
+	"devctl/internal/base/arch"
 	"devctl/internal/base/yamledit"
 	"devctl/internal/kinds/observability/alarms"
 	"devctl/stacks"
@@ -17,7 +19,8 @@ import (
 type Answers struct {
 	Region, Domain string
 	Servers        []stacks.Server
-	Architecture   string // of the Servers
+	Architecture   string // of the machines
+	CIDR           string // of the network; empty means a free one
 	HostedZone     string
 	SSHKeys        []string
 	AdminCIDRs     []string
@@ -41,6 +44,7 @@ func (a Answers) apply(config *yaml.Node, model *stacks.Spec) error {
 	yamledit.SetKey(config, "devctl:"+model.Provider+".region", a.Region)
 	yamledit.SetKey(config, "devctl:"+model.Provider+".hostedZone", a.HostedZone)
 
+	setArchitecture(config, model, a.Architecture)
 	yamledit.SetKey(config, "devctl:sshKeys", a.SSHKeys)
 	yamledit.SetKey(config, "devctl:adminCidrs", a.AdminCIDRs)
 	if slices.Contains(model.Endpoint.ClientCIDRs, stacks.ExampleClients) {
@@ -54,6 +58,29 @@ func (a Answers) apply(config *yaml.Node, model *stacks.Spec) error {
 	}
 	yamledit.SetKey(config, "devctl:state.backend", stacks.BackendURL(model.Provider, region, a.State))
 	return setReceivers(config, a.Alarms)
+}
+
+// setArchitecture writes the processors of a new stack's machines, if they are known. On AWS, machine types of the
+// default family follow.
+func setArchitecture(config *yaml.Node, model *stacks.Spec, architecture string) {
+	if architecture == "" {
+		return
+	}
+	yamledit.SetKey(config, stacks.ArchitectureKey, architecture)
+	if architecture == arch.AMD64 {
+		yamledit.RemoveKey(config, stacks.ArchitectureKey)
+	}
+
+	for _, role := range api.Roles() {
+		path := "devctl:nodes." + string(role) + ".machineType"
+		if !model.Has(path) {
+			continue
+		}
+		machineType := yamledit.Entry(config, strings.Split(path, ".")...)
+		if size, isDefault := strings.CutPrefix(machineType.Value, stacks.AWSFamily(model.Architecture)+"."); isDefault {
+			machineType.Value = stacks.AWSFamily(architecture) + "." + size
+		}
+	}
 }
 
 // setReceivers writes Answers.Alarms to a spec, and turns on the monitoring that they need.

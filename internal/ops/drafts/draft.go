@@ -140,11 +140,15 @@ func textOf(p *stacks.Project, r Request) ([]byte, error) {
 
 // separate changes what two stacks cannot share.
 func (d *Draft) separate(config *yaml.Node, model *stacks.Spec, r Request) error {
-	network, err := d.network(model, r.Taken)
-	if err != nil {
-		return err
+	d.CIDR = r.Answers.CIDR
+	if d.CIDR == "" {
+		network, err := d.network(model, r.Taken)
+		if err != nil {
+			return err
+		}
+		d.CIDR = network.String()
 	}
-	d.CIDR = network.String()
+
 	d.Domain = cmp.Or(r.Answers.Domain, d.Stack+".devctl.test")
 	if model.Facts().Remote {
 		d.Domain = cmp.Or(r.Answers.Domain, d.Stack+"."+cmp.Or(model.DigitalOcean.HostedZone, stacks.ExampleDomain))

@@ -8,7 +8,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
-	"devctl/internal/base/arch"
 	"devctl/internal/base/yamledit"
 	"devctl/stacks"
 )
@@ -35,7 +34,6 @@ func (r Request) setServers(config *yaml.Node, model *stacks.Spec) error {
 		yamledit.SetKey(one, "address", s.Address)
 		one.Style = yaml.FlowStyle
 	}
-	setArchitecture(config, r.Answers.Architecture)
 	return nil
 }
 
@@ -52,13 +50,4 @@ func tailnetWarnings(s stacks.Servers) (all []string) {
 		}
 	}
 	return all
-}
-
-// setArchitecture writes the processors of a new stack's servers, if they are known.
-func setArchitecture(config *yaml.Node, architecture string) {
-	if architecture == arch.AMD64 {
-		yamledit.RemoveKey(config, stacks.ArchitectureKey)
-		return
-	}
-	yamledit.SetKey(config, stacks.ArchitectureKey, architecture)
 }

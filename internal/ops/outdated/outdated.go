@@ -36,7 +36,7 @@ type Updates struct {
 type Releases interface {
 	// Packages returns the versions in a Debian release, by source package.
 	Packages(ctx context.Context, suite, architecture string) (map[string]string, error)
-	CoreOS(ctx context.Context) (updates.CoreOS, error)
+	CoreOS(ctx context.Context, architecture string) (updates.CoreOS, error)
 }
 
 // Found says what is outdated, and what the stack's next update should use.
@@ -211,7 +211,7 @@ func (u Updates) coreOS(ctx context.Context) (value string, p images.Package, er
 	if old == "" {
 		return "", p, nil
 	}
-	newest, err := u.Newest.CoreOS(ctx)
+	newest, err := u.Newest.CoreOS(ctx, u.Spec.NodeArchitecture())
 	if err != nil {
 		return "", p, err
 	}

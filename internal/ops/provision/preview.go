@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api/facts"
 	"devctl/images"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
@@ -62,7 +63,9 @@ type Preview struct {
 	// Only stacks on clouds have these.
 	Price    *price.Estimate
 	Refusals []string // why the account cannot take the update
-	cloud    cloudaccount.Update
+	// ForeignRules are firewall rules that others have added. The update leaves them.
+	ForeignRules []string
+	cloud        cloudaccount.Update
 
 	Offline      bool
 	Placeholders []string // they replace values that are not known offline
@@ -97,6 +100,7 @@ func (p Previewer) Run(ctx context.Context) (preview Preview, err error) {
 	}
 	if p.onCloud() {
 		preview.Price = preview.cloud.Price(ctx)
+		preview.ForeignRules = preview.cloud.ForeignRules(ctx)
 	}
 	return preview, nil
 }
@@ -126,6 +130,8 @@ func (p Previewer) inspect(ctx context.Context, preview *Preview) error {
 		Project: p.Project,
 		New:     basis.Key == "",
 		Say:     p.Say,
+
+		FleetToken: basis.Secrets[stacks.SecretNamespace+":"+facts.FleetToken],
 		Change: driver.Change{
 			Spec:    p.Spec,
 			ID:      state.Id,

@@ -107,12 +107,20 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 	}
 
 	current := lists.Filter(basis.Resources, func(r engine.BasisResource) bool { return !r.Replaced })
-	CompleteFrom(lists.Map(current, resourceOf), spec, allowed)
-	return nil
+	saved := lists.Map(current, resourceOf)
+	if keep := clouds.Driver(spec.Provider).KeepSavedTags; keep != nil {
+		keep(spec, saved)
+	}
+	return CompleteFrom(saved, spec, allowed)
 }
 
-// CompleteFrom is CompleteSpec for a state that was read already.
-func CompleteFrom(saved []driver.Resource, spec *stacks.Spec, allowed []string) {
+// CompleteFrom is CompleteSpec for a state that was read already. It keeps no tags, because those in the state of an own
+// program may be its provider's defaults.
+func CompleteFrom(saved []driver.Resource, spec *stacks.Spec, allowed []string) error {
+	if err := checkArchitecture(saved, spec); err != nil {
+		return err
+	}
+
 	for _, r := range saved {
 		if text, _ := r.Properties["caCert"].(string); r.Type == components.AuthorityType && pki.Bundle(text).Rotated() {
 			spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
@@ -130,6 +138,18 @@ func CompleteFrom(saved []driver.Resource, spec *stacks.Spec, allowed []string) 
 		ranges, addresses := cloud.Places(saved)
 		spec.Keep(ranges, addresses, allowed)
 	}
+	return nil
+}
+
+// checkArchitecture refuses a spec for other processors than the images in the stack's bucket have. The controllers
+// know them too, but an update also runs if they do not answer.
+func checkArchitecture(saved []driver.Resource, spec *stacks.Spec) error {
+	bundles := driver.OfType(saved, components.BundleType(api.Platform(spec.Provider)))
+	if len(bundles) == 0 {
+		return nil
+	}
+	architecture, _ := bundles[0].Properties["architecture"].(string)
+	return spec.CheckArchitecture(&api.Deployment{Architecture: architecture})
 }
 
 // Displaced returns the names of the nodes that CompleteSpec keeps in zones that the spec no longer lists.

@@ -17,6 +17,7 @@ import (
 	"github.com/ulikunitz/xz"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/internal/base/arch"
 	"devctl/internal/base/downloads"
 )
 
@@ -128,8 +129,8 @@ type CoreOS map[string]map[string]string
 // In returns the release in a region of a cloud, or "" if there is none.
 func (c CoreOS) In(cloud, region string) string { return cmp.Or(c[cloud][region], c[cloud][""]) }
 
-// CoreOS returns the newest stable release of Fedora CoreOS.
-func (s Servers) CoreOS(ctx context.Context) (CoreOS, error) {
+// CoreOS returns the newest stable release of Fedora CoreOS for an architecture.
+func (s Servers) CoreOS(ctx context.Context, architecture string) (CoreOS, error) {
 	if downloads.Off() && s.Fedora == Public().Fedora {
 		return nil, fmt.Errorf("look for a newer Fedora CoreOS: %s is set", downloads.Variable)
 	}
@@ -152,7 +153,7 @@ func (s Servers) CoreOS(ctx context.Context) (CoreOS, error) {
 		return nil, fmt.Errorf("look for a newer Fedora CoreOS: %w", err)
 	}
 
-	found := stream.Architectures["x86_64"]
+	found := stream.Architectures[arch.Machine(architecture)]
 	newest := CoreOS{}
 	for cloud, image := range found.Artifacts {
 		newest[cloud] = map[string]string{"": image.Release}

@@ -93,10 +93,14 @@ func TestNewestCoreOS(t *testing.T) {
 		"x86_64": {
 			"artifacts": {"digitalocean": {"release": "44.20261101.3.0", "formats": {"qcow2.gz": {}}}},
 			"images": {"aws": {"regions": {"eu-central-1": {"release": "44.20261018.3.0", "image": "ami-0123456789abcdef0"}}}}}}}`})
-	got, err := servers.CoreOS(t.Context())
+	got, err := servers.CoreOS(t.Context(), "amd64")
 	want := CoreOS{"aws": {"eu-central-1": "44.20261018.3.0"}, "digitalocean": {"": "44.20261101.3.0"}}
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, d)
+	}
+
+	if got, err := servers.CoreOS(t.Context(), "arm64"); got.In("aws", "eu-central-1") != "45.20261101.3.0" {
+		t.Errorf("for arm64, got %v, %v", got, err)
 	}
 }
 
@@ -114,7 +118,7 @@ func TestNewest(t *testing.T) {
 
 func TestFedoraIsNotAskedWithoutDownloads(t *testing.T) {
 	t.Setenv(downloads.Variable, "1")
-	if _, err := Public().CoreOS(t.Context()); err == nil || !strings.Contains(err.Error(), downloads.Variable) {
+	if _, err := Public().CoreOS(t.Context(), "amd64"); err == nil || !strings.Contains(err.Error(), downloads.Variable) {
 		t.Errorf("got %v, want an error that names %s", err, downloads.Variable)
 	}
 }

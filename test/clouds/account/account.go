@@ -22,7 +22,10 @@ type account struct{ world *fakeprovider.World }
 // shortType returns the last part of a type token, such as Vpc.
 func shortType(token string) string { return token[strings.LastIndex(token, ":")+1:] }
 
-type tag struct{ Key, Value string }
+type tag struct {
+	Key, Value        string
+	PropagateAtLaunch bool
+}
 
 // tags returns the tags of a resource. A group has them as a list.
 func tags(t fakeprovider.Thing) []tag {
@@ -30,11 +33,12 @@ func tags(t fakeprovider.Thing) []tag {
 	switch v := t.Inputs.Get("tags"); {
 	case v.IsMap():
 		for key, value := range v.AsMap().All {
-			all = append(all, tag{key, value.AsString()})
+			all = append(all, tag{Key: key, Value: value.AsString()})
 		}
 	case v.IsArray():
 		for _, one := range v.AsArray().All {
-			all = append(all, tag{one.AsMap().Get("key").AsString(), one.AsMap().Get("value").AsString()})
+			fields := one.AsMap()
+			all = append(all, tag{fields.Get("key").AsString(), fields.Get("value").AsString(), fields.Get("propagateAtLaunch").AsBool()})
 		}
 	}
 	return all
@@ -67,7 +71,7 @@ func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var answer any
 	switch r.Form.Get("Action") {
 	case "DescribeTags":
-		answer = a.describeTags(r.Form.Get("Filter.1.Value.1"), strings.TrimSuffix(r.Form.Get("Filter.2.Value.1"), "*"))
+		answer = a.describeTags(r.Form)
 	case "DescribeAutoScalingGroups":
 		answer = a.describeGroups()
 	case "ListRoleTags":
@@ -139,7 +143,15 @@ const created = "2100-01-01T00:00:00Z"
 const Foreign = "7"
 
 // describeTags answers for EC2, whose IDs begin with the type's own prefix.
-func (a account) describeTags(key, prefix string) any {
+func (a account) describeTags(form url.Values) any {
+	matches := func(id string, one tag) bool {
+		if form.Get("Filter.1.Name") == "resource-id" {
+			return slices.Contains(filterValues(form), id)
+		}
+		prefix := strings.TrimSuffix(form.Get("Filter.2.Value.1"), "*")
+		return one.Key == form.Get("Filter.1.Value.1") && strings.HasPrefix(one.Value, prefix)
+	}
+
 	kinds := map[string]string{
 		"Eip": "elastic-ip", "InternetGateway": "internet-gateway", "LaunchTemplate": "launch-template", "NetworkInterface": "network-interface",
 		"RouteTable": "route-table", "SecurityGroup": "security-group", "Subnet": "subnet", "Volume": "volume", "Vpc": "vpc", "VpcEndpoint": "vpc-endpoint",
@@ -147,6 +159,7 @@ func (a account) describeTags(key, prefix string) any {
 	type item struct {
 		ID    string `xml:"resourceId"`
 		Type  string `xml:"resourceType"`
+		Key   string `xml:"key"`
 		Value string `xml:"value"`
 	}
 	var answer struct {
@@ -155,8 +168,8 @@ func (a account) describeTags(key, prefix string) any {
 	}
 	for _, t := range a.world.Things() {
 		for _, one := range tags(t) {
-			if kind := kinds[shortType(t.Type)]; kind != "" && one.Key == key && strings.HasPrefix(one.Value, prefix) {
-				answer.Items = append(answer.Items, item{t.ID, kind, one.Value})
+			if kind := kinds[shortType(t.Type)]; kind != "" && matches(t.ID, one) {
+				answer.Items = append(answer.Items, item{t.ID, kind, one.Key, one.Value})
 			}
 		}
 	}

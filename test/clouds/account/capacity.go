@@ -2,6 +2,7 @@ package account
 
 import (
 	"net/http"
+	"net/url"
 	"regexp"
 	"strings"
 
@@ -15,16 +16,15 @@ var signedRegion = regexp.MustCompile(`/([^/]+)/ec2/`)
 func (a account) capacity(r *http.Request) (answer string, found bool) {
 	switch r.Form.Get("Action") {
 	case "DescribeAvailabilityZones":
-		region := signedRegion.FindStringSubmatch(r.Header.Get("Authorization"))[1]
-		for _, letter := range []string{"a", "b", "c"} {
-			answer += Element("item>zoneName", region+letter)
+		for _, zone := range zones(r) {
+			answer += Element("item>zoneName", zone)
 		}
 		return Element("availabilityZoneInfo", answer), true
+	case "DescribeInstanceTypeOfferings":
+		return Element("instanceTypeOfferingSet", offerings(r)), true
 	case "DescribeInstanceTypes":
-		for key, values := range r.Form {
-			if strings.HasPrefix(key, "Filter.1.Value.") { // all types of the tests have two processors
-				answer += Element("item", Element("instanceType", values[0])+Element("vCpuInfo>defaultVCpus", 2))
-			}
+		for _, name := range filterValues(r.Form) { // all types of the tests have two processors
+			answer += Element("item", Element("instanceType", name)+Element("vCpuInfo>defaultVCpus", 2))
 		}
 		return Element("instanceTypeSet", answer), true
 	case "DescribeInstances":
@@ -33,6 +33,37 @@ func (a account) capacity(r *http.Request) (answer string, found bool) {
 		return Element("DescribeScalingActivitiesResult>Activities", ""), true
 	}
 	return "", false
+}
+
+// filterValues returns the values of the first filter in a request to EC2.
+func filterValues(form url.Values) (all []string) {
+	for key, values := range form {
+		if strings.HasPrefix(key, "Filter.1.Value.") {
+			all = append(all, values...)
+		}
+	}
+	return all
+}
+
+func zones(r *http.Request) []string {
+	region := signedRegion.FindStringSubmatch(r.Header.Get("Authorization"))[1]
+	return []string{region + "a", region + "b", region + "c"}
+}
+
+// RareType is a machine type that the zone c lacks.
+const RareType = "m7i.large"
+
+var knownType = regexp.MustCompile(`\.(nano|micro|small|medium|\d*x?large)$`)
+
+func offerings(r *http.Request) (answer string) {
+	for _, name := range filterValues(r.Form) {
+		for _, zone := range zones(r) {
+			if knownType.MatchString(name) && (name != RareType || !strings.HasSuffix(zone, "c")) {
+				answer += Element("item", Element("instanceType", name)+Element("location", zone))
+			}
+		}
+	}
+	return answer
 }
 
 // instances returns the fewest machines of each group, and two others that have their own quotas.

@@ -30,7 +30,7 @@ func (a account) serveAccount(w http.ResponseWriter, r *http.Request) bool {
 	case "GET /v2/account":
 		answer = object{"account": object{"droplet_limit": Limit, "floating_ip_limit": reservedIPLimit}}
 	case "GET /v2/sizes":
-		answer = object{"sizes": []object{{"slug": "s-1vcpu-2gb", "price_monthly": 10}, {"slug": "s-2vcpu-4gb", "price_monthly": 20}}}
+		answer = object{"sizes": []object{size("s-1vcpu-2gb", 10, "fra1"), size("s-2vcpu-4gb", 20, "fra1"), size("c-2", 40, "syd1")}}
 	case "GET /v2/account/keys":
 		answer = object{"ssh_keys": SSHKeys(a.world)}
 	case "POST /v2/account/keys":
@@ -49,6 +49,10 @@ func (a account) serveAccount(w http.ResponseWriter, r *http.Request) bool {
 	}
 	_ = json.NewEncoder(w).Encode(answer)
 	return true
+}
+
+func size(slug string, dollars int, region string) map[string]any {
+	return map[string]any{"slug": slug, "price_monthly": dollars, "available": true, "regions": []string{region}}
 }
 
 // priceList has made-up prices, and entries that a careless reader would take for the right ones.

@@ -32,13 +32,15 @@ func (c *Cloud) Token(scopes ...string) string {
 	return token
 }
 
+var errScope = errors.New("the token lacks the scope")
+
 func (t *tokens) allow(r *http.Request, scope string) error {
 	scopes, known := t.scopes.Load(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
 	if !known {
 		return errors.New("unknown token")
 	}
 	if !slices.Contains(scopes.([]string), scope) {
-		return fmt.Errorf("the token lacks the scope %s", scope)
+		return fmt.Errorf("%w %s", errScope, scope)
 	}
 	return nil
 }

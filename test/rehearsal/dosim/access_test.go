@@ -25,6 +25,29 @@ func TestScopes(t *testing.T) {
 	}
 }
 
+func TestScopesOfFields(t *testing.T) {
+	t.Parallel()
+	var c Cloud
+	request := func(body string, scopes ...string) *http.Request {
+		r := httptest.NewRequest(http.MethodPost, "/v2/droplets", strings.NewReader(body))
+		r.Header.Set("Authorization", "Bearer "+c.Token(scopes...))
+		return r
+	}
+
+	d := &droplet{template: template{VpcUUID: "network"}}
+	for scope, want := range map[string]any{"droplet:read": nil, "vpc:read": "network"} {
+		if got := c.describe(request("", scope), d)["vpc_uuid"]; got != want {
+			t.Errorf("with %s, the VPC is %v, want %v", scope, got, want)
+		}
+	}
+
+	for _, only := range []string{"vpc:read", "ssh_key:read"} {
+		if _, err := c.createDroplet(request(`{"vpc_uuid": "network", "ssh_keys": ["key"]}`, only)); !errors.Is(err, errScope) {
+			t.Errorf("with only %s, a creation gets %v", only, err)
+		}
+	}
+}
+
 func TestSpaces(t *testing.T) {
 	t.Parallel()
 	const bucket = "https://files.test"

@@ -21,6 +21,8 @@ func (f call) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch answer, err := f(r); {
 	case errors.Is(err, errNotFound):
 		refuse(w, http.StatusNotFound, err)
+	case errors.Is(err, errScope):
+		refuse(w, http.StatusForbidden, err)
 	case err != nil:
 		refuse(w, http.StatusUnprocessableEntity, err)
 	case answer == nil:
@@ -79,22 +81,27 @@ func (c *Cloud) api() http.Handler {
 	return mux
 }
 
-// describe returns a droplet as the API shows it. A new one has no addresses yet.
-func (d *droplet) describe() object {
+// describe returns a droplet as the API shows it. A new one has no addresses yet. Its VPC needs the scope vpc:read.
+func (c *Cloud) describe(r *http.Request, d *droplet) object {
 	status, addresses := "new", []object{}
 	if d.machine != nil {
 		status, addresses = "active", []object{{"type": "public", "ip_address": d.public.Addr()}, {"type": "private", "ip_address": d.private.Addr()}}
 	}
-	return object{
-		"id": json.Number(d.id), "name": d.Name, "status": status, "tags": d.Tags, "vpc_uuid": d.VpcUUID, "volume_ids": d.VolumeIDs,
+
+	shown := object{
+		"id": json.Number(d.id), "name": d.Name, "status": status, "tags": d.Tags, "volume_ids": d.VolumeIDs,
 		"networks": object{"v4": addresses},
 	}
+	if c.tokens.allow(r, "vpc:read") == nil {
+		shown["vpc_uuid"] = d.VpcUUID
+	}
+	return shown
 }
 
 func (c *Cloud) listDroplets(r *http.Request) (object, error) {
 	all := []object{}
 	for _, d := range c.find(func(d *droplet) bool { return slices.Contains(d.Tags, r.FormValue("tag_name")) }) {
-		all = append(all, d.describe())
+		all = append(all, c.describe(r, &d))
 	}
 	return object{"droplets": all}, nil
 }
@@ -104,7 +111,7 @@ func (c *Cloud) getDroplet(r *http.Request) (object, error) {
 	if len(found) == 0 {
 		return nil, errNotFound
 	}
-	return object{"droplet": found[0].describe()}, nil
+	return object{"droplet": c.describe(r, &found[0])}, nil
 }
 
 func (c *Cloud) createDroplet(r *http.Request) (object, error) {
@@ -120,6 +127,13 @@ func (c *Cloud) createDroplet(r *http.Request) (object, error) {
 	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
 		return nil, err
 	}
+	if err := c.tokens.allow(r, "vpc:read"); err != nil && in.VPC != "" {
+		return nil, err
+	}
+	if err := c.tokens.allow(r, "ssh_key:read"); err != nil && len(in.SSHKeys) > 0 {
+		return nil, err
+	}
+
 	d := &droplet{template: template{
 		Name: in.Name, Region: in.Region, Image: in.Image.String(), UserData: in.UserData, VpcUUID: in.VPC, Size: in.Size, SSHKeys: in.SSHKeys, Tags: in.Tags,
 	}}
@@ -130,7 +144,7 @@ func (c *Cloud) createDroplet(r *http.Request) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer := object{"droplet": d.describe()}
+	answer := object{"droplet": c.describe(r, d)}
 	go func() {
 		if err := c.boot(d, config); err != nil {
 			c.lab.Whole.Error(err)

@@ -22,7 +22,12 @@ func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver
 	return driver.UnmarkedBucket(ctx, spec.AWS.Bucket, "run `aws s3 rb s3://"+spec.AWS.Bucket+"`", known, a.Client.EmptyBucket)
 }
 
-const typeBucket = "aws:s3/bucketV2:BucketV2"
+// Types of resources that cannot be listed by their tags.
+const (
+	typeBucket  = "aws:s3/bucketV2:BucketV2"
+	typeRole    = "aws:iam/role:Role"
+	typeProfile = "aws:iam/instanceProfile:InstanceProfile"
+)
 
 // ec2Types are the types of the program's resources by their names in EC2.
 var ec2Types = map[string]string{
@@ -40,19 +45,53 @@ var ec2Types = map[string]string{
 
 // Unsaved finds resources by their tags.
 func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, saved []driver.Resource) ([]driver.Resource, error) {
-	client := a.Client
-	var made []driver.Resource
 	prefix := components.Made(id, "")
-	found, err := client.Resources(ctx, components.TagMade, prefix)
+	made, err := a.marked(ctx, spec.Stack, prefix)
 	if err != nil {
 		return nil, err
+	}
+
+	for _, r := range namedResources(spec) {
+		if driver.Has(saved, r.Type, r.Name) {
+			continue
+		}
+		tags, err := a.tagsByName(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+
+		mark := tags[components.TagMade]
+		ours := mark == prefix+r.Name
+		if mark == "" && r.Type == typeBucket {
+			if ours, err = a.ownsUntagged(ctx, spec, made, saved); err != nil {
+				return nil, fmt.Errorf("find the owner of bucket %s: %w", r.ID, err)
+			}
+		}
+		if ours {
+			made = append(made, r)
+		}
+	}
+
+	parts, err := a.parts(ctx, spec, prefix, made, saved)
+	if err != nil {
+		return nil, fmt.Errorf("look for rules, routes and records: %w", err)
+	}
+	return driver.Unsaved(append(made, parts...), saved), nil
+}
+
+// marked returns the resources of EC2 and the autoscaling groups whose components.TagMade begins with prefix.
+func (a Account) marked(ctx context.Context, stack, prefix string) (made []driver.Resource, _ error) {
+	found, err := a.Client.Resources(ctx, components.TagMade, prefix)
+	if err != nil {
+		return nil, fmt.Errorf("look for resources with the tag %s: %w", components.TagMade, err)
 	}
 	for _, r := range found {
 		if typ, known := ec2Types[r.Type]; known {
 			made = append(made, driver.Resource{Type: typ, Name: strings.TrimPrefix(r.Value, prefix), ID: r.ID})
 		}
 	}
-	groups, err := client.Tagged(ctx, components.TagStack, spec.Stack)
+
+	groups, err := a.Client.Tagged(ctx, components.TagStack, stack)
 	if err != nil {
 		return nil, err
 	}
@@ -61,35 +100,19 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 			made = append(made, driver.Resource{Type: typeGroup, Name: name, ID: g.Name})
 		}
 	}
-	// The IDs of these are their names. Nobody can list them by their tags.
-	type named struct {
-		driver.Resource
-		tag func(ctx context.Context, name, key string) (string, error)
-	}
-	all := []named{{driver.Resource{Type: typeBucket, Name: "artifacts", ID: spec.AWS.Bucket}, client.BucketTag}}
+	return made, nil
+}
+
+// namedResources returns the resources of a spec whose IDs are their names.
+func namedResources(spec *stacks.Spec) []driver.Resource {
+	all := []driver.Resource{{Type: typeBucket, Name: "artifacts", ID: spec.AWS.Bucket}}
 	for _, role := range api.Roles() {
-		name := api.ResourceName(spec.Stack, string(role))
-		all = append(all, named{driver.Resource{Type: "aws:iam/role:Role", Name: string(role), ID: name}, a.RoleTag},
-			named{driver.Resource{Type: "aws:iam/instanceProfile:InstanceProfile", Name: string(role), ID: name}, a.ProfileTag})
+		id := api.ResourceName(spec.Stack, string(role))
+		all = append(all,
+			driver.Resource{Type: typeRole, Name: string(role), ID: id},
+			driver.Resource{Type: typeProfile, Name: string(role), ID: id})
 	}
-	for _, r := range all {
-		if driver.Has(saved, r.Type, r.Name) {
-			continue
-		}
-		value, err := r.tag(ctx, r.ID, components.TagMade)
-		ours := value == components.Made(id, r.Name)
-		if err == nil && value == "" && r.Type == typeBucket {
-			ours, err = a.ownsUntagged(ctx, spec, made, saved)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if ours {
-			made = append(made, r.Resource)
-		}
-	}
-	parts, err := a.parts(ctx, spec, prefix, made, saved)
-	return driver.Unsaved(append(made, parts...), saved), err
+	return all
 }
 
 // ownsUntagged reports whether the stack has created the spec's bucket, which gets its tags with a second request. The bucket must be
@@ -104,6 +127,7 @@ func (a Account) ownsUntagged(ctx context.Context, spec *stacks.Spec, made, save
 	if empty, err := a.Client.EmptyBucket(ctx, name); !empty {
 		return false, err
 	}
+
 	cert, _ := saved[i].Properties["caCert"].(string)
 	expires, err := pki.Pair{Cert: cert}.Expires()
 	if err != nil {
@@ -112,6 +136,7 @@ func (a Account) ownsUntagged(ctx context.Context, spec *stacks.Spec, made, save
 	if created, err := a.Client.BucketCreated(ctx, name); err != nil || created.Before(expires.Add(-pki.AuthorityValidity)) {
 		return false, err
 	}
+
 	all, err := a.Client.Resources(ctx, components.TagStack, spec.Stack)
 	foreign := func(r aws.Resource) bool {
 		return r.Type == "vpc" && r.Value == spec.Stack && !driver.HasID(made, r.ID)

@@ -4,6 +4,7 @@ package awsdriver
 import (
 	"context"
 
+	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
@@ -34,11 +35,18 @@ var Driver = driver.Driver{
 	Prices:           listPrices,
 	Policy:           policy,
 	Migrate:          splitRule,
+	Complete:         complete,
+	KeepSavedTags:    keepSavedTags,
 	Places:           places,
 	Slots:            openSlots,
 	Snapshots:        driver.Folder(openFolder).Snapshots,
 	Backups:          driver.Folder(openFolder).Backups,
 	Folder:           openFolder,
+}
+
+// complete implements driver.Driver.Complete.
+func complete(spec *stacks.Spec, saved []driver.Resource) {
+	spec.KeepDataAddresses = driver.Has(saved, ec2Types["elastic-ip"], stacks.NodeName(api.RoleData, 0))
 }
 
 func places(saved []driver.Resource) (ranges, addresses map[string]string) {
@@ -62,7 +70,7 @@ var remedies = map[string]string{
 	aws.PolicyDenial: aws.PolicyRemedy,
 	"VolumeInUse":    driver.DetachDisk,
 	"AddressLimitExceeded": "raise \"EC2-VPC Elastic IPs\" in AWS's Service Quotas: the endpoint and each main node need one, " +
-		"and with devctl:egress each data node with a disk",
+		"and with devctl:egress to the internet each data node with a disk",
 	"vCPU limit": "raise \"Running On-Demand Standard instances\" in AWS's Service Quotas",
 	"not eligible for Free Tier": "upgrade the account to AWS's paid plan, " +
 		"or set each machineType to one that the Free plan allows, such as t3.small",

@@ -67,7 +67,7 @@ func (r ciRole) apply(ctx context.Context) error {
 // putIssuer registers the issuer of the tokens. All roles of the account share it.
 func (r ciRole) putIssuer(ctx context.Context) error {
 	_, err := r.iam.CreateOpenIDConnectProvider(ctx, &iam.CreateOpenIDConnectProviderInput{
-		Url: new("https://" + r.CI.Issuer), ClientIDList: []string{audience},
+		Url: new("https://" + r.CI.Issuer), ClientIDList: []string{audience}, Tags: r.tags(),
 	})
 	if exists(err) {
 		_, err = r.iam.AddClientIDToOpenIDConnectProvider(ctx, &iam.AddClientIDToOpenIDConnectProviderInput{
@@ -90,20 +90,50 @@ func (r ciRole) putRole(ctx context.Context) error {
 			"StringLike":   {r.CI.Issuer + ":sub": r.CI.Subjects},
 		},
 	})
+
 	const sessionSeconds = 6 * 60 * 60 // the longest job on a hosted runner of GitHub
 	_, err := r.iam.CreateRole(ctx, &iam.CreateRoleInput{
 		RoleName: &r.name, AssumeRolePolicyDocument: &trust, MaxSessionDuration: new(int32(sessionSeconds)),
+		PermissionsBoundary: r.boundary(), Tags: r.tags(),
 	})
 	if exists(err) {
-		_, err = r.iam.UpdateAssumeRolePolicy(ctx, &iam.UpdateAssumeRolePolicyInput{RoleName: &r.name, PolicyDocument: &trust})
+		return r.updateRole(ctx, trust)
 	}
 	return err
+}
+
+// updateRole removes neither tags nor a boundary, because they may be from another stack of the repository.
+func (r ciRole) updateRole(ctx context.Context, trust string) error {
+	if boundary := r.boundary(); boundary != nil {
+		input := &iam.PutRolePermissionsBoundaryInput{RoleName: &r.name, PermissionsBoundary: boundary}
+		if _, err := r.iam.PutRolePermissionsBoundary(ctx, input); err != nil {
+			return err
+		}
+	}
+	if tags := r.tags(); tags != nil {
+		if _, err := r.iam.TagRole(ctx, &iam.TagRoleInput{RoleName: &r.name, Tags: tags}); err != nil {
+			return err
+		}
+	}
+
+	_, err := r.iam.UpdateAssumeRolePolicy(ctx, &iam.UpdateAssumeRolePolicyInput{RoleName: &r.name, PolicyDocument: &trust})
+	return err
+}
+
+func (r ciRole) tags() []iamtypes.Tag { return toIAM(r.Spec.AWS.Tags) }
+
+// boundary returns nil if the spec has none.
+func (r ciRole) boundary() *string {
+	if r.Spec.AWS.PermissionsBoundary == "" {
+		return nil
+	}
+	return &r.Spec.AWS.PermissionsBoundary
 }
 
 // putPolicy uses a managed policy, because the inline policies of a role have no room for three stacks.
 func (r ciRole) putPolicy(ctx context.Context) error {
 	name, text := r.name+"-"+r.Spec.Stack, policy(r.Project, r.Spec, true)
-	_, err := r.iam.CreatePolicy(ctx, &iam.CreatePolicyInput{PolicyName: &name, PolicyDocument: &text})
+	_, err := r.iam.CreatePolicy(ctx, &iam.CreatePolicyInput{PolicyName: &name, PolicyDocument: &text, Tags: r.tags()})
 	if exists(err) {
 		err = r.replacePolicy(ctx, r.arn("policy/"+name), text)
 	}
@@ -124,6 +154,12 @@ func (r ciRole) replacePolicy(ctx context.Context, arn *string, text string) err
 			continue
 		}
 		if _, err := r.iam.DeletePolicyVersion(ctx, &iam.DeletePolicyVersionInput{PolicyArn: arn, VersionId: v.VersionId}); err != nil {
+			return err
+		}
+	}
+
+	if tags := r.tags(); tags != nil {
+		if _, err := r.iam.TagPolicy(ctx, &iam.TagPolicyInput{PolicyArn: arn, Tags: tags}); err != nil {
 			return err
 		}
 	}

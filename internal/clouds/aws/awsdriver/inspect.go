@@ -2,7 +2,6 @@ package awsdriver
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"devctl/api"
@@ -18,21 +17,19 @@ const typeGroup = "aws:autoscaling/group:Group"
 
 // Namesake implements driver.Inspector. The names of roles and buckets apply to all regions.
 func (a Account) Namesake(ctx context.Context, c driver.Change) (string, error) {
-	for _, r := range []struct {
-		kind, name string
-		tag        func(ctx context.Context, name, key string) (string, error)
-	}{
-		{"the IAM role ", api.ResourceName(c.Spec.Stack, string(api.RoleMain)), a.RoleTag},
-		{"the bucket ", c.Spec.AWS.Bucket, a.Client.BucketTag},
+	role := api.ResourceName(c.Spec.Stack, string(api.RoleMain))
+	for _, r := range []driver.Resource{
+		{Type: typeRole, Name: "the IAM role " + role, ID: role},
+		{Type: typeBucket, Name: "the bucket " + c.Spec.AWS.Bucket, ID: c.Spec.AWS.Bucket},
 	} {
-		stack, stackErr := r.tag(ctx, r.name, components.TagStack)
-		mark, markErr := r.tag(ctx, r.name, components.TagMade)
-		if err := errors.Join(stackErr, markErr); err != nil {
+		tags, err := a.tagsByName(ctx, r)
+		if err != nil {
 			return "", err
 		}
-		own := driver.HasID(c.Saved, r.name) || strings.HasPrefix(mark, components.Made(c.ID, ""))
-		if stack != "" && !own {
-			return r.kind + r.name, nil
+
+		own := driver.HasID(c.Saved, r.ID) || strings.HasPrefix(tags[components.TagMade], components.Made(c.ID, ""))
+		if tags[components.TagStack] != "" && !own {
+			return r.Name, nil
 		}
 	}
 	return "", nil
@@ -41,6 +38,11 @@ func (a Account) Namesake(ctx context.Context, c driver.Change) (string, error) 
 // AvailabilityZones implements driver.ZonedAccount.
 func (a Account) AvailabilityZones(ctx context.Context) ([]string, error) {
 	return a.Client.AvailabilityZones(ctx)
+}
+
+// Offerings implements driver.Inspector.
+func (a Account) Offerings(ctx context.Context, _ string, machineTypes []string) (map[string][]string, error) {
+	return a.Client.Offerings(ctx, machineTypes)
 }
 
 // Cause implements driver.Explainer. The provider only says that a group got no machine in time.

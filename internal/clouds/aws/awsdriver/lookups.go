@@ -3,6 +3,8 @@ package awsdriver
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
@@ -10,31 +12,56 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	dns "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
-	"devctl/internal/base/lists"
 	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/driver"
 )
 
-// RoleTag returns the value of an IAM role's tag. It is empty if the role or the tag does not exist.
-func (a Account) RoleTag(ctx context.Context, role, key string) (string, error) {
+// RoleTags returns the tags of an IAM role. There are none if it does not exist.
+func (a Account) RoleTags(ctx context.Context, role string) (map[string]string, error) {
 	found, err := iam.NewFromConfig(a.global("iam")).ListRoleTags(ctx, &iam.ListRoleTagsInput{RoleName: &role})
 	if err != nil {
-		return "", lookupError("the tag "+key, err)
+		return nil, lookupError("the tags of role "+role, err)
 	}
-	return valueOf(found.Tags, key), nil
+	return fromIAM(found.Tags), nil
 }
 
-// ProfileTag is RoleTag for instance profiles.
-func (a Account) ProfileTag(ctx context.Context, profile, key string) (string, error) {
-	found, err := iam.NewFromConfig(a.global("iam")).ListInstanceProfileTags(ctx, &iam.ListInstanceProfileTagsInput{InstanceProfileName: &profile})
+// ProfileTags is RoleTags for instance profiles.
+func (a Account) ProfileTags(ctx context.Context, profile string) (map[string]string, error) {
+	input := &iam.ListInstanceProfileTagsInput{InstanceProfileName: &profile}
+	found, err := iam.NewFromConfig(a.global("iam")).ListInstanceProfileTags(ctx, input)
 	if err != nil {
-		return "", lookupError("the tag "+key, err)
+		return nil, lookupError("the tags of instance profile "+profile, err)
 	}
-	return valueOf(found.Tags, key), nil
+	return fromIAM(found.Tags), nil
 }
 
-func valueOf(tags []iamtypes.Tag, key string) string {
-	tag, _ := lists.Find(tags, func(tag iamtypes.Tag) bool { return sdk.ToString(tag.Key) == key })
-	return sdk.ToString(tag.Value)
+func fromIAM(list []iamtypes.Tag) map[string]string {
+	tags := map[string]string{}
+	for _, tag := range list {
+		tags[sdk.ToString(tag.Key)] = sdk.ToString(tag.Value)
+	}
+	return tags
+}
+
+func toIAM(tags map[string]string) (list []iamtypes.Tag) {
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		list = append(list, iamtypes.Tag{Key: &key, Value: new(tags[key])})
+	}
+	return list
+}
+
+// tagsByName returns the tags of a bucket, a role or an instance profile, whose ID is its name. It returns none for
+// other resources.
+func (a Account) tagsByName(ctx context.Context, r driver.Resource) (map[string]string, error) {
+	switch r.Type {
+	case typeBucket:
+		return a.Client.BucketTags(ctx, r.ID)
+	case typeRole:
+		return a.RoleTags(ctx, r.ID)
+	case typeProfile:
+		return a.ProfileTags(ctx, r.ID)
+	}
+	return nil, nil
 }
 
 // addresses returns the addresses in a name's A record. There are none if the record or the zone is missing or cannot be read.

@@ -73,6 +73,17 @@ const ec2Changes = `CreateTags DeleteTags RunInstances
 	CreateLaunchTemplate CreateLaunchTemplateVersion ModifyLaunchTemplate DeleteLaunchTemplate
 	CreateVolume ModifyVolume DeleteVolume`
 
+// roleChanges never allow the removal of a permissions boundary.
+func roleChanges(spec *stacks.Spec) string {
+	const always = `CreateRole TagRole UntagRole PassRole DeleteRole PutRolePolicy DeleteRolePolicy DetachRolePolicy
+		CreateInstanceProfile TagInstanceProfile UntagInstanceProfile DeleteInstanceProfile
+		AddRoleToInstanceProfile RemoveRoleFromInstanceProfile`
+	if spec.AWS.PermissionsBoundary == "" {
+		return always
+	}
+	return always + " PutRolePermissionsBoundary"
+}
+
 func machineGrants(spec *stacks.Spec) []grant {
 	var groups, roles []string
 	for _, role := range api.Roles() {
@@ -94,10 +105,7 @@ func machineGrants(spec *stacks.Spec) []grant {
 		sid: "FirstGroup", service: "iam", on: everything, write: "CreateServiceLinkedRole",
 		when: condition{"StringEquals": {"iam:AWSServiceName": {"autoscaling.amazonaws.com"}}},
 	}, {
-		sid: "Roles", service: "iam", on: roles, read: "Get* List*",
-		write: `CreateRole TagRole UntagRole PassRole DeleteRole PutRolePolicy DeleteRolePolicy DetachRolePolicy
-			CreateInstanceProfile TagInstanceProfile UntagInstanceProfile DeleteInstanceProfile
-			AddRoleToInstanceProfile RemoveRoleFromInstanceProfile`,
+		sid: "Roles", service: "iam", on: roles, read: "Get* List*", write: roleChanges(spec),
 	}, {
 		sid: "VPCEndpoint", service: "route53", on: everything, write: "AssociateVPCWithHostedZone",
 	}, {
@@ -134,6 +142,13 @@ func dataGrants(spec *stacks.Spec) []grant {
 	}, {
 		sid: "FindBucket", service: "s3", on: everything, read: "ListAllMyBuckets",
 	}}
+	if len(spec.AWS.Tags) > 0 {
+		all = append(all, grant{
+			sid: "BackupTags", service: "s3", on: inBucket(spec.Backups.Bucket),
+			read: "GetBucketTagging", write: "PutBucketTagging",
+		})
+	}
+
 	return append(all, grant{
 		sid: "BackupBucket", service: "s3", on: inBucket(spec.Backups.Bucket),
 		read: "GetLifecycleConfiguration", write: "CreateBucket PutLifecycleConfiguration",

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/components"
 	"devctl/internal/api/rulename"
+	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
 )
 
@@ -41,6 +43,46 @@ func (a Account) rules(ctx context.Context, group driver.Resource, prefix string
 		}
 	}
 	return found, err
+}
+
+// keepMark in its description shows that a foreign rule is wanted.
+const keepMark = "devctl:keep"
+
+// ForeignRules implements driver.RuleFinder. Each of the stack's own rules has its ID in the description.
+func (a Account) ForeignRules(ctx context.Context, id string, saved []driver.Resource) (found []string, _ error) {
+	for _, group := range driver.OfType(saved, ec2Types["security-group"]) {
+		all, err := a.Client.Rules(ctx, group.ID)
+		if err != nil {
+			return nil, fmt.Errorf("list the rules of security group %s: %w", group.Name, err)
+		}
+
+		for _, r := range all {
+			if strings.HasPrefix(r.Description, components.Made(id, "")) || strings.Contains(r.Description, keepMark) {
+				continue
+			}
+			found = append(found, fmt.Sprintf("security group %s (%s) allows %s, which is not in the spec: "+
+				"delete this rule, or write %s into its description", group.Name, group.ID, describeRule(r), keepMark))
+		}
+	}
+	slices.Sort(found)
+	return found, nil
+}
+
+// describeRule returns what a rule allows, such as "tcp 22 from 0.0.0.0/0".
+func describeRule(r aws.Rule) string {
+	traffic := "protocol " + r.Protocol
+	switch hasPorts := r.Protocol == "tcp" || r.Protocol == "udp"; {
+	case hasPorts:
+		traffic = r.Protocol + " " + api.PortRange{First: r.First, Last: r.Last}.Numbers()
+	case r.Protocol == "-1":
+		traffic = "all traffic"
+	}
+
+	peer := cmp.Or(r.CIDR, r.CIDRv6, r.PrefixList, r.Group)
+	if r.Egress {
+		return traffic + " to " + peer
+	}
+	return traffic + " from " + peer
 }
 
 // nameOf returns the name of a rule in the program. Those of a VPC endpoint never change, and only have a purpose.

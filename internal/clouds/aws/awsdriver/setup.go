@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
@@ -24,7 +26,7 @@ func PlanState(ctx context.Context, spec *stacks.Spec, access sdk.CredentialsPro
 		steps, err = append(steps, step), failed
 	}
 	if key, found := keyOf(spec); found {
-		step, failed := key.plan(ctx)
+		step, failed := key.plan(ctx, spec.AWS.Tags)
 		steps, err = append(steps, step), errors.Join(err, failed)
 	}
 	return steps, err
@@ -49,7 +51,12 @@ func planStateBucket(ctx context.Context, spec *stacks.Spec, access sdk.Credenti
 	if _, err := b.client.Credentials.Retrieve(ctx); err != nil && !inS3 {
 		return driver.Step{}, fmt.Errorf("there is no key for bucket %s: %s", b.bucket, setKey)
 	}
-	step, err := buckets.Bucket{Client: b.client, Name: b.bucket, Located: inS3}.ForState(ctx, b.folder)
+
+	bucket := buckets.Bucket{Client: b.client, Name: b.bucket, Located: inS3}
+	if inS3 {
+		bucket.Tags = spec.AWS.Tags
+	}
+	step, err := bucket.ForState(ctx, b.folder)
 	if aws.RefusedForGood(err) && !inS3 {
 		err = fmt.Errorf("%w; %s", err, setKey)
 	}
@@ -73,16 +80,20 @@ func (a Account) Expiry(spec *stacks.Spec) driver.Expiry {
 }
 
 func (a Account) backupBucket(spec *stacks.Spec) buckets.Bucket {
-	return buckets.Bucket{Client: a.Client, Name: spec.Backups.Bucket, Located: true}
+	return buckets.Bucket{Client: a.Client, Name: spec.Backups.Bucket, Located: true, Tags: spec.AWS.Tags}
 }
 
-func (k kmsKey) plan(ctx context.Context) (driver.Step, error) {
+func (k kmsKey) plan(ctx context.Context, tags map[string]string) (driver.Step, error) {
 	step := driver.Step{Action: driver.Keep, What: "KMS key " + k.id, Details: "for the secrets in the state"}
 	client, err := k.client(ctx)
-	if err == nil {
-		_, err = client.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &k.id})
+	if err != nil {
+		return step, fmt.Errorf("look at the %s: %w", step.What, err)
 	}
+
+	found, err := client.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &k.id})
 	switch {
+	case err == nil && len(tags) > 0 && sdk.ToString(found.KeyMetadata.Description) == k.description():
+		return planKeyTags(ctx, client, found.KeyMetadata.KeyId, tags, step)
 	case err == nil:
 		return step, nil
 	case !errors.As(err, new(*kmstypes.NotFoundException)):
@@ -90,20 +101,58 @@ func (k kmsKey) plan(ctx context.Context) (driver.Step, error) {
 	case !strings.HasPrefix(k.id, "alias/"):
 		return step, fmt.Errorf("the %s does not exist: for a new key, write awskms://alias/NAME in devctl:state.secrets", step.What)
 	}
+
 	step.Action = driver.Create
-	step.Run = func(ctx context.Context) error { return k.create(context.WithoutCancel(ctx), client) }
+	step.Run = func(ctx context.Context) error { return k.create(context.WithoutCancel(ctx), client, tags) }
 	return step, nil
 }
 
+// description shows that devctl has created the key.
+func (k kmsKey) description() string { return "Secrets of devctl, " + k.id }
+
 // create must not be interrupted, because nothing finds a key without its alias.
-func (k kmsKey) create(ctx context.Context, client *kms.Client) error {
-	made, err := client.CreateKey(ctx, &kms.CreateKeyInput{Description: new("Secrets of devctl, " + k.id)})
+func (k kmsKey) create(ctx context.Context, client *kms.Client, tags map[string]string) error {
+	made, err := client.CreateKey(ctx, &kms.CreateKeyInput{Description: new(k.description()), Tags: toKMS(tags)})
 	if err != nil {
 		return aws.Cause(err)
 	}
+
 	id := made.KeyMetadata.KeyId
 	if _, err := client.CreateAlias(ctx, &kms.CreateAliasInput{AliasName: &k.id, TargetKeyId: id}); err != nil {
 		return fmt.Errorf("%w; `aws kms create-alias --alias-name %s --target-key-id %s` names the new key", aws.Cause(err), k.id, *id)
 	}
 	return nil
+}
+
+// planKeyTags turns the step that keeps a key into one that adds missing tags. Several stacks may share the key, so it
+// changes no value.
+func planKeyTags(ctx context.Context, client *kms.Client, id *string, tags map[string]string,
+	step driver.Step) (driver.Step, error) {
+	found, err := client.ListResourceTags(ctx, &kms.ListResourceTagsInput{KeyId: id})
+	if err != nil {
+		return step, fmt.Errorf("read the tags of the %s: %w", step.What, aws.Cause(err))
+	}
+
+	missing := maps.Clone(tags)
+	for _, tag := range found.Tags {
+		delete(missing, sdk.ToString(tag.TagKey))
+	}
+	if len(missing) == 0 {
+		return step, nil
+	}
+
+	step.Action = driver.Update
+	step.Details = "with the tags " + strings.Join(slices.Sorted(maps.Keys(missing)), ", ")
+	step.Run = func(ctx context.Context) error {
+		_, err := client.TagResource(ctx, &kms.TagResourceInput{KeyId: id, Tags: toKMS(missing)})
+		return aws.Cause(err)
+	}
+	return step, nil
+}
+
+func toKMS(tags map[string]string) (list []kmstypes.Tag) {
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		list = append(list, kmstypes.Tag{TagKey: &key, TagValue: new(tags[key])})
+	}
+	return list
 }

@@ -26,10 +26,13 @@ func (b Bucket) ForBackups(ctx context.Context, days int) (driver.Step, error) {
 		}
 		return b.keepVersions(ctx)
 	})
-	if err != nil || step.Action != driver.Keep || !b.Exposed {
+	if err != nil || step.Action != driver.Keep {
 		return step, err
 	}
-	return b.planVersions(ctx, step)
+	if b.Exposed {
+		return b.planVersions(ctx, step)
+	}
+	return b.planTags(ctx, step)
 }
 
 func (b Bucket) backupRule(prefix string, days int) types.LifecycleRule {

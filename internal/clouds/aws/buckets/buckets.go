@@ -24,6 +24,8 @@ type Bucket struct {
 	Located bool
 	// Exposed is set if the key of the main nodes can delete backups. Their bucket then keeps old versions.
 	Exposed bool
+	// Tags are added to a bucket that devctl has set up.
+	Tags map[string]string
 }
 
 const (
@@ -49,7 +51,10 @@ func (b Bucket) ForState(ctx context.Context, folder string) (driver.Step, error
 	if has, _ := b.hasVersions(ctx); !has { // not every service has this call
 		step.Warnings = []string{"bucket " + b.Name + " does not report versioning, so a damaged state may be lost"}
 	}
-	return step, b.checkKeeps(ctx, "s3://"+path.Join(b.Name, folder, ".pulumi")+"/")
+	if err := b.checkKeeps(ctx, "s3://"+path.Join(b.Name, folder, ".pulumi")+"/"); err != nil {
+		return step, err
+	}
+	return b.planTags(ctx, step)
 }
 
 // checkKeeps refuses a bucket whose rules remove the states in Pulumi's folder.
@@ -86,7 +91,10 @@ func (b Bucket) plan(ctx context.Context, details string, configure func(context
 				return explained(err)
 			}
 		}
-		return aws.Cause(configure(ctx))
+		if err := configure(ctx); err != nil {
+			return aws.Cause(err)
+		}
+		return b.addTags(ctx)
 	}
 	return step, nil
 }

@@ -3,7 +3,7 @@ package dodriver
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,14 +33,19 @@ type Account struct {
 }
 
 // Unmarked names the stack's bucket and reserved IPs, which have no tags.
-func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver.Resource, all bool) (found []driver.Unmarked, err error) {
+func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver.Resource,
+	all bool) (found []driver.Unmarked, err error) {
 	region, bucket := spec.Bucket()
 	if !driver.HasID(known, bucketID(spec)) {
-		found, err = driver.UnmarkedBucket(ctx, bucket, "delete it in DigitalOcean's control panel, under Spaces Object Storage", known, a.Spaces.EmptyBucket)
+		const remedy = "delete it in DigitalOcean's control panel, under Spaces Object Storage"
+		if found, err = driver.UnmarkedBucket(ctx, bucket, remedy, known, a.Spaces.EmptyBucket); err != nil {
+			return nil, fmt.Errorf("look for an unused bucket: %w", err)
+		}
 	}
-	if err != nil || !all && driver.Has(known, typeAddress, "endpoint") {
-		return found, err
+	if !all && driver.Has(known, typeAddress, "endpoint") {
+		return found, nil
 	}
+
 	addresses, err := a.API.ReservedIPs(ctx)
 	for _, r := range addresses {
 		if r.Droplet == nil && r.Region != nil && r.Region.Slug == region && !driver.HasID(known, r.IP) {
@@ -55,24 +60,50 @@ func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver
 
 // Unsaved finds resources by their descriptions. Droplets are found by their network.
 func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, saved []driver.Resource) ([]driver.Resource, error) {
+	described, ranges, err := a.described(ctx, spec, id)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := a.keys(ctx, spec.Stack, id)
+	if err != nil {
+		return nil, err
+	}
+	firewalls, err := a.firewalls(ctx, spec.Stack, ranges)
+	if err != nil {
+		return nil, err
+	}
+
+	bucket, err := a.bucket(ctx, spec, id, saved)
+	if err != nil {
+		return nil, fmt.Errorf("find the owner of bucket %s: %w", spec.DigitalOcean.Bucket, err)
+	}
+	records, err := a.records(ctx, spec, saved)
+	if err != nil {
+		return nil, err
+	}
+	return driver.Unsaved(slices.Concat(described, keys, firewalls, bucket, records), saved), nil
+}
+
+// described returns the resources whose descriptions end with the stack's ID, and the ranges of the VPCs among them.
+func (a Account) described(ctx context.Context, spec *stacks.Spec,
+	id string) (made []driver.Resource, ranges []string, _ error) {
 	type kind struct {
 		list      func(context.Context) ([]digitalocean.Resource, error)
 		typ, name string
 	}
 	kinds := []kind{
-		{a.API.VPCs, "digitalocean:index/vpc:Vpc", "network"},
+		{a.API.VPCs, typeNetwork, "network"},
 		{a.API.Projects, projectType, "project"},
 		{a.API.Images, "digitalocean:index/customImage:CustomImage", "coreos"},
 	}
 	if spec.Nodes.Data.Disk > 0 || spec.HasEtcdDisk() { // other stacks' tokens need no scope for them
 		kinds = append(kinds, kind{a.API.Volumes, typeVolume, ""})
 	}
-	var made []driver.Resource
-	var ranges []string
+
 	for _, k := range kinds {
 		all, err := k.list(ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, r := range all {
 			if strings.HasSuffix(r.Description, id) {
@@ -82,30 +113,35 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 			}
 		}
 	}
-	keys, err := a.API.Keys(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, k := range keys {
+	return made, ranges, nil
+}
+
+// keys finds the stack's keys for Spaces. Only the lost answer had the secret of an unsaved one. So each gets a name
+// that the program lacks, and the next run deletes it.
+func (a Account) keys(ctx context.Context, stack, id string) (made []driver.Resource, _ error) {
+	all, err := a.API.Keys(ctx)
+	for _, k := range all {
 		for _, use := range []string{"reader", "controllers", "backups", "images"} {
-			if k.Name == api.ResourceName(spec.Stack, use, id) {
-				// Only the lost answer had the key's secret. The program lacks this name, so the next run deletes the key.
+			if k.Name == api.ResourceName(stack, use, id) {
 				made = append(made, driver.Resource{Type: typeKey, Name: use + "-" + k.AccessKey, ID: k.AccessKey})
 			}
 		}
 	}
-	// Firewalls have no description. But they name the range of their VPC, which no other VPC of the account can have.
-	firewalls, err := a.API.Firewalls(ctx)
-	for _, f := range firewalls {
+	return made, err
+}
+
+// firewalls finds the stack's firewalls, which have no description. But they name the range of their VPC, which no
+// other VPC of the account can have.
+func (a Account) firewalls(ctx context.Context, stack string, ranges []string) (made []driver.Resource, _ error) {
+	all, err := a.API.Firewalls(ctx)
+	for _, f := range all {
 		for _, role := range api.Roles() {
-			if f.Name == api.ResourceName(spec.Stack, string(role)) && reaches(f, ranges) {
+			if f.Name == api.ResourceName(stack, string(role)) && reaches(f, ranges) {
 				made = append(made, driver.Resource{Type: "digitalocean:index/firewall:Firewall", Name: string(role), ID: f.ID})
 			}
 		}
 	}
-	bucket, bucketErr := a.bucket(ctx, spec, id, saved)
-	records, recordsErr := a.records(ctx, spec, saved)
-	return driver.Unsaved(slices.Concat(made, bucket, records), saved), errors.Join(err, bucketErr, recordsErr)
+	return made, err
 }
 
 // reaches reports whether a firewall has an outgoing rule for one of these ranges.
@@ -130,6 +166,7 @@ func (a Account) bucket(ctx context.Context, spec *stacks.Spec, id string, saved
 	if empty, err := a.Spaces.EmptyBucket(ctx, name); !empty {
 		return nil, err
 	}
+
 	created, err := a.Spaces.BucketCreated(ctx, name)
 	if err != nil {
 		return nil, err
@@ -153,6 +190,7 @@ func (a Account) records(ctx context.Context, spec *stacks.Spec, saved []driver.
 	if zone == "" {
 		return nil, nil
 	}
+
 	all, err := a.API.Records(ctx, zone, spec.Domain)
 	for _, r := range all {
 		if driver.HasID(saved, r.Data) && !driver.HasID(saved, strconv.Itoa(r.ID)) { // the ID of a reserved IP is its address

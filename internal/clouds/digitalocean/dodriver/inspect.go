@@ -3,6 +3,7 @@ package dodriver
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"devctl/api"
@@ -67,6 +68,18 @@ func (a Account) dropletUse(ctx context.Context, c driver.Change) (driver.Quota,
 		}
 	}
 	return q, err
+}
+
+// Offerings implements driver.Inspector. The only zone of a region has its name.
+func (a Account) Offerings(ctx context.Context, region string, _ []string) (map[string][]string, error) {
+	sizes, err := a.API.Sizes(ctx)
+	zones := map[string][]string{}
+	for _, size := range sizes {
+		if size.Available && slices.Contains(size.Regions, region) {
+			zones[size.Slug] = []string{region}
+		}
+	}
+	return zones, err
 }
 
 // BackupFolder implements driver.Inspector.

@@ -3,9 +3,11 @@ package patching
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"time"
 
 	"devctl/api"
+	cloudfacts "devctl/api/facts"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/maintenance/disruption"
@@ -25,6 +27,8 @@ const (
 	maxReleaseAge = 60 * day
 	// supportNotice is how long before the end of support the status asks for a newer system.
 	supportNotice = 180 * day
+	// imageNotice is how long before Fedora deletes a machine image the status names the date.
+	imageNotice = 90 * day
 	// imageSystem is the oldest system in devctl's images.
 	imageSystem = "debian 12"
 )
@@ -64,7 +68,7 @@ func overdue(s kind.State) []finding {
 	for _, n := range s.Nodes {
 		out = append(out, ofServer(s, n)...)
 	}
-	return append(append(out, ofCoreOS(s.Nodes, s.Time)...), ofImages(s)...)
+	return slices.Concat(out, ofCoreOS(s.Nodes, s.Time), ofMachineImage(s), ofImages(s))
 }
 
 func days(from, to time.Time) int { return int(to.Sub(from) / day) }
@@ -130,15 +134,45 @@ func endOfSupport(release string, now time.Time) (end string, near bool) {
 // coreOSDate matches the date in a release such as 44.20260802.3.1, or in the URL of its image.
 var coreOSDate = regexp.MustCompile(`\b\d+\.(\d{8})\.`)
 
-// CoreOSAge returns the age of a release of Fedora CoreOS in days, and whether it is overdue.
-func CoreOSAge(release string, now time.Time) (age int, overdue bool) {
+// coreOSBuilt returns the date of a release of Fedora CoreOS.
+func coreOSBuilt(release string) (built time.Time, known bool) {
 	match := coreOSDate.FindStringSubmatch(release)
 	if match == nil {
-		return 0, false
+		return time.Time{}, false
 	}
 	built, err := time.Parse("20060102", match[1])
+	return built, err == nil
+}
+
+// CoreOSAge returns the age of a release of Fedora CoreOS in days, and whether it is overdue.
+func CoreOSAge(release string, now time.Time) (age int, overdue bool) {
+	built, known := coreOSBuilt(release)
+	if !known {
+		return 0, false
+	}
 	age = days(built, now)
-	return age, err == nil && age > int(maxReleaseAge/day)
+	return age, age > int(maxReleaseAge/day)
+}
+
+// ofMachineImage finds a release whose image Fedora deletes soon. The newest machine shows which one the cloud starts.
+func ofMachineImage(s kind.State) []finding {
+	var newest time.Time
+	for _, n := range s.Nodes {
+		if built, known := coreOSBuilt(n.OS); known && built.After(newest) {
+			newest = built
+		}
+	}
+
+	months := cloudfacts.Of(s.Deployment.Endpoint.Platform).ImageMonths
+	deleted := newest.AddDate(0, months, 0)
+	if months == 0 || newest.IsZero() || deleted.Sub(s.Time) > imageNotice {
+		return nil
+	}
+
+	note := "from " + deleted.Format(time.DateOnly) + " on, no machine can be replaced, " +
+		"because Fedora deletes the image of its release"
+	const next = "run `devctl outdated --update`, `devctl up` and `devctl roll`"
+	return []finding{{"Fedora CoreOS", "is about to lose its machine image", note, next}}
 }
 
 // ofCoreOS finds old machines on clouds.

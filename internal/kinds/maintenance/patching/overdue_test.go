@@ -92,6 +92,11 @@ func TestOverdue(t *testing.T) {
 		},
 		"built on debian 12":                           func(s *kind.State) { s.Time = sunday.AddDate(1, 1, 0) },
 		"Fedora CoreOS is up to 63 days old on 1 of 3": func(s *kind.State) { s.Nodes[0].OS = "44.20261101.3.0" },
+		"from 2027-03-01 on, no machine can be replaced": func(s *kind.State) {
+			s.Deployment.Endpoint.Platform = "aws"
+			s.Nodes[0].OS = "41.20250101.3.0"
+			s.Nodes[1].OS = "41.20250301.3.0"
+		},
 		"devctl's images of postgres are up to 61 days old": func(s *kind.State) {
 			s.Deployment.Images = api.ServiceImages{HAProxy: "devctl/haproxy:2", Others: "devctl/postgres:1"}
 			old := sunday.Add(-61 * day)
@@ -108,6 +113,18 @@ func TestOverdue(t *testing.T) {
 	s := threeServers()
 	if kind.Maintenance.Set(s.Values, cancelled(stopped, sunday, "")); len(notes(s)) > 0 {
 		t.Errorf("a cancelled maintenance has the notes %q", notes(s))
+	}
+}
+
+func TestMachineImagesThatStay(t *testing.T) {
+	t.Parallel()
+	for platform, release := range map[api.Platform]string{"aws": "42.20250501.3.0", "digitalocean": "41.20250101.3.0"} {
+		s := threeServers()
+		s.Deployment.Endpoint.Platform = platform
+		s.Nodes[0].OS = release
+		if found := ofMachineImage(s); len(found) > 0 {
+			t.Errorf("%s on %s: got %v", release, platform, found)
+		}
 	}
 }
 
