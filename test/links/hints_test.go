@@ -38,7 +38,7 @@ func TestHints(t *testing.T) {
 func TestBadHintsAreFound(t *testing.T) {
 	t.Parallel()
 	root := fstest.MapFS{
-		"internal/a.go":  {Data: []byte("// See docs/start.md.\n\"see devctl docs servers\", \"see devctl docs servers/none\"")},
+		"internal/a.go":  {Data: []byte("// See docs/start.md.\n\"see devctl docs servers\", \"see devctl docs servers/xyzzy\"")},
 		"stacks/a.yaml":  {Data: []byte("# see docs/start.md")},
 		"docs/start.md":  {Data: []byte("`devctl docs TOPIC`, `devctl docs xyzzy plugh`")},
 		"test/a_test.go": {Data: []byte("devctl docs xyzzy")},
@@ -46,7 +46,7 @@ func TestBadHintsAreFound(t *testing.T) {
 
 	want := []string{
 		`docs/start.md: "devctl docs xyzzy plugh" finds 0 topics, want 1`,
-		`internal/a.go: "devctl docs servers/none" finds 0 topics, want 1`,
+		`internal/a.go: "devctl docs servers/xyzzy" finds 0 topics, want 1`,
 		`stacks/a.yaml: an installed devctl has no file docs/start.md: name "devctl docs PAGE" instead`,
 	}
 	if diff := cmp.Diff(want, badHints(t, root)); diff != "" {
