@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -79,6 +80,16 @@ func buildImage(t *testing.T) string {
 	return own[0].Ref
 }
 
+// mountDisk returns an empty file system. Docker flushes its own after each container, which would hide the writes to
+// mapped memory that change no time.
+func mountDisk(t *testing.T) string {
+	disk, dir := filepath.Join(t.TempDir(), "disk"), t.TempDir()
+	program.Must(t, "mkfs.ext4", "-q", disk, "1G")
+	program.Must(t, "mount", "-o", "loop", disk, dir)
+	t.Cleanup(func() { program.Must(t, "umount", "--lazy", dir) })
+	return dir
+}
+
 func newRig(t *testing.T, volumes ...string) *rig {
 	size.Long(t, "it runs restic many times")
 	t.Parallel()
@@ -88,7 +99,7 @@ func newRig(t *testing.T, volumes ...string) *rig {
 	r := &rig{T: t, volumes: volumes, place: backup.Dir(t.TempDir())}
 	r.onFlush, r.onStop, r.onContinue = func() {}, func() {}, func() {}
 	r.node = &node{
-		dir: t.TempDir(), locks: t.TempDir(), restic: restic{docker, buildImage(t)}, log: slog.New(slog.DiscardHandler),
+		dir: mountDisk(t), locks: t.TempDir(), restic: restic{docker, buildImage(t)}, log: slog.New(slog.DiscardHandler),
 		services: services{output: r.systemd, owedFile: filepath.Join(t.TempDir(), "owed")},
 	}
 	web := httptest.NewServer(r.node)
@@ -190,7 +201,10 @@ func (r *rig) wantFiles(volume, folder string) {
 func TestVolumeAtRestIsNotPaused(t *testing.T) {
 	r := newRig(t, "uploads")
 	r.write("uploads", "photo", "old")
-	r.awaitRest()
+	r.onFlush = sync.OnceFunc(func() { // it arrives during the first reading, and is worth a second one
+		r.write("uploads", "video", strings.Repeat("x", fewBytes+1))
+		r.awaitRest()
+	})
 
 	r.backUp(time.Time{})
 	r.wantFiles("uploads", r.path("uploads"))
@@ -201,11 +215,11 @@ func TestVolumeAtRestIsNotPaused(t *testing.T) {
 
 // TestBackupIsOfOneMoment changes files after each reading, and compares the backup with their state in the pause.
 func TestBackupIsOfOneMoment(t *testing.T) {
-	r := newRig(t, "busy", "quiet")
+	r := newRig(t, "archive", "busy") // no flush follows the reading of the last one
 	for _, name := range []string{"deleted", "renamed", "same size and time"} {
 		r.write("busy", name, "old")
 	}
-	r.write("quiet", "late", "old")
+	r.write("archive", "late", "old")
 
 	// Only the first write after a flush changes the time of these.
 	var mapped [][]byte
@@ -224,10 +238,9 @@ func TestBackupIsOfOneMoment(t *testing.T) {
 	r.awaitRest()
 
 	var inPause string
-	r.onFlush = writeMapped
 	r.onStop = func() {
 		writeMapped()
-		r.write("quiet", "late", rand.Text())
+		r.write("archive", "late", rand.Text())
 		r.write("busy", rand.Text(), "added")
 		if r.pauses == 1 {
 			same := r.path("busy", "same size and time")
@@ -238,12 +251,15 @@ func TestBackupIsOfOneMoment(t *testing.T) {
 			must(0, os.Rename(r.path("busy", "renamed"), r.path("busy", "new name")))
 		}
 		inPause = t.TempDir()
-		program.Must(t, "cp", "-a", filepath.Join(r.node.dir, "busy"), filepath.Join(r.node.dir, "quiet"), inPause)
+		program.Must(t, "cp", "-a", filepath.Join(r.node.dir, "busy"), filepath.Join(r.node.dir, "archive"), inPause)
 	}
 	r.onContinue = writeMapped
 
 	for round := range 2 {
+		r.onFlush = writeMapped
 		r.backUp(time.Time{})
+		r.onFlush = func() {}
+
 		if v, _ := r.last.Volume("busy"); len(v.Needs) != round || r.pauses != round+1 {
 			t.Fatalf("backup %d needs %v, after %d pauses", round+1, v.Needs, r.pauses)
 		}
@@ -251,6 +267,11 @@ func TestBackupIsOfOneMoment(t *testing.T) {
 			r.wantFiles(volume, filepath.Join(inPause, volume, top))
 		}
 	}
+
+	t.Log("the writes after the last pause have changed no time")
+	r.awaitRest()
+	r.backUp(time.Time{})
+	r.wantFiles("busy", r.path("busy"))
 }
 
 // startSQLite moves money between two accounts in a mapped database, until the test ends.
