@@ -95,6 +95,9 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	d.Say("%s\n", describeRebuild(d, rebuild, empty))
+	for _, from := range append([]backups.Stored{rebuild.From}, rebuild.From.LastCopies...) {
+		warnOfOldDumps(d, from.OldDumpsWarning())
+	}
 	warnOfPassphrase(d, lost)
 	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
 	d.Saved = rebuild.Images.Saved

@@ -53,6 +53,13 @@ func TestRecoverFromAnotherCloud(t *testing.T) {
 	w.Run("up", "--yes").Want(t, 0)
 }
 
+func TestRecoverWarnsOfOldDumps(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	w, command := lostWorld(t, backup.Dir(dir), func(_ *clitest.World, b *backup.Info) { b.OldDumps = []string{"db"} })
+	w.Run(append(command, "--from", dir)...).Want(t, 0, "files of db without a new dump")
+}
+
 func TestRecoverKeepsServicesStopped(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
