@@ -67,10 +67,10 @@ func (l *leader) reconcileLoop(ctx context.Context) error {
 // pauseAfter returns the time between a pass and the next one, if nothing changes.
 func (l *leader) pauseAfter(settled bool) time.Duration {
 	switch {
+	case time.Since(l.hurried) < hurryFor: // the units may be ready before their cluster is
+		return hurriedPause
 	case settled:
 		return settledPause
-	case time.Since(l.hurried) < hurryFor:
-		return hurriedPause
 	default:
 		return unsettledPause
 	}

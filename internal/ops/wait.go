@@ -24,6 +24,7 @@ type Condition struct {
 	Who     string // who needs it: a node, or a task
 	Until   string // the condition, in words
 	Timeout time.Duration
+	Quick   bool // it usually takes seconds, so the first polls follow each other faster
 	Fits    func(api.Status) bool
 	Vain    func(api.Status) error // returns why waiting is useless, or nil; may be nil
 	// Lacks returns problems that the status does not show. It is only called if the status fits, and may be nil.
@@ -56,7 +57,7 @@ func (s Stack) Wait(ctx context.Context, w Condition) (last api.Status, err erro
 					return last, err
 				}
 			}
-			if polls == HealTell {
+			if polls == w.firstPolls()+HealTell {
 				s.Say("%s: waiting until %s", w.Who, w.describe(st))
 			}
 		case ctx.Err() != nil:
@@ -68,8 +69,25 @@ func (s Stack) Wait(ctx context.Context, w Condition) (last api.Status, err erro
 		default:
 			return last, err
 		}
-		s.Pause(limited, HealPoll)
+		s.Pause(limited, w.pause(polls))
 	}
+}
+
+// quickPolls is how many more polls a Quick condition gets, before those of any other.
+const quickPolls = 100
+
+func (w Condition) firstPolls() int {
+	if w.Quick {
+		return quickPolls
+	}
+	return 0
+}
+
+func (w Condition) pause(polls int) time.Duration {
+	if polls < w.firstPolls() {
+		return PollEvery
+	}
+	return HealPoll
 }
 
 // describe returns the condition, and the problems that may stand in its way.

@@ -175,11 +175,14 @@ func (r *PostgresRestore) open(ctx context.Context, keys Keys) (data func(io.Wri
 const cloneTimeout = 12 * time.Hour
 
 func awaitRestored(ctx context.Context, s ops.Stack, name string) error {
-	_, err := s.Wait(ctx, ops.Condition{Who: "PostgreSQL server " + name, Until: "it runs with the restored data", Timeout: cloneTimeout, Fits: func(st api.Status) bool {
+	runs := func(st api.Status) bool {
 		server, _ := findPostgres(st, name)
 		_, leads := server.Primary()
 		return leads && !slices.ContainsFunc(server.Databases, func(db api.PostgresDatabase) bool { return !server.HasDatabase(db.Name) })
-	}})
+	}
+	_, err := s.Wait(ctx, ops.Condition{
+		Who: "PostgreSQL server " + name, Until: "it runs with the restored data", Timeout: cloneTimeout, Quick: true, Fits: runs,
+	})
 	if err != nil {
 		return ops.WithNext(err, "the data is restored: %s shows why the server does not run", "logs "+api.PostgresServer{Name: name}.Service())
 	}

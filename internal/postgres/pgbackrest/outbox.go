@@ -125,6 +125,9 @@ func (o Outbox) names(folder string) (out []string) {
 	return out
 }
 
+// Empty reports whether no file waits.
+func (o Outbox) Empty() bool { return len(o.names(ready)) == 0 }
+
 // pushed returns where a file is in the repository. It is missing if pgBackRest has dropped it.
 func (o Outbox) pushed(name string) (found []string) {
 	files, _ := fs.Sub(o.FS(), o.path(repository)) // the path and the patterns are valid

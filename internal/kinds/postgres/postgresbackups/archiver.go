@@ -106,7 +106,7 @@ func (a *archiver) run(ctx context.Context, changed wake.Signal) {
 	defer a.ended.Store(true)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for range backoff.Ticks(ctx, roundEvery) {
+	for ; ctx.Err() == nil; a.rest(ctx) {
 		s, err := a.Look(ctx)
 		if err != nil {
 			continue
@@ -127,6 +127,24 @@ func (a *archiver) run(ctx context.Context, changed wake.Signal) {
 			changed.Send()
 		}
 	}
+}
+
+// rest waits for the next round. A command that has marked the log waits for that round, and it may have asked any
+// controller. So the primary's node ends the wait.
+func (a *archiver) rest(ctx context.Context) {
+	next := time.Now().Add(roundEvery)
+	limited, cancel := context.WithTimeout(ctx, 2*roundEvery)
+	defer cancel()
+
+	if s, err := a.Look(limited); err == nil {
+		one, _ := find(s, a.name)
+		primary, leads := one.Primary()
+		j := job{Step: awaitMark, Server: one.PostgresServer, Copy: primary}
+		if leads && j.run(limited, a.Controller, s, nil, nil) == nil {
+			return
+		}
+	}
+	_ = backoff.Sleep(ctx, time.Until(next)) // the caller notices the end of ctx
 }
 
 // unlock sets the passwords of the superuser and the replicas again, if a user has changed them. Only jobs get in

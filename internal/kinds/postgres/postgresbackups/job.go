@@ -22,6 +22,7 @@ const (
 	checkVolume step = "check"   // fails until the copy has its volume
 	nextFile    step = "next"    // answers with the oldest file in the outboxes, if there is one
 	markLog     step = "mark"    // lets the primary archive its commits now
+	awaitMark   step = "await"   // answers as soon as the outbox has the file of a mark, or when the next round is due
 	takeBase    step = "base"    // answers with a new base backup
 	restoreData step = "restore" // restores data into the folder of a new archive
 	setLogins   step = "logins"  // sets the passwords that the copies and the controllers use

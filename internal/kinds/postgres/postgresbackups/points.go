@@ -40,7 +40,7 @@ func (m Marker) Flush(ctx context.Context, server api.PostgresServer) (wal.Point
 		case b.Problem != "":
 			err = errors.New(b.Problem)
 		default:
-			err = backoff.Sleep(ctx, 250*time.Millisecond)
+			err = backoff.Sleep(ctx, 100*time.Millisecond)
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

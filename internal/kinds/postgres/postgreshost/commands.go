@@ -74,7 +74,7 @@ func await(ctx context.Context, c kind.Call) error {
 			growth.Report(ctx)
 			measured = time.Now()
 		}
-		err = backoff.Sleep(ctx, 500*time.Millisecond)
+		err = backoff.Sleep(ctx, 200*time.Millisecond)
 	}
 	certificates.check(ctx)
 	return err

@@ -76,8 +76,26 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 		if s.Problem() != "" {
 			k.lacking.Send()
 		}
+		k.hurryOpening(l, now, s)
 	}
 	return nil, errors.Join(errs...)
+}
+
+// hurryOpening shortens the waits for a server whose new or restored data has had no clients yet. Patroni's keys do
+// not wake the leader.
+func (k keeper) hurryOpening(l kind.Leader, now kind.State, s Server) {
+	if slices.ContainsFunc(s.Databases, func(db api.PostgresDatabase) bool { return s.HasDatabase(db.Name) }) {
+		return
+	}
+
+	starts := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool {
+		return now.Units[c.Node][postgres.UnitName(s.PostgresServer, c.Number)].Serves()
+	})
+	if _, leads := s.Primary(); leads && !slices.ContainsFunc(s.Copies, lags) {
+		k.opening.Send()
+	} else if starts && !leads {
+		l.Hurry()
+	}
 }
 
 // gone reports whether nothing is left of a deleted server on the nodes.

@@ -122,11 +122,15 @@ type keeper struct {
 	lacking wake.Signal // holds a value when a pass has found a server that needs work
 	present wake.Signal // the same for any server
 	moving  wake.Signal // the same for a server whose primary should move
+	opening wake.Signal // the same for a server that only lacks its first database
 	mover   *mover
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{Controller: c, lacking: wake.New(), present: wake.New(), moving: wake.New(), mover: new(mover)}
+	k := keeper{
+		Controller: c, mover: new(mover),
+		lacking: wake.New(), present: wake.New(), moving: wake.New(), opening: wake.New(),
+	}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work, Guard: k.guard,
 		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|database-proxy|services-proxy)\.service`},

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/backoff"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
@@ -56,10 +55,8 @@ func (k keeper) work(ctx context.Context, l kind.Leader) error {
 	others.Go(func() { _ = k.moving.Serve(ctx, func() { k.startDue(ctx, l) }) })
 	return k.lacking.Serve(ctx, func() {
 		r := repairs{Leader: l, stalled: map[string]stall{}, errors: map[string]string{}}
-		for r.round(ctx) {
-			if backoff.Sleep(ctx, workPause) != nil {
-				return
-			}
+		for ctx.Err() == nil && r.round(ctx) {
+			k.opening.Wait(ctx, workPause)
 		}
 	})
 }
