@@ -210,20 +210,22 @@ func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*do.
 //
 // With a new template, a pool deletes its droplets even if the new ones do not work. So devctl first deletes the pool without them.
 func (c *Cloud) pool(ctx *pulumi.Context, m machines) error {
+	template := do.DropletAutoscaleDropletTemplateArgs{
+		Region:           pulumi.String(c.options.Region),
+		Size:             pulumi.String(m.MachineType),
+		Image:            m.Artifacts.NodeImage,
+		VpcUuid:          m.Network.ID,
+		ProjectId:        c.project.ID(),
+		SshKeys:          m.keys,
+		Tags:             pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
+		UserData:         c.userData(m, api.Identity{Stack: m.Stack, Role: m.Role, Zone: c.options.Region}),
+		WithDropletAgent: pulumi.Bool(false),
+	}
+
 	_, err := do.NewDropletAutoscale(ctx, string(m.Role), &do.DropletAutoscaleArgs{
-		Name:   pulumi.String(api.ResourceName(m.Stack, string(m.Role))),
-		Config: do.DropletAutoscaleConfigArgs{TargetNumberInstances: pulumi.Int(m.Elastic.Min)},
-		DropletTemplate: do.DropletAutoscaleDropletTemplateArgs{
-			Region:           pulumi.String(c.options.Region),
-			Size:             pulumi.String(m.MachineType),
-			Image:            m.Artifacts.NodeImage,
-			VpcUuid:          m.Network.ID,
-			ProjectId:        c.project.ID(),
-			SshKeys:          m.keys,
-			Tags:             pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
-			UserData:         c.userData(m, api.Identity{Stack: m.Stack, Role: m.Role, Zone: c.options.Region}),
-			WithDropletAgent: pulumi.Bool(false),
-		},
+		Name:            pulumi.String(api.ResourceName(m.Stack, string(m.Role))),
+		Config:          do.DropletAutoscaleConfigArgs{TargetNumberInstances: pulumi.Int(m.Elastic.Min)},
+		DropletTemplate: template,
 	}, components.Child(ctx), m.after,
 		// A VPC cannot be deleted while it contains a machine, and an updated pool keeps its machines until it has new
 		// ones.

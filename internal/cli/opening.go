@@ -197,7 +197,7 @@ func (o opening) checkOwnership(ctx context.Context, opened *engine.Stack) error
 	return stackstate.CheckAccount(o.d.InSession(ctx), o.stack, spec, opened, o.d.Getenv)
 }
 
-// lookAround checks the servers and the DNS zone. It changes the spec, which the program only reads when it runs.
+// lookAround checks the servers, the tags and the DNS zone. It changes the spec, which the program only reads when it runs.
 func (o opening) lookAround(ctx context.Context, work backends, opened *engine.Stack) error {
 	if err := ownservers.Survey(ctx, work.Servers, o.spec, opened); err != nil {
 		return err
@@ -205,10 +205,15 @@ func (o opening) lookAround(ctx context.Context, work backends, opened *engine.S
 	if err := o.d.CheckHeld(o.spec); err != nil {
 		return err
 	}
-	if o.spec == nil || !o.spec.HasHostsAndZone() {
+	if o.spec == nil {
 		return nil
 	}
-	return o.d.LeftoversOf(o.stack, o.spec, opened).ChooseRecords(ctx)
+
+	account := o.d.LeftoversOf(o.stack, o.spec, opened)
+	if err := account.KeepTags(ctx); err != nil || !o.spec.HasHostsAndZone() {
+		return err
+	}
+	return account.ChooseRecords(ctx)
 }
 
 // addGates makes the provider wait for the running stack before and after it replaces a machine.

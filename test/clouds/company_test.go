@@ -17,6 +17,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/engine/fakeprovider"
 	"devctl/internal/ops/cloudaccount"
+	"devctl/internal/ops/resources"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 	"devctl/test/clouds/account"
@@ -73,9 +74,22 @@ func TestForeignTagsStay(t *testing.T) {
 
 	s.addTag("scanned", "daily")
 	s.does("a preview with foreign tags", instead(s.opened(v, true), preview), v)
+	changed := 0
+	_, err := s.open(v).Refresh(t.Context(), func(e engine.Event) {
+		if e.Kind != engine.KindFinished || e.Op != engine.OpUpdate {
+			return
+		}
+		changed++
+		if !resources.OnlyGotTags(stacks.ProviderAWS, e) {
+			t.Errorf("a refresh reports %s %s: %v", shortType(e.Type), e.Name, e.Diff)
+		}
+	})
+	if err != nil || changed == 0 {
+		t.Fatalf("a refresh has found %d changes: %v", changed, err)
+	}
 
 	v = v.edit(t, "team: shop, retired: soon", "team: blog")
-	_, _, err := s.run(instead(s.opened(v, true), up), v)
+	_, _, err = s.run(instead(s.opened(v, true), up), v)
 	check(t, err)
 	for _, thing := range s.world.Things() {
 		if tags := thing.Inputs.Get("tags"); !tags.IsNull() {

@@ -65,6 +65,7 @@ func PlanOf(in planview.Input, preview provision.Preview) planview.Plan {
 	in.Packages = preview.Deployment.Packages
 	in.Price = preview.Price
 	in.Refusals = preview.Refusals
+	in.ForeignRules = preview.ForeignRules
 	for _, step := range preview.Buckets() {
 		in.Buckets = append(in.Buckets, fmt.Sprintf("%s %s %s", step.Action, step.What, step.Details))
 	}

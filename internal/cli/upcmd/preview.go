@@ -77,7 +77,7 @@ no other permission.`,
 		},
 	}
 	apply.AddPreviewFormat(cmd, &opts.format)
-	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with 2 if there are changes")
+	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with 2 if there are changes or drift")
 	cmd.Flags().BoolVar(&opts.offline, "offline", false, "compare with the saved state, without a network")
 	cmd.Flags().StringVar(&opts.against, "against", "", "compare with the spec of the project in this directory (implies --offline)")
 	cmd.Flags().StringVar(&opts.savePlan, "save-plan", "", "write the plan to `FILE`, for up --plan")
@@ -210,7 +210,7 @@ func showPlan(ctx context.Context, d *session.Session, previewer provision.Previ
 	switch {
 	case !opts.detailedExitCode:
 		return nil
-	case !plan.Empty():
+	case !plan.Empty() || len(plan.ForeignRules) > 0:
 		return &cmdutil.ExitError{Code: cmdutil.ExitChanges}
 	case preview.Deployment.Unreadable != nil: // there may be changes
 		err := errors.New("cannot tell whether your services change")

@@ -3,6 +3,7 @@ package upcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +50,8 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
 		return err
 	}
-	adopted, err := d.LeftoversOf(spec.Stack, spec, env).AdoptSuccessors(ctx)
+	account := d.LeftoversOf(spec.Stack, spec, env)
+	adopted, err := account.AdoptSuccessors(ctx)
 	if err != nil {
 		return err
 	}
@@ -72,6 +74,15 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	}
 	show.Close()
 
+	rules, err := account.ForeignRules(ctx)
+	if err != nil {
+		return err
+	}
+	for _, rule := range rules {
+		d.Say("drift: %s.", rule)
+	}
+
+	drift = slices.DeleteFunc(drift, func(e engine.Event) bool { return resources.OnlyGotTags(spec.Provider, e) })
 	for _, e := range drift {
 		found := map[engine.Op]string{engine.OpUpdate: "changed", engine.OpDelete: "deleted"}[e.Op]
 		d.Say("%s: %s", resources.Noun(e.Type, e.Name), found)

@@ -35,6 +35,7 @@ func (a Account) planRole(ctx context.Context, s driver.Setup) (driver.Step, err
 	if err != nil {
 		return driver.Step{}, fmt.Errorf("find the account: %w", aws.Cause(err))
 	}
+
 	sum := sha256.Sum256([]byte(s.CI.Issuer + "/" + s.CI.Repository))
 	name := fmt.Sprintf("devctl-ci-%.40s-%x", path.Base(s.CI.Repository), sum[:4])
 	r := ciRole{Setup: s, iam: iam.NewFromConfig(a.global("iam")), account: sdk.ToString(caller.Account), name: name}
@@ -44,6 +45,7 @@ func (a Account) planRole(ctx context.Context, s driver.Setup) (driver.Step, err
 		Warnings:  append([]string{"the role writes the policies of machines, so its jobs can gain any permission in the account"}, s.CI.Risks...),
 		Variables: []string{"AWS_ROLE_ARN=" + *r.arn("role/" + name), "AWS_REGION=" + s.Spec.AWS.Region},
 	}
+
 	_, err = r.iam.GetRole(ctx, &iam.GetRoleInput{RoleName: &name})
 	if errors.As(err, new(*iamtypes.NoSuchEntityException)) {
 		step.Action = driver.Create

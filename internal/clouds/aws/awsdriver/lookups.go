@@ -72,6 +72,7 @@ func (a Account) addresses(ctx context.Context, zone, name string) (all []string
 	if err != nil {
 		return nil, lookupError(name+" in Route 53", err)
 	}
+
 	for _, set := range found.ResourceRecordSets {
 		if sdk.ToString(set.Name) != name+"." || set.Type != dns.RRTypeA { // the list starts at the next record
 			continue

@@ -23,6 +23,7 @@ func (a Account) rules(ctx context.Context, group driver.Resource, prefix string
 	for _, r := range saved {
 		known = append(known, splitRule(r)...)
 	}
+
 	var found []driver.Resource
 	all, err := a.Client.Rules(ctx, group.ID)
 	for _, r := range all {
@@ -31,6 +32,7 @@ func (a Account) rules(ctx context.Context, group driver.Resource, prefix string
 		if isDefault && !driver.HasID(saved, group.ID) {
 			purpose, ours = "default-of-"+group.ID, true
 		}
+
 		if r.Group == group.ID {
 			r.Group = "self"
 		}
@@ -108,6 +110,7 @@ func splitRule(old driver.Resource) (parts []driver.Resource) {
 	if old.Type != typeRule {
 		return nil
 	}
+
 	var in struct {
 		Type, Protocol, SecurityGroupID string
 		FromPort, ToPort                int
@@ -117,12 +120,14 @@ func splitRule(old driver.Resource) (parts []driver.Resource) {
 	rule := rulename.Rule{
 		Purpose: old.Name, Egress: in.Type == "egress", Protocol: in.Protocol, First: in.FromPort, Last: in.ToPort,
 	}
+
 	hasRange := strings.Contains(old.Name, "/")
 	hasPorts := len(in.CIDRBlocks) == 0 && strings.HasSuffix(old.Name, fmt.Sprint("-", rule.Last))
 	isExtra := strings.Contains(old.Name, "@")
 	if hasRange || hasPorts || isExtra || nameOf(rule) == old.Name {
 		return nil
 	}
+
 	if len(in.CIDRBlocks) <= 1 {
 		rule.CIDR = cmp.Or(in.CIDRBlocks...)
 		return []driver.Resource{{Type: typeRule, Name: rule.Name(), ID: old.ID}}
