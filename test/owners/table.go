@@ -126,7 +126,7 @@ var owners = []owner{
 	{area: cloudsArea, packages: "test/clouds",
 		paths: "stacks components/componentstest internal/clouds/price internal/engine/fakeprovider/... internal/ops/cloudaccount internal/cli/cloudcmd " +
 			"internal/ops/drafts internal/ops/specedit test/clouds/..."},
-	{area: cloudsArea, packages: "test/clouds", paths: "cluster examples/pulumi/..."},
+	{area: cloudsArea, tests: "OwnProgram", packages: "test/clouds", paths: "cluster examples/pulumi/..."},
 	{area: cloudsArea, tests: "ServersGrow", paths: "internal/clouds/servers/... components/servers internal/ops/ownservers"},
 	{area: cloudsArea, tests: "Drain", steps: "snippets", paths: "ignition/snippet"},
 	{area: cloudsArea, tests: "ServersGrow", steps: "snippets", paths: "internal/clouds/servers/install"},

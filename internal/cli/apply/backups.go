@@ -25,6 +25,11 @@ func refuseBurying(ctx context.Context, d *session.Session, spec *stacks.Spec) e
 	if last, err := session.ReadOutputs(ctx, d, spec.Stack); !spec.Facts().Remote || err != nil || last != nil {
 		return nil
 	}
+	return refuseEarlierBackups(ctx, d, spec)
+}
+
+// refuseEarlierBackups is refuseBurying for a stack that is known to be new.
+func refuseEarlierBackups(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
 	catalog := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}
 	kept, err := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) { return catalog.Cloud.Backups(ctx, spec) })
 

@@ -157,7 +157,11 @@ func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []stri
 
 	var lines []string
 	if len(workers) > 0 {
-		lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
+		command := d.Command("up")
+		if d.HasOwnProgram() {
+			command = d.Command("roll")
+		}
+		lines = append(lines, strings.Join(workers, ", ")+": "+command+" replaces them, new ones first")
 	}
 	if len(slots) > 0 {
 		lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")

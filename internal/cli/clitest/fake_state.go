@@ -87,6 +87,11 @@ func (s *fakeState) Forget() error {
 	return nil
 }
 
+func (s *fakeState) Unprotect(context.Context) error {
+	s.note("unprotect")
+	return nil
+}
+
 func (s *fakeState) Unlock(context.Context) error {
 	s.note("unlock")
 	return nil

@@ -47,6 +47,7 @@ A single main or data node is away meanwhile, and comes back with its disk.
 The first Ctrl-C finishes the current node, and the second stops at once. Run the command again to continue.
 
 "up" replaces outdated workers after its deployment. On clouds, "roll workers" does that without one.
+If your own Pulumi program has created the stack, "roll" without names also replaces them.
 On local, "up" replaces all outdated nodes, and "roll" without names continues an "up" that has left some.`,
 		Example: `  devctl roll
   devctl roll main-2            # even if it is not outdated
@@ -65,13 +66,7 @@ On local, "up" replaces all outdated nodes, and "roll" without names continues a
 // completeSlots offers main and data nodes that were not given yet.
 func completeSlots(d *session.Session) cobra.CompletionFunc {
 	return completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
-		return slices.DeleteFunc(slotNames(spec), func(name string) bool { return slices.Contains(args, name) })
-	})
-}
-
-func slotNames(spec *stacks.Spec) []string {
-	return lists.Map(slices.Concat(spec.Group(api.RoleMain), spec.Slots(api.RoleData)), func(id api.Identity) string {
-		return id.Name
+		return slices.DeleteFunc(spec.SlotNames(), func(name string) bool { return slices.Contains(args, name) })
 	})
 }
 
@@ -99,6 +94,21 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 		return err
 	}
 
+	if !d.HasOwnProgram() {
+		return rollSlots(ctx, d, spec, opts)
+	}
+	if machines.NeedsRenewal(spec) {
+		err := fmt.Errorf("only your own program can replace the machines of stack %q, nothing was changed", spec.Stack)
+		return ops.WithNext(err, "name one node in its cluster.Args.Replace, and run %s", "up")
+	}
+	if err := rollSlots(ctx, d, spec, opts); err != nil || len(opts.nodes) > 0 {
+		return err
+	}
+	return rollWorkers(ctx, d, spec, opts.timeout) // Pulumi leaves them outdated
+}
+
+// rollSlots replaces main and data nodes.
+func rollSlots(ctx context.Context, d *session.Session, spec *stacks.Spec, opts rollOptions) error {
 	release, err := d.Hold(spec.Stack, "roll")
 	if err != nil {
 		return err
@@ -183,7 +193,7 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 
 // rollable refuses nodes that this command does not replace.
 func rollable(spec *stacks.Spec, names []string) error {
-	known := slotNames(spec)
+	known := spec.SlotNames()
 	for _, name := range names {
 		switch {
 		case slices.Contains(known, name):

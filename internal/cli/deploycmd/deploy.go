@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
 	"devctl/internal/cli/apply"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/completion"
@@ -75,6 +76,8 @@ repository, it needs --take-over.`,
 			}
 
 			switch {
+			case cmd.Flags().Changed("remove-app") && !d.HasOwnProgram():
+				return cmdutil.Usagef(cmd, "use --remove-app with up, which shows what the apps lose")
 			case opts.preview:
 				return runDeployPreview(cmd.Context(), d, opts)
 			case cmd.Flags().Changed("output"):
@@ -88,6 +91,8 @@ repository, it needs --take-over.`,
 	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
 	apply.AddVerbose(d, cmd)
 	opts.as.addTo(cmd)
+	cmd.Flags().StringSliceVar(&d.RemovedApps, "remove-app", nil,
+		"remove these `APPS` from the stack of your own Pulumi program")
 	apply.AddPull(d, cmd)
 	apply.AddTakeOver(d, cmd)
 	apply.AddPreviewFormat(cmd, &opts.format)
@@ -115,8 +120,13 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 	defer deployment.Stack.API.Close()
 
 	run := deployment.RunAlone
-	if d.Global.Access != "" {
+	switch {
+	case d.Global.Access != "":
 		run = deployment.RunServices
+	case d.HasOwnProgram() && len(d.Only) == 0:
+		run = func(ctx context.Context) (api.Status, bool, error) {
+			return apply.DeployAfterPulumi(ctx, d, deployment)
+		}
 	}
 	status, changed, err := run(ctx)
 	if err != nil {

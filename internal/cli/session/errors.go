@@ -57,7 +57,7 @@ func (d *Session) Explain(err error) {
 		err = &ops.NextError{Err: err, Next: unsupported.Fix} // it says more than the step of the command
 	}
 	if errors.As(err, &next) {
-		fmt.Fprintln(w, style.Bold("next: ")+next.Text(d.nextCommand))
+		fmt.Fprintln(w, style.Bold("next: ")+next.Text(d.Command))
 	} else if errors.As(err, &usage) {
 		fmt.Fprintln(w, style.Bold("next: ")+d.Program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
 	}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
-	"devctl/internal/base/shellwords"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/provision"
@@ -45,33 +43,13 @@ func (d *Session) CheckBuild(ctx context.Context, stack string) error {
 // CheckFeasible refuses a valid spec that an update could not carry out.
 func (d *Session) CheckFeasible(spec *stacks.Spec) error {
 	problems := spec.UnfitMachines()
-	if !d.hasOwnProgram() { // it may read them
+	if project, err := stacks.FindProject(d.Global.Dir); err != nil || !project.OwnProgram { // that passes them on
 		problems = append(problems, spec.IgnoredKeys()...)
 	}
 	if len(problems) == 0 {
 		return nil
 	}
 	return &stacks.SpecError{Problems: problems, Next: "change the spec; " + d.Command("config check") + " checks the stack again"}
-}
-
-// hasOwnProgram reports whether the project's own Pulumi program creates its stacks.
-func (d *Session) hasOwnProgram() bool {
-	project, err := stacks.FindProject(d.Global.Dir)
-	return err == nil && project.OwnProgram // the code that needs a project reports the error
-}
-
-// nextCommand is Command for a hint. Only Pulumi changes the resources of an own program.
-func (d *Session) nextCommand(rest string) string {
-	verb, _, _ := strings.Cut(rest, " ")
-	if !slices.Contains([]string{"up", "preview", "refresh", "destroy"}, verb) || !d.hasOwnProgram() {
-		return d.Command(rest)
-	}
-
-	command := "pulumi " + verb + " -s " + shellwords.Readable(d.Global.Stack)
-	if d.Global.Dir != "" && d.Global.Dir != "." {
-		command += " -C " + shellwords.Readable(d.Global.Dir)
-	}
-	return command
 }
 
 // risks returns what a valid spec may get wrong about its environment.

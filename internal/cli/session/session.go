@@ -134,8 +134,7 @@ func (d *Session) Outputs(ctx context.Context, stack string) (*stacks.Outputs, e
 	if err != nil {
 		return nil, err
 	}
-	out, err := DecodeOutputs(values)
-	return out, ops.WithNext(err, d.Command("up")+" continues where it stopped")
+	return DecodeOutputs(values)
 }
 
 // ReadOutputs returns nil for a stack that is not up.
@@ -155,7 +154,8 @@ func DecodeOutputs(values map[string]engine.Output) (*stacks.Outputs, error) {
 	for name, output := range values {
 		plain[name] = output.Value
 	}
-	return stacks.DecodeOutputs(plain)
+	out, err := stacks.DecodeOutputs(plain)
+	return out, ops.WithNext(err, "%s continues where it stopped", "up")
 }
 
 // Standing returns the spec and the outputs of the selected stack, which must be up.
@@ -216,8 +216,8 @@ func (d *Session) WarnOfOtherProject(stack string) {
 	}
 }
 
-// Command returns a devctl command to paste, for the same stack and project.
-func (d *Session) Command(rest string) string {
+// devctl returns a command with the flags that select the same stack and project.
+func (d *Session) devctl(rest string) string {
 	words := []string{d.Program}
 	if d.Global.App != "" && d.AppFolder.Name == "" {
 		words = append(words, "--app", d.Global.App)

@@ -189,8 +189,8 @@ func (d *Session) NotUp(ctx context.Context, stack string) error {
 		return ops.WithNext(err, "%s fetches the state of a running stack, %s creates a new one", statecopy.ImportCommand, "up")
 	}
 
-	next := d.nextCommand("up")
-	if d.hasOwnProgram() {
+	next := d.Command("up")
+	if d.HasOwnProgram() {
 		next += "; if that has run, set devctl:state to Pulumi's backend and secrets provider"
 	}
 	return ops.WithNext(d.AdviseApp(fmt.Errorf("stack %q is not up", stack)), next)

@@ -30,6 +30,7 @@ type outputsView struct {
 	Addresses []string `json:"addresses,omitempty"`
 	// Instances are the addresses of Redis servers on request, for programs and users without devctl.
 	Instances view.Instances `json:"instances,omitzero"`
+	stacks.CloudIDs
 }
 
 type endpointView struct {
@@ -54,7 +55,7 @@ func NewOutputsCommand(d *session.Session) *cobra.Command {
 		Use:   "outputs",
 		Short: "Show the addresses, users and passwords of the stack",
 		Long: `Shows the address, user and password for Redis clients, the stats page, and the controllers' API. Passwords are
-hidden unless you use --show-secrets.
+hidden unless you use --show-secrets. On a cloud, it adds the IDs of the VPC, subnets, security groups and roles.
 
 Redis clients must support Redis Cluster. With redis-cli, use the option -c.`,
 		Example: `  devctl outputs
@@ -89,7 +90,25 @@ func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) er
 	for i, address := range v.API {
 		g.Row(map[bool]string{true: "api", false: " "}[i == 0], address)
 	}
+	addCloudIDs(g, v.CloudIDs)
 	return output.Write(d.Streams.Out, opts.format, v, g.Write)
+}
+
+// addCloudIDs adds a row for each kind of resource that the stack's cloud has.
+func addCloudIDs(g *output.Grid, ids stacks.CloudIDs) {
+	add := func(name string, values ...string) {
+		if text := strings.Join(values, ", "); text != "" {
+			g.Row(name, text)
+		}
+	}
+
+	add("vpc", ids.VPCID)
+	add("  subnets", ids.SubnetIDs...)
+	add("  route tables", ids.RouteTableIDs...)
+	for _, role := range api.Roles() {
+		add(string(role)+" security group", ids.SecurityGroupIDs[role])
+		add(string(role)+" role", ids.RoleARNs[role])
+	}
 }
 
 // publicOutputs returns the stack's outputs without internal ones. It contains passwords only if showSecrets is set.
@@ -102,6 +121,7 @@ func publicOutputs(spec *stacks.Spec, o *stacks.Outputs, showSecrets bool) outpu
 		API:         []string{},
 		CA:          o.CACert,
 		Addresses:   o.Addresses,
+		CloudIDs:    o.CloudIDs,
 	}
 	v.Endpoint.Address, v.Endpoint.Port = view.ForClients(o.Endpoint.Address, o.Endpoint.Port)
 	if showSecrets {

@@ -3,6 +3,7 @@ package statuscmd_test
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -10,6 +11,7 @@ import (
 
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/view"
+	"devctl/internal/engine"
 )
 
 func TestOutputs(t *testing.T) {
@@ -35,5 +37,22 @@ func TestOutputs(t *testing.T) {
 	}
 	if fmt.Sprint(both[0]) != fmt.Sprint(both[1]) {
 		t.Errorf("JSON %v\nYAML %v", both[0], both[1])
+	}
+}
+
+func TestOutputsHaveTheIDsOfTheCloud(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Env.Outputs["vpcId"] = engine.Output{Value: "vpc-1"}
+	w.Env.Outputs["subnetIds"] = engine.Output{Value: []any{"subnet-1", "subnet-2"}}
+	w.Env.Outputs["securityGroupIds"] = engine.Output{Value: map[string]any{"worker": "sg-1"}}
+
+	for format, want := range map[string]string{
+		"table": `(?s)vpc +vpc-1\n  subnets +subnet-1, subnet-2\nworker security group +sg-1\n$`,
+		"json":  `"securityGroupIds": \{\s+"worker": "sg-1"`,
+	} {
+		if got := w.Run("outputs", "-o", format).Want(t, 0).Out; !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("the %s is:\n%s", format, got)
+		}
 	}
 }

@@ -23,6 +23,7 @@ import (
 type destroyOptions struct {
 	purgeCache bool
 	noBackup   bool
+	unprotect  bool
 	timeout    time.Duration
 }
 
@@ -38,6 +39,8 @@ If the stack may have data, destroy stops unless that backup is complete. With -
 
 On your own servers, it removes only what devctl has put there. Debian's packages and your SSH access stay.
 
+If your own Pulumi program has created the stack, use --unprotect, and then "pulumi destroy".
+
 It also removes partly created stacks, and with --no-backup those whose controllers, spec or state are lost. It never
 changes other stacks. Cached images are kept for the next "up", unless you use --purge-cache.`,
 		Example: `  devctl destroy
@@ -50,6 +53,8 @@ changes other stacks. Cached images are kept for the next "up", unless you use -
 	}
 	cmd.Flags().BoolVar(&opts.purgeCache, "purge-cache", false, "also remove images and volumes that no stack owns")
 	cmd.Flags().BoolVar(&opts.noBackup, "no-backup", false, "delete the data without a last backup")
+	cmd.Flags().BoolVar(&opts.unprotect, "unprotect", false, "only take the last backup, and let Pulumi delete the cluster")
+	cmd.MarkFlagsMutuallyExclusive("unprotect", "purge-cache")
 	cmd.Flags().BoolVar(&d.ForgetLost, "forget-lost", false, "skip those of your own servers that do not answer")
 	cmdutil.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 20s if the stack is not healthy)")
 	return cmd
@@ -85,7 +90,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 	defer release()
 
-	if err := checkOwnership(ctx, d, stack, spec); err != nil {
+	if err := checkOwnership(ctx, d, stack, spec, opts); err != nil {
 		return err
 	}
 
@@ -116,6 +121,10 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	backupsStay, err := holdBackups(ctx, d, spec, lastBackup)
 	if err != nil {
 		return err
+	}
+
+	if opts.unprotect {
+		return unprotect(ctx, d, stack)
 	}
 
 	removeRecords := planRecordRemoval(ctx, d, spec)
@@ -161,16 +170,34 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	return nil
 }
 
-// checkOwnership refuses the resources of another program, and the credentials of another account. spec may be nil.
-func checkOwnership(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec) error {
+// checkOwnership refuses the credentials of another account, and to delete the resources of another program. spec may
+// be nil.
+func checkOwnership(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec, opts destroyOptions) error {
 	state, err := d.State(ctx, stack, false)
 	if err != nil {
 		return err
 	}
-	if err := stackstate.CheckOwn(ctx, stack, state); err != nil || spec == nil {
+	if !opts.unprotect {
+		err = stackstate.CheckOwn(ctx, stack, state)
+	}
+	if err != nil || spec == nil {
 		return err
 	}
 	return d.CheckAccount(ctx, spec)
+}
+
+// unprotect leaves the rest of destroy to Pulumi.
+func unprotect(ctx context.Context, d *session.Session, stack string) error {
+	state, err := d.State(ctx, stack, false)
+	if err != nil {
+		return err
+	}
+	if err := state.Unprotect(ctx); err != nil {
+		return err
+	}
+
+	d.Say("Stack %s still runs, but is not protected until its next update. %s removes it.", stack, d.Pulumi("destroy"))
+	return nil
 }
 
 // describeLoss says what destroy removes. spec may be nil.

@@ -2,6 +2,7 @@ package upcmd_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,17 +34,60 @@ const withPlugin = "name: shop\nruntime: go\nstackConfigDir: stacks\nplugins: {p
 
 func TestHintsForAnOwnProgram(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct{ main, source, want string }{
-		{"", "main.go", "next: pulumi up -s local"},
-		{"main: ./cmd/stack", "cmd/stack/main.go", "next: devctl "},
-		{"", "README.md", "next: devctl "},
+	for _, tc := range []struct{ stack, main, source, want string }{
+		{"aws", "", "main.go", "next: pulumi up -s aws"},
+		{"local", "", "main.go", "next: devctl "},
+		{"aws", "main: ./cmd/stack", "cmd/stack/main.go", "next: devctl "},
+		{"aws", "", "README.md", "next: devctl "},
 	} {
 		w := clitest.NewWorld(t)
+		w.Write("stacks/Pulumi.aws.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
 		w.Write("Pulumi.yaml", withPlugin+tc.main)
 		w.Write(tc.source, "package main\n")
 		w.Env.Outputs = nil
-		w.Run("status").Want(t, 1, "is not up", tc.want)
+		w.Run("-s", tc.stack, "status").Want(t, 1, "is not up", tc.want)
 	}
+}
+
+// ownProgram returns a world in which an own program has created a stack.
+func ownProgram(t *testing.T, provider string) *clitest.World {
+	w := clitest.NewWorld(t)
+	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[provider])
+	w.Write("Pulumi.yaml", withPlugin)
+	w.Write("main.go", "package main\n")
+	w.State.Present = true
+	w.State.KnownResources = []engine.Resource{{Type: "aws:rds/instance:Instance", Name: "orders"}}
+	return w
+}
+
+func TestUnprotectNeedsTheLastBackup(t *testing.T) {
+	t.Parallel()
+	w := ownProgram(t, stacks.ProviderAWS)
+	unprotected := func() bool { return slices.Contains(w.State.Calls, "unprotect prod") }
+	w.Cluster.Deaf = errors.New("no answer")
+
+	w.Run("-s", "prod", "destroy", "--unprotect", "--yes").Want(t, 1, "destroy --unprotect --no-backup && pulumi destroy -s prod")
+	if unprotected() {
+		t.Error("the stack is unprotected without a backup")
+	}
+
+	w.Run("-s", "prod", "destroy", "--unprotect", "--yes", "--no-backup").Want(t, 0, "pulumi destroy -s prod")
+	if !unprotected() || len(w.Env.Calls) > 0 {
+		t.Errorf("the state has got %q, and the engine %q", w.State.Calls, w.Env.Calls)
+	}
+}
+
+func TestDeployNeedsWhatPulumiProvides(t *testing.T) {
+	t.Parallel()
+	w := ownProgram(t, stacks.ProviderAWS)
+	w.Env.Outputs["provisioned"] = engine.Output{Value: "for other images"}
+	w.Run("-s", "prod", "deploy").Want(t, 1, "needs other images", "next: pulumi up -s prod", "&& devctl -s prod")
+}
+
+func TestOnlyTheOwnProgramReplacesDroplets(t *testing.T) {
+	t.Parallel()
+	w := ownProgram(t, stacks.ProviderDigitalOcean)
+	w.Run("-s", "prod", "roll", "--yes").Want(t, 1, "cluster.Args.Replace")
 }
 
 func TestKeysOfProvidersAreRefused(t *testing.T) {
@@ -62,6 +106,9 @@ func TestKeysOfProvidersAreRefused(t *testing.T) {
 			t.Errorf("%s has run %q, and says:\n%s", command, w.Env.Calls, r.Err)
 		}
 	}
+
+	w.Write("stacks/Pulumi.aws.yaml", "environment: [shop/login]\n"+clitest.ExampleSpecs[stacks.ProviderAWS]+"  aws:profile: company\n")
+	w.Run("-s", "aws", "config", "check").Want(t, cmdutil.ExitUsage, "pulumi env run")
 
 	w.Write("Pulumi.yaml", withPlugin)
 	w.Write("main.go", "package main\n")

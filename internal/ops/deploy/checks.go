@@ -32,14 +32,15 @@ func (d Deploy) refusal(format string, args ...any) error {
 // checkMachines refuses a spec that needs other machines, images or firewall rules than the running deployment.
 func (d Deploy) checkMachines(now api.Assigned) error {
 	want := d.Spec.Deployment(d.Images.Deployed(), d.Outputs)
-	if want.Images != now.Deployment.Images {
+	byPulumi := d.Outputs.Provisioned != "" // it deploys nothing, so checkProvisioned compares with its outputs
+	if !byPulumi && want.Images != now.Deployment.Images {
 		err := d.refusal("devctl or the stack's packages have changed, so the nodes need new images")
 		return ops.WithNext(err, "%s sends them", "up")
 	}
 	if err := checkShardPorts(want, now); err != nil {
 		return err
 	}
-	if !clouds.Driver(d.Spec.Provider).OpenPorts && !reflect.DeepEqual(want.Egress, now.Deployment.Egress) {
+	if !byPulumi && !clouds.Driver(d.Spec.Provider).OpenPorts && !reflect.DeepEqual(want.Egress, now.Deployment.Egress) {
 		err := d.refusal("devctl:egress has changed, so the cloud's firewall needs other rules")
 		return ops.WithNext(err, "%s changes them", "up")
 	}
@@ -51,6 +52,15 @@ func (d Deploy) checkMachines(now api.Assigned) error {
 		}
 	}
 	return nil
+}
+
+// checkProvisioned refuses a spec that needs other images or egress than Pulumi's last update has provided.
+func (d Deploy) checkProvisioned() error {
+	if have := d.Outputs.Provisioned; have == "" || have == d.Spec.Provisioned(d.Images.Deployed()) {
+		return nil
+	}
+	err := d.refusal("the spec needs other images of devctl, or another devctl:egress, than the stack has")
+	return ops.WithNext(err, "%s provides them", "up")
 }
 
 // checkPorts checks that the cloud's firewall lets clients use the published ports. Only up changes the firewall.
@@ -93,6 +103,10 @@ func CheckLoginProvider(ctx context.Context, spec *stacks.Spec) error {
 func (d Deploy) checkSettings(ctx context.Context) error {
 	if len(d.Services.Only) > 0 {
 		return nil
+	}
+
+	if err := d.checkProvisioned(); err != nil {
+		return err
 	}
 
 	for _, name := range d.Spec.AlarmSecrets() {

@@ -35,7 +35,8 @@ func (r Removal) check(stack string, dropped []string, last owner.Commit) error 
 	switch {
 	case !r.Possible:
 		err := fmt.Errorf(text, stack, names, stacks.AppsKey, "")
-		return ops.WithNext(err, "if this is an older branch, merge the latest spec; to remove "+names+", run %s", "up")
+		return ops.WithNext(err, "if this is an older branch, merge the latest spec; to remove "+names+", run %s",
+			removeCommand(dropped))
 	case r.Predates != nil && r.Predates(last):
 		err := fmt.Errorf(text, stack, names, stacks.AppsKey, ", and this commit does not follow the deployed "+last.Short())
 		return ops.WithNext(err, "use the latest commit; to remove "+names+" anyway, run %s", removeCommand(dropped))

@@ -35,5 +35,6 @@ func CheckOwn(ctx context.Context, stack string, state Saved) error {
 	}
 	err = fmt.Errorf("another Pulumi program has created resources of stack %q, so nothing was changed:\n  %s",
 		stack, strings.Join(lines, "\n  "))
-	return ops.WithNext(err, "run `pulumi up` or `pulumi destroy` in that program's directory; %s still deploys your services", "deploy")
+	return ops.WithNext(err, "run `pulumi up` in that program's directory, or `pulumi destroy` after "+
+		"`devctl destroy --unprotect`; %s still deploys your services", "deploy")
 }

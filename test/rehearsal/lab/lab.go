@@ -40,6 +40,7 @@ type Lab struct {
 	World *fakeprovider.World // the resources of the cloud's provider
 
 	Dir       string   // of the project
+	Home      string   // of the user, and devctl's data folder
 	Env       []string // all variables of devctl
 	SSHKey    string   // the user's public key
 	BaseImage string   // Debian, for the images of services
@@ -64,6 +65,7 @@ func newLab(t *testing.T, provider string) *Lab {
 		Dir: t.TempDir(), BaseImage: imageSet(t).Base.Ref,
 	}
 	home := t.TempDir()
+	l.Home = home
 	l.Env = append(inherited("PATH", "TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE"), "HOME="+home, "DEVCTL_HOME="+home, "DEVCTL_STACK="+Stack, "DEVCTL_YES=true")
 	l.installProvider(home, provider)
 	key, agent := l.StartAgent(Stack)

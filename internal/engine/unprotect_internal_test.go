@@ -1,0 +1,26 @@
+package engine
+
+import (
+	"encoding/json"
+	"testing"
+)
+
+func TestUnprotectedKeepsOtherResources(t *testing.T) {
+	t.Parallel()
+	state, err := unprotected([]byte(`{"deployment": {"resources": [
+		{"urn": "urn:pulumi:prod::shop::devctl:index:Cluster$test:index:Disk::disk-data-1", "protect": true},
+		{"urn": "urn:pulumi:prod::shop::test:index:Database::orders", "protect": true}]}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var got struct {
+		Deployment struct{ Resources []struct{ Protect bool } }
+	}
+	if err := json.Unmarshal(state, &got); err != nil {
+		t.Fatal(err)
+	}
+	if all := got.Deployment.Resources; all[0].Protect || !all[1].Protect {
+		t.Errorf("the state is %s", state)
+	}
+}
