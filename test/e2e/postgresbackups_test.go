@@ -54,7 +54,7 @@ func TestPostgresBackups(t *testing.T) {
 	s.must(t, append(superuser, "CREATE DATABASE admin")...)
 	beforeDrop := sql(t, "shop", "SELECT now()")
 	s.must(t, append(superuser, "DROP DATABASE admin WITH (FORCE)")...)
-	sql(t, "shop", "DROP TABLE words; CREATE TABLE words AS SELECT 'z' AS word")
+	sql(t, "shop", "DROP TABLE words; CREATE TABLE words AS SELECT 'z' AS word; CREATE UNLOGGED TABLE carts ()")
 	afterDrop := sql(t, "shop", "SELECT now()")
 
 	s.step(t, "bad requests change nothing", func(t *testing.T, s *stack) {
@@ -89,12 +89,25 @@ func TestPostgresBackups(t *testing.T) {
 			}
 		}
 	})
+	s.step(t, "one table comes back from a new server", func(t *testing.T, s *stack) {
+		said := s.must(t, "postgres", "restore", "shop", "--to", afterDrop, "--as", "shop-old").stderr
+		if !strings.Contains(said, "shop/public.carts") {
+			t.Errorf("it does not name the unlogged table: %s", said)
+		}
+		fails(t, "postgres export shop-old/shop", "postgres", "export", "shop-old")
+		s.must(t, "postgres", "export", "shop-old/shop", "words.sql", "--table", "words")
+		s.must(t, "postgres", "delete", "shop-old", "--yes")
+
+		sql(t, "shop", "ALTER TABLE words RENAME TO other; CREATE TABLE words AS SELECT 'wrong' AS word")
+		fails(t, "needs confirmation", "postgres", "import", "shop", "words.sql")
+		s.must(t, "postgres", "import", "shop", "words.sql", "--yes")
+		want(t, "shop", "z")
+		sql(t, "shop", "DROP TABLE words")
+		s.must(t, "postgres", "import", "shop", "words.sql")
+		want(t, "shop", "z")
+		sql(t, "shop", "DROP TABLE words; ALTER TABLE other RENAME TO words") // the imports have kept it
+	})
 	if soaking() {
-		s.step(t, "the replaced data goes into a new server", func(t *testing.T, s *stack) {
-			s.must(t, "postgres", "restore", "shop", "--to", afterDrop, "--as", "replaced")
-			want(t, "replaced/shop", "z")
-			s.must(t, "postgres", "delete", "replaced", "--yes")
-		})
 		s.step(t, "a backup on this machine has the server", func(t *testing.T, s *stack) {
 			s.must(t, "backup", "save")
 			sql(t, "shop", "DELETE FROM words")

@@ -29,7 +29,8 @@ const backedUpFile = `services:
     labels: {devctl.backup.command: '[ ! -e /dumps/hang ] || sleep 4711; [ ! -e /dumps/broken ] || cat /missing | cat; echo dumped >/dumps/dump'}
   tidy:
     image: %[1]s
-    entrypoint: [sh, -c, 'echo tidied >/data/tidied']
+    entrypoint: [sh, -c, '[ ! -e /data/slow ] || sleep 4712; echo tidied >/data/tidied']
+    stop_signal: SIGKILL
     user: root
     volumes: ['data:/data']
     x-devctl: {schedule: '0 0 1 1 *'}
@@ -80,6 +81,32 @@ func TestVolumeBackups(t *testing.T) {
 			t.Fatalf("the backups are %+v", all)
 		}
 		waitForPage(t, note, "second")
+	})
+	s.step(t, "one deleted file comes back alone", func(t *testing.T, s *stack) {
+		const files = "cd data/_data; find deep -type f -printf '%p %U:%G %m %s\\n' | LC_ALL=C sort; cat note"
+		onNode(t, "cd data/_data; printf 1 >'deep/[a]*.pdf'; printf 22 >deep/a1.pdf; chown 70:71 deep/*; chmod 640 deep/*.pdf")
+		s.must(t, "backup", "create")
+		onNode(t, "cd data/_data; rm deep/*.pdf; printf 333 >deep/newer; chmod 600 deep/newer; printf later >note")
+
+		listed := s.must(t, "backup", "files", "--volume", "data", "--path", "deep").stdout
+		if !regexp.MustCompile(`-rw-r----- +70:71 .* deep/\[a]\*\.pdf`).MatchString(listed) || strings.Contains(listed, "note") {
+			t.Errorf("it lists:\n%s", listed)
+		}
+		restore := []string{"backup", "restore", "--latest", "--volume", "data", "--yes", "--path"}
+		fails(t, "the backup has no such file", append(restore, "deep/newer")...)
+		app := onNode(t, "pgrep -x app")
+		s.must(t, append(restore, "deep/[a]*.pdf")...)
+		const merged = "deep/[a]*.pdf 70:71 640 1\ndeep/big 70:71 644 4194304\ndeep/newer 0:0 600 3\nlater"
+		if got := onNode(t, "pgrep -x app; "+files); got != app+merged {
+			t.Errorf("got %q, want %q", got, app+merged)
+		}
+
+		old := regexp.MustCompile(`data\.replaced-[\d-]+`).FindString(s.must(t, append(restore, ".")...).stderr)
+		waitForPage(t, note, "second")
+		if got := onNode(t, "cat data/_data/deep/newer data/_data/deep/a1.pdf; find "+old+" -type f -exec cat {} +"); got != "33322later" {
+			t.Errorf("the newer, the deleted and the replaced file have %q", got)
+		}
+		s.must(t, "volume", "rm", old, "--yes")
 	})
 	s.step(t, "a restore keeps the replaced data", func(t *testing.T, s *stack) {
 		onNode(t, "printf third >data/_data/note; rm -r data/_data/deep")
@@ -232,6 +259,25 @@ func TestVolumeBackups(t *testing.T) {
 			t.Errorf("it says %s", said)
 		}
 		s.must(t, "service", "start", "db")
+	})
+	s.step(t, "a stopped task ends its run, and starts no other", func(t *testing.T, s *stack) {
+		onNode(t, "touch data/_data/slow")
+		ended := make(chan result, 1)
+		go func() { ended <- s.run(t, "run", "tidy") }()
+		onNode(t, "timeout 60 sh -c 'until pgrep -f \"^sleep 4712\"; do sleep 0.1; done'")
+		s.must(t, "service", "stop", "tidy")
+		onNode(t, `rm data/_data/slow; ! pgrep -f "^sleep 4712"`)
+		if run := <-ended; run.code == 0 {
+			t.Errorf("the stopped run gives %+v", run)
+		}
+
+		s.must(t, "deploy", "--yes")
+		if said := s.must(t, "status").stdout; !regexp.MustCompile(`tidy +stopped`).MatchString(said) {
+			t.Errorf("the status is %s", said)
+		}
+		fails(t, "task tidy is stopped", "run", "tidy")
+		s.must(t, "service", "start", "tidy")
+		s.must(t, "run", "tidy")
 	})
 	s.step(t, "a volume moves to another node", func(t *testing.T, s *stack) {
 		fails(t, "worker-2 is not a worker", "volume", "move", "data", "worker-2", "--yes")

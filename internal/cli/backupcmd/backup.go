@@ -44,7 +44,8 @@ The controllers take backups as devctl:backups says:
 		Example: `  devctl backup create
   devctl backup list
   devctl backup restore --latest`,
-	}, newBackupCreateCommand(d), newBackupSaveCommand(d), newBackupListCommand(d), newBackupRestoreCommand(d),
+	}, newBackupCreateCommand(d), newBackupSaveCommand(d), newBackupListCommand(d), newBackupFilesCommand(d),
+		newBackupRestoreCommand(d),
 		newBackupCheckCommand(d), newBackupExportCommand(d), newBackupVerifyCommand(d), newBackupCancelCommand(d))
 }
 

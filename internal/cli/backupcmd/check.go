@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/backup"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -53,10 +54,12 @@ func newBackupExportCommand(d *session.Session) *cobra.Command {
 		Short: "Write a backup as plain files",
 		Long: `Writes the latest backup, or the named one, into a new directory. Each Redis shard and server becomes an RDB file, each
 volume a tar file, and each PostgreSQL server a data directory. The files are not encrypted, and include secrets.
+With flags for parts, it only writes these, by default from the latest backup that has them.
 
 Volumes and PostgreSQL need Docker. It does not contact the stack, which may be gone. If a part is damaged or missing,
 it writes the others and exits with 1. Without a name, PostgreSQL has its last archived commit.`,
 		Example: `  devctl backup export --to ./export
+  devctl backup export --volume uploads --to ./export
   devctl backup export 20261121T075600.123Z --from ./prod --key prod.key --to ./export`,
 		Args: cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -73,6 +76,7 @@ it writes the others and exits with 1. Without a name, PostgreSQL has its last a
 		},
 	}
 	cmd.Flags().StringVar(&folder, "to", "", "write the files into this new or empty `FOLDER`")
+	opts.only.addFlags(cmd, "export")
 	opts.addFlags(cmd)
 	return cmdutil.WithTimeout(cmd)
 }
@@ -81,6 +85,7 @@ it writes the others and exits with 1. Without a name, PostgreSQL has its last a
 type openOptions struct {
 	from, key string
 	format    output.Format
+	only      selection
 }
 
 func (o *openOptions) addFlags(cmd *cobra.Command) {
@@ -145,11 +150,11 @@ func (o openOptions) open(ctx context.Context, d *session.Session, name string) 
 	if err != nil {
 		return b, err
 	}
-	stored, err := findBackup(ctx, catalog, name)
+	stored, err := findBackup(ctx, catalog, name, o.only.parts())
 	if err != nil {
 		return b, err
 	}
-	b = backupcheck.Backup{Info: stored.Info, Scratch: d.Host.Scratch, Packages: catalog.Spec.Packages}
+	b = backupcheck.Backup{Info: stored.Info, Only: o.only.parts(), Scratch: d.Host.Scratch, Packages: catalog.Spec.Packages}
 	if names, set := catalog.Spec.Settings[postgreshost.SettingExtensions].(*[]string); set {
 		b.Extensions = *names
 	}
@@ -181,8 +186,12 @@ func (o openOptions) keys(known backups.Keys) (find func(id string) (string, err
 	}, err
 }
 
-// findBackup also returns a backup that a restore would not choose, because it lacks a part.
-func findBackup(ctx context.Context, catalog backups.Catalog, name string) (backups.Stored, error) {
+// findBackup is like a restore's choice. Without parts, it also returns a backup that lacks some.
+func findBackup(ctx context.Context, catalog backups.Catalog, name string, parts []backup.Part) (backups.Stored, error) {
+	if len(parts) > 0 {
+		return catalog.Choose(ctx, name, parts)
+	}
+
 	all, err := catalog.List(ctx)
 	if err != nil {
 		return backups.Stored{}, err

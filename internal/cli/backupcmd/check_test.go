@@ -54,6 +54,21 @@ func TestExportLeavesOutWhatFails(t *testing.T) {
 	}
 }
 
+func TestExportOfOnePart(t *testing.T) {
+	t.Parallel()
+	dir, out := t.TempDir(), t.TempDir()
+	w, _ := lostWorld(t, backup.Dir(dir), func(_ *clitest.World, b *backup.Info) {
+		b.Missing = map[string]string{"volume data": "no answer"}
+	})
+	export := []string{"backup", "export", "--from", dir, "--key", filepath.Join(w.Dir, "lost.key"), "--to", out}
+
+	w.Run(append(export, "--volume", "data")...).Want(t, 1, "there is no backup with data of the volume data")
+	w.Run(append(export, "--cluster")...).Want(t, 0)
+	if got, _ := os.ReadDir(out); len(got) != 1 || got[0].Name() != "redis-cluster" {
+		t.Errorf("it has written %v", got)
+	}
+}
+
 // Only Redis finds the fault of the second shard: all checksums are right.
 func TestCheckLoadsEachShard(t *testing.T) {
 	t.Parallel()

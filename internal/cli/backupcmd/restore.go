@@ -24,6 +24,7 @@ import (
 func newBackupRestoreCommand(d *session.Session) *cobra.Command {
 	var latest, noBackup bool
 	var only selection
+	var path string
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "restore NAME",
@@ -33,6 +34,10 @@ A part that the backup lacks stays as it is, and devctl prints the command that 
 
 Volumes are replaced in place after you have confirmed it, and their services restart. The replaced data stays in
 another volume until you remove that.
+
+With --path, only that file or directory of a volume comes back, with its owner and mode. All other files stay, also
+newer ones in that directory. "backup files" lists the paths. The services only restart if files are replaced, or for a
+SQLite database, which comes back together with its log.
 
 PostgreSQL servers are replaced too after you have confirmed it, and missing ones are created.
 "devctl postgres restore" restores one to any time.
@@ -48,33 +53,49 @@ If a restore fails or is interrupted, run it again with the same backup.`,
 		Example: `  devctl backup restore --latest
   devctl backup restore 20261121T075600.123Z
   devctl backup restore --latest --redis cache
-  devctl backup restore --latest --volume data`,
+  devctl backup restore --latest --volume data
+  devctl backup restore --latest --volume uploads --path 2026/invoice.pdf`,
 		Args: cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if latest == (len(args) == 1) {
 				return cmdutil.Usagef(cmd, "give either the name of a backup or --latest")
 			}
-			return runBackupRestore(cmd, d, append(args, "")[0], only.parts(), noBackup, timeout)
+			var name string
+			if !latest {
+				name = args[0]
+			}
+			if path != "" {
+				return runPathRestore(cmd, d, name, only, path, timeout)
+			}
+			return runBackupRestore(cmd, d, name, only.parts(), noBackup, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
 	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not save the present keys of Redis first")
-	cmd.Flags().BoolVar(&only.cluster, "cluster", false, "only restore the Redis Cluster")
-	cmd.Flags().StringArrayVar(&only.servers, "redis", nil, "only restore the Redis server with this `name`; can be repeated")
-	cmd.Flags().StringArrayVar(&only.volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
-	cmd.Flags().StringArrayVar(&only.postgres, "postgres", nil, "only restore the PostgreSQL server with this `name`; can be repeated")
-	cmdutil.AddFlagAlias(cmd, "redis", "server")
+	only.addFlags(cmd, "restore")
+	cmd.Flags().StringVar(&path, "path", "", "only restore the file or directory with this `path` in the volume")
 	cmdutil.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
 
-// selection names the only parts of a backup to restore.
+// selection names the only parts of a backup to restore or to export.
 type selection struct {
 	cluster                    bool
 	servers, volumes, postgres []string
 }
 
-func (only selection) parts() (out []backup.Part) {
+func (only *selection) addFlags(cmd *cobra.Command, verb string) {
+	usage := func(part string) string {
+		return "only " + verb + " the " + part + " with this `name`; can be repeated"
+	}
+	cmd.Flags().BoolVar(&only.cluster, "cluster", false, "only "+verb+" the Redis Cluster")
+	cmd.Flags().StringArrayVar(&only.servers, "redis", nil, usage("Redis server"))
+	cmd.Flags().StringArrayVar(&only.volumes, "volume", nil, usage("volume"))
+	cmd.Flags().StringArrayVar(&only.postgres, "postgres", nil, usage("PostgreSQL server"))
+	cmdutil.AddFlagAlias(cmd, "redis", "server")
+}
+
+func (only *selection) parts() (out []backup.Part) {
 	if only.cluster {
 		out = append(out, backup.Cluster)
 	}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"devctl/images"
 	"devctl/internal/backup"
@@ -21,6 +22,7 @@ import (
 // Backup is a backup with all that opens it.
 type Backup struct {
 	Info       backup.Info
+	Only       []backup.Part // without any, all parts are opened
 	Files      backup.Reader
 	Keys       backup.Keys
 	Scratch    process.Scratch
@@ -54,6 +56,7 @@ func (r Report) Err() error {
 
 // part is data that can be opened by itself.
 type part struct {
+	of     backup.Part // zero for the secrets and the archives
 	name   string
 	path   string // in an export
 	check  func(context.Context) (contents string, err error)
@@ -72,8 +75,10 @@ func (b Backup) parts() []part {
 	if b.Info.Secrets != nil {
 		out = append(out, b.secretsPart())
 	}
-	return out
+	return lists.Filter(out, func(p part) bool { return b.selects(p.of) })
 }
+
+func (b Backup) selects(p backup.Part) bool { return len(b.Only) == 0 || slices.Contains(b.Only, p) }
 
 // Check restores each part into a scratch container, and reads it with its engine.
 func (b Backup) Check(ctx context.Context) (Report, error) {
@@ -122,7 +127,7 @@ func (b Backup) each(ctx context.Context, doing string, do func(part) (Result, e
 		result.Part = p.name
 		report.Parts = append(report.Parts, result)
 	}
-	for _, p := range b.Info.MissingParts() {
+	for _, p := range lists.Filter(b.Info.MissingParts(), b.selects) {
 		why := "not in the backup: " + oneLine(b.Info.WhyMissing(p))
 		report.Parts = append(report.Parts, Result{Part: p.String(), Error: why})
 	}

@@ -22,8 +22,9 @@ func (b *Backup) CatchUp(ctx context.Context) error {
 }
 
 func (b Backup) postgresPart(p wal.Point) part {
+	server := backup.PostgresPart.Named(p.Server)
 	return part{
-		name: backup.PostgresPart.Named(p.Server).String(), path: "postgres/" + p.Server,
+		of: server, name: server.String(), path: "postgres/" + p.Server,
 		check: func(ctx context.Context) (contents string, err error) {
 			err = b.withPostgres(ctx, p, func(c container) error {
 				contents, err = checkDatabases(ctx, c)

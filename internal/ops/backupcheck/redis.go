@@ -13,19 +13,20 @@ import (
 
 // rdbParts returns the shards of the cluster, and the servers.
 func (b Backup) rdbParts() (out []part) {
-	add := func(name, path string, number int) {
+	add := func(of backup.Part, name, path string, number int) {
 		out = append(out, part{
-			name: name, path: path + ".rdb",
+			of: of, name: name, path: path + ".rdb",
 			check:  func(ctx context.Context) (string, error) { return b.checkRDB(ctx, number) },
 			export: func(ctx context.Context, to target) error { return to.writeFile(b.file(ctx, number)) },
 		})
 	}
 	for shard := range b.Info.Shards {
-		add(fmt.Sprint("Redis shard ", shard+1), fmt.Sprint("redis-cluster/shard-", shard+1), shard)
+		add(backup.Cluster, fmt.Sprint("Redis shard ", shard+1), fmt.Sprint("redis-cluster/shard-", shard+1), shard)
 	}
 	for _, s := range b.Info.Servers {
 		_, number := b.Info.Server(s.Name)
-		add(backup.ServerPart.Named(s.Name).String(), "redis/"+s.Name, number)
+		server := backup.ServerPart.Named(s.Name)
+		add(server, server.String(), "redis/"+s.Name, number)
 	}
 	return out
 }

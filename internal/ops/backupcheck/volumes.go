@@ -19,8 +19,9 @@ const (
 )
 
 func (b Backup) volumePart(v backup.Volume) part {
+	volume := backup.VolumePart.Named(v.Name)
 	return part{
-		name: backup.VolumePart.Named(v.Name).String(), path: "volumes/" + v.Name + ".tar",
+		of: volume, name: volume.String(), path: "volumes/" + v.Name + ".tar",
 		check: func(ctx context.Context) (string, error) {
 			var files int
 			err := b.withVolume(ctx, v, func(c container) error {

@@ -97,7 +97,7 @@ func (r *restoring) putInPlace(ctx context.Context, node string, staged []backup
 
 // swapVolumes keeps the old data in new volumes.
 func (r *restoring) swapVolumes(ctx context.Context, node string, staged []backup.Volume) error {
-	suffix := volumebackups.ReplacedInfix + r.Now.UTC().Format("20060102-150405")
+	suffix := r.replacedSuffix()
 	for _, v := range staged { // first, so that an interruption hides no data
 		for _, name := range []string{v.Name, v.Name + suffix} {
 			if err := r.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
@@ -110,48 +110,72 @@ func (r *restoring) swapVolumes(ctx context.Context, node string, staged []backu
 	return volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, nil)
 }
 
+// replacedSuffix ends the names of the volumes that keep the replaced data.
+func (plan Restore) replacedSuffix() string {
+	return volumebackups.ReplacedInfix + plan.Now.UTC().Format("20060102-150405")
+}
+
 // fillVolume leaves a volume with files as it is.
 func (r *restoring) fillVolume(ctx context.Context, node string, staged backup.Volume) error {
 	job := volumebackups.Job{Step: volumebackups.Fill, Node: node, Volumes: []backup.Volume{staged}}
 	return volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, nil)
 }
 
-// homesOf sorts volumes by their nodes. Unknown ones share a node, because a service may need them together.
+// homesOf sorts volumes by their nodes.
 func homesOf(selected []backup.Volume, now api.Assigned) (map[string][]backup.Volume, error) {
-	if now.Deployment == nil || len(now.Deployment.VolumeNodes()) == 0 {
-		return nil, fmt.Errorf("the stack has no disk for volume %s: set devctl:nodes.data.disk in the spec", selected[0].Name)
-	}
 	out := map[string][]backup.Volume{}
 	for _, v := range selected {
-		node, _ := api.SplitLocation(scheduler.VolumeHome(api.VolumeUsers(now.Deployment.Services), now.Volumes, api.Volume{Name: v.Name}))
-		node = cmp.Or(node, now.Deployment.VolumeNodes()[0].Name)
+		node, err := homeOf(v, now)
+		if err != nil {
+			return nil, err
+		}
 		out[node] = append(out[node], v)
 	}
 	return out, nil
 }
 
+// homeOf returns the node of a volume. Unknown ones share a node, because a service may need them together.
+func homeOf(v backup.Volume, now api.Assigned) (string, error) {
+	if now.Deployment == nil || len(now.Deployment.VolumeNodes()) == 0 {
+		return "", fmt.Errorf("the stack has no disk for volume %s: set devctl:nodes.data.disk in the spec", v.Name)
+	}
+	home := scheduler.VolumeHome(api.VolumeUsers(now.Deployment.Services), now.Volumes, api.Volume{Name: v.Name})
+	node, _ := api.SplitLocation(home)
+	return cmp.Or(node, now.Deployment.VolumeNodes()[0].Name), nil
+}
+
 // stageVolume unpacks a volume next to its place. It reports whether that place has files.
 func (r *restoring) stageVolume(ctx context.Context, node string, v backup.Volume) (occupied bool, _ error) {
 	r.stack.Show.Start("Unpacking volume " + v.Name)
-	key, err := r.Keys.Read(v.KeyID)
+	job, data, err := r.readingJob(ctx, volumebackups.Stage, node, v)
 	if err != nil {
-		return false, fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
-	}
-	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: r.From.Name, Saved: r.From.files != nil, Key: key}
-	var data func(io.Writer) error
-	if job.Saved {
-		data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, r.From.files, r.From.Name, v.Name) }
-	}
-	if job.Saved && !r.From.verified {
-		if err := data(io.Discard); err != nil { // the client would take it for an error of the network, and try again
-			return false, err
-		}
+		return false, err
 	}
 	if occupied, err = volumebackups.Sender(r.stack.API.VolumeJob).Stage(ctx, job, data); err != nil {
 		return false, err
 	}
 	r.stack.Show.Done("Unpacked volume " + v.Name)
 	return occupied, nil
+}
+
+// readingJob returns a job that reads the backup of a volume. data is nil if the controllers have the files.
+func (plan Restore) readingJob(
+	ctx context.Context, step volumebackups.Step, node string, v backup.Volume,
+) (job volumebackups.Job, data func(io.Writer) error, err error) {
+	from := plan.From
+	job = volumebackups.Job{Step: step, Node: node, Volumes: []backup.Volume{v}, Backup: from.Name, Saved: from.files != nil}
+	if job.Key, err = plan.Keys.Read(v.KeyID); err != nil {
+		return job, nil, fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
+	}
+	if !job.Saved {
+		return job, nil, nil
+	}
+
+	data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, from.files, from.Name, v.Name) }
+	if !from.verified {
+		err = data(io.Discard) // the client would take it for an error of the network, and try again
+	}
+	return job, data, err
 }
 
 // fillVolumes creates the volumes that the stack lacks, on the nodes that the wanted deployment would choose for them.

@@ -77,7 +77,7 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 		return nil, err
 	}
 	data := func(w io.Writer) error {
-		if _, err := io.Copy(w, rest); err != nil || job.Step != Stage || job.Saved {
+		if _, err := io.Copy(w, rest); err != nil || !job.Step.readsBackup() || job.Saved {
 			return err
 		}
 		if from := c.Backups(s.Deployment); from != nil {
@@ -110,7 +110,7 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 		if copies < 0 && !slices.ContainsFunc(j.Volumes, func(v backup.Volume) bool { return a.Instance.Mounts(v.Name) }) {
 			continue
 		}
-		if copies >= 0 && j.Step == Snapshot {
+		if copies >= 0 && (j.Step == Snapshot || j.Step == Pick || j.Step == Merge) {
 			if report, _ := node.Folder(j.Volumes[copies].Name); !report.Complete {
 				return "", fmt.Errorf("the copy on %s is not complete", j.Node)
 			}

@@ -11,17 +11,23 @@ import (
 	"devctl/internal/kinds/backups/nodejob"
 )
 
-// Step is what a job does. Only Swap and Fill change a volume.
+// Step is what a job does. Only Swap, Fill and Merge change a volume.
 type Step string
 
-// A backup is Snapshot and then Fetch. A restore is Stage and then Swap or Fill.
+// A backup is Snapshot and then Fetch. A restore is Stage and then Swap or Fill, or for one path Pick and then Merge.
 const (
 	Snapshot Step = "snapshot" // copies volumes into their repositories, all as of one moment
 	Fetch    Step = "fetch"    // answers with the new files of one repository
 	Stage    Step = "stage"    // restores one volume into another folder
 	Swap     Step = "swap"     // exchanges volumes with these folders, and restarts their services
 	Fill     Step = "fill"     // makes such a folder the volume, unless that has files
+	List     Step = "list"     // answers with the files at a path of a snapshot
+	Pick     Step = "pick"     // restores one path into another folder
+	Merge    Step = "merge"    // moves its files into the volume
 )
+
+// readsBackup reports whether the files of a backup follow the job.
+func (s Step) readsBackup() bool { return s == Stage || s == List || s == Pick }
 
 // Job is one step on one node.
 type Job struct {
@@ -31,8 +37,9 @@ type Job struct {
 	Volumes []backup.Volume `json:"volumes"`
 	// Saved is set if devctl has the backups, not the controllers. Both have their own repositories.
 	Saved  bool   `json:"saved,omitempty"`
-	Backup string `json:"backup,omitempty"` // for Stage
-	Suffix string `json:"suffix,omitempty"` // of the volumes in which Swap keeps the replaced data
+	Backup string `json:"backup,omitempty"` // for the steps that read one
+	Suffix string `json:"suffix,omitempty"` // of the volumes in which Swap and Merge keep the replaced data
+	Path   string `json:"path,omitempty"`   // for List, Pick and Merge; see CleanPath
 	Key    string `json:"key,omitempty"`    // without one, the controller adds the stack's
 
 	// The controller sets the rest.
@@ -60,8 +67,10 @@ type result struct {
 	Gaps  map[string]string `json:"gaps,omitempty"`  // those of the job
 	// OldDumps are those of the job.
 	OldDumps []string `json:"oldDumps,omitempty"`
-	// Occupied is set after Stage if the node already has files under the volume's name.
+	// Occupied is set after Stage if the node already has files under the volume's name, and after Pick if a Merge
+	// would replace some.
 	Occupied bool `json:"occupied,omitempty"`
+	NoPath   bool `json:"noPath,omitempty"` // the error is ErrNoPath
 }
 
 type taken struct {
@@ -82,7 +91,7 @@ func (send Sender) Run(ctx context.Context, job Job, data func(io.Writer) error)
 	return rest.Close()
 }
 
-// Stage does a job with that step. It reports whether the node already has files under the volume's name.
+// Stage does a job with that step, or with Pick. It reports whether the node already has files in that place.
 func (send Sender) Stage(ctx context.Context, job Job, data func(io.Writer) error) (occupied bool, err error) {
 	r, rest, err := send.open(ctx, job, data)
 	if err != nil {
@@ -98,7 +107,9 @@ func (send Sender) open(ctx context.Context, job Job, data func(io.Writer) error
 		return r, nil, err
 	}
 	in, err := nodejob.ReadLine(answer, &r)
-	if err == nil && r.Error != "" {
+	if err == nil && r.NoPath {
+		err = ErrNoPath
+	} else if err == nil && r.Error != "" {
 		err = errors.New(r.Error)
 	}
 	if err != nil {

@@ -19,11 +19,15 @@ import (
 const restoring = "restoring"
 
 // receive unpacks the tar.gz files of several backups into one repository, and returns the folder around it.
-func (n *node) receive(volume string, data io.Reader) (work string, err error) {
-	all := n.work(volume, restoring)
-	if err := errors.Join(os.RemoveAll(all), os.MkdirAll(all, 0o700)); err != nil {
-		return "", err
+func (n *node) receive(job Job, data io.Reader) (work string, err error) {
+	all := n.work(job.Volumes[0].Name, restoring)
+	if job.Step == List { // it must not end a restore
+		all = n.work(job.Volumes[0].Name, "reading")
 	}
+	if err := empty(all); err != nil {
+		return "", fmt.Errorf("delete the files of an earlier restore: %w", err)
+	}
+
 	if work, err = os.MkdirTemp(all, "work-"); err != nil {
 		return "", err
 	}
@@ -35,6 +39,18 @@ func (n *node) receive(volume string, data io.Reader) (work string, err error) {
 		return work, fmt.Errorf("read the backup: %w", err)
 	}
 	return work, nil
+}
+
+// empty replaces a folder with an empty one. It renames it first, so that another job gets all of its files or none.
+func empty(folder string) error {
+	old := folder + ".old"
+	if err := os.RemoveAll(old); err != nil {
+		return err
+	}
+	if err := os.Rename(folder, old); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return errors.Join(os.RemoveAll(old), os.MkdirAll(folder, 0o700))
 }
 
 func (n *node) unpack(folder string, tars io.Reader) error {
@@ -53,18 +69,18 @@ func (n *node) staged(v backup.Volume) string {
 	return filepath.Join(n.work(v.Name, restoring), v.Snapshot)
 }
 
-// stage restores a snapshot next to its volume.
-func (n *node) stage(ctx context.Context, key string, v backup.Volume, work string) error {
+// extract restores a snapshot into a folder, which only appears when it is complete. options are for restic.
+func (n *node) extract(ctx context.Context, key string, v backup.Volume, work, folder string, options ...string) error {
 	// restic would try to delete the labels of SELinux that a backup from another system lacks.
-	_, err := n.restic.run(ctx, key, work, "", "restore", "--no-lock", "--verify", "--sparse",
-		"--exclude-xattr=security.selinux", "--target=/work/restored", v.Snapshot)
-	if err != nil {
+	restore := []string{"restore", "--no-lock", "--verify", "--sparse", "--exclude-xattr=security.selinux",
+		"--target=/work/restored", v.Snapshot}
+	if _, err := n.restic.run(ctx, key, work, "", append(restore, options...)...); err != nil {
 		return err
 	}
 	if err := n.flush(ctx); err != nil {
 		return err
 	}
-	return os.Rename(filepath.Join(work, "restored"), n.staged(v))
+	return os.Rename(filepath.Join(work, "restored"), folder)
 }
 
 // usable reports whether a folder has files, and nothing that podman mounts is a link. That could lead to the node's own files.

@@ -11,7 +11,7 @@ import (
 
 func TestUsable(t *testing.T) {
 	t.Parallel()
-	plain, linking, empty := t.TempDir(), t.TempDir(), t.TempDir()
+	plain, linking, vacant := t.TempDir(), t.TempDir(), t.TempDir()
 	link := filepath.Join(linking, api.VolumeFile)
 	if err := errors.Join(os.WriteFile(filepath.Join(plain, api.VolumeFile), []byte("x"), 0o600),
 		os.WriteFile(filepath.Join(linking, "other"), []byte("x"), 0o600), os.Symlink(plain, link)); err != nil {
@@ -19,7 +19,7 @@ func TestUsable(t *testing.T) {
 	}
 	const file = "conf" + api.FileVolumeMark
 	for c, want := range map[[2]string]bool{
-		{"data", plain}: true, {"data", linking}: true, {"data", empty}: false, {"data", link}: false, {file, plain}: true, {file, linking}: false,
+		{"data", plain}: true, {"data", linking}: true, {"data", vacant}: false, {"data", link}: false, {file, plain}: true, {file, linking}: false,
 	} {
 		if got := usable(c[0], c[1]); got != want {
 			t.Errorf("%v: %v", c, got)

@@ -45,8 +45,8 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = errors.Join(job.check(), n.checkDisk(job.Disk))
 	}
-	if err == nil && job.Step == Stage {
-		received, err = n.receive(job.Volumes[0].Name, data)
+	if err == nil && job.Step.readsBackup() {
+		received, err = n.receive(job, data)
 		defer os.RemoveAll(received)
 	}
 	nodejob.Accept(w, r)
@@ -63,13 +63,16 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		out, err = n.do(r.Context(), job, received)
 	}
 	if err != nil {
-		out = result{Error: err.Error()}
+		out = result{Error: err.Error(), NoPath: errors.Is(err, ErrNoPath)}
 	}
 	n.log.Info("job has ended", "step", job.Step, "error", err)
 	var files func(io.Writer) error
 	if err == nil && job.Step == Fetch {
 		v := job.Volumes[0]
 		files = func(w io.Writer) error { return n.repository(job, v.Name).handOver(w, v.Snapshot) }
+	}
+	if err == nil && job.Step == List {
+		files = func(w io.Writer) error { return sendListing(w, received) }
 	}
 	nodejob.Answer(w, n.log, out, files)
 }
@@ -98,13 +101,19 @@ func (n *node) do(ctx context.Context, job Job, received string) (out result, er
 			err = errors.New("another backup has started")
 		}
 	case Stage:
-		if err = n.stage(ctx, job.Key, v, received); err == nil {
+		if err = n.extract(ctx, job.Key, v, received, n.staged(v)); err == nil {
 			out.Occupied, err = HasFiles(filepath.Join(n.dir, v.Name, top))
 		}
 	case Swap:
 		err = n.swap(ctx, job)
 	case Fill:
 		err = n.fill(ctx, v)
+	case List:
+		err = n.list(ctx, job, received)
+	case Pick:
+		out.Occupied, err = n.pick(ctx, job, received)
+	case Merge:
+		err = n.merge(ctx, job)
 	default:
 		err = fmt.Errorf("unknown step %q: `devctl up` updates the node", job.Step)
 	}
@@ -117,6 +126,11 @@ var snapshotID = regexp.MustCompile(`^[0-9a-f]{8,64}$`)
 func (j Job) check() error {
 	if len(j.Volumes) == 0 || j.Step == Swap && j.Suffix == "" {
 		return errors.New("the job is incomplete")
+	}
+	if j.Step == List || j.Step == Pick || j.Step == Merge {
+		if clean, _ := CleanPath(j.Path); clean == "" || clean != j.Path { // controllers of 0.7.0 drop it
+			return fmt.Errorf("invalid path %.200q: if you have named a valid one, run `devctl up`", j.Path)
+		}
 	}
 	for _, v := range j.Volumes {
 		if !containers.VolumeName.MatchString(v.Name) || !containers.VolumeName.MatchString(v.Name+j.Suffix) || j.Step != Snapshot && !snapshotID.MatchString(v.Snapshot) {

@@ -192,7 +192,7 @@ func TestNothingBuildsOnALostFile(t *testing.T) {
 func TestBadCopies(t *testing.T) {
 	t.Parallel()
 	n := &node{dir: t.TempDir()}
-	if _, err := n.receive("db", part(t, "../outside")); err == nil || !strings.Contains(err.Error(), "invalid file name") {
+	if _, err := n.receive(Job{Volumes: []backup.Volume{{Name: "db"}}}, part(t, "../outside")); err == nil || !strings.Contains(err.Error(), "invalid file name") {
 		t.Errorf("a file outside the repository: %v", err)
 	}
 	v := backup.Volume{Name: "db", Snapshot: "01234567"}
