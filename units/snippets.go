@@ -1,7 +1,6 @@
 package units
 
 import (
-	"path"
 	"slices"
 	"strings"
 
@@ -28,25 +27,14 @@ func Snippets() Unit {
 	return s.Unit(SnippetsName)
 }
 
-// ownUnits are patterns for the units that come with a machine or are deployed to it.
-var ownUnits = []string{
-	"devctl-*", api.InstancePrefix + "*", "app.slice", "folder-*.service", "redis-[0-9]*.service",
-	EtcdName, ServicesProxyName, DatabaseProxyName, RelayName, api.PrometheusUnit, api.AlertmanagerUnit,
-	"haproxy.service", "keepalived.service", "sentinel.service",
-	"postgres-backups.service", "postgres-bridge.service", "volume-backups.service",
-}
-
 // MaskedOnCoreOS are the units of Fedora CoreOS that must not run. Docker would start at the first use of its socket,
 // although nodes use podman, and would change the firewall's rules. systemd-oomd would kill units that are within their
 // limits.
 var MaskedOnCoreOS = []string{"docker.service", "docker.socket", "systemd-oomd.service", "systemd-oomd.socket"}
 
-// IsOwn reports whether the name of a unit is reserved for devctl.
+// IsOwn reports whether a unit comes with a machine, or runs a service. The kinds of services deploy a few more.
 func IsOwn(unit string) bool {
-	return slices.ContainsFunc(ownUnits, func(pattern string) bool {
-		matches, _ := path.Match(pattern, unit) // the patterns are valid
-		return matches
-	})
+	return strings.HasPrefix(unit, "devctl-") || api.IsInstance(unit) || unit == EtcdName || unit == "app.slice"
 }
 
 // ownPaths are devctl's files and directories whose names do not say so.
@@ -57,16 +45,19 @@ var ownPaths = []string{
 
 // IsOwnPath reports whether a clean, absolute path is reserved for devctl.
 func IsOwnPath(file string) bool {
+	contains := func(own string) bool { return strings.HasPrefix(file+"/", own+"/") }
+	return strings.Contains(file, "devctl") || slices.ContainsFunc(ownPaths, contains) ||
+		slices.ContainsFunc(NamedBy(file), IsOwn)
+}
+
+// NamedBy returns the units that a path below Dir may belong to, as their text, a drop-in or a link.
+func NamedBy(file string) (names []string) {
 	if rest, found := strings.CutPrefix(file, Dir+"/"); found {
 		for name := range strings.SplitSeq(rest, "/") {
-			if IsOwn(strings.TrimSuffix(name, ".d")) {
-				return true
-			}
+			names = append(names, strings.TrimSuffix(name, ".d"))
 		}
 	}
-
-	contains := func(own string) bool { return strings.HasPrefix(file+"/", own+"/") }
-	return strings.Contains(file, "devctl") || slices.ContainsFunc(ownPaths, contains)
+	return names
 }
 
 // IsTemplate reports whether a unit only serves as the text of its instances, such as getty@.service.

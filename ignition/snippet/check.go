@@ -18,6 +18,7 @@ import (
 	"github.com/coreos/vcontext/tree"
 
 	"devctl/api"
+	"devctl/internal/kinds"
 	"devctl/units"
 )
 
@@ -25,7 +26,9 @@ import (
 type checker struct {
 	dir    string // has the local files
 	coreOS bool   // the machines boot Fedora CoreOS
-	found  report.Report
+	// inContainer is set if Ignition runs in a container, before systemd.
+	inContainer bool
+	found       report.Report
 }
 
 // top is the place of the whole snippet.
@@ -166,13 +169,17 @@ func (c *checker) checkPath(at path.ContextPath, name string, replaces bool) {
 	case !slashpath.IsAbs(name), name != slashpath.Clean(name): // Butane refuses it
 	case !slices.ContainsFunc(writable, isBelow):
 		c.refuse(at, "is %q, must be below one of %s", name, strings.Join(writable, ", "))
-	case units.IsOwnPath(name):
+	case isReserved(name):
 		c.refuse(at, "is %q, which is reserved for devctl: choose another path", name)
 	case replaces && slices.ContainsFunc(holdingOwnFiles, isAbove):
 		c.refuse(at, "is %q, a directory with files of devctl: choose a path inside it", name)
 	case replaces && isBelow(units.Dir) && !c.coreOS:
 		c.refuse(at, "is %q, must be written under systemd.units, so that devctl can start and stop its unit", name)
 	}
+}
+
+func isReserved(file string) bool {
+	return units.IsOwnPath(file) || slices.ContainsFunc(units.NamedBy(file), kinds.HasUnitName)
 }
 
 var (
@@ -185,7 +192,7 @@ func (c *checker) checkUnit(at path.ContextPath, unit base.Unit) {
 	switch {
 	case !unitName.MatchString(unit.Name):
 		c.refuse(at.Append("name"), "is %q, must be the name of a unit, for example agent.service", unit.Name)
-	case units.IsOwnPath(slashpath.Join(units.Dir, unit.Name)), isMasked:
+	case isReserved(slashpath.Join(units.Dir, unit.Name)), isMasked:
 		c.refuse(at.Append("name"), "is %q, which is reserved for devctl: choose another name", unit.Name)
 	case units.IsTemplate(unit.Name) && unit.Enabled != nil:
 		c.refuse(at.Append("enabled"), "must be left out for a template: enable its instances")

@@ -19,6 +19,7 @@ import (
 	butane "github.com/coreos/butane/config"
 	"github.com/coreos/butane/config/common"
 	fcos "github.com/coreos/butane/config/fcos/v1_7"
+	"github.com/coreos/ignition/v2/config/util"
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 	"github.com/coreos/vcontext/path"
 	"github.com/coreos/vcontext/report"
@@ -29,6 +30,7 @@ import (
 	"devctl/api"
 	"devctl/ignition"
 	"devctl/internal/base/lists"
+	"devctl/units"
 )
 
 // Problem is one mistake in a snippet.
@@ -50,7 +52,7 @@ func Read(file string, text []byte, platform api.Platform) (ignition.Snippet, []
 		return ignition.Snippet{}, nil, err
 	}
 
-	c := checker{dir: filepath.Dir(file), coreOS: platform.Facts().CoreOS}
+	c := checker{dir: filepath.Dir(file), coreOS: platform.Facts().CoreOS, inContainer: !platform.Facts().WholeMachines}
 	c.checkSource(source)
 	var config []byte
 	if c.checkVersion(source) && c.checkLocalFiles(source) {
@@ -137,6 +139,9 @@ func (c *checker) translate(text []byte, source fcos.Config) []byte {
 	}
 	config.Ignition.Version = types.MaxVersion.String()
 	c.checkTranslated(config.Storage, source)
+	if c.inContainer {
+		linkInstances(&config)
+	}
 	overwriteByDefault(config.Storage)
 	c.found.Merge(validate.Validate(config, "json"))
 
@@ -158,6 +163,24 @@ func overwriteByDefault(storage types.Storage) {
 	for i, link := range storage.Links {
 		if link.Overwrite == nil {
 			storage.Links[i].Overwrite = new(true)
+		}
+	}
+}
+
+// linkInstances enables the instances of templates with links. Ignition would ask systemd for its version, and fail.
+func linkInstances(config *types.Config) {
+	for i, unit := range config.Systemd.Units {
+		prefix, _, isInstance := strings.Cut(unit.Name, "@")
+		if !isInstance {
+			continue
+		}
+
+		config.Systemd.Units[i].Enabled = nil
+		if util.IsTrue(unit.Enabled) {
+			var link types.Link
+			link.Path = units.Dir + "/multi-user.target.wants/" + unit.Name
+			link.Target = new(units.Dir + "/" + prefix + "@" + filepath.Ext(unit.Name))
+			config.Storage.Links = append(config.Storage.Links, link)
 		}
 	}
 }

@@ -99,6 +99,19 @@ func TestAllVersionsGiveTheSameConfig(t *testing.T) {
 	}
 }
 
+func TestLocalNodesEnableInstancesWithLinks(t *testing.T) {
+	t.Parallel()
+	const link = `"path":"/etc/systemd/system/multi-user.target.wants/a@1.timer","target":"/etc/systemd/system/a@.timer"`
+	for _, platform := range platforms {
+		read, problems, err := snippet.Read(project(t), []byte(unit("name: a@1.timer, enabled: true")), platform)
+		config := string(read.Ignition)
+		isLocal := platform == facts.Local
+		if strings.Contains(config, link) != isLocal || strings.Contains(config, `"enabled":true`) == isLocal {
+			t.Errorf("%s: got %s, %+v, %v", platform, config, problems, err)
+		}
+	}
+}
+
 // problemsOf returns each problem as "LINE PATH: MESSAGE".
 func problemsOf(t *testing.T, text string, platform api.Platform) []string {
 	t.Helper()

@@ -12,8 +12,8 @@ import (
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/upcmd"
+	"devctl/internal/kinds"
 	"devctl/test/size"
-	"devctl/units"
 )
 
 // addSnippets adds the guide's examples to a stack.
@@ -48,7 +48,7 @@ func TestDeployedUnitsAreReserved(t *testing.T) {
 	for provider, text := range clitest.ExampleSpecs {
 		w := paperWorld(t, provider, text+more, t.TempDir())
 		for _, a := range configcmd.Assignments(w.Spec(provider), clitest.PaperImages().Deployed()) {
-			if !units.IsOwn(a.Unit) {
+			if !kinds.HasUnitName(a.Unit) {
 				t.Errorf("%s on %s is not reserved", a.Unit, provider)
 			}
 		}

@@ -53,9 +53,16 @@ func checkSnippets(ctx context.Context, _ getter, _ *slog.Logger) error {
 	}
 }
 
+// printLog prints the last lines of a unit's log, without the repeats of its restarts.
 func printLog(ctx context.Context, unit string) {
-	lines, _ := install.This.Output(ctx, "journalctl", "--boot", "--lines=8", "--output=cat", "--quiet", "--unit="+unit)
-	fmt.Println(lines) // without them, the error still names the unit
+	// Without them, the error still names the unit.
+	log, _ := install.This.Output(ctx, "journalctl", "--boot", "--lines=12", "--output=cat", "--quiet", "--unit="+unit)
+	lines := strings.Split(log, "\n")
+	for i, line := range lines {
+		if !slices.Contains(lines[i+1:], line) {
+			fmt.Println(line)
+		}
+	}
 }
 
 // snippetFailure names a unit of a snippet that does not work.
