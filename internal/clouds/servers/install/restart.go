@@ -62,12 +62,12 @@ func (m Machine) activate(ctx context.Context, c config, r record) error {
 	restarting := lists.Filter(lists.Union(lists.Without(c.units, c.enabled), deployed), stale)
 	return errors.Join(
 		notEnabled,
-		m.startOthers(ctx, r),
 		m.stop(ctx, first...),
 		m.stop(ctx, lists.Without(stopping, first)...),
 		m.systemctl(ctx, "try-reload-or-restart", reloading...),
 		m.systemctl(ctx, "start --no-block", c.enabled...),
 		m.systemctl(ctx, "try-restart --no-block", restarting...),
+		m.startOthers(ctx, r), // last, or one that is ordered before devctl's units would keep them down
 	)
 }
 
