@@ -19,13 +19,13 @@ storage:
 systemd:
   units:
     - name: ssh.service
-      dropins: [{name: team.conf, contents: "[Service]\nEnvironment=TEAM=blue\n"}]
+      dropins: [{name: team.conf, contents: "[Service]\nLimitNOFILE=4321\n"}]
 `
 
 // Commands that show what the snippets do to a server.
 const (
 	lastAgentLine = "journalctl --output=cat --identifier=company-agent | tail -n 1"
-	teamOfSSH     = `sed -zn s/^TEAM=//p /proc/$(systemctl show --property=MainPID --value ssh)/environ | tr -d '\0'`
+	limitOfSSH    = "grep -c 'open files *4321 ' /proc/$(systemctl show --property=MainPID --value ssh)/limits || true"
 	snippetTraces = `cat /etc/issue; ls /srv /usr/local/bin /usr/local/share/ca-certificates /etc/sysctl.d
 find /etc/systemd/system -name 'company*' -o -name 'ssh.service*' -o -name '*snippets*' | sort
 systemctl list-units --all --plain --no-legend 'company*' '*snippets*'`
@@ -49,7 +49,7 @@ func (s *shop) changeSnippets() {
 	s.must("up")
 	s.serversPrint(lastAgentLine, "first")
 	s.serversPrint(guide.CountTrusted(), "1")
-	s.serversPrint(teamOfSSH, "blue")
+	s.serversPrint(limitOfSSH, "1")
 	s.serversPrint("cat /etc/issue", "Our server")
 	s.serversPrint("cat /proc/sys/net/ipv4/tcp_fin_timeout", "45")
 	s.serversPrint("stat -c '%U %a' /srv/team", "nobody 750")
@@ -72,7 +72,7 @@ func (s *shop) changeSnippets() {
 	s.set("butane", nil)
 	s.must("up")
 	s.serversPrint(guide.CountTrusted(), "0")
-	s.serversPrint(teamOfSSH, "")
+	s.serversPrint(limitOfSSH, "0")
 	for name, server := range s.nodes {
 		if now := s.Sh(server, snippetTraces); now != before[name] {
 			s.T.Errorf("%s differs from before the snippets: %q", name, changedLines(before[name], now))
