@@ -63,7 +63,7 @@ func (c *controller) checkOwner(rt kind.Route, r *http.Request) error {
 	if s.Deployment == nil {
 		return nil
 	}
-	return data.CheckChange(*s.Deployment, app)
+	return data.CheckChange(*s.WithEnvironments().Deployment, app)
 }
 
 // pages returns what a controller serves to the workers' proxies, by port: all pages, and those with TLS.

@@ -27,39 +27,34 @@ func writingRoutes() []kind.Route {
 	return lists.Filter(con.routes(time.Time{}), func(rt kind.Route) bool { return rt.Role != "" && rt.Method != http.MethodGet })
 }
 
-// undeclared are paths whose routes change no data, but do not say so yet. This list must only get shorter.
-var undeclared = []string{
-	api.PathBackup, api.PathBackupWrappedKey, api.PathArchive,
-	api.PathVolumeJob,
-	api.PathSilences, api.PathTestAlarm, api.PathGrown,
-	api.PathDeployment, api.PathServices, api.PathControl, api.PathRollback, api.PathEnvironments, api.PathHash,
-}
-
 func TestWritingRoutesDeclareTheirChanges(t *testing.T) {
 	t.Parallel()
 	for _, rt := range writingRoutes() {
-		if rt.Changes == nil && !slices.Contains(undeclared, rt.Path) {
+		if rt.Changes == nil {
 			t.Errorf("%s %s needs Changes, if only kind.NoData", rt.Method, rt.Path)
 		}
 	}
 }
 
-// TestChangedData gives each route of a database the name of one, in all places where a route may look.
+// TestChangedData gives each route of a database or a volume the name of one, in all places where a route may look.
 func TestChangedData(t *testing.T) {
 	t.Parallel()
 	d := api.Deployment{Apps: api.Apps{Names: []string{"shop", "wiki"}}, Services: []api.Service{
 		{Name: "shop-web", Postgres: "shop", ServerLink: api.ServerLink{Server: "shop"}},
+		{Name: "shop-files", Volumes: []api.Volume{{Name: "shop"}}},
 	}}
-	const body = `{"name": "shop", "action": "database-import"}` + "\nmore data"
+	const body = `{"name": "shop", "names": ["shop"], "volumes": [{"name": "shop"}], ` +
+		`"action": "database-import", "step": "swap"}` + "\nmore data"
 	query := "?" + url.Values{"name": {"shop"}, "server": {`{"name": "shop"}`}}.Encode()
 	harmless := []string{"POST " + api.PathRedis, "POST " + api.PathPostgres, "POST " + api.PathPostgresMark}
-	ofCluster := []string{api.PathRestore, api.PathKeys, api.PathClusterImport}
+	ofProject := []string{api.PathRestore, api.PathKeys, api.PathClusterImport, api.PathArchive}
 
 	checked := 0
 	for _, rt := range writingRoutes() {
 		name := rt.Method + " " + rt.Path
 		ofServer := strings.HasPrefix(rt.Path, api.PathRedis) || strings.HasPrefix(rt.Path, api.PathPostgres) || rt.Path == api.PathExec
-		if !ofServer && !slices.Contains(ofCluster, rt.Path) || slices.Contains(harmless, name) {
+		ofVolume := slices.Contains([]string{api.PathVolume, api.PathVolumeMove, api.PathVolumeJob}, rt.Path)
+		if !ofServer && !ofVolume && !slices.Contains(ofProject, rt.Path) || slices.Contains(harmless, name) {
 			continue
 		}
 		checked++
@@ -68,14 +63,14 @@ func TestChangedData(t *testing.T) {
 		data := rt.Changes(r)
 		if data == nil || data.CheckChange(d, "wiki") == nil {
 			t.Errorf("%s lets an app change the data of another", name)
-		} else if err := data.CheckChange(d, "shop"); err != nil && !slices.Contains(ofCluster, rt.Path) {
+		} else if err := data.CheckChange(d, "shop"); err != nil && !slices.Contains(ofProject, rt.Path) {
 			t.Errorf("%s refuses the owner: %v", name, err)
 		}
 		if rest, err := io.ReadAll(r.Body); err != nil || string(rest) != body {
 			t.Errorf("%s gets the body %q: %v", name, rest, err)
 		}
 	}
-	if checked < 15 {
+	if checked < 19 {
 		t.Errorf("only %d routes were checked", checked)
 	}
 }

@@ -1,6 +1,12 @@
 package kinds
 
-import "devctl/internal/kinds/services/containers"
+import (
+	"net/http"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
+)
 
 // Data is something that belongs to the owners of the services that use it.
 type Data = containers.Data
@@ -11,4 +17,16 @@ const (
 	PostgresServer = containers.PostgresServer
 	RedisServer    = containers.RedisServer
 	RedisCluster   = containers.RedisCluster
+	Volume         = containers.Volume
 )
+
+// ChangedVolume is the kind.Changes of requests that create or forget a volume.
+func ChangedVolume(r *http.Request) kind.Owned {
+	req := containers.Peek[api.VolumeRequest](r)
+	return Data{Kind: Volume, Name: req.Name, New: req.Node != ""}
+}
+
+// MovedVolumes is the kind.Changes of requests that move volumes.
+func MovedVolumes(r *http.Request) kind.Owned {
+	return containers.Volumes(containers.Peek[api.MoveRequest](r).Names)
+}

@@ -15,6 +15,7 @@ import (
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/kinds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/compose"
@@ -153,6 +154,7 @@ func runVolumeList(ctx context.Context, d *session.Session, format output.Format
 
 func runVolumeExport(ctx context.Context, d *session.Session, name, file string) error {
 	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
+		d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Volume, Name: name})
 		if err := known.Copy(ctx, v, file); err != nil {
 			return err
 		}
@@ -164,6 +166,10 @@ func runVolumeExport(ctx context.Context, d *session.Session, name, file string)
 
 func runVolumeImport(ctx context.Context, d *session.Session, name, file string, replace bool) error {
 	return withVolumes(ctx, d, func(known volumes.Volumes) error {
+		if err := known.CheckChange(name, d.Global.App); err != nil {
+			return err
+		}
+
 		present, exists := lists.Find(known.All, func(v volumes.Volume) bool { return v.Name == name })
 		if present.Lost {
 			return refillVolume(ctx, d, known, present, file)
@@ -171,6 +177,7 @@ func runVolumeImport(ctx context.Context, d *session.Session, name, file string,
 		if exists && replace {
 			return replaceVolume(ctx, d, known, present, file)
 		}
+
 		_, spec, err := d.Files()
 		if err != nil {
 			return err
@@ -179,6 +186,7 @@ func runVolumeImport(ctx context.Context, d *session.Session, name, file string,
 		if err != nil {
 			d.Warnf("the Compose files cannot be read, so the volume may get another node than the other volumes of its service.")
 		}
+
 		node, err := known.Restore(ctx, spec, services, name, file)
 		if err != nil {
 			return err
@@ -210,9 +218,13 @@ func replaceVolume(ctx context.Context, d *session.Session, known volumes.Volume
 
 func runVolumeDelete(ctx context.Context, d *session.Session, name string, noBackup bool) error {
 	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
+		if err := known.CheckChange(name, d.Global.App); err != nil {
+			return err
+		}
 		if err := v.CheckUnused(); err != nil {
 			return err
 		}
+
 		question := fmt.Sprintf("Delete volume %s on %s, with all its data?", name, v.Node)
 		if v.Lost {
 			question = fmt.Sprintf("Give up the lost volume %s? Its services then start with an empty one.", name)
@@ -220,6 +232,7 @@ func runVolumeDelete(ctx context.Context, d *session.Session, name string, noBac
 		if err := d.Prompt().Confirm(ctx, question); err != nil {
 			return err
 		}
+
 		if !noBackup && !v.Lost {
 			save := func(s ops.Stack, _ *stacks.Outputs) error { return backups.SaveVolumeFirst(ctx, s, name) }
 			if err := d.WithStack(ctx, save); err != nil {

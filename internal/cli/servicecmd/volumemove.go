@@ -36,15 +36,20 @@ func runVolumeMove(ctx context.Context, d *session.Session, name, node string) e
 		return err
 	}
 	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
+		if err := known.CheckChange(name, d.Global.App); err != nil {
+			return err
+		}
 		if v.Node == node {
 			d.Say("Volume %s is already on %s.", name, node)
 			return nil
 		}
+
 		release, err := d.Hold(d.Global.Stack, "volume move")
 		if err != nil {
 			return err
 		}
 		defer release()
+
 		move, err := known.PlanMove(ctx, v, node)
 		if err != nil {
 			return err
@@ -53,6 +58,7 @@ func runVolumeMove(ctx context.Context, d *session.Session, name, node string) e
 		if err := d.Prompt().Confirm(ctx, "Move "+what+"? The services stop during the copy."); err != nil {
 			return err
 		}
+
 		if err := move.Run(ctx, home); err != nil {
 			return err
 		}

@@ -44,11 +44,11 @@ func (d *Session) WarnOfOwner(ctx context.Context, data kinds.Data) {
 	}
 }
 
-// runningDeployment returns the stack's deployment, which is empty before the first one.
+// runningDeployment returns the stack's deployment with its environments. It is empty before the first one.
 func runningDeployment(ctx context.Context, c Cluster) (api.Deployment, error) {
 	running, err := ops.Ask(ctx, c.Services)
 	if err != nil || running.Deployment == nil {
 		return api.Deployment{}, err
 	}
-	return *running.Deployment, nil
+	return *running.WithEnvironments().Deployment, nil
 }

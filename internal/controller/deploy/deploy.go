@@ -39,16 +39,17 @@ type API struct {
 	HasFleet bool // the controllers need a token to change machines
 }
 
-// Routes returns its part of the controllers' API.
+// Routes returns its part of the controllers' API. An app's request only reaches its own services, and the planner
+// refuses those that use the data of another owner.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Handle: httpbody.WithJSON(h.putDeployment)},
-		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Handle: server.WithState(h, h.putServices)},
+		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Changes: kind.NoData, Handle: httpbody.WithJSON(h.putDeployment)},
+		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.putServices)},
 		{Method: http.MethodGet, Path: api.PathServices, Role: api.Previewer, Handle: h.getServices},
-		{Method: http.MethodPost, Path: api.PathControl, Role: api.Operator, Handle: server.WithState(h, h.postControl)},
-		{Method: http.MethodPost, Path: api.PathRollback, Role: api.Operator, Handle: server.WithState(h, h.postRollback)},
-		{Method: http.MethodPut, Path: api.PathEnvironments, Role: api.Previewer, Handle: httpbody.WithJSON(h.putEnvironment)},
-		{Method: http.MethodPost, Path: api.PathHash, Role: api.Previewer, Handle: httpbody.WithJSON(h.postHash)},
+		{Method: http.MethodPost, Path: api.PathControl, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.postControl)},
+		{Method: http.MethodPost, Path: api.PathRollback, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.postRollback)},
+		{Method: http.MethodPut, Path: api.PathEnvironments, Role: api.Previewer, Changes: kind.NoData, Handle: httpbody.WithJSON(h.putEnvironment)},
+		{Method: http.MethodPost, Path: api.PathHash, Role: api.Previewer, Changes: kind.NoData, Handle: httpbody.WithJSON(h.postHash)},
 		{Method: http.MethodGet, Path: api.PathAssignments, Role: api.Admin, Handle: h.getAssignments},
 	}
 }

@@ -30,8 +30,8 @@ type API struct{ server.Backend }
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Changes: kind.NoData, Handle: server.WithState(h, h.putVolume)},
-		{Method: http.MethodPut, Path: api.PathVolumeMove, Role: api.Admin, Changes: kind.NoData, Handle: server.WithState(h, h.putMove)},
+		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Changes: kinds.ChangedVolume, Handle: server.WithState(h, h.putVolume)},
+		{Method: http.MethodPut, Path: api.PathVolumeMove, Role: api.Admin, Changes: kinds.MovedVolumes, Handle: server.WithState(h, h.putMove)},
 	}
 }
 

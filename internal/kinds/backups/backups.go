@@ -36,15 +36,15 @@ type keeper struct {
 func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, all, wake.New(), wake.New()}
 	routes := []kind.Route{
-		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.WithState(k.postBackup)},
+		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postBackup)},
 		{Method: http.MethodPost, Path: api.PathBackupFull, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postBackup)},
 		{Method: http.MethodPost, Path: api.PathBackupCancel, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postCancel)},
 		{Method: http.MethodPost, Path: api.PathBackupVerify, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postVerify)},
 		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 		{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.WithState(k.getSecrets)},
-		{Method: http.MethodPut, Path: api.PathBackupWrappedKey, Role: api.Admin, Handle: httpbody.WithJSON(k.putWrappedKey)},
+		{Method: http.MethodPut, Path: api.PathBackupWrappedKey, Role: api.Admin, Changes: kind.NoData, Handle: httpbody.WithJSON(k.putWrappedKey)},
 		{Method: http.MethodGet, Path: api.PathArchive, Role: api.Admin, Handle: k.getArchive},
-		{Method: http.MethodPost, Path: api.PathArchive, Role: api.Admin, Stream: true, Handle: k.postArchive},
+		{Method: http.MethodPost, Path: api.PathArchive, Role: api.Admin, Stream: true, Changes: kind.ProjectData, Handle: k.postArchive},
 	}
 	for _, source := range all {
 		if source.Routes != nil {

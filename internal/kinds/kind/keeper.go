@@ -85,6 +85,16 @@ type Changes func(*http.Request) Owned
 // NoData is the Changes of a route that leaves the data of all owners alone.
 func NoData(*http.Request) Owned { return nil }
 
+// ProjectData is the Changes of a route whose data never belongs to an app.
+func ProjectData(*http.Request) Owned { return projectData{} }
+
+type projectData struct{}
+
+func (projectData) CheckChange(_ api.Deployment, app string) error {
+	return Refuse(http.StatusConflict, "Run the command in the repository that owns the stack.",
+		"this changes data of the stack's owner, and this is app %s, so nothing was changed", app)
+}
+
 // Owned is data that belongs to the project or to apps.
 type Owned interface {
 	// CheckChange refuses an app that may not change it.

@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/services/volumebackups"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops"
 )
 
@@ -49,7 +49,7 @@ func checkSaved(ctx context.Context, s ops.Stack, part backup.Part, task api.Bac
 
 // SaveVolumeFirst is SaveFirst for a volume that belongs into backups.
 func SaveVolumeFirst(ctx context.Context, s ops.Stack, name string) error {
-	if strings.Contains(name, volumebackups.ReplacedInfix) {
+	if strings.Contains(name, containers.ReplacedInfix) {
 		return nil
 	}
 	return SaveFirst(ctx, s, backup.VolumePart.Named(name))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/units"
@@ -52,7 +53,7 @@ func (v Volumes) Replace(ctx context.Context, volume Volume, file string, now ti
 		return "", fmt.Errorf("replace volume %s with %s: %w", volume.Name, file, err)
 	}
 	defer archive.Close()
-	other := Volume{Name: volume.Name + volumebackups.ReplacedInfix + now.UTC().Format("20060102-150405"), Node: volume.Node}
+	other := Volume{Name: volume.Name + containers.ReplacedInfix + now.UTC().Format("20060102-150405"), Node: volume.Node}
 	if err := v.create(ctx, other.Node, other.Name, archive); err != nil {
 		return "", err
 	}

@@ -85,6 +85,17 @@ func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
 	return all, ops.WithNext(err, "%s shows more", "status")
 }
 
+// CheckChange refuses an app that may not change a volume, or create one with this name. Scripts on the nodes do that
+// work, so the controllers would only refuse it afterwards.
+func (v Volumes) CheckChange(name, app string) error {
+	if v.now.Deployment == nil {
+		return nil
+	}
+	_, exists := v.now.Volumes[name]
+	data := containers.Data{Kind: containers.Volume, Name: name, New: !exists}
+	return data.CheckChange(*v.now.WithEnvironments().Deployment, app)
+}
+
 // tarCommand packs or unpacks the folder $top. podman's own commands would fill the holes of sparse files. The labels
 // of SELinux belong to a machine, so they do not travel.
 const tarCommand = `tar --file=- --directory="$top" --numeric-owner ` +

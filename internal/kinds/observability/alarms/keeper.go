@@ -40,10 +40,10 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Key: Key, Secrets: []string{takeover.Secret}, Wakes: true, Pass: k.pass, Work: k.listen,
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathAlarms, Role: api.Viewer, Handle: k.WithState(k.getAlarms)},
-			{Method: http.MethodPut, Path: api.PathSilences, Role: api.Operator, Handle: httpbody.WithJSON(k.putSilence)},
-			{Method: http.MethodDelete, Path: api.PathSilences, Role: api.Operator, Handle: k.deleteSilence},
-			{Method: http.MethodPost, Path: api.PathTestAlarm, Role: api.Operator, Handle: k.postTest},
-			{Method: http.MethodDelete, Path: api.PathGrown, Role: api.Operator, Handle: k.deleteGrown},
+			{Method: http.MethodPut, Path: api.PathSilences, Role: api.Operator, Changes: kind.NoData, Handle: httpbody.WithJSON(k.putSilence)},
+			{Method: http.MethodDelete, Path: api.PathSilences, Role: api.Operator, Changes: kind.NoData, Handle: k.deleteSilence},
+			{Method: http.MethodPost, Path: api.PathTestAlarm, Role: api.Operator, Changes: kind.NoData, Handle: k.postTest},
+			{Method: http.MethodDelete, Path: api.PathGrown, Role: api.Operator, Changes: kind.NoData, Handle: k.deleteGrown},
 		},
 	}
 }

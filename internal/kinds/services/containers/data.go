@@ -3,6 +3,7 @@ package containers
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,12 +19,18 @@ const (
 	PostgresServer DataKind = "PostgreSQL server"
 	RedisServer    DataKind = "Redis server"
 	RedisCluster   DataKind = "Redis Cluster" // it has no name, and belongs to the project
+	Volume         DataKind = "volume"
 )
 
-// Data is something that belongs to the owners of the services that use it. If none does, it belongs to nobody.
+// ReplacedInfix is in the names of the volumes that keep what a restore or an import has replaced. Backups leave them out.
+const ReplacedInfix = ".replaced-"
+
+// Data is something that belongs to the owners of the services that use it. If none does, a volume belongs to
+// the app that its name starts with, or else to the project. Other data then belongs to nobody.
 type Data struct {
 	Kind DataKind
 	Name string
+	New  bool // the volume does not exist yet, so the project has nothing to lose in it
 }
 
 func (d Data) String() string { return strings.TrimSpace(string(d.Kind) + " " + d.Name) }
@@ -37,9 +44,18 @@ func (d Data) partUsedBy(s api.Service) string {
 		return s.Server
 	case d.Kind == Database && database == DatabaseName(d.Name), d.Kind == PostgresServer && server == d.Name:
 		return database
+	case d.Kind == Volume:
+		mounted, _ := lists.Find(s.Stored(), func(v api.Volume) bool { return v.Name == declaredVolume(d.Name) })
+		return mounted.Name
 	}
 	return ""
 }
+
+// derivedVolume matches what api.InstanceVolume and a replacement add to the name of a volume.
+var derivedVolume = regexp.MustCompile(`(\.instance-\d+)?(` + regexp.QuoteMeta(ReplacedInfix) + `[\d-]+)*$`)
+
+// declaredVolume returns the name that a volume has in its services.
+func declaredVolume(name string) string { return derivedVolume.ReplaceAllString(name, "") }
 
 // Users returns the services that use the data.
 func (d Data) Users(in api.Deployment) []api.Service {
@@ -56,8 +72,13 @@ func (d Data) OtherOwner(in api.Deployment, app string) string {
 		return describeOwner("")
 	}
 
+	users := d.Users(in)
+	if d.Kind == Volume && len(users) == 0 {
+		return d.otherOwnerByName(in.Apps, app)
+	}
+
 	own := in.Apps.Only(app, in.Services)
-	for _, user := range d.Users(in) {
+	for _, user := range users {
 		part := d.partUsedBy(user)
 		has := func(s api.Service) bool { return d.partUsedBy(s) == part || slices.Contains(s.Claims.Shares, part) }
 		if !slices.ContainsFunc(own, has) {
@@ -65,6 +86,15 @@ func (d Data) OtherOwner(in api.Deployment, app string) string {
 		}
 	}
 	return ""
+}
+
+// otherOwnerByName is OtherOwner for a volume that no service mounts. It may still have the only copy of its files.
+func (d Data) otherOwnerByName(apps api.Apps, app string) string {
+	named, _ := lists.Find(apps.Names, func(name string) bool { return strings.HasPrefix(d.Name, name+".") })
+	if named == app || named == "" && d.New {
+		return ""
+	}
+	return describeOwner(named)
 }
 
 func describeOwner(app string) string {
@@ -96,7 +126,22 @@ func (d Data) advice(in api.Deployment, app string) string {
 			return fmt.Sprintf("The app's own database is %s. %s", s.Postgres, elsewhere)
 		case d.Kind == RedisServer && s.Server != "":
 			return fmt.Sprintf("The app's own server is %s. %s", s.Server, elsewhere)
+		case d.Kind == Volume && len(s.Stored()) > 0:
+			return fmt.Sprintf("The app has the volume %s. %s", s.Stored()[0].Name, elsewhere)
 		}
 	}
 	return elsewhere
+}
+
+// Volumes are the names of existing volumes that change together.
+type Volumes []string
+
+// CheckChange refuses an app that may not change all of them.
+func (names Volumes) CheckChange(in api.Deployment, app string) error {
+	for _, name := range names {
+		if err := (Data{Kind: Volume, Name: name}).CheckChange(in, app); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -23,18 +23,18 @@ func TestOtherOwnerOfData(t *testing.T) {
 		data Data
 		want string
 	}{
-		{"wiki", Data{Database, "shop"}, project},
-		{"wiki", Data{Database, "shop/shop"}, project},
-		{"wiki", Data{Database, "shop/wiki"}, ""},
-		{"wiki", Data{Database, "shop/unused"}, ""},
-		{"wiki", Data{PostgresServer, "shop"}, project},
-		{"wiki", Data{RedisServer, "cache"}, project},
-		{"wiki", Data{RedisServer, ""}, ""},
+		{"wiki", Data{Kind: Database, Name: "shop"}, project},
+		{"wiki", Data{Kind: Database, Name: "shop/shop"}, project},
+		{"wiki", Data{Kind: Database, Name: "shop/wiki"}, ""},
+		{"wiki", Data{Kind: Database, Name: "shop/unused"}, ""},
+		{"wiki", Data{Kind: PostgresServer, Name: "shop"}, project},
+		{"wiki", Data{Kind: RedisServer, Name: "cache"}, project},
+		{"wiki", Data{Kind: RedisServer, Name: ""}, ""},
 		{"wiki", Data{Kind: RedisCluster}, "the stack's owner"},
-		{"tool", Data{RedisServer, "cache"}, ""},
-		{"tool", Data{Database, "shop"}, ""},
-		{"tool", Data{PostgresServer, "shop"}, wiki},
-		{"", Data{Database, "shop/wiki"}, ""},
+		{"tool", Data{Kind: RedisServer, Name: "cache"}, ""},
+		{"tool", Data{Kind: Database, Name: "shop"}, ""},
+		{"tool", Data{Kind: PostgresServer, Name: "shop"}, wiki},
+		{"", Data{Kind: Database, Name: "shop/wiki"}, ""},
 	} {
 		if got := tc.data.OtherOwner(d, tc.app); got != tc.want {
 			t.Errorf("for %q, the %s belongs to %q, want %q", tc.app, tc.data, got, tc.want)

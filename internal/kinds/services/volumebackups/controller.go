@@ -14,6 +14,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
 	"devctl/units"
 )
 
@@ -23,9 +24,18 @@ type Relay struct{ kind.Controller }
 // Routes returns its part of the API.
 func (c Relay) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPost, Path: api.PathVolumeJob, Role: api.Admin, Stream: true, Handle: c.postJob},
+		{Method: http.MethodPost, Path: api.PathVolumeJob, Role: api.Admin, Stream: true, Changes: changedByJob, Handle: c.postJob},
 		{Method: http.MethodGet, Path: api.PathBackupKey, Role: api.Admin, Handle: c.getKey},
 	}
+}
+
+// changedByJob is the kind.Changes of postJob.
+func changedByJob(r *http.Request) kind.Owned {
+	job := containers.Peek[Job](r)
+	if job.Step != Swap && job.Step != Fill && job.Step != Merge {
+		return nil
+	}
+	return containers.Volumes(lists.Map(job.Volumes, func(v backup.Volume) string { return v.Name }))
 }
 
 func (c Relay) getKey(w http.ResponseWriter, r *http.Request) error {

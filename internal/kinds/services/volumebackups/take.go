@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/scheduler"
+	"devctl/internal/kinds/services/containers"
 )
 
 // maxNeeds limits the backups that one restore reads.
@@ -72,9 +73,6 @@ func (t Taker) Add(ctx context.Context, d *backup.Draft) error {
 	return context.Cause(ctx)
 }
 
-// ReplacedInfix is in the names of the volumes that keep what a restore or an import has replaced. Backups leave them out.
-const ReplacedInfix = ".replaced-"
-
 // groups is Groups with one more for each volume that no service mounts any longer. It still has the only copy of its files.
 func (t Taker) groups(locations map[string]string) [][]string {
 	d := t.Deployment
@@ -82,7 +80,7 @@ func (t Taker) groups(locations map[string]string) [][]string {
 	out := Groups(d.OwnServices(), locations)
 	mounted := slices.Concat(out...)
 	for _, name := range d.ServiceVolumes() {
-		if !slices.Contains(mounted, name) && !strings.Contains(name, ReplacedInfix) && !scheduler.IsLost(d, name) {
+		if !slices.Contains(mounted, name) && !strings.Contains(name, containers.ReplacedInfix) && !scheduler.IsLost(d, name) {
 			out = append(out, []string{name})
 		}
 	}
