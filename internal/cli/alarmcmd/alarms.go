@@ -29,7 +29,8 @@ The key devctl:alarms in the spec turns alarms on, and says where they go.`,
 		Example: `  devctl alarms list
   devctl alarms test
   devctl alarms silence DiskNearlyFull node=data-1 --for 4h`,
-		Args: cobra.ArbitraryArgs, // RunE has a better error
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cobra.ArbitraryArgs, // RunE has a better error
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return cmdutil.UnknownCommand(cmd, args[0])
@@ -45,11 +46,12 @@ The key devctl:alarms in the spec turns alarms on, and says where they go.`,
 func newListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List the firing and the recent alarms",
-		Long:    "Lists the firing alarms, those of the last week, the silences, and the services that alarms have scaled up.",
-		Example: "  devctl alarms list",
-		Args:    cmdutil.Exactly(),
+		Use:         "list",
+		Short:       "List the firing and the recent alarms",
+		Long:        "Lists the firing alarms, those of the last week, the silences, and the services that alarms have scaled up.",
+		Example:     "  devctl alarms list",
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAlarms(cmd.Context(), d, func(_ session.AlarmAPI, now api.Alarms) error {
 				if err := checkKnown(d, now); err != nil {
@@ -142,6 +144,7 @@ func newShrinkCommand(d *session.Session) *cobra.Command {
 		Short:             "Remove the instances that alarms have added",
 		Long:              "Scales a service back down to the replicas in its Compose file. It scales up again if the alarm still fires.",
 		Example:           "  devctl alarms shrink web",
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("SERVICE"),
 		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {

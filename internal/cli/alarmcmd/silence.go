@@ -51,6 +51,7 @@ func newSilenceCommand(d *session.Session) *cobra.Command {
 		Long:  "Silences the alarms with this name and these labels, also those that start later. Run it again to change the time.",
 		Example: `  devctl alarms silence NodeDown
   devctl alarms silence DiskNearlyFull node=data-1 --for 48h --comment "larger disk on Monday"`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              alarms.parse,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -80,6 +81,7 @@ func newUnsilenceCommand(d *session.Session) *cobra.Command {
 		Short:             "Expire a silence early",
 		Long:              "Expires the silence with this name and these labels. Without labels, it expires all silences of the alarm.",
 		Example:           "  devctl alarms unsilence NodeDown",
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              alarms.parse,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -31,8 +31,9 @@ func newTestCommand(d *session.Session) *cobra.Command {
 		Long: `Raises the alarm Test for a minute. It goes to all receivers, and starts the actions that name it.
 
 It waits for each receiver, and fails unless all of them accept the message.`,
-		Example: "  devctl alarms test",
-		Args:    cmdutil.Exactly(),
+		Example:     "  devctl alarms test",
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, now api.Alarms) error {
 				return sendTest(cmd.Context(), d, c, now)

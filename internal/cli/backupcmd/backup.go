@@ -70,8 +70,9 @@ If you interrupt devctl, the controllers continue.
 If a part cannot be copied, it saves the others and exits with 1.`,
 		Example: `  devctl backup create
   devctl backup create --timeout 1h`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), d, opts) },
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), d, opts) },
 	}
 	opts.addFlags(cmd)
 	return cmd
@@ -87,8 +88,9 @@ elsewhere, or to the data directory of another machine: "list" and "restore" fin
 files. They are encrypted, except those of Redis in stacks that were created before devctl 0.3.`,
 		Example: `  devctl backup save
   devctl -s prod backup save --timeout 1h`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), d, opts) },
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), d, opts) },
 	}
 	opts.addFlags(cmd)
 	return cmd
@@ -103,8 +105,9 @@ func newBackupListCommand(d *session.Session) *cobra.Command {
 While the controllers respond, it shows which ones they have verified.`,
 		Example: `  devctl backup list
   devctl backup list -o json | jq -r '.[0].name'`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupList(cmd.Context(), d, format) },
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupList(cmd.Context(), d, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
@@ -254,8 +257,9 @@ func newBackupCancelCommand(d *session.Session) *cobra.Command {
 		Short: "End the backup that the controllers are taking",
 		Long: `Ends the running backup, kills its backup commands, and lets paused services continue. Earlier backups stay.
 If the schedule is due, the controllers try again after 10 minutes.`,
-		Example: `  devctl backup cancel`,
-		Args:    cmdutil.Exactly(),
+		Example:     `  devctl backup cancel`,
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return d.WithControllers(cmd.Context(), func(c session.Cluster, _ *stacks.Outputs) error {
 				task, err := ops.Ask(cmd.Context(), c.CancelBackup)

@@ -37,7 +37,8 @@ Without a name, PostgreSQL is restored to its last archived commit.`,
 		Example: `  devctl backup check
   devctl backup check 20261121T075600.123Z -o json
   devctl backup check --from aws://eu-central-1/example-backups/prod --key prod.key`,
-		Args: cmdutil.AtMostOne("NAME"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return opts.run(cmd.Context(), d, append(args, "")[0], "can be restored", backupcheck.Backup.Check)
 		},
@@ -61,7 +62,8 @@ it writes the others and exits with 1. Without a name, PostgreSQL has its last a
 		Example: `  devctl backup export --to ./export
   devctl backup export --volume uploads --to ./export
   devctl backup export 20261121T075600.123Z --from ./prod --key prod.key --to ./export`,
-		Args: cmdutil.AtMostOne("NAME"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if folder == "" {
 				return cmdutil.Usagef(cmd, "--to is missing: name a new folder for the files")

@@ -53,7 +53,8 @@ func newSnapshotSaveCommand(d *session.Session) *cobra.Command {
 passwords, so only you can read it.`,
 		Example: `  devctl etcd snapshot save
   devctl etcd snapshot save before-the-move.db`,
-		Args: cmdutil.AtMostOne("FILE"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runSnapshotSave(cmd.Context(), d, append(args, "")[0])
 		},
@@ -69,8 +70,9 @@ func newSnapshotListCommand(d *session.Session) *cobra.Command {
 It works without a running main node.`,
 		Example: `  devctl etcd snapshot list
   devctl etcd snapshot list -o json | jq -r '.[0].name'`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runSnapshotList(cmd.Context(), d, format) },
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runSnapshotList(cmd.Context(), d, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd

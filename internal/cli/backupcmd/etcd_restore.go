@@ -54,7 +54,8 @@ run it again: it starts from scratch.`,
   devctl etcd snapshot restore 20261121T075600.123Z
   devctl etcd snapshot restore before-the-move.db --yes
   devctl etcd snapshot restore --latest --force alpha -s alpha`,
-		Args: cmdutil.AtMostOne("NAME|FILE"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.AtMostOne("NAME|FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.latest == (len(args) == 1) {
 				return cmdutil.Usagef(cmd, "give either the name or file of a snapshot, or --latest")

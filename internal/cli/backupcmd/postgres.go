@@ -38,7 +38,8 @@ goes into a new server instead. Unlogged tables come back empty, and the command
 		Example: `  devctl postgres restore wiki --to "15m ago"
   devctl postgres restore wiki --to 2026-11-21T07:56:00Z --as wiki-old
   devctl postgres restore wiki --to latest`,
-		Args: cmdutil.Exactly("NAME"),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := parseTarget(to, d.Now())
 			if err == nil {

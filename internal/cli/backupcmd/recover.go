@@ -59,7 +59,8 @@ machine, set DEVCTL_PASSPHRASE, or give a copy of the key with --key.`,
   devctl recover 20261121T075600.123Z --key prod.key
   devctl recover -s laptop --from prod
   devctl recover --from aws://eu-central-1/example-backups/prod`,
-		Args: cmdutil.AtMostOne("BACKUP"),
+		Annotations: cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
+		Args:        cmdutil.AtMostOne("BACKUP"),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runRecover(cmd.Context(), d, append(args, "")[0], opts)
 		}),

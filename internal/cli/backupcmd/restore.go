@@ -55,7 +55,8 @@ If a restore fails or is interrupted, run it again with the same backup.`,
   devctl backup restore --latest --redis cache
   devctl backup restore --latest --volume data
   devctl backup restore --latest --volume uploads --path 2026/invoice.pdf`,
-		Args: cmdutil.AtMostOne("NAME"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if latest == (len(args) == 1) {
 				return cmdutil.Usagef(cmd, "give either the name of a backup or --latest")

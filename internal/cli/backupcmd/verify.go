@@ -23,8 +23,9 @@ func newBackupVerifyCommand(d *session.Session) *cobra.Command {
 		Long: `Lets the controllers read all files that their latest backup needs against the checksums, as they do once a week.
 If a file is lost or damaged, it exits with 1, and they take a full backup. If you interrupt devctl, they continue.
 "check" does more: it restores a backup into the real engines on your machine.`,
-		Example: `  devctl backup verify`,
-		Args:    cmdutil.Exactly(),
+		Example:     `  devctl backup verify`,
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return d.WithStack(cmd.Context(), func(s ops.Stack, _ *stacks.Outputs) error {
 				task, err := backups.Verify(cmd.Context(), s, timeout)

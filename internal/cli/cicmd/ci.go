@@ -70,6 +70,7 @@ If the files exist, flags that you leave out keep their earlier values. --force 
 as FILE.orig, so that you can repeat them.`,
 		Example: `  devctl ci init github --git https://git.example.com/tools/devctl.git
   devctl ci init gitlab --staging test --production live`,
+		Annotations:       cmdutil.Needs(cmdutil.NoStack),
 		Args:              cmdutil.Exactly("SYSTEM"),
 		ValidArgsFunction: cobra.FixedCompletions(systems, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -32,6 +32,7 @@ The policy for "preview" changes nothing, but it reads the state with all its se
 covers deploy, roll, recover and destroy. It can give the stack's machines any permission, so it is only for admins.`,
 		Example: `  devctl cloud policy preview -s prod
   devctl cloud policy up -s prod > policy.json`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("COMMAND"),
 		ValidArgsFunction: cobra.FixedCompletions(uses, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {

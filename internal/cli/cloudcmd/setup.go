@@ -41,8 +41,9 @@ each stack of these jobs, and again after you change a bucket or the hosted zone
 it only trusts the jobs of one branch. Protect that branch first.`,
 		Example: `  devctl cloud setup -s prod
   devctl cloud setup -s prod --github example/shop`,
-		Args: cmdutil.Exactly(),
-		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error { return runSetup(cmd, d, opts) }),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        d.Asking(func(cmd *cobra.Command, _ []string) error { return runSetup(cmd, d, opts) }),
 	}
 	cmd.Flags().StringVar(&opts.gitHub, "github", "", "create a role for the jobs of `OWNER/REPOSITORY`")
 	cmd.Flags().StringVar(&opts.gitLab, "gitlab", "", "create a role for the jobs of `GROUP/PROJECT`, or of a project's URL")

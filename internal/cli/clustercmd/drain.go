@@ -27,6 +27,7 @@ The worker gets no new instances until you use --undo, or until its machine is r
 drain workers by themselves.`,
 		Example: `  devctl drain worker-2
   devctl drain worker-2 --undo`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("WORKER"),
 		ValidArgsFunction: completion.Nodes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {

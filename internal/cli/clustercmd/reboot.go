@@ -36,6 +36,7 @@ does the same every week.`,
 		Example: `  devctl reboot main-2
   devctl reboot
   devctl reboot --update`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: completion.Nodes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -53,6 +53,7 @@ On local, "up" replaces all outdated nodes, and "roll" without names continues a
   devctl roll main-2            # even if it is not outdated
   devctl roll workers
   devctl -s prod roll --yes --timeout 30m`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		ValidArgsFunction: completeSlots(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			opts.nodes = args

@@ -54,7 +54,8 @@ To change other numbers of nodes, edit the spec.`,
 		Example: `  devctl scale worker 4
   devctl -s prod scale worker 2 --timeout 20m
   devctl -s sea scale data 7`,
-		Args: cmdutil.Exactly("ROLE", "COUNT"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly("ROLE", "COUNT"),
 		ValidArgsFunction: completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
 			if facts.Of(spec.Provider).Anonymous {
 				return []string{string(api.RoleData), string(api.RoleWorker)}[2*min(1, len(args)):]

@@ -17,6 +17,10 @@ import (
 // NewGroup creates a command that only has subcommands. A missing or unknown subcommand is an error, so scripts with a
 // typo fail.
 func NewGroup(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
+	if cmd.Annotations == nil {
+		cmd.Annotations = Needs(NoStack)
+	}
+
 	cmd.AddCommand(subcommands...)
 	cmd.Args = cobra.ArbitraryArgs // RunE has a better error
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

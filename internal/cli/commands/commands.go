@@ -125,11 +125,12 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 
 func newHelpCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "help [COMMAND]",
-		Short:   "Show the help of a command",
-		Long:    "Shows the help of a command, as the command's --help does.",
-		Example: "  devctl help up",
-		GroupID: groupOther,
+		Use:         "help [COMMAND]",
+		Short:       "Show the help of a command",
+		Long:        "Shows the help of a command, as the command's --help does.",
+		Example:     "  devctl help up",
+		GroupID:     groupOther,
+		Annotations: cmdutil.Needs(cmdutil.NoStack),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			found := cmd.Root()
 			for _, name := range args {

@@ -24,7 +24,8 @@ only reads the spec, and does not contact the cluster.`,
   devctl completion zsh > "${fpath[1]}/_devctl"
   devctl completion fish > ~/.config/fish/completions/devctl.fish
   devctl completion powershell | Out-String | Invoke-Expression`,
-		ValidArgs: shells,
+		Annotations: cmdutil.Needs(cmdutil.NoStack),
+		ValidArgs:   shells,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := cmdutil.Exactly("a shell")(cmd, args); err != nil {
 				return err

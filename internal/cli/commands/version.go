@@ -46,8 +46,9 @@ func newVersionCommand(d *session.Session) *cobra.Command {
 controllers. It does not fail if they do not respond.`,
 		Example: `  devctl version
   devctl version --client -o json | jq -r .devctl`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runVersion(cmd.Context(), d, opts) },
+		Annotations: cmdutil.Needs(cmdutil.NoStack),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runVersion(cmd.Context(), d, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.client, "client", false, "do not ask the controllers")

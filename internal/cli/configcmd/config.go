@@ -36,8 +36,9 @@ func newConfigSchemaCommand(d *session.Session) *cobra.Command {
 		Short: "Print the JSON Schema of specs",
 		Long: `Prints the JSON Schema of specs, which lets editors complete and check them. Write it to a file, and start the
 spec with the line "# yaml-language-server: $schema=FILE".`,
-		Example: "  devctl config schema > stacks/schema.json",
-		Args:    cmdutil.Exactly(),
+		Example:     "  devctl config schema > stacks/schema.json",
+		Annotations: cmdutil.Needs(cmdutil.NoStack),
+		Args:        cmdutil.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			_, err := io.WriteString(d.Streams.Out, strings.TrimRight(string(stacks.Schema()), "\n")+"\n")
 			return err
@@ -59,7 +60,8 @@ In the repository of an app, it checks the app's Compose files, and what its sta
 		Example: `  devctl config check
   devctl config check stacks/Pulumi.local.yaml
   sed 's/count: 3/count: 4/' stacks/Pulumi.local.yaml | devctl config check -`,
-		Args: cmdutil.AtMostOne("FILE"),
+		Annotations: cmdutil.Needs(cmdutil.Project, cmdutil.PinnedVersion),
+		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 0:

@@ -25,6 +25,7 @@ func newConfigDiffCommand(d *session.Session) *cobra.Command {
 files. Secrets that differ are named, but never shown.`,
 		Example: `  devctl config diff staging prod
   devctl config diff staging prod -o json | jq -r '.[].key'`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("STACK", "STACK"),
 		ValidArgsFunction: completeTwoStacks(d),
 		RunE: func(cmd *cobra.Command, args []string) error {

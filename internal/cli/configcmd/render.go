@@ -74,11 +74,12 @@ have joined. Secrets in files are placeholders, which the node's agent replaces.
 func newRenderKind(d *session.Session, kind, short, long, example string, render func(renderer) ([]rendered, error)) *cobra.Command {
 	var opts renderOptions
 	cmd := &cobra.Command{
-		Use:     kind,
-		Short:   short,
-		Long:    long,
-		Example: example,
-		Args:    cmdutil.Exactly(),
+		Use:         kind,
+		Short:       short,
+		Long:        long,
+		Example:     example,
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			spec, err := d.Spec()
 			if err != nil {

@@ -37,7 +37,8 @@ For a console that your whole team can open, set devctl:console.host in the spec
 		Example: `  devctl console
   devctl --access prod-alice.json console
   devctl console --no-browser --port 8800   # for ssh -L 8800:127.0.0.1:8800`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if port < 0 || port > math.MaxUint16 {
 				return cmdutil.Usagef(cmd, "--port does not take \"%d\": use 1 to %d", port, math.MaxUint16)

@@ -35,7 +35,8 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: string(action) + " SERVICE...", Short: short, Long: long,
-		Example: "  devctl service " + string(action) + " web",
+		Example:     "  devctl service " + string(action) + " web",
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			return cmdutil.Exactly("SERVICE")(cmd, args[:min(1, len(args))])
 		},

@@ -61,6 +61,7 @@ repository, it needs --take-over.`,
   devctl deploy --timeout 10m
   devctl --access local-bob.json deploy
   devctl deploy --app wiki`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers, cmdutil.Project, cmdutil.PinnedVersion),
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -177,7 +177,8 @@ func newEnvListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists each environment with its state, the time until it expires, and its URLs.",
 		Example: `  devctl env list
   devctl env list -o json`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := readEnvironments(cmd.Context(), d)
 			if err != nil {
@@ -225,6 +226,7 @@ func newEnvRemoveCommand(d *session.Session) *cobra.Command {
 		Long: `Stops the services of an environment, and deletes its volumes and databases. It cannot remove anything else. It also
 succeeds if there is no such environment, because that may have expired.`,
 		Example:           "  devctl env delete pr12 --yes",
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -55,8 +55,9 @@ func NewHistoryCommand(d *session.Session) *cobra.Command {
 "devctl rollback" returns to one.`,
 		Example: `  devctl history
   devctl history -o json`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runHistory(cmd.Context(), d, format) },
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runHistory(cmd.Context(), d, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
@@ -119,6 +120,7 @@ Secrets keep their present values, and the data in volumes does not return. Your
 the next "deploy" applies them again.`,
 		Example: `  devctl rollback
   devctl rollback 7 --yes`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.AtMostOne("RELEASE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

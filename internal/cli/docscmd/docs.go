@@ -38,6 +38,7 @@ On a terminal, the text goes to the pager in PAGER, or to less.`,
 		Example: `  devctl docs
   devctl docs servers
   devctl docs failover   # searches for a term`,
+		Annotations:       cmdutil.Needs(cmdutil.NoStack),
 		ValidArgsFunction: completeTopics(d),
 		RunE: func(_ *cobra.Command, args []string) error {
 			lines, err := read(d, strings.TrimSpace(strings.Join(args, " ")))

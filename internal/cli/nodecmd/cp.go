@@ -27,7 +27,8 @@ In the container, copies belong to its user. Those outside a volume are lost whe
 With --access, this needs the role operator.`,
 		Example: `  devctl cp db:/tmp/dump.sql .
   devctl cp ./images/. wiki:/var/www/images`,
-		Args: cmdutil.Exactly("SOURCE", "TARGET"),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly("SOURCE", "TARGET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			source, from := splitPlace(args[0])
 			target, to := splitPlace(args[1])

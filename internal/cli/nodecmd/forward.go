@@ -32,6 +32,7 @@ Connections go through the controllers, and need no SSH. With --access, you need
 		Example: `  devctl forward db 5432
   devctl forward web 8000:80
   devctl --access prod-bob.json forward db 0:5432`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("SERVICE", "PORT"),
 		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {

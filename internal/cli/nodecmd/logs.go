@@ -67,6 +67,7 @@ With x-devctl.log_requests, it shows all requests.`,
   devctl logs web -f                 # all instances of the service web
   devctl logs shop.example.com       # its failed requests
   devctl logs devctl-controller -f   # of all controllers`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return cmdutil.Usagef(cmd, "node or unit is missing: usage: %s", cmd.UseLine())

@@ -38,6 +38,7 @@ the role admin.`,
   devctl exec -u postgres db -- psql
   devctl exec data-1 -- podman ps
   devctl exec worker-1 -- cat /etc/devctl/node.env > worker-1.env`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 || len(args) == 2 && args[1] == "--" {
 				return cmdutil.Usagef(cmd, "node or command is missing: usage: %s", cmd.UseLine())
@@ -79,6 +80,7 @@ until it has exited.`,
 		Example: `  devctl run web -- ./manage.py migrate
   devctl run web -- sh
   devctl run cleanup`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) == 2 && args[1] == "--" {
 				return cmdutil.Usagef(cmd, "service or command is missing: usage: %s", cmd.UseLine())
@@ -121,6 +123,7 @@ from stdin. On your own servers and on clouds, this uses your SSH client. Clouds
 the one that you got with "devctl access grant --ssh-key". With such a key, it also works with --access.`,
 		Example: `  devctl ssh data-1
   echo 'systemctl is-system-running' | devctl ssh main-1`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NODE"),
 		ValidArgsFunction: completion.Nodes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {

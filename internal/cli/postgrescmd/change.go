@@ -91,6 +91,7 @@ On clouds, the spec must have devctl:nodes.data.disk.`,
 		Example: `  devctl postgres create shop
   devctl postgres create reports --memory 2GiB --replicas 1
   export DATABASE_URL=$(devctl postgres create shop --yes -o json | jq -r .url)`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -162,6 +163,7 @@ It refuses another major version, and prints the steps for that. Minor versions 
   devctl postgres update shop --set max_connections=400 --set statement_timeout=5min
   devctl postgres update shop --reset statement_timeout
   devctl postgres update shop --async=false`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

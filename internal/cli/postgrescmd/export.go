@@ -35,6 +35,7 @@ owner, and needs an admin if that user cannot read a table.
 		Example: `  devctl postgres export shop shop.dump
   devctl postgres export shop/reports | less
   devctl postgres export shop-old/shop orders.sql --table orders`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 {
 				return namedFirst(cmd, args)

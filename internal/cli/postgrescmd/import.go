@@ -39,7 +39,8 @@ ones keep their definitions, and get the file's rows in place of theirs. Their c
 		Example: `  devctl postgres import shop shop.sql.gz
   devctl postgres import shop "$OLD_DATABASE_URL"
   docker compose exec -T db pg_dump -U postgres shop | devctl postgres import shop - --yes`,
-		Args: cobra.MatchAll(cmdutil.Exactly("NAME", "FILE"), namedFirst),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cobra.MatchAll(cmdutil.Exactly("NAME", "FILE"), namedFirst),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, from := args[0], args[1]
 			switch scheme, _, isURL := strings.Cut(from, "://"); {

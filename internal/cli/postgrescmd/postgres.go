@@ -74,7 +74,8 @@ func newListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists the PostgreSQL servers with their state, their nodes and their address. It includes those of Compose files.",
 		Example: `  devctl postgres list
   devctl postgres list -o json`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				st, err := s.Status(cmd.Context())
@@ -99,6 +100,7 @@ func newShowCommand(d *session.Session) *cobra.Command {
 is hidden unless you use --show-secrets. Without a database, the URL leads to the one that is named like the server.`,
 		Example: `  devctl postgres show shop
   psql "$(devctl postgres show shop -o json --show-secrets | jq -r .url)"`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(true),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -133,6 +135,7 @@ runs on the primary's node. --superuser needs the role admin.`,
   devctl postgres connect shop -c 'SELECT now()'
   devctl postgres connect shop -v ON_ERROR_STOP=1 < changes.sql
   devctl postgres connect --superuser shop -c 'CREATE ROLE analyst'`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              namedFirst,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -198,6 +201,7 @@ connections wait for some seconds, and open connections end. No commit is lost, 
 becomes a replica.`,
 		Example: `  devctl postgres switchover shop
   devctl postgres switchover shop --to worker-2`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -226,6 +230,7 @@ func newDeleteCommand(d *session.Session) *cobra.Command {
 while a service of a Compose file names the server. Its backups stay, and "postgres restore" brings it back.`,
 		Example: `  devctl postgres delete shop
   devctl postgres delete shop --yes`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -32,6 +32,7 @@ returns. So first try to start the missing nodes. Until a replica is in sync aga
 It refuses while the server has a primary. "postgres switchover" moves that one.`,
 		Example: `  devctl postgres promote shop
   devctl postgres promote shop --yes`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

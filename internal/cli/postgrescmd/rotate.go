@@ -25,6 +25,7 @@ func newRotateCommand(d *session.Session) *cobra.Command {
 connections stay. Services that name the database then restart with the new URL, as in a deployment.`,
 		Example: `  devctl postgres rotate shop
   devctl postgres rotate shop/reports --yes --show-secrets`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(true),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -48,7 +48,8 @@ It deletes its own keys, also after Ctrl-C. If it is killed, they expire.`,
 		Example: `  devctl redis bench
   devctl redis bench --to cache --html report.html
   devctl redis bench --sizes 128,4KiB --clients 10 --duration 10s -o json`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b, err := o.load()
 			if err != nil {

@@ -31,6 +31,7 @@ cluster one after the other.`,
 		Example: `  devctl redis export cache cache.rdb
   devctl redis export --cluster cluster.rdb.gz
   devctl redis export cache | devctl redis import -s staging cache - --yes`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			names := []string{"NAME", "FILE"}
 			if cluster {

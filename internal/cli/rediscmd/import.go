@@ -39,6 +39,7 @@ the data, nothing changes. If it fails later, run it again.`,
 		Example: `  devctl redis import cache "$OLD_REDIS_URL"
   devctl redis import cache dump.rdb
   devctl redis import --cluster rediss://old.example.com:6379/0`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cluster {
 				return exactlyWithoutURLs(cmd, args, "FILE")

@@ -40,6 +40,7 @@ any Redis client can use it. It keeps its data if its process or its machine is 
 		Example: `  devctl redis create cache --memory 256MiB
   devctl redis list
   devctl redis send GET greeting`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 	}, newRedisCreateCommand(d), newRedisListCommand(d), newRedisShowCommand(d), newRedisUpdateCommand(d), newRedisDeleteCommand(d),
 		newRedisSwitchoverCommand(d), newRedisConnectCommand(d), newRedisImportCommand(d), newRedisExportCommand(d),
 		newRedisBenchCommand(d), send)
@@ -73,6 +74,7 @@ It does not need redis-cli, and does not show the password in arguments or proce
   devctl redis send GET greeting
   devctl redis send --to cache INFO memory
   devctl redis send -o json CLUSTER SHARDS`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return cmdutil.Exactly("COMMAND")(cmd, args)

@@ -98,6 +98,7 @@ or portCidrs.redisServers.`,
 		Example: `  devctl redis create cache
   devctl redis create sessions --memory 256MiB --replicas 2
   export REDIS_URL=$(devctl redis create queue -o json | jq -r .url)`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -128,8 +129,9 @@ func newRedisListCommand(d *session.Session) *cobra.Command {
 		Long:  `Lists the Redis servers from "redis create", with their state, node and address.`,
 		Example: `  devctl redis list
   devctl redis list -o json`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runRedisList(cmd.Context(), d, format) },
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runRedisList(cmd.Context(), d, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
@@ -145,6 +147,7 @@ func newRedisShowCommand(d *session.Session) *cobra.Command {
 use --show-secrets.`,
 		Example: `  devctl redis show cache
   redis-cli -u "$(devctl redis show cache -o json --show-secrets | jq -r .url)"`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -179,6 +182,7 @@ Redis is through a backup.`,
 		Example: `  devctl redis update cache --memory 256MiB
   devctl redis update cache --replicas 1
   devctl redis update cache --set maxmemory-policy=allkeys-lru --set notify-keyspace-events=Ex`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -215,6 +219,7 @@ runs on the server's node.`,
 		Example: `  devctl redis connect cache
   devctl redis connect cache < commands.txt
   devctl redis connect cache --bigkeys`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			return cmdutil.Exactly("NAME")(cmd, args[:min(1, len(args))])
 		},
@@ -250,6 +255,7 @@ func newRedisDeleteCommand(d *session.Session) *cobra.Command {
 The command waits until the name is free again.`,
 		Example: `  devctl redis delete cache
   devctl redis delete cache --yes`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -26,6 +26,7 @@ and open connections end. No acknowledged write is lost. A --durable server with
 moment, until the old primary follows the new one.`,
 		Example: `  devctl redis switchover cache
   devctl redis switchover cache --to worker-2`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

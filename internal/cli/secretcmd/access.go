@@ -57,6 +57,7 @@ end with the access. No machine is replaced.`,
 		Example: `  devctl access grant alice
   devctl access grant bob@example.com --role operator --for 720h --file bob.json
   devctl access grant carol --role admin --ssh-key carol.pub`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -142,7 +143,8 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 		Long:  `Lists the users who have access to the stack, their roles, when the access expires, and how many SSH keys they have.`,
 		Example: `  devctl access list
   devctl access list -o json`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, _, err := d.Controllers(cmd.Context())
 			if err != nil {
@@ -179,6 +181,7 @@ a new certificate by itself, and all older ones end.`,
 		Example: `  devctl access revoke alice
   devctl access revoke worker-1            # somebody has taken over this machine
   devctl access revoke worker-1 --renew    # its machine is new, or only a copy of its certificate was stolen`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

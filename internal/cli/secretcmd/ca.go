@@ -51,7 +51,8 @@ If the command fails or is interrupted, the stack keeps working, and the error s
 		Example: `  devctl ca rotate
   devctl outputs -o json | jq -r .ca > ca.pem   # both CAs, for clients with TLS
   devctl ca rotate --finish`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
+		Args:        cmdutil.Exactly(),
 		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runCARotate(cmd.Context(), d, opts)
 		}),

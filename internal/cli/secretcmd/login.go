@@ -24,6 +24,7 @@ With --access, users print their own link. A stack with a provider (devctl:login
 		Example: `  devctl access link alice
   devctl access link alice --host wiki.example.com
   devctl --access local-alice.json access link`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,6 +65,7 @@ the account.
 --all signs out all users, and replaces the key of the cookies. Logins work again after half a minute.`,
 		Example: `  devctl access logout alice@example.com
   devctl access logout --all`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -49,7 +49,8 @@ func newSecretsListCommand(d *session.Session) *cobra.Command {
 set. Set the missing ones before you run "devctl up".`,
 		Example: `  devctl secrets list
   devctl secrets list -s prod -o json | jq -r '.[] | select(.from == "missing") | .key'`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.Project),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			spec, err := specOf(d)
 			if err != nil {
@@ -108,7 +109,8 @@ is invalid, nothing is imported. devctl then lists all problems with their lines
 In a stack with Compose files, a key that devctl does not use itself is a variable for these files.`,
 		Example: `  devctl secrets import ~/prod.secrets -s prod
   pass show devctl/prod | devctl secrets import -s prod -`,
-		Args: cmdutil.AtMostOne("FILE"),
+		Annotations: cmdutil.Needs(cmdutil.Project),
+		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runSecretsImport(cmd, d, append(args, "-")[0], format)
 		},
@@ -184,6 +186,7 @@ prompt on a terminal. An argument would be visible in the shell's history and in
 		Example: `  devctl secrets set STRIPE_KEY -s prod
   openssl rand -hex 32 | devctl secrets set redis-app
   devctl secrets set DIGITALOCEAN_TOKEN -s prod < token`,
+		Annotations: cmdutil.Needs(cmdutil.Project),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return cmdutil.Usagef(cmd, "others can read arguments, so give the value on stdin: usage: %s", cmd.UseLine())
@@ -245,6 +248,7 @@ func newSecretsRemoveCommand(d *session.Session) *cobra.Command {
 		Long: `Removes a secret variable, or a secret that was imported on this machine. A password that is in use stays in use
 until you set another one, because the stack's state keeps it.`,
 		Example:           "  devctl secrets delete DIGITALOCEAN_TOKEN -s prod",
+		Annotations:       cmdutil.Needs(cmdutil.Project),
 		Args:              cmdutil.Exactly("KEY"),
 		ValidArgsFunction: completeSecrets(d),
 		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, d, args[0], format) },
@@ -302,8 +306,9 @@ func newSecretsExampleCommand(d *session.Session) *cobra.Command {
 		Short: "Print secrets.example: every key, with a placeholder and a comment",
 		Long: `Prints a file to fill in for "devctl secrets import". It has every secret that a stack can have on any provider,
 and is the same as secrets.example in devctl's repository.`,
-		Example: "  devctl secrets example > ~/prod.secrets && chmod 600 ~/prod.secrets",
-		Args:    cmdutil.Exactly(),
+		Example:     "  devctl secrets example > ~/prod.secrets && chmod 600 ~/prod.secrets",
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			_, err := d.Streams.Out.Write(stacks.SecretsExample())
 			return err

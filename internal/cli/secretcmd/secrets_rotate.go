@@ -37,6 +37,7 @@ If the command fails or is interrupted, run it again.`,
 		Example: `  devctl secrets rotate                      # all passwords
   devctl secrets rotate redis-app --keep 1h
   devctl secrets rotate --keep 0s --yes      # after a theft`,
+		Annotations:       cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
 		ValidArgsFunction: completeSecrets(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args

@@ -47,7 +47,8 @@ func newServiceListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists the services with the number of ready instances, or the last run, and the address for clients.",
 		Example: `  devctl service list
   devctl service list -o json`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return useStatus(cmd.Context(), d, func(_ session.Cluster, st api.Status) error {
 				return d.WriteList(format, append([]api.ServiceStatus{}, st.Services...), view.ServiceGrid(st, d.Now(), d.OutStyle()), "Stack %s has no services of its own.", st.Stack)
@@ -65,6 +66,7 @@ func newServiceShowCommand(d *session.Session) *cobra.Command {
 		Short:             "Show the instances of a service",
 		Long:              "Shows which worker runs each instance, what state it is in, and how others reach the service.",
 		Example:           `  devctl service show web`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("SERVICE"),
 		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -85,7 +87,8 @@ x-devctl.watch. For example, one can move a DNS name before you work on the serv
 state. The instances and their connections stay as they are.`,
 		Example: `  devctl service mark web down
   devctl service mark web auto`,
-		Args: cmdutil.Exactly("SERVICE", "up|down|auto"),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly("SERVICE", "up|down|auto"),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 1 {
 				return states, cobra.ShellCompDirectiveNoFileComp
@@ -113,8 +116,9 @@ func newServiceImportCommand(d *session.Session) *cobra.Command {
 		Short: "Convert settings of PicoRed to a Compose file",
 		Long: `Prints a Compose file with the applications in the settings of PicoRed. They are checked as before. The script runs for
 the same events and with the same arguments, but only once for each event. Then add your images to the file.`,
-		Example: `  devctl service import picored.json > stacks/team.yaml`,
-		Args:    cmdutil.Exactly("FILE"),
+		Example:     `  devctl service import picored.json > stacks/team.yaml`,
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			file, err := filepath.Abs(args[0])
 			if err != nil {

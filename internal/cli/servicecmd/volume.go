@@ -44,8 +44,9 @@ func newVolumeListCommand(d *session.Session) *cobra.Command {
 		Long:  "Lists the volumes that the controllers know, the node that has each of them, and the services that use it.",
 		Example: `  devctl volume list
   devctl volume list -o json`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runVolumeList(cmd.Context(), d, format) },
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runVolumeList(cmd.Context(), d, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
@@ -61,6 +62,7 @@ Requests to them wait. The file only appears when it is complete, and only you c
 
 For large databases, use their own tool instead: devctl exec db -- pg_dumpall > dump.sql`,
 		Example:           `  devctl volume export data data.tar`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME", "FILE"),
 		ValidArgsFunction: completion.Volumes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -82,6 +84,7 @@ with its disk needs no flag.
 "devctl backup restore --volume" restores a volume from one of the stack's backups.`,
 		Example: `  devctl volume import data data.tar
   devctl volume import data data.tar --replace`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME", "FILE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -103,6 +106,7 @@ keeps what a restore or an import has replaced.
 If a service uses the volume, remove it from the Compose file and deploy. A volume that was lost with its disk needs no
 deployment: its services start with an empty one.`,
 		Example:           `  devctl volume delete data`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME"),
 		ValidArgsFunction: completion.Volumes(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -22,6 +22,7 @@ func newVolumeMoveCommand(d *session.Session) *cobra.Command {
 volumes move too. If the copy fails, they start again where they were. If devctl is killed, they stay stopped until
 you run the command again.`,
 		Example:           `  devctl volume move data worker-2`,
+		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME", "NODE"),
 		ValidArgsFunction: completion.Volumes(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

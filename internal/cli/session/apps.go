@@ -23,12 +23,6 @@ import (
 	"devctl/stacks"
 )
 
-// ofApps are the commands that an app's repository has besides the accessible ones.
-var ofApps = []string{"secrets set", "secrets import", "secrets list", "secrets delete", "config check"}
-
-// stackless are the commands that use no stack, so an app's folder changes nothing for them.
-var stackless = []string{"", "help", "version", "completion", "docs", "doctor", "init", "stack init", "ci init", cobra.ShellCompRequestCmd}
-
 // bindApp finds the app that a command is about, and the access file in its folder.
 func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 	if d.AppFolder, err = stacks.FindAppFolder(d.Global.Dir); err != nil {
@@ -44,7 +38,7 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 		return cmdutil.Usagef(cmd, "--app is %s, but %s names the app %s", given, filepath.Join(d.AppFolder.Dir, stacks.AppFile), remembered)
 	case given != "" && stacks.CheckAppName(given) != nil:
 		return cmdutil.Usagef(cmd, "%w", stacks.CheckAppName(given))
-	case slices.Contains(stackless, d.Arguments()):
+	case usesNoStack(cmd):
 		return nil
 	}
 
@@ -58,11 +52,11 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 	case d.Global.Access != "":
 		d.Global.App = cmp.Or(given, remembered)
 	case hasProject && given == "": // the app also has stacks of its own
-	case !hasProject, d.Arguments() == "deploy":
+	case !hasProject, cmdutil.Controllers.In(cmd) && cmdutil.Project.In(cmd): // it would deploy the project's files
 		folder, _ := filepath.Abs(d.AppFolder.Dir) // FindAppFolder has done it too
 		err := fmt.Errorf("app %s needs an access file for its stack, and %s has none", cmp.Or(given, remembered), folder)
 		return ops.WithNext(err, "let the stack's owner run `devctl access grant NAME --role operator`, and put that file there or name it with --access")
-	case !slices.Contains(accessible, d.Arguments()):
+	case !cmdutil.Controllers.In(cmd):
 		return cmdutil.Usagef(cmd, "--app does not work with this command, which is about the whole stack")
 	}
 	return nil

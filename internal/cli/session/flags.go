@@ -76,13 +76,22 @@ func (d *Session) Bind(cmd *cobra.Command) error {
 	if err := d.bindApp(cmd); err != nil {
 		return err
 	}
-	if err := d.checkVersion(); err != nil {
+	if err := d.checkVersion(cmd); err != nil {
 		return err
+	}
+
+	if usesNoStack(cmd) { // a job of CI sets DEVCTL_ACCESS for all of its commands
+		d.Global.Access = ""
 	}
 	if d.Global.Access != "" {
 		return d.bindAccess(cmd)
 	}
 	return d.bindSelectedStack(cmd)
+}
+
+// usesNoStack is cmdutil.NoStack.In that also knows cobra's own command for completions.
+func usesNoStack(cmd *cobra.Command) bool {
+	return cmdutil.NoStack.In(cmd) || cmd.Name() == cobra.ShellCompRequestCmd
 }
 
 // bindSelectedStack finds the stack of `stack select`, and uses it unless the command names another one.

@@ -5,19 +5,19 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/provision"
 	"devctl/stacks"
 )
 
-// pinned are the commands that decide what machines run. Others work with any compatible devctl, as in an emergency.
-var pinned = []string{"up", "preview", "deploy", "recover", "config check", "secrets rotate", "ca rotate"}
-
-// checkVersion refuses these commands in a project that pins another version.
-func (d *Session) checkVersion() error {
+// checkVersion refuses a command that needs the pinned version, if the project pins another one.
+func (d *Session) checkVersion(cmd *cobra.Command) error {
 	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil || !slices.Contains(pinned, d.Arguments()) || d.InApp() {
+	if err != nil || !cmdutil.PinnedVersion.In(cmd) || d.InApp() {
 		return nil // the code that needs a project reports the error
 	}
 	return project.CheckVersion()

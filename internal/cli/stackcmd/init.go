@@ -29,6 +29,7 @@ The stack has the directory's name, unless you give another one. Outside a proje
 never overwrites a file. For a larger stack or a cloud, use "devctl stack init".`,
 		Example: `  devctl init && devctl up
   devctl init shop`,
+		Annotations:       cmdutil.Needs(cmdutil.NoStack),
 		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

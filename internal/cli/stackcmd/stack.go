@@ -51,8 +51,9 @@ func newStackListCommand(d *session.Session) *cobra.Command {
 asterisk marks the selected stack, which commands use by default.`,
 		Example: `  devctl stack list
   devctl stack list -o json | jq -r '.[] | select(.state == "created") | .name'`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runStackList(cmd.Context(), d, format) },
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackList(cmd.Context(), d, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd

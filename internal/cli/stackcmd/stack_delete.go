@@ -23,6 +23,7 @@ func newStackRemoveCommand(d *session.Session) *cobra.Command {
 "devctl destroy" first. You must type the stack's name to confirm, unless you use --yes.`,
 		Example: `  devctl destroy -s alpha && devctl stack delete alpha
   devctl stack delete alpha --keep-spec     # keeps stacks/Pulumi.alpha.yaml`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -55,6 +55,7 @@ the spec of another stack, but not its secrets or its override file.`,
   devctl stack init staging --from aws
   devctl stack init prod --from staging --size ha --domain shop.example.com
   devctl stack init prod --from aws -o json | jq -r '.edit[].key'`,
+		Annotations:       cmdutil.Needs(cmdutil.NoStack),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

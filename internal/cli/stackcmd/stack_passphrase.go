@@ -30,7 +30,8 @@ stacks. DEVCTL_PASSPHRASE_PROD replaces that of the stack prod, and DEVCTL_PASSP
 With --rotate, it first gives the stack a new one. If that is interrupted, run it again.`,
 		Example: `  devctl stack passphrase -s prod
   devctl stack passphrase -s prod --rotate`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if rotate {
 				if err := session.MayAsk(cmd, d); err != nil {

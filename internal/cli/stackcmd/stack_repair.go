@@ -19,6 +19,7 @@ func newStackRepairCommand(d *session.Session) *cobra.Command {
 		Long: `Replaces a state that is empty or truncated with its last complete version. A full disk can cause such damage, if the
 state is in a directory. The command needs no free space, and changes neither machines nor a state that is complete.`,
 		Example:           "  devctl stack repair prod",
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE:              func(cmd *cobra.Command, args []string) error { return runStackRepair(cmd.Context(), d, args[0]) },

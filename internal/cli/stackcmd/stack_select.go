@@ -21,6 +21,7 @@ another one. "devctl stack select local" selects the default stack again.`,
 		Example: `  devctl stack select staging
   devctl status                  # shows staging
   devctl status -s prod          # shows prod`,
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE:              func(_ *cobra.Command, args []string) error { return runStackSelect(d, args[0]) },

@@ -22,7 +22,8 @@ func newStackExportCommand(d *session.Session) *cobra.Command {
 keep the passphrase file or the KMS key that they are encrypted with.`,
 		Example: `  devctl stack export backup.json
   devctl stack export -s prod - | gzip > prod.json.gz`,
-		Args: cmdutil.AtMostOne("FILE"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runStackExport(cmd.Context(), d, append(args, "-")[0])
 		},
@@ -83,6 +84,7 @@ With --from-servers, --force takes the servers' secrets, and --keep-secrets keep
 		Example: `  devctl stack import --from-servers -s prod
   devctl stack import backup.json
   gunzip -c prod.json.gz | devctl stack import -s prod --yes -`,
+		Annotations: cmdutil.Needs(cmdutil.State),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if opts.fromServers && len(args) > 0 {
 				return cmdutil.Usagef(cmd, "--from-servers takes no FILE")
@@ -169,6 +171,7 @@ func newStackUnlockCommand(d *session.Session) *cobra.Command {
 locks of its dead processes by itself. If the command ran on another machine, or the state is in a bucket, first
 check that no command is still running. Two commands at once damage the state.`,
 		Example:           "  devctl stack unlock prod",
+		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -45,8 +45,9 @@ a confirmed write is lost.`,
   devctl chaos instance web --run
   devctl chaos node data-2 --run --down 1m
   devctl chaos zone --run --yes -o json`,
-		Args:      o.readArgs,
-		ValidArgs: chaosScopes,
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        o.readArgs,
+		ValidArgs:   chaosScopes,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := session.MayAsk(cmd, d); err != nil && o.run {
 				return err

@@ -22,8 +22,9 @@ behind. It changes nothing, and tells you how to fix problems. The exit code is 
 warnings.`,
 		Example: `  devctl doctor
   devctl doctor -o json | jq -r '.[] | select(.verdict != "ok") | .fix'`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), d, format) },
+		Annotations: cmdutil.Needs(cmdutil.NoStack),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), d, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd

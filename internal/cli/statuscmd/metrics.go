@@ -37,6 +37,7 @@ what the instance serves at the port in x-devctl.metrics.`,
 		Example: `  devctl metrics show
   devctl metrics show worker-1
   devctl metrics show worker-1 app-web-1`,
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 2 {
 				return cmdutil.Usagef(cmd, "too many arguments: usage: %s", cmd.UseLine())
@@ -80,7 +81,8 @@ It needs a viewer's file in --access. The files work until that access ends.
 Then grant it again, and repeat this command.`,
 		Example: `  devctl access grant prometheus --for 8760h
   devctl --access local-prometheus.json metrics config scrape`,
-		Args: cmdutil.Exactly("FOLDER"),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly("FOLDER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.Access.Role != api.Viewer {
 				return cmdutil.Usagef(cmd, "--access must name a viewer's file: `devctl access grant prometheus --for 8760h` writes one")

@@ -62,8 +62,9 @@ Redis clients must support Redis Cluster. With redis-cli, use the option -c.`,
   export REDIS_URL=$(devctl outputs -o json --show-secrets | jq -r .redis.url)
   REDISCLI_AUTH=$(devctl outputs -o json --show-secrets | jq -r .redis.password) \
     redis-cli -c -h 198.18.0.10 -p 7010 --user app`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runOutputs(cmd.Context(), d, opts) },
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runOutputs(cmd.Context(), d, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.showSecrets, "show-secrets", false, "show passwords")

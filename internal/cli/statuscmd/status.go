@@ -60,8 +60,9 @@ With --watch, a terminal is updated every 2 seconds. Other outputs get a line fo
   devctl status -o json | jq -e '.verdict == "healthy"'
   devctl status -o json | jq -r '.nodes + .missing | .[] | select(.state != "ready") | .name'
   devctl status -o json | jq -r '.nodes[] | select(.outdated) | .name'`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), d, opts) },
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), d, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep updating until interrupted")

@@ -39,7 +39,8 @@ number of busy processors, and sizes are in bytes.`,
 		Example: `  devctl top
   devctl top --once --sort memory
   devctl top -o json | jq '.units[0]'`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.Controllers),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !slices.Contains(orders, opts.order) {
 				return cmdutil.Usagef(cmd, "--sort does not take %q: use one of %s", opts.order, strings.Join(orders, ", "))

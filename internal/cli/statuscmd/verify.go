@@ -37,7 +37,8 @@ deletes them at the end, and the server also after Ctrl-C. In PostgreSQL it writ
 The exit code is 1 if a step failed.`,
 		Example: `  devctl verify -s prod
   devctl verify -o json | jq '.[] | select(.verdict == "fail")'`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			results, err := runVerify(cmd.Context(), d, timeout)
 			if err != nil {

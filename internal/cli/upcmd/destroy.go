@@ -46,7 +46,8 @@ changes other stacks. Cached images are kept for the next "up", unless you use -
 		Example: `  devctl destroy
   devctl destroy -s alpha --yes
   devctl destroy --purge-cache`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runDestroy(cmd.Context(), d, opts)
 		}),

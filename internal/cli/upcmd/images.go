@@ -10,11 +10,12 @@ import (
 // NewImagesCommand returns the command that `make up` runs while pulumi is compiled.
 func NewImagesCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "images",
-		Short:   "Build the images of local nodes",
-		Long:    `Builds the images of local nodes that are missing. "up" does this too.`,
-		Example: "  devctl images",
-		Args:    cmdutil.Exactly(),
+		Use:         "images",
+		Short:       "Build the images of local nodes",
+		Long:        `Builds the images of local nodes that are missing. "up" does this too.`,
+		Example:     "  devctl images",
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			set, err := d.Images()
 			if err != nil {

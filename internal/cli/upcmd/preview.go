@@ -63,7 +63,8 @@ no other permission.`,
   devctl preview --save-plan plan.json && devctl up --plan plan.json
   devctl preview --offline                        # without a network
   git worktree add ../base main && devctl preview --against ../base`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case opts.against != "" && opts.savePlan != "":

@@ -21,7 +21,8 @@ func NewRefreshCommand(d *session.Session) *cobra.Command {
 changes no machines. "up" also checks the resources, and repairs them.`,
 		Example: `  devctl refresh
   devctl refresh --yes && devctl preview`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runRefresh(cmd.Context(), d)
 		}),

@@ -26,9 +26,10 @@ func NewStackStopCommand(d *session.Session) *cobra.Command {
 stopped when Docker restarts. "devctl stack start" and "devctl up" start it again.
 
 It takes a backup first, because "docker system prune" deletes the machines of a stopped stack.`,
-		Example: "  devctl stack stop\n  devctl stack stop -s alpha",
-		Args:    cmdutil.Exactly(),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d, noBackup) },
+		Example:     "  devctl stack stop\n  devctl stack stop -s alpha",
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d, noBackup) },
 	}
 	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "skip the backup")
 	return cmd
@@ -42,9 +43,10 @@ func NewStackStartCommand(d *session.Session) *cobra.Command {
 		Short: "Start a local stack that was stopped",
 		Long: `Starts the machines of a local stack, waits until it is healthy, and prints its addresses. It runs what it ran before
 "devctl stack stop". To apply changes too, use "devctl up".`,
-		Example: "  devctl stack start\n  devctl stack start -s alpha",
-		Args:    cmdutil.Exactly(),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStart(cmd.Context(), d, timeout) },
+		Example:     "  devctl stack start\n  devctl stack start -s alpha",
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackStart(cmd.Context(), d, timeout) },
 	}
 	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "how long to wait until the stack is healthy")
 	return cmd

@@ -32,8 +32,9 @@ after you add a hostname, or create the stack again.
 
 This machine accepts the CA only for these hostnames, localhost, the names below them, and the stack's address. --undo
 removes everything, also after the stack is gone.`,
-		Example: "  devctl trust\n  devctl trust --undo",
-		Args:    cmdutil.Exactly(),
+		Example:     "  devctl trust\n  devctl trust --undo",
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !undo {
 				return runTrust(cmd.Context(), d)

@@ -66,7 +66,8 @@ stops at once.`,
   devctl up -s alpha --yes      # the stack of stacks/Pulumi.alpha.yaml
   devctl up --plan plan.json    # apply the plan of preview --save-plan plan.json
   devctl up --allow-replace data-4`,
-		Args: cmdutil.Exactly(),
+		Annotations: cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
+		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.PlanFile == "" {
 				if err := session.MayAsk(cmd, d); err != nil {

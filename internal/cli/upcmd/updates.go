@@ -54,8 +54,9 @@ access to the running stack. "deploy --pull" installs them.`,
   devctl outdated --update && devctl up
   devctl outdated --detailed-exitcode        # in CI, every night: 2 means that there are newer versions
   devctl outdated -o json | jq -r '.outdated[].package'`,
-		Args: cmdutil.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runOutdated(cmd.Context(), d, opts) },
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.Exactly(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runOutdated(cmd.Context(), d, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.update, "update", false, "use the newest versions from the next up on")
