@@ -21,6 +21,10 @@ func (o opener) Open(
 	return opening{d: o.d, stack: stack, spec: spec, allowed: allowed}.open(ctx)
 }
 
+func (o opener) OpenToDestroy(ctx context.Context, stack string, forgetLost bool) (session.Environment, error) {
+	return opening{d: o.d, stack: stack, forgetLost: forgetLost}.open(ctx)
+}
+
 func (o opener) Renew(ctx context.Context, spec *stacks.Spec, node string) (session.Environment, error) {
 	env, err := o.Open(ctx, spec.Stack, spec, []string{node})
 	if err == nil && node != "" {

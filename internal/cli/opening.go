@@ -36,6 +36,8 @@ type opening struct {
 	allowed []string     // the nodes that the run may replace
 	only    string       // as in engine.Options
 
+	forgetLost bool // as in servers.Cloud
+
 	// A restore of etcd either gives new main nodes their data, or sends it later.
 	etcdData        etcdrestore.EtcdData
 	restoresOverSSH bool
@@ -145,6 +147,7 @@ func (o opening) prepare(ctx context.Context, cloud *localcloud.Cloud) (work bac
 		return work, err
 	}
 	work = backends{Cloud: cloud, Bundles: &bundle.Store{Dir: dir, Buckets: o.d.Buckets}, Servers: newServers(ctx, o.d)}
+	work.Servers.ForgetLost = o.forgetLost
 	work.Servers.Restoring = o.restoresOverSSH
 	if o.spec == nil {
 		return work, nil

@@ -11,6 +11,7 @@ import (
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/engine"
+	"devctl/internal/ops/deploy"
 	"devctl/stacks"
 	"devctl/test/size"
 )
@@ -42,7 +43,7 @@ func TestAnotherZone(t *testing.T) {
 		}},
 	} {
 		spec := w.Spec(stacks.ProviderAWS)
-		s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, base.Spec(stacks.ProviderAWS), "the old spec", tc.allowed)
+		s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, base.Spec(stacks.ProviderAWS), "the old spec", tc.allowed, deploy.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -21,6 +21,7 @@ import (
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/program"
 	"devctl/internal/engine"
+	"devctl/internal/ops/deploy"
 	"devctl/stacks"
 	"devctl/test/size"
 )
@@ -131,7 +132,7 @@ func upOnPaper(t *testing.T, provider, text string) (home string) {
 	t.Helper()
 	home = t.TempDir()
 	w := paperWorld(t, provider, text, home)
-	s, err := upcmd.OpenOffline(t.Context(), w.Session, w.Spec(provider), w.Spec(provider), "itself", nil)
+	s, err := upcmd.OpenOffline(t.Context(), w.Session, w.Spec(provider), w.Spec(provider), "itself", nil, deploy.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,12 +176,12 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 		}
 	}
 	spec := w.Spec(provider)
-	s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, nil, "", c.replaces)
+	s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, nil, "", c.replaces, deploy.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	previewer, err := apply.Previewer(w.Session, spec, s)
+	previewer, err := apply.Previewer(w.Session, spec, s, deploy.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 
 // newServers returns what reaches the user's own servers, if the stack has any.
 func newServers(ctx context.Context, d *session.Session) *servers.Cloud {
-	own := &servers.Cloud{Stop: ctx.Done(), Warn: d.Warnf, ForgetLost: d.ForgetLost, Targets: map[string]string{}}
+	own := &servers.Cloud{Stop: ctx.Done(), Warn: d.Warnf, Targets: map[string]string{}}
 	if spec, err := d.Spec(); err == nil { // destroy works without one
 		for name, s := range spec.Servers {
 			own.Targets[name] = s.SSH

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/kinds"
+	"devctl/internal/ops/deploy"
 	"devctl/test/size"
 )
 
@@ -70,12 +71,12 @@ func TestPreviewShowsSnippets(t *testing.T) {
 			w.Write("stacks/company.crt", string(large))
 
 			spec := w.Spec(provider)
-			s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, nil, "", nil)
+			s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, nil, "", nil, deploy.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer s.Close()
-			previewer, err := apply.Previewer(w.Session, spec, s)
+			previewer, err := apply.Previewer(w.Session, spec, s, deploy.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -15,6 +15,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/servers"
 	"devctl/internal/engine"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
@@ -25,7 +26,7 @@ func TestStraysWithTheEngine(t *testing.T) {
 	t.Parallel()
 	w := paperWorld(t, "sea", clitest.ExampleSpecs[stacks.ProviderDigitalOcean], t.TempDir())
 	spec := w.Spec("sea")
-	s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, spec, "itself", nil)
+	s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, spec, "itself", nil, deploy.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,15 +13,22 @@ import (
 	"devctl/stacks"
 )
 
+// DeployOptions say how services are deployed to a stack that is up.
+type DeployOptions struct {
+	Timeout  time.Duration
+	Verbose  bool // also show each event
+	Services deploy.Options
+}
+
 // newDeployment returns a deployment of the spec that shows its progress.
 func newDeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, imageSet *images.Set,
-	timeout time.Duration) deploy.Deploy {
+	opts DeployOptions) deploy.Deploy {
 	deployment := deploy.Deploy{
 		Spec:     spec,
 		Latest:   d.Last(spec.Stack).Outputs,
 		Images:   imageSet,
-		Services: d.Services(),
-		Rollout:  ShownRollout(d, show, spec, timeout),
+		Services: d.ServicesWith(opts.Services),
+		Rollout:  ShownRollout(d, show, spec, opts.Timeout),
 	}
 	deployment.Rollout.Provider = spec.Provider
 	return deployment
@@ -35,8 +42,8 @@ func ShownRollout(d *session.Session, show *progress.Display, spec *stacks.Spec,
 
 // Redeployment returns a deployment for a stack that is up. Its caller closes the connection to the controllers.
 func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs,
-	timeout time.Duration) (deploy.Deploy, error) {
-	if !d.Verbose {
+	opts DeployOptions) (deploy.Deploy, error) {
+	if !opts.Verbose {
 		show.HideDetails()
 	}
 
@@ -45,7 +52,7 @@ func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec,
 		return deploy.Deploy{}, err
 	}
 
-	deployment := newDeployment(d, show, spec, imageSet, timeout)
+	deployment := newDeployment(d, show, spec, imageSet, opts)
 	deployment.Outputs = out
 	deployment.Stack, err = d.Connected(out)
 	return deployment, err

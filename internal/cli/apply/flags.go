@@ -10,22 +10,20 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops/deploy"
 )
 
 // AddVerbose adds --verbose to a command that deploys.
-func AddVerbose(d *session.Session, cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&d.Verbose, "verbose", "v", false, "also show the units and files of services, and each event")
+func AddVerbose(cmd *cobra.Command, verbose *bool) {
+	cmd.Flags().BoolVarP(verbose, "verbose", "v", false, "also show the units and files of services, and each event")
 }
 
-// AddTakeOver adds --take-over.
-func AddTakeOver(d *session.Session, cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&d.TakeOver, "take-over", false, "replace the services that another project or repository has deployed")
-}
-
-// AddPull adds the flags that choose the images of services.
-func AddPull(d *session.Session, cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&d.Pull, "pull", false, "use the newest images and base images for your services")
-	addImagesFrom(d, cmd)
+// AddServiceFlags adds the flags that choose the images of services, and --take-over.
+func AddServiceFlags(d *session.Session, cmd *cobra.Command, opts *deploy.Options) {
+	cmd.Flags().BoolVar(&opts.Pull, "pull", false, "use the newest images and base images for your services")
+	addImagesFrom(d, cmd, opts)
+	cmd.Flags().BoolVar(&opts.TakeOver, "take-over", false,
+		"replace the services that another project or repository has deployed")
 }
 
 // AddPreviewFormat adds --output to a command that prints a plan.

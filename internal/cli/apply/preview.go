@@ -19,7 +19,8 @@ import (
 )
 
 // Previewer returns what compares a stack with its spec, and shows that it works.
-func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable) (provision.Previewer, error) {
+func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable,
+	opts deploy.Options) (provision.Previewer, error) {
 	project, err := stacks.FindProject(d.Global.Dir)
 	if err != nil {
 		return provision.Previewer{}, err
@@ -34,7 +35,7 @@ func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable)
 		Engine:   env,
 		Project:  project.Name,
 		Images:   imageSet,
-		Services: d.Services(),
+		Services: d.ServicesWith(opts),
 		Now:      d.Now,
 		Say:      d.Say,
 
@@ -43,7 +44,7 @@ func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable)
 		Account: func(ctx context.Context, token string) (driver.Account, error) {
 			return d.Account(ctx, spec, cmp.Or(token, d.Getenv(d.Driver(spec.Provider).Token.Env)))
 		},
-		Deployment: func(ctx context.Context) deploy.Redeployment { return PreviewDeployment(ctx, d, spec) },
+		Deployment: func(ctx context.Context) deploy.Redeployment { return PreviewDeployment(ctx, d, spec, opts) },
 		Step: func(compare func() (engine.Summary, error)) error {
 			show := d.Display()
 			defer show.Close()
@@ -73,14 +74,15 @@ func PlanOf(in planview.Input, preview provision.Preview) planview.Plan {
 }
 
 // PreviewDeployment returns how deploying the spec would change what the nodes run. It never fails.
-func PreviewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spec) deploy.Redeployment {
+func PreviewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spec,
+	opts deploy.Options) deploy.Redeployment {
 	if d.Global.Access != "" {
 		stack, err := d.Connected(d.Access.Outputs())
 		if err != nil {
 			return deploy.Redeployment{Unknown: err.Error()}
 		}
 		defer stack.API.Close()
-		return d.Services().RedeployServices(ctx, spec, stack)
+		return d.ServicesWith(opts).RedeployServices(ctx, spec, stack)
 	}
 
 	imageSet, err := d.Images()
@@ -91,7 +93,7 @@ func PreviewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spe
 	if err != nil {
 		return deploy.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
 	}
-	return d.Services().Redeploy(ctx, spec, imageSet.Deployed(), out, d.Connected)
+	return d.ServicesWith(opts).Redeploy(ctx, spec, imageSet.Deployed(), out, d.Connected)
 }
 
 // UnknownDeploymentError returns the error of a comparison with a stack that does not say what runs on it.

@@ -12,14 +12,14 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops/access"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/serviceimages"
 	"devctl/stacks"
 )
 
-// addImagesFrom adds the flag that sets Session.From before the command runs.
-func addImagesFrom(d *session.Session, cmd *cobra.Command) {
+// addImagesFrom adds the flag that sets opts.From before the command runs.
+func addImagesFrom(d *session.Session, cmd *cobra.Command, opts *deploy.Options) {
 	const flag = "images-from"
-	d.From = nil
 	from := cmd.Flags().String(flag, "", "take the images that run on `STACK`, without a build; also accepts its access file")
 	cmdutil.MustRegister(cmd, flag, completion.Stacks(d))
 
@@ -42,7 +42,7 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command) {
 		if err != nil {
 			return err
 		}
-		if d.From, err = promotion(cmd.Context(), d, project, *from, spec); err != nil {
+		if opts.From, err = promotion(cmd.Context(), d, project, *from, spec); err != nil {
 			return fmt.Errorf("take the images of %s: %w", *from, err)
 		}
 		return run(cmd, args)

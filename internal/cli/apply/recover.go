@@ -12,7 +12,9 @@ import (
 
 // Recover is up for a lost stack that the caller has locked.
 func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild *backups.Rebuild) error {
-	running, err := BringUp(ctx, d, spec, nil, Options{Confirmed: d.Global.Yes, Brief: true, rebuild: rebuild})
+	opts := Options{Confirmed: d.Global.Yes, Brief: true, rebuild: rebuild}
+	opts.Services.Saved = rebuild.Images.Saved
+	running, err := BringUp(ctx, d, spec, nil, opts)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/provision"
 	"devctl/internal/ops/stackstate"
@@ -139,7 +140,7 @@ func Renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node stri
 		return nil, err
 	}
 	defer env.Close()
-	previewer, err := Previewer(d, spec, env)
+	previewer, err := Previewer(d, spec, env, deploy.Options{})
 	if err != nil {
 		return nil, err
 	}

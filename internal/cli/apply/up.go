@@ -16,6 +16,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/planfile"
 	"devctl/internal/ops/provision"
 	"devctl/stacks"
@@ -34,6 +35,7 @@ type Options struct {
 	NewBuild     bool             // machines may get another build of their devctl
 	StartEmpty   bool             // a new stack may follow the backups of an earlier one
 	Brief        bool             // show steps, but not their events
+	Services     deploy.Options   // for the deployment
 	rebuild      *backups.Rebuild // nil unless the stack was lost
 }
 
@@ -73,7 +75,7 @@ func Up(ctx context.Context, d *session.Session, opts Options) error {
 	}
 	defer release()
 
-	d.PublishLater = true
+	d.PublishLater()
 	running, err := BringUp(ctx, d, spec, savedPlan, opts)
 	if err != nil {
 		return err
@@ -145,7 +147,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, savedPl
 		return running, err
 	}
 
-	previewer, err := Previewer(d, spec, env)
+	previewer, err := Previewer(d, spec, env, opts.Services)
 	if err != nil {
 		return running, err
 	}
@@ -208,7 +210,8 @@ func runUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec, updat
 	if err != nil {
 		return provision.Running{}, err
 	}
-	deployment := newDeployment(d, show, spec, imageSet, opts.Limit(spec.Provider))
+	deployOptions := DeployOptions{Timeout: opts.Limit(spec.Provider), Services: opts.Services}
+	deployment := newDeployment(d, show, spec, imageSet, deployOptions)
 	deployment.Built = d.ImageDates
 	if opts.rebuild != nil {
 		deployment.Recovery = opts.rebuild

@@ -101,7 +101,6 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 	}
 	warnOfPassphrase(d, lost)
 	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
-	d.Saved = rebuild.Images.Saved
 	err = apply.Recover(ctx, d, spec, &rebuild)
 	if next, ok := errors.AsType[*ops.NextError](err); ok { // both commands would refuse
 		again := strings.NewReplacer(d.Command("up"), "the same command", d.Command("deploy"), "the same command")

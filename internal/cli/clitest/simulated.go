@@ -33,6 +33,10 @@ func (s simulated) Open(_ context.Context, _ string, spec *stacks.Spec, allowed 
 	return s.w.Env, nil
 }
 
+func (s simulated) OpenToDestroy(ctx context.Context, stack string, _ bool) (session.Environment, error) {
+	return s.Open(ctx, stack, nil, nil)
+}
+
 func (s simulated) Renew(ctx context.Context, spec *stacks.Spec, node string) (session.Environment, error) {
 	return s.Open(ctx, spec.Stack, spec, []string{node})
 }

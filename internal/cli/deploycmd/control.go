@@ -2,7 +2,6 @@ package deploycmd
 
 import (
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -32,7 +31,7 @@ A stopped task ends its present run, and skips those of its schedule, its watche
 }
 
 func newControlCommand(d *session.Session, action api.Action, short, long string) *cobra.Command {
-	var timeout time.Duration
+	var opts apply.DeployOptions
 	cmd := &cobra.Command{
 		Use: string(action) + " SERVICE...", Short: short, Long: long,
 		Example:     "  devctl service " + string(action) + " web",
@@ -43,7 +42,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 		ValidArgsFunction: completion.Services(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var st api.Status
-			err := withoutFiles(cmd.Context(), d, timeout, func(work rollout.Rollout) (err error) {
+			err := withoutFiles(cmd.Context(), d, opts, func(work rollout.Rollout) (err error) {
 				st, err = work.Control(cmd.Context(), action, d.ServiceNamesOf(args))
 				return err
 			})
@@ -53,20 +52,21 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 			return err
 		},
 	}
-	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "how long to wait")
-	apply.AddVerbose(d, cmd)
+	cmdutil.AddTimeout(cmd, &opts.Timeout, apply.DeployTimeout, "how long to wait")
+	apply.AddVerbose(cmd, &opts.Verbose)
 	return cmd
 }
 
 // withoutFiles runs a deployment that needs only the controllers. It takes no lock, because they refuse one that would undo another.
-func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration, run func(rollout.Rollout) error) error {
+func withoutFiles(ctx context.Context, d *session.Session, opts apply.DeployOptions,
+	run func(rollout.Rollout) error) error {
 	return d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
 		show := d.Display()
 		defer show.Close()
-		if !d.Verbose {
+		if !opts.Verbose {
 			show.HideDetails()
 		}
-		work := apply.ShownRollout(d, show, nil, timeout)
+		work := apply.ShownRollout(d, show, nil, opts.Timeout)
 		work.Stack = d.Stack(c)
 		return run(work)
 	})

@@ -3,7 +3,6 @@ package deploycmd
 
 import (
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +16,7 @@ import (
 )
 
 type deployOptions struct {
-	timeout time.Duration
+	apply.DeployOptions
 	preview bool
 	format  apply.PreviewFormat // of the preview
 	as      environmentOptions
@@ -69,7 +68,7 @@ repository, it needs --take-over.`,
 				return runDeployAs(cmd, args, d, opts)
 			}
 
-			d.Only = d.ServiceNamesOf(args)
+			opts.Services.Only = d.ServiceNamesOf(args)
 			if len(args) > 0 {
 				if _, spec, err := d.Files(); err == nil && len(spec.Services) == 0 {
 					return cmdutil.Usagef(cmd, "stack %q has no service %q: its spec names no Compose files", spec.Stack, args[0])
@@ -88,14 +87,13 @@ repository, it needs --take-over.`,
 		},
 	}
 
-	cmdutil.AddTimeout(cmd, &opts.timeout, apply.DeployTimeout, "time limit for the deployment")
+	cmdutil.AddTimeout(cmd, &opts.Timeout, apply.DeployTimeout, "time limit for the deployment")
 	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
-	apply.AddVerbose(d, cmd)
+	apply.AddVerbose(cmd, &opts.Verbose)
 	opts.as.addTo(cmd)
-	cmd.Flags().StringSliceVar(&d.RemovedApps, "remove-app", nil,
+	cmd.Flags().StringSliceVar(&opts.Services.Removal.Named, "remove-app", nil,
 		"remove these `APPS` from the stack of your own Pulumi program")
-	apply.AddPull(d, cmd)
-	apply.AddTakeOver(d, cmd)
+	apply.AddServiceFlags(d, cmd, &opts.Services)
 	apply.AddPreviewFormat(cmd, &opts.format)
 	return cmd
 }
@@ -114,7 +112,7 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 
 	show := d.Display()
 	defer show.Close()
-	deployment, err := apply.Redeployment(d, show, spec, out, opts.timeout)
+	deployment, err := apply.Redeployment(d, show, spec, out, opts.DeployOptions)
 	if err != nil {
 		return err
 	}
@@ -182,14 +180,14 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 	}
 	d.SayNotes(spec)
 
-	preview := apply.PreviewDeployment(ctx, d, spec)
+	preview := apply.PreviewDeployment(ctx, d, spec, opts.Services)
 	if preview.Unknown != "" {
 		return apply.UnknownDeploymentError(d, spec.Stack, preview)
 	}
 
 	in := planview.InputOf(spec)
 	in.Deployment = (*planview.Deployment)(&preview)
-	plan := apply.Folded(planview.New(in), d.Verbose)
+	plan := apply.Folded(planview.New(in), opts.Verbose)
 	if err := apply.PrintPlan(d, opts.format, plan, "deploy --preview --verbose"); err != nil {
 		return err
 	}

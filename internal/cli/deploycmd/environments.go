@@ -76,7 +76,7 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 
 	show := d.Display()
 	defer show.Close()
-	deployment, err := apply.Redeployment(d, show, spec, out, opts.timeout)
+	deployment, err := apply.Redeployment(d, show, spec, out, opts.DeployOptions)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func previewAs(ctx context.Context, d *session.Session, deployment deploy.Deploy
 	in := planview.InputOf(deployment.Spec)
 	in.Deployment = (*planview.Deployment)(&preview)
 	command := "deploy --as " + opts.as.name + " --preview --verbose"
-	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), d.Verbose), command); err != nil {
+	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), opts.Verbose), command); err != nil {
 		return err
 	}
 
@@ -254,7 +254,7 @@ func runEnvRemove(ctx context.Context, d *session.Session, name string, timeout 
 	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
 		return err
 	}
-	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {
+	return withoutFiles(ctx, d, apply.DeployOptions{Timeout: timeout}, func(work rollout.Rollout) error {
 		if err := work.RemoveEnvironment(ctx, name); err != nil {
 			return err
 		}

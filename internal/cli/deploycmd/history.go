@@ -7,7 +7,6 @@ import (
 	"maps"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -106,7 +105,7 @@ func runHistory(ctx context.Context, d *session.Session, format output.Format) e
 
 // NewRollbackCommand returns `devctl rollback`.
 func NewRollbackCommand(d *session.Session) *cobra.Command {
-	var timeout time.Duration
+	var opts apply.DeployOptions
 	var runTasks bool
 	cmd := &cobra.Command{
 		Use:   "rollback [RELEASE]",
@@ -133,16 +132,16 @@ the next "deploy" applies them again.`,
 			if err := session.MayAsk(cmd, d); err != nil {
 				return err
 			}
-			return runRollback(cmd.Context(), d, number, runTasks, timeout)
+			return runRollback(cmd.Context(), d, number, runTasks, opts)
 		},
 	}
 	cmd.Flags().BoolVar(&runTasks, "run-tasks", false, "also run the old versions of tasks that run once")
-	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "time limit for the deployment")
-	apply.AddVerbose(d, cmd)
+	cmdutil.AddTimeout(cmd, &opts.Timeout, apply.DeployTimeout, "time limit for the deployment")
+	apply.AddVerbose(cmd, &opts.Verbose)
 	return cmd
 }
 
-func runRollback(ctx context.Context, d *session.Session, number int, runTasks bool, timeout time.Duration) error {
+func runRollback(ctx context.Context, d *session.Session, number int, runTasks bool, opts apply.DeployOptions) error {
 	if err := d.CheckUpgradable(ctx); err != nil {
 		return err
 	}
@@ -176,7 +175,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, runTasks b
 	}
 
 	req := api.RollbackRequest{Number: release.Number, Base: history.Deployed, RunTasks: runTasks}
-	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {
+	return withoutFiles(ctx, d, opts, func(work rollout.Rollout) error {
 		return work.RollBack(ctx, req)
 	})
 }

@@ -92,7 +92,7 @@ func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOption
 	}
 	show := d.Display()
 	defer show.Close()
-	work, err := apply.Redeployment(d, show, spec, out, opts.timeout)
+	work, err := apply.Redeployment(d, show, spec, out, apply.DeployOptions{Timeout: opts.timeout})
 	if err != nil {
 		return err
 	}

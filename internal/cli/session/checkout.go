@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"devctl/api"
 	"devctl/internal/api/owner"
@@ -12,30 +11,22 @@ import (
 	"devctl/internal/ops/workflows"
 )
 
-// removingApps are the commands that may remove an app, or show that. All others refuse a spec that lacks one.
-var removingApps = []string{"up", "preview"}
-
-// removal says which apps the command may remove.
-func (d *Session) removal() deploy.Removal {
-	r := deploy.Removal{Possible: slices.Contains(removingApps, d.Arguments()), Named: d.RemovedApps}
-	folder := workflows.Folder(d.projectFolder())
-	if folder == "" {
-		return r
+// withCommits lets a removal of apps compare the project's checkout with the deployed commit.
+func (d *Session) withCommits(removal deploy.Removal) deploy.Removal {
+	if folder := workflows.Folder(d.projectFolder()); folder != "" {
+		removal.Commit = func() owner.Commit { return folder.Head(d.Hard) }
+		removal.Predates = func(last owner.Commit) bool { return folder.Predates(d.Hard, last) }
 	}
-	r.Commit = func() owner.Commit { return folder.Head(d.Hard) }
-	if d.Unasked {
-		r.Predates = func(last owner.Commit) bool { return folder.Predates(d.Hard, last) }
-	}
-	return r
+	return removal
 }
 
-// head returns the commit that the command's services come from. The images of another stack may come from any.
+// head returns the commit that the command's services come from.
 func (d *Session) head() api.Commit {
 	folder := d.projectFolder()
 	if d.InApp() {
 		folder = d.AppFolder.Dir
 	}
-	if folder == "" || d.From != nil {
+	if folder == "" {
 		return api.Commit{}
 	}
 	return workflows.Folder(folder).Source(d.Hard)

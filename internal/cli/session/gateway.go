@@ -52,7 +52,7 @@ func (p *publisher) wants() gateway.Wants {
 
 // publish only warns, because devctl itself needs no published ports.
 func (p *publisher) publish(w gateway.Wants) {
-	if p.d.PublishLater {
+	if p.d.publishLater {
 		return
 	}
 	p.mu.Lock()
@@ -94,6 +94,10 @@ func (p *publisher) Postgres(ctx context.Context, name string) (api.PostgresAcce
 	p.publish(w)
 	return server, err
 }
+
+// PublishLater keeps the controllers' answers from being published one by one, so that the gateway restarts only once.
+// The command must call PublishAll at its end.
+func (d *Session) PublishLater() { d.publishLater = true }
 
 // PublishAll publishes all ports and hosts in the status of a local stack. If the stack is healthy, it closes all others.
 func (d *Session) PublishAll(ctx context.Context, spec *stacks.Spec, out *stacks.Outputs, st api.Status) error {

@@ -45,6 +45,8 @@ type Opener interface {
 	// Open prepares a stack for changes. Without a spec, the stack can only be destroyed. allowed are the names given
 	// with --allow-replace. Machines that would otherwise be replaced all at once stay as they are.
 	Open(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (Environment, error)
+	// OpenToDestroy is Open without a spec. With forgetLost, the user's own servers that do not answer are skipped.
+	OpenToDestroy(ctx context.Context, stack string, forgetLost bool) (Environment, error)
 	// Renew is Open for an update that replaces the machine of this node, outdated or not. With "", it replaces none.
 	Renew(ctx context.Context, spec *stacks.Spec, node string) (Environment, error)
 	// Revive prepares a stack for replacing all of its main nodes, and nothing else. data returns the compressed

@@ -17,14 +17,12 @@ import (
 	"devctl/internal/clouds/servers/statestore"
 	"devctl/internal/engine"
 	"devctl/internal/etcd/snapshot"
-	"devctl/internal/image/pins"
 	"devctl/internal/ops"
 	"devctl/internal/ops/access"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/outdated"
 	"devctl/internal/ops/reach"
-	"devctl/internal/ops/serviceimages"
 	"devctl/internal/ops/statecopy"
 	"devctl/stacks"
 )
@@ -41,16 +39,11 @@ type Session struct {
 
 	Streams Streams
 	Global  GlobalOptions
-	Access  access.File              // of --access, set by bind
-	Pull    bool                     // of --pull
-	Verbose bool                     // of --verbose, in commands that deploy
-	From    *serviceimages.Promotion // of --images-from
-	Only    []string                 // the services that deploy names
-	Saved   []pins.Saved             // the images that recover has found
-	shown   *progress.Display        // the last one, or nil
-	Program string                   // how devctl was called, for commands to paste
-	Running string                   // the command, for example "devctl redis create"
-	Hard    context.Context          // ends when devctl must stop at once, see interruptible
+	Access  access.File       // of --access, set by bind
+	shown   *progress.Display // the last one, or nil
+	Program string            // how devctl was called, for commands to paste
+	Running string            // the command, for example "devctl redis create"
+	Hard    context.Context   // ends when devctl must stop at once, see interruptible
 
 	Variables Variables        // set by Bind
 	AppFolder stacks.AppFolder // likewise
@@ -67,16 +60,8 @@ type Session struct {
 	held         *statecopy.Held // during Hold, or nil
 	// Interrupt stops the command like the first Ctrl-C.
 	Interrupt func()
-	// ForgetLost lets destroy skip servers that do not answer.
-	ForgetLost bool
-	// TakeOver lets a deployment replace the services of another project or repository.
-	TakeOver bool
-	// RemovedApps are the apps that the user has named for removal.
-	RemovedApps []string
-	// Unasked is set if an update asks no question: with --yes or a saved plan.
-	Unasked bool
-	// PublishLater is set by commands that call PublishAll at their end, so that the gateway restarts only once.
-	PublishLater bool
+
+	publishLater bool // see PublishLater
 }
 
 // Spec loads the spec of the selected stack.
@@ -169,8 +154,13 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 }
 
 // Services returns the stack's own services, for operations on them.
-func (d *Session) Services() deploy.Services {
+func (d *Session) Services() deploy.Services { return d.ServicesWith(deploy.Options{}) }
+
+// ServicesWith is Services for a command that has options for its deployment.
+func (d *Session) ServicesWith(opts deploy.Options) deploy.Services {
+	opts.Removal = d.withCommits(opts.Removal)
 	return deploy.Services{
+		Options:     opts,
 		Exports:     d.exports(),
 		Environ:     d.Environ,
 		Images:      d.ImageStore,
@@ -178,14 +168,8 @@ func (d *Session) Services() deploy.Services {
 		Project:     d.projectFolder,
 		Record:      d.Record,
 		Buckets:     d.Buckets,
-		Pull:        d.Pull,
-		From:        d.From,
-		Only:        d.Only,
-		Saved:       d.Saved,
 		ProjectName: d.projectName(),
-		TakeOver:    d.TakeOver,
 		Checkout:    d.checkout(),
-		Removal:     d.removal(),
 		Head:        d.head,
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)

@@ -97,7 +97,6 @@ func TestOnlyUpRemovesAnApp(t *testing.T) {
 		}
 	}
 	w.Run("deploy", "web").Want(t, 0)
-	w.Session.Only = nil // all commands of a world have one session
 
 	w.Env.PreviewEvents = []engine.Event{clitest.Event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
 	w.Terminal("n").Run("up").Want(t, 130, "The app wiki stops")

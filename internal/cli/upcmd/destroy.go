@@ -24,6 +24,7 @@ type destroyOptions struct {
 	purgeCache bool
 	noBackup   bool
 	unprotect  bool
+	forgetLost bool
 	timeout    time.Duration
 }
 
@@ -56,7 +57,7 @@ changes other stacks. Cached images are kept for the next "up", unless you use -
 	cmd.Flags().BoolVar(&opts.noBackup, "no-backup", false, "delete the data without a last backup")
 	cmd.Flags().BoolVar(&opts.unprotect, "unprotect", false, "only take the last backup, and let Pulumi delete the cluster")
 	cmd.MarkFlagsMutuallyExclusive("unprotect", "purge-cache")
-	cmd.Flags().BoolVar(&d.ForgetLost, "forget-lost", false, "skip those of your own servers that do not answer")
+	cmd.Flags().BoolVar(&opts.forgetLost, "forget-lost", false, "skip those of your own servers that do not answer")
 	cmdutil.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 20s if the stack is not healthy)")
 	return cmd
 }
@@ -129,7 +130,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 
 	removeRecords := planRecordRemoval(ctx, d, spec)
-	env, err := d.Open(ctx, stack, nil, nil)
+	env, err := d.OpenToDestroy(ctx, stack, opts.forgetLost)
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/guard"
 	"devctl/internal/ops/offline"
 	"devctl/internal/ops/provision"
@@ -33,10 +34,12 @@ type previewOptions struct {
 	against          string   // folder of a project
 	savePlan         string   // file
 	allowReplace     []string // saved in the plan
+	services         deploy.Options
 }
 
 func NewPreviewCommand(d *session.Session) *cobra.Command {
 	opts := previewOptions{format: apply.PreviewText}
+	opts.services.Removal.Possible = true // it shows what up would do
 	cmd := &cobra.Command{
 		Use:     "preview",
 		Aliases: []string{"plan"},
@@ -69,7 +72,7 @@ no other permission.`,
 			switch {
 			case opts.against != "" && opts.savePlan != "":
 				return cmdutil.Usagef(cmd, "--save-plan and --against cannot be combined: a plan must compare with the real stack")
-			case d.Pull && (opts.offline || opts.against != ""):
+			case opts.services.Pull && (opts.offline || opts.against != ""):
 				return cmdutil.Usagef(cmd, "--pull asks registries, so it cannot be combined with --offline or --against")
 			case opts.offline || opts.against != "":
 				return runOfflinePreview(cmd.Context(), d, opts)
@@ -83,8 +86,7 @@ no other permission.`,
 	cmd.Flags().StringVar(&opts.against, "against", "", "compare with the spec of the project in this directory (implies --offline)")
 	cmd.Flags().StringVar(&opts.savePlan, "save-plan", "", "write the plan to `FILE`, for up --plan")
 	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the units and files of changed services")
-	apply.AddPull(d, cmd)
-	apply.AddTakeOver(d, cmd)
+	apply.AddServiceFlags(d, cmd, &opts.services)
 	addAllowReplace(d, cmd, &opts.allowReplace)
 	return cmd
 }
@@ -113,7 +115,7 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	}
 	defer env.Close()
 
-	previewer, err := apply.Previewer(d, spec, env)
+	previewer, err := apply.Previewer(d, spec, env, opts.services)
 	if err != nil {
 		return err
 	}
@@ -141,13 +143,13 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 		return err
 	}
 	d.Unlock(base)
-	env, err := OpenOffline(ctx, d, spec, base, opts.against, opts.allowReplace)
+	env, err := OpenOffline(ctx, d, spec, base, opts.against, opts.allowReplace, opts.services)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
 
-	previewer, err := apply.Previewer(d, spec, env)
+	previewer, err := apply.Previewer(d, spec, env, opts.services)
 	if err != nil {
 		return err
 	}
@@ -160,7 +162,7 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 
 // OpenOffline prepares a stack for an offline preview, see offline.Options.
 func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spec, against string,
-	allowed []string) (*offline.Stack, error) {
+	allowed []string, services deploy.Options) (*offline.Stack, error) {
 	engineOptions, err := d.EngineOptions(engine.Options{
 		Stack:           spec.Stack,
 		Kill:            d.Hard.Done(),
@@ -182,7 +184,7 @@ func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spe
 		Allowed:  allowed,
 		Engine:   engineOptions,
 		Images:   set,
-		Services: d.Services(),
+		Services: d.ServicesWith(services),
 		Hard:     d.Hard,
 		Cloud:    func(spec *stacks.Spec, set *images.Set) components.Cloud { return d.CloudOf(spec, set, allowed) },
 		Outputs:  func() (*stacks.Outputs, error) { return d.Outputs(ctx, spec.Stack) },
@@ -245,10 +247,10 @@ func savePlan(ctx context.Context, d *session.Session, previewer provision.Previ
 	}
 
 	up := "up --plan " + file
-	if d.From != nil {
-		up += " --images-from " + d.From.Stack
+	if opts.services.From != nil {
+		up += " --images-from " + opts.services.From.Stack
 	}
-	if d.TakeOver {
+	if opts.services.TakeOver {
 		up += " --take-over"
 	}
 	d.Say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, d.Command(up))

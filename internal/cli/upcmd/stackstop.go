@@ -126,7 +126,7 @@ func backUpBeforeStop(ctx context.Context, d *session.Session, spec *stacks.Spec
 }
 
 func runStackStart(ctx context.Context, d *session.Session, timeout time.Duration) error {
-	d.PublishLater = true
+	d.PublishLater()
 	return withLocalStack(ctx, d, func(spec *stacks.Spec, out *stacks.Outputs) error {
 		st, err := apply.Resume(ctx, d, spec.Stack, out, timeout)
 		if err != nil {

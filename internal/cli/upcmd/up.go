@@ -77,7 +77,8 @@ stops at once.`,
 
 			opts.Confirmed = d.Global.Yes
 			opts.Brief = !verbose
-			d.Unasked = opts.Confirmed || opts.PlanFile != ""
+			opts.Services.Removal.Possible = true
+			opts.Services.Removal.Unasked = opts.Confirmed || opts.PlanFile != ""
 			return apply.Up(cmd.Context(), d, opts)
 		},
 	}
@@ -87,9 +88,9 @@ stops at once.`,
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the units and files of changed services, and each event")
 	cmd.Flags().BoolVar(&opts.NewBuild, "new-build", false, "replace machines that run another build of this version of devctl")
 	cmd.Flags().BoolVar(&opts.StartEmpty, "start-empty", false, "create the stack although an earlier one has left backups, which then expire")
-	cmd.Flags().StringSliceVar(&d.RemovedApps, "remove-app", nil, "allow removing the app `NAME`, also from an older commit; repeatable")
-	apply.AddPull(d, cmd)
-	apply.AddTakeOver(d, cmd)
+	cmd.Flags().StringSliceVar(&opts.Services.Removal.Named, "remove-app", nil,
+		"allow removing the app `NAME`, also from an older commit; repeatable")
+	apply.AddServiceFlags(d, cmd, &opts.Services)
 	addAllowReplace(d, cmd, &opts.AllowReplace)
 	return cmd
 }

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/scheduler"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
@@ -112,7 +113,7 @@ func (r *restoring) swapVolumes(ctx context.Context, node string, staged []backu
 
 // replacedSuffix ends the names of the volumes that keep the replaced data.
 func (plan Restore) replacedSuffix() string {
-	return volumebackups.ReplacedInfix + plan.Now.UTC().Format("20060102-150405")
+	return containers.ReplacedInfix + plan.Now.UTC().Format("20060102-150405")
 }
 
 // fillVolume leaves a volume with files as it is.

@@ -19,8 +19,9 @@ type Checkout struct {
 	Attended   bool // a user runs the command in a terminal, so it is not a job of CI
 }
 
+// head returns the commit that the services come from. The images of another stack may come from any.
 func (own Services) head() api.Commit {
-	if own.Head == nil {
+	if own.Head == nil || own.From != nil {
 		return api.Commit{}
 	}
 	return own.Head()

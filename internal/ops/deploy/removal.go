@@ -14,9 +14,11 @@ import (
 type Removal struct {
 	Possible bool     // only up removes apps, because it asks
 	Named    []string // the user wants these removed in any case
+	Unasked  bool     // the user answers no question, because of --yes or a saved plan
+
 	// Commit returns the one that is checked out. It is nil outside a project.
 	Commit func() owner.Commit
-	// Predates reports whether the checkout has nothing newer than a commit. It is nil if the user answers a question.
+	// Predates reports whether the checkout has nothing newer than a commit. It is nil outside a project.
 	Predates func(owner.Commit) bool
 }
 
@@ -37,7 +39,7 @@ func (r Removal) check(stack string, dropped []string, last owner.Commit) error 
 		err := fmt.Errorf(text, stack, names, stacks.AppsKey, "")
 		return ops.WithNext(err, "if this is an older branch, merge the latest spec; to remove "+names+", run %s",
 			removeCommand(dropped))
-	case r.Predates != nil && r.Predates(last):
+	case r.Unasked && r.Predates != nil && r.Predates(last):
 		err := fmt.Errorf(text, stack, names, stacks.AppsKey, ", and this commit does not follow the deployed "+last.Short())
 		return ops.WithNext(err, "use the latest commit; to remove "+names+" anyway, run %s", removeCommand(dropped))
 	}

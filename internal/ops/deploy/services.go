@@ -26,8 +26,26 @@ import (
 	"devctl/stacks"
 )
 
+// Options are what a command asks of a deployment, beyond the spec. The zero value deploys all services.
+type Options struct {
+	// Pull means that tags get the newest images of their registries, instead of those that the stack has.
+	Pull bool
+	// From is the stack whose images the services get, or nil.
+	From *serviceimages.Promotion
+	// Saved are the images that the services of a recovered stack start with, see Recall.
+	Saved []pins.Saved
+	// Only names the services to deploy. Everything else then stays as it runs. If it is empty, all are deployed.
+	Only []string
+	// TakeOver allows replacing the services of another project, or those that another repository has deployed as the app.
+	TakeOver bool
+	// Removal says which of the apps that the spec no longer lists may be removed.
+	Removal Removal
+}
+
 // Services finds the stack's own services, and gives their images to its nodes.
 type Services struct {
+	Options
+
 	Environ func() []string                                        // variables for the Compose files, as NAME=VALUE
 	Images  func(architecture string) (serviceimages.Store, error) // of this machine
 	Bundles func() (folder string, err error)                      // for images on their way to a bucket
@@ -41,24 +59,12 @@ type Services struct {
 	Checkout Checkout
 	// Head returns the commit that the services come from, for their history. It may be nil.
 	Head func() api.Commit
-	// TakeOver allows replacing the services of another project, or those that another repository has deployed as the app.
-	TakeOver bool
-	// Removal says which of the apps that the spec no longer lists may be removed.
-	Removal Removal
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
 	Buckets serviceimages.Buckets
 	// Snapshots lists a stack's snapshots of etcd, whose images stay in its bucket.
 	Snapshots func(context.Context, *stacks.Spec) ([]snapshot.Info, error)
-	// Pull means that tags get the newest images of their registries, instead of those that the stack has.
-	Pull bool
-	// From is the stack whose images the services get, or nil.
-	From *serviceimages.Promotion
-	// Saved are the images that the services of a recovered stack start with, see Recall.
-	Saved []pins.Saved
-	// Only names the services to deploy. Everything else then stays as it runs. If it is empty, all are deployed.
-	Only []string
 
 	operator bool // only services are deployed, and the rest of the spec is ignored
 }
