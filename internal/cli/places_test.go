@@ -43,7 +43,8 @@ func TestAnotherZone(t *testing.T) {
 		}},
 	} {
 		spec := w.Spec(stacks.ProviderAWS)
-		s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, base.Spec(stacks.ProviderAWS), "the old spec", tc.allowed, deploy.Options{})
+		s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, base.Spec(stacks.ProviderAWS), "the old spec", tc.allowed,
+			deploy.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -132,7 +132,8 @@ func upOnPaper(t *testing.T, provider, text string) (home string) {
 	t.Helper()
 	home = t.TempDir()
 	w := paperWorld(t, provider, text, home)
-	s, err := upcmd.OpenOffline(t.Context(), w.Session, w.Spec(provider), w.Spec(provider), "itself", nil, deploy.Options{})
+	s, err := upcmd.OpenOffline(t.Context(), w.Session, w.Spec(provider), w.Spec(provider), "itself", nil,
+		deploy.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

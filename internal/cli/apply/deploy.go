@@ -21,56 +21,57 @@ type DeployOptions struct {
 }
 
 // newDeployment returns a deployment of the spec that shows its progress.
-func newDeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, imageSet *images.Set,
+func newDeployment(sess *session.Session, show *progress.Display, spec *stacks.Spec, imageSet *images.Set,
 	opts DeployOptions) deploy.Deploy {
 	deployment := deploy.Deploy{
 		Spec:     spec,
-		Latest:   d.Last(spec.Stack).Outputs,
+		Latest:   sess.Last(spec.Stack).Outputs,
 		Images:   imageSet,
-		Services: d.ServicesWith(opts.Services),
-		Rollout:  ShownRollout(d, show, spec, opts.Timeout),
+		Services: sess.ServicesWith(opts.Services),
+		Rollout:  ShownRollout(sess, show, spec, opts.Timeout),
 	}
 	deployment.Rollout.Provider = spec.Provider
 	return deployment
 }
 
 // ShownRollout returns a rollout that shows its progress. spec may be nil.
-func ShownRollout(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration) rollout.Rollout {
-	shown := view.NewRollout(show, d.ErrStyle(), spec)
+func ShownRollout(sess *session.Session, show *progress.Display, spec *stacks.Spec,
+	timeout time.Duration) rollout.Rollout {
+	shown := view.NewRollout(show, sess.ErrStyle(), spec)
 	return rollout.Rollout{Timeout: timeout, Event: shown.Event, Status: shown.Status, Started: func() {}}
 }
 
 // Redeployment returns a deployment for a stack that is up. Its caller closes the connection to the controllers.
-func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs,
+func Redeployment(sess *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs,
 	opts DeployOptions) (deploy.Deploy, error) {
 	if !opts.Verbose {
 		show.HideDetails()
 	}
 
-	imageSet, err := d.DeployImages()
+	imageSet, err := sess.DeployImages()
 	if err != nil {
 		return deploy.Deploy{}, err
 	}
 
-	deployment := newDeployment(d, show, spec, imageSet, opts)
+	deployment := newDeployment(sess, show, spec, imageSet, opts)
 	deployment.Outputs = out
-	deployment.Stack, err = d.Connected(out)
+	deployment.Stack, err = sess.Connected(out)
 	return deployment, err
 }
 
 // WarnOfBroken names the services that do not work after a deployment. It has not waited for them,
 // because it has not changed them.
-func WarnOfBroken(d *session.Session, status api.Status) {
+func WarnOfBroken(sess *session.Session, status api.Status) {
 	for _, service := range status.Within("").Services {
 		if service.Stopped {
-			d.Say("Service %s is stopped; %s starts it.", service.Name, d.Command("service start "+service.Name))
+			sess.Say("Service %s is stopped; %s starts it.", service.Name, sess.Command("service start "+service.Name))
 		}
 		if unit := service.Pending; unit != nil && unit.Sub == api.SubClosed {
-			d.Warnf("%s, so its published port does not answer.", unit.Cause)
+			sess.Warnf("%s, so its published port does not answer.", unit.Cause)
 		}
 		if service.Ready < service.Instances {
-			d.Warnf("service %s has %d of %d instances ready; %s shows why.",
-				service.Name, service.Ready, service.Instances, d.Command("logs "+service.Name))
+			sess.Warnf("service %s has %d of %d instances ready; %s shows why.",
+				service.Name, service.Ready, service.Instances, sess.Command("logs "+service.Name))
 		}
 	}
 }

@@ -19,9 +19,9 @@ func AddVerbose(cmd *cobra.Command, verbose *bool) {
 }
 
 // AddServiceFlags adds the flags that choose the images of services, and --take-over.
-func AddServiceFlags(d *session.Session, cmd *cobra.Command, opts *deploy.Options) {
+func AddServiceFlags(sess *session.Session, cmd *cobra.Command, opts *deploy.Options) {
 	cmd.Flags().BoolVar(&opts.Pull, "pull", false, "use the newest images and base images for your services")
-	addImagesFrom(d, cmd, opts)
+	addImagesFrom(sess, cmd, opts)
 	cmd.Flags().BoolVar(&opts.TakeOver, "take-over", false,
 		"replace the services that another project or repository has deployed")
 }

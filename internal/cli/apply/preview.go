@@ -19,13 +19,13 @@ import (
 )
 
 // Previewer returns what compares a stack with its spec, and shows that it works.
-func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable,
+func Previewer(sess *session.Session, spec *stacks.Spec, env provision.Previewable,
 	opts deploy.Options) (provision.Previewer, error) {
-	project, err := stacks.FindProject(d.Global.Dir)
+	project, err := stacks.FindProject(sess.Global.Dir)
 	if err != nil {
 		return provision.Previewer{}, err
 	}
-	imageSet, err := d.Images()
+	imageSet, err := sess.Images()
 	if err != nil {
 		return provision.Previewer{}, err
 	}
@@ -35,24 +35,24 @@ func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable,
 		Engine:   env,
 		Project:  project.Name,
 		Images:   imageSet,
-		Services: d.ServicesWith(opts),
-		Now:      d.Now,
-		Say:      d.Say,
+		Services: sess.ServicesWith(opts),
+		Now:      sess.Now,
+		Say:      sess.Say,
 
 		BackupDays: backups.RetentionDays(spec),
 
 		Account: func(ctx context.Context, token string) (driver.Account, error) {
-			return d.Account(ctx, spec, cmp.Or(token, d.Getenv(d.Driver(spec.Provider).Token.Env)))
+			return sess.Account(ctx, spec, cmp.Or(token, sess.Getenv(sess.Driver(spec.Provider).Token.Env)))
 		},
-		Deployment: func(ctx context.Context) deploy.Redeployment { return PreviewDeployment(ctx, d, spec, opts) },
+		Deployment: func(ctx context.Context) deploy.Redeployment { return PreviewDeployment(ctx, sess, spec, opts) },
 		Step: func(compare func() (engine.Summary, error)) error {
-			show := d.Display()
+			show := sess.Display()
 			defer show.Close()
 			show.Start("Comparing stack " + spec.Stack + " with its spec")
 			show.Wait("the engine")
 
 			summary, err := compare()
-			return session.OperationError(d, summary, nil, err)
+			return session.OperationError(sess, summary, nil, err)
 		},
 	}, nil
 }
@@ -74,35 +74,35 @@ func PlanOf(in planview.Input, preview provision.Preview) planview.Plan {
 }
 
 // PreviewDeployment returns how deploying the spec would change what the nodes run. It never fails.
-func PreviewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spec,
+func PreviewDeployment(ctx context.Context, sess *session.Session, spec *stacks.Spec,
 	opts deploy.Options) deploy.Redeployment {
-	if d.Global.Access != "" {
-		stack, err := d.Connected(d.Access.Outputs())
+	if sess.Global.Access != "" {
+		stack, err := sess.Connected(sess.Access.Outputs())
 		if err != nil {
 			return deploy.Redeployment{Unknown: err.Error()}
 		}
 		defer stack.API.Close()
-		return d.ServicesWith(opts).RedeployServices(ctx, spec, stack)
+		return sess.ServicesWith(opts).RedeployServices(ctx, spec, stack)
 	}
 
-	imageSet, err := d.Images()
+	imageSet, err := sess.Images()
 	if err != nil {
 		return deploy.Redeployment{Unknown: err.Error()}
 	}
-	out, err := session.ReadOutputs(ctx, d, spec.Stack)
+	out, err := session.ReadOutputs(ctx, sess, spec.Stack)
 	if err != nil {
 		return deploy.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
 	}
-	return d.ServicesWith(opts).Redeploy(ctx, spec, imageSet.Deployed(), out, d.Connected)
+	return sess.ServicesWith(opts).Redeploy(ctx, spec, imageSet.Deployed(), out, sess.Connected)
 }
 
 // UnknownDeploymentError returns the error of a comparison with a stack that does not say what runs on it.
-func UnknownDeploymentError(d *session.Session, stack string, preview deploy.Redeployment) error {
+func UnknownDeploymentError(sess *session.Session, stack string, preview deploy.Redeployment) error {
 	if preview.Incompatible != nil {
 		return preview.Incompatible
 	}
 	err := fmt.Errorf("cannot find out what runs on stack %q: %s", stack, preview.Unknown)
-	return ops.WithNext(err, d.Command("status")+" and "+d.Command("doctor")+" show more")
+	return ops.WithNext(err, sess.Command("status")+" and "+sess.Command("doctor")+" show more")
 }
 
 // Folded returns the plan as --verbose wants it.
@@ -114,12 +114,12 @@ func Folded(plan planview.Plan, verbose bool) planview.Plan {
 }
 
 // PrintPlan writes the plan to stdout. command is the command that shows it again.
-func PrintPlan(d *session.Session, format PreviewFormat, plan planview.Plan, command string) error {
+func PrintPlan(sess *session.Session, format PreviewFormat, plan planview.Plan, command string) error {
 	if format == previewMarkdown {
-		_, err := io.WriteString(d.Streams.Out, plan.Markdown(d.Command(command)))
+		_, err := io.WriteString(sess.Streams.Out, plan.Markdown(sess.Command(command)))
 		return err
 	}
-	return output.Write(d.Streams.Out, output.Format(format), plan, func(w io.Writer) error {
-		return output.WriteLines(w, plan.Lines(d.OutStyle()))
+	return output.Write(sess.Streams.Out, output.Format(format), plan, func(w io.Writer) error {
+		return output.WriteLines(w, plan.Lines(sess.OutStyle()))
 	})
 }

@@ -18,10 +18,10 @@ import (
 )
 
 // addImagesFrom adds the flag that sets opts.From before the command runs.
-func addImagesFrom(d *session.Session, cmd *cobra.Command, opts *deploy.Options) {
+func addImagesFrom(sess *session.Session, cmd *cobra.Command, opts *deploy.Options) {
 	const flag = "images-from"
 	from := cmd.Flags().String(flag, "", "take the images that run on `STACK`, without a build; also accepts its access file")
-	cmdutil.MustRegister(cmd, flag, completion.Stacks(d))
+	cmdutil.MustRegister(cmd, flag, completion.Stacks(sess))
 
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -38,11 +38,11 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command, opts *deploy.Options)
 			return cmdutil.Usagef(cmd, "--images-from needs the name of a stack")
 		}
 
-		project, spec, err := d.Files()
+		project, spec, err := sess.Files()
 		if err != nil {
 			return err
 		}
-		if opts.From, err = promotion(cmd.Context(), d, project, *from, spec); err != nil {
+		if opts.From, err = promotion(cmd.Context(), sess, project, *from, spec); err != nil {
 			return fmt.Errorf("take the images of %s: %w", *from, err)
 		}
 		return run(cmd, args)
@@ -50,12 +50,13 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command, opts *deploy.Options)
 }
 
 // promotion asks another stack of the project for its images. from is its name, or an access file for it.
-func promotion(ctx context.Context, d *session.Session, project *stacks.Project, from string, to *stacks.Spec) (_ *serviceimages.Promotion, err error) {
-	other := *d
+func promotion(ctx context.Context, sess *session.Session, project *stacks.Project, from string,
+	to *stacks.Spec) (_ *serviceimages.Promotion, err error) {
+	other := *sess
 	other.Global.Stack = from
 	other.Global.Access = ""
 	if strings.ContainsAny(from, "./") {
-		if other.Access, err = access.Read(from, d.Now()); err != nil {
+		if other.Access, err = access.Read(from, sess.Now()); err != nil {
 			return nil, err
 		}
 		other.Global.Stack = other.Access.Stack
@@ -72,7 +73,7 @@ func promotion(ctx context.Context, d *session.Session, project *stacks.Project,
 	}
 	defer controllers.Close()
 
-	buckets := d.BucketsWith(other.AccessKey)
+	buckets := sess.BucketsWith(other.AccessKey)
 	if other.Global.Access != "" || spec.Facts().Depot {
 		buckets = bundle.Through(controllers, buckets) // Close only ends idle connections
 	}

@@ -11,33 +11,33 @@ import (
 )
 
 // Recover is up for a lost stack that the caller has locked.
-func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild *backups.Rebuild) error {
-	opts := Options{Confirmed: d.Global.Yes, Brief: true, rebuild: rebuild}
+func Recover(ctx context.Context, sess *session.Session, spec *stacks.Spec, rebuild *backups.Rebuild) error {
+	opts := Options{Confirmed: sess.Global.Yes, Brief: true, rebuild: rebuild}
 	opts.Services.Saved = rebuild.Images.Saved
-	running, err := BringUp(ctx, d, spec, nil, opts)
+	running, err := BringUp(ctx, sess, spec, nil, opts)
 	if err != nil {
 		return err
 	}
-	if err := d.Services().NoteRebuild(spec.Stack, ""); err != nil {
+	if err := sess.Services().NoteRebuild(spec.Stack, ""); err != nil {
 		return err
 	}
 
-	backupErr := protect(ctx, d, spec, running, false)
+	backupErr := protect(ctx, sess, spec, running, false)
 
-	d.Say("Recovered stack %s from backup %s.", spec.Stack, rebuild.From.Name)
+	sess.Say("Recovered stack %s from backup %s.", spec.Stack, rebuild.From.Name)
 	if len(spec.Apps) > 0 {
-		sayAppsWait(d, spec, rebuild.Backups.Spec.Stack)
+		sayAppsWait(sess, spec, rebuild.Backups.Spec.Stack)
 	}
-	return errors.Join(writeSummary(d, spec, running.Outputs, running.Status, true), backupErr)
+	return errors.Join(writeSummary(sess, spec, running.Outputs, running.Status, true), backupErr)
 }
 
 // sayAppsWait says how the apps of a recovered stack run again. lost is the name of the stack that had the backup.
-func sayAppsWait(d *session.Session, spec *stacks.Spec, lost string) {
-	d.Say("These apps have their data back, but do not run yet: %s.", strings.Join(spec.Apps, ", "))
-	d.Say("Create a new access file with %s, and run `devctl deploy` with it in each app's repository.",
-		d.Command("access grant NAME --role operator --for 2160h"))
+func sayAppsWait(sess *session.Session, spec *stacks.Spec, lost string) {
+	sess.Say("These apps have their data back, but do not run yet: %s.", strings.Join(spec.Apps, ", "))
+	sess.Say("Create a new access file with %s, and run `devctl deploy` with it in each app's repository.",
+		sess.Command("access grant NAME --role operator --for 2160h"))
 	if lost != spec.Stack {
-		d.Say("First copy the app's files for stack %s there: %s to %s, .env.%[1]s to .env.%[4]s, "+
+		sess.Say("First copy the app's files for stack %s there: %s to %s, .env.%[1]s to .env.%[4]s, "+
 			"and compose.%[1]s.yaml to compose.%[4]s.yaml.",
 			lost, stacks.AppSecretsName(lost), stacks.AppSecretsName(spec.Stack), spec.Stack)
 	}

@@ -48,52 +48,52 @@ func (o Options) Limit(provider string) time.Duration {
 }
 
 // Up is `devctl up`: it checks this machine, locks the selected stack, updates it, and prints its addresses.
-func Up(ctx context.Context, d *session.Session, opts Options) error {
-	savedPlan, err := readPlan(d, opts.PlanFile)
+func Up(ctx context.Context, sess *session.Session, opts Options) error {
+	savedPlan, err := readPlan(sess, opts.PlanFile)
 	if err != nil {
 		return err
 	}
-	if err := CreateStateBucket(ctx, d); err != nil {
+	if err := CreateStateBucket(ctx, sess); err != nil {
 		return err
 	}
-	spec, err := session.Preflight(ctx, d)
+	spec, err := session.Preflight(ctx, sess)
 	if err != nil {
 		return err
 	}
 
-	if spec, err = withNewestCoreOS(ctx, d, spec, savedPlan != nil); err != nil {
+	if spec, err = withNewestCoreOS(ctx, sess, spec, savedPlan != nil); err != nil {
 		return err
 	}
 
-	d.SayNotes(spec)
-	isNew := !IsUp(ctx, d, spec.Stack)
-	warnBeforeUp(ctx, d, spec, isNew)
+	sess.SayNotes(spec)
+	isNew := !IsUp(ctx, sess, spec.Stack)
+	warnBeforeUp(ctx, sess, spec, isNew)
 
-	release, err := d.Hold(spec.Stack, "up")
+	release, err := sess.Hold(spec.Stack, "up")
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	d.PublishLater()
-	running, err := BringUp(ctx, d, spec, savedPlan, opts)
+	sess.PublishLater()
+	running, err := BringUp(ctx, sess, spec, savedPlan, opts)
 	if err != nil {
 		return err
 	}
 
 	// The stack runs, so its addresses are printed even if it cannot store backups.
-	backupErr := errors.Join(protect(ctx, d, spec, running, isNew), checkBackupPlace(ctx, d, spec, running, isNew))
-	publishErr := PublishAndWrite(ctx, d, spec, running)
+	backupErr := errors.Join(protect(ctx, sess, spec, running, isNew), checkBackupPlace(ctx, sess, spec, running, isNew))
+	publishErr := PublishAndWrite(ctx, sess, spec, running)
 	if isNew {
-		for _, line := range view.Unprotected(d.ErrStyle(), spec) {
-			d.Say("%s", line)
+		for _, line := range view.Unprotected(sess.ErrStyle(), spec) {
+			sess.Say("%s", line)
 		}
 	}
 	return errors.Join(publishErr, backupErr)
 }
 
 // readPlan reads the plan of `up --plan`. It returns nil without one.
-func readPlan(d *session.Session, path string) (*planfile.File, error) {
+func readPlan(sess *session.Session, path string) (*planfile.File, error) {
 	if path == "" {
 		return nil, nil
 	}
@@ -101,84 +101,84 @@ func readPlan(d *session.Session, path string) (*planfile.File, error) {
 	plan, err := planfile.Read(path)
 	if err != nil {
 		err = fmt.Errorf("nothing was changed: %w", err)
-		return nil, ops.WithNext(err, d.Command("preview --save-plan FILE")+" creates a plan")
+		return nil, ops.WithNext(err, sess.Command("preview --save-plan FILE")+" creates a plan")
 	}
 	return &plan, nil
 }
 
 // warnBeforeUp prints the warnings that users should see before they confirm an update.
-func warnBeforeUp(ctx context.Context, d *session.Session, spec *stacks.Spec, isNew bool) {
+func warnBeforeUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, isNew bool) {
 	if !spec.Facts().Depot { // see checkBackupPlace
-		warnOfBucketRule(ctx, d, spec, isNew)
+		warnOfBucketRule(ctx, sess, spec, isNew)
 	}
 	if isNew {
-		d.WarnOfOldImages(ctx)
+		sess.WarnOfOldImages(ctx)
 	} else {
-		warnOfBackupsOnServer(d, spec)
+		warnOfBackupsOnServer(sess, spec)
 	}
-	d.WarnOfOtherProject(spec.Stack)
+	sess.WarnOfOtherProject(spec.Stack)
 }
 
 // BringUp updates a stack that the caller has locked. savedPlan is an approved plan, or nil.
-func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, savedPlan *planfile.File,
+func BringUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, savedPlan *planfile.File,
 	opts Options) (running provision.Running, err error) {
-	if err := d.Services().CheckRebuilt(spec.Stack); err != nil && opts.rebuild == nil {
+	if err := sess.Services().CheckRebuilt(spec.Stack); err != nil && opts.rebuild == nil {
 		return running, err
 	}
 	if opts.rebuild == nil { // a lost stack has no machines to upgrade
-		if err := d.CheckUpgradable(ctx); err != nil {
+		if err := sess.CheckUpgradable(ctx); err != nil {
 			return running, err
 		}
 	}
-	if err := Prepare(ctx, d, spec, opts); err != nil {
+	if err := Prepare(ctx, sess, spec, opts); err != nil {
 		return running, err
 	}
-	if err := resumeIfParked(ctx, d, spec); err != nil {
+	if err := resumeIfParked(ctx, sess, spec); err != nil {
 		return running, err
 	}
 
-	approval := newApproval(d, spec, savedPlan, opts)
-	env, err := d.Open(ctx, spec.Stack, spec, approval.Allows())
+	approval := newApproval(sess, spec, savedPlan, opts)
+	env, err := sess.Open(ctx, spec.Stack, spec, approval.Allows())
 	if err != nil {
 		return running, err
 	}
 	defer env.Close()
-	if err := checkServersLeft(ctx, d, spec); err != nil {
+	if err := checkServersLeft(ctx, sess, spec); err != nil {
 		return running, err
 	}
 
-	previewer, err := Previewer(d, spec, env, opts.Services)
+	previewer, err := Previewer(sess, spec, env, opts.Services)
 	if err != nil {
 		return running, err
 	}
 	up := provision.Up{
 		Engine:          env,
 		Previewer:       previewer,
-		Leftovers:       d.LeftoversOf(spec.Stack, spec, env),
-		Last:            d.Last(spec.Stack),
-		Hard:            d.Hard,
-		WorkersWithData: d.Host.WithData,
+		Leftovers:       sess.LeftoversOf(spec.Stack, spec, env),
+		Last:            sess.Last(spec.Stack),
+		Hard:            sess.Hard,
+		WorkersWithData: sess.Host.WithData,
 		WorkerTimeout:   cmp.Or(opts.Timeout, RollTimeout),
 	}
 	update, err := up.Approve(ctx, approval)
 	if err != nil {
-		return running, view.WithCopies(d, err)
+		return running, view.WithCopies(sess, err)
 	}
 
-	running, err = runUpdate(ctx, d, spec, update, opts)
+	running, err = runUpdate(ctx, sess, spec, update, opts)
 	if err != nil {
 		return running, err
 	}
 
-	WarnOfBroken(d, running.Status)
+	WarnOfBroken(sess, running.Status)
 	if running.Unsupervised != nil {
-		d.Warnf("%s.", running.Unsupervised)
+		sess.Warnf("%s.", running.Unsupervised)
 	}
 	return running, nil
 }
 
 // newApproval returns an approval that shows the plan on stderr, and asks on the terminal.
-func newApproval(d *session.Session, spec *stacks.Spec, savedPlan *planfile.File, opts Options) provision.Approval {
+func newApproval(sess *session.Session, spec *stacks.Spec, savedPlan *planfile.File, opts Options) provision.Approval {
 	return provision.Approval{
 		Saved:     savedPlan,
 		Confirmed: opts.Confirmed,
@@ -189,30 +189,30 @@ func newApproval(d *session.Session, spec *stacks.Spec, savedPlan *planfile.File
 			if plan.Empty() && preview.Deployment.Unknown == "" {
 				return false, nil
 			}
-			return true, output.WriteLines(d.Streams.Err, Folded(plan, !opts.Brief).Lines(d.ErrStyle()))
+			return true, output.WriteLines(sess.Streams.Err, Folded(plan, !opts.Brief).Lines(sess.ErrStyle()))
 		},
 		Ask: func(ctx context.Context) error {
-			return d.Prompt().Confirm(ctx, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
+			return sess.Prompt().Confirm(ctx, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
 		},
 	}
 }
 
 // runUpdate runs an approved update and its deployment, and shows their progress.
-func runUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec, update provision.Update,
+func runUpdate(ctx context.Context, sess *session.Session, spec *stacks.Spec, update provision.Update,
 	opts Options) (provision.Running, error) {
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 	if opts.Brief {
 		show.HideDetails()
 	}
 
-	imageSet, err := d.Images()
+	imageSet, err := sess.Images()
 	if err != nil {
 		return provision.Running{}, err
 	}
 	deployOptions := DeployOptions{Timeout: opts.Limit(spec.Provider), Services: opts.Services}
-	deployment := newDeployment(d, show, spec, imageSet, deployOptions)
-	deployment.Built = d.ImageDates
+	deployment := newDeployment(sess, show, spec, imageSet, deployOptions)
+	deployment.Built = sess.ImageDates
 	if opts.rebuild != nil {
 		deployment.Recovery = opts.rebuild
 		if err := deployment.Services.NoteRebuild(spec.Stack, opts.rebuild.From.Name); err != nil {
@@ -220,13 +220,13 @@ func runUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec, updat
 		}
 	}
 
-	running, err := update.Run(ctx, d.Operate(show), deployment)
+	running, err := update.Run(ctx, sess.Operate(show), deployment)
 	if err != nil {
 		return running, err
 	}
-	if running.Unsupervised != nil && !errors.Is(running.Unsupervised, d.Host.ErrNoSupervisor) {
+	if running.Unsupervised != nil && !errors.Is(running.Unsupervised, sess.Host.ErrNoSupervisor) {
 		err := fmt.Errorf("start the supervisor and the backup store of stack %q: %w", spec.Stack, running.Unsupervised)
-		return running, ops.WithNext(err, d.Command("up")+" tries again")
+		return running, ops.WithNext(err, sess.Command("up")+" tries again")
 	}
 	return running, nil
 }

@@ -24,20 +24,20 @@ var repeatable = []string{
 	"destroy", "recover", "reboot",
 }
 
-func Run(ctx context.Context, d *session.Session, args []string) int {
-	root := newRootCommand(d)
+func Run(ctx context.Context, sess *session.Session, args []string) int {
+	root := newRootCommand(sess)
 	root.SetArgs(append([]string{}, args...)) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 	if cmd.Parent() == root && slices.Contains(repeatable, cmd.Name()) && errors.Is(err, context.Canceled) {
-		err = ops.WithNext(err, d.Command(asTyped(cmd))+" starts again")
+		err = ops.WithNext(err, sess.Command(asTyped(cmd))+" starts again")
 	}
 	if errors.Is(context.Cause(ctx), cmdutil.ErrClosedPipe) {
 		if errors.As(err, new(*ops.NextError)) { // a change is unfinished; `devctl logs | head` needs no message
-			d.Explain(err)
+			sess.Explain(err)
 		}
 		return cmdutil.ExitClosedPipe
 	}
-	d.Explain(err)
+	sess.Explain(err)
 	detailed, _ := cmd.Flags().GetBool("detailed-exitcode")
 	detailed = detailed || slices.Contains(args, "--detailed-exitcode") || slices.Contains(args, "--detailed-exitcode=true") // parsing ends at a mistake
 	if detailed && !errors.As(err, new(*cmdutil.ExitError)) && cmdutil.ExitCode(err) == cmdutil.ExitUsage {
@@ -68,7 +68,7 @@ func asTyped(cmd *cobra.Command) string {
 	return strings.Join(words, " ")
 }
 
-func newRootCommand(d *session.Session) *cobra.Command {
+func newRootCommand(sess *session.Session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "devctl",
 		Short: "Deploy a Compose file to a self-healing cluster",
@@ -91,28 +91,31 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 		SilenceErrors:     true, // explain prints them
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true}, // completion.go has its own
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return d.Bind(cmd) },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return sess.Bind(cmd) },
 	}
-	root.SetIn(d.Streams.In)
-	root.SetOut(d.Streams.Out)
-	root.SetErr(d.Streams.Err)
+	root.SetIn(sess.Streams.In)
+	root.SetOut(sess.Streams.Out)
+	root.SetErr(sess.Streams.Err)
 	root.SetFlagErrorFunc(cmdutil.FlagError)
 	root.SetHelpCommand(newHelpCommand())
 
 	flags := root.PersistentFlags()
 	flags.SortFlags = false
-	flags.StringVarP(&d.Global.Stack, "stack", "s", session.DefaultStack, "stack to use instead of the selected one (env DEVCTL_STACK)")
-	flags.StringVarP(&d.Global.Dir, "project-dir", "C", ".", "project directory, or a directory inside it (env DEVCTL_PROJECT_DIR)")
-	flags.StringVar(&d.Global.Access, "access", "", "file from \"devctl access grant\", to use a stack without its state (env DEVCTL_ACCESS)")
-	flags.StringVar(&d.Global.App, "app", "", "app to use, on a stack that another repository owns (env DEVCTL_APP)")
-	flags.BoolVar(&d.Global.Yes, "yes", false, "skip confirmation (env DEVCTL_YES)")
-	flags.BoolVarP(&d.Global.Quiet, "quiet", "q", false, "print only data, warnings and errors (env DEVCTL_QUIET)")
-	flags.BoolVar(&d.Global.NoColor, "no-color", false, "disable colors (env NO_COLOR)")
-	cmdutil.MustRegister(root, "stack", completion.Stacks(d))
+	flags.StringVarP(&sess.Global.Stack, "stack", "s", session.DefaultStack,
+		"stack to use instead of the selected one (env DEVCTL_STACK)")
+	flags.StringVarP(&sess.Global.Dir, "project-dir", "C", ".",
+		"project directory, or a directory inside it (env DEVCTL_PROJECT_DIR)")
+	flags.StringVar(&sess.Global.Access, "access", "",
+		"file from \"devctl access grant\", to use a stack without its state (env DEVCTL_ACCESS)")
+	flags.StringVar(&sess.Global.App, "app", "", "app to use, on a stack that another repository owns (env DEVCTL_APP)")
+	flags.BoolVar(&sess.Global.Yes, "yes", false, "skip confirmation (env DEVCTL_YES)")
+	flags.BoolVarP(&sess.Global.Quiet, "quiet", "q", false, "print only data, warnings and errors (env DEVCTL_QUIET)")
+	flags.BoolVar(&sess.Global.NoColor, "no-color", false, "disable colors (env NO_COLOR)")
+	cmdutil.MustRegister(root, "stack", completion.Stacks(sess))
 	root.Flags().BoolP("help", "h", false, "show help")
 	root.Flags().Bool("version", false, "show the version of devctl")
 
-	addCommands(cmdutil.NewGroup(root), d)
+	addCommands(cmdutil.NewGroup(root), sess)
 	addAliases(root)
 	root.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {

@@ -22,7 +22,7 @@ type deployOptions struct {
 	as      environmentOptions
 }
 
-func NewDeployCommand(d *session.Session) *cobra.Command {
+func NewDeployCommand(sess *session.Session) *cobra.Command {
 	opts := deployOptions{format: apply.PreviewText}
 	cmd := &cobra.Command{
 		Use:   "deploy [SERVICE...]",
@@ -62,28 +62,28 @@ repository, it needs --take-over.`,
   devctl deploy --app wiki`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers, cmdutil.Project, cmdutil.PinnedVersion),
 		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: completion.Services(d),
+		ValidArgsFunction: completion.Services(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("as") || cmd.Flags().Changed("for") {
-				return runDeployAs(cmd, args, d, opts)
+				return runDeployAs(cmd, args, sess, opts)
 			}
 
-			opts.Services.Only = d.ServiceNamesOf(args)
+			opts.Services.Only = sess.ServiceNamesOf(args)
 			if len(args) > 0 {
-				if _, spec, err := d.Files(); err == nil && len(spec.Services) == 0 {
+				if _, spec, err := sess.Files(); err == nil && len(spec.Services) == 0 {
 					return cmdutil.Usagef(cmd, "stack %q has no service %q: its spec names no Compose files", spec.Stack, args[0])
 				}
 			}
 
 			switch {
-			case cmd.Flags().Changed("remove-app") && !d.HasOwnProgram():
+			case cmd.Flags().Changed("remove-app") && !sess.HasOwnProgram():
 				return cmdutil.Usagef(cmd, "use --remove-app with up, which shows what the apps lose")
 			case opts.preview:
-				return runDeployPreview(cmd.Context(), d, opts)
+				return runDeployPreview(cmd.Context(), sess, opts)
 			case cmd.Flags().Changed("output"):
 				return cmdutil.Usagef(cmd, "--output only works with --preview")
 			}
-			return runDeploy(cmd.Context(), d, opts)
+			return runDeploy(cmd.Context(), sess, opts)
 		},
 	}
 
@@ -93,26 +93,26 @@ repository, it needs --take-over.`,
 	opts.as.addTo(cmd)
 	cmd.Flags().StringSliceVar(&opts.Services.Removal.Named, "remove-app", nil,
 		"remove these `APPS` from the stack of your own Pulumi program")
-	apply.AddServiceFlags(d, cmd, &opts.Services)
+	apply.AddServiceFlags(sess, cmd, &opts.Services)
 	apply.AddPreviewFormat(cmd, &opts.format)
 	return cmd
 }
 
 // runDeploy is `devctl deploy`: it locks the stack, deploys, and waits until the hostnames respond.
-func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) error {
-	spec, out, release, err := deployable(ctx, d)
+func runDeploy(ctx context.Context, sess *session.Session, opts deployOptions) error {
+	spec, out, release, err := deployable(ctx, sess)
 	if err != nil {
 		return err
 	}
 	defer release()
-	if err := d.CheckUpgradable(ctx); err != nil {
+	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
-	d.SayNotes(spec)
+	sess.SayNotes(spec)
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	deployment, err := apply.Redeployment(d, show, spec, out, opts.DeployOptions)
+	deployment, err := apply.Redeployment(sess, show, spec, out, opts.DeployOptions)
 	if err != nil {
 		return err
 	}
@@ -120,11 +120,11 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 
 	run := deployment.RunAlone
 	switch {
-	case d.Global.Access != "":
+	case sess.Global.Access != "":
 		run = deployment.RunServices
-	case d.HasOwnProgram() && len(d.Only) == 0:
+	case sess.HasOwnProgram() && len(opts.Services.Only) == 0:
 		run = func(ctx context.Context) (api.Status, bool, error) {
-			return apply.DeployAfterPulumi(ctx, d, deployment)
+			return apply.DeployAfterPulumi(ctx, sess, deployment)
 		}
 	}
 	status, changed, err := run(ctx)
@@ -133,71 +133,72 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 	}
 	show.Close()
 
-	if err := d.RememberApp(); err != nil {
+	if err := sess.RememberApp(); err != nil {
 		return err
 	}
 	if !changed {
-		d.Say("No changes: deployment %s of stack %s runs.", status.Deployed, spec.Stack)
+		sess.Say("No changes: deployment %s of stack %s runs.", status.Deployed, spec.Stack)
 	}
-	apply.WarnOfBroken(d, status)
-	return apply.AwaitHosts(ctx, d, spec, out, &status, "")
+	apply.WarnOfBroken(sess, status)
+	return apply.AwaitHosts(ctx, sess, spec, out, &status, "")
 }
 
 // deployable returns the spec and the outputs of a stack that is up, and locks it. Without its state there is no lock: the
 // controllers then refuse a deployment that would undo another one.
-func deployable(ctx context.Context, d *session.Session) (spec *stacks.Spec, out *stacks.Outputs, release func(), err error) {
-	if d.Global.Access != "" {
-		if _, spec, err = d.Files(); err == nil {
-			err = d.RememberNewApp(ctx)
+func deployable(ctx context.Context,
+	sess *session.Session) (spec *stacks.Spec, out *stacks.Outputs, release func(), err error) {
+	if sess.Global.Access != "" {
+		if _, spec, err = sess.Files(); err == nil {
+			err = sess.RememberNewApp(ctx)
 		}
-		return spec, d.Access.Outputs(), func() {}, err
+		return spec, sess.Access.Outputs(), func() {}, err
 	}
 
-	if spec, err = d.Spec(); err != nil {
+	if spec, err = sess.Spec(); err != nil {
 		return nil, nil, nil, err
 	}
-	if release, err = d.Hold(spec.Stack, "deploy"); err != nil {
+	if release, err = sess.Hold(spec.Stack, "deploy"); err != nil {
 		return nil, nil, nil, err
 	}
-	if out, err = d.Outputs(ctx, spec.Stack); err != nil {
+	if out, err = sess.Outputs(ctx, spec.Stack); err != nil {
 		release()
 		return nil, nil, nil, err
 	}
-	d.WarnOfOtherProject(spec.Stack)
+	sess.WarnOfOtherProject(spec.Stack)
 	return spec, out, release, nil
 }
 
-func runDeployPreview(ctx context.Context, d *session.Session, opts deployOptions) error {
-	_, spec, err := d.Files()
+func runDeployPreview(ctx context.Context, sess *session.Session, opts deployOptions) error {
+	_, spec, err := sess.Files()
 	if err != nil {
 		return err
 	}
-	if err := checkNewest(ctx, d, spec); err != nil {
+	if err := checkNewest(ctx, sess, spec); err != nil {
 		return err
 	}
-	if err := d.CheckUpgradable(ctx); err != nil {
+	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
-	d.SayNotes(spec)
+	sess.SayNotes(spec)
 
-	preview := apply.PreviewDeployment(ctx, d, spec, opts.Services)
+	preview := apply.PreviewDeployment(ctx, sess, spec, opts.Services)
 	if preview.Unknown != "" {
-		return apply.UnknownDeploymentError(d, spec.Stack, preview)
+		return apply.UnknownDeploymentError(sess, spec.Stack, preview)
 	}
 
 	in := planview.InputOf(spec)
 	in.Deployment = (*planview.Deployment)(&preview)
 	plan := apply.Folded(planview.New(in), opts.Verbose)
-	if err := apply.PrintPlan(d, opts.format, plan, "deploy --preview --verbose"); err != nil {
+	if err := apply.PrintPlan(sess, opts.format, plan, "deploy --preview --verbose"); err != nil {
 		return err
 	}
 	return preview.Check()
 }
 
 // checkNewest refuses an outdated state. An app has none.
-func checkNewest(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	if d.InApp() {
+func checkNewest(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
+	if sess.InApp() {
 		return nil
 	}
-	return d.CheckNewest(ctx, spec.Stack)
+	return sess.CheckNewest(ctx, spec.Stack)
 }

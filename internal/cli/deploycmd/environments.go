@@ -49,34 +49,34 @@ func (o environmentOptions) check(cmd *cobra.Command, args []string) error {
 }
 
 // environmentName puts the app in front of a name, because two repositories can both have a pull request 12.
-func environmentName(d *session.Session, name string) string {
-	if d.Global.App == "" || name == "" || strings.HasPrefix(name, d.Global.App+"-") {
+func environmentName(sess *session.Session, name string) string {
+	if sess.Global.App == "" || name == "" || strings.HasPrefix(name, sess.Global.App+"-") {
 		return name
 	}
-	return d.Global.App + "-" + name
+	return sess.Global.App + "-" + name
 }
 
 // runDeployAs takes no lock, because it changes neither the state nor the stack's own services.
-func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts deployOptions) error {
-	opts.as.name = environmentName(d, opts.as.name)
+func runDeployAs(cmd *cobra.Command, args []string, sess *session.Session, opts deployOptions) error {
+	opts.as.name = environmentName(sess, opts.as.name)
 	if err := opts.as.check(cmd, args); err != nil {
 		return err
 	}
 
-	spec, out, err := standing(cmd.Context(), d)
+	spec, out, err := standing(cmd.Context(), sess)
 	if err != nil {
 		return err
 	}
 	if len(spec.Services) == 0 {
 		return cmdutil.Usagef(cmd, "--as needs services, and the spec of stack %q names no Compose files", spec.Stack)
 	}
-	if err := d.CheckUpgradable(cmd.Context()); err != nil {
+	if err := sess.CheckUpgradable(cmd.Context()); err != nil {
 		return err
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	deployment, err := apply.Redeployment(d, show, spec, out, opts.DeployOptions)
+	deployment, err := apply.Redeployment(sess, show, spec, out, opts.DeployOptions)
 	if err != nil {
 		return err
 	}
@@ -84,10 +84,10 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 
 	if opts.preview {
 		show.Close()
-		return previewAs(cmd.Context(), d, deployment, opts)
+		return previewAs(cmd.Context(), sess, deployment, opts)
 	}
 
-	environment, err := deployment.RunAs(cmd.Context(), opts.as.name, opts.as.life, d.Global.Access != "")
+	environment, err := deployment.RunAs(cmd.Context(), opts.as.name, opts.as.life, sess.Global.Access != "")
 	if err != nil {
 		return err
 	}
@@ -97,21 +97,21 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 	if err != nil {
 		return err
 	}
-	if err := apply.AwaitHosts(cmd.Context(), d, spec, out, &status, environment.Name); err != nil {
+	if err := apply.AwaitHosts(cmd.Context(), sess, spec, out, &status, environment.Name); err != nil {
 		return err
 	}
 
 	for _, url := range environment.URLs {
-		fmt.Fprintln(d.Streams.Out, url)
+		fmt.Fprintln(sess.Streams.Out, url)
 	}
-	sayHowToReach(d, spec, environment)
-	d.Say("It expires on %s UTC. %s removes it earlier.",
-		environment.Expires.UTC().Format("2006-01-02 at 15:04"), d.Command("env delete "+environment.Name))
+	sayHowToReach(sess, spec, environment)
+	sess.Say("It expires on %s UTC. %s removes it earlier.",
+		environment.Expires.UTC().Format("2006-01-02 at 15:04"), sess.Command("env delete "+environment.Name))
 	return nil
 }
 
-func previewAs(ctx context.Context, d *session.Session, deployment deploy.Deploy, opts deployOptions) error {
-	preview, err := deployment.PreviewAs(ctx, opts.as.name, d.Global.Access != "")
+func previewAs(ctx context.Context, sess *session.Session, deployment deploy.Deploy, opts deployOptions) error {
+	preview, err := deployment.PreviewAs(ctx, opts.as.name, sess.Global.Access != "")
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func previewAs(ctx context.Context, d *session.Session, deployment deploy.Deploy
 	in := planview.InputOf(deployment.Spec)
 	in.Deployment = (*planview.Deployment)(&preview)
 	command := "deploy --as " + opts.as.name + " --preview --verbose"
-	if err := apply.PrintPlan(d, opts.format, apply.Folded(planview.New(in), opts.Verbose), command); err != nil {
+	if err := apply.PrintPlan(sess, opts.format, apply.Folded(planview.New(in), opts.Verbose), command); err != nil {
 		return err
 	}
 
@@ -130,20 +130,21 @@ func previewAs(ctx context.Context, d *session.Session, deployment deploy.Deploy
 }
 
 // standing returns the spec and the outputs of a stack that is up, also for a user with an access file.
-func standing(ctx context.Context, d *session.Session) (*stacks.Spec, *stacks.Outputs, error) {
-	if d.Global.Access == "" {
-		return d.Standing(ctx)
+func standing(ctx context.Context, sess *session.Session) (*stacks.Spec, *stacks.Outputs, error) {
+	if sess.Global.Access == "" {
+		return sess.Standing(ctx)
 	}
-	_, spec, err := d.Files()
-	return spec, d.Access.Outputs(), err
+	_, spec, err := sess.Files()
+	return spec, sess.Access.Outputs(), err
 }
 
-func sayHowToReach(d *session.Session, spec *stacks.Spec, st api.EnvironmentStatus) {
+func sayHowToReach(sess *session.Session, spec *stacks.Spec, st api.EnvironmentStatus) {
 	switch {
 	case len(st.URLs) == 0:
-		d.Say("It has no URL, because no service has x-devctl.host. %s reaches a service.", d.Command("forward "+st.Name+"-SERVICE PORT"))
-	case d.Driver(spec.Provider).Host != nil:
-		d.Say("%s lets this machine open new hosts.", d.Command("trust"))
+		sess.Say("It has no URL, because no service has x-devctl.host. %s reaches a service.",
+			sess.Command("forward "+st.Name+"-SERVICE PORT"))
+	case sess.Driver(spec.Provider).Host != nil:
+		sess.Say("%s lets this machine open new hosts.", sess.Command("trust"))
 	default:
 		var records []string
 		for _, url := range st.URLs {
@@ -152,12 +153,13 @@ func sayHowToReach(d *session.Session, spec *stacks.Spec, st api.EnvironmentStat
 			records = append(records, fmt.Sprintf("*.%s. CNAME %[1]s.", parent))
 		}
 		slices.Sort(records)
-		d.Say("All environments need these DNS records, which you create once:\n  %s", strings.Join(slices.Compact(records), "\n  "))
+		sess.Say("All environments need these DNS records, which you create once:\n  %s",
+			strings.Join(slices.Compact(records), "\n  "))
 	}
 }
 
 // NewEnvCommand returns `devctl env`.
-func NewEnvCommand(d *session.Session) *cobra.Command {
+func NewEnvCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "env",
 		Short: "List and delete preview environments (review apps)",
@@ -166,10 +168,10 @@ the stack, with its own hosts, volumes and databases.`,
 		Example: `  devctl deploy --as pr12 --for 72h
   devctl env list
   devctl env delete pr12`,
-	}, newEnvListCommand(d), newEnvRemoveCommand(d))
+	}, newEnvListCommand(sess), newEnvRemoveCommand(sess))
 }
 
-func newEnvListCommand(d *session.Session) *cobra.Command {
+func newEnvListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -180,19 +182,19 @@ func newEnvListCommand(d *session.Session) *cobra.Command {
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := readEnvironments(cmd.Context(), d)
+			all, err := readEnvironments(cmd.Context(), sess)
 			if err != nil {
 				return err
 			}
-			return d.WriteList(format, all, environmentGrid(d, all), "Stack %s has no environments.", d.Global.Stack)
+			return sess.WriteList(format, all, environmentGrid(sess, all), "Stack %s has no environments.", sess.Global.Stack)
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func readEnvironments(ctx context.Context, d *session.Session) ([]api.EnvironmentStatus, error) {
-	c, _, err := d.Controllers(ctx)
+func readEnvironments(ctx context.Context, sess *session.Session) ([]api.EnvironmentStatus, error) {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -202,11 +204,11 @@ func readEnvironments(ctx context.Context, d *session.Session) ([]api.Environmen
 	return c.Environments(ctx)
 }
 
-func environmentGrid(d *session.Session, all []api.EnvironmentStatus) *output.Grid {
+func environmentGrid(sess *session.Session, all []api.EnvironmentStatus) *output.Grid {
 	g := output.NewGrid("NAME", "STATE", "EXPIRES IN", "URLS")
 	for _, e := range all {
 		state := string(e.State)
-		left := view.Age(max(0, e.Expires.Sub(d.Now())))
+		left := view.Age(max(0, e.Expires.Sub(sess.Now())))
 		if e.Failure != nil {
 			state += ": " + e.Failure.Service
 		}
@@ -218,7 +220,7 @@ func environmentGrid(d *session.Session, all []api.EnvironmentStatus) *output.Gr
 	return g
 }
 
-func newEnvRemoveCommand(d *session.Session) *cobra.Command {
+func newEnvRemoveCommand(sess *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
@@ -229,36 +231,36 @@ succeeds if there is no such environment, because that may have expired.`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			name := environmentName(d, args[0])
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			name := environmentName(sess, args[0])
 			if err := api.CheckEnvironment(name); err != nil {
 				return cmdutil.Usagef(cmd, "%w", err)
 			}
-			return runEnvRemove(cmd.Context(), d, name, timeout)
+			return runEnvRemove(cmd.Context(), sess, name, timeout)
 		}),
 	}
 	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "how long to wait")
 	return cmd
 }
 
-func runEnvRemove(ctx context.Context, d *session.Session, name string, timeout time.Duration) error {
-	all, err := readEnvironments(ctx, d)
+func runEnvRemove(ctx context.Context, sess *session.Session, name string, timeout time.Duration) error {
+	all, err := readEnvironments(ctx, sess)
 	if err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(all, func(e api.EnvironmentStatus) bool { return e.Name == name }) {
-		d.Say("No changes: stack %s has no environment %s.", d.Global.Stack, name)
+		sess.Say("No changes: stack %s has no environment %s.", sess.Global.Stack, name)
 		return nil
 	}
 
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
 		return err
 	}
-	return withoutFiles(ctx, d, apply.DeployOptions{Timeout: timeout}, func(work rollout.Rollout) error {
+	return withoutFiles(ctx, sess, apply.DeployOptions{Timeout: timeout}, func(work rollout.Rollout) error {
 		if err := work.RemoveEnvironment(ctx, name); err != nil {
 			return err
 		}
-		if err := deploy.RemoveUnusedImages(ctx, work, d.Host, d.Global.Access == ""); err != nil {
+		if err := deploy.RemoveUnusedImages(ctx, work, sess.Host, sess.Global.Access == ""); err != nil {
 			work.Stack.Say("warning: the images of environment %s stay for now: %s", name, err)
 		}
 		return nil

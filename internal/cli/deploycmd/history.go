@@ -45,7 +45,7 @@ func deployer(s api.Source) string {
 }
 
 // NewHistoryCommand returns `devctl history`.
-func NewHistoryCommand(d *session.Session) *cobra.Command {
+func NewHistoryCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "history",
@@ -56,14 +56,14 @@ func NewHistoryCommand(d *session.Session) *cobra.Command {
   devctl history -o json`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runHistory(cmd.Context(), d, format) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runHistory(cmd.Context(), sess, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func readHistory(ctx context.Context, d *session.Session) (api.History, error) {
-	c, _, err := d.Controllers(ctx)
+func readHistory(ctx context.Context, sess *session.Session) (api.History, error) {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return api.History{}, err
 	}
@@ -71,8 +71,8 @@ func readHistory(ctx context.Context, d *session.Session) (api.History, error) {
 	return ops.Ask(ctx, c.Releases)
 }
 
-func runHistory(ctx context.Context, d *session.Session, format output.Format) error {
-	history, err := readHistory(ctx, d)
+func runHistory(ctx context.Context, sess *session.Session, format output.Format) error {
+	history, err := readHistory(ctx, sess)
 	if err != nil {
 		return err
 	}
@@ -96,15 +96,15 @@ func runHistory(ctx context.Context, d *session.Session, format output.Format) e
 			number += " (current)"
 		}
 		if !r.Time.IsZero() {
-			age = view.Age(d.Now().Sub(r.Time))
+			age = view.Age(sess.Now().Sub(r.Time))
 		}
 		table.Row(number, age, deployer(r.Source), cmp.Or(r.Commit.String(), "-"), r.summary())
 	}
-	return d.WriteList(format, all, table, "Stack %s has no releases yet.", d.Global.Stack)
+	return sess.WriteList(format, all, table, "Stack %s has no releases yet.", sess.Global.Stack)
 }
 
 // NewRollbackCommand returns `devctl rollback`.
-func NewRollbackCommand(d *session.Session) *cobra.Command {
+func NewRollbackCommand(sess *session.Session) *cobra.Command {
 	var opts apply.DeployOptions
 	var runTasks bool
 	cmd := &cobra.Command{
@@ -126,13 +126,13 @@ the next "deploy" applies them again.`,
 			number := 0
 			if len(args) > 0 {
 				if number, err = strconv.Atoi(args[0]); err != nil || number < 1 {
-					return cmdutil.Usagef(cmd, "%q is not the number of a release: %s lists them", args[0], d.Command("history"))
+					return cmdutil.Usagef(cmd, "%q is not the number of a release: %s lists them", args[0], sess.Command("history"))
 				}
 			}
-			if err := session.MayAsk(cmd, d); err != nil {
+			if err := session.MayAsk(cmd, sess); err != nil {
 				return err
 			}
-			return runRollback(cmd.Context(), d, number, runTasks, opts)
+			return runRollback(cmd.Context(), sess, number, runTasks, opts)
 		},
 	}
 	cmd.Flags().BoolVar(&runTasks, "run-tasks", false, "also run the old versions of tasks that run once")
@@ -141,11 +141,12 @@ the next "deploy" applies them again.`,
 	return cmd
 }
 
-func runRollback(ctx context.Context, d *session.Session, number int, runTasks bool, opts apply.DeployOptions) error {
-	if err := d.CheckUpgradable(ctx); err != nil {
+func runRollback(ctx context.Context, sess *session.Session, number int, runTasks bool,
+	opts apply.DeployOptions) error {
+	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
-	history, err := readHistory(ctx, d)
+	history, err := readHistory(ctx, sess)
 	if err != nil {
 		return err
 	}
@@ -155,27 +156,27 @@ func runRollback(ctx context.Context, d *session.Session, number int, runTasks b
 	}
 	changes := release.Services.Since(history.Services)
 	if len(changes) == 0 {
-		d.Say("No changes: the services are those of release %d.", release.Number)
+		sess.Say("No changes: the services are those of release %d.", release.Number)
 		return nil
 	}
 
-	d.Say("The rollback %s.", strings.Join(changes, ", "))
+	sess.Say("The rollback %s.", strings.Join(changes, ", "))
 	tasks := strings.Join(rollout.ChangedTasks(history, release), ", ")
 	if tasks != "" && !runTasks {
-		d.Say("It does not run %s again, unless you add --run-tasks.", tasks)
+		sess.Say("It does not run %s again, unless you add --run-tasks.", tasks)
 	}
 	for _, name := range history.Stopped {
 		if release.Services[name] != "" {
-			d.Say("Service %s stays stopped until you run %s.", name, d.Command("service start "+name))
+			sess.Say("Service %s stays stopped until you run %s.", name, sess.Command("service start "+name))
 		}
 	}
-	d.Say("Data stays as it is, so check that the older images can use it. Secrets keep their present values.")
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", d.Subject(), release.Number)); err != nil {
+	sess.Say("Data stays as it is, so check that the older images can use it. Secrets keep their present values.")
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", sess.Subject(), release.Number)); err != nil {
 		return err
 	}
 
 	req := api.RollbackRequest{Number: release.Number, Base: history.Deployed, RunTasks: runTasks}
-	return withoutFiles(ctx, d, opts, func(work rollout.Rollout) error {
+	return withoutFiles(ctx, sess, opts, func(work rollout.Rollout) error {
 		return work.RollBack(ctx, req)
 	})
 }

@@ -23,7 +23,7 @@ import (
 	"devctl/stacks"
 )
 
-func NewVolumeCommand(d *session.Session) *cobra.Command {
+func NewVolumeCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "volume",
 		Short: "Manage the persistent volumes of your services",
@@ -33,10 +33,11 @@ A replicated one has a replica on each node with a disk.
 		Example: `  devctl volume list
   devctl volume export data data.tar
   devctl volume import data data.tar`,
-	}, newVolumeListCommand(d), newVolumeExportCommand(d), newVolumeImportCommand(d), newVolumeMoveCommand(d), newVolumeDeleteCommand(d))
+	}, newVolumeListCommand(sess), newVolumeExportCommand(sess), newVolumeImportCommand(sess),
+		newVolumeMoveCommand(sess), newVolumeDeleteCommand(sess))
 }
 
-func newVolumeListCommand(d *session.Session) *cobra.Command {
+func newVolumeListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -46,13 +47,13 @@ func newVolumeListCommand(d *session.Session) *cobra.Command {
   devctl volume list -o json`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runVolumeList(cmd.Context(), d, format) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runVolumeList(cmd.Context(), sess, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func newVolumeExportCommand(d *session.Session) *cobra.Command {
+func newVolumeExportCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.WithTimeout(&cobra.Command{
 		Use:     "export VOLUME FILE",
 		Aliases: []string{"backup"},
@@ -64,14 +65,14 @@ For large databases, use their own tool instead: devctl exec db -- pg_dumpall > 
 		Example:           `  devctl volume export data data.tar`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME", "FILE"),
-		ValidArgsFunction: completion.Volumes(d),
+		ValidArgsFunction: completion.Volumes(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runVolumeExport(cmd.Context(), d, args[0], args[1])
+			return runVolumeExport(cmd.Context(), sess, args[0], args[1])
 		},
 	})
 }
 
-func newVolumeImportCommand(d *session.Session) *cobra.Command {
+func newVolumeImportCommand(sess *session.Session) *cobra.Command {
 	var replace bool
 	cmd := cmdutil.WithTimeout(&cobra.Command{
 		Use:     "import VOLUME FILE",
@@ -88,14 +89,14 @@ with its disk needs no flag.
 		Args:              cmdutil.Exactly("VOLUME", "FILE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runVolumeImport(cmd.Context(), d, args[0], args[1], replace)
+			return runVolumeImport(cmd.Context(), sess, args[0], args[1], replace)
 		},
 	})
 	cmd.Flags().BoolVar(&replace, "replace", false, "replace the files of an existing volume")
 	return cmd
 }
 
-func newVolumeDeleteCommand(d *session.Session) *cobra.Command {
+func newVolumeDeleteCommand(sess *session.Session) *cobra.Command {
 	var noBackup bool
 	cmd := &cobra.Command{
 		Use:   "delete VOLUME",
@@ -108,9 +109,9 @@ deployment: its services start with an empty one.`,
 		Example:           `  devctl volume delete data`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME"),
-		ValidArgsFunction: completion.Volumes(d),
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runVolumeDelete(cmd.Context(), d, args[0], noBackup)
+		ValidArgsFunction: completion.Volumes(sess),
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runVolumeDelete(cmd.Context(), sess, args[0], noBackup)
 		}),
 	}
 	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "skip the backup")
@@ -118,9 +119,9 @@ deployment: its services start with an empty one.`,
 }
 
 // withVolumes calls use with the volumes of the stack.
-func withVolumes(ctx context.Context, d *session.Session, use func(known volumes.Volumes) error) error {
-	return d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
-		known, err := volumes.List(ctx, d.Stack(c), nodecmd.ExecOn(d))
+func withVolumes(ctx context.Context, sess *session.Session, use func(known volumes.Volumes) error) error {
+	return sess.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+		known, err := volumes.List(ctx, sess.Stack(c), nodecmd.ExecOn(sess))
 		if err != nil {
 			return err
 		}
@@ -129,8 +130,9 @@ func withVolumes(ctx context.Context, d *session.Session, use func(known volumes
 }
 
 // withVolume calls use with one volume.
-func withVolume(ctx context.Context, d *session.Session, name string, use func(known volumes.Volumes, v volumes.Volume) error) error {
-	return withVolumes(ctx, d, func(known volumes.Volumes) error {
+func withVolume(ctx context.Context, sess *session.Session, name string,
+	use func(known volumes.Volumes, v volumes.Volume) error) error {
+	return withVolumes(ctx, sess, func(known volumes.Volumes) error {
 		var names []string
 		for _, v := range known.All {
 			if v.Name == name {
@@ -138,12 +140,13 @@ func withVolume(ctx context.Context, d *session.Session, name string, use func(k
 			}
 			names = append(names, v.Name)
 		}
-		return ops.WithNext(fmt.Errorf("stack %q has no volume %q%s", d.Global.Stack, name, suggest.Hint(name, names)), d.Command("volume list")+" shows the volumes")
+		return ops.WithNext(fmt.Errorf("stack %q has no volume %q%s", sess.Global.Stack, name, suggest.Hint(name, names)),
+			sess.Command("volume list")+" shows the volumes")
 	})
 }
 
-func runVolumeList(ctx context.Context, d *session.Session, format output.Format) error {
-	return withVolumes(ctx, d, func(known volumes.Volumes) error {
+func runVolumeList(ctx context.Context, sess *session.Session, format output.Format) error {
+	return withVolumes(ctx, sess, func(known volumes.Volumes) error {
 		g := output.NewGrid("NAME", "NODE", "SERVICES")
 		for _, v := range known.All {
 			nodes := cmp.Or(strings.Join(v.Copies, ", "), v.Node)
@@ -152,77 +155,79 @@ func runVolumeList(ctx context.Context, d *session.Session, format output.Format
 			}
 			g.Row(v.Name, nodes, strings.Join(v.Services, ", "))
 		}
-		return d.WriteList(format, known.All, g, "Stack %s has no volumes.", d.Global.Stack)
+		return sess.WriteList(format, known.All, g, "Stack %s has no volumes.", sess.Global.Stack)
 	})
 }
 
-func runVolumeExport(ctx context.Context, d *session.Session, name, file string) error {
-	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
-		d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Volume, Name: name})
+func runVolumeExport(ctx context.Context, sess *session.Session, name, file string) error {
+	return withVolume(ctx, sess, name, func(known volumes.Volumes, v volumes.Volume) error {
+		sess.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Volume, Name: name})
 		if err := known.Copy(ctx, v, file); err != nil {
 			return err
 		}
-		d.KeepOutOfGit(file)
-		d.Say("Copied volume %s to %s.", name, file)
+		sess.KeepOutOfGit(file)
+		sess.Say("Copied volume %s to %s.", name, file)
 		return nil
 	})
 }
 
-func runVolumeImport(ctx context.Context, d *session.Session, name, file string, replace bool) error {
-	return withVolumes(ctx, d, func(known volumes.Volumes) error {
-		if err := known.CheckChange(name, d.Global.App); err != nil {
+func runVolumeImport(ctx context.Context, sess *session.Session, name, file string, replace bool) error {
+	return withVolumes(ctx, sess, func(known volumes.Volumes) error {
+		if err := known.CheckChange(name, sess.Global.App); err != nil {
 			return err
 		}
 
 		present, exists := lists.Find(known.All, func(v volumes.Volume) bool { return v.Name == name })
 		if present.Lost {
-			return refillVolume(ctx, d, known, present, file)
+			return refillVolume(ctx, sess, known, present, file)
 		}
 		if exists && replace {
-			return replaceVolume(ctx, d, known, present, file)
+			return replaceVolume(ctx, sess, known, present, file)
 		}
 
-		_, spec, err := d.Files()
+		_, spec, err := sess.Files()
 		if err != nil {
 			return err
 		}
-		services, err := d.Services().Render(ctx, spec, &compose.Vault{})
+		services, err := sess.Services().Render(ctx, spec, &compose.Vault{})
 		if err != nil {
-			d.Warnf("the Compose files cannot be read, so the volume may get another node than the other volumes of its service.")
+			sess.Warnf("the Compose files cannot be read, so the volume may get another node than the other volumes of its service.")
 		}
 
 		node, err := known.Restore(ctx, spec, services, name, file)
 		if err != nil {
 			return err
 		}
-		d.Say("Restored volume %s on %s.", name, node)
+		sess.Say("Restored volume %s on %s.", name, node)
 		return nil
 	})
 }
 
-func refillVolume(ctx context.Context, d *session.Session, known volumes.Volumes, v volumes.Volume, file string) error {
+func refillVolume(ctx context.Context, sess *session.Session, known volumes.Volumes, v volumes.Volume,
+	file string) error {
 	if err := known.Refill(ctx, v, file); err != nil {
 		return err
 	}
-	d.Say("Restored volume %s on %s.", v.Name, v.Node)
+	sess.Say("Restored volume %s on %s.", v.Name, v.Node)
 	return nil
 }
 
-func replaceVolume(ctx context.Context, d *session.Session, known volumes.Volumes, v volumes.Volume, file string) error {
+func replaceVolume(ctx context.Context, sess *session.Session, known volumes.Volumes, v volumes.Volume,
+	file string) error {
 	if err := known.CheckReplaceable(v); err != nil {
 		return err
 	}
-	kept, err := known.Replace(ctx, v, file, d.Now())
+	kept, err := known.Replace(ctx, v, file, sess.Now())
 	if err != nil {
 		return err
 	}
-	d.Say("Replaced volume %s. The old files stay until you run %s.", v.Name, d.Command("volume delete "+kept))
+	sess.Say("Replaced volume %s. The old files stay until you run %s.", v.Name, sess.Command("volume delete "+kept))
 	return nil
 }
 
-func runVolumeDelete(ctx context.Context, d *session.Session, name string, noBackup bool) error {
-	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
-		if err := known.CheckChange(name, d.Global.App); err != nil {
+func runVolumeDelete(ctx context.Context, sess *session.Session, name string, noBackup bool) error {
+	return withVolume(ctx, sess, name, func(known volumes.Volumes, v volumes.Volume) error {
+		if err := known.CheckChange(name, sess.Global.App); err != nil {
 			return err
 		}
 		if err := v.CheckUnused(); err != nil {
@@ -233,20 +238,20 @@ func runVolumeDelete(ctx context.Context, d *session.Session, name string, noBac
 		if v.Lost {
 			question = fmt.Sprintf("Give up the lost volume %s? Its services then start with an empty one.", name)
 		}
-		if err := d.Prompt().Confirm(ctx, question); err != nil {
+		if err := sess.Prompt().Confirm(ctx, question); err != nil {
 			return err
 		}
 
 		if !noBackup && !v.Lost {
 			save := func(s ops.Stack, _ *stacks.Outputs) error { return backups.SaveVolumeFirst(ctx, s, name) }
-			if err := d.WithStack(ctx, save); err != nil {
+			if err := sess.WithStack(ctx, save); err != nil {
 				return err
 			}
 		}
 		if err := known.Remove(ctx, v); err != nil {
 			return err
 		}
-		d.Say("Deleted volume %s.", name)
+		sess.Say("Deleted volume %s.", name)
 		return nil
 	})
 }

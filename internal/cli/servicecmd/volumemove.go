@@ -14,7 +14,7 @@ import (
 	"devctl/internal/ops/volumes"
 )
 
-func newVolumeMoveCommand(d *session.Session) *cobra.Command {
+func newVolumeMoveCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.WithTimeout(&cobra.Command{
 		Use:   "move VOLUME NODE",
 		Short: "Migrate a volume and its services to another node",
@@ -24,28 +24,28 @@ you run the command again.`,
 		Example:           `  devctl volume move data worker-2`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME", "NODE"),
-		ValidArgsFunction: completion.Volumes(d),
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runVolumeMove(cmd.Context(), d, args[0], args[1])
+		ValidArgsFunction: completion.Volumes(sess),
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runVolumeMove(cmd.Context(), sess, args[0], args[1])
 		}),
 	})
 }
 
-func runVolumeMove(ctx context.Context, d *session.Session, name, node string) error {
-	home, err := host.DataDir(d.Getenv)
+func runVolumeMove(ctx context.Context, sess *session.Session, name, node string) error {
+	home, err := host.DataDir(sess.Getenv)
 	if err != nil {
 		return err
 	}
-	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
-		if err := known.CheckChange(name, d.Global.App); err != nil {
+	return withVolume(ctx, sess, name, func(known volumes.Volumes, v volumes.Volume) error {
+		if err := known.CheckChange(name, sess.Global.App); err != nil {
 			return err
 		}
 		if v.Node == node {
-			d.Say("Volume %s is already on %s.", name, node)
+			sess.Say("Volume %s is already on %s.", name, node)
 			return nil
 		}
 
-		release, err := d.Hold(d.Global.Stack, "volume move")
+		release, err := sess.Hold(sess.Global.Stack, "volume move")
 		if err != nil {
 			return err
 		}
@@ -56,14 +56,14 @@ func runVolumeMove(ctx context.Context, d *session.Session, name, node string) e
 			return err
 		}
 		what := fmt.Sprintf("%s from %s to %s", strings.Join(move.Names, ", "), v.Node, node)
-		if err := d.Prompt().Confirm(ctx, "Move "+what+"? The services stop during the copy."); err != nil {
+		if err := sess.Prompt().Confirm(ctx, "Move "+what+"? The services stop during the copy."); err != nil {
 			return err
 		}
 
 		if err := move.Run(ctx, home); err != nil {
 			return err
 		}
-		d.Say("Moved %s.", what)
+		sess.Say("Moved %s.", what)
 		return nil
 	})
 }

@@ -24,36 +24,37 @@ import (
 )
 
 // bindApp finds the app that a command is about, and the access file in its folder.
-func (d *Session) bindApp(cmd *cobra.Command) (err error) {
-	if d.AppFolder, err = stacks.FindAppFolder(d.Global.Dir); err != nil {
+func (s *Session) bindApp(cmd *cobra.Command) (err error) {
+	if s.AppFolder, err = stacks.FindAppFolder(s.Global.Dir); err != nil {
 		return err
 	}
 
-	given := d.Global.App
-	remembered := d.AppFolder.Name
+	given := s.Global.App
+	remembered := s.AppFolder.Name
 	switch {
 	case given == "" && remembered == "":
 		return nil
 	case given != "" && remembered != "" && given != remembered:
-		return cmdutil.Usagef(cmd, "--app is %s, but %s names the app %s", given, filepath.Join(d.AppFolder.Dir, stacks.AppFile), remembered)
+		return cmdutil.Usagef(cmd, "--app is %s, but %s names the app %s", given,
+			filepath.Join(s.AppFolder.Dir, stacks.AppFile), remembered)
 	case given != "" && stacks.CheckAppName(given) != nil:
 		return cmdutil.Usagef(cmd, "%w", stacks.CheckAppName(given))
 	case usesNoStack(cmd):
 		return nil
 	}
 
-	if d.Global.Access == "" {
-		if d.Global.Access, err = d.findAccess(cmd); err != nil {
+	if s.Global.Access == "" {
+		if s.Global.Access, err = s.findAccess(cmd); err != nil {
 			return err
 		}
 	}
 
-	switch hasProject := d.projectFolder() != ""; {
-	case d.Global.Access != "":
-		d.Global.App = cmp.Or(given, remembered)
+	switch hasProject := s.projectFolder() != ""; {
+	case s.Global.Access != "":
+		s.Global.App = cmp.Or(given, remembered)
 	case hasProject && given == "": // the app also has stacks of its own
 	case !hasProject, cmdutil.Controllers.In(cmd) && cmdutil.Project.In(cmd): // it would deploy the project's files
-		folder, _ := filepath.Abs(d.AppFolder.Dir) // FindAppFolder has done it too
+		folder, _ := filepath.Abs(s.AppFolder.Dir) // FindAppFolder has done it too
 		err := fmt.Errorf("app %s needs an access file for its stack, and %s has none", cmp.Or(given, remembered), folder)
 		return ops.WithNext(err, "let the stack's owner run `devctl access grant NAME --role operator`, and put that file there or name it with --access")
 	case !cmdutil.Controllers.In(cmd):
@@ -64,15 +65,15 @@ func (d *Session) bindApp(cmd *cobra.Command) (err error) {
 
 // findAccess returns the access file in the app's folder, or "". A project in that folder keeps its own stacks, unless
 // the command names an app, or the stack of a file.
-func (d *Session) findAccess(cmd *cobra.Command) (string, error) {
-	named := cmd.Root().PersistentFlags().Changed("stack") || d.Getenv("DEVCTL_STACK") != ""
-	if d.projectFolder() != "" && !named && d.Global.App == "" {
+func (s *Session) findAccess(cmd *cobra.Command) (string, error) {
+	named := cmd.Root().PersistentFlags().Changed("stack") || s.Getenv("DEVCTL_STACK") != ""
+	if s.projectFolder() != "" && !named && s.Global.App == "" {
 		return "", nil
 	}
-	files := d.accessFiles()
+	files := s.accessFiles()
 	switch all := SortedKeys(files); {
 	case named:
-		return files[d.Global.Stack], nil
+		return files[s.Global.Stack], nil
 	case len(all) > 1:
 		return "", cmdutil.Usagef(cmd, "this folder has access files for the stacks %s: choose one with --stack", strings.Join(all, ", "))
 	case len(all) == 1:
@@ -82,12 +83,12 @@ func (d *Session) findAccess(cmd *cobra.Command) (string, error) {
 }
 
 // accessFiles returns the newest access file for each stack in the app's folder.
-func (d *Session) accessFiles() map[string]string {
+func (s *Session) accessFiles() map[string]string {
 	files := map[string]string{}
 	newest := map[string]api.AccessFile{}
-	entries, _ := os.ReadDir(d.AppFolder.Dir) // Bind has checked the folder
+	entries, _ := os.ReadDir(s.AppFolder.Dir) // Bind has checked the folder
 	for _, entry := range entries {
-		path := filepath.Join(d.AppFolder.Dir, entry.Name())
+		path := filepath.Join(s.AppFolder.Dir, entry.Name())
 		if !images.IsAccessFile(path, entry) {
 			continue
 		}
@@ -103,11 +104,11 @@ func (d *Session) accessFiles() map[string]string {
 
 // AdviseApp gives an error its next step if the command lacks --app: the folder has an access file, but neither a
 // project nor the name of an app.
-func (d *Session) AdviseApp(err error) error {
-	if d.Global.App != "" || d.Global.Access != "" || d.AppFolder.Name != "" || d.projectFolder() != "" {
+func (s *Session) AdviseApp(err error) error {
+	if s.Global.App != "" || s.Global.Access != "" || s.AppFolder.Name != "" || s.projectFolder() != "" {
 		return err
 	}
-	all := SortedKeys(d.accessFiles())
+	all := SortedKeys(s.accessFiles())
 	if len(all) == 0 {
 		return err
 	}
@@ -117,26 +118,26 @@ func (d *Session) AdviseApp(err error) error {
 
 // otherSecretsNote returns a note for an app that lacks variables, and only has a file with secret ones for another
 // stack. That happens after a recovery under a new name.
-func (d *Session) otherSecretsNote(problems []stacks.Problem) string {
+func (s *Session) otherSecretsNote(problems []stacks.Problem) string {
 	unset := func(p stacks.Problem) bool { return strings.Contains(p.Message, "not set") }
-	if !d.InApp() || !slices.ContainsFunc(problems, unset) {
+	if !s.InApp() || !slices.ContainsFunc(problems, unset) {
 		return ""
 	}
-	own := stacks.AppSecretsName(d.Global.Stack)
-	found, _ := fs.Glob(os.DirFS(d.AppFolder.Dir), stacks.AppSecretsName("*")) // the pattern is valid
+	own := stacks.AppSecretsName(s.Global.Stack)
+	found, _ := fs.Glob(os.DirFS(s.AppFolder.Dir), stacks.AppSecretsName("*")) // the pattern is valid
 	if len(found) == 0 || slices.Contains(found, own) {
 		return ""
 	}
 	return fmt.Sprintf("if stack %s was recovered from the stack of %s, copy that file to %s",
-		d.Global.Stack, strings.Join(found, " or "), own)
+		s.Global.Stack, strings.Join(found, " or "), own)
 }
 
 // InApp reports whether the command works with the files of an app, and not with those of a project.
-func (d *Session) InApp() bool { return d.Global.App != "" && d.Global.Access != "" }
+func (s *Session) InApp() bool { return s.Global.App != "" && s.Global.Access != "" }
 
 // appSpec returns the stack's spec for the app's files. Only the controllers have it.
-func (d *Session) appSpec(ctx context.Context) (*stacks.Spec, error) {
-	c, err := d.Dial(d.Access.Outputs())
+func (s *Session) appSpec(ctx context.Context) (*stacks.Spec, error) {
+	c, err := s.Dial(s.Access.Outputs())
 	if err != nil {
 		return nil, err
 	}
@@ -144,57 +145,57 @@ func (d *Session) appSpec(ctx context.Context) (*stacks.Spec, error) {
 
 	running, err := c.Services(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the settings of stack %q: %w", d.Global.Stack, err)
+		return nil, fmt.Errorf("read the settings of stack %q: %w", s.Global.Stack, err)
 	}
 	if running.Deployment == nil || running.Deployment.Apps.Spec == "" {
-		return nil, ops.WithNext(errors.New("stack "+d.Global.Stack+" has no apps"),
-			"its owner must add `"+stacks.AppsKey+": ["+d.Global.App+"]` to the spec, and run `devctl up`")
+		return nil, ops.WithNext(errors.New("stack "+s.Global.Stack+" has no apps"),
+			"its owner must add `"+stacks.AppsKey+": ["+s.Global.App+"]` to the spec, and run `devctl up`")
 	}
 
-	spec, err := d.AppFolder.Spec(d.Global.App, *running.Deployment)
-	d.Unlock(spec)
+	spec, err := s.AppFolder.Spec(s.Global.App, *running.Deployment)
+	s.Unlock(spec)
 	return spec, err
 }
 
 // RememberApp writes the app's name into its folder, and keeps the access file out of its commits.
-func (d *Session) RememberApp() error {
-	if !d.InApp() || d.AppFolder.Name != "" {
+func (s *Session) RememberApp() error {
+	if !s.InApp() || s.AppFolder.Name != "" {
 		return nil
 	}
-	if err := drafts.NameApp(d.AppFolder.Dir, d.Global.App); err != nil {
+	if err := drafts.NameApp(s.AppFolder.Dir, s.Global.App); err != nil {
 		return err
 	}
-	d.AppFolder.Name = d.Global.App
-	if d.hasAccessInFolder() {
-		d.KeepOutOfGit(d.Global.Access)
+	s.AppFolder.Name = s.Global.App
+	if s.hasAccessInFolder() {
+		s.KeepOutOfGit(s.Global.Access)
 	}
-	d.Say("Wrote %s, so commands in this folder need no --app. Commit it.", filepath.Join(d.AppFolder.Dir, stacks.AppFile))
+	s.Say("Wrote %s, so commands in this folder need no --app. Commit it.", filepath.Join(s.AppFolder.Dir, stacks.AppFile))
 	return nil
 }
 
-func (d *Session) hasAccessInFolder() bool {
-	return d.InApp() && filepath.Dir(d.Global.Access) == filepath.Clean(d.AppFolder.Dir)
+func (s *Session) hasAccessInFolder() bool {
+	return s.InApp() && filepath.Dir(s.Global.Access) == filepath.Clean(s.AppFolder.Dir)
 }
 
 // ServiceName returns the name in the stack of a service or an instance. An app's commands may leave out its prefix.
-func (d *Session) ServiceName(name string) string {
-	if d.Global.App == "" || strings.HasPrefix(name, d.Global.App+"-") {
+func (s *Session) ServiceName(name string) string {
+	if s.Global.App == "" || strings.HasPrefix(name, s.Global.App+"-") {
 		return name
 	}
-	return compose.ServiceName(d.Global.App, name)
+	return compose.ServiceName(s.Global.App, name)
 }
 
 // ServiceNamesOf is ServiceName for the arguments of a command.
-func (d *Session) ServiceNamesOf(names []string) []string { return lists.Map(names, d.ServiceName) }
+func (s *Session) ServiceNamesOf(names []string) []string { return lists.Map(names, s.ServiceName) }
 
 // Subject names what a command changes: an app, or else the stack.
-func (d *Session) Subject() string {
-	if d.Global.App == "" {
-		return "stack " + d.Global.Stack
+func (s *Session) Subject() string {
+	if s.Global.App == "" {
+		return "stack " + s.Global.Stack
 	}
-	return "app " + d.Global.App + " on stack " + d.Global.Stack
+	return "app " + s.Global.App + " on stack " + s.Global.Stack
 }
 
 func ServiceNames(services []compose.Service) []string {
-	return lists.Map(services, func(s compose.Service) string { return s.Name })
+	return lists.Map(services, func(service compose.Service) string { return service.Name })
 }

@@ -12,24 +12,24 @@ import (
 
 // MayChange refuses another owner's data before a command asks or sends anything. The controllers refuse it too.
 // It returns the names of the services that use the data.
-func (d *Session) MayChange(ctx context.Context, c Cluster, data kinds.Data) (users []string, err error) {
+func (s *Session) MayChange(ctx context.Context, c Cluster, data kinds.Data) (users []string, err error) {
 	running, err := runningDeployment(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("find the services that use the %s: %w", data, err)
 	}
-	if err := data.CheckChange(running, d.Global.App); err != nil {
+	if err := data.CheckChange(running, s.Global.App); err != nil {
 		return nil, err
 	}
-	return lists.Map(data.Users(running), func(s api.Service) string { return s.Name }), nil
+	return lists.Map(data.Users(running), func(user api.Service) string { return user.Name }), nil
 }
 
 // WarnOfOwner says if an app reads another owner's data. It ignores errors, which the command then reports itself.
-func (d *Session) WarnOfOwner(ctx context.Context, data kinds.Data) {
-	if d.Global.App == "" {
+func (s *Session) WarnOfOwner(ctx context.Context, data kinds.Data) {
+	if s.Global.App == "" {
 		return
 	}
 
-	c, _, err := d.Controllers(ctx)
+	c, _, err := s.Controllers(ctx)
 	if err != nil {
 		return
 	}
@@ -39,8 +39,8 @@ func (d *Session) WarnOfOwner(ctx context.Context, data kinds.Data) {
 		return
 	}
 
-	if other := data.OtherOwner(running, d.Global.App); other != "" {
-		d.Warnf("the %s has data of %s, not of app %s.", data, other, d.Global.App)
+	if other := data.OtherOwner(running, s.Global.App); other != "" {
+		s.Warnf("the %s has data of %s, not of app %s.", data, other, s.Global.App)
 	}
 }
 

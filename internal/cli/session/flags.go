@@ -54,39 +54,39 @@ func bindEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 }
 
 // Bind completes the global flags from the environment and sets the selected stack.
-func (d *Session) Bind(cmd *cobra.Command) error {
-	d.Global.Selected = DefaultStack
-	d.Running = cmd.CommandPath()
-	d.Variables = Variables{opened: &sync.Map{}}
+func (s *Session) Bind(cmd *cobra.Command) error {
+	s.Global.Selected = DefaultStack
+	s.Running = cmd.CommandPath()
+	s.Variables = Variables{opened: &sync.Map{}}
 
 	if err := cmdutil.RefuseEmptyFlags(cmd); err != nil {
 		return err
 	}
-	if err := bindEnvironment(cmd, d.Getenv); err != nil {
+	if err := bindEnvironment(cmd, s.Getenv); err != nil {
 		return err
 	}
 
 	// Otherwise, the search for a project would find the one of a parent folder, or the built-in one.
-	if _, err := os.Stat(d.Global.Dir); err != nil {
-		if around, _ := stacks.FindProject(d.Global.Dir); d.Running != "devctl stack init" || around != nil && around.Root != "" {
+	if _, err := os.Stat(s.Global.Dir); err != nil {
+		if around, _ := stacks.FindProject(s.Global.Dir); s.Running != "devctl stack init" || around != nil && around.Root != "" {
 			return cmdutil.Usagef(cmd, "--project-dir needs a folder that exists: %w", err)
 		}
 	}
 
-	if err := d.bindApp(cmd); err != nil {
+	if err := s.bindApp(cmd); err != nil {
 		return err
 	}
-	if err := d.checkVersion(cmd); err != nil {
+	if err := s.checkVersion(cmd); err != nil {
 		return err
 	}
 
 	if usesNoStack(cmd) { // a job of CI sets DEVCTL_ACCESS for all of its commands
-		d.Global.Access = ""
+		s.Global.Access = ""
 	}
-	if d.Global.Access != "" {
-		return d.bindAccess(cmd)
+	if s.Global.Access != "" {
+		return s.bindAccess(cmd)
 	}
-	return d.bindSelectedStack(cmd)
+	return s.bindSelectedStack(cmd)
 }
 
 // usesNoStack is cmdutil.NoStack.In that also knows cobra's own command for completions.
@@ -95,12 +95,12 @@ func usesNoStack(cmd *cobra.Command) bool {
 }
 
 // bindSelectedStack finds the stack of `stack select`, and uses it unless the command names another one.
-func (d *Session) bindSelectedStack(cmd *cobra.Command) error {
-	home, err := host.DataDir(d.Getenv)
+func (s *Session) bindSelectedStack(cmd *cobra.Command) error {
+	home, err := host.DataDir(s.Getenv)
 	if err != nil {
 		return nil // the code that needs the folder reports the error
 	}
-	project, err := stacks.FindProject(d.Global.Dir)
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil {
 		return nil // the code that needs a project reports the error
 	}
@@ -117,16 +117,16 @@ func (d *Session) bindSelectedStack(cmd *cobra.Command) error {
 		selected[key] = usualStack(project)
 	}
 
-	d.Global.Selected = selected[key]
-	if !cmd.Root().PersistentFlags().Changed("stack") && d.Getenv("DEVCTL_STACK") == "" {
-		d.Global.Stack = d.Global.Selected
+	s.Global.Selected = selected[key]
+	if !cmd.Root().PersistentFlags().Changed("stack") && s.Getenv("DEVCTL_STACK") == "" {
+		s.Global.Stack = s.Global.Selected
 	}
 	return nil
 }
 
-func ReadInput(d *Session, file string) ([]byte, error) {
+func ReadInput(s *Session, file string) ([]byte, error) {
 	if file == "-" {
-		return io.ReadAll(d.Streams.In)
+		return io.ReadAll(s.Streams.In)
 	}
 	return os.ReadFile(file)
 }

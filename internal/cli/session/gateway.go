@@ -24,7 +24,7 @@ type Gateway interface {
 // works, whoever has created it.
 type publisher struct {
 	Cluster
-	d       *Session
+	session *Session
 	out     *stacks.Outputs
 	gateway Gateway
 
@@ -33,12 +33,12 @@ type publisher struct {
 }
 
 // throughGateway prepares the way to the controllers of a stack.
-func (d *Session) throughGateway(c Cluster, out *stacks.Outputs) (Cluster, error) {
-	g, err := d.Gateway(d.Hard, out)
+func (s *Session) throughGateway(c Cluster, out *stacks.Outputs) (Cluster, error) {
+	g, err := s.Gateway(s.Hard, out)
 	if err != nil || g == nil {
 		return c, err
 	}
-	return &publisher{Cluster: c, d: d, out: out, gateway: g}, nil
+	return &publisher{Cluster: c, session: s, out: out, gateway: g}, nil
 }
 
 func (p *publisher) wants() gateway.Wants {
@@ -52,18 +52,18 @@ func (p *publisher) wants() gateway.Wants {
 
 // publish only warns, because devctl itself needs no published ports.
 func (p *publisher) publish(w gateway.Wants) {
-	if p.d.publishLater {
+	if p.session.publishLater {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.warn(p.gateway.Publish(p.d.Hard, w))
+	p.warn(p.gateway.Publish(p.session.Hard, w))
 }
 
 func (p *publisher) warn(err error) {
 	if err != nil && !p.warned {
 		p.warned = true
-		p.d.Say("%s%s.", p.d.ErrStyle().Warn("warning: "), err)
+		p.session.Say("%s%s.", p.session.ErrStyle().Warn("warning: "), err)
 	}
 }
 
@@ -97,11 +97,11 @@ func (p *publisher) Postgres(ctx context.Context, name string) (api.PostgresAcce
 
 // PublishLater keeps the controllers' answers from being published one by one, so that the gateway restarts only once.
 // The command must call PublishAll at its end.
-func (d *Session) PublishLater() { d.publishLater = true }
+func (s *Session) PublishLater() { s.publishLater = true }
 
 // PublishAll publishes all ports and hosts in the status of a local stack. If the stack is healthy, it closes all others.
-func (d *Session) PublishAll(ctx context.Context, spec *stacks.Spec, out *stacks.Outputs, st api.Status) error {
-	return d.withPublisher(out, func(p *publisher) error {
+func (s *Session) PublishAll(ctx context.Context, spec *stacks.Spec, out *stacks.Outputs, st api.Status) error {
+	return s.withPublisher(out, func(p *publisher) error {
 		w := p.wants()
 		w.AddStatus(st)
 		w.Complete = st.Healthy
@@ -122,8 +122,8 @@ func (d *Session) PublishAll(ctx context.Context, spec *stacks.Spec, out *stacks
 }
 
 // PublishOutputs makes the addresses in a stack's outputs reachable. It needs no answer from the controllers.
-func (d *Session) PublishOutputs(ctx context.Context, spec *stacks.Spec, out *stacks.Outputs) error {
-	return d.withPublisher(out, func(p *publisher) error {
+func (s *Session) PublishOutputs(ctx context.Context, spec *stacks.Spec, out *stacks.Outputs) error {
+	return s.withPublisher(out, func(p *publisher) error {
 		if p.gateway.Direct() {
 			return nil
 		}
@@ -135,7 +135,7 @@ func (d *Session) PublishOutputs(ctx context.Context, spec *stacks.Spec, out *st
 
 func (p *publisher) addOutputs(w *gateway.Wants, spec *stacks.Spec) {
 	w.AddStatus(api.Status{Endpoint: api.EndpointStatus{Port: p.out.Endpoint.Port, StatsURL: p.out.StatsURL}})
-	pages := compose.WithPorts(*spec, p.d.Environ()).OptionalPorts()
+	pages := compose.WithPorts(*spec, p.session.Environ()).OptionalPorts()
 	for _, port := range slices.Sorted(maps.Keys(pages)) {
 		w.AddPort(port, gateway.TCP)
 	}
@@ -145,8 +145,8 @@ func (p *publisher) addOutputs(w *gateway.Wants, spec *stacks.Spec) {
 }
 
 // withPublisher does nothing for a stack on a cloud.
-func (d *Session) withPublisher(out *stacks.Outputs, use func(*publisher) error) error {
-	c, err := d.Dial(out)
+func (s *Session) withPublisher(out *stacks.Outputs, use func(*publisher) error) error {
+	c, err := s.Dial(out)
 	if err != nil {
 		return err
 	}

@@ -15,50 +15,51 @@ import (
 )
 
 // checkVersion refuses a command that needs the pinned version, if the project pins another one.
-func (d *Session) checkVersion(cmd *cobra.Command) error {
-	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil || !cmdutil.PinnedVersion.In(cmd) || d.InApp() {
+func (s *Session) checkVersion(cmd *cobra.Command) error {
+	project, err := stacks.FindProject(s.Global.Dir)
+	if err != nil || !cmdutil.PinnedVersion.In(cmd) || s.InApp() {
 		return nil // the code that needs a project reports the error
 	}
 	return project.CheckVersion()
 }
 
 // CheckBuild refuses to replace the machines of a pinned project because devctl was compiled differently.
-func (d *Session) CheckBuild(ctx context.Context, stack string) error {
-	project, err := stacks.FindProject(d.Global.Dir)
+func (s *Session) CheckBuild(ctx context.Context, stack string) error {
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil || project.Version == "" {
 		return err
 	}
 	if err := project.CheckVersion(); err != nil {
 		return err
 	}
-	set, err := d.Images()
+	set, err := s.Images()
 	if err != nil {
 		return err
 	}
-	last, _ := ReadOutputs(ctx, d, stack) // an update continues without complete outputs, and reports other errors
+	last, _ := ReadOutputs(ctx, s, stack) // an update continues without complete outputs, and reports other errors
 	return provision.CheckBuild(stack, last, set)
 }
 
 // CheckFeasible refuses a valid spec that an update could not carry out.
-func (d *Session) CheckFeasible(spec *stacks.Spec) error {
+func (s *Session) CheckFeasible(spec *stacks.Spec) error {
 	problems := spec.UnfitMachines()
-	if project, err := stacks.FindProject(d.Global.Dir); err != nil || !project.OwnProgram { // that passes them on
+	if project, err := stacks.FindProject(s.Global.Dir); err != nil || !project.OwnProgram { // that passes them on
 		problems = append(problems, spec.IgnoredKeys()...)
 	}
 	if len(problems) == 0 {
 		return nil
 	}
-	return &stacks.SpecError{Problems: problems, Next: "change the spec; " + d.Command("config check") + " checks the stack again"}
+	return &stacks.SpecError{Problems: problems,
+		Next: "change the spec; " + s.Command("config check") + " checks the stack again"}
 }
 
 // risks returns what a valid spec may get wrong about its environment.
-func (d *Session) risks(spec *stacks.Spec) []stacks.Problem {
+func (s *Session) risks(spec *stacks.Spec) []stacks.Problem {
 	if !spec.Private() { // only the volumes of other stacks need backups
-		spec = compose.WithServices(*spec, d.Environ())
+		spec = compose.WithServices(*spec, s.Environ())
 	}
 	all := spec.Risks()
-	if project, err := stacks.FindProject(d.Global.Dir); err == nil {
+	if project, err := stacks.FindProject(s.Global.Dir); err == nil {
 		all = append(all, project.SharingWarnings(spec)...)
 	}
 	return all
@@ -86,15 +87,15 @@ func usualStack(project *stacks.Project) string {
 
 // CheckNameFree refuses a local stack whose name another project uses on this machine. Containers and volumes only have
 // the name of their stack, so a command would take them for its own.
-func (d *Session) CheckNameFree(ctx context.Context, stack string) error {
-	if _, spec, err := d.Files(); err == nil && spec.Stack == stack && d.Driver(spec.Provider).Host == nil {
+func (s *Session) CheckNameFree(ctx context.Context, stack string) error {
+	if _, spec, err := s.Files(); err == nil && spec.Stack == stack && s.Driver(spec.Provider).Host == nil {
 		return nil
 	}
-	name, folder := d.Services().Namesake(stack)
+	name, folder := s.Services().Namesake(stack)
 	if name == "" {
 		return nil
 	}
-	if left, err := d.Host.Leftovers(ctx, stack); err != nil || len(left) == 0 {
+	if left, err := s.Host.Leftovers(ctx, stack); err != nil || len(left) == 0 {
 		return err
 	}
 	if folder != "" {
@@ -105,8 +106,8 @@ func (d *Session) CheckNameFree(ctx context.Context, stack string) error {
 }
 
 // Stacks returns the project, and the names of its stacks.
-func (d *Session) Stacks() (*stacks.Project, []string, error) {
-	project, err := stacks.FindProject(d.Global.Dir)
+func (s *Session) Stacks() (*stacks.Project, []string, error) {
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil {
 		return nil, nil, err
 	}

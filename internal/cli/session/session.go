@@ -65,56 +65,58 @@ type Session struct {
 }
 
 // Spec loads the spec of the selected stack.
-func (d *Session) Spec() (*stacks.Spec, error) {
-	_, spec, err := d.Project()
+func (s *Session) Spec() (*stacks.Spec, error) {
+	_, spec, err := s.Project()
 	return spec, err
 }
 
 // Project loads the spec of the selected stack and its project.
-func (d *Session) Project() (*stacks.Project, *stacks.Spec, error) {
-	if d.Global.Access != "" {
-		return nil, nil, fmt.Errorf("this needs the state of stack %q, and --access only gives access to its controllers", d.Global.Stack)
+func (s *Session) Project() (*stacks.Project, *stacks.Spec, error) {
+	if s.Global.Access != "" {
+		return nil, nil, fmt.Errorf("this needs the state of stack %q, and --access only gives access to its controllers",
+			s.Global.Stack)
 	}
-	return d.Files()
+	return s.Files()
 }
 
 // CheckedSpec returns the spec of a stack that is about to be created. Other stacks must leave room for its addresses. If they
 // do not, it returns the spec and an error.
-func (d *Session) CheckedSpec() (*stacks.Spec, error) {
-	project, spec, err := d.Project()
+func (s *Session) CheckedSpec() (*stacks.Spec, error) {
+	project, spec, err := s.Project()
 	if err != nil {
 		return nil, err
 	}
 	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
-		return spec, &stacks.SpecError{Problems: overlaps, Next: "change one of the ranges; " + d.Command("config check") + " checks the stack again"}
+		return spec, &stacks.SpecError{Problems: overlaps,
+			Next: "change one of the ranges; " + s.Command("config check") + " checks the stack again"}
 	}
 	return spec, nil
 }
 
 // Files is Project for commands that do not need the stack's state.
-func (d *Session) Files() (*stacks.Project, *stacks.Spec, error) {
-	project, err := stacks.FindProject(d.Global.Dir)
+func (s *Session) Files() (*stacks.Project, *stacks.Spec, error) {
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	if d.InApp() {
-		spec, err := d.appSpec(d.Hard)
+	if s.InApp() {
+		spec, err := s.appSpec(s.Hard)
 		return project, spec, err
 	}
-	spec, err := project.Load(d.Global.Stack)
-	d.Unlock(spec)
+	spec, err := project.Load(s.Global.Stack)
+	s.Unlock(spec)
 	var missing *stacks.NotFoundError
-	if errors.As(err, &missing) && d.Global.Selected != DefaultStack && d.Global.Stack == d.Global.Selected {
+	if errors.As(err, &missing) && s.Global.Selected != DefaultStack && s.Global.Stack == s.Global.Selected {
 		err = ops.WithNext(err, "the stack was selected with `devctl stack select`; `devctl stack select NAME` selects another one")
 	}
 	return project, spec, err
 }
 
 // Outputs reads the outputs of a stack that is up.
-func (d *Session) Outputs(ctx context.Context, stack string) (*stacks.Outputs, error) {
-	values, err := d.Read(ctx, stack)
+func (s *Session) Outputs(ctx context.Context, stack string) (*stacks.Outputs, error) {
+	values, err := s.Read(ctx, stack)
 	if errors.Is(err, engine.ErrNoStack) || err == nil && len(values) == 0 {
-		return nil, d.NotUp(ctx, stack)
+		return nil, s.NotUp(ctx, stack)
 	}
 	if err != nil {
 		return nil, err
@@ -123,8 +125,8 @@ func (d *Session) Outputs(ctx context.Context, stack string) (*stacks.Outputs, e
 }
 
 // ReadOutputs returns nil for a stack that is not up.
-func ReadOutputs(ctx context.Context, d *Session, stack string) (*stacks.Outputs, error) {
-	values, err := d.Read(ctx, stack)
+func ReadOutputs(ctx context.Context, s *Session, stack string) (*stacks.Outputs, error) {
+	values, err := s.Read(ctx, stack)
 	if errors.Is(err, engine.ErrNoStack) || err == nil && len(values) == 0 {
 		return nil, nil
 	}
@@ -144,106 +146,106 @@ func DecodeOutputs(values map[string]engine.Output) (*stacks.Outputs, error) {
 }
 
 // Standing returns the spec and the outputs of the selected stack, which must be up.
-func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, error) {
-	spec, err := d.Spec()
+func (s *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, error) {
+	spec, err := s.Spec()
 	if err != nil {
 		return nil, nil, err
 	}
-	out, err := d.Outputs(ctx, spec.Stack)
+	out, err := s.Outputs(ctx, spec.Stack)
 	return spec, out, err
 }
 
 // Services returns the stack's own services, for operations on them.
-func (d *Session) Services() deploy.Services { return d.ServicesWith(deploy.Options{}) }
+func (s *Session) Services() deploy.Services { return s.ServicesWith(deploy.Options{}) }
 
 // ServicesWith is Services for a command that has options for its deployment.
-func (d *Session) ServicesWith(opts deploy.Options) deploy.Services {
-	opts.Removal = d.withCommits(opts.Removal)
+func (s *Session) ServicesWith(opts deploy.Options) deploy.Services {
+	opts.Removal = s.withCommits(opts.Removal)
 	return deploy.Services{
 		Options:     opts,
-		Exports:     d.exports(),
-		Environ:     d.Environ,
-		Images:      d.ImageStore,
-		Bundles:     d.Bundles,
-		Project:     d.projectFolder,
-		Record:      d.Record,
-		Buckets:     d.Buckets,
-		ProjectName: d.projectName(),
-		Checkout:    d.checkout(),
-		Head:        d.head,
+		Exports:     s.exports(),
+		Environ:     s.Environ,
+		Images:      s.ImageStore,
+		Bundles:     s.Bundles,
+		Project:     s.projectFolder,
+		Record:      s.Record,
+		Buckets:     s.Buckets,
+		ProjectName: s.projectName(),
+		Checkout:    s.checkout(),
+		Head:        s.head,
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
-			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)
+			return s.Driver(spec.Provider).Snapshots(s.InSession(ctx), spec)
 		},
 	}
 }
 
 // projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.
-func (d *Session) projectFolder() (folder string) {
-	if project, err := stacks.FindProject(d.Global.Dir); err == nil {
+func (s *Session) projectFolder() (folder string) {
+	if project, err := stacks.FindProject(s.Global.Dir); err == nil {
 		folder, _ = projectKey(project)
 	}
 	return folder
 }
 
 // projectName returns the name in Pulumi.yaml. It is empty after an error, which the code that needs a spec reports.
-func (d *Session) projectName() string {
-	if project, err := stacks.FindProject(d.Global.Dir); err == nil {
+func (s *Session) projectName() string {
+	if project, err := stacks.FindProject(s.Global.Dir); err == nil {
 		return project.Name
 	}
 	return ""
 }
 
 // WarnOfOtherProject warns if two folders use one state. That is right for two checkouts, and wrong for two projects.
-func (d *Session) WarnOfOtherProject(stack string) {
-	if other := d.Services().OtherProject(stack); other != "" {
-		d.Warnf("stack %s was last deployed from %s, and this changes the same stack. For another one, use another stack name.", stack, other)
+func (s *Session) WarnOfOtherProject(stack string) {
+	if other := s.Services().OtherProject(stack); other != "" {
+		s.Warnf("stack %s was last deployed from %s, and this changes the same stack. For another one, use another stack name.", stack, other)
 	}
 }
 
 // devctl returns a command with the flags that select the same stack and project.
-func (d *Session) devctl(rest string) string {
-	words := []string{d.Program}
-	if d.Global.App != "" && d.AppFolder.Name == "" {
-		words = append(words, "--app", d.Global.App)
+func (s *Session) devctl(rest string) string {
+	words := []string{s.Program}
+	if s.Global.App != "" && s.AppFolder.Name == "" {
+		words = append(words, "--app", s.Global.App)
 	}
 
 	switch {
-	case d.hasAccessInFolder():
-		words = append(words, "-s", shellwords.Readable(d.Global.Stack))
-	case d.Global.Access != "":
-		words = append(words, "--access", shellwords.Readable(d.Global.Access))
-	case d.needsStackFlag():
-		words = append(words, "-s", shellwords.Readable(d.Global.Stack))
+	case s.hasAccessInFolder():
+		words = append(words, "-s", shellwords.Readable(s.Global.Stack))
+	case s.Global.Access != "":
+		words = append(words, "--access", shellwords.Readable(s.Global.Access))
+	case s.needsStackFlag():
+		words = append(words, "-s", shellwords.Readable(s.Global.Stack))
 	}
 
-	if d.Global.Dir != "" && d.Global.Dir != "." {
-		words = append(words, "-C", shellwords.Readable(d.Global.Dir))
+	if s.Global.Dir != "" && s.Global.Dir != "." {
+		words = append(words, "-C", shellwords.Readable(s.Global.Dir))
 	}
 	return strings.Join(append(words, rest), " ")
 }
 
 // needsStackFlag reports whether a command without --stack could use another stack than the running one.
-func (d *Session) needsStackFlag() bool {
-	if d.Global.Stack == "" {
+func (s *Session) needsStackFlag() bool {
+	if s.Global.Stack == "" {
 		return false
 	}
-	selected := cmp.Or(d.Global.Selected, DefaultStack)
-	return d.Global.Stack != selected || cmp.Or(d.Getenv("DEVCTL_STACK"), selected) != selected
+	selected := cmp.Or(s.Global.Selected, DefaultStack)
+	return s.Global.Stack != selected || cmp.Or(s.Getenv("DEVCTL_STACK"), selected) != selected
 }
 
 // Arguments returns the running command without the program, to run it again.
-func (d *Session) Arguments() string {
-	_, rest, _ := strings.Cut(d.Running, " ")
+func (s *Session) Arguments() string {
+	_, rest, _ := strings.Cut(s.Running, " ")
 	return rest
 }
 
 // Say prints a message to stderr, unless --quiet is set. If progress is shown, the message becomes part of it.
-func (d *Session) Say(format string, args ...any) {
+func (s *Session) Say(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	if d.Global.Quiet || d.shown != nil && d.shown.Print(progress.Info, text) {
+	if s.Global.Quiet || s.shown != nil && s.shown.Print(progress.Info, text) {
 		return
 	}
-	fmt.Fprintln(d.Streams.Err, text)
+	fmt.Fprintln(s.Streams.Err, text)
 }
 
 func SortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -28,7 +28,7 @@ type destroyOptions struct {
 	timeout    time.Duration
 }
 
-func NewDestroyCommand(d *session.Session) *cobra.Command {
+func NewDestroyCommand(sess *session.Session) *cobra.Command {
 	var opts destroyOptions
 	cmd := &cobra.Command{
 		Use:   "destroy",
@@ -49,8 +49,8 @@ changes other stacks. Cached images are kept for the next "up", unless you use -
   devctl destroy --purge-cache`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
-			return runDestroy(cmd.Context(), d, opts)
+		RunE: sess.Asking(func(cmd *cobra.Command, _ []string) error {
+			return runDestroy(cmd.Context(), sess, opts)
 		}),
 	}
 	cmd.Flags().BoolVar(&opts.purgeCache, "purge-cache", false, "also remove images and volumes that no stack owns")
@@ -62,120 +62,120 @@ changes other stacks. Cached images are kept for the next "up", unless you use -
 	return cmd
 }
 
-func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) error {
-	stack, spec, err := destroyable(ctx, d)
+func runDestroy(ctx context.Context, sess *session.Session, opts destroyOptions) error {
+	stack, spec, err := destroyable(ctx, sess)
 	if err != nil {
 		return err
 	}
-	if err := d.CheckHasState(ctx, stack); err != nil {
+	if err := sess.CheckHasState(ctx, stack); err != nil {
 		return err
 	}
 
-	destroy := provision.Destroy{Stack: stack, Forget: d.Services().Forget, Host: d.Host, Say: d.Say}
+	destroy := provision.Destroy{Stack: stack, Forget: sess.Services().Forget, Host: sess.Host, Say: sess.Say}
 	if spec != nil {
-		destroy.Host = d.Driver(spec.Provider).Host
+		destroy.Host = sess.Driver(spec.Provider).Host
 	}
 	if err := destroy.Check(ctx); err != nil {
 		return err
 	}
-	if err := d.CheckNameFree(ctx, stack); err != nil {
+	if err := sess.CheckNameFree(ctx, stack); err != nil {
 		return err
 	}
-	d.WarnOfOtherProject(stack)
-	if err := checkCanBackUp(ctx, d, spec, opts); err != nil {
+	sess.WarnOfOtherProject(stack)
+	if err := checkCanBackUp(ctx, sess, spec, opts); err != nil {
 		return err
 	}
 
-	release, err := d.Hold(stack, "destroy")
+	release, err := sess.Hold(stack, "destroy")
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	if err := checkOwnership(ctx, d, stack, spec, opts); err != nil {
+	if err := checkOwnership(ctx, sess, stack, spec, opts); err != nil {
 		return err
 	}
 
-	lastBackup, err := planLastBackup(ctx, d, stack, spec, opts)
+	lastBackup, err := planLastBackup(ctx, sess, stack, spec, opts)
 	if err != nil {
 		return err
 	}
 	if spec != nil {
-		_, err := d.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
+		_, err := sess.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
 		if err != nil && lastBackup.Obstacle == nil {
-			return refuseLoss(d, err)
+			return refuseLoss(sess, err)
 		}
 	}
 
 	var unsaved []backup.Part
 	if spec != nil && opts.noBackup {
-		unsaved = warnOfUnsaved(ctx, d, spec)
+		unsaved = warnOfUnsaved(ctx, sess, spec)
 	}
 
 	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ",
-		stack, describeLoss(d, spec))
-	if err := d.Prompt().ConfirmName(ctx, question, stack); err != nil {
+		stack, describeLoss(sess, spec))
+	if err := sess.Prompt().ConfirmName(ctx, question, stack); err != nil {
 		return err
 	}
-	if err := takeLastBackup(ctx, d, stack, lastBackup, opts); err != nil {
+	if err := takeLastBackup(ctx, sess, stack, lastBackup, opts); err != nil {
 		return err
 	}
-	backupsStay, err := holdBackups(ctx, d, spec, lastBackup)
+	backupsStay, err := holdBackups(ctx, sess, spec, lastBackup)
 	if err != nil {
 		return err
 	}
 
 	if opts.unprotect {
-		return unprotect(ctx, d, stack)
+		return unprotect(ctx, sess, stack)
 	}
 
-	removeRecords := planRecordRemoval(ctx, d, spec)
-	env, err := d.OpenToDestroy(ctx, stack, opts.forgetLost)
+	removeRecords := planRecordRemoval(ctx, sess, spec)
+	env, err := sess.OpenToDestroy(ctx, stack, opts.forgetLost)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
 	if spec != nil { // an interrupted update may have created records for its hosts
-		spec = compose.WithPorts(*spec, d.Environ())
+		spec = compose.WithPorts(*spec, sess.Environ())
 	}
 
 	operate := func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
-		show := d.Display()
+		show := sess.Display()
 		defer show.Close()
-		return session.RunOperation(ctx, d, show, op, title, done)
+		return session.RunOperation(ctx, sess, show, op, title, done)
 	}
-	left, err := destroy.Run(ctx, env, d.LeftoversOf(stack, spec, env), operate)
+	left, err := destroy.Run(ctx, env, sess.LeftoversOf(stack, spec, env), operate)
 	if err != nil {
 		return err
 	}
-	if err := checkGone(ctx, d, spec); err != nil {
+	if err := checkGone(ctx, sess, spec); err != nil {
 		return err
 	}
 
 	removeRecords()
-	if err := d.Host.ReleaseImages(ctx, stack, nil); err != nil {
-		d.Warnf("the images of its services stay in Docker: %s.", err)
+	if err := sess.Host.ReleaseImages(ctx, stack, nil); err != nil {
+		sess.Warnf("the images of its services stay in Docker: %s.", err)
 	}
 
-	sayWhatIsLeft(d, stack, left, unsaved)
+	sayWhatIsLeft(sess, stack, left, unsaved)
 	if spec != nil && (spec.BackupFolder() != "" || spec.Facts().Depot) && left.Found {
-		tellOfBucket(ctx, d, spec, backupsStay)
+		tellOfBucket(ctx, sess, spec, backupsStay)
 	}
-	remindOfTrust(d, stack)
+	remindOfTrust(sess, stack)
 
 	if opts.purgeCache {
-		if err := d.Host.Purge(ctx); err != nil {
+		if err := sess.Host.Purge(ctx); err != nil {
 			return fmt.Errorf("remove cached images: %w", err)
 		}
-		d.Say("Removed cached images and volumes. The next up builds them again.")
+		sess.Say("Removed cached images and volumes. The next up builds them again.")
 	}
 	return nil
 }
 
 // checkOwnership refuses the credentials of another account, and to delete the resources of another program. spec may
 // be nil.
-func checkOwnership(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec, opts destroyOptions) error {
-	state, err := d.State(ctx, stack, false)
+func checkOwnership(ctx context.Context, sess *session.Session, stack string, spec *stacks.Spec, opts destroyOptions) error {
+	state, err := sess.State(ctx, stack, false)
 	if err != nil {
 		return err
 	}
@@ -185,12 +185,12 @@ func checkOwnership(ctx context.Context, d *session.Session, stack string, spec 
 	if err != nil || spec == nil {
 		return err
 	}
-	return d.CheckAccount(ctx, spec)
+	return sess.CheckAccount(ctx, spec)
 }
 
 // unprotect leaves the rest of destroy to Pulumi.
-func unprotect(ctx context.Context, d *session.Session, stack string) error {
-	state, err := d.State(ctx, stack, false)
+func unprotect(ctx context.Context, sess *session.Session, stack string) error {
+	state, err := sess.State(ctx, stack, false)
 	if err != nil {
 		return err
 	}
@@ -198,12 +198,12 @@ func unprotect(ctx context.Context, d *session.Session, stack string) error {
 		return err
 	}
 
-	d.Say("Stack %s still runs, but is not protected until its next update. %s removes it.", stack, d.Pulumi("destroy"))
+	sess.Say("Stack %s still runs, but is not protected until its next update. %s removes it.", stack, sess.Pulumi("destroy"))
 	return nil
 }
 
 // describeLoss says what destroy removes. spec may be nil.
-func describeLoss(d *session.Session, spec *stacks.Spec) string {
+func describeLoss(sess *session.Session, spec *stacks.Spec) string {
 	if spec == nil {
 		return "everything that is left of it"
 	}
@@ -211,55 +211,55 @@ func describeLoss(d *session.Session, spec *stacks.Spec) string {
 }
 
 // sayWhatIsLeft reports the result of destroy. unsaved is the data that was in no backup.
-func sayWhatIsLeft(d *session.Session, stack string, left provision.Destroyed, unsaved []backup.Part) {
+func sayWhatIsLeft(sess *session.Session, stack string, left provision.Destroyed, unsaved []backup.Part) {
 	switch {
 	case len(left.Backups) > 0:
-		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups, unsaved))
+		sess.Say("Removed stack %s. %s", stack, view.BackupsLeft(sess, stack, left.Backups, unsaved))
 	case left.Archives:
-		d.Say("Removed stack %s. Its PostgreSQL servers are in %s.\n  %s and %s restore one.\n  docker volume rm %s removes all backups.",
-			stack, d.Host.Backups.Where(stack), d.Command("up"), d.Command("postgres restore NAME --to latest"), d.Host.BackupVolume(stack))
+		sess.Say("Removed stack %s. Its PostgreSQL servers are in %s.\n  %s and %s restore one.\n  docker volume rm %s removes all backups.",
+			stack, sess.Host.Backups.Where(stack), sess.Command("up"), sess.Command("postgres restore NAME --to latest"), sess.Host.BackupVolume(stack))
 	case len(left.UsedTags) > 0:
-		d.Say("Removed stack %s. These tags stay, because other resources have them: %s.",
+		sess.Say("Removed stack %s. These tags stay, because other resources have them: %s.",
 			stack, strings.Join(left.UsedTags, ", "))
 	case len(left.UncheckedTags) > 0:
-		d.Say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in %s.",
+		sess.Say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in %s.",
 			stack, strings.Join(left.UncheckedTags, ", "), left.Console)
 	case len(left.Unmarked) > 0:
-		d.Say("Removed stack %s. These resources stay, because their owner is not known: %s.",
+		sess.Say("Removed stack %s. These resources stay, because their owner is not known: %s.",
 			stack, strings.Join(left.Unmarked, ", "))
 	case left.Unsearched:
-		d.Say("Removed stack %s. Without a valid spec, devctl could not look for resources of an interrupted update: check the cloud's console.", stack)
+		sess.Say("Removed stack %s. Without a valid spec, devctl could not look for resources of an interrupted update: check the cloud's console.", stack)
 	case left.Found:
-		d.Say("Removed stack %s completely.", stack)
+		sess.Say("Removed stack %s completely.", stack)
 	default:
-		d.Say("Nothing to destroy: stack %s is not up.", stack)
+		sess.Say("Nothing to destroy: stack %s is not up.", stack)
 	}
 }
 
 // checkGone keeps destroy from reporting success for a stack whose state is lost. spec may be nil.
-func checkGone(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	if spec == nil || d.Driver(spec.Provider).CheckGone == nil {
+func checkGone(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
+	if spec == nil || sess.Driver(spec.Provider).CheckGone == nil {
 		return nil
 	}
-	return d.Driver(spec.Provider).CheckGone(ctx, spec)
+	return sess.Driver(spec.Provider).CheckGone(ctx, spec)
 }
 
 // destroyable returns the selected stack. The spec is nil if it is broken or missing but parts of the stack still
 // exist.
-func destroyable(ctx context.Context, d *session.Session) (stack string, spec *stacks.Spec, err error) {
-	spec, err = d.Spec()
+func destroyable(ctx context.Context, sess *session.Session) (stack string, spec *stacks.Spec, err error) {
+	spec, err = sess.Spec()
 	if err == nil {
 		return spec.Stack, spec, nil
 	}
 
 	source := "the state"
-	if !d.Exists(d.Global.Stack) {
-		left, _ := d.Host.Leftovers(ctx, d.Global.Stack) // without an answer, only the spec's error is left to report
+	if !sess.Exists(sess.Global.Stack) {
+		left, _ := sess.Host.Leftovers(ctx, sess.Global.Stack) // without an answer, only the spec's error is left to report
 		if len(left) == 0 {
 			return "", nil, err
 		}
 		source = "the Docker resources"
 	}
-	d.Warnf("%s; using %s of stack %s instead.", err, source, d.Global.Stack)
-	return d.Global.Stack, nil, nil
+	sess.Warnf("%s; using %s of stack %s instead.", err, source, sess.Global.Stack)
+	return sess.Global.Stack, nil, nil
 }

@@ -37,7 +37,7 @@ type previewOptions struct {
 	services         deploy.Options
 }
 
-func NewPreviewCommand(d *session.Session) *cobra.Command {
+func NewPreviewCommand(sess *session.Session) *cobra.Command {
 	opts := previewOptions{format: apply.PreviewText}
 	opts.services.Removal.Possible = true // it shows what up would do
 	cmd := &cobra.Command{
@@ -75,9 +75,9 @@ no other permission.`,
 			case opts.services.Pull && (opts.offline || opts.against != ""):
 				return cmdutil.Usagef(cmd, "--pull asks registries, so it cannot be combined with --offline or --against")
 			case opts.offline || opts.against != "":
-				return runOfflinePreview(cmd.Context(), d, opts)
+				return runOfflinePreview(cmd.Context(), sess, opts)
 			}
-			return runPreview(cmd.Context(), d, opts)
+			return runPreview(cmd.Context(), sess, opts)
 		},
 	}
 	apply.AddPreviewFormat(cmd, &opts.format)
@@ -86,36 +86,36 @@ no other permission.`,
 	cmd.Flags().StringVar(&opts.against, "against", "", "compare with the spec of the project in this directory (implies --offline)")
 	cmd.Flags().StringVar(&opts.savePlan, "save-plan", "", "write the plan to `FILE`, for up --plan")
 	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the units and files of changed services")
-	apply.AddServiceFlags(d, cmd, &opts.services)
-	addAllowReplace(d, cmd, &opts.allowReplace)
+	apply.AddServiceFlags(sess, cmd, &opts.services)
+	addAllowReplace(sess, cmd, &opts.allowReplace)
 	return cmd
 }
 
-func runPreview(ctx context.Context, d *session.Session, opts previewOptions) error {
-	spec, err := session.Preflight(ctx, d)
+func runPreview(ctx context.Context, sess *session.Session, opts previewOptions) error {
+	spec, err := session.Preflight(ctx, sess)
 	if err != nil {
 		return err
 	}
-	if err := d.CheckNewest(ctx, spec.Stack); err != nil {
+	if err := sess.CheckNewest(ctx, spec.Stack); err != nil {
 		return err
 	}
-	if err := d.CheckUpgradable(ctx); err != nil {
+	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
 
-	d.SayNotes(spec)
-	warnOfBuild(ctx, d, spec.Stack)
-	if spec.Facts().Remote && !apply.IsUp(ctx, d, spec.Stack) {
-		d.WarnOfOldImages(ctx)
+	sess.SayNotes(spec)
+	warnOfBuild(ctx, sess, spec.Stack)
+	if spec.Facts().Remote && !apply.IsUp(ctx, sess, spec.Stack) {
+		sess.WarnOfOldImages(ctx)
 	}
 
-	env, err := d.Open(ctx, spec.Stack, spec, opts.allowReplace)
+	env, err := sess.Open(ctx, spec.Stack, spec, opts.allowReplace)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
 
-	previewer, err := apply.Previewer(d, spec, env, opts.services)
+	previewer, err := apply.Previewer(sess, spec, env, opts.services)
 	if err != nil {
 		return err
 	}
@@ -123,33 +123,33 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, previewer, preview, apply.PlanOf(planview.InputOf(spec), preview), opts)
+	return showPlan(ctx, sess, previewer, preview, apply.PlanOf(planview.InputOf(spec), preview), opts)
 }
 
 // runOfflinePreview is runPreview without the cloud and the controllers.
-func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOptions) error {
-	d.Variables.Offline = true
-	spec, err := d.CheckedSpec()
+func runOfflinePreview(ctx context.Context, sess *session.Session, opts previewOptions) error {
+	sess.Variables.Offline = true
+	spec, err := sess.CheckedSpec()
 	if err != nil {
 		return err
 	}
-	if err := compose.Check(spec, d.Environ()); err != nil {
+	if err := compose.Check(spec, sess.Environ()); err != nil {
 		return err
 	}
-	d.SayNotes(spec)
+	sess.SayNotes(spec)
 
 	base, err := offline.Base(opts.against, spec.Stack)
 	if err != nil {
 		return err
 	}
-	d.Unlock(base)
-	env, err := OpenOffline(ctx, d, spec, base, opts.against, opts.allowReplace, opts.services)
+	sess.Unlock(base)
+	env, err := OpenOffline(ctx, sess, spec, base, opts.against, opts.allowReplace, opts.services)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
 
-	previewer, err := apply.Previewer(d, spec, env, opts.services)
+	previewer, err := apply.Previewer(sess, spec, env, opts.services)
 	if err != nil {
 		return err
 	}
@@ -157,22 +157,22 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, previewer, preview, apply.PlanOf(OfflineInput(spec, env), preview), opts)
+	return showPlan(ctx, sess, previewer, preview, apply.PlanOf(OfflineInput(spec, env), preview), opts)
 }
 
 // OpenOffline prepares a stack for an offline preview, see offline.Options.
-func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spec, against string,
+func OpenOffline(ctx context.Context, sess *session.Session, spec, base *stacks.Spec, against string,
 	allowed []string, services deploy.Options) (*offline.Stack, error) {
-	engineOptions, err := d.EngineOptions(engine.Options{
+	engineOptions, err := sess.EngineOptions(engine.Options{
 		Stack:           spec.Stack,
-		Kill:            d.Hard.Done(),
+		Kill:            sess.Hard.Done(),
 		Backend:         spec.State.Backend,
 		SecretsProvider: spec.State.Secrets,
 	})
 	if err != nil {
 		return nil, err
 	}
-	set, err := d.Images()
+	set, err := sess.Images()
 	if err != nil {
 		return nil, err
 	}
@@ -184,20 +184,20 @@ func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spe
 		Allowed:  allowed,
 		Engine:   engineOptions,
 		Images:   set,
-		Services: d.ServicesWith(services),
-		Hard:     d.Hard,
-		Cloud:    func(spec *stacks.Spec, set *images.Set) components.Cloud { return d.CloudOf(spec, set, allowed) },
-		Outputs:  func() (*stacks.Outputs, error) { return d.Outputs(ctx, spec.Stack) },
+		Services: sess.ServicesWith(services),
+		Hard:     sess.Hard,
+		Cloud:    func(spec *stacks.Spec, set *images.Set) components.Cloud { return sess.CloudOf(spec, set, allowed) },
+		Outputs:  func() (*stacks.Outputs, error) { return sess.Outputs(ctx, spec.Stack) },
 	})
 }
 
 // showPlan prints the plan and saves it. With --detailed-exitcode it also sets the exit code.
-func showPlan(ctx context.Context, d *session.Session, previewer provision.Previewer, preview provision.Preview,
+func showPlan(ctx context.Context, sess *session.Session, previewer provision.Previewer, preview provision.Preview,
 	plan planview.Plan, opts previewOptions) error {
 	if err := guard.CheckAllowed(previewer.Spec, plan.Losses, opts.allowReplace); err != nil {
 		return err
 	}
-	if err := apply.PrintPlan(d, opts.format, apply.Folded(plan, opts.verbose), "preview --verbose"); err != nil {
+	if err := apply.PrintPlan(sess, opts.format, apply.Folded(plan, opts.verbose), "preview --verbose"); err != nil {
 		return err
 	}
 
@@ -205,7 +205,7 @@ func showPlan(ctx context.Context, d *session.Session, previewer provision.Previ
 		return err
 	}
 	if opts.savePlan != "" {
-		if err := savePlan(ctx, d, previewer, preview, opts); err != nil {
+		if err := savePlan(ctx, sess, previewer, preview, opts); err != nil {
 			return err
 		}
 	}
@@ -217,18 +217,18 @@ func showPlan(ctx context.Context, d *session.Session, previewer provision.Previ
 		return &cmdutil.ExitError{Code: cmdutil.ExitChanges}
 	case preview.Deployment.Unreadable != nil: // there may be changes
 		err := errors.New("cannot tell whether your services change")
-		return ops.WithNext(err, d.Command("config check")+" shows what this machine lacks")
+		return ops.WithNext(err, sess.Command("config check")+" shows what this machine lacks")
 	case preview.Deployment.Unknown != "" && preview.Offline && len(previewer.Spec.Services) > 0:
 		err := fmt.Errorf("cannot tell whether your services change: %s", preview.Deployment.Unknown)
 		return ops.WithNext(err, "%s asks the stack", "preview")
 	case preview.Deployment.Unknown != "" && !preview.Offline:
-		return apply.UnknownDeploymentError(d, previewer.Spec.Stack, preview.Deployment)
+		return apply.UnknownDeploymentError(sess, previewer.Spec.Stack, preview.Deployment)
 	}
 	return nil
 }
 
 // savePlan writes the file of --save-plan, and says how to apply it.
-func savePlan(ctx context.Context, d *session.Session, previewer provision.Previewer, preview provision.Preview,
+func savePlan(ctx context.Context, sess *session.Session, previewer provision.Previewer, preview provision.Preview,
 	opts previewOptions) error {
 	file := shellwords.Readable(opts.savePlan)
 	if err := previewer.Save(ctx, preview, opts.allowReplace, opts.savePlan); err != nil {
@@ -243,7 +243,7 @@ func savePlan(ctx context.Context, d *session.Session, previewer provision.Previ
 	}
 
 	if len(preview.Deployment.Missing) > 0 || preview.Deployment.Unreadable != nil {
-		d.Warnf("the plan does not cover your services, because this machine lacks some of their values.")
+		sess.Warnf("the plan does not cover your services, because this machine lacks some of their values.")
 	}
 
 	up := "up --plan " + file
@@ -253,7 +253,7 @@ func savePlan(ctx context.Context, d *session.Session, previewer provision.Previ
 	if opts.services.TakeOver {
 		up += " --take-over"
 	}
-	d.Say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, d.Command(up))
+	sess.Say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, sess.Command(up))
 	return nil
 }
 

@@ -26,7 +26,7 @@ func defaultLimits() string {
 	return text
 }
 
-func NewUpCommand(d *session.Session) *cobra.Command {
+func NewUpCommand(sess *session.Session) *cobra.Command {
 	var opts apply.Options
 	var verbose bool
 	cmd := &cobra.Command{
@@ -70,16 +70,16 @@ stops at once.`,
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.PlanFile == "" {
-				if err := session.MayAsk(cmd, d); err != nil {
+				if err := session.MayAsk(cmd, sess); err != nil {
 					return err
 				}
 			}
 
-			opts.Confirmed = d.Global.Yes
+			opts.Confirmed = sess.Global.Yes
 			opts.Brief = !verbose
 			opts.Services.Removal.Possible = true
 			opts.Services.Removal.Unasked = opts.Confirmed || opts.PlanFile != ""
-			return apply.Up(cmd.Context(), d, opts)
+			return apply.Up(cmd.Context(), sess, opts)
 		},
 	}
 
@@ -90,13 +90,13 @@ stops at once.`,
 	cmd.Flags().BoolVar(&opts.StartEmpty, "start-empty", false, "create the stack although an earlier one has left backups, which then expire")
 	cmd.Flags().StringSliceVar(&opts.Services.Removal.Named, "remove-app", nil,
 		"allow removing the app `NAME`, also from an older commit; repeatable")
-	apply.AddServiceFlags(d, cmd, &opts.Services)
-	addAllowReplace(d, cmd, &opts.AllowReplace)
+	apply.AddServiceFlags(sess, cmd, &opts.Services)
+	addAllowReplace(sess, cmd, &opts.AllowReplace)
 	return cmd
 }
 
-func addAllowReplace(d *session.Session, cmd *cobra.Command, allowed *[]string) {
+func addAllowReplace(sess *session.Session, cmd *cobra.Command, allowed *[]string) {
 	cmd.Flags().StringSliceVar(allowed, "allow-replace", nil, "allow deleting or replacing `NAME`: a main or data node, a disk or the network; repeatable")
 	losable := func(spec *stacks.Spec, _ []string) []string { return guard.Losable(spec, nil) }
-	cmdutil.MustRegister(cmd, "allow-replace", completion.FromSpec(d, losable))
+	cmdutil.MustRegister(cmd, "allow-replace", completion.FromSpec(sess, losable))
 }

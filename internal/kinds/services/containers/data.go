@@ -22,7 +22,8 @@ const (
 	Volume         DataKind = "volume"
 )
 
-// ReplacedInfix is in the names of the volumes that keep what a restore or an import has replaced. Backups leave them out.
+// ReplacedInfix is in the names of the volumes that keep what a restore or an import has replaced.
+// Backups leave them out.
 const ReplacedInfix = ".replaced-"
 
 // Data is something that belongs to the owners of the services that use it. If none does, a volume belongs to
