@@ -33,9 +33,11 @@ const (
 	peerRest = 2 * time.Second
 )
 
-// peer is a tool that runs services. Service i answers at firstAppPort+i of host.
+// peer is a tool that runs services.
 type peer struct {
-	name, host string
+	name string
+	// version returns the one with which a service answers, or "".
+	version func(service int) string
 	// deploy runs count services in a version, and removes the others.
 	deploy func(count int, version string) error
 }
@@ -48,14 +50,15 @@ func (b *bench) peers() (s section, err error) {
 			"image that the machine has already. devctl has the stack of `devctl init`. Nomad is a development agent with the\n"+
 			"Docker driver, and waits for no health check. Only devctl has a proxy that holds requests during an update.\n"+
 			"Each tool keeps one other service running. `devctl deploy` and `nomad job run` return when they call the\n"+
-			"deployment successful, and `docker compose up --detach` when the containers have started. %d turns.", peerTurns),
+			"deployment successful, and `docker compose up --detach` when the containers have started. %d turns.\n"+
+			"The README's app has its hostname, PostgreSQL and Redis, and answers with HTTPS. The other tools run one service as above.", peerTurns),
 		head: []string{"what", "devctl", "Nomad", "Docker Compose", "ratio to Nomad", "bound", ""},
 	}
 	defer func() { err = errors.Join(err, b.removeSmall()) }()
 	if err := b.standSmall(); err != nil {
 		return s, err
 	}
-	all := []peer{{"devctl", prefix + ".10", b.deployApps}}
+	all := []peer{{"devctl", atPorts(prefix + ".10"), b.deployApps}}
 	if version, missing := b.command("nomad", "version"); missing == nil {
 		agent, startErr := b.startNomad()
 		if startErr != nil {
@@ -64,14 +67,19 @@ func (b *bench) peers() (s section, err error) {
 		defer func() { err = errors.Join(err, agent.stop()) }()
 		version, _, _ = strings.Cut(version, "\n")
 		s.text += " " + version + "."
-		all = append(all, peer{"Nomad", "127.0.0.1", agent.deploy})
+		all = append(all, peer{"Nomad", atPorts("127.0.0.1"), agent.deploy})
 	}
 	if program, missing := b.findCompose(); missing == nil {
 		defer b.removeCompose(program)
 		deploy := func(count int, version string) error { return b.composeApps(program, count, version) }
-		all = append(all, peer{"Docker Compose", "127.0.0.1", deploy})
+		all = append(all, peer{"Docker Compose", atPorts("127.0.0.1"), deploy})
 	}
-	s.rows, err = b.race(all)
+
+	if s.rows, err = b.race(all); err != nil {
+		return s, err
+	}
+	more, err := b.raceReadmeApp(all[1:])
+	s.rows = append(s.rows, more...)
 	return s, err
 }
 
@@ -79,7 +87,7 @@ func (b *bench) peers() (s section, err error) {
 type deployTimes struct{ answered, returned time.Duration }
 
 // race returns the rows of the section.
-func (b *bench) race(all []peer) (rows [][]string, _ error) {
+func (b *bench) race(all []peer) ([][]string, error) {
 	var contenders []func() ([]deployTimes, error)
 	for _, p := range all {
 		if err := p.deploy(0, ""); err != nil {
@@ -91,7 +99,12 @@ func (b *bench) race(all []peer) (rows [][]string, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	for step, what := range []string{"one new service", "an update of one", "ten new services", "an update of ten"} {
+	return peerRows(all, laps, "one new service", "an update of one", "ten new services", "an update of ten"), nil
+}
+
+// peerRows returns two rows for each step. laps are by peer, then by turn, then by step.
+func peerRows(all []peer, laps [][][]deployTimes, steps ...string) (rows [][]string) {
+	for step, what := range steps {
 		answered, returned := map[string][]time.Duration{}, map[string][]time.Duration{}
 		for i, p := range all {
 			for _, lap := range laps[i] {
@@ -102,7 +115,7 @@ func (b *bench) race(all []peer) (rows [][]string, _ error) {
 		rows = append(rows, peerRow(what, answered, maxOverNomad))
 		rows = append(rows, peerRow(what+": the command returns", returned, maxReturnOverNomad))
 	}
-	return rows, nil
+	return rows
 }
 
 // peerRow compares the times of the tools, which it gets by their names.
@@ -134,7 +147,7 @@ func (b *bench) lap(p peer) (times []deployTimes, _ error) {
 				p.name, count, version, seconds(took.answered), seconds(took.returned))
 			times = append(times, took)
 		}
-		if err := errors.Join(p.deploy(0, ""), b.awaitVersion(p.host, count, "")); err != nil {
+		if err := errors.Join(p.deploy(0, ""), b.awaitVersion(p, count, "")); err != nil {
 			return nil, fmt.Errorf("%s: %w", p.name, err)
 		}
 	}
@@ -153,17 +166,17 @@ func (b *bench) timeDeploy(p peer, count int, version string) (took deployTimes,
 		took.returned = time.Since(begun)
 		return err
 	})
-	err := b.awaitVersion(p.host, count, version)
+	err := b.awaitVersion(p, count, version)
 	took.answered = time.Since(begun)
 	err = errors.Join(command.Wait(), err)
 	return took, err
 }
 
 // awaitVersion waits until count services answer with a version. With "", it waits until none of them answers.
-func (b *bench) awaitVersion(host string, count int, version string) error {
+func (b *bench) awaitVersion(p peer, count int, version string) error {
 	deadline := time.Now().Add(healTime)
 	for i := range count {
-		for versionAt(host, firstAppPort+i) != version {
+		for p.version(i) != version {
 			if time.Now().After(deadline) {
 				return fmt.Errorf("service %d does not answer with %q after %s", i, version, healTime)
 			}
@@ -175,11 +188,20 @@ func (b *bench) awaitVersion(host string, count int, version string) error {
 	return nil
 }
 
-// versionAt returns the version with which a service answers, or "". It gives up soon: a starting container may drop a
-// packet, and the kernel only sends that again after a second.
-func versionAt(host string, port int) string {
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 200 * time.Millisecond}
-	resp, err := client.Get(fmt.Sprintf("http://%s:%d", host, port))
+// versionTimeout is short: a starting container may drop a packet, and the kernel only sends that again after a second.
+const versionTimeout = 200 * time.Millisecond
+
+// atPorts returns peer.version for a tool whose service i answers at firstAppPort+i of host.
+func atPorts(host string) func(int) string {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: versionTimeout}
+	return func(service int) string {
+		return versionAt(client, fmt.Sprintf("http://%s:%d", host, firstAppPort+service))
+	}
+}
+
+// versionAt returns the version with which a service answers, or "".
+func versionAt(client *http.Client, url string) string {
+	resp, err := client.Get(url)
 	if err != nil {
 		return ""
 	}

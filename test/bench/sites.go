@@ -93,6 +93,23 @@ type visitor struct {
 	cookies        http.CookieJar
 }
 
+// visitorOf returns one that trusts the stack's CA.
+func (b *bench) visitorOf(host string, st api.Status) (visitor, error) {
+	text, err := b.devctl("outputs", "-o", "json")
+	if err != nil {
+		return visitor{}, err
+	}
+	var outputs struct{ CA string }
+	if err := json.Unmarshal([]byte(text), &outputs); err != nil {
+		return visitor{}, fmt.Errorf("read the stack's outputs: %w", err)
+	}
+
+	v := visitor{host: host, endpoint: st.Endpoint.Address, roots: x509.NewCertPool()}
+	v.roots.AppendCertsFromPEM([]byte(outputs.CA))
+	v.cookies, _ = cookiejar.New(nil) // only options can fail
+	return v, nil
+}
+
 // frontNode is the node that holds the endpoint's address, with what another proxy there needs for a host.
 type frontNode struct {
 	name        string
@@ -106,14 +123,9 @@ func (b *bench) besideHost(host string) (v visitor, holder frontNode, err error)
 	if err != nil {
 		return v, holder, err
 	}
-	var outputs struct{ CA string }
-	text, err := b.devctl("outputs", "-o", "json")
-	if err = errors.Join(err, json.Unmarshal([]byte(text), &outputs)); err != nil {
+	if v, err = b.visitorOf(host, st); err != nil {
 		return v, holder, err
 	}
-	v = visitor{host: host, endpoint: st.Endpoint.Address, roots: x509.NewCertPool()}
-	v.roots.AppendCertsFromPEM([]byte(outputs.CA))
-	v.cookies, _ = cookiejar.New(nil) // only options can fail
 	holder.name = st.Endpoint.Holder
 	holder.certificate = path.Join(path.Dir(haproxy.ServicesConfig), "host-"+host+".pem")
 	holder.instance, err = b.onNode(holder.name, "awk '/server web-1-/ {print $3; exit}' "+haproxy.ServicesConfig)

@@ -11,9 +11,14 @@ var localNetwork = regexp.MustCompile(`198\.18\.\d+\.0/24`)
 
 // standSmall replaces the stack with the one of `devctl init`. It runs one service.
 func (b *bench) standSmall() error {
+	return b.standInit(func() error { return b.writeApps("compose.yaml", "", 0, "") })
+}
+
+// standInit is standSmall for any Compose file.
+func (b *bench) standInit(writeCompose func() error) error {
 	progress("starting the stack of init")
 	file := b.specFile(stackName)
-	if err := errors.Join(b.destroy(), b.buildApp(), b.writeApps("compose.yaml", "", 0, "")); err != nil {
+	if err := errors.Join(b.destroy(), b.buildApp(), writeCompose()); err != nil {
 		return err
 	}
 	if err := os.Remove(file); err != nil {
