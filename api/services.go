@@ -240,6 +240,8 @@ type Instance struct {
 	Singleton bool `json:"singleton,omitempty"`
 	// SecretTexts are those of the service. Its node leaves them out of its reports.
 	SecretTexts []string `json:"secretTexts,omitempty"`
+	// Retiring is set if its successor has taken over. It only serves the files of the pages that it has sent.
+	Retiring bool `json:"retiring,omitempty"`
 	// Run is the number of the run, for a service that does not run all the time. Nobody connects to it.
 	Run int64 `json:"run,omitempty"`
 }

@@ -328,6 +328,9 @@ type Assignment struct {
 // Once reports whether the unit runs once and ends by itself.
 func (a Assignment) Once() bool { return a.Instance != nil && a.Instance.Run != 0 }
 
+// Retires reports whether the unit is an instance that is Retiring. It does not count as one of its service.
+func (a Assignment) Retires() bool { return a.Instance != nil && a.Instance.Retiring }
+
 // Assigned is the response of GET /v1/assignments: what all nodes must run. It contains placeholders instead of
 // secrets.
 type Assigned struct {

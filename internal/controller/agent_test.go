@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -26,6 +27,8 @@ type testAgent struct {
 	wake chan struct{}
 	// broken units fail when they are started.
 	broken map[string]string
+	// erring is an image whose instances answer with status 500.
+	erring string
 	// ahead is how far the node's clock is ahead.
 	ahead   time.Duration
 	memory  atomic.Uint64
@@ -91,6 +94,9 @@ func (a *testAgent) apply(assigned map[string]api.Assignment) {
 		u := api.UnitStatus{Name: name, Active: "active", Sub: "running", Hash: as.Hash}
 		if message := a.broken[name]; message != "" {
 			u = api.UnitStatus{Name: name, Active: "failed", Sub: "failed", Hash: as.Hash, Message: message}
+		}
+		if a.erring != "" && strings.Contains(as.Text, a.erring) {
+			u = api.UnitStatus{Name: name, Active: "failed", Sub: api.SubAnswer, Hash: as.Hash}
 		}
 		a.runs[name] = u
 	}

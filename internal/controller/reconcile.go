@@ -147,7 +147,8 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 	appliedDuringOutage := health.Applied && len(health.Missing) > 0
 	l.snapshots.Settled.Store(err == nil && (health.Settled || appliedDuringOutage))
 
-	return health.Settled && !rollout.TriesEnvironments(cluster), err
+	timersRun := rollout.TriesEnvironments(cluster) || slices.ContainsFunc(cluster.Assignments, api.Assignment.Retires)
+	return health.Settled && !timersRun, err
 }
 
 // reconcileDeployment runs the steps of a pass that need a deployment. They update cluster.

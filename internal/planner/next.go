@@ -36,6 +36,8 @@ type Observed struct {
 	// Unproven are instances of changed services that run, but may still crash, or whose predecessor still has visitors.
 	// They do not count as done.
 	Unproven map[[2]string]bool // by node and unit
+	// Retired are the retiring instances that no page needs any longer.
+	Retired []api.Assignment
 }
 
 // Done reports whether the assignment is done on a node that still responds.
@@ -62,12 +64,14 @@ func (o Observed) down(a api.Assignment) bool {
 //   - A service that is no longer wanted ends when the new and changed services of its owner are ready. Instances without
 //     clients end at once.
 //   - An instance with a volume has stopped before its successor starts.
+//   - The last old instance behind a host retires before it stops.
 //
 // Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Only
 // routes change on nodes that do not respond. A copy of data is only deleted while another one works, or when its part is empty.
 //
 // Images are downloaded at once on all nodes, while services run. Units that need an image wait for it.
 func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
+	ops = withRetired(ops, now)
 	if len(ops) == 0 {
 		return nil
 	}
@@ -107,7 +111,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		}
 	}
 
-	return r.stopFirst(due)
+	return r.stopFirst(r.retireLast(due))
 }
 
 // timing says when an operation may run.
@@ -123,7 +127,7 @@ const (
 // timingOf returns when an operation may run. The first rule that applies decides.
 func (r *round) timingOf(op Operation) timing {
 	a := op.Assignment
-	if op.Notes() || op.Kind == Delete && r.now.stopped(a) || r.reroutesLost(op) {
+	if op.Notes() || op.Kind == Delete && (r.now.stopped(a) || a.Retires()) || r.reroutesLost(op) {
 		return atOnce
 	}
 	if r.waits(op) || interrupts(op, r.now) && !r.routed {

@@ -78,8 +78,9 @@ func Assignments(deployment api.Deployment, current []api.Assignment) []Operatio
 	for _, node := range deployment.Nodes {
 		inStack[node.Name] = true
 	}
+	retiring := stillRetiring(deployment, have, ops, wanted)
 	for _, a := range current {
-		if !wanted[refOf(a)] {
+		if !wanted[refOf(a)] && !retiring[refOf(a)] {
 			ops = append(ops, Operation{Kind: Delete, Assignment: a, Reason: deletionReason(deployment, inStack, a)})
 		}
 	}
@@ -93,6 +94,8 @@ func updateReason(old, wanted api.Assignment) string {
 		return difference(old, wanted)
 	case old.Instance == nil || wanted.Instance == nil:
 		return ""
+	case old.Retires():
+		return "its version is deployed again"
 	case !slices.Equal(wanted.Instance.Listens, old.Instance.Listens):
 		return "its published ports changed"
 	case !slices.Equal(wanted.Instance.SitePorts, old.Instance.SitePorts):

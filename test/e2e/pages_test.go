@@ -72,11 +72,39 @@ func pagesKeepTheirFiles(t *testing.T, s *stack) {
 		}
 	}
 
+	write("red", "")
+	oldPageOutlivesTheDeploy(t, s, visitor(s.endpoint(), roots, false))
+
 	write("green", ", sticky: true")
 	s.must(t, "deploy")
 	expectStickyAndCompressed(t, visitor(s.address(21), roots, false), visitor(s.address(22), roots, false))
 	s.write(t, "stacks/team.yaml", before)
 	s.must(t, "deploy", "--yes")
+}
+
+// oldPageOutlivesTheDeploy deploys the colour red. The command does not wait for the old instance, which then only
+// serves the files of its pages.
+func oldPageOutlivesTheDeploy(t *testing.T, s *stack, client *http.Client) {
+	oldPage, err := fetch(client, pageHosts[0]+"/page")
+	files := pageFile.FindAllString(oldPage, -1)
+	if len(files) == 0 {
+		t.Fatalf("the page %q has no files: %v", oldPage, err)
+	}
+
+	begun := time.Now()
+	s.must(t, "deploy", "one")
+	note(t, "the deploy of a service with a hostname and a check took %s", time.Since(begun))
+
+	for _, file := range files {
+		if _, err := fetch(client, pageHosts[0]+file); err != nil {
+			t.Errorf("after the deploy, the old page lacks %s: %v", file, err)
+		}
+	}
+	for range 4 {
+		if text, err := fetch(client, pageHosts[0]); !strings.Contains(text, "red") {
+			t.Errorf("after the deploy, the host answers %q: %v", text, err)
+		}
+	}
 }
 
 // showPage returns the text of a page. Its script adds a word, and its style turns all into capitals.

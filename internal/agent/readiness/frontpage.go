@@ -169,7 +169,8 @@ func (w *Watcher) endComparison(unit string) {
 // oldPort returns the node's port at which the predecessor of an instance serves visitors, or 0.
 func oldPort(a api.Assignment, before map[string]api.Assignment) int {
 	for _, old := range before {
-		if old.Service == a.Service && old.Instance != nil && old.Instance.Number == a.Instance.Number && !old.Once() {
+		sameInstance := old.Service == a.Service && old.Instance != nil && old.Instance.Number == a.Instance.Number
+		if sameInstance && !old.Once() && !old.Retires() {
 			return old.Instance.PortFor(a.Instance.FrontPage)
 		}
 	}

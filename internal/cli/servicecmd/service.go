@@ -199,7 +199,7 @@ func runServiceShow(ctx context.Context, d *session.Session, name string, format
 			v.Inside = append(v.Inside, fmt.Sprintf("%s:%d/udp", s.Name, port.Target))
 		}
 		for _, a := range now.Assignments {
-			if a.Service == s.Name && a.Instance != nil {
+			if a.Service == s.Name && a.Instance != nil && !a.Retires() {
 				v.Where = append(v.Where, instanceOn(st, a))
 			}
 		}

@@ -146,7 +146,7 @@ func forwardTarget(s state.State, name string) (api.Assignment, error) {
 	var names []string
 	var found []api.Assignment
 	for _, a := range s.Assignments {
-		if _, live := s.Node(a.Node); !live || a.Instance == nil || !units.IsFromCompose(a.Unit) {
+		if _, live := s.Node(a.Node); !live || a.Instance == nil || a.Retires() || !units.IsFromCompose(a.Unit) {
 			continue
 		}
 		if names = append(names, a.Service); name == a.Service || name == fmt.Sprint(a.Service, "-", a.Instance.Number) {

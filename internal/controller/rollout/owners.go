@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 
 	"devctl/api"
 	"devctl/internal/api/owner"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/planner"
@@ -14,8 +16,9 @@ import (
 
 // Judges has a Judge for each owner. So the failure of one undoes no deployment of another.
 type Judges struct {
-	Term    *store.Term
-	byOwner map[owner.Owner]*Judge
+	Term     *store.Term
+	byOwner  map[owner.Owner]*Judge
+	retiring timers
 }
 
 // of returns the judge of the state's owner.
@@ -57,5 +60,26 @@ func (js *Judges) Observed(cluster state.State) planner.Observed {
 			maps.Copy(observed.Unproven, ofOwner.Unproven)
 		}
 	}
+
+	observed.Retired = js.retired(cluster, observed)
 	return observed
+}
+
+// retired returns the retiring instances that may stop. One stays while the new version fails, because it then serves
+// the visitors.
+func (js *Judges) retired(cluster state.State, observed planner.Observed) (out []api.Assignment) {
+	retiring := timers{}
+	for _, old := range lists.Filter(cluster.Assignments, api.Assignment.Retires) {
+		failingSuccessor := func(a api.Assignment) bool {
+			return a.Service == old.Service && !a.Retires() && !a.Once() && !observed.Done(a)
+		}
+		needed := retiring.continued(js.retiring, old) < planner.Retirement ||
+			slices.ContainsFunc(cluster.Assignments, failingSuccessor)
+		if !needed || !cluster.Units[old.Node][old.Unit].Ready() {
+			out = append(out, old)
+		}
+	}
+
+	js.retiring = retiring
+	return out
 }

@@ -136,7 +136,7 @@ func (j *Judge) Observed(cluster state.State) planner.Observed {
 		case service.Health == nil && service.Check == nil:
 			wait = j.probation(cluster, a, ops)
 		case endsOldPages(a, ops):
-			wait = planner.ServingProbation
+			wait = planner.Retirement
 		}
 		if running.continued(j.running, a) < wait {
 			observed.Unproven[[2]string{a.Node, a.Unit}] = true
@@ -148,7 +148,7 @@ func (j *Judge) Observed(cluster state.State) planner.Observed {
 }
 
 // endsOldPages reports whether an instance has a host, and only the stop of the last old instance is left. The pages
-// that this one has just served still need it for their files.
+// that this one has just served still need it for their files. If it can retire, the deployment need not wait for them.
 func endsOldPages(a api.Assignment, ops []planner.Operation) bool {
 	if a.Instance == nil || len(a.Instance.SitePorts) == 0 {
 		return false
@@ -156,7 +156,7 @@ func endsOldPages(a api.Assignment, ops []planner.Operation) bool {
 	left := lists.Filter(ops, func(op planner.Operation) bool {
 		return op.Assignment.Service == a.Service && op.Assignment.Instance != nil && !op.Notes()
 	})
-	return len(left) == 1 && !left[0].Creates()
+	return len(left) == 1 && !left[0].Creates() && !planner.MayRetire(left[0])
 }
 
 // probation returns how long an instance without a check must be ready until it counts as working.

@@ -103,17 +103,22 @@ func TestLengthOfProbation(t *testing.T) {
 
 func TestLastOldInstanceOutlastsItsPages(t *testing.T) {
 	t.Parallel()
+	host := []api.Site{{Host: "a.test"}}
+	udp := []api.ServicePort{{Target: 53}}
 	for name, c := range map[string]struct {
 		sites     []api.Site
+		udp       []api.ServicePort
 		instances int
 		waits     bool
 	}{
-		"with a host":            {[]api.Site{{Host: "a.test"}}, 1, true},
-		"without a host":         {nil, 1, false},
-		"more old instances run": {[]api.Site{{Host: "a.test"}}, 3, false},
+		"it can retire":          {sites: host, instances: 1},
+		"it cannot retire":       {sites: host, udp: udp, instances: 1, waits: true},
+		"without a host":         {udp: udp, instances: 1},
+		"more old instances run": {sites: host, udp: udp, instances: 3},
 	} {
 		web := api.Service{Name: "web", Image: "web:1", Instances: c.instances, StartFirst: true, Sites: c.sites}
 		web.Ports = []api.ServicePort{{Target: 80}}
+		web.UDP = c.udp
 		web.Check = &api.URLCheck{Port: 80, Path: "/"}
 		s := controllertest.NewStory(t, web)
 		s.State.Assignments = planner.Apply(nil, s.State.Operations())
@@ -125,6 +130,34 @@ func TestLastOldInstanceOutlastsItsPages(t *testing.T) {
 		s.State.Units[a.Node] = map[string]api.UnitStatus{a.Unit: {Hash: a.Hash, Active: "active", Sub: "running"}}
 		if waits := !new(Judge).Observed(s.State).Done(a); waits != c.waits {
 			t.Errorf("%s: the old instance waits: %v", name, waits)
+		}
+	}
+}
+
+func TestLengthOfRetirement(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		old, next string // their states
+		lasted    time.Duration
+		ends      bool
+	}{
+		"its pages are fresh":   {old: "active", next: "active", lasted: time.Second},
+		"its time is over":      {old: "active", next: "active", lasted: 2 * planner.Retirement, ends: true},
+		"its successor is down": {old: "active", next: "failed", lasted: 2 * planner.Retirement},
+		"it is down itself":     {old: "failed", next: "active", ends: true},
+	} {
+		s := controllertest.NewStory(t, api.Service{Name: "web", Image: "web:2", Instances: 1})
+		s.Step(0)
+		s.Report("web", c.next, "running", "")
+		old := s.State.Assignments[0]
+		old.Unit = "app-web-1-000000.service"
+		old.Instance = &api.Instance{Number: 1, Retiring: true}
+		s.State.Assignments = append(s.State.Assignments, old)
+		s.State.Units[old.Node][old.Unit] = api.UnitStatus{Hash: old.Hash, Active: c.old}
+
+		judges := &Judges{retiring: timers{versionOf(old): time.Now().Add(-c.lasted)}}
+		if ends := len(judges.Observed(s.State).Retired) > 0; ends != c.ends {
+			t.Errorf("%s: it ends: %v", name, ends)
 		}
 	}
 }

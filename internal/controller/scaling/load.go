@@ -23,7 +23,8 @@ type measured struct {
 func (m measured) byService() map[string][]float64 {
 	out := map[string][]float64{}
 	for _, a := range m.Assignments {
-		if cpu, known := m.loads[a.Node].Units[a.Unit]; known && a.Instance != nil && !a.Once() && m.Units[a.Node][a.Unit].Ready() {
+		cpu, known := m.loads[a.Node].Units[a.Unit]
+		if known && a.Instance != nil && !a.Once() && !a.Retires() && m.Units[a.Node][a.Unit].Ready() {
 			out[a.Service] = append(out[a.Service], cpu)
 		}
 	}

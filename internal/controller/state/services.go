@@ -64,7 +64,8 @@ func (s State) Fails(a api.Assignment) bool {
 }
 
 // Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for servers on
-// request, or for other owners. Nor does it wait for an unchanged service that fails. ops are what is left to do.
+// request, for retiring instances, or for other owners. Nor does it wait for an unchanged service that fails. ops are
+// what is left to do.
 func (s State) Awaited(ops []planner.Operation) func(api.Assignment) bool {
 	changed, broken := s.Changed(), map[string]bool{}
 	for _, a := range s.Assignments {
@@ -77,7 +78,7 @@ func (s State) Awaited(ops []planner.Operation) func(api.Assignment) bool {
 	}
 	return func(a api.Assignment) bool {
 		ofOthers := s.Foreign(a.Unit) || s.divided() && a.Auxiliary // an instance waits for its image
-		return !ofOthers && !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service]
+		return !ofOthers && !a.Once() && !a.Retires() && !kinds.Independent(a.Service) && !broken[a.Service]
 	}
 }
 
@@ -92,7 +93,8 @@ func (s State) OnTrial(ops []planner.Operation, now planner.Observed) (out []api
 		outdated[op.Assignment.Node+"/"+op.Assignment.Unit] = true
 	}
 	for _, a := range s.Assignments {
-		if changed[a.Service] && s.Units[a.Node][a.Unit].Hash == a.Hash && !a.Once() && !outdated[a.Node+"/"+a.Unit] {
+		installed := s.Units[a.Node][a.Unit].Hash == a.Hash
+		if changed[a.Service] && installed && !a.Once() && !a.Retires() && !outdated[a.Node+"/"+a.Unit] {
 			out = append(out, a)
 		}
 	}
@@ -113,7 +115,7 @@ func (s State) AsWanted(service api.Service, ops []planner.Operation, now planne
 
 // Serves reports whether a service runs, and all of its units on live nodes are ready and up to date.
 func (s State) Serves(service string, ops []planner.Operation, now planner.Observed) bool {
-	counts := func(a api.Assignment) bool { return a.Service == service && now.Live[a.Node] }
+	counts := func(a api.Assignment) bool { return a.Service == service && !a.Retires() && now.Live[a.Node] }
 	late := func(a api.Assignment) bool { return counts(a) && !now.Done(a) }
 	changes := slices.ContainsFunc(ops, func(op planner.Operation) bool { return counts(op.Assignment) })
 	return !changes && slices.ContainsFunc(s.Assignments, counts) && !slices.ContainsFunc(s.Assignments, late)

@@ -142,7 +142,7 @@ func (s State) Operations() []planner.Operation {
 // sameVersion reports whether two assignments lead to the same plan. It compares their hashes, and what can change without these.
 func sameVersion(a, b api.Assignment) bool {
 	i, j := a.Instance, b.Instance
-	return a.Node == b.Node && a.Unit == b.Unit && a.Hash == b.Hash &&
+	return a.Node == b.Node && a.Unit == b.Unit && a.Hash == b.Hash && a.Retires() == b.Retires() &&
 		(i == j || i != nil && j != nil && i.Address == j.Address && slices.Equal(i.Listens, j.Listens))
 }
 

@@ -19,7 +19,7 @@ func addProgress(services []api.ServiceStatus, s state.State, ops []planner.Oper
 	for _, a := range s.Assignments {
 		service, u := byName[a.Service], s.Units[a.Node][a.Unit]
 		switch {
-		case service == nil, u.Hash != a.Hash:
+		case service == nil, a.Retires(), u.Hash != a.Hash:
 		case outdated[[2]string{a.Node, a.Unit}]:
 			if u.Ready() && !a.Once() {
 				service.Outdated++

@@ -96,7 +96,7 @@ func inventory(s state.State) api.Inventory {
 		out.Services = append(out.Services, service.Outline())
 	}
 	for _, a := range s.Assignments {
-		if a.Instance != nil && !a.Once() {
+		if a.Instance != nil && !a.Once() && !a.Retires() {
 			out.Instances = append(out.Instances, api.InstanceStatus{
 				Service: a.Service, Number: a.Instance.Number, Node: a.Node, Unit: a.Unit, Ready: kind.Units(s.Units).Done(a),
 			})

@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/planner"
+	"devctl/units"
 )
 
 // Of evaluates the state: which nodes are live, what is wrong, and whether everything in the deployment runs. It
@@ -162,7 +165,7 @@ func applied(cluster state.State, observed planner.Observed) (done bool, waiting
 }
 
 // lingers reports whether a node still has a unit that is no longer assigned to it, or a cancelled run. It may take a
-// moment to stop. Those of other owners do not count.
+// moment to stop. Those of other owners do not count, nor do those that have retired.
 func lingers(cluster state.State) bool {
 	assigned := map[string]bool{}
 	for _, a := range cluster.Assignments {
@@ -171,7 +174,8 @@ func lingers(cluster state.State) bool {
 	for node, reported := range cluster.Units {
 		for unit, u := range reported {
 			ofMachine := u.Hash == ""
-			if !ofMachine && !assigned[discovery.AssignmentKey(node, unit)] && !cluster.Foreign(unit) {
+			if !ofMachine && !assigned[discovery.AssignmentKey(node, unit)] && !cluster.Foreign(unit) &&
+				!hasRetired(cluster, unit) {
 				return true
 			}
 		}
@@ -179,12 +183,26 @@ func lingers(cluster state.State) bool {
 	return slices.ContainsFunc(cluster.Nodes, func(n api.NodeRecord) bool { return n.Instances.Lingers(cluster.Units[n.Name]) })
 }
 
+// hasRetired reports whether a unit without an assignment is an old instance of a service whose instances retire. Its
+// successor has the clients, so no deployment waits until its last connections have ended.
+func hasRetired(cluster state.State, unit string) bool {
+	if cluster.Deployment == nil || !api.IsInstance(unit) || units.IsRun(unit) {
+		return false
+	}
+	s := cluster.Service(owner.ServiceOf(unit))
+	if s == nil || s.Instances == 0 || s.Control.Stopped {
+		return false
+	}
+	return s.StartFirst && len(s.Sites) > 0 && scheduler.ChecksFirst(*s) && len(s.UDP)+len(s.Stored()) == 0
+}
+
 // services returns the state of the services from Compose files.
 func services(cluster state.State) []api.ServiceStatus {
 	records := cluster.Records()
 	ready := map[string]int{}
 	for _, a := range cluster.Assignments {
-		ready[a.Service] += kind.Bit(!a.Once() && records[a.Node] != nil && kind.Units(cluster.Units).Done(a))
+		counts := !a.Once() && !a.Retires() && records[a.Node] != nil
+		ready[a.Service] += kind.Bit(counts && kind.Units(cluster.Units).Done(a))
 	}
 	expires := map[string]time.Time{}
 	for _, e := range cluster.Environments() {

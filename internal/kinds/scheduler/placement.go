@@ -112,7 +112,9 @@ func remember(d api.Deployment, current []api.Assignment, others Tenants) *Sched
 		here := spot{service: a.Service, node: a.Node}
 		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
 		name := Instance{Service: api.Service{Name: a.Service}, Number: a.Instance.Number}.Name()
-		p.last[name] = a
+		if !a.Retires() {
+			p.last[name] = a
+		}
 		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
 		for _, port := range slices.AppendSeq(NodePorts(a), maps.Values(a.Instance.UDP)) {
 			p.taken[port], p.users[nodePort{a.Node, port}] = true, name

@@ -27,6 +27,7 @@ func Compare(want api.Deployment, now api.Assigned) Redeployment {
 func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeployment {
 	// Runs of services that end by themselves come and go without a deployment.
 	now.Assignments = slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
+	now.Assignments = afterRetirements(now)
 	want = asPlanned(want, now)
 	r := Redeployment{Owner: who, Before: now.Assignments, Databases: databases(now)}
 	r.Obstacles = planner.ObstaclesFor(who, want, now.Assignments, now.Worked)
@@ -40,6 +41,22 @@ func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeploy
 	r.Runs = dueTasks(r.ServicesBefore, r.ServicesAfter, now)
 	r.After = planner.Apply(r.Before, r.Operations)
 	return r
+}
+
+// afterRetirements returns the assignments as they are when the retiring instances have stopped. A plan that is saved
+// right after a deployment must still fit a few seconds later.
+func afterRetirements(now api.Assigned) []api.Assignment {
+	if now.Deployment == nil || !slices.ContainsFunc(now.Assignments, api.Assignment.Retires) {
+		return now.Assignments
+	}
+
+	now.Assignments = slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Retires)
+	running := *now.Deployment
+	running.Environments = now.Environments
+	follows := func(op planner.Operation) bool {
+		return op.Assignment.Service == api.ServiceProxy || op.Kind == planner.Delete && op.Assignment.Auxiliary
+	}
+	return planner.Apply(now.Assignments, lists.Filter(operationsFor(asPlanned(running, now), now), follows))
 }
 
 // compareWithRunning adds what runs before the deployment, and leaves out the unfinished changes of other owners.

@@ -38,7 +38,8 @@ func Find(ctx context.Context, s ops.Stack, name string, others []string) (found
 		for _, a := range now.Assignments {
 			named := one.Name == name || a.Instance != nil && fmt.Sprintf("%s-%d", one.Name, a.Instance.Number) == name
 			holdsFiles := a.Once() && one.Trigger == nil // for the command of somebody else
-			if a.Service == one.Name && named && !holdsFiles && (found.Instance == nil || rank(a) < rank(found)) {
+			usable := !holdsFiles && !a.Retires()
+			if a.Service == one.Name && named && usable && (found.Instance == nil || rank(a) < rank(found)) {
 				found, service = a, one
 			}
 		}

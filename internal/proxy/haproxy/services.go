@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Listener is a port of a service, with the instances that serve it.
@@ -46,6 +47,8 @@ type Instance struct {
 	Certified string
 	// Outdated means that a release is about to replace it.
 	Outdated bool
+	// Retiring means that only the hosts of its service still lead to it.
+	Retiring bool
 }
 
 func (i Instance) checkedPort() int { return cmp.Or(i.ReadyPort, i.Port) }
@@ -65,6 +68,10 @@ func serverLine(name, addr string, port int, options ...string) string {
 func (l Listener) servers() string {
 	if l.PrimaryPort > 0 {
 		return l.primary()
+	}
+
+	if serving := lists.Filter(l.Instances, func(i Instance) bool { return !i.Retiring }); len(serving) > 0 {
+		l.Instances = serving
 	}
 	if len(l.Instances) == 1 {
 		return l.single()

@@ -61,6 +61,11 @@ func withInstances(site haproxy.Site, all []haproxy.Listener, outdated map[strin
 	for n, i := range site.Instances {
 		site.Instances[n].Outdated = outdated[i.Name]
 	}
+
+	// In the next release, a retiring instance would be a third version, and send its pages again.
+	if slices.ContainsFunc(site.Instances, func(i haproxy.Instance) bool { return i.Outdated && !i.Retiring }) {
+		site.Instances = slices.DeleteFunc(site.Instances, func(i haproxy.Instance) bool { return i.Retiring })
+	}
 	return site
 }
 

@@ -48,7 +48,7 @@ type listenerRoute struct {
 func (t *listenerTable) add(i scheduler.Instance, port api.ServicePort) {
 	nodePort := i.Reach.Ports[port.Target]
 	name := serverName(i.Service.Name, i.Number, i.Node.Name, nodePort)
-	server := haproxy.Instance{Name: name, Addr: i.Node.Address, Port: nodePort}
+	server := haproxy.Instance{Name: name, Addr: i.Node.Address, Port: nodePort, Retiring: i.Reach.Retiring}
 	if !i.Unchecked {
 		server.ReadyPort = i.Reach.ReadyPorts[port.Target]
 	}

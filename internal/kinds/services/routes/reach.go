@@ -108,7 +108,7 @@ func reachStatus(v kind.View) (st kind.Status) {
 
 	for _, a := range v.Assignments {
 		node, live := v.Node(a.Node)
-		if a.Instance == nil || a.Once() || !live || !v.Units.Done(a) {
+		if a.Instance == nil || a.Once() || a.Retires() || !live || !v.Units.Done(a) {
 			continue
 		}
 		fails := func(proxy api.NodeRecord) bool { return misses(proxy, node.Address, a.Instance) }
