@@ -1,57 +1,78 @@
 package nodecmd
 
 import (
+	"bufio"
 	"bytes"
+	"fmt"
 	"io"
-	"strings"
-	"sync"
+	"slices"
 	"time"
 	"unicode"
 )
 
-// prefixWriter writes whole lines with a prefix, so that lines from several nodes do not mix.
-type prefixWriter struct {
-	mu      *sync.Mutex
-	w       io.Writer
-	printed *bool
-	prefix  string
-	since   time.Time // lines are dropped until one is at least this new
-	host    string    // if set, only the proxy's requests for it are written
-	rest    []byte    // the incomplete line
+// logLine is a line of a node's journal, as it is printed.
+type logLine struct {
+	at   time.Time // of its entry, which may have several lines
+	text []byte
 }
 
-func (p *prefixWriter) Write(data []byte) (int, error) {
-	p.rest = append(p.rest, data...)
-	end := bytes.LastIndexByte(p.rest, '\n')
-	if end < 0 {
-		return len(data), nil
-	}
-	lines := p.rest[:end+1]
-	defer func() { p.rest = append([]byte(nil), p.rest[end+1:]...) }()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for line := range bytes.Lines(lines) {
-		if !p.since.IsZero() && timeOfLine(line).Before(p.since) {
-			continue
+// lineWriter cuts a node's journal into whole lines, so that lines from several nodes do not mix.
+type lineWriter struct {
+	send   func(logLine) error
+	prefix string
+	since  time.Time // lines are dropped until one is at least this new
+	host   string    // if set, only the proxy's requests for it are sent
+
+	rest []byte    // the incomplete line
+	last time.Time // of the last entry
+}
+
+func (w *lineWriter) Write(data []byte) (int, error) {
+	for part := range bytes.Lines(data) {
+		w.rest = append(w.rest, part...)
+		if !bytes.HasSuffix(part, []byte("\n")) {
+			break
 		}
-		if p.host != "" {
-			if line = requestFor(p.host, line); line == nil {
-				continue
-			}
-		}
-		*p.printed, p.since = true, time.Time{}
-		if _, err := p.w.Write(append([]byte(p.prefix), bytes.Map(harmless, line)...)); err != nil {
+
+		err := w.take(w.rest)
+		w.rest = w.rest[:0]
+		if err != nil {
 			return 0, err
 		}
 	}
 	return len(data), nil
 }
 
+// take sends a whole line, if it is wanted.
+func (w *lineWriter) take(line []byte) error {
+	if at := timeOfLine(line); !at.IsZero() {
+		w.last = at
+	}
+	if w.last.Before(w.since) {
+		return nil
+	}
+	w.since = time.Time{}
+
+	if w.host != "" {
+		if line = requestFor(w.host, line); line == nil {
+			return nil
+		}
+	}
+	return w.send(logLine{at: w.last, text: append([]byte(w.prefix), bytes.Map(harmless, line)...)})
+}
+
+// flush completes a last line without a line break.
+func (w *lineWriter) flush() {
+	if len(w.rest) > 0 {
+		_, _ = w.Write([]byte("\n")) // it only fails if the output has ended
+	}
+}
+
 // timeOfLine returns the time with which a line of a journal starts, or the zero time if it continues a message.
 func timeOfLine(line []byte) time.Time {
-	word, _, _ := strings.Cut(string(line), " ")
+	word, _, _ := bytes.Cut(line, []byte(" "))
 	for _, layout := range []string{"2006-01-02T15:04:05-0700", time.RFC3339} { // it depends on systemd's version
-		if at, err := time.Parse(layout, word); err == nil {
+		if at, err := time.Parse(layout, string(word)); err == nil {
 			return at
 		}
 	}
@@ -66,9 +87,36 @@ func harmless(r rune) rune {
 	return r
 }
 
-// flush completes a last line without a line break.
-func (p *prefixWriter) flush() {
-	if len(p.rest) > 0 {
-		_, _ = p.Write([]byte("\n"))
+// printByTime merges the lines of several sources until all are closed. It only holds one line of each. Within a second,
+// earlier sources come first, so the lines of an entry stay together.
+func printByTime(w io.Writer, sources []chan logLine) (printed bool, err error) {
+	type head struct {
+		line   logLine
+		source chan logLine
 	}
+	var heads []*head
+	for _, source := range sources {
+		if line, open := <-source; open {
+			heads = append(heads, &head{line: line, source: source})
+		}
+	}
+	printed = len(heads) > 0
+
+	out := bufio.NewWriter(w)
+	for len(heads) > 0 {
+		oldest := slices.MinFunc(heads, func(a, b *head) int { return a.line.at.Compare(b.line.at) })
+		_, err := out.Write(oldest.line.text)
+		if err == nil && len(oldest.source) == 0 { // the next line may take long, or this is the last one
+			err = out.Flush()
+		}
+		if err != nil {
+			return printed, fmt.Errorf("print the log: %w", err)
+		}
+
+		var open bool
+		if oldest.line, open = <-oldest.source; !open {
+			heads = slices.DeleteFunc(heads, func(h *head) bool { return h == oldest })
+		}
+	}
+	return printed, nil
 }

@@ -53,10 +53,10 @@ func NewLogsCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logs NODE [UNIT...] | UNIT... | HOST",
 		Short: "Show the logs of a service, a hostname, a unit or a node",
-		Long: `Shows the journal of a node or of some of its units. Without a node, it shows the units on all nodes, and each
-line starts with the node's name. The name of one of your services stands for all of its instances. You can omit
-".service". On a local stack, the logs come directly from the nodes, so you can read them when no controller answers.
-Otherwise, the controllers get them.
+		Long: `Shows the journal of a node or of some of its units. Without a node, it shows the units on all nodes in the order of
+time, and each line starts with the node's name. The name of one of your services stands for all of its instances.
+You can omit ".service". On a local stack, the logs come directly from the nodes, so you can read them when no
+controller answers. Otherwise, the controllers get them.
 
 With a hostname, it shows the requests that got a status of 500 or more, or no response. They have no query strings.
 With x-devctl.log_requests, it shows all requests.`,
@@ -222,7 +222,11 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 // wrong if it has no logs.
 func nodeLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, node string, units []string) error {
 	var printed bool
-	out := &prefixWriter{mu: new(sync.Mutex), w: d.Streams.Out, printed: &printed, since: opts.since}
+	out := &lineWriter{since: opts.since, send: func(line logLine) error {
+		printed = true
+		_, err := d.Streams.Out.Write(line.text)
+		return err
+	}}
 	code, err := from.read(ctx, from.request(opts, node, units), out, d.Streams.Err)
 	out.flush()
 	if err := logsError(ctx, d, node, code, err); err != nil || printed || opts.follow || opts.lines == 0 || !opts.since.IsZero() || len(units) == 0 {
@@ -241,48 +245,26 @@ func nodeLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 // unitLogs shows units on all nodes. The controllers know which nodes run a unit, but logs must also work when the
 // controllers do not.
 func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, units []string) error {
-	var (
-		mu       sync.Mutex // one line at a time on stdout
-		printed  bool
-		failures = make([]error, len(from.nodes))
-		g        sync.WaitGroup
-	)
-	warn := func(err error) { fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+err.Error()) }
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 
-	width := 0
-	for _, node := range from.nodes {
-		width = max(width, len(node))
+	var warning sync.Mutex
+	warn := func(err error) {
+		warning.Lock()
+		defer warning.Unlock()
+		fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+err.Error())
 	}
 
-	pages := make([]bytes.Buffer, len(from.nodes)) // by node, printed in this order
-	for i, node := range from.nodes {
-		var page io.Writer = &pages[i]
-		if opts.follow {
-			page = d.Streams.Out
+	failures := make([]error, len(from.nodes)) // the logs of the other nodes are still shown
+	sources := readAtOnce(len(from.nodes), opts.follow, func(i int, lines chan<- logLine) {
+		failures[i] = from.sendLines(ctx, d, opts, from.nodes[i], units, lines)
+		if failures[i] != nil && opts.follow { // the others may continue for hours
+			warn(failures[i])
 		}
-		g.Go(func() {
-			out := &prefixWriter{mu: &mu, w: page, printed: &printed, prefix: fmt.Sprintf("%-*s | ", width, node)}
-			out.since, out.host = opts.since, opts.host
-			var complaint bytes.Buffer
-			code, err := from.read(ctx, from.request(opts, node, units), out, &complaint)
-			out.flush()
-
-			if failures[i] = logsError(ctx, d, node, code, err); failures[i] != nil && complaint.Len() > 0 {
-				failures[i] = fmt.Errorf("%w: %s", failures[i], strings.TrimSpace(complaint.String()))
-			}
-			if failures[i] != nil && opts.follow { // the others may continue for hours
-				mu.Lock()
-				defer mu.Unlock()
-				warn(failures[i])
-			}
-		})
-	}
-	g.Wait() // failures are kept by node, so that the logs of the others are shown
-
-	for i := range pages {
-		if _, err := d.Streams.Out.Write(opts.newest(pages[i].Bytes())); err != nil {
-			return err
-		}
+	})
+	printed, err := printByTime(d.Streams.Out, sources)
+	if err != nil {
+		return err
 	}
 	if ctx.Err() != nil {
 		return logsError(ctx, d, "", 0, nil)
@@ -311,13 +293,78 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 	return ops.WithNext(fmt.Errorf("no node of stack %q has a log of %s", from.stack, strings.Join(units, ", ")), d.Command("status")+" shows the units")
 }
 
+// queuedLines is how far a node's reader can be ahead of the output.
+const queuedLines = 32
+
+// readAtOnce calls read for count nodes, and returns a source of lines for each. If they follow their journals, they share
+// one source, because a quiet node must not delay the others. A source is closed when its readers have returned.
+func readAtOnce(count int, follow bool, read func(node int, lines chan<- logLine)) (sources []chan logLine) {
+	if follow {
+		shared := make(chan logLine, queuedLines)
+		go func() {
+			defer close(shared)
+			var readers sync.WaitGroup
+			for node := range count {
+				readers.Go(func() { read(node, shared) })
+			}
+			readers.Wait()
+		}()
+		return []chan logLine{shared}
+	}
+
+	for node := range count {
+		own := make(chan logLine, queuedLines)
+		sources = append(sources, own)
+		go func() {
+			defer close(own)
+			read(node, own)
+		}()
+	}
+	return sources
+}
+
+// sendLines reads the log of units on a node. Each line starts with the node's name.
+func (j journals) sendLines(ctx context.Context, d *session.Session, opts logsOptions, node string, units []string,
+	lines chan<- logLine) error {
+	send := func(line logLine) error {
+		select {
+		case lines <- line:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	width := slices.Max(lists.Map(j.nodes, func(name string) int { return len(name) }))
+	out := &lineWriter{send: send, prefix: fmt.Sprintf("%-*s | ", width, node), since: opts.since, host: opts.host}
+
+	var found []logLine // by a search, of which only the newest are wanted
+	if opts.searches() {
+		out.send = func(line logLine) error {
+			found = append(found, line)
+			return nil
+		}
+	}
+
+	var complaint bytes.Buffer
+	code, err := j.read(ctx, j.request(opts, node, units), out, &complaint)
+	out.flush()
+	for _, line := range found[max(0, len(found)-opts.lines):] {
+		err = cmp.Or(err, send(line))
+	}
+
+	if err = logsError(ctx, d, node, code, err); err != nil && complaint.Len() > 0 {
+		return fmt.Errorf("%w: %s", err, strings.TrimSpace(complaint.String()))
+	}
+	return err
+}
+
 // request asks for the log lines of the named units and services on a node.
 func (j journals) request(opts logsOptions, node string, names []string) api.LogsRequest {
 	req := api.LogsRequest{Node: node, Lines: opts.lines, Follow: opts.follow}
-	if opts.host != "" && !opts.follow {
+	if opts.searches() {
 		req.Lines = max(req.Lines, searchedLines)
 	}
-	if opts.all { // nodes take either a time or a number: with both, prefixWriter drops the older lines
+	if opts.all { // nodes take either a time or a number: with both, lineWriter drops the older lines
 		req.Since = opts.since
 	}
 	for _, unit := range names {

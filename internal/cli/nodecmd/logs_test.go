@@ -87,6 +87,27 @@ func TestLogsComeInTheOrderOfNodes(t *testing.T) {
 	}
 }
 
+func TestLogsComeInTheOrderOfTime(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Local.Exec = (&clitest.FakeNodes{Out: map[string]string{
+		"data-1": "2026-01-01T08:00:01+0000 b\n2026-01-01T08:00:03+0000 d\n",
+		"data-2": "2026-01-01T08:00:00+0000 a\n2026-01-01T08:00:02+0000 c\n    continued\n",
+	}}).Exec
+
+	got := w.Run("logs", "redis-1", "--since", "2026-01-01T08:00:00Z").Want(t, 0).Out
+
+	const want = `data-2   | 2026-01-01T08:00:00+0000 a
+data-1   | 2026-01-01T08:00:01+0000 b
+data-2   | 2026-01-01T08:00:02+0000 c
+data-2   |     continued
+data-1   | 2026-01-01T08:00:03+0000 d
+`
+	if got != want {
+		t.Errorf("stdout:\n%s", got)
+	}
+}
+
 func TestLogsOfNothing(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)

@@ -1,7 +1,6 @@
 package nodecmd
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"strings"
@@ -54,11 +53,5 @@ func requestFor(host string, line []byte) []byte {
 	return []byte(request)
 }
 
-// newest returns the lines of a node that the options ask for. For a host, the node has sent more.
-func (o logsOptions) newest(page []byte) []byte {
-	if o.host == "" || o.all {
-		return page
-	}
-	lines := slices.Collect(bytes.Lines(page))
-	return bytes.Join(lines[max(0, len(lines)-o.lines):], nil)
-}
+// searches reports whether nodes send more lines than are wanted, to find the last requests for a host.
+func (o logsOptions) searches() bool { return o.host != "" && !o.follow && !o.all }
