@@ -3,7 +3,9 @@ package localcloud
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -133,9 +135,21 @@ func (c *Cloud) changeStore(ctx context.Context, stack string, used func() ([]st
 	return c.Explain(ctx, "update the images of the workers", change(limited, append(leased, running...)))
 }
 
+// lockStore locks the store of a stack's workers, and removes the container that a killed command has left in it.
 func (c *Cloud) lockStore(ctx context.Context, stack string, log func(string)) (unlock func(), err error) {
-	return c.LockImages(ctx, "store-"+stack, "sent to the workers", log)
+	unlock, err = c.LockImages(ctx, "store-"+stack, "sent to the workers", log)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.RemoveContainer(ctx, loaderName(stack)); err != nil {
+		unlock()
+		return nil, err
+	}
+	return unlock, nil
 }
+
+// loaderName names the container of withStore. It is the same for all processes that share the lock of the store.
+func loaderName(stack string) string { return fmt.Sprintf("devctl-load_%s_%d", stack, os.Getuid()) }
 
 // ensureNodeImage builds the image for withStore. A new devctl may have another one than the stack's machines.
 func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(string)) error {
@@ -146,12 +160,12 @@ func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(s
 }
 
 // withStore calls use with a container that can read and fill the image store of a stack's own services. If it is started, it
-// runs script with keep as $KEEP.
+// runs script with keep as $KEEP. The caller holds the lock of the store.
 func (c *Cloud) withStore(ctx context.Context, stack, nodeImage, script string, keep []string,
 	use func(helper string) error) (err error) {
 	helper := ""
 	err = c.Call(ctx, "open the image store of stack "+stack, func(ctx context.Context) error {
-		helper, err = c.createLoader(ctx, "", []mount.Mount{servicesMount(stack, false)}, container.Config{
+		helper, err = c.createLoader(ctx, loaderName(stack), []mount.Mount{servicesMount(stack, false)}, container.Config{
 			Image:      nodeImage,
 			Entrypoint: []string{"/bin/sh", "-c", script},
 			Env:        []string{"KEEP=" + strings.Join(keep, " ")},

@@ -9,8 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/docker/docker/api/types/container"
+
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
+	"devctl/internal/image/docker"
 	"devctl/internal/image/layers"
 	"devctl/test/size"
 )
@@ -60,7 +63,14 @@ func TestProvideServices(t *testing.T) {
 		}
 	}
 
+	leftover := container.Config{Image: set.Node.Ref, Labels: map[string]string{labelStack: stack}} // of a killed command
+	_, err = c.createLoader(ctx, loaderName(stack), nil, leftover)
+	must(err)
 	must(c.ProvideServices(ctx, stack, set, version("b"), none, log))
+	if left, err := c.containers(ctx, docker.Labelled(stackLabel(stack))); err != nil || len(left) > 0 {
+		t.Errorf("%d containers are left: %v", len(left), err)
+	}
+
 	for _, file := range []string{"c", "b"} { // each removes the other
 		last = ""
 		must(c.ProvideServices(ctx, stack, set, version(file), none, log))
