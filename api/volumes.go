@@ -20,6 +20,10 @@ type Volume struct {
 	Part int `json:"part,omitempty"`
 }
 
+// MaxVolumeName is the length of the longest name that users can give to a volume. It is also the name of a directory,
+// which gets the prefix of an environment, and the suffixes of instances and restores.
+const MaxVolumeName = 180
+
 // FileVolumeMark is in the name of a volume that holds one file. Containers only see that file. The name decides this, so that no
 // other service can mount the folder and replace the file with a link to the node's own files.
 const FileVolumeMark = ".devctl-file"

@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
-
 	"devctl/api"
 	"devctl/internal/base/textfile"
 )
@@ -57,7 +55,7 @@ func readAppFolder(dir string) (AppFolder, error) {
 		App string `yaml:"app"`
 	}
 	if err == nil {
-		err = yaml.Unmarshal(text, &content)
+		err = textfile.UnmarshalYAML(text, &content)
 	}
 	if err == nil && content.App == "" { // another program may have a file of this name
 		err = fs.ErrNotExist

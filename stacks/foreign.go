@@ -89,7 +89,7 @@ func (p *Project) hasForeignStack(stack string) bool {
 		Salt            string               `yaml:"encryptionsalt"`
 		SecretsProvider string               `yaml:"secretsprovider"`
 	}
-	if yaml.Unmarshal(text, &file) != nil {
+	if textfile.UnmarshalYAML(text, &file) != nil {
 		return false
 	}
 	return len(file.Config) > 0 || !file.Environment.IsZero() || file.Salt != "" || file.SecretsProvider != ""

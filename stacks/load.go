@@ -1,11 +1,8 @@
 package stacks
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -78,25 +75,21 @@ func (l *loader) document(data []byte) *yaml.Node {
 		l.problems = append(l.problems, Problem{File: l.spec.source.file, Line: line, Message: message})
 	}
 
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	var first, second yaml.Node
-	err := decoder.Decode(&first)
-	if errors.Is(err, io.EOF) {
+	documents, err := textfile.ParseYAML(data)
+	if len(documents) == 1 {
+		err = new(textfile.Budget).AddYAML(documents[0])
+	}
+
+	switch {
+	case err != nil:
+		l.problems = append(l.problems, SyntaxProblem(l.spec.source.file, err))
+	case len(documents) == 0:
 		report(1, "is empty, must be a mapping with the key config")
-		return nil
+	case len(documents) > 1:
+		report(documents[1].Line, "is a second YAML document, must be the only one")
+	default:
+		return documents[0].Content[0]
 	}
-
-	if err == nil {
-		if err = decoder.Decode(&second); errors.Is(err, io.EOF) {
-			return first.Content[0]
-		}
-	}
-
-	if err == nil {
-		report(second.Line, "is a second YAML document, must be the only one")
-		return nil
-	}
-	l.problems = append(l.problems, SyntaxProblem(l.spec.source.file, err))
 	return nil
 }
 

@@ -112,7 +112,7 @@ func parseProject(file string, data []byte) (p *Project, stackDir string, err er
 		StackConfigDir string    `yaml:"stackConfigDir"`
 		Runtime        yaml.Node `yaml:"runtime"`
 	}
-	if err := yaml.Unmarshal(data, &content); err != nil {
+	if err := textfile.UnmarshalYAML(data, &content); err != nil {
 		return nil, "", fmt.Errorf("read project file %s: %w", file, err)
 	}
 	if content.Name == "" {

@@ -1,9 +1,12 @@
 package stacks
 
 import (
+	"errors"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"devctl/internal/base/textfile"
 )
 
 // yamlError matches the start of the parser's error. Only its text has the line, and not always.
@@ -19,8 +22,12 @@ var remedies = map[string]string{
 	"control characters are not allowed":             "check that it is the right file, and save it as UTF-8",
 }
 
-// SyntaxProblem describes why the YAML parser has refused a file.
+// SyntaxProblem describes why the YAML parser has refused a file, or which limit the file exceeds.
 func SyntaxProblem(file string, err error) Problem {
+	if limit, ok := errors.AsType[*textfile.LimitError](err); ok {
+		return Problem{File: file, Line: limit.Line, Column: limit.Column, Message: limit.Err.Error()}
+	}
+
 	match := yamlError.FindStringSubmatch(err.Error())
 	line, _ := strconv.Atoi(match[1]) // 0 if there is none
 

@@ -28,6 +28,7 @@ func CheckStackName(name string) error {
 // validate checks rules that concern several keys. Single values were already checked, and invalid ones are in unsound.
 func (l *loader) validate() {
 	l.validateProvider()
+	l.validateDomain()
 	l.validateWorkingMains()
 	l.validateGroups()
 	l.validateRedis()
@@ -44,6 +45,13 @@ func (l *loader) validate() {
 	l.validateBalancers()
 	l.validateAlarms()
 	l.validateApps()
+}
+
+func (l *loader) validateDomain() {
+	const longest = 253 // in DNS
+	if len(l.spec.Domain) > longest {
+		l.invalid("devctl:domain", shorten(l.spec.Domain), "must have at most %d characters", longest)
+	}
 }
 
 func (l *loader) validateGroups() {

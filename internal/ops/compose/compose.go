@@ -4,7 +4,6 @@ package compose
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -125,7 +124,9 @@ func (l *reader) readFiles(spec *stacks.Spec) (details types.ConfigDetails, _ er
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
 	l.environment(spec, filepath.Dir(first))
 	details.Environment = l.env
-	l.refuseFloods()
+	if l.withinLimits() {
+		l.refuseFloods()
+	}
 
 	defaults := types.ConfigFile{Filename: details.ConfigFiles[0].Filename, Content: []byte(implicit)}
 	details.ConfigFiles = slices.Insert(details.ConfigFiles, 0, defaults)
@@ -153,6 +154,9 @@ func (l *reader) parse(stack string, details types.ConfigDetails) error {
 		l.useStackFiles(project)
 		l.replaceMissingEnvFiles(project)
 		l.written = project.Services
+		if !l.envFilesWithinLimits() {
+			return l.err()
+		}
 		l.noteUsesOfServices()
 		l.project, err = l.references.resolve(project)
 	}
@@ -195,16 +199,6 @@ func (l *reader) translate(spec *stacks.Spec, details types.ConfigDetails) ([]Se
 	return l.withoutLeftOut(services), l.vault.failed
 }
 
-// loadProject calls Compose's library, which panics at some values of the wrong type.
-func loadProject(details types.ConfigDetails, options ...func(*loader.Options)) (_ *types.Project, err error) {
-	defer func() {
-		if recover() != nil {
-			err = errors.New("has a value of the wrong type, such as a list instead of a text")
-		}
-	}()
-	return loader.LoadWithContext(context.Background(), details, options...)
-}
-
 // reader collects the problems of the files of one project.
 type reader struct {
 	naming
@@ -213,6 +207,7 @@ type reader struct {
 
 	earlier   []Service // of other projects
 	documents []document
+	budget    textfile.Budget // of what the files expand to
 	env       types.Mapping
 	portable  types.Mapping        // env without the paths of the checkout and of the user's home
 	addresses func() types.Mapping // see offerAddresses
@@ -224,6 +219,7 @@ type reader struct {
 	builds    map[string]*images.Build // by service
 	egress    []string                 // of services without their own
 	sources   map[string]*source       // by their paths on this machine
+	mounts    map[string][]mount       // by service, see mountsOf
 	named     map[string]string        // what devctl has named volumes after
 	problems  []stacks.Problem
 	notes     []stacks.Problem        // about adapted keys
@@ -234,15 +230,6 @@ type reader struct {
 	remote    bool
 	lacks     bool // a variable or a file is missing on this machine
 
-	architecture string // of the nodes
-}
-
-// asWritten returns the options with which Compose's library adds nothing to the files.
-func asWritten(project string, profiles ...string) func(*loader.Options) {
-	return func(o *loader.Options) {
-		o.SetProjectName(project, true)
-		o.SkipNormalization = true      // it adds keys that are not in the file
-		o.SkipResolveEnvironment = true // only values that are written in the files
-		o.Profiles = profiles
-	}
+	architecture string              // of the nodes
+	conditions   map[string][]string // of depends_on, by the service that others wait for
 }

@@ -150,22 +150,38 @@ func (l *reader) readEnvFile(file string) {
 func (l *reader) refuseIncludedEnv() {
 	for _, d := range l.documents {
 		for _, item := range valueAt(d.root, "include").Content {
-			path := item
-			if item.Kind == yaml.MappingNode {
-				path = valueAt(item, "path")
-			}
-			if len(path.Content) > 0 {
-				path = path.Content[0]
-			}
-			dir := cmp.Or(valueAt(item, "project_directory").Value, filepath.Dir(path.Value))
-			file := filepath.Join(d.resolve(dir), stacks.DefaultEnvFile)
+			path, file := d.includeOf(item)
 			if !isFile(file) || !valueAt(item, "env_file").IsZero() {
 				continue
 			}
 			l.add(stacks.Problem{File: d.file, Line: item.Line, Column: item.Column, Path: "include", Message: fmt.Sprintf(
-				"would read %s, but the stack has %s: write {path: %s, env_file: /dev/null}", file, l.envFile, path.Value)})
+				"would read %s, but the stack has %s: write {path: %s, env_file: /dev/null}", file, l.envFile, path)})
 		}
 	}
+}
+
+// includeOf returns the first path of an item of include as it is written, and the .env that belongs to it.
+func (d document) includeOf(item *yaml.Node) (path, envFile string) {
+	first := item
+	if item.Kind == yaml.MappingNode {
+		first = valueAt(item, "path")
+	}
+	if len(first.Content) > 0 {
+		first = first.Content[0]
+	}
+
+	dir := cmp.Or(valueAt(item, "project_directory").Value, filepath.Dir(first.Value))
+	return first.Value, filepath.Join(d.resolve(dir), stacks.DefaultEnvFile)
+}
+
+// envFilesOf returns the files whose variables Compose's library reads for an item of include.
+func (d document) envFilesOf(item *yaml.Node) (files []string) {
+	eachScalar(valueAt(item, "env_file"), func(n *yaml.Node) { files = append(files, d.resolve(n.Value)) })
+	if len(files) == 0 {
+		_, beside := d.includeOf(item)
+		files = append(files, beside)
+	}
+	return files
 }
 
 // useStackFiles replaces .env in env_file with the stack's file. A service with the app's file also gets the secrets.
@@ -198,8 +214,12 @@ func ParseVariables(text string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := measureVariables(string(decoded), types.Mapping{}.Resolve); err != nil {
+		return nil, err
+	}
+
 	var used []string
-	values, err := parseDotEnv(string(decoded)+"\n", nil, func(name string) (string, bool) {
+	values, err := dotenv.UnmarshalWithLookup(string(decoded)+"\n", func(name string) (string, bool) {
 		used = append(used, name)
 		return "", false
 	})
@@ -223,7 +243,7 @@ func lineWith(text, name string) int {
 	for end := range lines {
 		refers := false
 		entry := strings.Join(lines[start:end+1], "\n") + "\n"
-		_, err := parseDotEnv(entry, nil, func(used string) (string, bool) {
+		_, err := dotenv.UnmarshalWithLookup(entry, func(used string) (string, bool) {
 			refers = refers || used == name
 			return "set", true
 		})

@@ -269,8 +269,8 @@ func (l *reader) ends(name string) bool {
 	}
 	s := l.project.Services[name]
 	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck) || l.extensionOf(name).Host != nil
-	for _, other := range l.project.Services {
-		switch other.DependsOn[name].Condition {
+	for _, condition := range l.conditions[name] {
+		switch condition {
 		case types.ServiceConditionCompletedSuccessfully:
 			return true
 		case types.ServiceConditionHealthy:

@@ -29,18 +29,20 @@ func TestFilesFromWindows(t *testing.T) {
 	}
 }
 
+// numbered repeats a format with the numbers from 0 to n-1.
+func numbered(format string, n int) string {
+	var b strings.Builder
+	for i := range n {
+		fmt.Fprintf(&b, format, i)
+	}
+	return b.String()
+}
+
 func TestWrongFiles(t *testing.T) {
 	t.Parallel()
-	numbered := func(format string, n int) string {
-		var b strings.Builder
-		for i := range n {
-			fmt.Fprintf(&b, format, i)
-		}
-		return b.String()
-	}
 	for _, tc := range []struct{ file, text, want string }{
 		{"team.yaml", "services:\n" + numbered("  s%d: {image: a}\n", 10_000), "team.yaml:1:1: services: has 10000 services, must be at most 500"},
-		{"team.yaml", strings.Repeat("a: b\n", 6000), "and 5996 more"},
+		{"team.yaml", strings.Repeat("a: b\n", 4000), "and 3996 more"},
 		{"team.yaml", numbered("key%d: b\n", 6000), "team.yaml:1:1: has 6000 keys in one mapping, must be at most 5000"},
 		{"team.yaml", strings.Repeat("#", 3<<20), "team.yaml: is larger than 2 MiB"},
 		{"team.yaml", "PK\x03\x04\x00", "team.yaml: is not valid YAML: control characters are not allowed: check that it is the right file"},

@@ -16,9 +16,6 @@ import (
 // complaint matches errors of Compose's own library that name a key or a service.
 var complaint = regexp.MustCompile(`^(?:((?:services|secrets|configs|volumes|networks)\.\S+?):? |service "([^"]+)" )(.*)$`)
 
-// cycle matches the error for services that depend on each other.
-var cycle = regexp.MustCompile(`^dependency cycle detected: ((\S+) .*)`)
-
 // quoting matches the part of a syntax error that repeats a line of a file with variables.
 var quoting = regexp.MustCompile(`(?s)(unterminated quoted value|in variable name|(?:failed to read .*)Invalid template).*`)
 
@@ -37,7 +34,7 @@ func messageOf(err error) string {
 // invalid reports an error of Compose's own library. details are the files that it has loaded.
 func (l *reader) invalid(err error, details types.ConfigDetails) {
 	message := messageOf(err)
-	parts, circle := complaint.FindStringSubmatch(message), cycle.FindStringSubmatch(message)
+	parts := complaint.FindStringSubmatch(message)
 	switch {
 	case strings.HasPrefix(message, " additional properties '"): // at the top level, all in one line
 		for i, key := range strings.Split(message, "'") {
@@ -49,8 +46,6 @@ func (l *reader) invalid(err error, details types.ConfigDetails) {
 		l.report(parts[1], "%s", parts[3])
 	case parts != nil:
 		l.report("services."+parts[2], "%s", parts[3])
-	case circle != nil:
-		l.report("services."+circle[2]+".depends_on", "leads in a circle, %s: remove one of them", circle[1])
 	default:
 		for _, d := range slices.Backward(l.documents) { // a file comes after the one that includes it
 			if l.blame(d, details, message) {

@@ -108,8 +108,8 @@ func (l *reader) nameConflicts(all []Service) {
 				aliases[[2]string{network, name}] = s.Name
 			}
 		}
-		for _, other := range all {
-			if other.hasInstance(s.Name) {
+		for i := range all {
+			if other := &all[i]; other.hasInstance(s.Name) {
 				l.report("services."+s.Name, "is also the name of an instance of %s: choose another one", other.Name)
 			}
 		}

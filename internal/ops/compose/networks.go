@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/graph"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
 
@@ -48,10 +47,10 @@ func (l *reader) connect() {
 			l.project.Services[name] = s
 		}
 		l.divided = l.divided || l.scope != "" || s.NetworkMode == "none"
-		for _, other := range l.project.Services {
-			l.divided = l.divided || !l.together(s, other)
-		}
 	}
+	l.divided = l.divided || !l.allTogether()
+	l.noteConditions()
+
 	for name, network := range l.project.Networks {
 		l.divided = l.divided || bool(network.External)
 		for _, option := range slices.Sorted(maps.Keys(network.DriverOpts)) {
@@ -60,6 +59,16 @@ func (l *reader) connect() {
 			} else {
 				l.report(path, "has %s, which only Docker's own networks know: remove it", option)
 			}
+		}
+	}
+}
+
+// noteConditions notes what others wait for in each service.
+func (l *reader) noteConditions() {
+	l.conditions = map[string][]string{}
+	for _, s := range l.project.Services {
+		for name, dependency := range s.DependsOn {
+			l.conditions[name] = append(l.conditions[name], dependency.Condition)
 		}
 	}
 }
@@ -73,7 +82,7 @@ func (l *reader) dependOnLinks(s types.ServiceConfig) {
 			l.report("services."+s.Name+".links", "has %s, must be a service", written)
 		} else if _, needed := s.DependsOn[other.Name]; !needed {
 			s.DependsOn[other.Name] = types.ServiceDependency{Condition: types.ServiceConditionStarted, Required: true}
-			if graph.CheckCycle(l.project) != nil {
+			if findCircle(l.project.Services, s.Name) != nil {
 				delete(s.DependsOn, other.Name)
 				l.report("services."+s.Name+".links", "has %s, which needs this service first: remove the link, because the name works without it", written)
 			}
@@ -102,6 +111,23 @@ func (l *reader) together(a, b types.ServiceConfig) bool {
 	return slices.ContainsFunc(networks(a), func(own string) bool {
 		return slices.ContainsFunc(networks(b), func(other string) bool { return l.networkName(own) == l.networkName(other) })
 	})
+}
+
+// allTogether reports whether each two services have a network in common.
+func (l *reader) allTogether() bool {
+	byNetworks := map[string]types.ServiceConfig{} // one service stands for all that have the same networks
+	for _, s := range l.project.Services {
+		byNetworks[strings.Join(networks(s), " ")] = s
+	}
+
+	for _, a := range byNetworks {
+		for _, b := range byNetworks {
+			if !l.together(a, b) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // internal reports whether none of a service's networks leads out of the stack.

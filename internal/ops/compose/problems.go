@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/base/textfile"
 	"devctl/stacks"
 )
@@ -16,9 +17,10 @@ import (
 // document is one Compose file.
 type document struct {
 	file     string
-	root     *yaml.Node
-	included bool // another file includes it
-	base     bool // only extends names it, so its services are not those of the stack
+	root     *yaml.Node   // of its first YAML document
+	all      []*yaml.Node // its YAML documents
+	included bool         // another file includes it
+	base     bool         // only extends names it, so its services are not those of the stack
 }
 
 // resolve returns the path of a file that the document names.
@@ -49,8 +51,8 @@ func inOrder(all []stacks.Problem) []stacks.Problem {
 	return all
 }
 
-// Limits of one file. The time that Compose's library needs grows with the square of these numbers.
-const maxServices, maxKeys = 500, 5000
+// maxServices is the limit of one file. The time that Compose's library needs grows with its square.
+const maxServices = 500
 
 // read parses a file for the positions of its keys, and then the files that it includes or extends.
 func (l *reader) read(d document, content []byte) {
@@ -60,17 +62,17 @@ func (l *reader) read(d document, content []byte) {
 		return
 	}
 
-	var root yaml.Node
-	if err := yaml.Unmarshal(content, &root); err != nil {
+	d.all, err = textfile.ParseYAML(content)
+	if err != nil {
 		l.problems = append(l.problems, stacks.SyntaxProblem(d.file, err))
 		return
 	}
-	if len(root.Content) == 0 {
+	if len(d.all) == 0 {
 		l.problems = append(l.problems, stacks.Problem{File: d.file, Message: "is empty, must be a mapping with the key services"})
 		return
 	}
 
-	d.root = root.Content[0]
+	d.root = d.all[0].Content[0]
 	l.documents = append(l.documents, d)
 
 	if n := len(valueAt(d.root, "services").Content) / 2; n > maxServices {
@@ -172,7 +174,7 @@ func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 	}
 }
 
-// checkKeys reports repeated keys, keys with a no-break space around them, and mappings with too many.
+// checkKeys reports repeated keys, and keys with a no-break space around them.
 func (l *reader) checkKeys(file string, n *yaml.Node) {
 	lines := map[string]int{}
 	for i, child := range n.Content {
@@ -192,11 +194,6 @@ func (l *reader) checkKeys(file string, n *yaml.Node) {
 		if child.Style == 0 && strings.TrimSpace(child.Value) != child.Value {
 			refuse("has a no-break space: replace it with a normal space")
 		}
-	}
-
-	if len(lines) > maxKeys {
-		l.add(stacks.Problem{File: file, Line: n.Line, Column: n.Column,
-			Message: fmt.Sprintf("has %d keys in one mapping, must be at most %d: check that it is the right file", len(lines), maxKeys)})
 	}
 }
 
@@ -246,24 +243,36 @@ func (l *reader) at(path, message string) stacks.Problem {
 	return stacks.Problem{File: place.file, Line: place.root.Line, Column: place.root.Column, Path: path, Message: message}
 }
 
-// locate is find that continues in the service that a service extends. seen are the values of extends that led here.
+// locate is find that continues in the service that a service extends. seen are the services that led here.
 func (l *reader) locate(d document, keys []string, seen []*yaml.Node) (place document, depth int) {
 	place.file = d.file
 	place.root, _, depth = find(d.root, keys)
 	if len(keys) < 3 {
 		return place, depth
 	}
-	extends := valueAt(d.root, keys[0], keys[1], "extends")
-	service := cmp.Or(valueAt(extends, "service").Value, extends.Value)
-	file := d.resolve(cmp.Or(valueAt(extends, "file").Value, filepath.Base(d.file)))
-	other := slices.IndexFunc(l.documents, func(d document) bool { return d.file == file })
-	if service == "" || other < 0 || slices.Contains(seen, extends) {
+
+	service := valueAt(d.root, keys[0], keys[1])
+	other, base, found := l.baseOf(d, service)
+	if !found || slices.Contains(seen, service) {
 		return place, depth
 	}
-	if at, found := l.locate(l.documents[other], append([]string{keys[0], service}, keys[2:]...), append(seen, extends)); found > depth {
+	if at, found := l.locate(other, append([]string{keys[0], base}, keys[2:]...), append(seen, service)); found > depth {
 		return at, found
 	}
 	return place, depth
+}
+
+// baseOf returns the name of the service that a service of a document extends, and the document that has it.
+func (l *reader) baseOf(d document, service *yaml.Node) (in document, name string, found bool) {
+	extends := valueAt(service, "extends")
+	name = cmp.Or(valueAt(extends, "service").Value, extends.Value)
+	if name == "" {
+		return in, "", false
+	}
+
+	file := d.resolve(cmp.Or(valueAt(extends, "file").Value, filepath.Base(d.file)))
+	in, found = lists.Find(l.documents, func(d document) bool { return d.file == file })
+	return in, name, found
 }
 
 // valueAt returns the value behind the keys, or an empty node.

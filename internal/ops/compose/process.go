@@ -10,9 +10,16 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"devctl/api"
 	"devctl/internal/base/arch"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/services/containers"
+)
+
+// Limits of Linux, in bytes.
+const (
+	maxFileName = 255
+	maxPath     = 4095
 )
 
 // What Linux knows, without the prefixes SIG, RLIMIT_ and CAP_. A node would refuse anything else when the service starts.
@@ -48,6 +55,30 @@ func (l *reader) checkProcess(path string, s types.ServiceConfig) {
 			if !strings.HasPrefix(folder, "/") {
 				l.report(path+"."+key, "has %s, must be an absolute path", folder)
 			}
+		}
+	}
+}
+
+// checkPaths reports paths in a service's containers that Linux would refuse.
+func (l *reader) checkPaths(path string, s api.Service) {
+	paths := []string{s.WorkingDir}
+	paths = slices.AppendSeq(paths, maps.Keys(s.Copies.Mounts))
+	for _, v := range s.Stored() {
+		paths = append(paths, v.Target)
+	}
+	for _, f := range s.Files {
+		paths = append(paths, f.Path)
+	}
+	for _, mount := range s.Tmpfs {
+		target, _, _ := strings.Cut(mount, ":")
+		paths = append(paths, target)
+	}
+
+	isLong := func(name string) bool { return len(name) > maxFileName }
+	for _, p := range paths {
+		if len(p) > maxPath || slices.ContainsFunc(strings.Split(p, "/"), isLong) {
+			const text = "has the path %.40s…, must have at most %d bytes in each name and %d in all: choose a shorter one"
+			l.report(path, text, p, maxFileName, maxPath)
 		}
 	}
 }

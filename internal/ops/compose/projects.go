@@ -63,8 +63,11 @@ func (l *reader) projectConflicts(own []Service) {
 	}
 }
 
-func (s Service) hasInstance(name string) bool {
+func (s *Service) hasInstance(name string) bool {
 	number, found := strings.CutPrefix(name, s.Name+"-")
+	if !found {
+		return false
+	}
 	n, err := strconv.Atoi(number)
-	return found && err == nil && n <= s.MaxInstances()
+	return err == nil && n <= s.MaxInstances()
 }

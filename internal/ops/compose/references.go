@@ -246,8 +246,10 @@ func (r *references) resolve(project *types.Project) (*types.Project, error) {
 func keepingDefaults(text string, lookup dotenv.LookupFn) dotenv.LookupFn {
 	return func(name string) (string, bool) {
 		value, set := lookup(name)
-		hasDefault := strings.Contains(text, "${"+name+":-") || strings.Contains(text, "${"+name+"-")
-		if hasDefault && value == mark(0, name) {
+		if value != mark(0, name) {
+			return value, set
+		}
+		if strings.Contains(text, "${"+name+":-") || strings.Contains(text, "${"+name+"-") {
 			return "", false
 		}
 		return value, set

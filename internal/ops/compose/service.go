@@ -66,6 +66,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 		l.policies(path, &out, s)
 	}
 
+	l.checkPaths(path, out.Service)
 	l.checkVolumes(path, out)
 	l.checkLabels(path, out)
 	l.checkOverlap(path, out, s)

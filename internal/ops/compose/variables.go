@@ -43,6 +43,16 @@ func envFormat(parse func(text string, earlier map[string]string, lookup dotenv.
 
 // parseDotEnv parses a file that can use and change the variables of earlier ones. The library only takes those as text.
 func parseDotEnv(text string, earlier map[string]string, lookup dotenv.LookupFn) (map[string]string, error) {
+	known := func(name string) (string, bool) {
+		if value, set := lookup(name); set {
+			return value, true
+		}
+		return types.Mapping(earlier).Resolve(name)
+	}
+	if _, err := measureVariables(text, known); err != nil {
+		return nil, err
+	}
+
 	var b strings.Builder
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", "$$", "\n", `\n`)
 	for name, value := range earlier {

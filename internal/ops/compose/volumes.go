@@ -47,9 +47,14 @@ func (m mount) key() string { return "services." + m.service + ".volumes" }
 
 // mountsOf returns a service's own mounts, and those from volumes_from. seen are the services that led here.
 func (l *reader) mountsOf(s types.ServiceConfig, seen ...string) (out []mount) {
+	if known, found := l.mounts[s.Name]; found { // many paths may lead to one service
+		return known
+	}
+
 	for _, v := range s.Volumes {
 		out = append(out, mount{v, s.Name})
 	}
+
 	key := "services." + s.Name + ".volumes_from"
 	for _, from := range slices.Backward(s.VolumesFrom) { // the last one wins
 		name, mode, _ := strings.Cut(strings.TrimPrefix(from, "service:"), ":")
@@ -66,6 +71,8 @@ func (l *reader) mountsOf(s types.ServiceConfig, seen ...string) (out []mount) {
 			}
 		}
 	}
+
+	put(&l.mounts, s.Name, out)
 	return out
 }
 
@@ -114,6 +121,11 @@ func (l *reader) addVolume(out *Service, m mount, v api.Volume, origin string) {
 	} else if origin != "" && other != origin {
 		l.report(m.key(), "has %s, which would share the volume %s with %s: write NAME:%s, and the name under volumes at the top level", origin, v.Name, other, m.Target)
 	}
+	if origin != "" && len(v.Name) > api.MaxVolumeName {
+		const text = "has %s, whose volume would have a name of more than %d characters: choose a shorter name for the project"
+		l.report(m.key(), text, origin, api.MaxVolumeName)
+	}
+
 	v.PerInstance = v.PerInstance && out.Instances > 1
 	out.Volumes = append(out.Volumes, v)
 }
@@ -129,6 +141,8 @@ func (l *reader) declaredVolume(key string) (name string, perInstance, replicate
 	name = cmp.Or(v.Name, key)
 	if strings.Contains(name, "{{") {
 		l.report(at+".name", "is a template: write %s: {per_instance: true} instead, and each instance gets its own volume", extensionKey)
+	} else if len(name) > api.MaxVolumeName {
+		l.report(at, "has a name of %d characters, must be at most %d: choose a shorter one", len(name), api.MaxVolumeName)
 	} else if !containers.VolumeName.MatchString(name) {
 		l.report(at, "has the name %q, must be letters, digits, dots, hyphens and underscores", name)
 	}

@@ -17,10 +17,10 @@ import (
 
 // What services may be called, and what is in them. These texts become parts of units and configurations.
 var (
-	ServiceName  = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$`) // also a host name
-	HostName     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)      // of its other names
+	ServiceName  = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$`)  // also a host name
+	HostName     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$`) // of its other names
 	VariableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
-	VolumeName   = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]*$`) // as podman and Compose accept it
+	VolumeName   = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,254}$`) // as podman accepts it, and a file name
 	// SecretName matches the secrets of services, but not those that the controllers create.
 	SecretName = regexp.MustCompile(`^` + api.InstancePrefix + `[a-z][A-Za-z0-9._-]*$`)
 
