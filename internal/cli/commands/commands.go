@@ -25,6 +25,7 @@ var repeatable = []string{
 }
 
 func Run(ctx context.Context, sess *session.Session, args []string) int {
+	sess.Interrupted = ctx.Done()
 	root := newRootCommand(sess)
 	root.SetArgs(append([]string{}, args...)) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)

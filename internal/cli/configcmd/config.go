@@ -63,15 +63,19 @@ In the repository of an app, it checks the app's Compose files, and what its sta
 		Annotations: cmdutil.Needs(cmdutil.Project, cmdutil.PinnedVersion),
 		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case len(args) > 0:
-				return checkFile(d, args[0])
-			case d.InApp():
-				return checkApp(cmd.Context(), d)
-			}
-			return checkStack(cmd.Context(), d)
+			return ops.Abandonable(d.Interrupted, func() error { return runCheck(cmd.Context(), d, args) })
 		},
 	}
+}
+
+func runCheck(ctx context.Context, d *session.Session, args []string) error {
+	switch {
+	case len(args) > 0:
+		return checkFile(d, args[0])
+	case d.InApp():
+		return checkApp(ctx, d)
+	}
+	return checkStack(ctx, d)
 }
 
 func checkStack(ctx context.Context, d *session.Session) error {

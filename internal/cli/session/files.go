@@ -3,47 +3,84 @@ package session
 import (
 	"context"
 	"fmt"
+	"io"
+	"os"
 
 	"devctl/internal/base/textfile"
 	"devctl/internal/kinds/maintenance/patching"
+	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
-// ReadText is ReadInput for a file that users write. It stops early in one that is too large.
-func ReadText(d *Session, file string) ([]byte, error) {
+// ReadInput reads a file, or stdin for "-".
+func ReadInput(s *Session, file string) ([]byte, error) {
 	if file == "-" {
-		return textfile.Head(d.Streams.In)
+		return s.readStdin(io.ReadAll)
+	}
+	return os.ReadFile(file)
+}
+
+// ReadText is ReadInput for a file that users write. It stops early in one that is too large.
+func ReadText(s *Session, file string) ([]byte, error) {
+	if file == "-" {
+		return s.readStdin(textfile.Head)
 	}
 	return textfile.HeadOf(file)
 }
 
+// readStdin lets Ctrl-C end the wait for input.
+func (s *Session) readStdin(read func(io.Reader) ([]byte, error)) ([]byte, error) {
+	var data []byte
+	err := ops.Abandonable(s.Interrupted, func() (err error) {
+		data, err = read(s.Streams.In)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read stdin: %w", err)
+	}
+
+	select {
+	case <-s.Interrupted: // Ctrl-C also ends the program that writes, so the input may be incomplete
+		return nil, context.Canceled
+	default:
+		return data, nil
+	}
+}
+
 // SayNotes says which keys of the stack's Compose files devctl adapts, and warns of likely mistakes.
-func (d *Session) SayNotes(spec *stacks.Spec) {
-	notes, warnings := compose.Remarks(spec, d.Environ())
+func (s *Session) SayNotes(spec *stacks.Spec) {
+	_ = ops.Abandonable(s.Interrupted, func() error { // the command's next step reports an interruption
+		s.sayNotes(spec)
+		return nil
+	})
+}
+
+func (s *Session) sayNotes(spec *stacks.Spec) {
+	notes, warnings := compose.Remarks(spec, s.Environ())
 	notes = append(notes, spec.Notes()...)
 	if spec.Facts().Firewall {
-		notes = append(notes, compose.WithServices(*spec, d.Environ()).ClosedPortNotes()...)
+		notes = append(notes, compose.WithServices(*spec, s.Environ()).ClosedPortNotes()...)
 	}
 	for _, line := range stacks.Summarize(notes) {
-		d.Say("%s%s", d.ErrStyle().Faint("note: "), line)
+		s.Say("%s%s", s.ErrStyle().Faint("note: "), line)
 	}
-	d.Warn(warnings)
-	d.Warn(spec.UnfitMachines())
-	d.Warn(append(spec.OpenToAll(), compose.UnusedPorts(*spec, d.Environ())...))
-	d.Warn(d.risks(spec))
+	s.Warn(warnings)
+	s.Warn(spec.UnfitMachines())
+	s.Warn(append(spec.OpenToAll(), compose.UnusedPorts(*spec, s.Environ())...))
+	s.Warn(s.risks(spec))
 }
 
 // WarnOfOldImages is for a stack without machines. Later, its status names them.
-func (d *Session) WarnOfOldImages(ctx context.Context) {
-	if old := patching.OldImages(d.ImageDates(ctx), d.Now()); old != "" {
-		d.Warnf("%s, and may lack security updates. `%s` chooses the newest packages.", old, d.Command("outdated --update"))
+func (s *Session) WarnOfOldImages(ctx context.Context) {
+	if old := patching.OldImages(s.ImageDates(ctx), s.Now()); old != "" {
+		s.Warnf("%s, and may lack security updates. `%s` chooses the newest packages.", old, s.Command("outdated --update"))
 	}
 }
 
 // Warn prints warnings about a file, even with --quiet.
-func (d *Session) Warn(problems []stacks.Problem) {
+func (s *Session) Warn(problems []stacks.Problem) {
 	for _, line := range stacks.Summarize(problems) {
-		fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+line)
+		fmt.Fprintln(s.Streams.Err, s.ErrStyle().Warn("warning: ")+line)
 	}
 }

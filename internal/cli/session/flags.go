@@ -3,7 +3,6 @@ package session
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strconv"
 	"strings"
@@ -122,11 +121,4 @@ func (s *Session) bindSelectedStack(cmd *cobra.Command) error {
 		s.Global.Stack = s.Global.Selected
 	}
 	return nil
-}
-
-func ReadInput(s *Session, file string) ([]byte, error) {
-	if file == "-" {
-		return io.ReadAll(s.Streams.In)
-	}
-	return os.ReadFile(file)
 }

@@ -60,6 +60,8 @@ type Session struct {
 	held         *statecopy.Held // during Hold, or nil
 	// Interrupt stops the command like the first Ctrl-C.
 	Interrupt func()
+	// Interrupted is closed after that. It is for work that takes no context, see ops.Abandonable.
+	Interrupted <-chan struct{}
 
 	publishLater bool // see PublishLater
 }
@@ -165,6 +167,7 @@ func (s *Session) ServicesWith(opts deploy.Options) deploy.Services {
 		Options:     opts,
 		Exports:     s.exports(),
 		Environ:     s.Environ,
+		Interrupted: s.Interrupted,
 		Images:      s.ImageStore,
 		Bundles:     s.Bundles,
 		Project:     s.projectFolder,

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/drafts"
 	"devctl/stacks"
@@ -19,7 +20,8 @@ import (
 
 // derive writes a stack for the project's app, or a copy of another stack.
 func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r drafts.Request, format output.Format) error {
-	if err := compose.Survey(&r.App, r.Stack, d.Environ()); err != nil {
+	survey := func() error { return compose.Survey(&r.App, r.Stack, d.Environ()) }
+	if err := ops.Abandonable(d.Interrupted, survey); err != nil {
 		return err
 	}
 	draft, err := drafts.New(project, r)

@@ -133,7 +133,8 @@ func runOfflinePreview(ctx context.Context, sess *session.Session, opts previewO
 	if err != nil {
 		return err
 	}
-	if err := compose.Check(spec, sess.Environ()); err != nil {
+	check := func() error { return compose.Check(spec, sess.Environ()) }
+	if err := ops.Abandonable(ctx.Done(), check); err != nil {
 		return err
 	}
 	sess.SayNotes(spec)

@@ -53,6 +53,8 @@ type Services struct {
 	Project func() string
 	// ProjectName is the name in Pulumi.yaml, which is the same in every checkout.
 	ProjectName string
+	// Interrupted stops the reading of Compose files, see ops.Abandonable. It may be nil.
+	Interrupted <-chan struct{}
 	// Exports are as in compose.Vault.
 	Exports []string
 	// Checkout describes the folder of an app.
@@ -79,8 +81,7 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 }
 
 func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
-	vault.Exports = own.Exports
-	services, err := compose.Load(spec, own.Environ(), vault)
+	services, err := own.read(spec, vault)
 
 	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return !n.Has(api.RoleWorker) })
 	for i := range services {
@@ -97,6 +98,23 @@ func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 		problem := stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()}
 		return services, &stacks.SpecError{Problems: []stacks.Problem{problem}, Next: "devctl docs limits lists the limits"}
 	}
+	return services, err
+}
+
+// read is compose.Load that ends soon after an interruption.
+func (own Services) read(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
+	filled := *vault // abandoned work still writes to it
+	filled.Exports = own.Exports
+	var services []compose.Service
+	err := ops.Abandonable(own.Interrupted, func() (err error) {
+		services, err = compose.Load(spec, own.Environ(), &filled)
+		return err
+	})
+	if errors.Is(err, context.Canceled) {
+		return nil, err
+	}
+
+	*vault = filled
 	return services, err
 }
 

@@ -130,10 +130,10 @@ func (d Doctor) dockerProblems(ctx context.Context) []error {
 	return d.Host.Preflight(ctx, d.Spec)
 }
 
-func (d Doctor) checkSpec(context.Context) Finding {
+func (d Doctor) checkSpec(ctx context.Context) Finding {
 	err := d.Mistakes
 	if err == nil {
-		err = compose.Check(d.Spec, d.Environ())
+		err = ops.Abandonable(ctx.Done(), func() error { return compose.Check(d.Spec, d.Environ()) })
 	}
 	var wrong *stacks.SpecError
 	switch {
