@@ -195,6 +195,9 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	if !containers.VolumeName.MatchString(name) {
 		return "", ops.Inputf("invalid volume name %q: use letters and digits, and then also _ . -", name)
 	}
+	if len(name) > api.MaxVolumeName {
+		return "", ops.Inputf("the volume name has %d characters: use at most %d", len(name), api.MaxVolumeName)
+	}
 	archive, err := openArchive(file)
 	if err != nil {
 		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
