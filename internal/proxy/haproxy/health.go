@@ -1,15 +1,14 @@
 package haproxy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"regexp"
 	"strings"
 	"time"
 
-	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 )
 
 // Health controls the HealthPort of a running proxy. Its value is the socket of the master process.
@@ -56,35 +55,40 @@ func (h Health) SetCutOff(ctx context.Context, cutOff bool) error {
 	return h.set(ctx, cutOffMap, "")
 }
 
-// set gives a map its only value, or empties it. The file comes first, because a reload can come at any time.
+// set gives a map its only value, or empties it.
 func (h Health) set(ctx context.Context, name, value string) error {
-	entry, verb := "", "clear"
+	entry := ""
 	if value != "" {
 		entry = "server " + value
-		verb = "add"
 	}
-	if err := atomicfile.Write(stateFile(string(h), name), []byte(entry+"\n"), 0o444); err != nil {
-		return fmt.Errorf("store the state of the health port: %w", err)
+	return setState(ctx, string(h), name, entry+"\n", func(w worker) error { return w.setMap(ctx, name, entry) })
+}
+
+// setMap adds an entry to all maps from a file, or empties them. The IDs of maps only hold for one process.
+func (w worker) setMap(ctx context.Context, name, entry string) error {
+	if w.old { // it accepts no more checks
+		return nil
 	}
 
-	process := "@!" + Worker(ctx, string(h)) // the IDs of maps only hold for one process
-	maps, err := ask(ctx, string(h), process+" show map;quit")
+	maps, err := w.ask(ctx, "show map")
 	if err != nil {
 		return err
 	}
+	found := lists.Filter(mapLine.FindAllStringSubmatch(maps, -1), func(line []string) bool { return line[2] == name })
+	if len(found) == 0 {
+		return fmt.Errorf("find %s: HAProxy answered %.100q", name, maps)
+	}
 
-	var commands string
-	for _, found := range mapLine.FindAllStringSubmatch(maps, -1) {
-		if found[2] == name {
-			commands += fmt.Sprintf("%s %s map #%s %s;", process, verb, found[1], entry)
+	verb := "add"
+	if entry == "" {
+		verb = "clear"
+	}
+	for _, line := range found {
+		if err := w.change(ctx, fmt.Sprintf("%s map #%s %s", verb, line[1], entry)); err != nil {
+			return fmt.Errorf("change %s: %w", name, err)
 		}
 	}
-
-	answer, err := ask(ctx, string(h), commands+"quit")
-	if err == nil && (commands == "" || strings.TrimSpace(answer) != "") {
-		err = fmt.Errorf("change %s: HAProxy answered %.100q", name, cmp.Or(answer, maps))
-	}
-	return err
+	return nil
 }
 
 // reloadTimeout is how long a busy machine may need for a reload.

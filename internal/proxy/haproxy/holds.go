@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
 )
 
@@ -62,25 +61,15 @@ func SetHolds(ctx context.Context, sock string, holds []Hold) error {
 	text := strings.Join(lists.Map(holds, func(h Hold) string {
 		return fmt.Sprintf("%d:%s:%d", h.Port, h.Stage, h.Until.Unix())
 	}), ",")
-	if err := atomicfile.Write(stateFile(sock, "holds"), []byte(text), 0o444); err != nil {
-		return fmt.Errorf("store the holds: %w", err)
-	}
 
-	all, err := allWorkers(ctx, sock)
-	if err != nil {
-		return fmt.Errorf("set the holds: %w", err)
-	}
-	for _, w := range all {
+	return setState(ctx, sock, "holds", text, func(w worker) error {
 		answer, err := w.ask(ctx, "set holds "+text)
-		if err != nil {
-			return err
-		}
 		holdsNothing := w.old || strings.HasPrefix(answer, "Unknown command") // it may have ended, or has no listeners
-		if !holdsNothing && !strings.HasPrefix(answer, "Done.") {
+		if err == nil && !holdsNothing && !strings.HasPrefix(answer, "Done.") {
 			return fmt.Errorf("ask HAProxy to hold clients: it answered %.100q", answer)
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // HasRequests reports whether one of the Users of a database works on a request that is younger than maxAge.

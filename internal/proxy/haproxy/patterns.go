@@ -47,12 +47,8 @@ func (w worker) setPatterns(ctx context.Context, file string, want []string) err
 // changePatterns adds or deletes patterns. verb is "add" or "del".
 func (w worker) changePatterns(ctx context.Context, verb, file string, patterns []string) error {
 	for _, pattern := range patterns {
-		answer, err := w.ask(ctx, fmt.Sprintf("%s acl %s %s", verb, file, pattern))
-		if err != nil {
-			return err
-		}
-		if refusal := strings.TrimSpace(answer); refusal != "" {
-			return fmt.Errorf("%s a pattern in %s: HAProxy answered %.100q", verb, file, refusal)
+		if err := w.change(ctx, fmt.Sprintf("%s acl %s %s", verb, file, pattern)); err != nil {
+			return fmt.Errorf("%s a pattern in %s: %w", verb, file, err)
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/lists"
 	"devctl/units"
 )
@@ -51,6 +52,25 @@ func allWorkers(ctx context.Context, sock string) ([]worker, error) {
 	return all, err
 }
 
+// setState stores a state for later processes, and gives it to those that run. The file comes first, because a reload
+// can come at any time.
+func setState(ctx context.Context, sock, name, text string, order func(worker) error) error {
+	if err := atomicfile.Write(stateFile(sock, name), []byte(text), 0o444); err != nil {
+		return fmt.Errorf("store the state %s of HAProxy: %w", name, err)
+	}
+
+	all, err := allWorkers(ctx, sock)
+	if err != nil {
+		return fmt.Errorf("set the state %s of HAProxy: %w", name, err)
+	}
+	for _, w := range all {
+		if err := order(w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func oldWorkers(ctx context.Context, sock string) ([]worker, error) {
 	all, err := workers(ctx, sock)
 	return lists.Filter(all, func(w worker) bool { return w.old }), err
@@ -72,6 +92,15 @@ func (w worker) ask(ctx context.Context, command string) (string, error) {
 		return "", nil
 	}
 	return answer, err
+}
+
+// change sends a command that has no answer if it works.
+func (w worker) change(ctx context.Context, command string) error {
+	answer, err := w.ask(ctx, command)
+	if refusal := strings.TrimSpace(answer); err == nil && refusal != "" {
+		return fmt.Errorf("HAProxy answered %.100q", refusal)
+	}
+	return err
 }
 
 func (w worker) hasEnded(ctx context.Context) bool {
