@@ -219,8 +219,12 @@ func TestRetriesStayWithinLimits(t *testing.T) {
 		if !now.Before(f.Next) {
 			f = f.after(issuer{}, orderError{error: errors.New("no"), cause: causeConnection}, now)
 		}
-		if allowed := allowedFailures + int(now.Sub(start)/refillTime); f.Count > allowed {
-			t.Fatalf("%d failures in %s, want at most %d", f.Count, now.Sub(start), allowed)
+
+		elapsed := now.Sub(start)
+		most := allowedFailures + int(elapsed/refillTime)
+		least := most - 1 // one is reserved for the moment when the host gets better
+		if f.Count > most || f.Count < least && elapsed > time.Minute {
+			t.Fatalf("%d failures in %s, want from %d to %d", f.Count, elapsed, least, most)
 		}
 	}
 }
