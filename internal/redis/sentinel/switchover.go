@@ -26,6 +26,17 @@ var pauseWrites = redis.Command{"CLIENT", "PAUSE", "5000", "WRITE"}
 // errNoReplica means that there is nothing to wait for.
 var errNoReplica = errors.New("no member that stays responds")
 
+// Primary returns the address (host:port) that most Sentinels name as the primary of a server, or "".
+func Primary(ctx context.Context, sentinels []string, password, name string) string {
+	return agreed(askAbout(ctx, sentinels, password, name), len(sentinels))
+}
+
+// askAbout returns what each Sentinel knows about a server now. One that does not respond names no primary.
+func askAbout(ctx context.Context, sentinels []string, password, name string) []view {
+	known, _ := askAll(ctx, sentinels, password, redis.Command{"SENTINEL", "MASTER", name})
+	return viewsOf(known, name)
+}
+
 // Switchover is a planned change of a server's primary.
 type Switchover struct {
 	Sentinels []string // host:port; an empty one does not run
@@ -48,8 +59,7 @@ func (s Switchover) Run(ctx context.Context) (primary string, err error) {
 	}
 
 	for {
-		known, _ := askAll(ctx, s.Sentinels, s.Password, redis.Command{"SENTINEL", "MASTER", s.Group}) // most are enough
-		views := viewsOf(known, s.Group)
+		views := askAbout(ctx, s.Sentinels, s.Password, s.Group)
 		if primary := agreed(views, len(s.Sentinels)); primary != "" && primary != s.From {
 			return primary, nil
 		}
@@ -147,8 +157,7 @@ func (c ServerCopy) Yield(ctx context.Context, sentinels []string) (primary stri
 	if errors.Is(err, syscall.ECONNREFUSED) || err == nil && info["role"] != "master" {
 		return "", nil
 	}
-	known, _ := askAll(ctx, sentinels, c.Password, redis.Command{"SENTINEL", "MASTER", c.Server}) // most are enough
-	if agreed(viewsOf(known, c.Server), len(sentinels)) != c.Address {
+	if Primary(ctx, sentinels, c.Password, c.Server) != c.Address {
 		return "", nil
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -84,11 +85,12 @@ func (s state) planSwitchover(ctx context.Context, one api.RedisServer, node str
 	if len(there) == 0 {
 		return refuse(http.StatusBadRequest, "Redis server %s has no member on %.80q", one.Name, node)
 	}
-	addresses := s.copies(one)
+
 	var err error
-	if move.From, err = s.primary(one); err != nil {
+	if move.From, err = s.livePrimary(ctx, one); err != nil {
 		return refuse(http.StatusConflict, "Redis server %s has no primary that could hand over: %v", one.Name, err)
 	}
+	addresses := s.copies(one)
 	if slices.ContainsFunc(there, func(a api.Assignment) bool { return addresses[a.Instance.Number] == move.From }) {
 		move.To = move.From
 		return move, nil
@@ -98,9 +100,22 @@ func (s state) planSwitchover(ctx context.Context, one api.RedisServer, node str
 		move.To = addresses[a.Instance.Number]
 		info, err := redis.Info(ctx, move.To, sentinel.Manager(s.manager))
 		inSync := info["master_link_status"] == "up" && info["slave_priority"] != "0"
-		if err == nil && (inSync || info["role"] == "master") { // the leader may not have stored a switchover yet
+		if err == nil && (inSync || info["role"] == "master") { // its promotion or its demotion may be in progress
 			return move, nil
 		}
 	}
 	return refuse(http.StatusConflict, "the member of %s on %s is not in sync, so it cannot take over", one.Name, node)
+}
+
+// livePrimary is primary for a decision. It asks the Sentinels, because the leader only stores a failover in its next pass.
+func (s state) livePrimary(ctx context.Context, one api.RedisServer) (string, error) {
+	if one.Copies() == 1 { // no Sentinel watches it
+		return s.primary(one)
+	}
+
+	named := sentinel.Primary(ctx, s.sentinels(), s.manager, one.Group)
+	if !slices.Contains(slices.Collect(maps.Values(s.copies(one))), named) {
+		return "", errors.New("most Sentinels do not name a member whose node responds")
+	}
+	return named, nil
 }
