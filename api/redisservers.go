@@ -131,6 +131,9 @@ const CopyVolumes = `[a-z0-9-]+` + serverSuffix + `(-[0-9]+)?`
 
 var copyVolume = regexp.MustCompile("^" + CopyVolumes + "$")
 
+// IsCopyVolume reports whether a volume has a name that CopyVolume can return.
+func IsCopyVolume(name string) bool { return copyVolume.MatchString(name) }
+
 // CopyVolume returns the name of the volume of one copy of a Redis server. The first copy is number 1.
 func CopyVolume(service string, number int) string {
 	if number == 1 {

@@ -83,12 +83,15 @@ func CopiesFolder(image string) string { return HashOf(image)[:24] }
 // VolumeFile is the name of the file in a volume that holds one file.
 const VolumeFile = "file"
 
+// InDatabase reports whether a volume belongs to a database server.
+func (d *Deployment) InDatabase(volume string) bool {
+	return IsCopyVolume(volume) || slices.ContainsFunc(d.Postgres, func(s PostgresServer) bool { return s.Owns(volume) })
+}
+
 // ServiceVolumes returns the sorted volumes that belong to no database and to no environment.
 func (d *Deployment) ServiceVolumes() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Volumes)), func(volume string) bool {
-		return copyVolume.MatchString(volume) ||
-			slices.ContainsFunc(d.Postgres, func(s PostgresServer) bool { return s.Owns(volume) }) ||
-			slices.ContainsFunc(d.Environments, func(e Environment) bool { return e.Owns(volume) })
+		return d.InDatabase(volume) || slices.ContainsFunc(d.Environments, func(e Environment) bool { return e.Owns(volume) })
 	})
 }
 

@@ -90,7 +90,7 @@ func IsDatabasePort(port int) bool {
 
 // IsDatabaseVolume reports whether a volume has a copy of a Redis server or a PostgreSQL server.
 func IsDatabaseVolume(name string) bool {
-	return redisservers.IsVolume(name) || postgresservers.IsVolume(name)
+	return api.IsCopyVolume(name) || postgresservers.IsVolume(name)
 }
 
 // CheckLostVolumes refuses new versions of the services whose volumes are lost. Without before, all versions are new.

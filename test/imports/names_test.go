@@ -31,7 +31,7 @@ var products = []rule{
 		homes: []string{
 			"images", "backup/part.go", "backup/rdb", "proxy/haproxy", "proxy/gateway", "kinds/capacity",
 			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/observability/alarms",
-			"kinds/maintenance/chaos/holdings.go", "kinds/maintenance/patching/holdings.go", "kinds/maintenance/disruption/data.go",
+			"kinds/maintenance/chaos/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go",
 			"api/codes.go", "api/conditions.go", "api/inventory.go", "api/uncoded.go",
 		},
@@ -51,14 +51,13 @@ var products = []rule{
 		pattern: regexp.MustCompile(`(?i:postgres)`),
 		homes: []string{
 			"api", "backup", "backup/wal", "proxy/gateway", "kinds/capacity", "kinds/services/containers",
-			"kinds/services/environments/databases.go", "kinds/observability/alarms", "kinds/maintenance/chaos/holdings.go",
-			"kinds/maintenance/patching/holdings.go", "kinds/maintenance/disruption/data.go",
+			"kinds/services/environments/databases.go", "kinds/observability/alarms", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go", "ops/compose", "ops/backups", "ops/backupcheck",
 			"ops/servicediff", "cli/backupcmd", "cli/planview", "cli/view",
 		},
 		exceptions: []string{
 			"components/aws/policy.go",
-			"ops/machines/drain.go", "ops/volumes/volumes.go", "cli/commands/groups.go", "cli/nodecmd/logs.go",
+			"ops/machines/data.go", "ops/volumes/volumes.go", "cli/commands/groups.go", "cli/nodecmd/logs.go",
 			"cli/session/access.go", "cli/session/gateway.go", "cli/statuscmd/status.go",
 			"cli/upcmd/backups.go", "cli/upcmd/destroy.go",
 		},
@@ -100,7 +99,7 @@ var folders = rule{
 		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/maintenance/chaos",
 		"kinds/maintenance/disruption/data.go", "ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
 	},
-	exceptions: []string{"cli/planview/risks.go", "ops/machines/drain.go"},
+	exceptions: []string{"cli/planview/risks.go", "ops/machines/data.go", "ops/machines/drain.go"},
 }
 
 var clouds = rule{

@@ -31,11 +31,7 @@ func WaitSpared(ctx context.Context, stack ops.Stack, spec *stacks.Spec, configs
 	}
 
 	if clouds.Driver(spec.Provider).InPlace {
-		leaving := lists.Map(losses, func(l Loss) string { return l.Name })
-		if err := machines.CheckVolumesStay(ctx, stack, leaving); err != nil {
-			return err
-		}
-		return checkDatabasesStay(ctx, stack, leaving)
+		return machines.CheckDataStays(ctx, stack, lists.Map(losses, func(l Loss) string { return l.Name }))
 	}
 
 	if losesEtcdDisk(losses) { // the same update may only create the other main nodes

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -43,45 +41,13 @@ func Vacate(ctx context.Context, s ops.Stack, spec *stacks.Spec, node api.Identi
 		return st, err
 	}
 	_, err = DeployWithout(ctx, s, node.Name)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict && mayHaveServers(ctx, s.API, node.Name) {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict && mayHaveMembers(ctx, s.API, node.Name) {
 		return st, refusal // it has got data since the preview
 	}
 	if err != nil && ctx.Err() == nil {
 		s.Say("The stack misses %s until the deployment: %v", node.Name, err)
 	}
 	return st, nil
-}
-
-var serverVolume = regexp.MustCompile("^" + api.CopyVolumes + "$")
-
-// mayHaveServers reports whether a node may have data of servers on request, or of replicated folders. Both move without a change of the spec.
-func mayHaveServers(ctx context.Context, c ops.Observer, node string) bool {
-	now, err := ops.Ask(ctx, c.Assignments)
-	for name, location := range now.Volumes {
-		if on, _ := api.SplitLocation(location); on == node && (serverVolume.MatchString(name) || api.IsPostgres(name)) || now.Folders.Named(name).On(node).Complete {
-			return true
-		}
-	}
-	return err != nil
-}
-
-// CheckVolumesStay refuses to wipe running nodes that have the only copy of a volume, even if no service uses it.
-// Databases and replicated folders have their own checks.
-func CheckVolumesStay(ctx context.Context, s ops.Stack, leaving []string) error {
-	now, err := ops.Ask(ctx, s.API.Assignments)
-	if err != nil {
-		return fmt.Errorf("list the volumes, nothing was changed: %w", err)
-	}
-	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
-		node, _ := api.SplitLocation(now.Volumes[name])
-		runs := slices.ContainsFunc(now.Live, func(n api.Identity) bool { return n.Name == node })
-		hasOwnCheck := serverVolume.MatchString(name) || api.IsPostgres(name) || now.Folders.Named(name).Name != ""
-		if runs && slices.Contains(leaving, node) && !hasOwnCheck {
-			return ops.WithNext(fmt.Errorf("%s has the only copy of volume %s, nothing was changed", node, name),
-				"%s saves it, and %s deletes it", "volume export "+name+" FILE", "volume delete "+name)
-		}
-	}
-	return nil
 }
 
 // HandOver waits like WaitReplaceable, and then until other nodes have taken the node's services and primaries.
@@ -102,7 +68,7 @@ func moveWork(ctx context.Context, s ops.Stack, st api.Status, node api.Identity
 		if err := checkRoom(ctx, s, st, node); err != nil {
 			return st, err
 		}
-	case !mayHaveServers(ctx, s.API, node.Name):
+	case !mayHaveMembers(ctx, s.API, node.Name):
 		return st, nil
 	}
 	_, err := DrainWorker(ctx, s, node.Name, ops.HealTimeout)

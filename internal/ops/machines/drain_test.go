@@ -24,6 +24,7 @@ func TestVacateKeepsNewData(t *testing.T) {
 	refusal := &api.Error{Status: http.StatusConflict, Message: "cannot deploy"}
 	for node, want := range map[string]error{"worker-1": nil, "worker-9": refusal} {
 		now := api.Assigned{Deployment: &api.Deployment{}, Volumes: map[string]string{"cache_redis": node, "of-a-removed-service": "worker-9"}}
+		now.Servers = []api.RedisServer{{Name: "cache"}}
 		c := &drainers{opstest.Controllers{Statuses: []api.Status{{}}, Assigned: now, Refuse: refusal}}
 		stack, _ := opstest.StackOf(&c.Controllers)
 		stack.API = c
@@ -33,16 +34,19 @@ func TestVacateKeepsNewData(t *testing.T) {
 	}
 }
 
-func TestUnusedVolumesStay(t *testing.T) {
+func TestDataStays(t *testing.T) {
 	t.Parallel()
+	members := []api.PostgresCopy{{Node: "main-2", State: api.CopySyncing}, {Node: "main-5", State: api.CopyPrimary}}
 	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
-		Live: []api.Identity{{Name: "main-1"}, {Name: "main-2"}},
+		Live:     []api.Identity{{Name: "main-1"}, {Name: "main-2"}, {Name: "main-4"}},
+		Postgres: []api.PostgresServer{{Name: "shop", ID: "a", Copies: members}},
 		Volumes: map[string]string{
 			"unused": api.Location("main-1", "disk"), "cache_redis-2": "main-2", "shop_postgres-a-2": "main-2", "lost": "main-3",
+			"own_postgres_data": "main-4",
 		},
 	}})
-	for node, refused := range map[string]bool{"main-1": true, "main-2": false, "main-3": false} {
-		if err := machines.CheckVolumesStay(t.Context(), stack, []string{node}); (err != nil) != refused {
+	for node, refused := range map[string]bool{"main-1": true, "main-2": false, "main-3": false, "main-4": true, "main-5": true} {
+		if err := machines.CheckDataStays(t.Context(), stack, []string{node}); (err != nil) != refused {
 			t.Errorf("without %s: %v", node, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/lists"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/maintenance/disruption"
 	"devctl/units"
 )
@@ -17,6 +18,7 @@ import (
 type guard struct {
 	disruption.Stack
 	assignments []api.Assignment
+	units       kind.Units
 	fleet       bool // the controllers have a token with which they create machines
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/maintenance/disruption"
 )
 
@@ -18,11 +19,13 @@ func needsNothing(api.Status, api.Identity) (bool, error) { return false, nil }
 func bare(count func() int, zone func(i int) int) guard {
 	g := guard{Stack: disruption.Stack{Status: api.Status{Healthy: true, Settled: true}, Needs: needsNothing}}
 	g.Deployment.Volumes = map[string]string{}
+	g.units = kind.Units{}
 	for _, role := range api.Roles() {
 		for i := range count() {
 			n := api.Identity{Name: fmt.Sprint(role, "-", i+1), Role: role, Zone: string(rune('a' + zone(i)))}
 			g.Deployment.Nodes = append(g.Deployment.Nodes, n)
 			g.Status.Nodes = append(g.Status.Nodes, api.NodeStatus{Name: n.Name, Role: role, Zone: n.Zone})
+			g.units[n.Name] = map[string]api.UnitStatus{}
 			if role == api.RoleMain {
 				g.Status.Etcd.Members++
 				g.Status.Etcd.Healthy++
@@ -78,15 +81,23 @@ func (m *model) addShard(string) (good []string) {
 	return append(good, nodes[0])
 }
 
-func (m *model) addServer(name string) []string {
+func (m *model) addServer(name string) (good []string) {
 	nodes := m.some(api.RoleWorker, 3)
 	nodes = append(nodes, nodes[:m.random.IntN(2)]...) // copies may share a node
 	s := api.RedisServer{Name: name, Replicas: len(nodes) - 1}
-	for i, node := range nodes {
-		m.Deployment.Volumes[api.CopyVolume(s.Service(), i+1)] = node
-	}
 	m.Deployment.Servers = append(m.Deployment.Servers, s)
-	return m.assign(s.Service(), nodes)
+
+	for i, node := range nodes {
+		volume := api.CopyVolume(s.Service(), i+1)
+		m.Deployment.Volumes[volume] = node
+		a := api.Assignment{Node: node, Unit: volume, Service: s.Service(), Instance: &api.Instance{Number: i + 1}}
+		m.assignments = append(m.assignments, a)
+		if i == 0 || m.random.IntN(4) > 0 {
+			m.units[node][a.Unit] = api.UnitStatus{Active: "active"}
+			good = append(good, node)
+		}
+	}
+	return good
 }
 
 func (m *model) addPostgres(name string) []string {
@@ -98,6 +109,7 @@ func (m *model) addPostgres(name string) []string {
 	}
 	s.Copies[0].State = api.CopyPrimary
 	m.Status.Postgres = append(m.Status.Postgres, s)
+	m.Deployment.Postgres = m.Status.Postgres
 	return nodes
 }
 
@@ -119,6 +131,7 @@ func (m *model) addFolder(name string) []string {
 		f.Copies = append(f.Copies, api.CopyStatus{Node: node, Responds: true, Complete: true, SavedOn: slices.Delete(saved, i, i+1)})
 	}
 	m.Status.Folders, m.Deployment.Volumes[name] = append(m.Status.Folders, f), nodes[0]
+	m.Deployment.Folders = append(m.Deployment.Folders, api.Folder{Name: name})
 	return latest
 }
 

@@ -1,13 +1,11 @@
 package chaos
 
 import (
-	"maps"
-	"slices"
-
 	"devctl/api"
+	"devctl/internal/kinds/services/containers"
 )
 
-// holdings returns all that the stack must keep, except replicated folders.
+// holdings returns all that the stack must keep, except replicated folders. Each of their copies may have other files.
 func (g guard) holdings() []holding {
 	hosts := map[string][]string{} // by service
 	for _, a := range g.assignments {
@@ -18,30 +16,10 @@ func (g guard) holdings() []holding {
 	out := append(g.shards(),
 		quorum("the Redis Sentinels", len(hosts[api.ServiceSentinel]), hosts[api.ServiceSentinel]),
 		holding{hosts[api.ServiceBalancer], 1, "it has the last load balancer"})
-	counted := map[string]bool{} // volumes
-	for _, s := range g.Deployment.Servers {
-		if !s.Deleted {
-			out = append(out, copies("Redis server "+s.Name, hosts[s.Service()]...))
-		}
-		for number := range s.Copies() {
-			counted[api.CopyVolume(s.Service(), number+1)] = true
-		}
-	}
-	for _, s := range g.Status.Postgres {
-		var good []string
-		for _, c := range s.Copies {
-			if counted[s.Volume(c.Number)] = true; c.InSync() {
-				good = append(good, c.Node)
-			}
-		}
-		out = append(out, copies("PostgreSQL server "+s.Name, good...))
-	}
-	for _, f := range g.Status.Folders {
-		counted[f.Name] = true
-	}
-	for _, name := range slices.Sorted(maps.Keys(g.Deployment.Volumes)) {
-		if node, _ := api.SplitLocation(g.Deployment.Volumes[name]); !counted[name] {
-			out = append(out, copies("volume "+name, node))
+
+	for _, set := range containers.DataSets(g.Deployment, g.assignments, g.units) {
+		if set.Kind != containers.Volume || set.IsPlain() {
+			out = append(out, copies(set.String(), set.InSync()...))
 		}
 	}
 	return out

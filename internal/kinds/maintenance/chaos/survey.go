@@ -35,15 +35,18 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	if err != nil || s.Deployment == nil {
 		return g, err
 	}
+
 	token, err := k.Secret(ctx, facts.FleetToken)
 	if err != nil && !errors.Is(err, kind.ErrNoSecret) {
-		return g, err
+		return g, fmt.Errorf("read the token that replaces machines: %w", err)
 	}
 	g.Deployment = s.Target()
+	g.units = s.Units
 	g.fleet = token != ""
 	if !st.Healthy {
 		return g, nil
 	}
+
 	failures := make([]error, len(s.Nodes))
 	var all sync.WaitGroup
 	for i, n := range s.Nodes {
@@ -51,6 +54,7 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	}
 	g.Found = disruption.Copies(ctx, s)
 	all.Wait()
+
 	for i, n := range s.Nodes {
 		if failures[i] != nil {
 			g.Found = append(g.Found, fmt.Sprintf("%s does not respond: %v", n.Name, failures[i]))
@@ -97,7 +101,7 @@ func (k keeper) ask(ctx context.Context, n api.NodeRecord, method, query string,
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("read the answer of its agent: %w", err)
 	}
 	if resp.StatusCode != http.StatusOK || json.Unmarshal(text, &life) != nil {
 		return "", fmt.Errorf("its agent says %q", bytes.TrimSpace(text))

@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/web/dnsrecords"
 	"devctl/internal/kinds/web/externalbalancer"
 )
@@ -34,14 +35,9 @@ func downtime(state kind.State, server string) (out []string) {
 		}
 	}
 
-	for _, s := range d.Postgres {
-		if len(s.Copies) == 1 && s.Copies[0].Node == server && !s.Deleted {
-			out = append(out, fmt.Sprintf("PostgreSQL server %s has no replica", s.Name))
-		}
-	}
-	for _, s := range d.Servers {
-		if s.Copies() == 1 && runsOn(current, s.Service(), 1, server) && !s.Deleted {
-			out = append(out, fmt.Sprintf("Redis server %s has no replica", s.Name))
+	for _, set := range containers.DataSets(d, current, state.Units) {
+		if set.Kind != containers.Volume && set.OnlyOn(server) {
+			out = append(out, set.String()+" has no replica")
 		}
 	}
 	return slices.Compact(out)
@@ -73,25 +69,11 @@ func hasStandIn(d api.Deployment, server string) bool {
 	})
 }
 
-func runsOn(current []api.Assignment, service string, number int, server string) bool {
-	return slices.ContainsFunc(current, func(a api.Assignment) bool {
-		return a.Service == service && a.Node == server && a.Instance != nil && a.Instance.Number == number
-	})
-}
-
-// primaries returns the databases whose primary is on a server, and could be elsewhere. One that is between two members
-// counts too: the old primary may still have to send its last commits.
+// primaries returns the databases whose primary should leave a server.
 func primaries(d api.Deployment, current []api.Assignment, server string) (out []string) {
-	for _, s := range d.Postgres {
-		primary, leads := s.Primary()
-		_, isMember := s.CopyOn(server)
-		if isMember && (!leads || primary.Node == server) && len(s.Copies) > 1 && !s.Deleted {
-			out = append(out, "PostgreSQL server "+s.Name)
-		}
-	}
-	for _, s := range d.Servers {
-		if s.Copies() > 1 && runsOn(current, s.Service(), s.Primary, server) && !s.Deleted {
-			out = append(out, "Redis server "+s.Name)
+	for _, set := range containers.DataSets(d, current, nil) {
+		if set.MustLeave(server) {
+			out = append(out, set.String())
 		}
 	}
 	return out

@@ -11,7 +11,10 @@ func TestTheServerOfAPrimaryComesLast(t *testing.T) {
 	t.Parallel()
 	cache := api.RedisServer{Name: "cache", Replicas: 1, Primary: 1}
 	d := api.Deployment{Nodes: []api.Identity{{Name: "main-1"}, {Name: "main-2"}}, Servers: []api.RedisServer{cache}}
-	current := []api.Assignment{{Node: "main-1", Service: cache.Service(), Instance: &api.Instance{Number: 1}}}
+	current := []api.Assignment{
+		{Node: "main-1", Service: cache.Service(), Instance: &api.Instance{Number: 1}},
+		{Node: "main-2", Service: cache.Service(), Instance: &api.Instance{Number: 2}},
+	}
 	if got, err := queue(d, current, nil); err != nil || !slices.Equal(got, []string{"main-2", "main-1"}) {
 		t.Errorf("got %q, %v", got, err)
 	}

@@ -164,6 +164,10 @@ func TestDowntime(t *testing.T) {
 		"service web has a volume there that is not replicated": func(d *api.Deployment) {
 			d.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "files"}}}}
 		},
+		"Redis server cache has no replica": func(d *api.Deployment) {
+			d.Servers = []api.RedisServer{{Name: "cache", Replicas: 1}}
+			d.Volumes = map[string]string{"cache_redis": "main-1", "cache_redis-2": "main-1"}
+		},
 		"PostgreSQL server shop has no replica": func(d *api.Deployment) {
 			d.Postgres = []api.PostgresServer{{Name: "shop", Copies: []api.PostgresCopy{{Node: "main-1"}}}}
 		},

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"regexp"
 	"time"
 
 	"devctl/api"
@@ -28,9 +27,6 @@ var Kind = kind.Kind{
 
 // Key contains the servers, with their passwords.
 const Key kind.Key[List] = api.KeyRoot + "servers"
-
-// IsVolume reports whether a volume belongs to a copy of a server.
-var IsVolume = regexp.MustCompile("^" + api.CopyVolumes + "$").MatchString
 
 // keeper answers the requests to one controller.
 type keeper struct {

@@ -26,7 +26,6 @@ var (
 
 	imageName = regexp.MustCompile(`^[a-z0-9][a-z0-9._/-]*:[a-z0-9][a-z0-9._-]*$`)
 	ownImage  = regexp.MustCompile(`(^|/)devctl/`) // of devctl; podman adds localhost to a name without a host
-	ofServer  = regexp.MustCompile(`^` + api.CopyVolumes + `$`)
 	inFile    = regexp.MustCompile(`^/[^:\x00]*$`) // a path in a container
 	secretIn  = regexp.MustCompile(`\$\{secret[^:}]*:([^}]*)`)
 )
@@ -92,7 +91,7 @@ func (r *operatorReview) checkRights(s api.Service) {
 	old := r.current.Service(s.Name)
 	for _, v := range s.Stored() {
 		// A server runs the commands in its files with all rights.
-		if ofServer.MatchString(v.Name) && (old == nil || !scheduler.Mounts(old.Volumes, v.Name)) {
+		if api.IsCopyVolume(v.Name) && (old == nil || !scheduler.Mounts(old.Volumes, v.Name)) {
 			r.refuse(s, "mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
 		}
 	}
@@ -150,7 +149,7 @@ func nodePortsOf(s api.Service) int {
 
 // FolderName reports whether a volume of this name can be replicated.
 func FolderName(name string) bool {
-	return len(name) <= api.MaxFolderName && !ofServer.MatchString(name) && !api.IsPostgres(name) && !api.Volume{Name: name}.IsFile()
+	return len(name) <= api.MaxFolderName && !api.IsCopyVolume(name) && !api.IsPostgres(name) && !api.Volume{Name: name}.IsFile()
 }
 
 // Capability returns the short name of a capability of Linux.
