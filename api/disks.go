@@ -51,5 +51,10 @@ func (d *Deployment) VolumeHost() string {
 	return "worker"
 }
 
+// RunsInstances reports whether a node is a worker, or has a disk for volumes.
+func (d *Deployment) RunsInstances(n Identity) bool {
+	return n.Has(RoleWorker) || d.Disks[n.Name].ID != ""
+}
+
 // HasDataDisks reports whether data nodes keep the volumes. On the user's own servers, the Disks are the main nodes'.
 func (d *Deployment) HasDataDisks() bool { return len(d.Disks) > 0 && !d.MainsWork() }

@@ -40,8 +40,8 @@ func (e Environment) Has(service string) bool {
 	return slices.ContainsFunc(e.Services, func(s Service) bool { return s.Name == service })
 }
 
-// WithEnvironments returns the deployment with the services of its environments among its own. Do not store the result.
-func (d Deployment) WithEnvironments() Deployment {
+// WithEnvironments returns the target with the services of its environments among its own. Do not store the result.
+func (d Target) WithEnvironments() Target {
 	if len(d.Environments) == 0 {
 		return d
 	}
@@ -66,9 +66,7 @@ func (d Deployment) OwnServices() []Service {
 // WithEnvironments returns the answer with the services of its environments in its deployment.
 func (a Assigned) WithEnvironments() Assigned {
 	if a.Deployment != nil {
-		d := *a.Deployment
-		d.Environments = a.Environments
-		a.Deployment = new(d.WithEnvironments())
+		a.Deployment = new(a.Deployment.With(a.StackFacts).WithEnvironments().Deployment)
 	}
 	return a
 }

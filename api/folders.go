@@ -65,8 +65,8 @@ func (all Folders) Named(name string) Folder {
 	return found
 }
 
-// AddTo adds them to a deployment.
-func (all Folders) AddTo(d *Deployment) { d.Folders = all }
+// AddTo adds them to the facts.
+func (all Folders) AddTo(f *StackFacts) { f.Folders = all }
 
 // FolderNames returns the replicated folders that services mount, sorted.
 func FolderNames(services ...Service) (out []string) {
@@ -83,9 +83,9 @@ func FolderNames(services ...Service) (out []string) {
 func (d *Deployment) FolderNodes() []Identity { return d.Regular(d.VolumeNodes()) }
 
 // Writer returns the only node that may run a service because of a database in one of its folders, or "".
-func (d *Deployment) Writer(s Service) string {
+func (f *StackFacts) Writer(s Service) string {
 	for _, v := range s.Folders {
-		if writer := d.Folders.Named(v.Name).Writer; writer != "" {
+		if writer := f.Folders.Named(v.Name).Writer; writer != "" {
 			return writer
 		}
 	}

@@ -17,7 +17,7 @@ type Inventory struct {
 	Services  []ServiceOutline `json:"services"`
 	Instances []InstanceStatus `json:"instances"` // also the copies of servers on request
 	Volumes   []VolumeStatus   `json:"volumes"`
-	Drained   []string         `json:"drained"` // as in a deployment
+	Drained   []string         `json:"drained"` // as in StackFacts
 }
 
 // ServiceOutline is the part of a Service that viewers may see.

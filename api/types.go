@@ -84,7 +84,7 @@ type LoadBalancer struct {
 	Config string `json:"config,omitempty"`
 }
 
-// Deployment is what the nodes should run. It is derived from the spec and contains no secrets.
+// Deployment is the wish: what the nodes should run. It is derived from the spec and contains no secrets.
 type Deployment struct {
 	Stack    string        `json:"stack"`
 	Redis    RedisSpec     `json:"redis"`
@@ -104,53 +104,14 @@ type Deployment struct {
 	Settings map[string]json.RawMessage `json:"settings,omitempty"`
 	// Egress is all that containers reach outside the stack. Without it, the nodes set no limit.
 	Egress []Destination `json:"egress,omitempty"`
-	// Listeners are those of all kinds. The planner adds them.
-	Listeners []Listener `json:"-"`
 	// Disks are the disks for volumes by node, on clouds only.
 	Disks map[string]Disk `json:"disks,omitempty"`
-	// Volumes contains the Location of each existing volume by its name. The controllers add them.
-	Volumes map[string]string `json:"-"`
-	// Folders are the replicated ones among the volumes. The controllers add them.
-	Folders Folders `json:"-"`
-	// Passwords are the SHA-256 of all valid passwords by secret, for those that are being replaced. The controllers add them.
-	Passwords map[string][]string `json:"-"`
-	// Runs are due now. The controllers add them.
-	Runs []Run `json:"-"`
-	// Servers are the Redis servers on request. The controllers add them.
-	Servers []RedisServer `json:"-"`
-	// Postgres are the PostgreSQL servers. The controllers add them.
-	Postgres []PostgresServer `json:"-"`
-	// Environments run next to the services, see WithEnvironments. The controllers add them.
-	Environments []Environment `json:"-"`
-	// Sizes are the bytes of memory for services, on the workers and data nodes with disks that respond. The controllers add them.
-	Sizes map[string]int64 `json:"-"`
-	// Releases are the versions of devctl on the nodes that respond, by node. The controllers add them.
-	Releases map[string]string `json:"-"`
-	// Silent are those of these nodes that do not respond. The controllers add them.
-	Silent []string `json:"-"`
-	// Lost are the nodes of any role that have joined, and no longer respond. The controllers add them.
-	Lost []string `json:"-"`
-	// Suspects are nodes that are probably lost, although their records are still there. The leader adds them.
-	Suspects []string `json:"-"`
-	// Replacing are the units of instances with hosts whose nodes still report an earlier version. The controllers add them.
-	Replacing []string `json:"-"`
-	// ShardData is the result of LargestShard. The controllers add it.
-	ShardData int64 `json:"-"`
-	// ShardUses is the result of the function with this name. The controllers add it.
-	ShardUses map[int]ShardUse `json:"-"`
-	// Drained are the workers that instances should leave. The controllers add them.
-	Drained []string `json:"-"`
-	// Resting are those of them that are about to reboot. They also give up their primaries and their address.
-	Resting []string `json:"-"`
-	// Spares are nodes that only run while they are needed. The controllers add these to Nodes, and estimate the Sizes of
-	// the others.
+	// Spares are nodes that only run while they are needed. A Target has those that run among its Nodes.
 	Spares []Identity `json:"spares,omitempty"`
 	// Workers is set if the number of workers varies. In this case Nodes contains no workers.
 	Workers *ElasticWorkers `json:"workers,omitempty"`
 	// Autoscale is set if the number of workers follows the load. Spare workers then also run services.
 	Autoscale *Autoscale `json:"autoscale,omitempty"`
-	// Scaled is what the load has changed. The controllers add it.
-	Scaled Scaled `json:"-"`
 }
 
 // Facts returns what is true on the stack's platform.
@@ -341,26 +302,11 @@ type Assigned struct {
 	Succeeded map[string]string `json:"succeeded,omitempty"`
 	// Live are the nodes with fresh heartbeats. Silent are missing elastic workers that may still return. Both are
 	// needed to calculate what a deployment changes.
-	Live    []Identity        `json:"live"`
-	Silent  []Identity        `json:"silent,omitempty"`
-	Volumes map[string]string `json:"volumes,omitempty"` // as in a deployment
-	Folders Folders           `json:"folders,omitempty"` // as in a deployment
-	Servers []RedisServer     `json:"servers,omitempty"` // as in a deployment
-	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
-	Drained []string          `json:"drained,omitempty"` // as in a deployment
-	Lost    []string          `json:"lost,omitempty"`    // as in a deployment
-	Scaled  Scaled            `json:"scaled,omitzero"`   // as in a deployment
-	// Postgres is as in a deployment.
-	Postgres []PostgresServer `json:"postgres,omitempty"`
-	// Environments are as in a deployment.
-	Environments []Environment `json:"environments,omitempty"`
-	// ShardData and ShardUses are as in a deployment.
-	ShardData int64            `json:"shardData,omitempty"`
-	ShardUses map[int]ShardUse `json:"shardUses,omitempty"`
+	Live   []Identity `json:"live"`
+	Silent []Identity `json:"silent,omitempty"`
 	// Spares are the names of the spares that are part of the stack now.
 	Spares []string `json:"spares,omitempty"`
-	// Passwords are as in a deployment.
-	Passwords map[string][]string `json:"passwords,omitempty"`
+	StackFacts
 	// Worked are the services from Compose files that worked last. They may have to run again.
 	Worked []Service `json:"worked,omitempty"`
 	// Kept are the images that a rollback may need.

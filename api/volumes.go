@@ -84,20 +84,13 @@ func CopiesFolder(image string) string { return HashOf(image)[:24] }
 const VolumeFile = "file"
 
 // InDatabase reports whether a volume belongs to a database server.
-func (d *Deployment) InDatabase(volume string) bool {
-	return IsCopyVolume(volume) || slices.ContainsFunc(d.Postgres, func(s PostgresServer) bool { return s.Owns(volume) })
+func (f *StackFacts) InDatabase(volume string) bool {
+	return IsCopyVolume(volume) || slices.ContainsFunc(f.Postgres, func(s PostgresServer) bool { return s.Owns(volume) })
 }
 
 // ServiceVolumes returns the sorted volumes that belong to no database and to no environment.
-func (d *Deployment) ServiceVolumes() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Volumes)), func(volume string) bool {
-		return d.InDatabase(volume) || slices.ContainsFunc(d.Environments, func(e Environment) bool { return e.Owns(volume) })
+func (f *StackFacts) ServiceVolumes() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f.Volumes)), func(volume string) bool {
+		return f.InDatabase(volume) || slices.ContainsFunc(f.Environments, func(e Environment) bool { return e.Owns(volume) })
 	})
-}
-
-// WithVolumeOwners returns the deployment with what ServiceVolumes needs.
-func (a Assigned) WithVolumeOwners() Deployment {
-	d := *a.Deployment
-	d.Volumes, d.Postgres, d.Environments = a.Volumes, a.Postgres, a.Environments
-	return d
 }

@@ -96,7 +96,7 @@ func TestDeployUntilSettled(t *testing.T) {
 	c.control(1, wholeRedis())
 	cli := c.admin()
 	events := c.events(cli)
-	d := controllertest.Deployment(2, 3)
+	d := api.Target{Deployment: controllertest.Deployment(2, 3)}
 	agents := startAgents(t, c, d.Nodes)
 	for _, n := range d.Nodes {
 		waitEvent(t, events, n.Name+" joined (")
@@ -105,7 +105,7 @@ func TestDeployUntilSettled(t *testing.T) {
 		t.Errorf("before the deployment the status is healthy %v with problems %q", st.Healthy, st.Problems)
 	}
 
-	resp, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets})
+	resp, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d.Deployment, Secrets: testSecrets})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +157,7 @@ func TestDeployUntilSettled(t *testing.T) {
 		t.Errorf("what is assigned is not what was deployed: %v", left)
 	}
 
-	again, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets})
+	again, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d.Deployment, Secrets: testSecrets})
 	if err != nil || again.Changed || again.Revision != resp.Revision {
 		t.Errorf("the same deployment again gives %+v, %v", again, err)
 	}

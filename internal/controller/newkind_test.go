@@ -35,11 +35,11 @@ func ifNotes[T any](d api.Deployment, values ...T) []T {
 
 // notes is a kind that the product does not know. It runs on the first worker, and keeps one note in etcd.
 var notes = kind.Kind{
-	Units: func(d api.Deployment, _ []api.Assignment) []kind.Unit {
+	Units: func(d api.Target, _ []api.Assignment) []kind.Unit {
 		image := d.Images.Ref("notes")
-		text := fmt.Sprintf("[Service]\nExecStart=podman run %s --size=%d\n", image, kind.Value[kind.Bytes](d, "devctl:notes.size"))
+		text := fmt.Sprintf("[Service]\nExecStart=podman run %s --size=%d\n", image, kind.Value[kind.Bytes](d.Deployment, "devctl:notes.size"))
 		a := api.Assignment{Node: kind.Group(d.Nodes, api.RoleWorker)[0].Name, Unit: "notes.service", Text: text, Service: "devctl/notes"}
-		return ifNotes(d, kind.Unit{Assignment: a, Image: image, Reason: "it is the first worker"})
+		return ifNotes(d.Deployment, kind.Unit{Assignment: a, Image: image, Reason: "it is the first worker"})
 	},
 	Keeper: func(kind.Controller) kind.Keeper { return kind.Keeper{Key: noteKey, Wakes: true} },
 	Spec: kind.Spec{

@@ -51,27 +51,13 @@ func NextCalls(old []kind.TaskCall, d api.Deployment, v kind.Values, waiting int
 	return alarms.NextCalls(old, d, alarms.Key.In(v).Firing, waiting, now)
 }
 
-// AddUsage gives the next deployment the sizes of the data that nodes report under the current one.
-func AddUsage(next *api.Deployment, current api.Deployment, nodes []api.NodeRecord) {
-	next.ShardData, next.ShardUses = current.LargestShard(nodes), api.ShardUses(nodes)
-}
-
-// Describe adds what a client needs from the kinds to plan like the leader. target is what should run.
-func Describe(to *api.Assigned, target api.Deployment, nodes []api.NodeRecord) {
-	to.Servers = target.Servers
-	if to.Deployment != nil {
-		to.Folders, to.Postgres = target.Folders, target.Postgres
-		to.ShardData, to.ShardUses = to.Deployment.LargestShard(nodes), api.ShardUses(nodes)
-	}
-}
-
 // Replicated reports whether a volume has replicas on other nodes, or is about to get them.
-func Replicated(d api.Deployment, volume string) bool {
+func Replicated(d api.Target, volume string) bool {
 	return d.Folders.Named(volume).Name != "" || slices.Contains(api.FolderNames(d.OwnServices()...), volume)
 }
 
 // CheckMove refuses to move volumes whose kind places them itself.
-func CheckMove(d api.Deployment, names []string) error {
+func CheckMove(d api.Target, names []string) error {
 	if slices.ContainsFunc(d.Postgres, func(p api.PostgresServer) bool { return slices.ContainsFunc(names, p.Owns) }) {
 		return errors.New("a member of a PostgreSQL server does not move: " +
 			"`devctl postgres update NAME --replicas N` adds and removes members")
@@ -89,12 +75,12 @@ func Environments(v kind.Values) []api.Environment { return environments.Key.In(
 func ForEnvironment(project []api.Service) []api.Service { return environments.Reduce(project) }
 
 // WithEnvironment returns the environments of d after a request, and the requested one.
-func WithEnvironment(d api.Deployment, req api.EnvironmentRequest, now time.Time) ([]api.Environment, api.Environment, error) {
+func WithEnvironment(d api.Target, req api.EnvironmentRequest, now time.Time) ([]api.Environment, api.Environment, error) {
 	return environments.List(d.Environments).With(req, now)
 }
 
 // CheckEnvironment refuses services that need something which would outlive their environment.
-func CheckEnvironment(d api.Deployment, s []api.Service) error {
+func CheckEnvironment(d api.Target, s []api.Service) error {
 	return environments.CheckServers(d, s)
 }
 

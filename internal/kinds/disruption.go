@@ -16,7 +16,7 @@ func Objections(st api.Status, nodes ...api.Identity) []string {
 }
 
 // Primaries returns the databases whose primary should leave a node before it goes down.
-func Primaries(d api.Deployment, current []api.Assignment, node api.Identity) []string {
+func Primaries(d api.Target, current []api.Assignment, node api.Identity) []string {
 	return patching.Primaries(d, current, node)
 }
 

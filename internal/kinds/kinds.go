@@ -94,7 +94,7 @@ func IsDatabaseVolume(name string) bool {
 }
 
 // CheckLostVolumes refuses new versions of the services whose volumes are lost. Without before, all versions are new.
-func CheckLostVolumes(before *api.Deployment, after api.Deployment) error {
+func CheckLostVolumes(before *api.Deployment, after api.Target) error {
 	if err := volumebackups.CheckLosses(before, after); err != nil {
 		const hint = "Let the stack's owner do that, and run the command again."
 		return &api.Error{Status: http.StatusConflict, Code: api.ErrorVolumeLost, Message: err.Error(), Hint: hint}
@@ -111,8 +111,8 @@ func Dispensable(unit string) bool {
 }
 
 // Grown returns how many instances a service has after alarms have added some.
-func Grown(d api.Deployment, s api.Service) int {
-	return alarms.Instances(d, s, d.Scaled.Grown[s.Name])
+func Grown(d api.Target, s api.Service) int {
+	return alarms.Instances(d.Deployment, s, d.Scaled.Grown[s.Name])
 }
 
 // Balances reports whether an assignment makes its node a load balancer.

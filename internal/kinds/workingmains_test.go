@@ -21,8 +21,8 @@ import (
 )
 
 // appOnMain returns a single node with an app, its volume and its two databases.
-func appOnMain() api.Deployment {
-	d := controllertest.WorkingMains(1)
+func appOnMain() api.Target {
+	d := api.Target{Deployment: controllertest.WorkingMains(1)}
 	d.Images.Others, d.Images.Source = "localhost/devctl/postgres:1", "s3://images"
 	web := api.Service{Name: "web", Image: "web:1", Instances: 1, Postgres: "shop"}
 	web.Server, web.Volumes = "cache", []api.Volume{{Name: "uploads", Target: "/uploads"}}
@@ -33,7 +33,7 @@ func appOnMain() api.Deployment {
 	return d
 }
 
-func onMains(d api.Deployment, numbers ...int) api.Deployment {
+func onMains(d api.Target, numbers ...int) api.Target {
 	d.Nodes, d.Balancer.Instances = controllertest.WorkingMains(numbers...).Nodes, len(numbers)
 	d.Servers, d.Postgres = redisservers.Arrange(d), postgreshost.Arrange(d)
 	return d
@@ -42,7 +42,7 @@ func onMains(d api.Deployment, numbers ...int) api.Deployment {
 func TestWorkingMainsGrow(t *testing.T) {
 	t.Parallel()
 	var current []api.Assignment
-	check := func(d api.Deployment, want map[string]string, wantRows ...string) {
+	check := func(d api.Target, want map[string]string, wantRows ...string) {
 		t.Helper()
 		current = planner.Apply(current, planner.Assignments(d, current))
 		d, current = planner.Sorted(d, current)
@@ -60,7 +60,7 @@ func TestWorkingMainsGrow(t *testing.T) {
 			}
 		}
 		var rows []string
-		for _, row := range kinds.Status(kind.View{Deployment: d, Assignments: current}).Rows {
+		for _, row := range kinds.Status(kind.View{Deployment: d.Deployment, Facts: d.StackFacts, Assignments: current}).Rows {
 			if row.Name == api.OneCopyRow {
 				rows = append(rows, row.Text)
 			}
@@ -107,20 +107,20 @@ func TestWorkingMainLeaves(t *testing.T) {
 
 func TestWhatWorkingMainsRefuse(t *testing.T) {
 	t.Parallel()
-	allowing := func(key string) api.Deployment {
-		d := controllertest.WorkingMains(1)
+	allowing := func(key string) api.Target {
+		d := api.Target{Deployment: controllertest.WorkingMains(1)}
 		d.Settings = map[string]json.RawMessage{"devctl:allow." + key: json.RawMessage("true")}
 		return d
 	}
 	for name, tc := range map[string]struct {
-		d          api.Deployment
+		d          api.Target
 		obstacles  int
 		previewers bool
 	}{
-		"by default":   {controllertest.WorkingMains(1), 2, false},
+		"by default":   {api.Target{Deployment: controllertest.WorkingMains(1)}, 2, false},
 		"privileges":   {allowing("privileges"), 0, false},
 		"previewers":   {allowing("previewers"), 2, true},
-		"with workers": {controllertest.Deployment(2, 3), 0, true},
+		"with workers": {api.Target{Deployment: controllertest.Deployment(2, 3)}, 0, true},
 	} {
 		vpn := api.Service{Name: "vpn", Image: "vpn:1", Instances: 1, CapAdd: []string{"cap_chown", "NET_ADMIN"}}
 		vpn.Process.Unconfined = []string{"seccomp"}
@@ -128,13 +128,13 @@ func TestWhatWorkingMainsRefuse(t *testing.T) {
 		if got := planner.Obstacles(tc.d, nil); len(got) != tc.obstacles {
 			t.Errorf("%s: the obstacles are %q, want %d", name, got, tc.obstacles)
 		}
-		if err := kinds.CheckDeployer(tc.d, api.Previewer); (err == nil) != tc.previewers {
+		if err := kinds.CheckDeployer(tc.d.Deployment, api.Previewer); (err == nil) != tc.previewers {
 			t.Errorf("%s: a previewer gets %v", name, err)
 		}
-		if err := kinds.CheckDeployer(tc.d, api.Operator); err != nil {
+		if err := kinds.CheckDeployer(tc.d.Deployment, api.Operator); err != nil {
 			t.Errorf("%s: an operator gets %v", name, err)
 		}
-		if user := kinds.TakenPorts(tc.d)[api.ControllerPort]; (user != "") != tc.d.MainsWork() {
+		if user := kinds.TakenPorts(tc.d.Deployment)[api.ControllerPort]; (user != "") != tc.d.MainsWork() {
 			t.Errorf("%s: the controller's port belongs to %q", name, user)
 		}
 	}

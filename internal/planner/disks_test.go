@@ -17,7 +17,7 @@ import (
 )
 
 // withDisks returns a deployment on a cloud. db and the task dump share a volume, files has another one, and web has none.
-func withDisks() api.Deployment {
+func withDisks() api.Target {
 	d := deployment(1, 3, 3, 1)
 	fromBucket(&d)
 	d.Endpoint.Platform = facts.AWS
@@ -144,7 +144,7 @@ func TestProxyOfADataNode(t *testing.T) {
 }
 
 // withServers returns a deployment on a cloud with TLS and two Redis servers. queue has a replica.
-func withServers() api.Deployment {
+func withServers() api.Target {
 	d := withDisks()
 	d.Services, d.Runs, d.Balancer.TLS = nil, nil, api.TLSRequired
 	d.Servers = []api.RedisServer{{Name: "cache", Port: 30000}, {Name: "queue", Port: 30001, Replicas: 1, Group: "queue-a"}}
@@ -229,7 +229,7 @@ func TestRedisServersOnLostDisks(t *testing.T) {
 // TestDisksWithoutRedis checks that services run in the same places with and without a Redis Cluster.
 func TestDisksWithoutRedis(t *testing.T) {
 	t.Parallel()
-	places := func(d api.Deployment) (all []string) {
+	places := func(d api.Target) (all []string) {
 		for _, op := range apps(Assignments(d, nil)) {
 			if op.Assignment.Unit != units.DatabaseProxyName { // it leads to the cluster
 				all = append(all, op.Assignment.Node+" "+op.Assignment.Unit)

@@ -28,7 +28,7 @@ func IsElastic(d api.Deployment, id api.Identity) bool {
 // Expected adds the elastic workers that count to d's nodes. These are the live ones, and the silent ones whose load
 // balancer no live worker could take over. A silent worker may return in a moment. Its load balancer therefore only
 // moves if another worker can run it. Global services get one instance for each of these workers, and stopped ones get none.
-func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assignment) api.Deployment {
+func Expected(d api.Target, live, silent []api.Identity, current []api.Assignment) api.Target {
 	d.Services = withScaled(d, current)
 	if d.Workers == nil {
 		if d.Autoscale != nil { // also on spares
@@ -61,7 +61,7 @@ func ControlOf(s api.Service, running []api.Service) api.Control {
 
 // withScaled returns the services with the numbers of instances that the load or alarms need. Until the first decision, a service keeps
 // those that it has.
-func withScaled(d api.Deployment, current []api.Assignment) []api.Service {
+func withScaled(d api.Target, current []api.Assignment) []api.Service {
 	services := slices.Clone(d.Services)
 	for i, s := range services {
 		if s.Autoscale == nil {
@@ -79,17 +79,8 @@ func withScaled(d api.Deployment, current []api.Assignment) []api.Service {
 	return services
 }
 
-// WithEnvironments adds the services of environments to the result of Expected.
-func WithEnvironments(d api.Deployment) api.Deployment {
-	if len(d.Environments) > 0 {
-		d = d.WithEnvironments()
-		d.Services = withStops(d)
-	}
-	return d
-}
-
 // withStops returns the services without instances of the stopped ones. No other service waits for these.
-func withStops(d api.Deployment) []api.Service {
+func withStops(d api.Target) []api.Service {
 	services := slices.Clone(d.Services)
 	for i, s := range d.Services {
 		if !s.Control.Stopped {
@@ -167,8 +158,8 @@ func holdsBalancer(node string, current []api.Assignment) bool {
 }
 
 // elastic returns d's elastic workers, sorted by name.
-func elastic(d api.Deployment, ids []api.Identity) []api.Identity {
-	out := slices.DeleteFunc(slices.Clone(ids), func(id api.Identity) bool { return !IsElastic(d, id) })
+func elastic(d api.Target, ids []api.Identity) []api.Identity {
+	out := slices.DeleteFunc(slices.Clone(ids), func(id api.Identity) bool { return !IsElastic(d.Deployment, id) })
 	slices.SortFunc(out, func(a, b api.Identity) int { return CompareNames(a.Name, b.Name) })
 	return out
 }

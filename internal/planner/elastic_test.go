@@ -47,10 +47,10 @@ func TestElasticBalancers(t *testing.T) {
 	a, b, c, e := elasticWorker("worker-aaaaaaaa", "10.10.0.21"), elasticWorker("worker-bbbbbbbb", "10.10.0.22"),
 		elasticWorker("worker-cccccccc", "10.10.0.23"), elasticWorker("worker-eeeeeeee", "10.10.0.24")
 	stranger := elasticWorker("worker-dddddddd", "192.0.2.1")
-	d := api.Deployment{
+	d := api.Target{Deployment: api.Deployment{
 		Stack: "aws", Balancer: api.BalancerSpec{Instances: 2, Port: 7010, StatsPort: 7020},
 		Workers: &api.ElasticWorkers{Network: "10.10.0.0/16", Min: 2},
-	}
+	}}
 	for _, tc := range []struct {
 		name         string
 		live, silent []api.Identity
@@ -144,7 +144,7 @@ func TestOnlyBalancerMoves(t *testing.T) {
 // TestExpectedLeavesFixedWorkersAlone checks that fixed workers do not depend on which nodes are live.
 func TestExpectedLeavesFixedWorkersAlone(t *testing.T) {
 	t.Parallel()
-	d := api.Deployment{Nodes: []api.Identity{{Name: "worker-1", Role: api.RoleWorker}}}
+	d := api.Target{Deployment: api.Deployment{Nodes: []api.Identity{{Name: "worker-1", Role: api.RoleWorker}}}}
 	if diff := cmp.Diff(d, Expected(d, []api.Identity{elasticWorker("worker-aaaaaaaa", "10.10.0.21")}, nil, nil)); diff != "" {
 		t.Error(diff)
 	}
@@ -153,7 +153,10 @@ func TestExpectedLeavesFixedWorkersAlone(t *testing.T) {
 // TestGlobalServicesFollowTheWorkers checks that each elastic worker gets an instance.
 func TestGlobalServicesFollowTheWorkers(t *testing.T) {
 	t.Parallel()
-	d := api.Deployment{Workers: &api.ElasticWorkers{Network: "10.10.0.0/16"}, Services: []api.Service{everywhere(web(0)), service("db", 1)}}
+	d := api.Target{Deployment: api.Deployment{
+		Workers:  &api.ElasticWorkers{Network: "10.10.0.0/16"},
+		Services: []api.Service{everywhere(web(0)), service("db", 1)},
+	}}
 	live := []api.Identity{elasticWorker("worker-aaaaaaaa", "10.10.0.21"), elasticWorker("worker-bbbbbbbb", "10.10.0.22")}
 	if got := Expected(d, live, nil, nil).Services; got[0].Instances != 2 || got[1].Instances != 1 {
 		t.Errorf("there are %d and %d instances, want 2 and 1", got[0].Instances, got[1].Instances)
@@ -230,10 +233,11 @@ func TestSurplus(t *testing.T) {
 func TestInstancesLeaveALostWorker(t *testing.T) {
 	t.Parallel()
 	workers := []api.Identity{elasticWorker("worker-aaaaaaaa", "10.10.0.21"), elasticWorker("worker-bbbbbbbb", "10.10.0.22")}
-	d := api.Deployment{
+	d := api.Target{Deployment: api.Deployment{
 		Stack: "aws", Balancer: api.BalancerSpec{Instances: 2, Port: 7010, StatsPort: 7020},
-		Workers: &api.ElasticWorkers{Network: "10.10.0.0/16", Min: 2}, Services: []api.Service{web(2, 80)},
-	}
+		Workers:  &api.ElasticWorkers{Network: "10.10.0.0/16", Min: 2},
+		Services: []api.Service{web(2, 80)},
+	}}
 	current := apply(nil, Assignments(Expected(d, workers, nil, nil), nil))
 	d.Silent = []string{workers[0].Name}
 	moved := apart(apply(current, Assignments(Expected(d, workers[1:], workers[:1], current), current)), "")

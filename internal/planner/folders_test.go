@@ -13,7 +13,7 @@ import (
 )
 
 // replicated returns three workers with complete copies, and a service that mounts the folder.
-func replicated(instances int) api.Deployment {
+func replicated(instances int) api.Target {
 	s := web(instances, 80)
 	s.Folders = []api.Volume{{Name: "uploads", Target: "/uploads"}}
 	d := running(3, s)
@@ -27,18 +27,18 @@ func replicated(instances int) api.Deployment {
 
 func TestInstancesFollowCompleteCopies(t *testing.T) {
 	t.Parallel()
-	empty := func(d *api.Deployment, at int) { d.Folders[0].Copies[at].Complete = false }
+	empty := func(d *api.Target, at int) { d.Folders[0].Copies[at].Complete = false }
 	for name, tc := range map[string]struct {
-		change func(*api.Deployment)
+		change func(*api.Target)
 		want   string
 	}{
-		"its node is silent":        {func(d *api.Deployment) { d.Silent = []string{"worker-1"} }, "worker-2"},
-		"its node is drained":       {func(d *api.Deployment) { d.Drained = []string{"worker-1"} }, "worker-2"},
-		"its disk is empty":         {func(d *api.Deployment) { empty(d, 0) }, "worker-2"},
-		"two disks are empty":       {func(d *api.Deployment) { empty(d, 0); empty(d, 1) }, "worker-3"},
-		"only its copy is complete": {func(d *api.Deployment) { d.Silent = []string{"worker-1"}; empty(d, 1); empty(d, 2) }, "worker-1"},
-		"its copy restarts":         {func(d *api.Deployment) { d.Folders[0].Copies[0].Away = true }, "worker-1"},
-		"the folder is new":         {func(d *api.Deployment) { d.Folders[0].Spread = false; empty(d, 0) }, "worker-1"},
+		"its node is silent":        {func(d *api.Target) { d.Silent = []string{"worker-1"} }, "worker-2"},
+		"its node is drained":       {func(d *api.Target) { d.Drained = []string{"worker-1"} }, "worker-2"},
+		"its disk is empty":         {func(d *api.Target) { empty(d, 0) }, "worker-2"},
+		"two disks are empty":       {func(d *api.Target) { empty(d, 0); empty(d, 1) }, "worker-3"},
+		"only its copy is complete": {func(d *api.Target) { d.Silent = []string{"worker-1"}; empty(d, 1); empty(d, 2) }, "worker-1"},
+		"its copy restarts":         {func(d *api.Target) { d.Folders[0].Copies[0].Away = true }, "worker-1"},
+		"the folder is new":         {func(d *api.Target) { d.Folders[0].Spread = false; empty(d, 0) }, "worker-1"},
 	} {
 		current := apply(nil, Assignments(replicated(1), nil))
 		if got := placesOf(apply(current, Assignments(with(replicated(1), tc.change), current)), "web")[1]; got != tc.want {
@@ -71,7 +71,7 @@ func TestFolderOnDisks(t *testing.T) {
 	open := func(p kind.Port) bool {
 		return p.Role == api.RoleData && p.Protocol == "" && p.First <= 28000 && p.Last >= 28000+api.MaxFolders && slices.Contains(p.From, api.RoleData)
 	}
-	if !slices.ContainsFunc(kinds.Ports(d), open) {
+	if !slices.ContainsFunc(kinds.Ports(d.Deployment), open) {
 		t.Error("the firewall keeps the copies apart")
 	}
 }

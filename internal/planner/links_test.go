@@ -11,7 +11,7 @@ import (
 	"devctl/internal/kinds/redis/redisservers"
 )
 
-func withCache(workers int) api.Deployment {
+func withCache(workers int) api.Target {
 	d := running(workers)
 	d.Services = []api.Service{web(1)}
 	d.Services[0].Server = "cache"
@@ -19,7 +19,7 @@ func withCache(workers int) api.Deployment {
 }
 
 // webOf returns the instance of the service web, if it starts.
-func webOf(d api.Deployment) (found api.Assignment, all []api.Assignment) {
+func webOf(d api.Target) (found api.Assignment, all []api.Assignment) {
 	_, all = rounds(d, nil)
 	if at := slices.IndexFunc(all, func(a api.Assignment) bool { return a.Service == "web" }); at >= 0 {
 		found = all[at]
@@ -52,15 +52,15 @@ func TestServiceWaitsForItsRedis(t *testing.T) {
 
 func TestNamedServers(t *testing.T) {
 	t.Parallel()
-	review := with(withCache(2), func(d *api.Deployment) {
+	review := with(withCache(2), func(d *api.Target) {
 		d.Environments = []api.Environment{{Name: "pr1", ID: "x"}}
 		d.Services[0].Server, d.Services[0].OfEnvironment = "pr1-x-cache", "pr1"
 	})
-	asks := func(e api.Engine) api.Deployment {
-		return with(withCache(1), func(d *api.Deployment) { d.Services[0].ServerEngine = e })
+	asks := func(e api.Engine) api.Target {
+		return with(withCache(1), func(d *api.Target) { d.Services[0].ServerEngine = e })
 	}
 	for i, c := range []struct {
-		d    api.Deployment
+		d    api.Target
 		want string
 	}{
 		{withCache(1), `0 replicas, engine "", 1 in backups`},
@@ -78,12 +78,12 @@ func TestNamedServers(t *testing.T) {
 	}
 	back := with(asks(api.EngineRedis), hasValkey)
 	back.Servers = redisservers.Arrange(asks(api.EngineValkey))
-	for want, d := range map[string]api.Deployment{
+	for want, d := range map[string]api.Target{
 		"":                   withCache(1),
 		"cannot change back": back,
 		"unknown engine":     asks("other"),
-		"is not a name":      with(withCache(1), func(d *api.Deployment) { d.Services[0].Server = "a\nb" }),
-		"has 64 MiB free":    with(withCache(1), func(d *api.Deployment) { d.Sizes = map[string]int64{"worker-1": 1 << 20} }),
+		"is not a name":      with(withCache(1), func(d *api.Target) { d.Services[0].Server = "a\nb" }),
+		"has 64 MiB free":    with(withCache(1), func(d *api.Target) { d.Sizes = map[string]int64{"worker-1": 1 << 20} }),
 	} {
 		wantObstacle(t, d, nil, want)
 	}
@@ -91,11 +91,11 @@ func TestNamedServers(t *testing.T) {
 
 func TestServicesGetTheCA(t *testing.T) {
 	t.Parallel()
-	files := func(change func(*api.Deployment)) string {
+	files := func(change func(*api.Target)) string {
 		a, _ := webOf(with(withShop(running(1)), change))
 		return fmt.Sprint(a.Files)
 	}
-	got := files(func(d *api.Deployment) { d.Services[0].Environment = map[string]string{"NODE_EXTRA_CA_CERTS": "/own"} })
+	got := files(func(d *api.Target) { d.Services[0].Environment = map[string]string{"NODE_EXTRA_CA_CERTS": "/own"} })
 	for _, want := range []string{api.Authorities, "NODE_EXTRA_CA_CERTS=/own\n", "require&sslrootcert=/etc/devctl/stack-ca.crt\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("a service with its own CA lacks %q: %s", want, got)

@@ -14,7 +14,7 @@ func TestLostProxyFollowsItsInstance(t *testing.T) {
 	t.Parallel()
 	const lost = "worker-1"
 	from := running(2, web(1, 80))
-	for name, d := range map[string]api.Deployment{"local": from, "images from a bucket": with(from, fromBucket)} {
+	for name, d := range map[string]api.Target{"local": from, "images from a bucket": with(from, fromBucket)} {
 		current := apply(nil, Assignments(d, nil))
 		d.Silent, d.Lost = []string{lost}, []string{lost}
 		for {

@@ -9,7 +9,7 @@ import (
 )
 
 // converge carries out all operations that become due. A unit only works if its node has the disk that it needs.
-func converge(d api.Deployment, current []api.Assignment) []api.Assignment {
+func converge(d api.Target, current []api.Assignment) []api.Assignment {
 	now := Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}}
 	for _, n := range d.Nodes {
 		now.Live[n.Name] = true

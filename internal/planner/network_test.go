@@ -15,10 +15,10 @@ import (
 func TestFirewall(t *testing.T) {
 	t.Parallel()
 	local := running(1, web(1))
-	cloud := with(local, func(d *api.Deployment) {
+	cloud := with(local, func(d *api.Target) {
 		d.Endpoint.Address, d.Workers = "203.0.113.9", &api.ElasticWorkers{Network: "10.20.0.0/16"}
 	})
-	for network, d := range map[string]api.Deployment{"198.18.0.0/24": local, "10.20.0.0/16": cloud} {
+	for network, d := range map[string]api.Target{"198.18.0.0/24": local, "10.20.0.0/16": cloud} {
 		ops := Assignments(d, nil)
 		at := slices.IndexFunc(ops, func(op Operation) bool { return op.Assignment.Unit == "app-web-1.service" })
 		files := ops[at].Assignment.Files
@@ -42,7 +42,7 @@ func TestBusIsClosed(t *testing.T) {
 // TestEndpointFromServices checks that services on clouds reach the Redis Cluster at its public address.
 func TestEndpointFromServices(t *testing.T) {
 	t.Parallel()
-	d := with(running(3, web(1)), func(d *api.Deployment) {
+	d := with(running(3, web(1)), func(d *api.Target) {
 		d.Endpoint.Address, d.Endpoint.Platform, d.Balancer.Shards = "203.0.113.9", facts.AWS, 3
 	})
 	for _, op := range Assignments(d, nil) {
@@ -69,7 +69,7 @@ func TestSSHPortOnClouds(t *testing.T) {
 	t.Parallel()
 	git, other := service("git", 1), service("other", 1)
 	git.Ports, other.Ports = []api.ServicePort{{Target: 22, Published: 2222}}, []api.ServicePort{{Target: 22}}
-	d := with(running(1, git, other), func(d *api.Deployment) { d.Endpoint.Platform = facts.AWS })
+	d := with(running(1, git, other), func(d *api.Target) { d.Endpoint.Platform = facts.AWS })
 	config := apps(Assignments(d, nil))[1].Assignment.Files[0].Content // after the proxy for databases
 	if strings.Contains(config, ":22\n") || strings.Contains(config, "other-22") || !strings.Contains(config, "bind :2222\n") {
 		t.Errorf("the proxy has the configuration:\n%s", config)

@@ -42,7 +42,7 @@ func short(ops []Operation) []string {
 
 // nextCase is a change of a deployment whose first one runs. observe changes what is seen, and want is what Next returns.
 type nextCase struct {
-	from, to api.Deployment
+	from, to api.Target
 	observe  func(*Observed)
 	want     []string
 }
@@ -68,16 +68,16 @@ func checkNext(t *testing.T, cases map[string]nextCase) {
 func TestNext(t *testing.T) {
 	t.Parallel()
 	base := deployment(2, 3, 3, 1)
-	moreMemory := with(base, func(d *api.Deployment) { d.Redis.MaxMemory *= 2 })
-	newImages := with(base, func(d *api.Deployment) { d.Images.HAProxy, d.Images.Keepalived = "haproxy:2", "keepalived:2" })
+	moreMemory := with(base, func(d *api.Target) { d.Redis.MaxMemory *= 2 })
+	newImages := with(base, func(d *api.Target) { d.Images.HAProxy, d.Images.Keepalived = "haproxy:2", "keepalived:2" })
 	four := deployment(2, 4, 3, 1)
-	fetched := func(d *api.Deployment) { d.Images.Source = "s3://bucket/images" }
+	fetched := func(d *api.Target) { d.Images.Source = "s3://bucket/images" }
 	cloud, one := with(base, fetched), with(deployment(1, 1, 1, 0), fetched)
-	newRedis := with(cloud, func(d *api.Deployment) { d.Images.Redis = "redis:2" })
+	newRedis := with(cloud, func(d *api.Target) { d.Images.Redis = "redis:2" })
 	images := []string{"put devctl-image-redis data-1", "put devctl-image-redis data-2", "put devctl-image-redis data-3"}
 
 	cases := map[string]nextCase{
-		"everything new starts at once": {api.Deployment{}, deployment(1, 2, 1, 1), nil, []string{
+		"everything new starts at once": {api.Target{}, deployment(1, 2, 1, 1), nil, []string{
 			"put redis-1 data-1", "put redis-1 data-2", "put haproxy worker-1", "put keepalived worker-1",
 		}},
 		"Redis members change one at a time": {base, moreMemory, nil, []string{"put redis-1 data-1"}},
@@ -101,18 +101,18 @@ func TestNext(t *testing.T) {
 			o.Lagging = []string{api.ServiceRedis}
 			delete(o.Units, "data-1")
 		}, nil},
-		"nothing is changed while a member is only starting": {base, with(four, func(d *api.Deployment) { d.Redis.MaxMemory *= 2 }), nil, []string{
+		"nothing is changed while a member is only starting": {base, with(four, func(d *api.Target) { d.Redis.MaxMemory *= 2 }), nil, []string{
 			"put redis-2 data-4",
 		}},
-		"what runs an image waits for it": {api.Deployment{}, one, nil, []string{
+		"what runs an image waits for it": {api.Target{}, one, nil, []string{
 			"put devctl-image-redis data-1", "put devctl-image-haproxy worker-1", "put devctl-image-keepalived worker-1",
 		}},
 		"a new image is downloaded everywhere at once, while services run": {cloud, newRedis, func(o *Observed) { o.Lagging = []string{api.ServiceRedis} }, images},
-		"images that load keep no load balancer from changing": {cloud, with(cloud, func(d *api.Deployment) { d.Balancer.Port++ }), func(o *Observed) {
+		"images that load keep no load balancer from changing": {cloud, with(cloud, func(d *api.Target) { d.Balancer.Port++ }), func(o *Observed) {
 			set(*o, "data-1", "devctl-image-redis.service", "activating", "")
 			set(*o, "worker-2", "devctl-image-keepalived.service", "activating", "")
 		}, []string{"put haproxy worker-1", "put haproxy worker-2"}},
-		"load balancers change worker by worker if keepalived changes too": {base, with(base, func(d *api.Deployment) { d.Balancer.StatsPort++ }), nil, []string{
+		"load balancers change worker by worker if keepalived changes too": {base, with(base, func(d *api.Target) { d.Balancer.StatsPort++ }), nil, []string{
 			"put haproxy worker-1", "put keepalived worker-1",
 		}},
 		"members of a node that left go one at a time": {four, with(four, without("data-4")), func(o *Observed) {}, []string{
@@ -157,8 +157,8 @@ func TestNext(t *testing.T) {
 // TestImageFirst checks that a member only changes after its own node has the new image.
 func TestImageFirst(t *testing.T) {
 	t.Parallel()
-	old := with(deployment(2, 3, 3, 1), func(d *api.Deployment) { d.Images.Source = "s3://bucket/images" })
-	newer := with(old, func(d *api.Deployment) { d.Images.Redis = "redis:2" })
+	old := with(deployment(2, 3, 3, 1), func(d *api.Target) { d.Images.Source = "s3://bucket/images" })
+	newer := with(old, func(d *api.Target) { d.Images.Redis = "redis:2" })
 	current := apply(nil, Assignments(old, nil))
 	// All nodes have one member each and must download the image. Only data-2 has it.
 	current = apply(current, Next(Assignments(newer, current), current, healthy(current)))
@@ -207,7 +207,7 @@ func TestImagesOfServicesAreAuxiliary(t *testing.T) {
 func TestRolloutEnds(t *testing.T) {
 	t.Parallel()
 	from := deployment(3, 5, 3, 1)
-	to := with(deployment(3, 4, 3, 1), func(d *api.Deployment) {
+	to := with(deployment(3, 4, 3, 1), func(d *api.Target) {
 		d.Redis.MaxMemory *= 2
 		d.Images = api.ServiceImages{Redis: "redis:2", HAProxy: "haproxy:2", Keepalived: "keepalived:2"}
 		without("worker-1")(d)

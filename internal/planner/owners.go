@@ -9,7 +9,7 @@ import (
 
 // ObstaclesFor returns the Obstacles that keep one owner from deploying d. An app or an environment is not refused for
 // those that the stack has without its services. worked are the services to which a rollback of any owner would return.
-func ObstaclesFor(who owner.Owner, d api.Deployment, current []api.Assignment, worked []api.Service) []string {
+func ObstaclesFor(who owner.Owner, d api.Target, current []api.Assignment, worked []api.Service) []string {
 	found := Obstacles(d, current)
 	if len(found) > 0 && who != owner.Project {
 		without := d

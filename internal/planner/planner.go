@@ -53,7 +53,7 @@ func (o Operation) String() string {
 // Assignments returns the operations that lead from the current assignments to the deployment. They come in the order of
 // kinds.All, and deletions last. If nodes must download an image, that comes before its service. If nothing has to
 // change, it returns no operations.
-func Assignments(deployment api.Deployment, current []api.Assignment) []Operation {
+func Assignments(deployment api.Target, current []api.Assignment) []Operation {
 	deployment, current = Sorted(deployment, current)
 	have := make(map[ref]api.Assignment, len(current))
 	for _, a := range current {
@@ -105,7 +105,7 @@ func updateReason(old, wanted api.Assignment) string {
 }
 
 // deletionReason returns why the deployment no longer has an assignment.
-func deletionReason(deployment api.Deployment, inStack map[string]bool, a api.Assignment) string {
+func deletionReason(deployment api.Target, inStack map[string]bool, a api.Assignment) string {
 	switch {
 	case !inStack[a.Node]:
 		return "the node is no longer part of the stack"
@@ -139,8 +139,8 @@ type ref struct{ node, unit string }
 func refOf(a api.Assignment) ref { return ref{a.Node, a.Unit} }
 
 // desired returns all assignments that should exist, in the best order of execution. Its arguments are sorted.
-func desired(deployment api.Deployment, current []api.Assignment, have map[ref]api.Assignment) []kind.Unit {
-	deployment.Listeners = kinds.Listeners(deployment)
+func desired(deployment api.Target, current []api.Assignment, have map[ref]api.Assignment) []kind.Unit {
+	deployment.Listeners = kinds.Listeners(deployment.Deployment)
 	services := make(map[string]api.Service, len(deployment.Services))
 	for _, service := range deployment.Services {
 		services[service.Name] = service
@@ -225,7 +225,7 @@ func download(u kind.Unit, name, source, archive string) api.Assignment {
 
 // Obstacles returns the reasons why d cannot be deployed without losing data, one sentence each. It returns none if d
 // may be deployed.
-func Obstacles(d api.Deployment, current []api.Assignment) []string {
+func Obstacles(d api.Target, current []api.Assignment) []string {
 	d, current = Sorted(d, current)
 	var out []string
 	for _, k := range kinds.All {
@@ -285,7 +285,7 @@ func difference(old, changed api.Assignment) string {
 }
 
 // Sorted returns a deployment with sorted nodes, and sorted assignments, as the kinds of services need them.
-func Sorted(deployment api.Deployment, current []api.Assignment) (api.Deployment, []api.Assignment) {
+func Sorted(deployment api.Target, current []api.Assignment) (api.Target, []api.Assignment) {
 	byName := func(a, b api.Identity) int { return CompareNames(a.Name, b.Name) }
 	deployment.Nodes = slices.SortedFunc(slices.Values(deployment.Nodes), byName)
 

@@ -16,14 +16,14 @@ import (
 )
 
 // deployment returns a deployment as created from a spec: slot i of a group is in zone i modulo three.
-func deployment(workers, data, shards, replicas int) api.Deployment {
-	d := api.Deployment{
+func deployment(workers, data, shards, replicas int) api.Target {
+	d := api.Target{Deployment: api.Deployment{
 		Stack:    "test",
 		Redis:    api.RedisSpec{Shards: shards, Replicas: replicas, MaxMemory: 64 << 20, NodeTimeoutMS: 2000},
 		Balancer: api.BalancerSpec{Instances: 2, Port: 7010, StatsPort: 7020},
 		Endpoint: api.EndpointSpec{Address: "198.18.0.10", Prefix: 24, RouterID: 7},
 		Images:   api.ServiceImages{Redis: "redis:1", HAProxy: "haproxy:1", Keepalived: "keepalived:1"},
-	}
+	}}
 	add := func(role api.Role, count, base int) {
 		for i := range count {
 			d.Nodes = append(d.Nodes, api.Identity{
@@ -52,7 +52,7 @@ func apply(current []api.Assignment, ops []Operation) []api.Assignment {
 // layout describes which shards each data node has, and which workers are load balancers.
 func layout(assignments []api.Assignment) []string {
 	shards := map[string][]string{}
-	_, sorted := Sorted(api.Deployment{}, assignments)
+	_, sorted := Sorted(api.Target{}, assignments)
 	for _, a := range sorted {
 		text := strings.TrimSuffix(a.Unit, ".service")
 		shards[a.Node] = append(shards[a.Node], text)
@@ -79,7 +79,7 @@ func lines(ops []Operation) []string {
 func TestFirstPlacement(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		d    api.Deployment
+		d    api.Target
 		want []string
 	}{
 		"the default": {deployment(2, 3, 3, 1), []string{
@@ -120,7 +120,7 @@ func TestChanges(t *testing.T) {
 	t.Parallel()
 	base := deployment(2, 3, 3, 1)
 	cases := map[string]struct {
-		from, to api.Deployment
+		from, to api.Target
 		want     []string
 	}{
 		"nothing": {base, base, nil},
@@ -144,12 +144,12 @@ func TestChanges(t *testing.T) {
 			"delete redis-2.service on data-1: the deployment no longer places it there",
 			"delete redis-3.service on data-2: the deployment no longer places it there",
 		}},
-		"other memory": {deployment(0, 3, 1, 0), with(deployment(0, 3, 1, 0), func(d *api.Deployment) { d.Redis.MaxMemory *= 2 }), []string{
+		"other memory": {deployment(0, 3, 1, 0), with(deployment(0, 3, 1, 0), func(d *api.Target) { d.Redis.MaxMemory *= 2 }), []string{
 			"put redis-1.service on data-1: /etc/devctl/services/redis-1.service/redis.conf changed",
 			"put redis-1.service on data-2: /etc/devctl/services/redis-1.service/redis.conf changed",
 			"put redis-1.service on data-3: /etc/devctl/services/redis-1.service/redis.conf changed",
 		}},
-		"other image": {base, with(base, func(d *api.Deployment) { d.Images.HAProxy = "haproxy:2" }), []string{
+		"other image": {base, with(base, func(d *api.Target) { d.Images.HAProxy = "haproxy:2" }), []string{
 			"put haproxy.service on worker-1: its unit file changed",
 			"put haproxy.service on worker-2: its unit file changed",
 		}},
@@ -160,7 +160,7 @@ func TestChanges(t *testing.T) {
 			"delete haproxy.service on worker-1: the node is no longer part of the stack",
 			"delete keepalived.service on worker-1: the node is no longer part of the stack",
 		}},
-		"no endpoint": {base, with(base, func(d *api.Deployment) { d.Endpoint.Address = "" }), []string{
+		"no endpoint": {base, with(base, func(d *api.Target) { d.Endpoint.Address = "" }), []string{
 			"delete keepalived.service on worker-1: the deployment no longer places it there",
 			"delete keepalived.service on worker-2: the deployment no longer places it there",
 		}},
@@ -177,14 +177,14 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func with(d api.Deployment, change func(*api.Deployment)) api.Deployment {
+func with(d api.Target, change func(*api.Target)) api.Target {
 	d.Nodes = slices.Clone(d.Nodes)
 	change(&d)
 	return d
 }
 
-func without(node string) func(*api.Deployment) {
-	return func(d *api.Deployment) {
+func without(node string) func(*api.Target) {
+	return func(d *api.Target) {
 		d.Nodes = slices.DeleteFunc(d.Nodes, func(n api.Identity) bool { return n.Name == node })
 	}
 }
@@ -199,7 +199,7 @@ func TestProperties(t *testing.T) {
 		var current []api.Assignment
 		for range 5 {
 			ops := Assignments(d, current)
-			mixed := with(d, func(d *api.Deployment) {
+			mixed := with(d, func(d *api.Target) {
 				r.Shuffle(len(d.Nodes), func(i, j int) { d.Nodes[i], d.Nodes[j] = d.Nodes[j], d.Nodes[i] })
 			})
 			shuffled := slices.Clone(current)
@@ -234,7 +234,7 @@ func TestProperties(t *testing.T) {
 }
 
 // mutate removes a data node, adds one again, changes the number of replicas, or replaces the services.
-func mutate(r *rand.Rand, d api.Deployment) api.Deployment {
+func mutate(r *rand.Rand, d api.Target) api.Target {
 	d, _ = Sorted(d, nil)
 	data := kind.Group(d.Nodes, api.RoleData)
 	switch r.Intn(4) {
@@ -245,20 +245,20 @@ func mutate(r *rand.Rand, d api.Deployment) api.Deployment {
 	case 1:
 		for _, n := range kind.Group(deployment(0, 12, 1, 0).Nodes, api.RoleData) {
 			if !slices.Contains(d.Nodes, n) {
-				return with(d, func(d *api.Deployment) { d.Nodes = append(d.Nodes, n) })
+				return with(d, func(d *api.Target) { d.Nodes = append(d.Nodes, n) })
 			}
 		}
 	}
 	if r.Intn(2) == 0 {
-		return with(d, func(d *api.Deployment) {
+		return with(d, func(d *api.Target) {
 			d.Services = []api.Service{web(1+r.Intn(9), 80, 443), service("jobs", r.Intn(3))}
 		})
 	}
-	return with(d, func(d *api.Deployment) { d.Redis.Replicas = r.Intn(3) })
+	return with(d, func(d *api.Target) { d.Redis.Replicas = r.Intn(3) })
 }
 
 // sound checks the placement of Redis members.
-func sound(d api.Deployment, assignments []api.Assignment, fresh bool) error {
+func sound(d api.Target, assignments []api.Assignment, fresh bool) error {
 	zones := map[string]string{}
 	for _, n := range d.Nodes {
 		zones[n.Name] = n.Zone
@@ -362,7 +362,7 @@ func TestCompareNames(t *testing.T) {
 
 func TestProxiesRestartOnlyForTheirImage(t *testing.T) {
 	t.Parallel()
-	d := with(deployment(1, 0, 0, 0), func(d *api.Deployment) { d.Services = []api.Service{web(1, 80)} })
+	d := with(deployment(1, 0, 0, 0), func(d *api.Target) { d.Services = []api.Service{web(1, 80)} })
 	current := apply(nil, Assignments(d, nil))
 	for i, a := range current {
 		if a.Unit == "haproxy.service" || a.Unit == "services-proxy.service" {

@@ -16,7 +16,7 @@ import (
 )
 
 // withShop gives the service web a database, whose primary is the first copy.
-func withShop(d api.Deployment) api.Deployment {
+func withShop(d api.Target) api.Target {
 	d.Images.Others, d.Services = "localhost/devctl/postgres:1", []api.Service{web(1)}
 	d.Services[0].Postgres = "shop"
 	d.Postgres = postgreshost.Arrange(d)
@@ -26,7 +26,7 @@ func withShop(d api.Deployment) api.Deployment {
 }
 
 // rounds returns which instances change in each round, until nothing does. It also returns the last assignments.
-func rounds(d api.Deployment, current []api.Assignment, lagging ...string) (out []string, _ []api.Assignment) {
+func rounds(d api.Target, current []api.Assignment, lagging ...string) (out []string, _ []api.Assignment) {
 	for {
 		now := healthy(current)
 		now.Lagging = lagging
@@ -47,22 +47,22 @@ func rounds(d api.Deployment, current []api.Assignment, lagging ...string) (out 
 func TestPostgresChanges(t *testing.T) {
 	t.Parallel()
 	_, current := rounds(withShop(running(3)), nil)
-	minor := func(d *api.Deployment) { d.Images.Others = "localhost/devctl/postgres:2" }
+	minor := func(d *api.Target) { d.Images.Others = "localhost/devctl/postgres:2" }
 	for name, c := range map[string]struct {
-		change  func(*api.Deployment)
+		change  func(*api.Target)
 		lagging []string
 		want    []string
 	}{
-		"a failover": {change: func(d *api.Deployment) {
+		"a failover": {change: func(d *api.Target) {
 			d.Postgres[0].Copies[0].State, d.Postgres[0].Copies[1].State = api.CopyDown, api.CopyPrimary
 		}},
 		"a minor version":     {change: minor, want: []string{"put 2 @2", "put 3 @3", "put 1 @1"}},
 		"while a member lags": {change: minor, lagging: []string{"shop_postgres"}},
-		"the line is removed": {change: func(d *api.Deployment) { d.Services[0].Postgres = "" }, want: []string{"put web-1 @1"}},
-		"a missing database":  {change: func(d *api.Deployment) { d.Services[0].Postgres = "shop/reports" }},
-		"a restore": {change: func(d *api.Deployment) { d.Postgres[0].Archive = "later" }, lagging: []string{"shop_postgres"},
+		"the line is removed": {change: func(d *api.Target) { d.Services[0].Postgres = "" }, want: []string{"put web-1 @1"}},
+		"a missing database":  {change: func(d *api.Target) { d.Services[0].Postgres = "shop/reports" }},
+		"a restore": {change: func(d *api.Target) { d.Postgres[0].Archive = "later" }, lagging: []string{"shop_postgres"},
 			want: []string{"delete 1 @1, delete 2 @2, delete 3 @3", "put 2 @2, put 3 @3, put 1 @1"}},
-		"fewer replicas": {change: func(d *api.Deployment) {
+		"fewer replicas": {change: func(d *api.Target) {
 			d.Postgres[0].Copies, d.Volumes = d.Postgres[0].Copies[:2], map[string]string{d.Postgres[0].Volume(3): "worker-3"}
 		}, want: []string{"delete 3 @3", "put new-3_run-discard @3"}},
 	} {

@@ -11,7 +11,7 @@ import (
 )
 
 // proxyRounds returns the operations on proxies in each round, until nothing changes.
-func proxyRounds(d api.Deployment, current []api.Assignment) (out []string) {
+func proxyRounds(d api.Target, current []api.Assignment) (out []string) {
 	names := strings.NewReplacer("-proxy", "", "worker-", "@")
 	for {
 		now := healthy(current)
@@ -32,22 +32,22 @@ func TestWhichProxyChanges(t *testing.T) {
 	t.Parallel()
 	_, current := rounds(withShop(running(2)), nil)
 	for name, c := range map[string]struct {
-		change func(*api.Deployment)
+		change func(*api.Target)
 		want   []string
 	}{
 		"a service grows": {
-			change: func(d *api.Deployment) { d.Services[0].Instances = 2 },
+			change: func(d *api.Target) { d.Services[0].Instances = 2 },
 			want:   []string{"put services @1, put services @2"},
 		},
 		"a member and a service change": {
-			change: func(d *api.Deployment) {
+			change: func(d *api.Target) {
 				d.Services[0].Instances = 2
 				d.Postgres[0].Copies = d.Postgres[0].Copies[:1]
 			},
 			want: []string{"put database @1, put services @1, put database @2, put services @2"},
 		},
 		"HAProxy has a new image": {
-			change: func(d *api.Deployment) { d.Images.HAProxy += "-new" },
+			change: func(d *api.Target) { d.Images.HAProxy += "-new" },
 			want:   []string{"put database @1, put services @1", "put database @2, put services @2"},
 		},
 	} {

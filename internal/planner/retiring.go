@@ -60,7 +60,7 @@ func (r *round) retires(op Operation) bool {
 
 // stillRetiring returns the retiring instances that stay for now, and the units that these need. One goes at once if
 // its service changes again, because the proxies only know two versions. puts and wanted are those of the deployment.
-func stillRetiring(d api.Deployment, have map[ref]api.Assignment, puts []Operation, wanted map[ref]bool) map[ref]bool {
+func stillRetiring(d api.Target, have map[ref]api.Assignment, puts []Operation, wanted map[ref]bool) map[ref]bool {
 	changing := map[string]bool{}
 	for _, op := range puts {
 		if fromCompose(op.Assignment) && !op.Notes() {
@@ -85,7 +85,7 @@ func stillRetiring(d api.Deployment, have map[ref]api.Assignment, puts []Operati
 	return staying
 }
 
-func takesInstances(d api.Deployment, node string) bool {
+func takesInstances(d api.Target, node string) bool {
 	return kind.HasNode(d.Nodes, node) && !slices.Contains(d.Drained, node) && !slices.Contains(d.Silent, node)
 }
 

@@ -13,8 +13,8 @@ import (
 )
 
 // checked returns a deployment of a service with a host and a check, whose new version starts first.
-func checked(instances int, version string) api.Deployment {
-	return with(hosted(instances, true, version), func(d *api.Deployment) {
+func checked(instances int, version string) api.Target {
+	return with(hosted(instances, true, version), func(d *api.Target) {
 		fromBucket(d)
 		d.Services[0].Image = "localhost/web:" + version
 		d.Services[0].Check = &api.URLCheck{Port: 8080, Path: "/"}
@@ -22,7 +22,7 @@ func checked(instances int, version string) api.Deployment {
 }
 
 // release carries out all operations that become due, while the instances of web are on trial.
-func release(t *testing.T, d api.Deployment, current []api.Assignment) []api.Assignment {
+func release(t *testing.T, d api.Target, current []api.Assignment) []api.Assignment {
 	t.Helper()
 	for range 50 {
 		ops := Assignments(d, current)
@@ -99,9 +99,9 @@ func TestEndOfRetirement(t *testing.T) {
 		t.Errorf("the retiring instance has lost %s", old.Needs)
 	}
 
-	drained := with(d, func(d *api.Deployment) { d.Drained = []string{old.Node} })
+	drained := with(d, func(d *api.Target) { d.Drained = []string{old.Node} })
 	for name, tc := range map[string]struct {
-		to      api.Deployment
+		to      api.Target
 		retired []api.Assignment
 		want    []Kind // for the old instance, at once
 	}{

@@ -65,12 +65,12 @@ func TestReplicaIsApart(t *testing.T) {
 	const mib = 1 << 20
 	server := api.RedisServer{Name: "queue", Memory: 100 * mib, Replicas: 1}
 	for name, tc := range map[string]struct {
-		change func(*api.Deployment)
+		change func(*api.Target)
 		want   string // the workers of the copies, or the refusal
 	}{
-		"silent":  {func(d *api.Deployment) { d.Silent = []string{"worker-2"} }, "worker-1 worker-2"},
-		"full":    {func(d *api.Deployment) { d.Sizes["worker-2"] = 50 * mib }, "the workers have no room for 2 members of 100 MiB: worker-1 has 1000 MiB, worker-2 has 50 MiB"},
-		"drained": {func(d *api.Deployment) { d.Drained = []string{"worker-2"} }, "worker-1 worker-1"},
+		"silent":  {func(d *api.Target) { d.Silent = []string{"worker-2"} }, "worker-1 worker-2"},
+		"full":    {func(d *api.Target) { d.Sizes["worker-2"] = 50 * mib }, "the workers have no room for 2 members of 100 MiB: worker-1 has 1000 MiB, worker-2 has 50 MiB"},
+		"drained": {func(d *api.Target) { d.Drained = []string{"worker-2"} }, "worker-1 worker-1"},
 	} {
 		d := running(2)
 		d.Sizes = map[string]int64{"worker-1": 1000 * mib}

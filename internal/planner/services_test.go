@@ -45,11 +45,11 @@ func everywhere(s api.Service) api.Service {
 }
 
 // fromBucket lets nodes download images.
-func fromBucket(d *api.Deployment) { d.Images.Source = "s3://bucket/images" }
+func fromBucket(d *api.Target) { d.Images.Source = "s3://bucket/images" }
 
 // oneZone puts all nodes into one zone, except the given one.
-func oneZone(except string) func(*api.Deployment) {
-	return func(d *api.Deployment) {
+func oneZone(except string) func(*api.Target) {
+	return func(d *api.Target) {
 		for i := range d.Nodes {
 			if d.Nodes[i].Zone = "a"; d.Nodes[i].Name == except {
 				d.Nodes[i].Zone = "b"
@@ -59,13 +59,13 @@ func oneZone(except string) func(*api.Deployment) {
 }
 
 // running returns a deployment of workers and services, without Redis.
-func running(workers int, services ...api.Service) api.Deployment {
-	return with(deployment(workers, 0, 0, 0), func(d *api.Deployment) { d.Services = services })
+func running(workers int, services ...api.Service) api.Target {
+	return with(deployment(workers, 0, 0, 0), func(d *api.Target) { d.Services = services })
 }
 
 // requested returns a deployment of two workers with a Redis server. The second one has its data.
-func requested(s api.RedisServer) api.Deployment {
-	return with(running(2), func(d *api.Deployment) {
+func requested(s api.RedisServer) api.Target {
+	return with(running(2), func(d *api.Target) {
 		s.Group = s.Name
 		d.Servers = []api.RedisServer{s}
 		if s.Deleted {
@@ -92,7 +92,7 @@ func TestServices(t *testing.T) {
 	newVariable := web(2)
 	newVariable.Environment = map[string]string{"COLOUR": "green"}
 	cases := map[string]struct {
-		from, to api.Deployment
+		from, to api.Target
 		want     []string
 	}{
 		"instances are spread": {running(3, service("api", 0)), running(3, web(4), service("jobs", 1)), []string{
@@ -158,7 +158,7 @@ func TestServices(t *testing.T) {
 			"delete services-proxy.service on worker-1: the deployment no longer places it there",
 			"delete services-proxy.service on worker-2: the deployment no longer places it there",
 		}},
-		"a service follows its volume": {running(3, web(0)), with(running(3, web(0), withVolume(service("db", 1), "data")), func(d *api.Deployment) {
+		"a service follows its volume": {running(3, web(0)), with(running(3, web(0), withVolume(service("db", 1), "data")), func(d *api.Target) {
 			d.Volumes = map[string]string{"data": "worker-3"}
 		}), []string{
 			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
@@ -301,7 +301,7 @@ func TestNextServices(t *testing.T) {
 	twice.Instances = 2
 	migration := running(2, changed(service("db", 2))[0], after(service("migrate", 0), "db"))
 	migration.Services[1].Trigger, migration.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "migrate", Number: 1, Node: "worker-1"}}
-	tick := func(run int64) api.Deployment {
+	tick := func(run int64) api.Target {
 		d := running(2, service("tick", 0))
 		d.Services[0].Trigger, d.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "tick", Number: run, Node: "worker-1"}}
 		return d
@@ -339,7 +339,7 @@ func TestNextServices(t *testing.T) {
 		"a broken load balancer holds back no service": {both, running(2, changed(service("api", 2), web(2))...), func(o *Observed) {
 			set(*o, "worker-1", "haproxy.service", "failed", "")
 		}, []string{"put app-api-1 worker-1", "put app-web-1 worker-1"}},
-		"a broken service holds back no load balancer": {both, with(both, func(d *api.Deployment) { d.Images.HAProxy = "haproxy:2" }), func(o *Observed) {
+		"a broken service holds back no load balancer": {both, with(both, func(d *api.Target) { d.Images.HAProxy = "haproxy:2" }), func(o *Observed) {
 			set(*o, "worker-2", "app-api-2.service", "failed", "")
 		}, []string{"put haproxy worker-1", "put services-proxy worker-1"}},
 		"an instance waits for a worker that is missing": {both, running(2, changed(service("api", 2))[0], web(2)), func(o *Observed) {
@@ -478,7 +478,7 @@ func TestNoGap(t *testing.T) {
 		s.Ports[1].Target = s.Ports[0].Target
 		return s
 	}
-	running := func(s api.Service) api.Deployment { return running(2, s) }
+	running := func(s api.Service) api.Target { return running(2, s) }
 	for name, tc := range map[string]struct {
 		from, to api.Service
 		most     int // instances at the same time
@@ -613,13 +613,13 @@ func TestSingletonMoves(t *testing.T) {
 		s.Singleton = true
 		return s
 	}
-	silent := func(names ...string) func(*api.Deployment) {
-		return func(d *api.Deployment) { d.Silent = names }
+	silent := func(names ...string) func(*api.Target) {
+		return func(d *api.Target) { d.Silent = names }
 	}
 	changed := alone(web(1, 80))
 	changed.Image = "web:2"
 	for name, tc := range map[string]struct {
-		to    api.Deployment
+		to    api.Target
 		moves bool
 	}{
 		"its worker is silent":                 {with(running(3, alone(web(1, 80))), silent("worker-1")), true},
@@ -627,7 +627,7 @@ func TestSingletonMoves(t *testing.T) {
 		"its worker leaves the stack":          {with(running(3, alone(web(1, 80))), without("worker-1")), true},
 		"another worker is silent":             {with(running(3, alone(web(1, 80))), silent("worker-2")), false},
 		"all are silent":                       {with(running(3, alone(web(1, 80))), silent("worker-1", "worker-2", "worker-3")), false},
-		"it has a volume": {with(running(3, alone(withVolume(web(1, 80), "data"))), func(d *api.Deployment) {
+		"it has a volume": {with(running(3, alone(withVolume(web(1, 80), "data"))), func(d *api.Target) {
 			d.Silent, d.Volumes = []string{"worker-1"}, map[string]string{"data": "worker-1"}
 		}), false},
 		"others are silent, too": {with(running(3, web(3, 80)), silent("worker-1")), false},
@@ -666,7 +666,7 @@ func TestSingletonRunsWhileItsImageTravels(t *testing.T) {
 	s := web(1, 80)
 	s.Singleton = true
 	from := with(running(2, s), fromBucket)
-	to := with(from, func(d *api.Deployment) { d.Drained = []string{"worker-1"} })
+	to := with(from, func(d *api.Target) { d.Drained = []string{"worker-1"} })
 	current := apply(nil, Assignments(from, nil))
 	on := func(loaded bool) (nodes []string) {
 		for range 10 {
@@ -735,7 +735,7 @@ func TestUpdateWaitsForDependency(t *testing.T) {
 	db.Image, next.Image, next.DependsOn = "db:2", "web:2", []api.Dependency{{Service: "db", Healthy: true}}
 	d := running(2, db, next)
 	for name, tc := range map[string]struct {
-		from   api.Deployment
+		from   api.Target
 		silent string
 		want   []string
 	}{

@@ -10,8 +10,10 @@ import (
 )
 
 // fleet returns a deployment with ten instances for each worker. They have checks, and start before their predecessors stop.
-func fleet(workers, ports int, image string) api.Deployment {
-	d := api.Deployment{Images: api.ServiceImages{HAProxy: "haproxy:1", Source: "s3://bucket/images"}}
+func fleet(workers, ports int, image string) api.Target {
+	d := api.Target{
+		Deployment: api.Deployment{Images: api.ServiceImages{HAProxy: "haproxy:1", Source: "s3://bucket/images"}},
+	}
 	for i := range workers {
 		d.Nodes = append(d.Nodes, api.Identity{Name: fmt.Sprint("worker-", i+1), Role: api.RoleWorker, Zone: fmt.Sprint(i % 3), Address: fmt.Sprintf("10.0.%d.%d", i/200, 1+i%200)})
 		s := api.Service{Name: fmt.Sprintf("web%03d", i), Instances: 10, Image: image, StartFirst: true, Check: &api.URLCheck{Port: 80, Path: "/"}}

@@ -12,20 +12,20 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-func hasValkey(d *api.Deployment) { d.Images.Others = "localhost/devctl/valkey:1" }
+func hasValkey(d *api.Target) { d.Images.Others = "localhost/devctl/valkey:1" }
 
-func onValkey(d *api.Deployment) {
+func onValkey(d *api.Target) {
 	hasValkey(d)
 	d.Redis.Engine = api.EngineValkey
 }
 
 func TestOnlyItsUsersGetValkey(t *testing.T) {
 	t.Parallel()
-	builds := func(d api.Deployment) bool {
-		return slices.ContainsFunc(kinds.Images(d), func(i kind.Image) bool { return i.Name == "valkey" })
+	builds := func(d api.Target) bool {
+		return slices.ContainsFunc(kinds.Images(d.Deployment), func(i kind.Image) bool { return i.Name == "valkey" })
 	}
 	plain := deployment(2, 3, 3, 1)
-	if builds(plain) || !builds(with(plain, func(d *api.Deployment) { d.Redis.Engine = api.EngineValkey })) {
+	if builds(plain) || !builds(with(plain, func(d *api.Target) { d.Redis.Engine = api.EngineValkey })) {
 		t.Error("the image does not follow the engine")
 	}
 }
@@ -34,24 +34,24 @@ func TestEngineObstacles(t *testing.T) {
 	t.Parallel()
 	redis := deployment(2, 4, 3, 1)
 	valkey := with(redis, onValkey)
-	larger := with(valkey, func(d *api.Deployment) { d.Redis.Shards = 4 })
-	server := with(redis, func(d *api.Deployment) { d.Servers = []api.RedisServer{{Name: "a", Engine: api.EngineValkey}} })
+	larger := with(valkey, func(d *api.Target) { d.Redis.Shards = 4 })
+	server := with(redis, func(d *api.Target) { d.Servers = []api.RedisServer{{Name: "a", Engine: api.EngineValkey}} })
 	for _, c := range []struct {
-		from, to api.Deployment
+		from, to api.Target
 		want     string
 	}{
 		{redis, valkey, ""},
 		{valkey, larger, ""},
 		{valkey, redis, "cannot change back"},
 		{redis, larger, "at the same time"},
-		{redis, with(valkey, func(d *api.Deployment) { d.Images.Others = "" }), "no Valkey yet"},
+		{redis, with(valkey, func(d *api.Target) { d.Images.Others = "" }), "no Valkey yet"},
 		{with(server, hasValkey), server, "would lose Valkey"},
 	} {
 		wantObstacle(t, c.to, apply(nil, Assignments(c.from, nil)), c.want)
 	}
 }
 
-func wantObstacle(t *testing.T, d api.Deployment, current []api.Assignment, want string) {
+func wantObstacle(t *testing.T, d api.Target, current []api.Assignment, want string) {
 	t.Helper()
 	if got := strings.Join(Obstacles(d, current), "; "); !strings.Contains(got, want) || want == "" && got != "" {
 		t.Errorf("the obstacles are %q, want %q", got, want)

@@ -16,7 +16,7 @@ var (
 )
 
 // versionsIn returns the numbers of the instances that the front has in each version, or "" if it only has one.
-func versionsIn(d api.Deployment, current []api.Assignment) string {
+func versionsIn(d api.Target, current []api.Assignment) string {
 	isProxy := func(a api.Assignment) bool { return a.Unit == units.ServicesProxyName }
 	proxy, _ := lists.Find(apply(current, Assignments(d, current)), isProxy)
 	var words []string
@@ -29,7 +29,7 @@ func versionsIn(d api.Deployment, current []api.Assignment) string {
 	return strings.Join(words, " ")
 }
 
-func hosted(instances int, startFirst bool, version string) api.Deployment {
+func hosted(instances int, startFirst bool, version string) api.Target {
 	s := web(instances)
 	s.Ports = []api.ServicePort{{Target: 8080}}
 	s.Sites = []api.Site{{Host: "a.test"}}
@@ -39,7 +39,7 @@ func hosted(instances int, startFirst bool, version string) api.Deployment {
 }
 
 // withInstance returns the assignments after an instance has got the version of d.
-func withInstance(d api.Deployment, current []api.Assignment, number int) []api.Assignment {
+func withInstance(d api.Target, current []api.Assignment, number int) []api.Assignment {
 	return apply(current, lists.Filter(Assignments(d, current), func(op Operation) bool {
 		return op.Kind == Put && op.Assignment.Instance != nil && op.Assignment.Instance.Number == number
 	}))
@@ -47,7 +47,7 @@ func withInstance(d api.Deployment, current []api.Assignment, number int) []api.
 
 func TestFrontKnowsBothVersions(t *testing.T) {
 	t.Parallel()
-	expect := func(when string, d api.Deployment, current []api.Assignment, want string) {
+	expect := func(when string, d api.Target, current []api.Assignment, want string) {
 		t.Helper()
 		if got := versionsIn(d, current); got != want {
 			t.Errorf("%s: got %q, want %q", when, got, want)

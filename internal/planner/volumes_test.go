@@ -15,7 +15,7 @@ import (
 )
 
 // stored returns a deployment of two workers that have volumes.
-func stored(services ...api.Service) api.Deployment {
+func stored(services ...api.Service) api.Target {
 	d := running(2, services...)
 	d.Volumes = map[string]string{"data": "worker-1", "near": "worker-1", "far": "worker-2"}
 	return d
@@ -31,7 +31,7 @@ func TestSuccessorWithVolume(t *testing.T) {
 	copied.Services[0].Trigger, copied.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "copy", Number: 1, Node: "worker-1"}}
 	copied.Services[1].DependsOn = []api.Dependency{{Service: "copy", Ended: true}}
 	for name, tc := range map[string]struct {
-		to     api.Deployment
+		to     api.Target
 		silent string
 		want   []string
 	}{
@@ -199,7 +199,7 @@ func (n *slowNode) report() {
 }
 
 // randomDatabase returns a deployment with one database under any name, on any volume, in any version.
-func randomDatabase(r *rand.Rand) api.Deployment {
+func randomDatabase(r *rand.Rand) api.Target {
 	s := database([]string{"db", "pg"}[r.IntN(2)], []string{"data", "near", "far"}[r.IntN(3)])
 	s.Image, s.Instances = fmt.Sprint("db:", r.IntN(2)), []int{0, 1, 1, 1, 2}[r.IntN(5)]
 	s.Singleton = s.Instances == 1 && r.IntN(4) == 0
@@ -240,7 +240,7 @@ func TestOneCopyTakesWrites(t *testing.T) {
 		for step := range wild + calm {
 			chance := func() bool { return step >= wild || r.IntN(3) > 0 }
 			if change := r.IntN(20); step < wild && change < 2 {
-				d, before = []api.Deployment{before, randomDatabase(r)}[change], d
+				d, before = []api.Target{before, randomDatabase(r)}[change], d
 			}
 			now, writers := Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}}, map[string]bool{}
 			d.Silent = nil

@@ -31,7 +31,7 @@ type Directory struct {
 }
 
 // In returns the directory of a deployment.
-func In(d api.Deployment) Directory { return Directory{Apps: d.Apps, Environments: d.Environments} }
+func In(d api.Target) Directory { return Directory{Apps: d.Apps, Environments: d.Environments} }
 
 // Shared reports whether the stack has other owners than its project.
 func (d Directory) Shared() bool { return len(d.Apps.Names)+len(d.Environments) > 0 }

@@ -224,8 +224,9 @@ func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	return api.Assigned{
-		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Volumes: c.Volumes, Servers: c.Requested,
-		Live: c.Live, Project: c.Project, Repository: c.Repository, Commit: c.Commit,
+		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Live: c.Live,
+		Project: c.Project, Repository: c.Repository, Commit: c.Commit,
+		StackFacts: api.StackFacts{Volumes: c.Volumes, Servers: c.Requested},
 	}, c.Deaf
 }
 

@@ -24,7 +24,7 @@ func (w *World) DeployFile(text string) {
 	c.Statuses = []api.Status{Status()}
 	c.OnDeploy = func() {
 		c.Desired, c.Assigned = &c.Deploys[len(c.Deploys)-1].Deployment, nil
-		for _, op := range planner.Assignments(*c.Desired, nil) {
+		for _, op := range planner.Assignments(api.Target{Deployment: *c.Desired}, nil) {
 			c.Assigned = append(c.Assigned, op.Assignment)
 		}
 	}

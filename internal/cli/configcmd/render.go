@@ -266,7 +266,8 @@ func Assignments(spec *stacks.Spec, refs api.ServiceImages, services ...api.Serv
 	spec.AddServices(&deployment, services)
 	deployment.Nodes = append(deployment.Nodes, anyWorker(spec)...)
 	deployment.Endpoint.Address = cmp.Or(deployment.Endpoint.Address, "<endpoint>")
-	return lists.Map(planner.Assignments(deployment, nil), func(op planner.Operation) api.Assignment { return op.Assignment })
+	ops := planner.Assignments(api.Target{Deployment: deployment}, nil)
+	return lists.Map(ops, func(op planner.Operation) api.Assignment { return op.Assignment })
 }
 
 func indentJSON(data []byte) string {

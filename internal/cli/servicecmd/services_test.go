@@ -215,7 +215,7 @@ func TestOperatorDeploys(t *testing.T) {
 	before := w.Cluster.Deploys[0]
 	w.Cluster.Desired = &before.Deployment
 	w.Cluster.Assigned = nil
-	for _, op := range planner.Assignments(before.Deployment, nil) {
+	for _, op := range planner.Assignments(api.Target{Deployment: before.Deployment}, nil) {
 		w.Cluster.Assigned = append(w.Cluster.Assigned, op.Assignment)
 	}
 	w.Fake.Read = func(context.Context, string) (map[string]engine.Output, error) {

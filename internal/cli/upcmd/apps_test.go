@@ -77,7 +77,7 @@ func (w appsWorld) deploy(dir, app string) {
 	sent := c.Own[len(c.Own)-1]
 	c.Desired.Services = c.Desired.Apps.Merge(app, sent.Services, c.Desired.Services)
 	c.Repository = sent.Repository
-	c.Assigned = planner.Apply(c.Assigned, planner.Assignments(*c.Desired, c.Assigned))
+	c.Assigned = planner.Apply(c.Assigned, planner.Assignments(api.Target{Deployment: *c.Desired}, c.Assigned))
 }
 
 func TestOnlyUpRemovesAnApp(t *testing.T) {

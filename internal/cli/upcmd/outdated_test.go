@@ -96,7 +96,7 @@ func TestPreviewShowsWhatWaits(t *testing.T) {
 		for _, secret := range spec.Secrets() {
 			w.State.KnownSecrets[secret.Config] = clitest.Time
 		}
-		deployed := spec.Deployment(clitest.Images().Deployed(), nil)
+		deployed := api.Target{Deployment: spec.Deployment(clitest.Images().Deployed(), nil)}
 		deployed.Redis.Endpoint, w.Cluster.Assigned = clitest.Outputs().Endpoint.Address, nil
 		for _, op := range planner.Assignments(deployed, nil) {
 			w.Cluster.Assigned = append(w.Cluster.Assigned, op.Assignment)

@@ -193,7 +193,7 @@ func placed(cluster state.State) api.Placement {
 		addresses[node.Name] = node.Address
 	}
 
-	_, sorted := planner.Sorted(*cluster.Deployment, cluster.Assignments)
+	_, sorted := planner.Sorted(api.Target{}, cluster.Assignments)
 	return kinds.Placement(sorted, addresses)
 }
 

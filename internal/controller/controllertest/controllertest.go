@@ -81,7 +81,7 @@ func WorkingMains(numbers ...int) api.Deployment {
 func WholeState() state.State {
 	d := Deployment(2, 3)
 	s := state.State{Leading: true, Deployment: &d, Deployed: "abc", Units: map[string]map[string]api.UnitStatus{}}
-	for _, op := range planner.Assignments(d, nil) {
+	for _, op := range planner.Assignments(api.Target{Deployment: d}, nil) {
 		s.Assignments = append(s.Assignments, op.Assignment)
 	}
 

@@ -14,7 +14,6 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/kind"
 	"devctl/internal/planner"
 )
 
@@ -64,34 +63,18 @@ func (h API) assignedFor(r *http.Request) (api.Assigned, error) {
 }
 
 func (h API) assigned(ctx context.Context, s state.State) (api.Assigned, error) {
-	assigned := slices.SortedFunc(slices.Values(s.Assignments), func(a, b api.Assignment) int {
+	out := s.Known()
+	out.Live = append([]api.Identity{}, out.Live...) // an empty list is not null
+	out.Assignments = append([]api.Assignment{}, out.Assignments...)
+	slices.SortFunc(out.Assignments, func(a, b api.Assignment) int {
 		return cmp.Or(planner.CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
 	})
-	live, silent := s.Around()
-	out := api.Assigned{
-		Deployed:    s.Base(),
-		Deployment:  s.Deployment,
-		Assignments: append([]api.Assignment{}, assigned...),
-		Live:        append([]api.Identity{}, live...),
-		Silent:      silent,
-		Volumes:     s.Volumes,
-		Passwords:   s.Passwords.Valid(),
-		Spares:      s.ExpectedSpares(),
-		Scaled:      s.Scaled(),
-		Succeeded:   s.Runs.Succeeded,
-		Project:     s.Project,
-		Repository:  string(s.AppRecords[s.App()].Repository),
-		Commit:      string(s.AppRecords[s.App()].Commit),
-	}
 
-	target := kind.Complete(api.Deployment{}, s.Values)
-	if s.Deployment != nil {
-		target = s.Target()
-		out.Sizes = target.Sizes
-		out.Drained = target.Drained
-		out.Lost = target.Lost
-	}
-	kinds.Describe(&out, target, s.Nodes)
+	out.Deployed = s.Base()
+	out.Succeeded = s.Runs.Succeeded
+	out.Project = s.Project
+	out.Repository = string(s.AppRecords[s.App()].Repository)
+	out.Commit = string(s.AppRecords[s.App()].Commit)
 	if s.Worked != nil {
 		out.Worked = s.Worked.Services
 	}
@@ -101,7 +84,6 @@ func (h API) assigned(ctx context.Context, s state.State) (api.Assigned, error) 
 		return out, h.Unavailable(ctx, err)
 	}
 	out.Kept = history.ImagesOf(releases)
-	out.Environments = s.Environments()
 	for _, e := range out.Environments { // an older devctl then keeps their images too
 		out.Kept = append(out.Kept, history.ImagesOf([]history.Release{{Services: e.Services}})...)
 	}

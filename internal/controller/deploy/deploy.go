@@ -95,8 +95,7 @@ func (h API) deployWith(w http.ResponseWriter, r *http.Request, s state.State, r
 	if err := h.checkRequest(ctx, s, req); err != nil {
 		return err
 	}
-	req.Deployment = completed(req.Deployment, s)
-	if err := checkFeasible(s, req.Deployment); err != nil {
+	if err := checkFeasible(s, req.Deployment.With(s.Facts())); err != nil {
 		return err
 	}
 
@@ -146,19 +145,8 @@ func (h API) checkRequest(ctx context.Context, s state.State, req api.DeployRequ
 	return h.checkCertificates(ctx, req)
 }
 
-// completed returns a deployment with what only the controllers know.
-func completed(next api.Deployment, s state.State) api.Deployment {
-	next = kind.Complete(next, s.Values)
-	next.Volumes = s.Volumes
-	if s.Deployment != nil {
-		next.Sizes = s.Target().Sizes
-		kinds.AddUsage(&next, *s.Deployment, s.Nodes)
-	}
-	return next
-}
-
-// checkFeasible refuses a completed deployment that the stack's nodes cannot run.
-func checkFeasible(s state.State, next api.Deployment) error {
+// checkFeasible refuses a deployment that the stack's nodes cannot run.
+func checkFeasible(s state.State, next api.Target) error {
 	if obstacles := obstaclesFor(s, next.WithEnvironments()); len(obstacles) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
 			Hint: "Do what the brackets say, if there are any, or undo the change in " + filesOf(s) + "."}
@@ -235,7 +223,7 @@ func buildsOf(r *http.Request) map[string]time.Time {
 }
 
 // obstaclesFor returns why the state's owner cannot have a deployment.
-func obstaclesFor(s state.State, next api.Deployment) []string {
+func obstaclesFor(s state.State, next api.Target) []string {
 	var worked []api.Service
 	if s.Worked != nil {
 		worked = slices.Concat(s.Worked.Services, s.Worked.Fallbacks)

@@ -92,7 +92,7 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 	after.Environments = all
 	after = after.WithEnvironments()
 
-	if err := kinds.CheckCounts(&before, after); err != nil {
+	if err := kinds.CheckCounts(&before.Deployment, after.Deployment); err != nil {
 		return kind.Refuse(http.StatusConflict, "`devctl env list` shows the other environments.", "%v", err)
 	}
 	if obstacles := obstaclesFor(s.For(s.Owners().Environment(req.Name)), after); len(obstacles) > 0 {

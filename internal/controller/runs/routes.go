@@ -40,9 +40,8 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest,
 		return kind.Refuse(http.StatusConflict, hint, "task %s is stopped", req.Service)
 	}
 
-	alone := *cluster.Deployment
+	alone := cluster.Deployment.With(cluster.Facts())
 	alone.Services = []api.Service{*service}
-	alone.Volumes = cluster.Volumes
 	if err := kinds.CheckLostVolumes(nil, alone); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"devctl/internal/api/takeover"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/state"
+	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/planner"
 )
@@ -87,9 +88,10 @@ func TestOnlyAReplacedNodeHandsOverItsPrimaries(t *testing.T) {
 		"only claimed":        {machine, "", false, true},
 	} {
 		s := controllertest.WholeState()
-		s.Deployment.Postgres = []api.PostgresServer{{Name: "shop", Replicas: 1, Copies: []api.PostgresCopy{
+		shop := api.PostgresServer{Name: "shop", Replicas: 1, Copies: []api.PostgresCopy{
 			{Number: 1, Node: node, State: api.CopyPrimary}, {Number: 2, Node: "data-2", State: api.CopyReplica},
-		}}}
+		}}
+		postgresservers.Key.Set(s.Values, postgresservers.List{All: []postgresservers.Server{{PostgresServer: shop}}})
 		s.Secrets = map[string]string{takeover.Secret: c.claim}
 		s.Drains = map[string]string{node: c.drained}
 		if vacated := s.ForKeepers(controllertest.Noon).Vacated(); slices.Contains(vacated, node) != c.moves {

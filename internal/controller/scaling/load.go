@@ -60,7 +60,7 @@ func (m measured) stack(machines []string, wanted int) autoscale.Stack {
 }
 
 // workers returns the workers by name, with the instances that they have once all moves are done.
-func (m measured) workers(deployment api.Deployment, current []api.Assignment) map[string]*autoscale.Worker {
+func (m measured) workers(deployment api.Target, current []api.Assignment) map[string]*autoscale.Worker {
 	workers := map[string]*autoscale.Worker{}
 	needed := capacity.NeededSpares(deployment, current, m.Spares)
 	for _, node := range deployment.ServiceWorkers() {

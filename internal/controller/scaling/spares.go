@@ -52,7 +52,7 @@ func nextSpares(cluster state.State, lastNeeded map[string]time.Time, now time.T
 	for _, spare := range deployment.Spares {
 		_, live := cluster.Node(spare.Name)
 		isOn := slices.Contains(cluster.Spares, spare.Name)
-		if capacity.SparesFollowLoad(&deployment) {
+		if capacity.SparesFollowLoad(&deployment.Deployment) {
 			delete(lastNeeded, spare.Name)
 			// Only the scaler stops it, after a drain. A worker with instances becomes a spare when the minimum is lowered.
 			if isOn || live && hasInstances(cluster, spare.Name) {

@@ -106,6 +106,17 @@ func (s State) lost() (names []string) {
 	return names
 }
 
+// unjoined returns the nodes of the deployment that have never responded, or that the controllers have forgotten.
+func (s State) unjoined() (names []string) {
+	records := s.Records()
+	for _, n := range s.Deployment.AllNodes() {
+		if _, joined := s.Told.Nodes[n.Name]; !joined && records[n.Name] == nil {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
 // Gone reports whether a machine has a successor, or its node has left the stack.
 func (s State) Gone(node, machine string) bool {
 	if n, live := s.Node(node); live {

@@ -46,7 +46,7 @@ type State struct {
 	Floods      []string                  // nodes that write too much to etcd; only the leader knows
 	Suspects    []string                  // nodes that are probably lost; only the leader knows
 	Clocks      map[string]time.Duration  // how wrong the nodes' clocks are; only the leader knows
-	Volumes     map[string]string         // as in a deployment
+	Volumes     map[string]string         // as in api.StackFacts
 	Values      kind.Values               // of the keepers
 	Secrets     map[string]string         // likewise
 	Drains      map[string]string         // IDs of drained machines by node
@@ -111,7 +111,9 @@ func (s State) InEnvironment(service string) bool { return s.Owners().Of(service
 // WithEnvironments returns the state with the services of all environments in its deployment. What stores a deployment,
 // or judges one, must not use it.
 func (s State) WithEnvironments() State {
-	s.Deployment = api.Assigned{Deployment: s.Deployment, Environments: s.Environments()}.WithEnvironments().Deployment
+	now := api.Assigned{Deployment: s.Deployment}
+	now.Environments = s.Environments()
+	s.Deployment = now.WithEnvironments().Deployment
 	return s
 }
 
@@ -120,7 +122,7 @@ func (s State) ForKeepers(now time.Time) kind.State {
 	return kind.State{
 		Time: now, Deployment: s.WithEnvironments().Deployment, Nodes: s.Nodes, Assignments: s.Assignments, Units: s.Units, Volumes: s.Volumes,
 		Spares: s.Spares, Values: s.Values, Secrets: s.Secrets, Suspects: s.Suspects, Target: s.Target,
-		Sorted: func() (api.Deployment, []api.Assignment) { return planner.Sorted(s.Target(), s.Assignments) },
+		Sorted: func() (api.Target, []api.Assignment) { return planner.Sorted(s.Target(), s.Assignments) },
 		Pending: func() []api.Assignment {
 			return lists.Map(s.Operations(), func(op planner.Operation) api.Assignment { return op.Assignment })
 		},

@@ -13,35 +13,40 @@ import (
 	"devctl/internal/planner"
 )
 
-// Target returns what should run, with every expected node. The stored deployment does not name elastic workers.
-func (s State) Target() api.Deployment {
-	live, silent := s.Around()
-	d := s.Deployment.WithSpares(s.ExpectedSpares())
-	d.Scaled = s.Scaled()
-	d = planner.WithEnvironments(kind.Complete(planner.Expected(d, live, silent, s.Assignments), s.Values))
-	d.Volumes, d.Runs, d.Passwords = s.Volumes, s.Runs.Due, s.Passwords.Valid()
-	d.Sizes, d.Resting = map[string]int64{}, kind.Resting(s.Values, s.Nodes)
-	d.Drained = lists.Union(s.Drained(), d.Resting)
-	records := s.Records()
-	for _, n := range d.Nodes {
-		record, responds := records[n.Name]
-		switch {
-		case !n.Has(api.RoleWorker) && d.Disks[n.Name].ID == "":
-		case !responds:
-			d.Silent = append(d.Silent, n.Name)
-		case record.Memory > 0:
-			d.Sizes[n.Name] = s.memoryForServices(*record)
-		}
+// Target returns what should run. It needs a deployment.
+func (s State) Target() api.Target { return planner.NewTarget(*s.Deployment, s.Known()) }
+
+// Known returns all that a plan depends on. Previews get the same value.
+func (s State) Known() api.Assigned {
+	now := api.Assigned{Deployment: s.Deployment, Assignments: s.Assignments, StackFacts: s.Facts()}
+	now.Live, now.Silent = s.Around()
+	now.Spares = s.ExpectedSpares()
+	return now
+}
+
+// Facts returns what the controllers know, and no spec says.
+func (s State) Facts() api.StackFacts {
+	f := kind.Complete(api.StackFacts{Volumes: s.Volumes, Passwords: s.Passwords.Valid(), Scaled: s.Scaled()}, s.Values)
+	if s.Deployment == nil {
+		return f
 	}
-	d.Releases = map[string]string{}
+
+	f.Runs = s.Runs.Due
+	f.Replacing = s.replacing()
+	f.ShardData = s.Deployment.LargestShard(s.Nodes)
+	f.ShardUses = api.ShardUses(s.Nodes)
+
+	f.Sizes = s.sizes()
+	f.Lost = s.lost()
+	f.Unjoined = s.unjoined()
+	f.Suspects = s.Suspects
+	f.Resting = kind.Resting(s.Values, s.Nodes)
+	f.Drained = s.Avoided()
+	f.Releases = map[string]string{}
 	for _, n := range s.Nodes {
-		d.Releases[n.Name] = n.Version
+		f.Releases[n.Name] = n.Version
 	}
-	d.Lost = s.lost()
-	d.Suspects = s.Suspects
-	d.Replacing = s.replacing()
-	s.estimateSpares(d)
-	return d
+	return f
 }
 
 // replacing returns the units of instances with hosts whose nodes have not applied their latest assignment yet.
@@ -91,19 +96,32 @@ func (s State) ExpectedSpares() []string {
 	return out
 }
 
-// estimateSpares adds the sizes of the spares that are not in d.Nodes. They have the machine type of their role.
-func (s State) estimateSpares(d api.Deployment) {
-	for _, spare := range d.Spares {
+// sizes returns the memory for services by node. A spare that is off has the machine type of its role.
+func (s State) sizes() map[string]int64 {
+	d := s.Deployment.WithSpares(s.ExpectedSpares())
+	live, _ := s.Around()
+	elastic := lists.Filter(live, func(n api.Identity) bool { return planner.IsElastic(d, n) })
+
+	out := map[string]int64{}
+	records := s.Records()
+	for _, n := range slices.Concat(d.Nodes, elastic) {
+		if record := records[n.Name]; record != nil && record.Memory > 0 && d.RunsInstances(n) {
+			out[n.Name] = s.memoryForServices(*record)
+		}
+	}
+
+	for _, spare := range lists.Without(d.Spares, d.Nodes) {
 		var sizes []int64
 		for _, n := range s.Nodes {
 			if n.Role == spare.Role && n.Memory > 0 {
 				sizes = append(sizes, s.memoryForServices(api.NodeRecord{Identity: spare, Memory: n.Memory}))
 			}
 		}
-		if len(sizes) > 0 && !slices.Contains(d.Nodes, spare) {
-			d.Sizes[spare.Name] = slices.Min(sizes)
+		if len(sizes) > 0 {
+			out[spare.Name] = slices.Min(sizes)
 		}
 	}
+	return out
 }
 
 // Scaled returns the decisions in the form that the planner needs.
@@ -120,7 +138,7 @@ func (s State) Scaled() api.Scaled {
 
 // LastPlan is a plan with its inputs.
 type LastPlan struct {
-	target  api.Deployment
+	target  api.Target
 	current []api.Assignment
 	ops     []planner.Operation
 }
@@ -130,7 +148,11 @@ func (s State) Operations() []planner.Operation {
 	if s.Planned == nil {
 		return planner.Assignments(s.Target(), s.Assignments)
 	}
-	last, target := s.Planned.Load(), s.Target()
+
+	last := s.Planned.Load()
+	target := s.Target()
+	target.ShardData = 0 // these change with each key, and only obstacles depend on them
+	target.ShardUses = nil
 	if last == nil || !reflect.DeepEqual(last.target, target) || !slices.EqualFunc(last.current, s.Assignments, sameVersion) {
 		target.Volumes = maps.Clone(target.Volumes) // the leader changes them
 		last = &LastPlan{target, slices.Clone(s.Assignments), planner.Assignments(target, s.Assignments)}
@@ -169,9 +191,11 @@ func (s State) Judge() kind.Status {
 		return out
 	}
 	out = s.judgeScaling()
-	v := kind.View{Nodes: s.Nodes, Units: s.Units, Holders: s.Holders(), Values: s.Values}
-	v.Deployment, v.Assignments = planner.Sorted(*s.WithEnvironments().Deployment, s.Assignments)
-	v.Deployment.Volumes = s.Volumes
+	d, current := planner.Sorted(s.Deployment.With(s.Facts()).WithEnvironments(), s.Assignments)
+	v := kind.View{
+		Deployment: d.Deployment, Facts: d.StackFacts, Assignments: current,
+		Nodes: s.Nodes, Units: s.Units, Holders: s.Holders(), Values: s.Values,
+	}
 	out.Merge(kinds.Status(v))
 	return out
 }

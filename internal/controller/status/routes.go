@@ -13,7 +13,6 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
-	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
 
@@ -105,8 +104,8 @@ func inventory(s state.State) api.Inventory {
 	slices.SortStableFunc(out.Instances, func(a, b api.InstanceStatus) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Number, b.Number))
 	})
-	assigned := api.Assigned{Deployment: s.Deployment, Assignments: s.Assignments, Volumes: s.Volumes}
-	kinds.Describe(&assigned, s.Target(), s.Nodes)
+
+	assigned := s.Known()
 	for _, name := range slices.Sorted(maps.Keys(s.Volumes)) {
 		out.Volumes = append(out.Volumes, assigned.Volume(name))
 	}

@@ -305,7 +305,7 @@ func TestBrokenMonitoringOnlyWarns(t *testing.T) {
 	t.Parallel()
 	s := controllertest.WholeState()
 	s.Deployment.Settings = map[string]json.RawMessage{api.SettingMonitoring: []byte("true")}
-	s.Assignments = planner.Apply(s.Assignments, planner.Assignments(*s.Deployment, s.Assignments))
+	s.Assignments = planner.Apply(s.Assignments, planner.Assignments(api.Target{Deployment: *s.Deployment}, s.Assignments))
 	s.Units["worker-1"][api.PrometheusUnit] = api.UnitStatus{Name: api.PrometheusUnit, Active: "failed"}
 	st := status.Of(s, controllertest.Stack, controllertest.Noon)
 	failing, changing := st.Conditions.With(api.CodeAddonFailing), st.Conditions.With(api.CodeAddonChanging)

@@ -14,7 +14,7 @@ import (
 )
 
 // Schedule places the services and the Redis servers of a deployment.
-func Schedule(d api.Deployment, current []api.Assignment) *scheduler.Schedule {
+func Schedule(d api.Target, current []api.Assignment) *scheduler.Schedule {
 	ports := map[int]string{api.SentinelPort: api.ServiceSentinel}
 	for _, f := range d.Folders {
 		ports[f.Port] = f.Name
@@ -29,7 +29,7 @@ func Schedule(d api.Deployment, current []api.Assignment) *scheduler.Schedule {
 
 // locality returns where the replicated folders of each service are complete. While a new folder gets its first
 // replicas, no node counts as filling: otherwise all instances would start on one node.
-func locality(d api.Deployment) map[string]scheduler.Locality {
+func locality(d api.Target) map[string]scheduler.Locality {
 	out := map[string]scheduler.Locality{}
 	for _, s := range d.Services {
 		for _, v := range s.Folders {
@@ -50,7 +50,7 @@ func locality(d api.Deployment) map[string]scheduler.Locality {
 }
 
 // Servers returns the Redis servers that should run.
-func Servers(d api.Deployment) (out []scheduler.Server) {
+func Servers(d api.Target) (out []scheduler.Server) {
 	for i, s := range d.Servers {
 		if !s.Deleted {
 			out = append(out, scheduler.Server{
@@ -67,7 +67,7 @@ func IsServer(service string) bool { return api.IsRedisServer(service) || api.Is
 
 // room returns how much of a worker's memory no instance has reserved. What is free at the moment does not count, because others may
 // need it later.
-func room(d api.Deployment, all []scheduler.Instance, worker string) int64 {
+func room(d api.Target, all []scheduler.Instance, worker string) int64 {
 	free := d.Sizes[worker] - Held(d, worker)
 	for n := range all {
 		if all[n].Node.Name == worker {
@@ -78,7 +78,7 @@ func room(d api.Deployment, all []scheduler.Instance, worker string) int64 {
 }
 
 // Held returns how much of a node's memory the copies of PostgreSQL servers have. They get their nodes first.
-func Held(d api.Deployment, node string) (bytes int64) {
+func Held(d api.Target, node string) (bytes int64) {
 	for _, s := range d.Postgres {
 		if _, has := s.CopyOn(node); has && !s.Deleted {
 			bytes += s.Memory
@@ -88,7 +88,7 @@ func Held(d api.Deployment, node string) (bytes int64) {
 }
 
 // Lack returns how much more memory a node would need for everything on it. It is 0 if its size is unknown.
-func Lack(d api.Deployment, current []api.Assignment, node string) int64 {
+func Lack(d api.Target, current []api.Assignment, node string) int64 {
 	if d.Sizes[node] == 0 {
 		return 0
 	}
@@ -96,7 +96,7 @@ func Lack(d api.Deployment, current []api.Assignment, node string) int64 {
 }
 
 // Roomy reports whether even the smallest node has room for everything. This is much cheaper than NoRoom.
-func Roomy(d api.Deployment) bool {
+func Roomy(d api.Target) bool {
 	var sum float64 // requests can have any size
 	for _, s := range d.Servers {
 		sum += float64(s.Memory) * float64(s.Copies())
@@ -112,7 +112,7 @@ func Roomy(d api.Deployment) bool {
 
 // NoRoom returns why the nodes have too little memory for a new or changed Redis server, or "" if they have enough. As for
 // Kind.Units, d.Nodes and current are sorted.
-func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) string {
+func NoRoom(d api.Target, current []api.Assignment, s api.RedisServer) string {
 	d.Nodes = d.AllNodes() // spares start if it needs them
 	d.Servers = slices.DeleteFunc(slices.Clone(d.Servers), func(o api.RedisServer) bool { return o.Name == s.Name })
 	without := d.Servers

@@ -36,7 +36,7 @@ func SparesFollowLoad(d *api.Deployment) bool { return d.Autoscale != nil && d.W
 // NeededSpares returns the names of the spares that must run. They leave room for all Redis servers, and for one more of the
 // largest size. It prefers the spares that are on. While a node does not respond, its room is unknown: then all of these stay, and
 // only real requests add more.
-func NeededSpares(d api.Deployment, current []api.Assignment, on []string) []string {
+func NeededSpares(d api.Target, current []api.Assignment, on []string) []string {
 	needed, candidates := UsedSpares(d.Spares, d.Volumes, current), slices.Clone(on)
 	for _, n := range d.Spares {
 		candidates = append(candidates, n.Name)
@@ -50,14 +50,17 @@ func NeededSpares(d api.Deployment, current []api.Assignment, on []string) []str
 	switch {
 	case len(d.Silent) > 0:
 		needed = append(needed, on...)
-	case len(d.Servers) > 0 || !SparesFollowLoad(&d): // otherwise only services lack room, and they get their own workers
+	case len(d.Servers) > 0 || !SparesFollowLoad(&d.Deployment):
+		// Otherwise only services lack room, and they get their own workers.
 		d.Servers = append(slices.Clone(d.Servers), next)
 	}
 	for _, name := range candidates {
 		if slices.Contains(needed, name) {
 			continue
 		}
-		if !Schedule(d.WithSpares(needed), current).Waiting {
+		grown := d
+		grown.Deployment = d.WithSpares(needed)
+		if !Schedule(grown, current).Waiting {
 			break
 		}
 		needed = append(needed, name)

@@ -199,18 +199,21 @@ type State struct {
 	Nodes
 	Assignments []api.Assignment
 	Units
-	Volumes map[string]string // as in a deployment
+	Volumes map[string]string // as in api.StackFacts
 	Spares  []string          // names of those that should be on
 	Values  Values
 	Secrets map[string]string // of keepers, if they exist
 	// Suspects are the nodes that have probably failed, although their records are still there. Only the leader knows them.
 	Suspects []string
 	// Target returns what should run, with every expected node. Sorted returns it as Kind.Units gets it. Both need a deployment.
-	Target func() api.Deployment
-	Sorted func() (api.Deployment, []api.Assignment)
+	Target func() api.Target
+	Sorted func() (api.Target, []api.Assignment)
 	// Pending returns the assignments that the leader has yet to write or delete. It needs a deployment too.
 	Pending func() []api.Assignment
 }
+
+// Stored returns the facts that are in etcd's keys for volumes, and in the values of keepers.
+func (s State) Stored() api.StackFacts { return Complete(api.StackFacts{Volumes: s.Volumes}, s.Values) }
 
 // TaskCall says that a task has run for an alarm. The controllers store calls together with the runs, so each runs once.
 type TaskCall struct {

@@ -18,7 +18,7 @@ type Kind struct {
 	// Units returns what runs where, in the order in which it should start. current are the assignments of all
 	// services. What they have placed should stay where it is, even if its node does not respond.
 	// It is pure, and gets sorted nodes and assignments.
-	Units func(d api.Deployment, current []api.Assignment) []Unit
+	Units func(d api.Target, current []api.Assignment) []Unit
 	// Keeper is called once by each controller.
 	Keeper func(c Controller) Keeper
 
@@ -58,7 +58,8 @@ type Unit struct {
 
 // View is what the controllers know.
 type View struct {
-	Deployment  api.Deployment
+	Deployment  api.Deployment // as it is written, with the services of environments
+	Facts       api.StackFacts
 	Assignments []api.Assignment
 	Nodes
 	Units   Units

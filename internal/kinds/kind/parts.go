@@ -23,7 +23,7 @@ type Spec struct {
 // Admission refuses a deployment before it is stored.
 type Admission struct {
 	// Obstacles returns why d would lose data, one sentence each. It gets sorted nodes and assignments.
-	Obstacles func(d api.Deployment, current []api.Assignment) []string
+	Obstacles func(d api.Target, current []api.Assignment) []string
 }
 
 // Rollout tells the planner how the changes of a service differ from those of a service from a Compose file.

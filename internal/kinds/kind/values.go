@@ -86,7 +86,7 @@ func (k Key[T]) parse(text []byte) (value T, err error) {
 // Values are the decoded values of the keepers' keys.
 type Values map[string]any
 
-// Part is a value that belongs into a larger one. Controllers complete api.Deployment, api.Scaled and api.Status.
+// Part is a value that belongs into a larger one. Controllers complete api.StackFacts, api.Scaled and api.Status.
 type Part[Whole any] interface{ AddTo(*Whole) }
 
 // Complete returns whole with its parts among the values.

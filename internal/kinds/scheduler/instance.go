@@ -68,7 +68,7 @@ func (i Instance) Reserved() int64 {
 }
 
 // NodesFor returns the nodes that can run a service from a Compose file.
-func NodesFor(d api.Deployment, s api.Service) []api.Identity {
+func NodesFor(d api.Target, s api.Service) []api.Identity {
 	if len(s.Stored()) == 0 {
 		return d.ServiceWorkers()
 	}
@@ -81,7 +81,7 @@ func NodesFor(d api.Deployment, s api.Service) []api.Identity {
 }
 
 // setDisk sets the disk without which an instance does not start. A server whose data is on a lost disk waits for that.
-func (i *Instance) setDisk(d api.Deployment) {
+func (i *Instance) setDisk(d api.Target) {
 	own := d.Disks[i.Node.Name].ID
 	i.Service.Disk = own
 	for _, v := range i.Service.Volumes {

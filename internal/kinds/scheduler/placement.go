@@ -13,7 +13,7 @@ import (
 )
 
 // New chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
-func New(d api.Deployment, current []api.Assignment, others Tenants) *Schedule {
+func New(d api.Target, current []api.Assignment, others Tenants) *Schedule {
 	servers := map[string]*Server{} // by service
 	d.Services = slices.Clone(d.Services)
 	for _, s := range others.Servers {
@@ -76,7 +76,7 @@ type Schedule struct {
 	Instances []Instance // in the order of their services; the copies of servers are last
 	Waiting   bool       // an instance waits for a spare
 
-	d         api.Deployment
+	d         api.Target
 	before    map[string][]api.Assignment // by unit; an instance that moves has two
 	last      map[string]api.Assignment   // any version, by the name of the instance
 	had       map[spot]bool               // nodes with an instance of a service
@@ -99,7 +99,7 @@ type Schedule struct {
 type spot struct{ service, zone, node string }
 
 // remember returns a schedule without instances that knows the current ones.
-func remember(d api.Deployment, current []api.Assignment, others Tenants) *Schedule {
+func remember(d api.Target, current []api.Assignment, others Tenants) *Schedule {
 	p := &Schedule{
 		d: d, before: map[string][]api.Assignment{}, last: map[string]api.Assignment{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
 		addresses: map[string]string{}, taken: map[any]bool{}, users: map[nodePort]string{}, instances: map[spot]int{}, reserved: map[string]int64{},

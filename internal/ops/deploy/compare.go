@@ -19,16 +19,18 @@ var errOtherShape = ops.WithNext(errors.New("devctl:nodes.worker.min cannot chan
 
 // Compare compares a deployment of the stack's project with the current assignments.
 func Compare(want api.Deployment, now api.Assigned) Redeployment {
-	want.Environments = now.Environments
-	return compareFor(owner.Project, want, now)
+	return compareFor(owner.Project, want, now.Environments, now)
 }
 
-// compareFor returns what one owner changes with a deployment, which has the wanted environments. All previews use it.
-func compareFor(who owner.Owner, want api.Deployment, now api.Assigned) Redeployment {
+// compareFor returns what one owner changes with a deployment and the wanted environments. All previews use it.
+func compareFor(who owner.Owner, wish api.Deployment, environments []api.Environment, now api.Assigned) Redeployment {
 	// Runs of services that end by themselves come and go without a deployment.
 	now.Assignments = slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
 	now.Assignments = afterRetirements(now)
-	want = asPlanned(want, now)
+	next := now
+	next.Environments = environments
+	want := planner.NewTarget(wish, next)
+
 	r := Redeployment{Owner: who, Before: now.Assignments, Databases: databases(now)}
 	r.Obstacles = planner.ObstaclesFor(who, want, now.Assignments, now.Worked)
 	r.Operations = operationsFor(want, now)
@@ -51,19 +53,16 @@ func afterRetirements(now api.Assigned) []api.Assignment {
 	}
 
 	now.Assignments = slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Retires)
-	running := *now.Deployment
-	running.Environments = now.Environments
+	running := planner.NewTarget(*now.Deployment, now)
 	follows := func(op planner.Operation) bool {
 		return op.Assignment.Service == api.ServiceProxy || op.Kind == planner.Delete && op.Assignment.Auxiliary
 	}
-	return planner.Apply(now.Assignments, lists.Filter(operationsFor(asPlanned(running, now), now), follows))
+	return planner.Apply(now.Assignments, lists.Filter(operationsFor(running, now), follows))
 }
 
 // compareWithRunning adds what runs before the deployment, and leaves out the unfinished changes of other owners.
-func (r *Redeployment) compareWithRunning(want api.Deployment, now api.Assigned) {
-	running := *now.Deployment
-	running.Environments = now.Environments
-	running = asPlanned(running, now)
+func (r *Redeployment) compareWithRunning(want api.Target, now api.Assigned) {
+	running := planner.NewTarget(*now.Deployment, now)
 	// The services of a removed app are the project's change.
 	owners := owner.Directory{Apps: want.Apps, Environments: slices.Concat(want.Environments, now.Environments)}
 	r.Shared = owners.Shared()
@@ -78,11 +77,11 @@ func (r *Redeployment) compareWithRunning(want api.Deployment, now api.Assigned)
 		r.Incompatible = errOtherShape
 	}
 	r.EntranceBefore = entranceOf(*now.Deployment)
-	r.EntranceAfter = entranceOf(want)
+	r.EntranceAfter = entranceOf(want.Deployment)
 	r.ValuesBefore = stacks.DeployedValues(*now.Deployment)
-	r.ValuesAfter = stacks.DeployedValues(want)
+	r.ValuesAfter = stacks.DeployedValues(want.Deployment)
 	r.SettingsBefore = stacks.ControllerSettings(*now.Deployment)
-	r.SettingsAfter = stacks.ControllerSettings(want)
+	r.SettingsAfter = stacks.ControllerSettings(want.Deployment)
 }
 
 // withoutForeign removes the operations that are pending anyway, unless they are those of the owner. Shared units, such
@@ -105,25 +104,8 @@ func withoutForeign(ops, pending []planner.Operation, owners owner.Directory, wh
 	return lists.Filter(ops, func(op planner.Operation) bool { return !anyway[changeOf(op)] })
 }
 
-// asPlanned completes a deployment with what the controllers know, as they do before they plan.
-func asPlanned(d api.Deployment, now api.Assigned) api.Deployment {
-	d.Scaled = now.Scaled
-	d = planner.Expected(d.WithSpares(now.Spares), now.Live, now.Silent, now.Assignments)
-	d.Volumes = now.Volumes
-	d.Passwords = now.Passwords
-	d.Sizes = now.Sizes
-	d.Drained = now.Drained
-	addProducts(&d, now)
-	d.Lost = now.Lost
-	d.Silent = slices.Clone(now.Lost)
-	for _, n := range now.Silent {
-		d.Silent = append(d.Silent, n.Name)
-	}
-	return planner.WithEnvironments(d)
-}
-
 // operationsFor returns the operations that lead to a deployment, and that a node notices.
-func operationsFor(d api.Deployment, now api.Assigned) []planner.Operation {
+func operationsFor(d api.Target, now api.Assigned) []planner.Operation {
 	arrangeServers(&d)
 	return slices.DeleteFunc(planner.Assignments(d, now.Assignments), planner.Operation.Notes)
 }

@@ -107,17 +107,14 @@ func compareEnvironment(name string, project []api.Service, now api.Assigned) (R
 	keepArchives(now.WithEnvironments(), project)
 	all, after, err := existing.With(api.EnvironmentRequest{Name: name, Seconds: 1, Services: project}, time.Time{})
 	if err == nil {
-		var running api.Deployment
-		addProducts(&running, now)
-		err = environments.CheckServers(running, project)
+		err = environments.CheckServers(api.Target{StackFacts: now.StackFacts}, project)
 	}
 	if err != nil {
 		return Redeployment{}, fmt.Errorf("preview environment %s: %w", name, err)
 	}
 	now.Environments = existing
-	want := *now.Deployment
-	want.Environments = all
-	r := compareFor(owner.In(want).Environment(name), want, now)
+	who := owner.Directory{Apps: now.Deployment.Apps}.Environment(name)
+	r := compareFor(who, *now.Deployment, all, now)
 	// A pull request's preview shows nothing of the stack, not even its proxies.
 	belongs := func(a api.Assignment) bool { return before.Has(a.Service) || after.Has(a.Service) }
 	return Redeployment{

@@ -31,12 +31,11 @@ func (d Deploy) send(ctx context.Context, req api.DeployRequest, running *api.De
 }
 
 // newLosses returns the volumes of services that want has lost, and that the running deployment still has.
-func newLosses(want api.Deployment, running *api.Deployment) (out []volumebackups.Loss) {
+func newLosses(want api.Target, running *api.Deployment) (out []volumebackups.Loss) {
 	if running == nil {
 		return nil
 	}
-	before := *running
-	before.Volumes = want.Volumes
+	before := running.With(want.StackFacts)
 	for _, loss := range volumebackups.Losses(want) {
 		if !scheduler.IsLost(before, loss.Volume) {
 			out = append(out, loss)
@@ -47,8 +46,7 @@ func newLosses(want api.Deployment, running *api.Deployment) (out []volumebackup
 
 // lossRefusals returns why the controllers would refuse services whose volumes are lost.
 func lossRefusals(now api.Assigned, want api.Deployment) []string {
-	want.Volumes = now.Volumes
-	if err := volumebackups.CheckLosses(now.Deployment, want); err != nil {
+	if err := volumebackups.CheckLosses(now.Deployment, want.With(now.StackFacts)); err != nil {
 		return []string{err.Error()}
 	}
 	return nil

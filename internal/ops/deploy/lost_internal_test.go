@@ -22,18 +22,20 @@ type withLoss struct {
 var lostPages = map[string]string{"pages": "main-1/old"}
 
 func (c *withLoss) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
-	req.Deployment.Volumes = lostPages
-	if err := kinds.CheckLostVolumes(&c.running, req.Deployment); err != nil {
+	if err := kinds.CheckLostVolumes(&c.running, req.Deployment.With(api.StackFacts{Volumes: lostPages})); err != nil {
 		return api.DeployResponse{}, err
 	}
 	c.running = req.Deployment
 	return api.DeployResponse{Revision: "next", Changed: true}, nil
 }
 
-func webOn(disk, image string) api.Deployment {
-	return api.Deployment{
-		Nodes: []api.Identity{{Name: "main-1"}}, Disks: map[string]api.Disk{"main-1": {ID: disk}}, Volumes: lostPages,
-		Services: []api.Service{{Name: "web", Image: image, Instances: 1, Volumes: []api.Volume{{Name: "pages"}}}},
+func webOn(disk, image string) api.Target {
+	return api.Target{
+		Deployment: api.Deployment{
+			Nodes: []api.Identity{{Name: "main-1"}}, Disks: map[string]api.Disk{"main-1": {ID: disk}},
+			Services: []api.Service{{Name: "web", Image: image, Instances: 1, Volumes: []api.Volume{{Name: "pages"}}}},
+		},
+		StackFacts: api.StackFacts{Volumes: lostPages},
 	}
 }
 
@@ -45,11 +47,11 @@ func TestNewMachinesDoNotWaitForALostVolume(t *testing.T) {
 		"only a new version now": {"new", "web:2", "`devctl volume delete pages`"},
 	} {
 		settled := api.Status{Deployed: "next", Settled: true, Healthy: true}
-		controllers := &withLoss{&opstest.Controllers{Statuses: []api.Status{settled}}, webOn(c.disk, "web:1")}
+		controllers := &withLoss{&opstest.Controllers{Statuses: []api.Status{settled}}, webOn(c.disk, "web:1").Deployment}
 		stack, _ := opstest.StackOf(controllers.Controllers)
 		stack.API = controllers
 		d := Deploy{Spec: &stacks.Spec{}, Rollout: rollout.Rollout{Stack: stack, Timeout: time.Minute}}
-		_, _, err := d.send(t.Context(), api.DeployRequest{Deployment: webOn("new", c.image)}, new(controllers.running))
+		_, _, err := d.send(t.Context(), api.DeployRequest{Deployment: webOn("new", c.image).Deployment}, new(controllers.running))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
@@ -62,7 +64,7 @@ func TestNewMachinesDoNotWaitForALostVolume(t *testing.T) {
 func TestPreviewNamesNewLosses(t *testing.T) {
 	t.Parallel()
 	for disk, want := range map[string]int{"old": 1, "new": 0} {
-		if got := newLosses(webOn("new", "web:1"), new(webOn(disk, "web:1"))); len(got) != want {
+		if got := newLosses(webOn("new", "web:1"), &new(webOn(disk, "web:1")).Deployment); len(got) != want {
 			t.Errorf("from the disk %s, it loses %v", disk, got)
 		}
 	}

@@ -19,7 +19,6 @@ import (
 	"devctl/internal/ops/planfile"
 	"devctl/internal/ops/servicediff"
 	"devctl/internal/ops/serviceimages"
-	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -100,10 +99,7 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		base.AddServices(&before, before.Services)
 		spec.AddServices(&after, after.Services)
 
-		assumed = assumeDeployed(assumed, &before)
-		for _, op := range planner.Assignments(before, nil) {
-			assumed.Assignments = append(assumed.Assignments, op.Assignment)
-		}
+		assumed = assumeDeployed(before)
 	}
 
 	r := withinLimits(spec, after, assumed, nil).lacking(vault, unreadable)

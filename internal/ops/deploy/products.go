@@ -13,31 +13,22 @@ import (
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/postgresops"
 	"devctl/internal/ops/redisops"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
-// addProducts gives a deployment what the controllers know about the products. It is the reverse of kinds.Describe.
-func addProducts(d *api.Deployment, now api.Assigned) {
-	d.Folders = now.Folders
-	d.Servers = now.Servers
-	d.Postgres = now.Postgres
-	d.ShardData = now.ShardData
-	d.ShardUses = now.ShardUses
-}
-
 // arrangeServers adds the servers that the services of a deployment would create.
-func arrangeServers(d *api.Deployment) {
+func arrangeServers(d *api.Target) {
 	d.Postgres = postgreshost.Arrange(*d)
 	d.Servers = redisservers.Arrange(*d)
 }
 
-// assumeDeployed arranges the servers of a deployment, and returns now as if the stack ran both.
-func assumeDeployed(now api.Assigned, d *api.Deployment) api.Assigned {
-	arrangeServers(d)
-	now.Deployment = d
-	now.Postgres = d.Postgres
-	now.Servers = d.Servers
-	return now
+// assumeDeployed returns what the controllers would know if a new stack ran a deployment, with its servers.
+func assumeDeployed(wish api.Deployment) api.Assigned {
+	d := api.Target{Deployment: wish}
+	arrangeServers(&d)
+	assigned := planner.Apply(nil, planner.Assignments(d, nil))
+	return api.Assigned{Deployment: &wish, StackFacts: d.StackFacts, Assignments: assigned}
 }
 
 // databases returns those that exist, as SERVER/DATABASE.

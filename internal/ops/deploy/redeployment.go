@@ -191,8 +191,7 @@ func withinLimits(spec *stacks.Spec, want api.Deployment, now api.Assigned, unkn
 	if err := checkGrowth(spec, now.Deployment, want); err != nil {
 		return Redeployment{Unknown: "the stack is too large", Incompatible: err}
 	}
-	want.Environments = now.Environments
-	r := compareFor(owner.Owner{App: spec.App}, want, now)
+	r := compareFor(owner.Owner{App: spec.App}, want, now.Environments, now)
 	r.Unknowns = unknowns
 	return r
 }

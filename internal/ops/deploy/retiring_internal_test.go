@@ -24,7 +24,7 @@ func TestPlanOutlastsARetirement(t *testing.T) {
 	}
 	now := api.Assigned{Live: []api.Identity{worker}, Deployment: new(version("2"))}
 	advance := func(d api.Deployment) {
-		now.Assignments = planner.Apply(now.Assignments, operationsFor(asPlanned(d, now), now))
+		now.Assignments = planner.Apply(now.Assignments, operationsFor(planner.NewTarget(d, now), now))
 	}
 	plan := func() []string {
 		describe := func(op planner.Operation) string { return op.String() + " " + op.Assignment.Hash }
@@ -33,7 +33,7 @@ func TestPlanOutlastsARetirement(t *testing.T) {
 
 	advance(version("1"))
 	old, _ := lists.Find(now.Assignments, func(a api.Assignment) bool { return a.Instance != nil })
-	puts := lists.Filter(operationsFor(asPlanned(version("2"), now), now), planner.Operation.Creates)
+	puts := lists.Filter(operationsFor(planner.NewTarget(version("2"), now), now), planner.Operation.Creates)
 	now.Assignments = planner.Apply(now.Assignments, puts)
 	old.Instance.Retiring = true
 	advance(version("2"))

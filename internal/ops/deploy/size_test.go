@@ -61,12 +61,12 @@ func checkLarge(text string) error {
 	if err := CheckNewSize(spec, loaded); err != nil {
 		return err
 	}
-	d := spec.Deployment(api.ServiceImages{}, nil)
+	d := api.Target{Deployment: spec.Deployment(api.ServiceImages{}, nil)}
 	for _, s := range loaded {
 		s.Image = "web:1"
 		d.Services = append(d.Services, s.Service)
 	}
-	if problems := append(planner.Obstacles(d, nil), kinds.Refusals(d, d.Services)...); len(problems) > 0 || d.Workers.Min != 300 {
+	if problems := append(planner.Obstacles(d, nil), kinds.Refusals(d.Deployment, d.Services)...); len(problems) > 0 || d.Workers.Min != 300 {
 		return fmt.Errorf("%d workers: %q", d.Workers.Min, problems)
 	}
 	return nil
@@ -79,14 +79,14 @@ func TestStackAboveLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stack := func(data, instances, ports int) (*stacks.Spec, api.Deployment) {
+	stack := func(data, instances, ports int) (*stacks.Spec, api.Target) {
 		text := strings.NewReplacer("min: 2", "min: 300", " max: ", " max: 300 # ", "shards: 3", "shards: 0",
 			"data:\n      count: 3", fmt.Sprint("data:\n      disk: 10GiB\n      count: ", data)).Replace(string(example))
 		spec, err := stacks.Parse("Pulumi.large.yaml", []byte(text), "large")
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := spec.Deployment(api.ServiceImages{}, nil)
+		d := api.Target{Deployment: spec.Deployment(api.ServiceImages{}, nil)}
 		d.Services = []api.Service{{Name: "web", Instances: instances, Ports: make([]api.ServicePort, ports)}}
 		return spec, d
 	}
@@ -96,7 +96,7 @@ func TestStackAboveLimits(t *testing.T) {
 	}
 	for size, refused := range map[[3]int]bool{{400, 6000, 2}: false, {399, 5500, 2}: false, {401, 6000, 2}: true, {400, 6001, 1}: true, {400, 6000, 3}: true} {
 		spec, want := stack(size[0], size[1], size[2])
-		if err := checkGrowth(spec, &running, want); (err != nil) != refused {
+		if err := checkGrowth(spec, &running.Deployment, want.Deployment); (err != nil) != refused {
 			t.Errorf("%v: got %v", size, err)
 		}
 	}

@@ -62,7 +62,9 @@ func TestDisksAreSpared(t *testing.T) {
 		"data-1/vol-1": "",
 		"data-4/vol-4": "delete disk-data-4, nothing was changed: it contains volume db\nnext: devctl volume export db FILE saves it, and devctl volume delete db deletes it",
 	} {
-		stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{Volumes: map[string]string{"db": location}}})
+		stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
+			StackFacts: api.StackFacts{Volumes: map[string]string{"db": location}},
+		}})
 		if got := opstest.Explained(guard.WaitSpared(t.Context(), stack, opstest.Spec(t), nil, losses)); got != want {
 			t.Errorf("with a volume at %s: %s", location, got)
 		}

@@ -12,17 +12,11 @@ import (
 	"devctl/internal/ops"
 )
 
-// dataSets lists the data from fields that older controllers send too.
-func dataSets(now api.Assigned) []containers.DataSet {
-	d := api.Deployment{Volumes: now.Volumes, Folders: now.Folders, Servers: now.Servers, Postgres: now.Postgres}
-	return containers.DataSets(d, now.Assignments, nil)
-}
-
 // mayHaveMembers reports whether a node may have a member of a database or of a replicated folder.
 func mayHaveMembers(ctx context.Context, c ops.Observer, node string) bool {
 	now, err := ops.Ask(ctx, c.Assignments)
 	moves := func(set containers.DataSet) bool { return !set.IsPlain() && set.On(node) }
-	return err != nil || slices.ContainsFunc(dataSets(now), moves)
+	return err != nil || slices.ContainsFunc(containers.DataSets(now.StackFacts, now.Assignments, nil), moves)
 }
 
 // CheckDataStays refuses to wipe nodes that run with a plain volume, even an unused one, or that have the last good
@@ -34,7 +28,7 @@ func CheckDataStays(ctx context.Context, s ops.Stack, leaving []string) error {
 		return fmt.Errorf("%s: list the data: %w", what, err)
 	}
 
-	for _, set := range dataSets(now) {
+	for _, set := range containers.DataSets(now.StackFacts, now.Assignments, nil) {
 		isLost := slices.ContainsFunc(leaving, set.On) && len(lists.Without(set.InSync(), leaving)) == 0
 		holder, runs := lists.Find(now.Live, func(n api.Identity) bool { return set.On(n.Name) })
 		switch {

@@ -23,7 +23,10 @@ func TestVacateKeepsNewData(t *testing.T) {
 	t.Parallel()
 	refusal := &api.Error{Status: http.StatusConflict, Message: "cannot deploy"}
 	for node, want := range map[string]error{"worker-1": nil, "worker-9": refusal} {
-		now := api.Assigned{Deployment: &api.Deployment{}, Volumes: map[string]string{"cache_redis": node, "of-a-removed-service": "worker-9"}}
+		now := api.Assigned{
+			Deployment: &api.Deployment{},
+			StackFacts: api.StackFacts{Volumes: map[string]string{"cache_redis": node, "of-a-removed-service": "worker-9"}},
+		}
 		now.Servers = []api.RedisServer{{Name: "cache"}}
 		c := &drainers{opstest.Controllers{Statuses: []api.Status{{}}, Assigned: now, Refuse: refusal}}
 		stack, _ := opstest.StackOf(&c.Controllers)
@@ -38,11 +41,13 @@ func TestDataStays(t *testing.T) {
 	t.Parallel()
 	members := []api.PostgresCopy{{Node: "main-2", State: api.CopySyncing}, {Node: "main-5", State: api.CopyPrimary}}
 	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
-		Live:     []api.Identity{{Name: "main-1"}, {Name: "main-2"}, {Name: "main-4"}},
-		Postgres: []api.PostgresServer{{Name: "shop", ID: "a", Copies: members}},
-		Volumes: map[string]string{
-			"unused": api.Location("main-1", "disk"), "cache_redis-2": "main-2", "shop_postgres-a-2": "main-2", "lost": "main-3",
-			"own_postgres_data": "main-4",
+		Live: []api.Identity{{Name: "main-1"}, {Name: "main-2"}, {Name: "main-4"}},
+		StackFacts: api.StackFacts{
+			Postgres: []api.PostgresServer{{Name: "shop", ID: "a", Copies: members}},
+			Volumes: map[string]string{
+				"unused": api.Location("main-1", "disk"), "cache_redis-2": "main-2", "shop_postgres-a-2": "main-2", "lost": "main-3",
+				"own_postgres_data": "main-4",
+			},
 		},
 	}})
 	for node, refused := range map[string]bool{"main-1": true, "main-2": false, "main-3": false, "main-4": true, "main-5": true} {
@@ -62,7 +67,9 @@ func TestVacateNeedsAnotherWorker(t *testing.T) {
 		"worker-1": "",
 		"worker-2": "the services of worker-1 cannot move, because all other workers are drained: run `devctl -s local drain worker-2 --undo`, then try again",
 	} {
-		c := &drainers{opstest.Controllers{Statuses: []api.Status{st}, Assigned: api.Assigned{Drained: []string{drained}}}}
+		c := &drainers{opstest.Controllers{Statuses: []api.Status{st}, Assigned: api.Assigned{
+			StackFacts: api.StackFacts{Drained: []string{drained}},
+		}}}
 		stack, _ := opstest.StackOf(&c.Controllers)
 		stack.API = c
 		if _, err := machines.Vacate(t.Context(), stack, opstest.Spec(t), api.Identity{Name: "worker-1", Role: api.RoleWorker}); opstest.Explained(err) != want {

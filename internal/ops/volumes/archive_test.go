@@ -24,7 +24,9 @@ func TestVolumeFormats(t *testing.T) {
 		t.Fatalf("no release has an archive: %v", err)
 	}
 	var onNode []byte
-	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{Volumes: map[string]string{}}})
+	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
+		StackFacts: api.StackFacts{Volumes: map[string]string{}},
+	}})
 	known, err := volumes.List(t.Context(), stack, func(_ context.Context, _ string, _ []string, in io.Reader, out, _ io.Writer) (_ int, err error) {
 		if in == nil {
 			_, err = out.Write(onNode)

@@ -15,11 +15,8 @@ import (
 )
 
 // withLocations returns the deployment of an answer that has one, and knows where its volumes are.
-func withLocations(now api.Assigned) api.Deployment {
-	d := *now.WithEnvironments().Deployment
-	d.Volumes = now.Volumes
-	d.Folders = now.Folders
-	return d
+func withLocations(now api.Assigned) api.Target {
+	return now.Deployment.With(now.StackFacts).WithEnvironments()
 }
 
 // IsLost reports whether a plain volume was on a disk that its node no longer has. The controllers replace the copies
@@ -69,7 +66,7 @@ func AwaitRenewed(ctx context.Context, s ops.Stack, names ...string) error {
 }
 
 // usersOf returns the services that should run all the time with one of the volumes.
-func usersOf(d api.Deployment, volumes []string) (names []string) {
+func usersOf(d api.Target, volumes []string) (names []string) {
 	for _, s := range api.VolumeUsers(d.Services) {
 		mounts := slices.ContainsFunc(volumes, func(name string) bool { return scheduler.Mounts(s.Volumes, name) })
 		if mounts && s.Trigger == nil && !s.Control.Stopped {

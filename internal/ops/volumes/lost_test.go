@@ -30,11 +30,11 @@ func TestRefillWaitsForTheService(t *testing.T) {
 		return api.Status{Services: []api.ServiceStatus{{Name: "wiki", Instances: 1, Ready: count}}}
 	}
 	c := &opstest.Controllers{Statuses: []api.Status{ready(0), ready(0), ready(1)}, Assigned: api.Assigned{
-		Volumes: map[string]string{"pages": "main-1/old"},
 		Deployment: &api.Deployment{
 			Nodes: []api.Identity{{Name: "main-1"}}, Disks: map[string]api.Disk{"main-1": {ID: "new"}},
 			Services: []api.Service{{Name: "wiki", Instances: 1, Volumes: []api.Volume{{Name: "pages"}}}},
 		},
+		StackFacts: api.StackFacts{Volumes: map[string]string{"pages": "main-1/old"}},
 	}}
 	stack, _ := opstest.StackOf(c)
 	stack.API = renewing{c}

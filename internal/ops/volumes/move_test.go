@@ -32,8 +32,8 @@ func TestMoveKeepsWhatATaskWrote(t *testing.T) {
 	t.Parallel()
 	for late, removes := range map[int64]bool{0: true, 1: false} {
 		c := &opstest.Controllers{Assigned: api.Assigned{
-			Volumes:    map[string]string{"data": "worker-2"},
 			Deployment: &api.Deployment{Services: []api.Service{{Name: "tidy", Trigger: &api.Trigger{}, Volumes: []api.Volume{{Name: "data"}}}}},
+			StackFacts: api.StackFacts{Volumes: map[string]string{"data": "worker-2"}},
 		}}
 		stack, _ := opstest.StackOf(c)
 		stack.API = &moving{Controllers: c, late: late}

@@ -164,7 +164,9 @@ func (m machine) instance(t *testing.T, volume string) {
 
 func (m machine) volumes(t *testing.T) volumes.Volumes {
 	t.Helper()
-	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{Volumes: map[string]string{}}})
+	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
+		StackFacts: api.StackFacts{Volumes: map[string]string{}},
+	}})
 	volumes, err := volumes.List(t.Context(), stack, m.exec)
 	if err != nil {
 		t.Fatal(err)

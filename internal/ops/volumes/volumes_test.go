@@ -19,9 +19,12 @@ import (
 
 func TestVolumes(t *testing.T) {
 	t.Parallel()
-	c := &opstest.Controllers{Assigned: api.Assigned{Volumes: map[string]string{"data": "worker-2"}, Assignments: []api.Assignment{
-		{Node: "worker-2", Unit: "app-db-1.service", Service: "db", Instance: &api.Instance{Number: 1, Volumes: []string{"data"}}},
-	}}}
+	c := &opstest.Controllers{Assigned: api.Assigned{
+		Assignments: []api.Assignment{
+			{Node: "worker-2", Unit: "app-db-1.service", Service: "db", Instance: &api.Instance{Number: 1, Volumes: []string{"data"}}},
+		},
+		StackFacts: api.StackFacts{Volumes: map[string]string{"data": "worker-2"}},
+	}}
 	archive := strings.Repeat("x", 2048) + strings.Repeat("\x00", 1024)
 	var ran []string
 	complaint := ""
@@ -95,8 +98,8 @@ func TestVolumeOfATask(t *testing.T) {
 		works bool
 	}{"no run": {status(1, nil), true}, "it has begun": {status(1, &api.Run{Number: 2}), false}, "it has run": {status(2, nil), false}} {
 		stack, _ := opstest.StackOf(&opstest.Controllers{Statuses: []api.Status{status(1, nil), tc.after}, Assigned: api.Assigned{
-			Volumes:    map[string]string{"data": "worker-2"},
 			Deployment: &api.Deployment{Services: []api.Service{{Name: "tidy", Trigger: &api.Trigger{}, Volumes: []api.Volume{{Name: "data"}}}}},
+			StackFacts: api.StackFacts{Volumes: map[string]string{"data": "worker-2"}},
 		}})
 		known, err := volumes.List(t.Context(), stack, func(context.Context, string, []string, io.Reader, io.Writer, io.Writer) (int, error) { return 0, nil })
 		if err != nil || known.All[0].CheckUnused() == nil {

@@ -70,11 +70,11 @@ func (g guard) refusals(t api.ChaosTarget, held []holding) (out []string) {
 		}
 	}
 	out = append(out, g.lastFolders(t, func(string) bool { return true })...)
-	cloud := facts.Of(g.Deployment.Endpoint.Platform)
+	cloud := facts.Of(g.Target.Endpoint.Platform)
 	var nodes []api.Identity
 	for _, name := range t.Nodes {
-		node, found := lists.Find(g.Deployment.Nodes, func(n api.Identity) bool { return n.Name == name })
-		if !found || slices.Contains(g.Deployment.Drained, name) {
+		node, found := lists.Find(g.Target.Nodes, func(n api.Identity) bool { return n.Name == name })
+		if !found || slices.Contains(g.Target.Drained, name) {
 			out = append(out, name+" is drained or leaves the stack, so it may not come back")
 			continue
 		}

@@ -18,12 +18,12 @@ func needsNothing(api.Status, api.Identity) (bool, error) { return false, nil }
 // bare returns a healthy stack without data. count returns the size of each group, and zone the zone of a node in it.
 func bare(count func() int, zone func(i int) int) guard {
 	g := guard{Stack: disruption.Stack{Status: api.Status{Healthy: true, Settled: true}, Needs: needsNothing}}
-	g.Deployment.Volumes = map[string]string{}
+	g.Target.Volumes = map[string]string{}
 	g.units = kind.Units{}
 	for _, role := range api.Roles() {
 		for i := range count() {
 			n := api.Identity{Name: fmt.Sprint(role, "-", i+1), Role: role, Zone: string(rune('a' + zone(i)))}
-			g.Deployment.Nodes = append(g.Deployment.Nodes, n)
+			g.Target.Nodes = append(g.Target.Nodes, n)
 			g.Status.Nodes = append(g.Status.Nodes, api.NodeStatus{Name: n.Name, Role: role, Zone: n.Zone})
 			g.units[n.Name] = map[string]api.UnitStatus{}
 			if role == api.RoleMain {
@@ -85,11 +85,11 @@ func (m *model) addServer(name string) (good []string) {
 	nodes := m.some(api.RoleWorker, 3)
 	nodes = append(nodes, nodes[:m.random.IntN(2)]...) // copies may share a node
 	s := api.RedisServer{Name: name, Replicas: len(nodes) - 1}
-	m.Deployment.Servers = append(m.Deployment.Servers, s)
+	m.Target.Servers = append(m.Target.Servers, s)
 
 	for i, node := range nodes {
 		volume := api.CopyVolume(s.Service(), i+1)
-		m.Deployment.Volumes[volume] = node
+		m.Target.Volumes[volume] = node
 		a := api.Assignment{Node: node, Unit: volume, Service: s.Service(), Instance: &api.Instance{Number: i + 1}}
 		m.assignments = append(m.assignments, a)
 		if i == 0 || m.random.IntN(4) > 0 {
@@ -105,17 +105,17 @@ func (m *model) addPostgres(name string) []string {
 	s := api.PostgresServer{Name: name, Replicas: len(nodes) - 1}
 	for i, node := range nodes {
 		s.Copies = append(s.Copies, api.PostgresCopy{Number: i + 1, Node: node, State: api.CopyReplica})
-		m.Deployment.Volumes[s.Volume(i+1)] = node
+		m.Target.Volumes[s.Volume(i+1)] = node
 	}
 	s.Copies[0].State = api.CopyPrimary
 	m.Status.Postgres = append(m.Status.Postgres, s)
-	m.Deployment.Postgres = m.Status.Postgres
+	m.Target.Postgres = m.Status.Postgres
 	return nodes
 }
 
 func (m *model) addVolume(name string) []string {
 	nodes := m.some(api.RoleData, 1)
-	m.Deployment.Volumes[name] = api.Location(nodes[0], "disk")
+	m.Target.Volumes[name] = api.Location(nodes[0], "disk")
 	return nodes
 }
 
@@ -130,8 +130,8 @@ func (m *model) addFolder(name string) []string {
 		}
 		f.Copies = append(f.Copies, api.CopyStatus{Node: node, Responds: true, Complete: true, SavedOn: slices.Delete(saved, i, i+1)})
 	}
-	m.Status.Folders, m.Deployment.Volumes[name] = append(m.Status.Folders, f), nodes[0]
-	m.Deployment.Folders = append(m.Deployment.Folders, api.Folder{Name: name})
+	m.Status.Folders, m.Target.Volumes[name] = append(m.Status.Folders, f), nodes[0]
+	m.Target.Folders = append(m.Target.Folders, api.Folder{Name: name})
 	return latest
 }
 
@@ -151,7 +151,7 @@ func newModel(seed uint64) *model {
 	if len(primaries) > 0 {
 		m.votes = append(m.votes, primaries)
 	}
-	m.Deployment.Endpoint.Platform = []api.Platform{"", "aws", "digitalocean"}[random.IntN(3)]
+	m.Target.Endpoint.Platform = []api.Platform{"", "aws", "digitalocean"}[random.IntN(3)]
 	m.fleet, m.Status.Healthy = random.IntN(2) == 0, random.IntN(10) > 0
 	return m
 }
@@ -162,7 +162,7 @@ func (m *model) survives(lost []string) bool {
 		return len(slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(lost, n) }))
 	}
 	staysAway := func(node string) bool {
-		return m.Deployment.Endpoint.Platform == "digitalocean" && !m.fleet && !strings.HasPrefix(node, "worker")
+		return m.Target.Endpoint.Platform == "digitalocean" && !m.fleet && !strings.HasPrefix(node, "worker")
 	}
 	return m.Status.Healthy && !slices.ContainsFunc(lost, staysAway) &&
 		!slices.ContainsFunc(m.copies, func(nodes []string) bool { return left(nodes) == 0 }) &&
@@ -205,7 +205,7 @@ func TestGuardSaysWhy(t *testing.T) {
 	for want, spoil := range map[string]func(*guard){
 		"data-1 is silent":             func(g *guard) { g.Status.Healthy, g.Status.Problems = false, []string{"data-1 is silent"} },
 		"a change is in progress":      func(g *guard) { g.Status.Settled = false },
-		"a restore is not complete":    func(g *guard) { g.Deployment.Backups.Recovering = "latest" },
+		"a restore is not complete":    func(g *guard) { g.Target.Backups.Recovering = "latest" },
 		"a restore is not":             func(g *guard) { g.Status.Backups.Restore = &api.BackupTask{} },
 		"a backup is in progress":      func(g *guard) { g.Status.Backups.Backup = &api.BackupTask{} },
 		"an update replaces main-1":    func(g *guard) { g.Status.Nodes[0].ID, g.Claimed = "i-1", []string{"i-1"} },
@@ -216,9 +216,9 @@ func TestGuardSaysWhy(t *testing.T) {
 		"not on its disk yet":          func(g *guard) { g.Status.Nodes[8].Unsaved = true },
 		"shop: it has no primary":      func(g *guard) { g.Status.Postgres = []api.PostgresServer{{Name: "shop"}} },
 		"folder wiki is not complete":  func(g *guard) { g.Status.Folders = folder(false) },
-		"zone b: worker-2 is drained":  func(g *guard) { g.Deployment.Drained = []string{"worker-2"} },
-		"data-3 is drained or leaves":  func(g *guard) { g.Deployment.Nodes = g.Deployment.Nodes[:8] },
-		facts.FleetToken:               func(g *guard) { g.Deployment.Endpoint.Platform = "digitalocean" },
+		"zone b: worker-2 is drained":  func(g *guard) { g.Target.Drained = []string{"worker-2"} },
+		"data-3 is drained or leaves":  func(g *guard) { g.Target.Nodes = g.Target.Nodes[:8] },
+		facts.FleetToken:               func(g *guard) { g.Target.Endpoint.Platform = "digitalocean" },
 		"cannot do without data-1":     func(g *guard) { g.Needs = func(api.Status, api.Identity) (bool, error) { return true, nil } },
 		"web-1: " + lastCopy("volume"): func(g *guard) { g.assignments[0].Instance.Volumes = []string{"notes"} },
 		"web-1: " + lastCopy("files"):  func(g *guard) { g.assignments[0].Instance.Folders, g.Status.Folders = []string{"wiki"}, folder(true) },

@@ -17,7 +17,7 @@ func (g guard) holdings() []holding {
 		quorum("the Redis Sentinels", len(hosts[api.ServiceSentinel]), hosts[api.ServiceSentinel]),
 		holding{hosts[api.ServiceBalancer], 1, "it has the last load balancer"})
 
-	for _, set := range containers.DataSets(g.Deployment, g.assignments, g.units) {
+	for _, set := range containers.DataSets(g.Target.StackFacts, g.assignments, g.units) {
 		if set.Kind != containers.Volume || set.IsPlain() {
 			out = append(out, copies(set.String(), set.InSync()...))
 		}

@@ -45,7 +45,7 @@ func newWorld(t *testing.T) *world {
 		all[s.Key], _ = json.Marshal(s.Default)
 	}
 	all[Setting], all[Setting+".timeZone"], all[settingDryRun] = []byte("true"), []byte(`"America/New_York"`), []byte("false")
-	w.Deployment.Settings = all
+	w.Target.Settings = all
 	return w
 }
 
@@ -64,9 +64,9 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (w *world) state() kind.State {
-	s := kind.State{Time: w.now, Deployment: &w.Deployment, Assignments: w.assignments, Values: kind.Values{}}
-	s.Target = func() api.Deployment { return w.Deployment }
-	for _, n := range w.Deployment.Nodes {
+	s := kind.State{Time: w.now, Deployment: &w.Target.Deployment, Assignments: w.assignments, Values: kind.Values{}}
+	s.Target = func() api.Target { return w.Target }
+	for _, n := range w.Target.Nodes {
 		n.Address = n.Name
 		s.Nodes = append(s.Nodes, api.NodeRecord{Identity: n})
 	}
@@ -105,7 +105,7 @@ func (w *world) pass(minutes int) (told string) {
 		}
 		w.now = w.now.Add(time.Minute)
 	}
-	for _, line := range status(kind.View{Deployment: w.Deployment, Values: w.state().Values}).Lines {
+	for _, line := range status(kind.View{Deployment: w.Target.Deployment, Values: w.state().Values}).Lines {
 		told += line.Message + "\n"
 	}
 	return told
@@ -142,7 +142,7 @@ func TestOneMachinePerGroupAndWorkingDay(t *testing.T) {
 func TestScheduleHoldsBack(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*world){
-		"a dry run would have ended node data-":           func(w *world) { w.Deployment.Settings[settingDryRun] = []byte("true") },
+		"a dry run would have ended node data-":           func(w *world) { w.Target.Settings[settingDryRun] = []byte("true") },
 		"no data node could end: a change is in progress": func(w *world) { w.Status.Settled = false },
 		"no main node could end: data-2 does not respond": func(w *world) { w.silent = "data-2" },
 		"the fault has not reached main-":                 func(w *world) { w.deaf = true },
@@ -170,7 +170,7 @@ func TestNoMoreFaultsAfterOneThatDidNotHeal(t *testing.T) {
 func TestRequests(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.Deployment.Volumes["notes"] = "worker-1"
+	w.Target.Volumes["notes"] = "worker-1"
 	before := w.state()
 	for _, c := range []struct{ body, want string }{
 		{`{"scope": "node", "seconds": 30}`, "needs an id"},
@@ -236,7 +236,7 @@ func TestFaultWaitsForAnExpiry(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	expired := api.RedisServer{Name: "page-1", Deleted: true}
-	w.Deployment.Servers = append(w.Deployment.Servers, expired)
+	w.Target.Servers = append(w.Target.Servers, expired)
 	w.assignments = append(w.assignments, api.Assignment{Node: "worker-1", Service: expired.Service(), Instance: &api.Instance{Number: 1}})
 
 	k := w.elect().keeper

@@ -40,7 +40,7 @@ func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	if err != nil && !errors.Is(err, kind.ErrNoSecret) {
 		return g, fmt.Errorf("read the token that replaces machines: %w", err)
 	}
-	g.Deployment = s.Target()
+	g.Target = s.Target()
 	g.units = s.Units
 	g.fleet = token != ""
 	if !st.Healthy {

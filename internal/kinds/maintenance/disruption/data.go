@@ -13,8 +13,8 @@ var Copies = redisservers.Problems
 
 // backups describes the backups and restores that a disruption would interrupt. A stack is healthy while it is filled.
 func (s Stack) backups() (out []string) {
-	partial := slices.ContainsFunc(s.Deployment.Servers, func(one api.RedisServer) bool { return one.Restoring != "" })
-	if partial || s.Deployment.Backups.Recovering != "" || s.Status.Backups.Restore.Running() {
+	partial := slices.ContainsFunc(s.Target.Servers, func(one api.RedisServer) bool { return one.Restoring != "" })
+	if partial || s.Target.Backups.Recovering != "" || s.Status.Backups.Restore.Running() {
 		out = append(out, "a restore is not complete")
 	}
 	if s.Status.Backups.Backup.Running() {

@@ -33,9 +33,9 @@ type Stack struct {
 	Needs func(api.Status, api.Identity) (bool, error)
 
 	// Only the controllers know the rest. An update can do without it.
-	Deployment api.Deployment // with all expected nodes, and what the controllers add
-	Claimed    []string       // IDs of the machines that an update takes down
-	Found      []string       // problems that the status does not show
+	Target  api.Target
+	Claimed []string // IDs of the machines that an update takes down
+	Found   []string // problems that the status does not show
 }
 
 // Objections says why these nodes may not go down together now. Without nodes, it only judges the stack.

@@ -35,7 +35,7 @@ func downtime(state kind.State, server string) (out []string) {
 		}
 	}
 
-	for _, set := range containers.DataSets(d, current, state.Units) {
+	for _, set := range containers.DataSets(d.StackFacts, current, state.Units) {
 		if set.Kind != containers.Volume && set.OnlyOn(server) {
 			out = append(out, set.String()+" has no replica")
 		}
@@ -44,16 +44,16 @@ func downtime(state kind.State, server string) (out []string) {
 }
 
 // staysPut reports whether a service's data ties it to its node.
-func staysPut(d api.Deployment, s api.Service) bool {
+func staysPut(d api.Target, s api.Service) bool {
 	return len(s.Volumes) > 0 || d.Writer(s) != ""
 }
 
 // strandedClients says which clients still come to a server that reboots.
-func strandedClients(d api.Deployment) []string {
+func strandedClients(d api.Target) []string {
 	tcp, udp := api.PublishedPorts(d.Services)
-	balanced := externalbalancer.Used(d)
+	balanced := externalbalancer.Used(d.Deployment)
 	switch {
-	case !d.Endpoint.Everywhere(), dnsrecords.Used(d):
+	case !d.Endpoint.Everywhere(), dnsrecords.Used(d.Deployment):
 	case balanced && len(udp) > 0:
 		return []string{"the load balancer does not lead the clients of UDP ports away"}
 	case !balanced && len(d.Hosts())+len(tcp)+len(udp) > 0:
@@ -63,15 +63,15 @@ func strandedClients(d api.Deployment) []string {
 }
 
 // hasStandIn reports whether another server responds and takes instances.
-func hasStandIn(d api.Deployment, server string) bool {
+func hasStandIn(d api.Target, server string) bool {
 	return slices.ContainsFunc(d.Nodes, func(n api.Identity) bool {
 		return n.Name != server && !slices.Contains(d.Drained, n.Name) && !slices.Contains(d.Silent, n.Name)
 	})
 }
 
 // primaries returns the databases whose primary should leave a server.
-func primaries(d api.Deployment, current []api.Assignment, server string) (out []string) {
-	for _, set := range containers.DataSets(d, current, nil) {
+func primaries(d api.Target, current []api.Assignment, server string) (out []string) {
+	for _, set := range containers.DataSets(d.StackFacts, current, nil) {
 		if set.MustLeave(server) {
 			out = append(out, set.String())
 		}

@@ -132,9 +132,9 @@ func (l *leader) survey(ctx context.Context, s kind.State, m api.Maintenance) (f
 	name := m.Server()
 	f = facts{
 		now:             s.Time,
-		timeout:         cmp.Or(kind.Value[time.Duration](deployment, settingTimeout), defaultTimeout),
+		timeout:         cmp.Or(kind.Value[time.Duration](deployment.Deployment, settingTimeout), defaultTimeout),
 		windowClosed:    opened(s).IsZero(),
-		downtimeAllowed: kind.Value[bool](deployment, SettingDowntime),
+		downtimeAllowed: kind.Value[bool](deployment.Deployment, SettingDowntime),
 		removed:         !kind.HasNode(deployment.Nodes, name),
 		downtime:        downtime(s, name),
 		unreadyUnits:    unreadyUnits(s, name),
@@ -212,7 +212,7 @@ func without(st api.Status, services []string) api.Status {
 // problems says why the step cannot continue. It only judges what a reboot could harm, so warnings do not count.
 func (l *leader) problems(ctx context.Context, s kind.State, m api.Maintenance, st api.Status) []string {
 	stack := disruption.Stack{
-		Status: st, Needs: l.Needs, Deployment: s.Target(), Claimed: s.Claimed(), Found: disruption.Copies(ctx, s),
+		Status: st, Needs: l.Needs, Target: s.Target(), Claimed: s.Claimed(), Found: disruption.Copies(ctx, s),
 	}
 	server, live := s.Node(m.Server())
 	if !live { // the status may be newer than s

@@ -16,14 +16,14 @@ import (
 
 // threeServers returns a healthy stack with a moving address, and a window on Sundays.
 func threeServers() kind.State {
-	d := &api.Deployment{
+	d := &api.Target{Deployment: api.Deployment{
 		Endpoint: api.EndpointSpec{Platform: api.PlatformServers, Floating: "192.0.2.9", Servers: map[string]string{}},
 		Settings: map[string]json.RawMessage{
 			Setting: []byte("true"), Setting + ".days": []byte(`["sun"]`), Setting + ".hours": []byte(`"04:00-06:00"`),
 			Setting + ".timeZone": []byte(`"Europe/Berlin"`),
 		},
-	}
-	s := kind.State{Time: sunday, Deployment: d, Values: kind.Values{}, Target: func() api.Deployment { return *d }}
+	}}
+	s := kind.State{Time: sunday, Deployment: &d.Deployment, Values: kind.Values{}, Target: func() api.Target { return *d }}
 	for n := range 3 {
 		id := api.Identity{Name: fmt.Sprint("main-", n+1), Role: api.RoleMain, Works: true}
 		d.Nodes, d.Endpoint.Servers[id.Name] = append(d.Nodes, id), fmt.Sprint("192.0.2.", n+1)
@@ -148,32 +148,35 @@ func TestEachImageHasItsEarliestTime(t *testing.T) {
 func TestDowntime(t *testing.T) {
 	t.Parallel()
 	site := []api.Site{{Host: "a.test"}}
-	for want, change := range map[string]func(d *api.Deployment){
-		"": func(d *api.Deployment) {
+	for want, change := range map[string]func(d *api.Target){
+		"": func(d *api.Target) {
 			d.Services = []api.Service{{Name: "web", Sites: site, Folders: []api.Volume{{Name: "files"}}}}
 			d.Volumes = map[string]string{"unused": "main-1"}
 		},
-		"no other server can run its services": func(d *api.Deployment) { d.Drained, d.Silent = []string{"main-2"}, []string{"main-3"} },
-		"DNS records still lead visitors to it without devctl:endpoint.balancers or devctl:dns": func(d *api.Deployment) {
+		"no other server can run its services": func(d *api.Target) { d.Drained, d.Silent = []string{"main-2"}, []string{"main-3"} },
+		"DNS records still lead visitors to it without devctl:endpoint.balancers or devctl:dns": func(d *api.Target) {
 			d.Endpoint.Floating, d.Services = "", []api.Service{{Name: "web", Sites: site}}
 		},
-		"the load balancer does not lead the clients of UDP ports away": func(d *api.Deployment) {
-			behindBalancer(d)
+		"the load balancer does not lead the clients of UDP ports away": func(d *api.Target) {
+			behindBalancer(&d.Deployment)
 			d.Services[0].UDP = []api.ServicePort{{Target: 53, Published: 53}}
 		},
-		"service web has a volume there that is not replicated": func(d *api.Deployment) {
+		"service web has a volume there that is not replicated": func(d *api.Target) {
 			d.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "files"}}}}
 		},
-		"Redis server cache has no replica": func(d *api.Deployment) {
+		"Redis server cache has no replica": func(d *api.Target) {
 			d.Servers = []api.RedisServer{{Name: "cache", Replicas: 1}}
 			d.Volumes = map[string]string{"cache_redis": "main-1", "cache_redis-2": "main-1"}
 		},
-		"PostgreSQL server shop has no replica": func(d *api.Deployment) {
+		"PostgreSQL server shop has no replica": func(d *api.Target) {
 			d.Postgres = []api.PostgresServer{{Name: "shop", Copies: []api.PostgresCopy{{Node: "main-1"}}}}
 		},
 	} {
 		s := threeServers()
-		change(s.Deployment)
+		d := s.Target()
+		change(&d)
+		s.Deployment = &d.Deployment
+		s.Target = func() api.Target { return d }
 		s.Assignments = lists.Map(s.Deployment.Services, func(s api.Service) api.Assignment {
 			return api.Assignment{Node: "main-1", Service: s.Name, Instance: &api.Instance{Number: 1}}
 		})

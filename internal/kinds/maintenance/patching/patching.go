@@ -83,7 +83,7 @@ func isDue(s kind.State, last api.Maintenance) bool {
 }
 
 // Primaries returns the databases whose primary should leave a node before it goes down.
-func Primaries(d api.Deployment, current []api.Assignment, node api.Identity) []string {
+func Primaries(d api.Target, current []api.Assignment, node api.Identity) []string {
 	d.Nodes = kind.Group(d.Nodes, node.Role)
 	if !hasStandIn(d, node.Name) {
 		return nil

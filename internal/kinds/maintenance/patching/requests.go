@@ -87,7 +87,7 @@ func (k keeper) start(ctx context.Context, m api.Maintenance) (api.Maintenance, 
 }
 
 // queue returns the wanted servers, or all. Those with primaries come last, so that these move only once.
-func queue(d api.Deployment, current []api.Assignment, wanted []string) ([]string, error) {
+func queue(d api.Target, current []api.Assignment, wanted []string) ([]string, error) {
 	all := lists.Map(d.Nodes, func(n api.Identity) string { return n.Name })
 	for _, name := range wanted {
 		if !slices.Contains(all, name) {

@@ -39,20 +39,20 @@ func CheckName(d api.Deployment, name string) error {
 }
 
 // obstacles refuses actions that could never work.
-func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
-	if !enabled(&d) {
+func obstacles(d api.Target, _ []api.Assignment) (out []string) {
+	if !enabled(&d.Deployment) {
 		return nil
 	}
-	for _, task := range tasksOf(d) {
+	for _, task := range tasksOf(d.Deployment) {
 		for _, name := range task.Trigger.Alarm.Names {
-			if err := CheckName(d, name); err != nil {
+			if err := CheckName(d.Deployment, name); err != nil {
 				out = append(out, fmt.Sprintf("x-devctl.alarm of %s: %s", task.Name, err))
 			}
 		}
 	}
 	largest := d
 	largest.Services = slices.Clone(d.Services)
-	for _, g := range serviceGrowths(d) {
+	for _, g := range serviceGrowths(d.Deployment) {
 		switch s := largest.Service(g.Service); {
 		case s == nil: // operators can remove a service, but cannot change the spec
 		case !canGrow(*s):
@@ -62,8 +62,9 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 			s.Instances = max(s.Instances, g.Max)
 		}
 	}
-	for _, err := range []error{containers.CheckLimits(largest.Services), containers.CheckCounts(&d, largest)} {
-		if err != nil && len(serviceGrowths(d)) > 0 {
+	tooMany := containers.CheckCounts(&d.Deployment, largest.Deployment)
+	for _, err := range []error{containers.CheckLimits(largest.Services), tooMany} {
+		if err != nil && len(serviceGrowths(d.Deployment)) > 0 {
 			out = append(out, fmt.Sprintf("at the limits of %s, %s", SettingGrowServices, err))
 		}
 	}

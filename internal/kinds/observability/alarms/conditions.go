@@ -26,7 +26,7 @@ type cause struct {
 }
 
 // addConditions adds the conditions that raise alarms, with their messages. Notes and work in progress raise none.
-func addConditions(d api.Deployment, st api.Status, to metric.Subject) {
+func addConditions(d api.Target, st api.Status, to metric.Subject) {
 	temporary := temporaryServices(d, st)
 	for service, server := range temporary {
 		const help = "A service of an environment, or a visitor's Redis server."
@@ -59,7 +59,7 @@ func awaitsNodes(st api.Status, c api.Condition) bool {
 }
 
 // temporaryServices returns the services that the team need not hear about. The value is the name of a Redis server, or empty.
-func temporaryServices(d api.Deployment, st api.Status) map[string]string {
+func temporaryServices(d api.Target, st api.Status) map[string]string {
 	out := map[string]string{}
 	for _, s := range st.Services {
 		if s.Environment != "" {
@@ -75,7 +75,7 @@ func temporaryServices(d api.Deployment, st api.Status) map[string]string {
 }
 
 // causeOf names the subject of a condition as the other metrics do, so that a rule can combine them.
-func causeOf(d api.Deployment, st api.Status, c api.Condition) cause {
+func causeOf(d api.Target, st api.Status, c api.Condition) cause {
 	if c.About == api.AboutService { // it may be a member of a database
 		for _, s := range d.Servers {
 			if s.Service() == c.Subject {
@@ -106,7 +106,7 @@ func causeOf(d api.Deployment, st api.Status, c api.Condition) cause {
 }
 
 // appsOf returns the apps that own the subject of a condition, or whose services use it.
-func appsOf(d api.Deployment, st api.Status, c api.Condition, one cause) []string {
+func appsOf(d api.Target, st api.Status, c api.Condition, one cause) []string {
 	subjects := []api.MissingPart{{Kind: one.kind, Name: one.name}}
 	if c.Code == api.CodeBackupIncomplete {
 		subjects = st.Backups.Missing()

@@ -33,7 +33,7 @@ var quiet = map[api.Code]string{
 }
 
 // seriesOf returns the series of devctl_condition_info for a status.
-func seriesOf(t *testing.T, d api.Deployment, st api.Status) (out []string) {
+func seriesOf(t *testing.T, d api.Target, st api.Status) (out []string) {
 	t.Helper()
 	var set metric.Set
 	addConditions(d, st, set.Subject())
@@ -79,7 +79,7 @@ func TestEachCodeRaisesAnAlarmOrHasAReason(t *testing.T) {
 	}
 
 	dir := t.TempDir()
-	write(t, dir, "rules.yml", Rules(monitored()))
+	write(t, dir, "rules.yml", Rules(monitored().Deployment))
 	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", cases))
 }
 

@@ -104,8 +104,8 @@ func (r *Record) growServices(o *outcome, d api.Deployment, now time.Time) {
 }
 
 // growServers needs a deployment with its Servers.
-func (r *Record) growServers(o *outcome, d api.Deployment, now time.Time) {
-	for _, g := range kind.Value[[]RedisGrowth](d, SettingGrowRedis) {
+func (r *Record) growServers(o *outcome, d api.Target, now time.Time) {
+	for _, g := range kind.Value[[]RedisGrowth](d.Deployment, SettingGrowRedis) {
 		t := target{"server", g.Server}
 		switch at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Name == g.Server && !s.Deleted }); {
 		case !r.due(g.Alarm, t, now):

@@ -81,7 +81,7 @@ func (in *inbox) await(t *testing.T, receiver, text string, want int) {
 	})
 }
 
-func allReceivers(mailServer string) api.Deployment {
+func allReceivers(mailServer string) api.Target {
 	d := monitored()
 	for _, key := range []string{settingMail, settingWebhook, settingChat, settingPing} {
 		set(d, key, true)
@@ -98,8 +98,8 @@ const closedMailbox = "gone@example.test"
 const mailPassword = `"a' #: \`
 
 // configFile fills in the secrets as an agent does.
-func configFile(t *testing.T, d api.Deployment, url string) string {
-	text := Config(d)
+func configFile(t *testing.T, d api.Target, url string) string {
+	text := Config(d.Deployment)
 	for name, value := range map[string]string{
 		SecretMail: mailPassword, SecretWebhook: url + "/webhook", SecretChat: url + "/chat", SecretPing: url + "/ping",
 	} {
@@ -113,7 +113,7 @@ func TestConfig(t *testing.T) {
 	d := allReceivers("mail.test:587")
 	set(d, SettingMailUser, `"'#`)
 	program.Must(t, "amtool", "check-config", configFile(t, monitored(), ""), configFile(t, d, "https://example.test"))
-	if got := SecretsOf(d); len(got) != len(Secrets) {
+	if got := SecretsOf(d.Deployment); len(got) != len(Secrets) {
 		t.Errorf("it only uses %s", got)
 	}
 }
@@ -181,7 +181,7 @@ func TestTwoAlertmanagers(t *testing.T) {
 	}
 	in.await(t, "/mail", "Subject: team: First is firing", 1)
 	in.await(t, "/ping", pingAlarm, 2) // by now, the second Alertmanager has had its turn
-	counts, err := m.deliveries(t.Context(), receiversOf(allReceivers("")))
+	counts, err := m.deliveries(t.Context(), receiversOf(allReceivers("").Deployment))
 	if err != nil || len(counts) != 8 {
 		t.Fatalf("the deliveries are %+v: %v", counts, err)
 	}
@@ -242,7 +242,7 @@ func TestForgottenAlarmResolves(t *testing.T) {
 	sent.Fingerprint = labels.Fingerprint().String()
 	known := []api.Alarm{sent.alarm()}
 
-	if err := m.remind(t.Context(), d, m.hear(t.Context(), known).forgotten); err != nil {
+	if err := m.remind(t.Context(), d.Deployment, m.hear(t.Context(), known).forgotten); err != nil {
 		t.Fatal(err)
 	}
 	if heard := m.hear(t.Context(), known); indexOf(heard.firing, sent.Fingerprint) < 0 || len(heard.forgotten) > 0 {

@@ -51,7 +51,7 @@ func metrics(s kind.State, st api.Status, to metric.Subject) {
 	if !enabled(s.Deployment) {
 		return
 	}
-	addConditions(kind.Complete(*s.Deployment, s.Values), st, to)
+	addConditions(s.Deployment.With(s.Stored()), st, to)
 
 	r := Key.In(s.Values)
 	to.AddBool("devctl_planned_work", "Whether planned work may be in progress, and no node is lost.", r.planned(s.Time))
@@ -62,7 +62,7 @@ func metrics(s kind.State, st api.Status, to metric.Subject) {
 }
 
 // watch notes planned work, and which nodes are lost. d has all expected nodes.
-func (r *Record) watch(s kind.State, d api.Deployment) {
+func (r *Record) watch(s kind.State, d api.Target) {
 	if layout := layoutOf(*s.Deployment); layout != r.Layout {
 		r.Layout, r.Work = layout, s.Time
 	}
@@ -98,7 +98,7 @@ func layoutOf(d api.Deployment) string {
 }
 
 // next returns the presence after what the state shows. work is the time of the last planned work.
-func (p presence) next(s kind.State, d api.Deployment, work time.Time) presence {
+func (p presence) next(s kind.State, d api.Target, work time.Time) presence {
 	n, live := s.Node(p.Name)
 	away, restarted := !live || n.Leaving, live && !n.Started.Equal(p.Started)
 	switch {
@@ -126,7 +126,7 @@ func (p presence) next(s kind.State, d api.Deployment, work time.Time) presence 
 }
 
 // onlyMain returns the name of a cloud stack's only main node, or "".
-func onlyMain(d api.Deployment) string {
+func onlyMain(d api.Target) string {
 	if mains := kind.Group(d.Nodes, api.RoleMain); len(mains) == 1 && d.Facts().Rented {
 		return mains[0].Name
 	}
@@ -134,7 +134,7 @@ func onlyMain(d api.Deployment) string {
 }
 
 // reconnecting reports whether the only main node has just come back, and this node has yet to find it.
-func (p presence) reconnecting(s kind.State, d api.Deployment) bool {
+func (p presence) reconnecting(s kind.State, d api.Target) bool {
 	main, live := s.Node(onlyMain(d))
 	searching := s.Time.Sub(main.Started) < reconnectTime && !p.Main.Equal(main.Started)
 	return onlyMain(d) != "" && (!live || main.Leaving || searching)
@@ -142,7 +142,7 @@ func (p presence) reconnecting(s kind.State, d api.Deployment) bool {
 
 // redirected reports whether the agent may have restarted because planned work has just given a main node another address. Its last
 // heartbeat may then go to the machine that is gone.
-func (p presence) redirected(s kind.State, d api.Deployment, work time.Time) bool {
+func (p presence) redirected(s kind.State, d api.Target, work time.Time) bool {
 	n, live := s.Node(p.Name)
 	mainsMove := d.Facts().Rented && !facts.Of(d.Endpoint.Platform).FixedMains
 	return live && n.ID == p.Machine && mainsMove && s.Time.Sub(work) < reconnectTime
@@ -150,7 +150,7 @@ func (p presence) redirected(s kind.State, d api.Deployment, work time.Time) boo
 
 // mayLeave reports whether a node may go without saying so. Some clouds delete machines without a shutdown, and no controller sees
 // the shutdown of the only main node.
-func (p presence) mayLeave(s kind.State, d api.Deployment) bool {
+func (p presence) mayLeave(s kind.State, d api.Target) bool {
 	return slices.Contains(d.Drained, p.Name) || slices.Contains(s.Claimed(), p.Machine) ||
 		p.Role == api.RoleMain && len(kind.Group(d.Nodes, api.RoleMain)) == 1
 }

@@ -15,14 +15,14 @@ import (
 // history makes passes over a stack. Each has only the stored record, as a new leader would.
 type history struct {
 	t      *testing.T
-	d      api.Deployment
+	d      api.Target
 	state  kind.State
 	record Record
 }
 
 func newHistory(t *testing.T) *history {
 	h := &history{t: t, d: monitored()}
-	h.state = kind.State{Time: time.Unix(1e9, 0), Deployment: &h.d, Target: func() api.Deployment { return h.d }}
+	h.state = kind.State{Time: time.Unix(1e9, 0), Deployment: &h.d.Deployment, Target: func() api.Target { return h.d }}
 	h.d.Nodes = []api.Identity{{Name: "main-1", Role: api.RoleMain}, {Name: "worker-1", Role: api.RoleWorker}}
 	for _, id := range h.d.Nodes {
 		h.state.Nodes = append(h.state.Nodes, api.NodeRecord{Identity: id, ID: "old-" + id.Name, Started: h.state.Time})
@@ -146,7 +146,7 @@ func TestServiceGrows(t *testing.T) {
 	h.expect(time.Hour, slow("web", false), "")
 	h.d.Services[0].Image = "new"
 	h.expect(0, hearing{}, "alarm Slow is resolved: web")
-	if count := Instances(h.d, h.d.Services[0], h.record.Grown["web"]); count != 4 {
+	if count := Instances(h.d.Deployment, h.d.Services[0], h.record.Grown["web"]); count != 4 {
 		t.Errorf("web has %d instances after a deployment, want 4", count)
 	}
 	delete(h.d.Settings, SettingGrowServices)

@@ -14,13 +14,13 @@ import (
 )
 
 // monitored returns a deployment with alarms.
-func monitored() api.Deployment {
-	d := api.Deployment{Stack: "team", Settings: map[string]json.RawMessage{}}
+func monitored() api.Target {
+	d := api.Target{Deployment: api.Deployment{Stack: "team", Settings: map[string]json.RawMessage{}}}
 	set(d, api.SettingMonitoring, true)
 	return d
 }
 
-func set[T any](d api.Deployment, key string, value T) { d.Settings[key], _ = json.Marshal(value) }
+func set[T any](d api.Target, key string, value T) { d.Settings[key], _ = json.Marshal(value) }
 
 func write(t *testing.T, dir, name, text string) (path string) {
 	t.Helper()
@@ -41,7 +41,7 @@ func TestRules(t *testing.T) {
 	set(d, SettingRules, []Rule{{
 		Name: "Own", Expr: "queue # a comment\n> 5", Severity: "warning", Summary: `"{{ $labels.name }}": {{ $value }} ${secret:redis-app} \ #`,
 	}})
-	if strings.Contains(Rules(d), "${") {
+	if strings.Contains(Rules(d.Deployment), "${") {
 		t.Error("the agent would put a secret into the rules")
 	}
 	cases, err := os.ReadFile("testdata/cases.yml")
@@ -53,13 +53,13 @@ func TestRules(t *testing.T) {
 			t.Errorf("%s fires in no case", r.Name)
 		}
 	}
-	write(t, dir, "rules.yml", Rules(d))
+	write(t, dir, "rules.yml", Rules(d.Deployment))
 	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", string(cases)))
 }
 
 func TestLogRulesNeedLogShipping(t *testing.T) {
 	t.Parallel()
-	if text := Rules(monitored()); strings.Contains(text, "devctl_logs") {
+	if text := Rules(monitored().Deployment); strings.Contains(text, "devctl_logs") {
 		t.Errorf("the rules are:\n%s", text)
 	}
 }
@@ -68,8 +68,8 @@ func TestOwnRuleReplacesBuiltIn(t *testing.T) {
 	t.Parallel()
 	d := monitored()
 	set(d, SettingRules, []Rule{{Name: "DiskNearlyFull", Expr: "own_disk > 1", Severity: "critical"}})
-	if text := Rules(d); strings.Contains(text, "devctl_node_disk") || !strings.Contains(text, "own_disk") {
+	if text := Rules(d.Deployment); strings.Contains(text, "devctl_node_disk") || !strings.Contains(text, "own_disk") {
 		t.Errorf("the rules are:\n%s", text)
 	}
-	program.Must(t, "promtool", "check", "rules", write(t, t.TempDir(), "rules.yml", Rules(d)))
+	program.Must(t, "promtool", "check", "rules", write(t, t.TempDir(), "rules.yml", Rules(d.Deployment)))
 }

@@ -47,8 +47,8 @@ var Kind = kind.Kind{
 func On(d api.Deployment) bool { return kind.Value[bool](d, Setting) }
 
 // senders returns a unit for each node. It does not depend on the receiver, so a new URL or token restarts nothing.
-func senders(d api.Deployment, current []api.Assignment) (all []kind.Unit) {
-	if !On(d) {
+func senders(d api.Target, current []api.Assignment) (all []kind.Unit) {
+	if !On(d.Deployment) {
 		return nil
 	}
 
@@ -56,7 +56,7 @@ func senders(d api.Deployment, current []api.Assignment) (all []kind.Unit) {
 	previews := previewsOf(d)
 	for _, node := range d.Nodes {
 		labels := sender.Labels{Stack: d.Stack, Node: node.Name}
-		if slices.ContainsFunc(kind.Hosts(d), node.Has) {
+		if slices.ContainsFunc(kind.Hosts(d.Deployment), node.Has) {
 			labels.Apps = d.Apps.Names
 			labels.Previews = previews
 		}
@@ -81,7 +81,7 @@ func senders(d api.Deployment, current []api.Assignment) (all []kind.Unit) {
 }
 
 // previewsOf returns the services of the environments. The first alias of each is its name in the Compose file.
-func previewsOf(d api.Deployment) map[string]sender.Preview {
+func previewsOf(d api.Target) map[string]sender.Preview {
 	previews := map[string]sender.Preview{}
 	for _, e := range d.Environments {
 		for _, s := range e.Services {

@@ -15,14 +15,14 @@ import (
 	"devctl/units"
 )
 
-func shipping(url string) api.Deployment {
-	return api.Deployment{
+func shipping(url string) api.Target {
+	return api.Target{Deployment: api.Deployment{
 		Stack:    "prod",
 		Settings: map[string]json.RawMessage{Setting: []byte("true"), SettingURL: fmt.Appendf(nil, "%q", url)},
 		Nodes: []api.Identity{
 			{Name: "main-1", Role: api.RoleMain}, {Name: "worker-1", Role: api.RoleWorker}, {Name: "worker-2", Role: api.RoleWorker},
 		},
-	}
+	}}
 }
 
 func TestSenders(t *testing.T) {

@@ -81,14 +81,14 @@ const (
 )
 
 // sampleLimit shares Prometheus' memory among the instances that have metrics.
-func sampleLimit(d api.Deployment) int64 {
+func sampleLimit(d api.Target) int64 {
 	instances := 0
 	for _, s := range d.Services {
 		if s.Metrics.Port > 0 {
 			instances += max(s.MaxInstances(), kind.Bit(s.Global)*len(d.ServiceWorkers()))
 		}
 	}
-	share := kind.Value[int64](d, memorySetting) / seriesMemory / int64(max(1, instances))
+	share := kind.Value[int64](d.Deployment, memorySetting) / seriesMemory / int64(max(1, instances))
 	return min(max(1, share), maxSamples) // 0 would turn the limit off
 }
 

@@ -21,11 +21,12 @@ import (
 )
 
 // deployment has a main node, and a worker in each of the zones.
-func deployment(zones string) api.Deployment {
-	d := api.Deployment{
-		Stack: "test", Balancer: api.BalancerSpec{Instances: 2}, Settings: map[string]json.RawMessage{api.SettingMonitoring: []byte("true")},
-		Nodes: []api.Identity{{Name: "main-1", Role: api.RoleMain, Address: "127.0.46.100"}},
-	}
+func deployment(zones string) api.Target {
+	d := api.Target{Deployment: api.Deployment{
+		Stack: "test", Balancer: api.BalancerSpec{Instances: 2},
+		Settings: map[string]json.RawMessage{api.SettingMonitoring: []byte("true")},
+		Nodes:    []api.Identity{{Name: "main-1", Role: api.RoleMain, Address: "127.0.46.100"}},
+	}}
 	for i, zone := range zones {
 		d.Nodes = append(d.Nodes, api.Identity{
 			Name: fmt.Sprint(i + 1), Role: api.RoleWorker, Zone: string(zone), Address: fmt.Sprint("127.0.46.", i+1),
@@ -34,9 +35,9 @@ func deployment(zones string) api.Deployment {
 	return d
 }
 
-func stateOf(d api.Deployment) kind.State {
+func stateOf(d api.Target) kind.State {
 	return kind.State{
-		Time: time.Now(), Deployment: &d, Secrets: map[string]string{}, Sorted: func() (api.Deployment, []api.Assignment) { return d, nil },
+		Time: time.Now(), Deployment: &d.Deployment, Secrets: map[string]string{}, Sorted: func() (api.Target, []api.Assignment) { return d, nil },
 	}
 }
 
@@ -84,7 +85,7 @@ func TestOff(t *testing.T) {
 	t.Parallel()
 	d := deployment("ab")
 	d.Settings = nil
-	if len(place(d, nil))+len(ports(d))+len(wantedImages(d))+len(rights(api.RoleWorker, nil))+len(status(kind.View{Deployment: d}).Rows) > 0 {
+	if len(place(d, nil))+len(ports(d.Deployment))+len(wantedImages(d.Deployment))+len(rights(api.RoleWorker, nil))+len(status(kind.View{Deployment: d.Deployment}).Rows) > 0 {
 		t.Error("a stack without the key gets a part of the monitoring")
 	}
 }
@@ -99,7 +100,7 @@ func TestMemory(t *testing.T) {
 			t.Errorf("%d instances get %d samples each, want %d", instances, got, want)
 		}
 	}
-	v := kind.View{Deployment: d, Nodes: kind.Nodes{{Identity: d.Nodes[1], Memory: 1 << 30}, {Identity: d.Nodes[2], Memory: 2 << 30}}}
+	v := kind.View{Deployment: d.Deployment, Nodes: kind.Nodes{{Identity: d.Nodes[1], Memory: 1 << 30}, {Identity: d.Nodes[2], Memory: 2 << 30}}}
 	if got := crowded(v, []string{"1", "2"}); len(got) != 1 || !strings.Contains(got[0].String(), "704 of the 1024 MiB") {
 		t.Errorf("got %q, want a warning about the small worker", got)
 	}

@@ -11,8 +11,8 @@ import (
 // copies is how many workers run the programs.
 const copies = 2
 
-func place(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
-	if !on(d) {
+func place(d api.Target, current []api.Assignment) (out []kind.Unit) {
+	if !on(d.Deployment) {
 		return nil
 	}
 	all := hosts(d, current)
@@ -25,7 +25,7 @@ func place(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
 
 // hosts returns the workers that run the programs. A move loses the samples, so they only move to get a zone of their own, or to
 // leave a worker that is about to end. New ones go to load balancers, which stay when the workers shrink.
-func hosts(d api.Deployment, current []api.Assignment) []api.Identity {
+func hosts(d api.Target, current []api.Assignment) []api.Identity {
 	runs := map[string]bool{}
 	for _, a := range current {
 		runs[a.Node] = runs[a.Node] || ours(a)

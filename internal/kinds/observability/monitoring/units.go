@@ -23,7 +23,7 @@ const (
 // host is a worker that runs the programs.
 type host struct {
 	api.Identity
-	d   api.Deployment
+	d   api.Target
 	all []api.Identity // including this one
 }
 
@@ -41,12 +41,13 @@ type server struct {
 func (h host) prometheus() kind.Unit {
 	const unit = api.PrometheusUnit
 	return h.run(server{
-		unit: unit, service: servicePrometheus, entrypoint: "prometheus", memory: kind.Value[int64](h.d, memorySetting),
+		unit: unit, service: servicePrometheus, entrypoint: "prometheus",
+		memory:      kind.Value[int64](h.d.Deployment, memorySetting),
 		description: "Prometheus", documentation: "https://prometheus.io/docs/prometheus/2.53/", reason: "keeps the stack's metrics",
 		args: []string{
 			"--storage.tsdb.path=" + units.Data(unit),
-			fmt.Sprintf("--storage.tsdb.retention.time=%dd", kind.Value[int](h.d, daysSetting)),
-			fmt.Sprintf("--storage.tsdb.retention.size=%dB", kind.Value[int64](h.d, diskSetting)),
+			fmt.Sprintf("--storage.tsdb.retention.time=%dd", kind.Value[int](h.d.Deployment, daysSetting)),
+			fmt.Sprintf("--storage.tsdb.retention.size=%dB", kind.Value[int64](h.d.Deployment, diskSetting)),
 			// It only deletes whole blocks, and merging them takes their space twice.
 			"--storage.tsdb.max-block-duration=6h",
 			// A viewer's queries must leave enough memory for the alarms.
@@ -54,7 +55,7 @@ func (h host) prometheus() kind.Unit {
 			// An Alertmanager that restarts has forgotten the alarms.
 			"--rules.alert.resend-delay=15s",
 		},
-		files: []File{{configFile, h.prometheusConfig()}, {rulesFile, alarms.Rules(h.d)}},
+		files: []File{{configFile, h.prometheusConfig()}, {rulesFile, alarms.Rules(h.d.Deployment)}},
 		// The series that have filled its memory would do so again at each start. Alarms matter more than the last hours.
 		mend: units.Command{"/bin/sh", "-c", fmt.Sprintf(
 			"'case $$SERVICE_RESULT/$$EXIT_STATUS in oom-kill/*|*/137) rm -rf %[1]s/wal %[1]s/chunks_head;; esac'", units.Data(unit))},
@@ -67,7 +68,7 @@ func (h host) alertmanager() kind.Unit {
 		unit: unit, service: serviceAlertmanager, entrypoint: "prometheus-alertmanager", memory: alertmanagerMemory,
 		description: "Alertmanager", documentation: "https://prometheus.io/docs/alerting/0.28/", reason: "sends the stack's alarms",
 		args:  []string{"--storage.path=" + units.Data(unit), alarms.ManagerFlag},
-		files: []File{{configFile, alarms.Config(h.d)}},
+		files: []File{{configFile, alarms.Config(h.d.Deployment)}},
 	}
 	if len(h.all) == 1 {
 		p.args = append(p.args, "--cluster.listen-address=")

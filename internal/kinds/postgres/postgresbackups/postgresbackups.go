@@ -34,8 +34,8 @@ func ports(d api.Deployment) []kind.Port {
 	return nodejob.Ports(d, "postgres-backups", api.PostgresBackupsPort, "the backups of PostgreSQL")
 }
 
-func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
-	if !postgreshost.On(d) {
+func servers(d api.Target, _ []api.Assignment) (out []kind.Unit) {
+	if !postgreshost.On(d.Deployment) {
 		return nil
 	}
 	for _, n := range d.VolumeNodes() {

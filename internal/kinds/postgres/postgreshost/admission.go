@@ -9,7 +9,7 @@ import (
 )
 
 // obstacles returns why a service cannot get its database, or why a server would lose its nodes or its data.
-func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+func obstacles(d api.Target, _ []api.Assignment) (out []string) {
 	named := withDatabases(slices.Clone(d.Postgres), d.Services)
 	for _, service := range d.Services {
 		if why := withoutDatabase(d, named, service); why != "" {
@@ -18,7 +18,7 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 	}
 	for _, service := range d.Services {
 		for _, port := range service.Ports {
-			if On(d) && port.Published >= api.FirstPostgresPort && port.Published <= postgres.LastPort {
+			if On(d.Deployment) && port.Published >= api.FirstPostgresPort && port.Published <= postgres.LastPort {
 				out = append(out, fmt.Sprintf("%s publishes port %d, which PostgreSQL uses (choose another one)", service.Name, port.Published))
 			}
 		}
@@ -31,17 +31,17 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 	return out
 }
 
-func withoutDatabase(d api.Deployment, servers []api.PostgresServer, service api.Service) string {
+func withoutDatabase(d api.Target, servers []api.PostgresServer, service api.Service) string {
 	name, _ := api.SplitPostgres(service.Postgres)
 	switch err := api.CheckPostgres(service.Postgres); {
 	case service.Postgres == "":
 	case err != nil:
 		return err.Error()
-	case !On(d) && d.Apps.Of(service.Name) != "":
+	case !On(d.Deployment) && d.Apps.Of(service.Name) != "":
 		return "the nodes have no PostgreSQL (the stack's owner must have `" + Setting + ": {}` in the spec, and run `devctl up`)"
-	case !On(d):
+	case !On(d.Deployment):
 		return "the nodes have no PostgreSQL yet (an admin must run `devctl up`)"
-	case len(Hosts(d)) == 0:
+	case len(Hosts(d.Deployment)) == 0:
 		return "the stack has no disks (devctl:nodes.data.disk)"
 	case !slices.ContainsFunc(servers, func(s api.PostgresServer) bool { return s.Name == name }):
 		return fmt.Sprintf("a stack has at most %d PostgreSQL servers (SERVER/DATABASE uses one of them)", api.MaxPostgresServers)
@@ -49,14 +49,14 @@ func withoutDatabase(d api.Deployment, servers []api.PostgresServer, service api
 	return ""
 }
 
-func unfit(d api.Deployment, s api.PostgresServer) string {
+func unfit(d api.Target, s api.PostgresServer) string {
 	for _, user := range d.Services {
 		if slices.ContainsFunc(user.Stored(), func(v api.Volume) bool { return s.Owns(v.Name) }) {
 			return "has a volume that service " + user.Name + " would mount"
 		}
 	}
-	switch rest, hosts := staying(d, s), len(Hosts(d)); {
-	case !On(d):
+	switch rest, hosts := staying(d, s), len(Hosts(d.Deployment)); {
+	case !On(d.Deployment):
 		return fmt.Sprintf("would stop, because no service names a database (add `%s: {}` to the spec; after that, `devctl postgres delete %s` can delete it)", Setting, s.Name)
 	case s.Version != postgres.Version:
 		return fmt.Sprintf("has data of version %d, and this devctl runs version %d (use the devctl that created it to dump its data)", s.Version, postgres.Version)

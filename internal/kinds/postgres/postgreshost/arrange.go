@@ -44,8 +44,8 @@ func FreePort(servers []api.PostgresServer, preferred int) int {
 
 // Arrange returns the servers of d, followed by the new ones that services name. All have the databases that services name, and copies on
 // d's nodes. It removes no server and no database.
-func Arrange(d api.Deployment) []api.PostgresServer {
-	if !On(d) {
+func Arrange(d api.Target) []api.PostgresServer {
+	if !On(d.Deployment) {
 		return d.Postgres
 	}
 	d.Postgres = withDatabases(slices.Clone(d.Postgres), d.Services)
@@ -79,8 +79,8 @@ func withDatabases(servers []api.PostgresServer, services []api.Service) []api.P
 }
 
 // staying returns the copies of a server whose nodes are part of d.
-func staying(d api.Deployment, s api.PostgresServer) []api.PostgresCopy {
-	hosts := Hosts(d)
+func staying(d api.Target, s api.PostgresServer) []api.PostgresCopy {
+	hosts := Hosts(d.Deployment)
 	return slices.DeleteFunc(slices.Clone(s.Copies), func(c api.PostgresCopy) bool {
 		return !kind.HasNode(hosts, c.Node)
 	})
@@ -88,8 +88,8 @@ func staying(d api.Deployment, s api.PostgresServer) []api.PostgresCopy {
 
 // withCopies gives a server as many copies as it should have. A copy stays on a node that does not respond, because another machine
 // gets its disk.
-func withCopies(d api.Deployment, s api.PostgresServer) api.PostgresServer {
-	hosts := Hosts(d)
+func withCopies(d api.Target, s api.PostgresServer) api.PostgresServer {
+	hosts := Hosts(d.Deployment)
 	if s.Grows {
 		s.Replicas = max(0, min(DefaultReplicas, len(hosts)-1))
 	}
@@ -130,7 +130,7 @@ func leastUseful(copies []api.PostgresCopy) api.PostgresCopy {
 }
 
 // bestHost prefers another zone to all else, because a copy does not move later.
-func bestHost(d api.Deployment, s api.PostgresServer, hosts []api.Identity) api.Identity {
+func bestHost(d api.Target, s api.PostgresServer, hosts []api.Identity) api.Identity {
 	rank := func(n api.Identity) []int64 {
 		away := slices.Contains(d.Drained, n.Name) || slices.Contains(d.Silent, n.Name)
 		return []int64{int64(inZone(s.Copies, n.Zone)), int64(kind.Bit(away)), capacity.Held(d, n.Name)}
@@ -139,7 +139,7 @@ func bestHost(d api.Deployment, s api.PostgresServer, hosts []api.Identity) api.
 }
 
 // freeNumber returns a number that no copy has, and whose volume does not exist.
-func freeNumber(d api.Deployment, s api.PostgresServer) int {
+func freeNumber(d api.Target, s api.PostgresServer) int {
 	for number := 1; ; number++ {
 		if _, taken := s.Copy(number); !taken && d.Volumes[s.Volume(number)] == "" {
 			return number

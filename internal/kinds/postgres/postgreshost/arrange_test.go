@@ -10,8 +10,8 @@ import (
 )
 
 // stack returns a local stack with a worker in each of the zones, and a service for each of the lines.
-func stack(zones string, lines ...string) api.Deployment {
-	d := api.Deployment{Images: api.ServiceImages{Others: "localhost/devctl/postgres:1"}}
+func stack(zones string, lines ...string) api.Target {
+	d := api.Target{Deployment: api.Deployment{Images: api.ServiceImages{Others: "localhost/devctl/postgres:1"}}}
 	for n, zone := range zones {
 		d.Nodes = append(d.Nodes, api.Identity{Name: fmt.Sprint("worker-", n+1), Role: api.RoleWorker, Zone: string(zone)})
 	}
@@ -22,7 +22,7 @@ func stack(zones string, lines ...string) api.Deployment {
 }
 
 // withShop adds a server that has data. Copy 1 is on worker-1, and so on. Fewer than 0 replicas means that they follow the nodes.
-func withShop(d api.Deployment, replicas int, states ...string) api.Deployment {
+func withShop(d api.Target, replicas int, states ...string) api.Target {
 	s := New("shop")
 	s.Port, s.Founder, s.Replicas, s.Grows = api.FirstPostgresPort, 0, replicas, replicas < 0
 	for n, state := range states {
@@ -32,7 +32,7 @@ func withShop(d api.Deployment, replicas int, states ...string) api.Deployment {
 	return d
 }
 
-func changed(d api.Deployment, change func(*api.Deployment)) api.Deployment {
+func changed(d api.Target, change func(*api.Target)) api.Target {
 	change(&d)
 	return d
 }
@@ -42,7 +42,7 @@ const primary, replica, down = api.CopyPrimary, api.CopyReplica, api.CopyDown
 func TestArrange(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		d    api.Deployment
+		d    api.Target
 		want string // each server with its port, its databases, and its copies as NUMBER@WORKER
 	}{
 		"other zones first":      {stack("aabbc", "shop"), "shop:32000 shop 1@1 2@3 3@5"},
@@ -57,8 +57,8 @@ func TestArrange(t *testing.T) {
 		"a broken member goes":   {withShop(stack("abc"), 1, down, primary, replica), "shop:32000 shop 2@2 3@3"},
 		"none goes without lead": {withShop(stack("abc"), 0, down, replica, replica), "shop:32000 shop 1@1 2@2 3@3"},
 		"a silent node keeps its member": {
-			changed(withShop(stack("abca"), 2, down, primary, replica), func(d *api.Deployment) { d.Silent = []string{"worker-1"} }), "shop:32000 shop 1@1 2@2 3@3"},
-		"a node leaves, and its volume still exists": {changed(withShop(stack("abca"), 2, replica, primary, replica), func(d *api.Deployment) {
+			changed(withShop(stack("abca"), 2, down, primary, replica), func(d *api.Target) { d.Silent = []string{"worker-1"} }), "shop:32000 shop 1@1 2@2 3@3"},
+		"a node leaves, and its volume still exists": {changed(withShop(stack("abca"), 2, replica, primary, replica), func(d *api.Target) {
 			d.Nodes, d.Volumes = d.Nodes[1:], map[string]string{d.Postgres[0].Volume(1): "worker-1"}
 		}), "shop:32000 shop 2@2 3@3 4@4"},
 	} {
@@ -82,9 +82,9 @@ func TestArrange(t *testing.T) {
 
 func TestObstacles(t *testing.T) {
 	t.Parallel()
-	noImage := func(d *api.Deployment) { d.Images = api.ServiceImages{} }
+	noImage := func(d *api.Target) { d.Images = api.ServiceImages{} }
 	for name, c := range map[string]struct {
-		d    api.Deployment
+		d    api.Target
 		want string
 	}{
 		"a new server":         {stack("a", "shop"), ""},
@@ -94,17 +94,17 @@ func TestObstacles(t *testing.T) {
 		"too many":             {stack("a", strings.Split("abcdefghijk", "")...), "app10 cannot get its database: a stack has at most 10"},
 		"the line is removed":  {withShop(stack("a"), 0, primary), ""},
 		"the image would go":   {changed(withShop(stack("a"), 0, primary), noImage), "add `devctl:postgres: {}`"},
-		"another version":      {changed(withShop(stack("a"), 0, primary), func(d *api.Deployment) { d.Postgres[0].Version-- }), "has data of version 16"},
+		"another version":      {changed(withShop(stack("a"), 0, primary), func(d *api.Target) { d.Postgres[0].Version-- }), "has data of version 16"},
 		"fewer nodes":          {withShop(stack("ab"), -1, replica, replica, primary), ""},
 		"too few nodes":        {withShop(stack("ab"), 2, primary, replica, replica), "--replicas 1"},
 		"the data would leave": {withShop(stack("a"), -1, down, primary), "no member that is in sync"},
-		"a service has its port": {changed(stack("a", ""), func(d *api.Deployment) {
+		"a service has its port": {changed(stack("a", ""), func(d *api.Target) {
 			d.Services[0].Ports = []api.ServicePort{{Target: 80, Published: 32010}}
 		}), "publishes port 32010"},
-		"a service replicates it": {changed(withShop(stack("a", ""), 0, primary), func(d *api.Deployment) {
+		"a service replicates it": {changed(withShop(stack("a", ""), 0, primary), func(d *api.Target) {
 			d.Services[0].Folders = []api.Volume{{Name: d.Postgres[0].Volume(1)}}
 		}), "service app0 would mount"},
-		"a service mounts it": {changed(withShop(stack("a", ""), 0, primary), func(d *api.Deployment) {
+		"a service mounts it": {changed(withShop(stack("a", ""), 0, primary), func(d *api.Target) {
 			d.Services[0].Volumes = []api.Volume{{Name: d.Postgres[0].Volume(1)}}
 		}), "service app0 would mount"},
 	} {

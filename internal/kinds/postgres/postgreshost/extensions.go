@@ -54,9 +54,9 @@ func Sources(extensions []string) fs.FS {
 func extensions(d api.Deployment) []string { return kind.Value[[]string](d, SettingExtensions) }
 
 // libraries returns what the copies load for the extensions of d. These may have the names of their packages.
-func libraries(d api.Deployment) (out []string) {
+func libraries(d api.Target) (out []string) {
 	for _, library := range preloaded {
-		if slices.ContainsFunc(extensions(d), func(name string) bool {
+		if slices.ContainsFunc(extensions(d.Deployment), func(name string) bool {
 			name = strings.ReplaceAll(name, "-", "_")
 			return name == library || "pg_"+name == library
 		}) {

@@ -28,7 +28,7 @@ var authorities = api.File{Path: "/etc/devctl/stack-ca.crt", Mode: 0o444, Conten
 
 // Connect returns the services of d with the variables for their databases. A service neither starts nor changes before its
 // database exists.
-func Connect(d api.Deployment) []api.Service {
+func Connect(d api.Target) []api.Service {
 	out := slices.Clone(d.Services)
 	for i, service := range out {
 		if service.Postgres == "" {

@@ -20,11 +20,11 @@ const serviceBridge = "devctl/postgres-bridge"
 var ImageUnit = units.Image(Image, "", "").Name
 
 // Units returns the copies of all servers, what they need on their nodes, and the units that delete old copies.
-func Units(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
+func Units(d api.Target, current []api.Assignment) (out []kind.Unit) {
 	if len(d.Postgres) == 0 {
 		return nil
 	}
-	hosts := Hosts(d)
+	hosts := Hosts(d.Deployment)
 	for _, n := range hosts {
 		if slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool {
 			_, has := s.CopyOn(n.Name)
@@ -56,7 +56,7 @@ func runsOlderArchive(s api.PostgresServer, current []api.Assignment) bool {
 }
 
 // shared returns what all copies on a node need, each unit after the one that it waits for.
-func shared(d api.Deployment, n api.Identity) []kind.Unit {
+func shared(d api.Target, n api.Identity) []kind.Unit {
 	mains := lists.Map(kind.Group(d.Nodes, api.RoleMain), func(main api.Identity) string { return main.Address })
 	unit := postgres.Bridge(mains)
 	bridge := api.Assignment{
@@ -75,7 +75,7 @@ func shared(d api.Deployment, n api.Identity) []kind.Unit {
 	return out
 }
 
-func copyUnit(d api.Deployment, s api.PostgresServer, number int, n api.Identity) kind.Unit {
+func copyUnit(d api.Target, s api.PostgresServer, number int, n api.Identity) kind.Unit {
 	one, disk := postgres.Copy{Server: s, Number: number, Address: n.Address}, d.Disks[n.Name].ID
 	one.Libraries = libraries(d)
 	unit := one.Unit(d.Images.Ref(Image), disk)
@@ -101,7 +101,7 @@ func Surplus(s api.PostgresServer, volumes map[string]string) []string {
 }
 
 // discards returns the units that delete the surplus volumes of a server, after their copies have ended.
-func discards(d api.Deployment, s api.PostgresServer, current []api.Assignment) (out []kind.Unit) {
+func discards(d api.Target, s api.PostgresServer, current []api.Assignment) (out []kind.Unit) {
 	for _, volume := range Surplus(s, d.Volumes) {
 		user := postgres.UnitName(s, s.CopyOf(volume))
 		if slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Unit == user }) {

@@ -24,7 +24,10 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 	owns := func(volume string) bool { // a copy whose disk is lost starts empty on the new one
 		return slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Owns(volume) })
 	}
-	errs := []error{l.ForgetGoneVolumes(ctx, now, d, owns), keepCertificates(ctx, l, postgreshost.Hosts(d))}
+	errs := []error{
+		l.ForgetGoneVolumes(ctx, now, d.Deployment, owns),
+		keepCertificates(ctx, l, postgreshost.Hosts(d.Deployment)),
+	}
 
 	var stored List
 	clusters := map[string]postgres.Cluster{} // by ID

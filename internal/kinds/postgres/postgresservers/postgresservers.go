@@ -70,8 +70,8 @@ type List struct {
 }
 
 // AddTo implements kind.Part.
-func (all List) AddTo(d *api.Deployment) {
-	d.Postgres = lists.Map(all.All, func(s Server) api.PostgresServer { return s.PostgresServer })
+func (all List) AddTo(f *api.StackFacts) {
+	f.Postgres = lists.Map(all.All, func(s Server) api.PostgresServer { return s.PostgresServer })
 }
 
 // Primaries returns the nodes of the primaries that have replicas.
@@ -104,8 +104,8 @@ func updateServer(ctx context.Context, store kind.Store, s api.PostgresServer, c
 }
 
 // arrange adds the servers and databases that the services of d name, and gives all servers their copies.
-func (all *List) arrange(d api.Deployment, now time.Time) {
-	all.AddTo(&d)
+func (all *List) arrange(d api.Target, now time.Time) {
+	all.AddTo(&d.StackFacts)
 	for at, arranged := range postgreshost.Arrange(d) {
 		if at < len(all.All) {
 			all.All[at].PostgresServer = arranged

@@ -79,8 +79,10 @@ func (all *List) add(now kind.State, s Server) error {
 			return kind.Refuse(http.StatusConflict, fmt.Sprintf("`devctl postgres show %s` says how to use it.", s.Name), "there already is a PostgreSQL server %s", s.Name)
 		}
 	}
-	all.AddTo(&d)
-	switch s.Port = postgreshost.FreePort(d.Postgres, s.Port); {
+
+	var known api.StackFacts
+	all.AddTo(&known)
+	switch s.Port = postgreshost.FreePort(known.Postgres, s.Port); {
 	case len(postgreshost.Hosts(d)) == 0:
 		return kind.Refuse(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "the stack has no disks for its data")
 	case s.Port == 0:
@@ -116,7 +118,7 @@ func checkLimits(d api.Deployment, s Server) error {
 }
 
 // checkConnections refuses more connections than a member's node has memory for.
-func checkConnections(d api.Deployment, before, s api.PostgresServer) error {
+func checkConnections(d api.Target, before, s api.PostgresServer) error {
 	connections, needed := postgres.MaxConnections(s), postgres.MemoryLimit(s)
 	if connections <= postgres.MaxConnections(before) || s.Settings["max_connections"] == "" {
 		return nil
@@ -135,7 +137,7 @@ func (all *List) place(now kind.State, name string) error {
 	d, current := now.Sorted()
 	before := d
 	all.arrange(d, now.Time)
-	all.AddTo(&d)
+	all.AddTo(&d.StackFacts)
 	s, err := all.Find(name)
 	if err != nil {
 		return err

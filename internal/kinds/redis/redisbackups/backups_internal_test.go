@@ -82,7 +82,7 @@ func TestRestoreOnlyWaitsForLiveReplicas(t *testing.T) {
 	t.Parallel()
 	s := wholeState()
 	s.Nodes = kind.Nodes{{Identity: api.Identity{Name: "data-1"}}}
-	s.Sorted = func() (api.Deployment, []api.Assignment) { return *s.Deployment, nil }
+	s.Sorted = func() (api.Target, []api.Assignment) { return api.Target{Deployment: *s.Deployment}, nil }
 	s.redis.Shards = []api.ShardStatus{
 		{Primary: api.ShardMember{Address: "a"}, Replicas: []api.ShardMember{{Node: "data-3"}, {Node: "data-1"}}},
 		{Primary: api.ShardMember{Address: "b"}, Replicas: []api.ShardMember{{Node: "data-3"}}},

@@ -13,7 +13,7 @@ func runsValkey(a api.Assignment) bool { return a.Shard > 0 && valkey.Runs(a) }
 func runsRedis(a api.Assignment) bool { return a.Shard > 0 && !valkey.Runs(a) }
 
 // engineObstacles refuses the changes after which Redis would have to read what Valkey wrote.
-func engineObstacles(d api.Deployment, current []api.Assignment) []string {
+func engineObstacles(d api.Target, current []api.Assignment) []string {
 	switch wanted := d.Redis.Engine == api.EngineValkey; {
 	case !wanted && slices.ContainsFunc(current, runsValkey):
 		return []string{"the Redis Cluster cannot change back from Valkey in place, because Redis cannot read its files " +

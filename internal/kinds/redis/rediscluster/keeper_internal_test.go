@@ -21,9 +21,9 @@ func TestHurryAfterFailure(t *testing.T) {
 		{"ok", "fail", true},
 		{"fail", "fail", false},
 	} {
-		d := api.Deployment{Nodes: []api.Identity{{Name: "data-1", Address: "198.18.0.101"}}}
-		s := kind.State{Deployment: &d, Values: kind.Values{}}
-		s.Sorted = func() (api.Deployment, []api.Assignment) { return d, []api.Assignment{{Node: "data-1", Shard: 1}} }
+		d := api.Target{Deployment: api.Deployment{Nodes: []api.Identity{{Name: "data-1", Address: "198.18.0.101"}}}}
+		s := kind.State{Deployment: &d.Deployment, Values: kind.Values{}}
+		s.Sorted = func() (api.Target, []api.Assignment) { return d, []api.Assignment{{Node: "data-1", Shard: 1}} }
 		Key.Set(s.Values, Observation{RedisStatus: api.RedisStatus{State: tt.before}})
 
 		hurried := false

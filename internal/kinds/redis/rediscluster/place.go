@@ -14,7 +14,7 @@ import (
 )
 
 // place returns the unit of each member. Those of surplus shards stay as they are, until the status says that they are empty.
-func place(d api.Deployment, current []api.Assignment) []kind.Unit {
+func place(d api.Target, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Regular(d.Nodes), api.RoleData)}
 	image := d.Images.Of(d.Redis.Engine)
@@ -36,7 +36,7 @@ func Reserves(d *api.Deployment, a api.Assignment) int64 {
 }
 
 // obstacles returns the shards that would lose their data, or have no room for it.
-func obstacles(d api.Deployment, current []api.Assignment) []string {
+func obstacles(d api.Target, current []api.Assignment) []string {
 	holders := map[int][]string{}
 	for _, a := range current {
 		if a.Shard > 0 {

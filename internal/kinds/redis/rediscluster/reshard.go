@@ -17,7 +17,7 @@ import (
 const fitPercent = 90
 
 // overflow returns why the keys of surplus shards do not fit into the others. Each of these gets its share of the slots that move.
-func overflow(d api.Deployment) []string {
+func overflow(d api.Target) []string {
 	var data, slots, fullest int64
 	for shard, use := range d.ShardUses {
 		if shard > d.Redis.Shards {

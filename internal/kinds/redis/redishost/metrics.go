@@ -19,7 +19,7 @@ func metrics(s kind.State, _ api.Status, to metric.Subject) {
 			ready[a.Service] = append(ready[a.Service], a.Instance.Number)
 		}
 	}
-	for _, server := range kind.Complete(api.Deployment{}, s.Values).Servers {
+	for _, server := range s.Stored().Servers {
 		if server.Deleted {
 			continue
 		}

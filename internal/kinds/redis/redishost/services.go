@@ -25,7 +25,7 @@ func SecretID(s api.RedisServer) string { return api.HashOf(s.Hash)[:16] }
 
 // Connect returns the services of d with the URLs of their servers. A service neither starts nor changes before its
 // server has run.
-func Connect(d api.Deployment) []api.Service {
+func Connect(d api.Target) []api.Service {
 	out := slices.Clone(d.Services)
 	for i, service := range out {
 		if service.Server == "" {

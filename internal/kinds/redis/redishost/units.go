@@ -18,7 +18,7 @@ import (
 )
 
 // Copies returns the units of the copies of Redis servers.
-func Copies(d api.Deployment, current []api.Assignment, copies []scheduler.Instance) (out []kind.Unit) {
+func Copies(d api.Target, current []api.Assignment, copies []scheduler.Instance) (out []kind.Unit) {
 	for _, i := range copies {
 		server := d.Servers[i.Server.Index]
 		u := copyUnit(server, i)
@@ -73,7 +73,7 @@ func awaitsValkey(server api.RedisServer, i scheduler.Instance, current []api.As
 
 // sentinelNodes returns the nodes that run a Redis Sentinel, if a Redis server has replicas. They stay where they are.
 // New ones go to other zones, and to main nodes last.
-func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
+func sentinelNodes(d api.Target, current []api.Assignment) []api.Identity {
 	if !slices.ContainsFunc(d.Servers, func(s api.RedisServer) bool { return s.Copies() > 1 && !s.Deleted }) {
 		return nil
 	}
@@ -101,7 +101,7 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 }
 
 // Sentinels returns the units of the Redis Sentinels, and their addresses (host:port).
-func Sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, addresses []string) {
+func Sentinels(d api.Target, current []api.Assignment) (out []kind.Unit, addresses []string) {
 	image := d.Images.Of(d.Redis.Engine)
 	for _, n := range sentinelNodes(d, current) {
 		unit := sentinel.SentinelUnit(image)
@@ -128,7 +128,7 @@ func Borrowed(services []api.Service, server api.RedisServer) string {
 }
 
 // Discards returns the units that delete the data of deleted servers and copies, after their instances have ended.
-func Discards(deployment api.Deployment, current []api.Assignment) []kind.Unit {
+func Discards(deployment api.Target, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	volumes := slices.Sorted(maps.Keys(deployment.Volumes))
 	for _, server := range deployment.Servers {
@@ -164,7 +164,7 @@ func Discards(deployment api.Deployment, current []api.Assignment) []kind.Unit {
 
 // serverImage returns the unit that downloads an engine for all Redis servers of a data node. Unlike that of the Redis Cluster, it
 // waits for the disk.
-func serverImage(d api.Deployment, node string, engine api.Engine) kind.Unit {
+func serverImage(d api.Target, node string, engine api.Engine) kind.Unit {
 	unit := units.Image(string(cmp.Or(engine, api.EngineRedis))+"_servers", d.Images.Of(engine), d.Images.Source)
 	a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text}
 	if disk := d.Disks[node].ID; disk != "" {
@@ -175,7 +175,7 @@ func serverImage(d api.Deployment, node string, engine api.Engine) kind.Unit {
 
 // Refillable reports whether a volume is lost, and belongs to a Redis server that still has another copy. It is lost
 // with a disk that is replaced, or with a working main node that leaves the stack.
-func Refillable(d api.Deployment, volume string) bool {
+func Refillable(d api.Target, volume string) bool {
 	node, disk := api.SplitLocation(d.Volumes[volume])
 	replaced := d.Disks[node].ID != "" && d.Disks[node].ID != disk
 	left := node != "" && d.MainsWork() && !kind.HasNode(d.Nodes, node)
@@ -193,7 +193,7 @@ func Refillable(d api.Deployment, volume string) bool {
 }
 
 // LostAllData reports whether all copies of the Redis server with this name were on disks that are replaced.
-func LostAllData(d api.Deployment, name string) bool {
+func LostAllData(d api.Target, name string) bool {
 	server, found := lists.Find(d.Servers, func(s api.RedisServer) bool { return s.Name == name })
 	for number := 1; found && number <= server.Copies(); number++ {
 		node, disk := api.SplitLocation(d.Volumes[api.CopyVolume(server.Service(), number)])
@@ -205,7 +205,7 @@ func LostAllData(d api.Deployment, name string) bool {
 }
 
 // intact reports whether the stack still has the disk of a volume.
-func intact(d api.Deployment, volume string) bool {
+func intact(d api.Target, volume string) bool {
 	node, disk := api.SplitLocation(d.Volumes[volume])
 	if d.MainsWork() {
 		return kind.HasNode(d.Nodes, node) && disk == d.Disks[node].ID
@@ -214,7 +214,7 @@ func intact(d api.Deployment, volume string) bool {
 }
 
 // portObstacles returns the published ports that Redis servers on request already use, one sentence each.
-func portObstacles(d api.Deployment, current []api.Assignment) (out []string) {
+func portObstacles(d api.Target, current []api.Assignment) (out []string) {
 	users := map[int]string{}
 	for _, s := range d.Servers {
 		users[s.Port] = s.Name

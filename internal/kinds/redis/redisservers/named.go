@@ -18,7 +18,7 @@ import (
 const DefaultMemory = 64 << 20
 
 // Arrange returns the servers of d as they are once the controllers have seen its services. New ones have no password.
-func Arrange(d api.Deployment) []api.RedisServer {
+func Arrange(d api.Target) []api.RedisServer {
 	var all List
 	for _, one := range d.Servers {
 		all.All = append(all.All, server{RedisServer: one})
@@ -32,7 +32,7 @@ func Arrange(d api.Deployment) []api.RedisServer {
 }
 
 // arrange adds the servers that services name, with their engines and settings. It deletes those of removed environments.
-func (all *List) arrange(d api.Deployment, create func(api.RedisServerRequest) server) {
+func (all *List) arrange(d api.Target, create func(api.RedisServerRequest) server) {
 	all.published, _ = api.PublishedPorts(d.Services)
 	for _, service := range d.Services {
 		if api.CheckRedisServer(service.Server) != nil || all.index(service.Server) >= 0 {
@@ -66,7 +66,7 @@ func (all List) index(name string) int {
 }
 
 // replicasFor returns 1 if the stack has the nodes for a failover. The data of an environment is not worth a replica.
-func replicasFor(d api.Deployment, service api.Service) int {
+func replicasFor(d api.Target, service api.Service) int {
 	needed := 2 // a main node runs the third Sentinel
 	if d.Facts().ElasticWorkers || d.MainsWork() {
 		needed = api.Sentinels
@@ -75,16 +75,16 @@ func replicasFor(d api.Deployment, service api.Service) int {
 }
 
 // gainsReplica reports whether a server that services name only lacks its replica because the stack had a single node.
-func gainsReplica(d api.Deployment, one api.RedisServer) bool {
+func gainsReplica(d api.Target, one api.RedisServer) bool {
 	lacks := one.Replicas == 0 && !one.Single && !one.Deleted && one.Restoring == "" && one.Environment == ""
-	return lacks && d.MainsWork() && !tooFewMains(&d) && userOf(d, one.Name) != ""
+	return lacks && d.MainsWork() && !tooFewMains(&d.Deployment) && userOf(d, one.Name) != ""
 }
 
 // tooFewMains reports whether a stack without workers lacks the nodes for a failover.
 func tooFewMains(d *api.Deployment) bool { return d.MainsWork() && len(d.Nodes) < api.Sentinels }
 
 // namedEngine returns the engine that services ask of a server, or "".
-func namedEngine(d api.Deployment, name string) api.Engine {
+func namedEngine(d api.Target, name string) api.Engine {
 	for i := range d.Services {
 		if service := &d.Services[i]; service.Server == name && service.ServerEngine != "" {
 			return service.ServerEngine
@@ -94,7 +94,7 @@ func namedEngine(d api.Deployment, name string) api.Engine {
 }
 
 // userOf returns a service that names a server, or "".
-func userOf(d api.Deployment, name string) string {
+func userOf(d api.Target, name string) string {
 	for i := range d.Services {
 		if name != "" && d.Services[i].Server == name {
 			return d.Services[i].Name
@@ -106,7 +106,7 @@ func userOf(d api.Deployment, name string) string {
 func namesServer(s api.Service) bool { return s.Server != "" }
 
 // obstacles returns why services cannot get their servers.
-func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
+func obstacles(d api.Target, current []api.Assignment) (out []string) {
 	if !slices.ContainsFunc(d.Services, namesServer) {
 		return nil
 	}
@@ -123,7 +123,7 @@ func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
 }
 
 // checkLink refuses what a service asks for. d has the arranged servers.
-func checkLink(d api.Deployment, current []api.Assignment, link api.ServerLink) error {
+func checkLink(d api.Target, current []api.Assignment, link api.ServerLink) error {
 	if err := cmp.Or(api.CheckRedisServer(link.Server), link.ServerEngine.Check(), link.ServerSettings.Check()); err != nil {
 		return err
 	}

@@ -14,8 +14,11 @@ const balancer, visitor = "198.18.0.21", "203.0.113.7"
 
 // openKeeper returns the keeper of a stack with the page and mr-redis.
 func openKeeper() *keeper {
-	d := api.Deployment{Page: &api.PageSpec{}, MrRedis: 5656, Nodes: []api.Identity{{Role: api.RoleWorker, Address: balancer}}}
-	s := kind.State{Deployment: &d, Target: func() api.Deployment { return d }}
+	d := api.Target{Deployment: api.Deployment{
+		Page: &api.PageSpec{}, MrRedis: 5656,
+		Nodes: []api.Identity{{Role: api.RoleWorker, Address: balancer}},
+	}}
+	s := kind.State{Deployment: &d.Deployment, Target: func() api.Target { return d }}
 	return &keeper{Controller: kind.Controller{Look: func(context.Context) (kind.State, error) { return s, nil }}}
 }
 

@@ -55,7 +55,7 @@ func (all List) Requested() []api.RedisServer {
 }
 
 // AddTo implements kind.Part.
-func (all List) AddTo(d *api.Deployment) { d.Servers = all.Requested() }
+func (all List) AddTo(f *api.StackFacts) { f.Servers = all.Requested() }
 
 // readServer reads a request for a Redis server, and the state.
 func (k *keeper) readServer(r *http.Request) (req api.RedisServerRequest, s state, err error) {
@@ -354,11 +354,11 @@ func (s state) checkServer(req api.RedisServer) error {
 // requests at the same time cannot get the same room.
 func (s state) checkRoom(all *List, req api.RedisServer) error {
 	target := s.Target()
-	if all.AddTo(&target); capacity.Roomy(target) {
+	if all.AddTo(&target.StackFacts); capacity.Roomy(target) {
 		return nil
 	}
 	target, current := s.Sorted()
-	all.AddTo(&target)
+	all.AddTo(&target.StackFacts)
 	if why := capacity.NoRoom(target, current, req); why != "" {
 		return &api.Error{Status: http.StatusConflict, Message: why, Hint: target.RoomHint()}
 	}

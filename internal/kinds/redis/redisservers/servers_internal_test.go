@@ -79,8 +79,8 @@ func TestUpdateServer(t *testing.T) {
 		text, err = change(text)
 		return err
 	}}}
-	d := api.Deployment{Sizes: map[string]int64{"worker-1": 1 << 30}}
-	s := state{manager: "secret", State: kind.State{Deployment: &d, Target: func() api.Deployment { return d }}}
+	d := api.Target{StackFacts: api.StackFacts{Sizes: map[string]int64{"worker-1": 1 << 30}}}
+	s := state{manager: "secret", State: kind.State{Deployment: &d.Deployment, Target: func() api.Target { return d }}}
 	one := seen
 	if err := k.updateServer(t.Context(), s, &one, api.RedisServerRequest{Memory: 32 << 20}); err != nil {
 		t.Fatal(err)
@@ -107,9 +107,9 @@ func TestUpdateServer(t *testing.T) {
 // TestDataOnRemovedNode checks that a deletion does not wait for a node that has left the stack.
 func TestDataOnRemovedNode(t *testing.T) {
 	t.Parallel()
-	d := api.Deployment{Nodes: []api.Identity{{Name: "worker-1"}}}
+	d := api.Target{Deployment: api.Deployment{Nodes: []api.Identity{{Name: "worker-1"}}}}
 	s := state{State: kind.State{
-		Deployment: &d, Target: func() api.Deployment { return d },
+		Deployment: &d.Deployment, Target: func() api.Target { return d },
 		Volumes: map[string]string{"a_redis": "worker-2", "a_redis-2": "worker-2", "b_redis": "worker-1", "b_redis-2": "worker-2"},
 	}}
 	s.servers.All = []server{{RedisServer: api.RedisServer{Name: "a"}}, {RedisServer: api.RedisServer{Name: "b", Replicas: 1, Deleted: true}}}

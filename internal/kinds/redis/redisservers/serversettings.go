@@ -8,7 +8,7 @@ import (
 )
 
 // namedSettings returns the settings that services ask of a server.
-func namedSettings(d api.Deployment, name string) (settings api.RedisSettings) {
+func namedSettings(d api.Target, name string) (settings api.RedisSettings) {
 	for i := range d.Services {
 		if service := &d.Services[i]; service.Server == name && service.ServerSettings.Check() == nil {
 			settings = settings.Or(service.ServerSettings)

@@ -14,9 +14,11 @@ func TestSettingsOfServices(t *testing.T) {
 	asks := func(settings api.RedisSettings) api.Service {
 		return api.Service{ServerLink: api.ServerLink{Server: "cache", ServerSettings: settings}}
 	}
-	d := api.Deployment{
-		Servers:  []api.RedisServer{{Name: "cache", Settings: lfu}},
-		Services: []api.Service{asks(lru), asks(api.RedisSettings{Events: "Ex"}), asks(api.RedisSettings{})},
+	d := api.Target{
+		Deployment: api.Deployment{
+			Services: []api.Service{asks(lru), asks(api.RedisSettings{Events: "Ex"}), asks(api.RedisSettings{})},
+		},
+		StackFacts: api.StackFacts{Servers: []api.RedisServer{{Name: "cache", Settings: lfu}}},
 	}
 	d.Servers = Arrange(d)
 	if got := d.Servers[0].Effective(); got != (api.RedisSettings{Eviction: "allkeys-lru", Events: "Ex"}) {

@@ -55,13 +55,13 @@ func wantedImages(d api.Deployment) []kind.Image {
 }
 
 // obstacles returns what needs Valkey, if the nodes would not have it.
-func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
-	if On(d) {
+func obstacles(d api.Target, _ []api.Assignment) (out []string) {
+	if On(d.Deployment) {
 		return nil
 	}
-	if named(d) && len(d.Apps.Names) > 0 {
+	if named(d.Deployment) && len(d.Apps.Names) > 0 {
 		out = append(out, "the nodes have no Valkey (the stack's owner must have `"+Setting+": {}` in the spec, and run `devctl up`)")
-	} else if named(d) {
+	} else if named(d.Deployment) {
 		out = append(out, "the nodes have no Valkey yet (an admin must run `devctl up`)")
 	}
 	for _, s := range d.Servers {

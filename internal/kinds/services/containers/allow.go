@@ -27,8 +27,8 @@ var settings = []kind.Setting{
 }
 
 // tooPrivileged returns the services that could take over the main nodes on which they run.
-func tooPrivileged(d api.Deployment) (out []string) {
-	if !d.MainsWork() || kind.Value[bool](d, privilegesKey) {
+func tooPrivileged(d api.Target) (out []string) {
+	if !d.MainsWork() || kind.Value[bool](d.Deployment, privilegesKey) {
 		return nil
 	}
 	const risk = ", so it could control the whole stack (remove this, or add `" +

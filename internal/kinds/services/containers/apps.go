@@ -55,7 +55,7 @@ func publishedBy(s api.Service) (out []api.PortRange) {
 }
 
 // ownerOf names a service with its app.
-func ownerOf(d api.Deployment, s api.Service) string {
+func ownerOf(d api.Target, s api.Service) string {
 	if app := d.Apps.Of(s.Name); app != "" {
 		return fmt.Sprintf("service %s of app %s", s.Name, app)
 	}
@@ -63,7 +63,7 @@ func ownerOf(d api.Deployment, s api.Service) string {
 }
 
 // appObstacles returns what two apps use without saying so, and what an app needs from the stack's owner.
-func appObstacles(d api.Deployment) (out []string) {
+func appObstacles(d api.Target) (out []string) {
 	if len(d.Apps.Names) == 0 {
 		return nil
 	}
@@ -82,14 +82,14 @@ func appObstacles(d api.Deployment) (out []string) {
 }
 
 // divides reports whether two services with this claim belong to different apps, and do not share it.
-func (c claim) divides(d api.Deployment, a, b api.Service) bool {
+func (c claim) divides(d api.Target, a, b api.Service) bool {
 	declared := slices.Contains(a.Claims.Shares, c.name) || slices.Contains(b.Claims.Shares, c.name)
 	return d.Apps.Of(a.Name) != d.Apps.Of(b.Name) && (c.exclusive || !declared)
 }
 
 // Reserved returns what an owner's services would take from an app whose new release has given it up, but may still
 // fail. The rollback to the services that worked would then take it back.
-func Reserved(who owner.Owner, d api.Deployment, worked []api.Service) (out []string) {
+func Reserved(who owner.Owner, d api.Target, worked []api.Service) (out []string) {
 	if len(d.Apps.Names) == 0 {
 		return nil
 	}
@@ -106,7 +106,7 @@ func Reserved(who owner.Owner, d api.Deployment, worked []api.Service) (out []st
 }
 
 // releasedClaims returns the claims of the services that worked, if their app no longer has them in d.
-func releasedClaims(d api.Deployment, worked []api.Service) map[claim]api.Service {
+func releasedClaims(d api.Target, worked []api.Service) map[claim]api.Service {
 	type holding struct {
 		app string
 		claim
@@ -136,7 +136,7 @@ func (c claim) advice() string {
 }
 
 // needsOfApp returns the ports and the DNS records that a service of an app lacks. Only an update by the owner changes these.
-func needsOfApp(d api.Deployment, s api.Service) (out []string) {
+func needsOfApp(d api.Target, s api.Service) (out []string) {
 	if d.Apps.Of(s.Name) == "" {
 		return nil
 	}

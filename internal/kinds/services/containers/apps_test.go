@@ -30,7 +30,9 @@ func TestAppObstacles(t *testing.T) {
 		{api.Service{Ports: []api.ServicePort{{Target: 2, Published: 26}}}, "the stack's owner must have 26 in devctl:appPorts"},
 	} {
 		c.wiki.Name = "wiki-web"
-		d := api.Deployment{Services: []api.Service{web, c.wiki}, Endpoint: api.EndpointSpec{Platform: api.PlatformServers}}
+		d := api.Target{Deployment: api.Deployment{
+			Services: []api.Service{web, c.wiki}, Endpoint: api.EndpointSpec{Platform: api.PlatformServers},
+		}}
 		d.Apps = api.Apps{Names: []string{"wiki"}, Ports: []api.PortRange{{First: 25, Last: 25, UDP: true}}}
 		if got := strings.Join(appObstacles(d), "\n"); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("got %q, want %q", got, c.want)
@@ -42,7 +44,9 @@ func TestAppObstacles(t *testing.T) {
 func TestRollbackKeepsItsHost(t *testing.T) {
 	t.Parallel()
 	at := func(name, host string) api.Service { return api.Service{Name: name, Sites: []api.Site{{Host: host}}} }
-	d := api.Deployment{Services: []api.Service{at("shop-web", "new.test"), at("wiki-web", "old.test")}}
+	d := api.Target{
+		Deployment: api.Deployment{Services: []api.Service{at("shop-web", "new.test"), at("wiki-web", "old.test")}},
+	}
 	d.Apps.Names = []string{"shop", "wiki"}
 	wiki := owner.Owner{App: "wiki"}
 	onTrial := []api.Service{at("shop-web", "old.test")}

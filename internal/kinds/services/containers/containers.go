@@ -50,7 +50,7 @@ func rights(role api.Role, assigned []api.Assignment) (out []kind.Right) {
 }
 
 // tooLarge returns the new services whose memory no node has.
-func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
+func tooLarge(d api.Target, current []api.Assignment) (out []string) {
 	for _, s := range d.Services {
 		nodes := scheduler.NodesFor(d, s)
 		var refusals []string
@@ -71,7 +71,7 @@ const lostServer = "Redis server %s had its data on the lost disk %s of %s " +
 	"after the deployment, `devctl backup restore --latest --redis %[1]s` brings back its keys"
 
 // obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
-func obstacles(d api.Deployment, current []api.Assignment) []string {
+func obstacles(d api.Target, current []api.Assignment) []string {
 	if err := CheckLimits(d.Services); err != nil {
 		return []string{err.Error()} // the other checks look at each instance
 	}
@@ -97,7 +97,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 }
 
 // volumeObstacles returns why no node can have all volumes of a service. users are the services with volumes.
-func volumeObstacles(d api.Deployment, s api.Service, users []api.Service) (out []string) {
+func volumeObstacles(d api.Target, s api.Service, users []api.Service) (out []string) {
 	var home, homeVolume string // the node that the service needs, and a volume that is there
 	for _, v := range s.Volumes {
 		node, disk := api.SplitLocation(scheduler.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are

@@ -26,17 +26,18 @@ type Member struct {
 }
 
 // DataSets lists all data in volumes. Without units, no replica of a Redis server counts as in sync.
-func DataSets(d api.Deployment, current []api.Assignment, units kind.Units) (all []DataSet) {
-	for _, name := range slices.Sorted(maps.Keys(d.Volumes)) {
-		if node, _ := api.SplitLocation(d.Volumes[name]); !d.InDatabase(name) && d.Folders.Named(name).Name == "" {
+func DataSets(known api.StackFacts, current []api.Assignment, units kind.Units) (all []DataSet) {
+	for _, name := range slices.Sorted(maps.Keys(known.Volumes)) {
+		node, _ := api.SplitLocation(known.Volumes[name])
+		if !known.InDatabase(name) && known.Folders.Named(name).Name == "" {
 			members := []Member{{Node: node, InSync: true}}
 			all = append(all, DataSet{Data: Data{Kind: Volume, Name: name}, Members: members, Single: true})
 		}
 	}
 
-	all = append(all, lists.Map(d.Folders, folderSet)...)
-	all = append(all, lists.Map(d.Postgres, postgresSet)...)
-	return append(all, redisSets(d, current, units)...)
+	all = append(all, lists.Map(known.Folders, folderSet)...)
+	all = append(all, lists.Map(known.Postgres, postgresSet)...)
+	return append(all, redisSets(known, current, units)...)
 }
 
 func folderSet(f api.Folder) DataSet {
@@ -60,7 +61,7 @@ func postgresSet(s api.PostgresServer) DataSet {
 }
 
 // redisSets relies on the units of replicas, which only become ready when they can take over.
-func redisSets(d api.Deployment, current []api.Assignment, units kind.Units) (all []DataSet) {
+func redisSets(known api.StackFacts, current []api.Assignment, units kind.Units) (all []DataSet) {
 	byVolume := map[string]api.Assignment{}
 	for _, a := range current {
 		if api.IsRedisServer(a.Service) && a.Instance != nil && !a.Once() {
@@ -68,12 +69,12 @@ func redisSets(d api.Deployment, current []api.Assignment, units kind.Units) (al
 		}
 	}
 
-	for _, s := range d.Servers {
+	for _, s := range known.Servers {
 		set := DataSet{Data: Data{Kind: RedisServer, Name: s.Name}, Single: s.Replicas == 0}
 		set.Temporary = s.Environment != "" || s.FromPage()
 		for number := 1; number <= s.Copies() && !s.Deleted; number++ {
 			volume := api.CopyVolume(s.Service(), number)
-			home, _ := api.SplitLocation(d.Volumes[volume])
+			home, _ := api.SplitLocation(known.Volumes[volume])
 			a := byVolume[volume]
 
 			m := Member{Node: cmp.Or(a.Node, home), Primary: number == max(1, s.Primary)}

@@ -12,7 +12,7 @@ import (
 
 func TestDataSets(t *testing.T) {
 	t.Parallel()
-	var d api.Deployment
+	var d api.StackFacts
 	d.Volumes = map[string]string{
 		"my_postgres_data": api.Location("a", "disk"), "wiki": "a", "shop_postgres-id-1": "a", "cache_redis-3": "c",
 	}

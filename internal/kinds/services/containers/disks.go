@@ -10,7 +10,7 @@ import (
 )
 
 // disks returns the units that mount the disks of data nodes. Instances wait for them, and they wait for the unit needs.
-func disks(d api.Deployment, needs string) []kind.Unit {
+func disks(d api.Target, needs string) []kind.Unit {
 	var out []kind.Unit
 	used := slices.Collect(maps.Values(d.Volumes))
 	for _, n := range d.VolumeNodes() {

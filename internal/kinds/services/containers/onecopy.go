@@ -15,9 +15,9 @@ func singleCopies(v kind.View) []api.KindStatus {
 	if !v.Deployment.MainsWork() || len(v.Deployment.Nodes) == 1 {
 		return nil
 	}
-	d := kind.Complete(v.Deployment, v.Values)
-	rows := singleVolumes(d, v.Assignments)
-	for _, set := range DataSets(d, v.Assignments, v.Units) {
+
+	rows := singleVolumes(v.Deployment, v.Assignments)
+	for _, set := range DataSets(v.Facts, v.Assignments, v.Units) {
 		if nodes := set.InSync(); len(nodes) == 1 && set.Kind != Volume && !set.Temporary {
 			text := fmt.Sprintf("%s is on %s, %s", set.Data, nodes[0], untilReplicated(set))
 			rows = append(rows, api.KindStatus{Name: api.OneCopyRow, Text: text, Waits: !set.Single})

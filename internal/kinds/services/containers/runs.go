@@ -17,7 +17,7 @@ import (
 
 // runs returns the units of the runs that are due. Each service runs once at a time, in the order of its runs. A run that has
 // begun continues as it is.
-func runs(d api.Deployment, p *scheduler.Schedule, current []api.Assignment) []kind.Unit {
+func runs(d api.Target, p *scheduler.Schedule, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	busy := map[string]bool{}
 	for _, run := range d.Runs {
@@ -45,7 +45,7 @@ func runs(d api.Deployment, p *scheduler.Schedule, current []api.Assignment) []k
 }
 
 // runUnit returns the unit that begins a run. environment has the variables of its service.
-func runUnit(d api.Deployment, i scheduler.Instance, run api.Run, environment map[string]string) kind.Unit {
+func runUnit(d api.Target, i scheduler.Instance, run api.Run, environment map[string]string) kind.Unit {
 	if len(run.Args) > 0 {
 		i.Service.Command = slices.Concat(i.Service.Command, run.Args)
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 // place returns the instances of all services, behind the proxies that lead to them.
-func place(d api.Deployment, current []api.Assignment) []kind.Unit {
+func place(d api.Target, current []api.Assignment) []kind.Unit {
 	out := redishost.Discards(d, current)
 	if len(d.Services)+len(capacity.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 && d.ConsoleHost() == "" {
 		return append(out, disks(d, "")...)
@@ -55,7 +55,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 
 // withoutLostDependencies returns services that do not wait for one with a lost volume, just as for a stopped one.
 // They still wait for tasks.
-func withoutLostDependencies(d api.Deployment) []api.Service {
+func withoutLostDependencies(d api.Target) []api.Service {
 	lost := map[string]bool{}
 	for _, instance := range api.VolumeUsers(d.Services) {
 		lost[instance.Name] = lost[instance.Name] || scheduler.LacksData(d, instance)
@@ -85,7 +85,7 @@ func Firewall(d api.Deployment, s api.Service, unit string) string {
 }
 
 // files returns the firewall, the environment and the files of an instance.
-func files(d api.Deployment, i scheduler.Instance, unit string) []api.File {
+func files(d api.Target, i scheduler.Instance, unit string) []api.File {
 	var b strings.Builder
 	if restarted := i.Service.Control.Restarted; restarted != "" { // another file replaces the container
 		fmt.Fprintf(&b, "# restart %.12s\n", api.HashOf(restarted))
@@ -93,7 +93,7 @@ func files(d api.Deployment, i scheduler.Instance, unit string) []api.File {
 	for _, key := range slices.Sorted(maps.Keys(i.Service.Environment)) {
 		fmt.Fprintf(&b, "%s=%s\n", key, i.Service.Environment[key])
 	}
-	rules := Firewall(d, i.Service, unit)
+	rules := Firewall(d.Deployment, i.Service, unit)
 	out := []api.File{
 		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: rules + units.Unready(i.Reach)},
 		{Path: path.Join(api.ServicesDir, unit, units.EnvironmentFile), Mode: 0o400, Content: b.String()},

@@ -74,7 +74,7 @@ func dropDatabases(ctx context.Context, l kind.Leader) error {
 }
 
 // CheckServers refuses services whose PostgreSQL server does not exist. A new server would outlive the environment.
-func CheckServers(d api.Deployment, services []api.Service) error {
+func CheckServers(d api.Target, services []api.Service) error {
 	for _, s := range services {
 		name, _ := api.SplitPostgres(s.Postgres)
 		exists := slices.ContainsFunc(d.Postgres, func(p api.PostgresServer) bool { return p.Name == name && !p.Deleted })

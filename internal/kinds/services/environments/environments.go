@@ -24,7 +24,7 @@ const Key kind.Key[List] = kind.EnvironmentsKey
 type List []api.Environment
 
 // AddTo implements kind.Part.
-func (all List) AddTo(d *api.Deployment) { d.Environments = all }
+func (all List) AddTo(f *api.StackFacts) { f.Environments = all }
 
 func (all List) index(name string) int {
 	return slices.IndexFunc(all, func(e api.Environment) bool { return e.Name == name })
@@ -69,7 +69,7 @@ func (all List) check(req api.EnvironmentRequest) error {
 }
 
 // obstacles returns the services that would take a name or data of an environment to which they do not belong.
-func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+func obstacles(d api.Target, _ []api.Assignment) (out []string) {
 	for _, e := range d.Environments {
 		for _, s := range d.Services {
 			if s.OfEnvironment == e.Name {

@@ -114,7 +114,10 @@ func TestStackCannotUseDataOfEnvironments(t *testing.T) {
 		{api.Service{Name: "web", Postgres: "shop/pr1-id-shop"}, 1},
 		{api.Service{Name: "web", Folders: []api.Volume{{Name: "pr1-id-new"}}}, 1},
 	} {
-		d := api.Deployment{Services: []api.Service{tc.own}, Environments: List{e}}
+		d := api.Target{
+			Deployment: api.Deployment{Services: []api.Service{tc.own}},
+			StackFacts: api.StackFacts{Environments: List{e}},
+		}
 		if got := obstacles(d.WithEnvironments(), nil); len(got) != tc.obstacles {
 			t.Errorf("%+v: %q", tc.own, got)
 		}
@@ -123,10 +126,10 @@ func TestStackCannotUseDataOfEnvironments(t *testing.T) {
 
 func TestDiscards(t *testing.T) {
 	t.Parallel()
-	d := api.Deployment{
+	d := api.Target{StackFacts: api.StackFacts{
 		Environments: List{{Name: "pr1", ID: "id", Removing: true}, {Name: "pr12", ID: "id"}},
 		Volumes:      map[string]string{"data": "w", "pr1.data": "w", "pr1-id-data": "w", "pr12-id-data": "w"},
-	}
+	}}
 	runs := []api.Assignment{{Service: "pr1-former", Instance: &api.Instance{Volumes: []string{"pr1-id-data"}}}}
 	if got := discards(d, runs); len(got) > 0 {
 		t.Errorf("it deletes a volume in use: %+v", got)

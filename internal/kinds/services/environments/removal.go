@@ -61,7 +61,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) (news [
 			errs = append(errs, forget(ctx, l, e))
 			news = append(news, api.Event{Level: kind.Info, Message: "environment " + e.Name + " is removed"})
 		default:
-			errs = append(errs, l.ForgetGoneVolumes(ctx, now, now.Target(), e.Owns))
+			errs = append(errs, l.ForgetGoneVolumes(ctx, now, now.Target().Deployment, e.Owns))
 			k.due.Send()
 		}
 	}
@@ -91,7 +91,7 @@ func Remains(e api.Environment, now kind.State) string {
 	if a, found := instanceOf(e, now.Assignments); found {
 		return a.Node + " to stop " + a.Service
 	}
-	if name := serverOf(e, kind.Complete(api.Deployment{}, now.Values)); name != "" {
+	if name := serverOf(e, now.Stored().Servers); name != "" {
 		return "the nodes to delete server " + name
 	}
 	if volumes := volumesOf(e, now.Volumes); len(volumes) > 0 {
@@ -113,8 +113,8 @@ func instanceOf(e api.Environment, current []api.Assignment) (api.Assignment, bo
 
 // serverOf returns a Redis server of an environment, or "". The servers' keeper deletes it with its volumes, before the
 // other volumes go.
-func serverOf(e api.Environment, d api.Deployment) string {
-	for _, s := range d.Servers {
+func serverOf(e api.Environment, servers []api.RedisServer) string {
+	for _, s := range servers {
 		if s.Environment == e.Name {
 			return s.Name
 		}
@@ -128,9 +128,9 @@ func volumesOf(e api.Environment, locations map[string]string) []string {
 }
 
 // discards returns the units that delete the volumes of removed environments, after their services have ended.
-func discards(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
+func discards(d api.Target, current []api.Assignment) (out []kind.Unit) {
 	for _, e := range d.Environments {
-		if _, runs := instanceOf(e, current); runs || !e.Removing || serverOf(e, d) != "" {
+		if _, runs := instanceOf(e, current); runs || !e.Removing || serverOf(e, d.Servers) != "" {
 			continue
 		}
 		for _, volume := range volumesOf(e, d.Volumes) {

@@ -11,7 +11,7 @@ import (
 )
 
 // obstacles returns why the folders cannot be deployed, or would lose their last complete copy.
-func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
+func obstacles(d api.Target, current []api.Assignment) (out []string) {
 	all := planned(d, current)
 	if names := api.FolderNames(d.Services...); len(names) > api.MaxFolders {
 		return []string{fmt.Sprintf("%d folders are replicated, must be at most %d", len(names), api.MaxFolders)}
@@ -41,7 +41,7 @@ func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
 }
 
 // loses returns a sentence if the deployment takes away the files of a folder.
-func loses(d api.Deployment, f api.Folder) []string {
+func loses(d api.Target, f api.Folder) []string {
 	stays := func(node string) bool {
 		return kind.HasNode(d.FolderNodes(), node)
 	}

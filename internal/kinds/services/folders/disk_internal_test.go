@@ -11,7 +11,9 @@ import (
 func TestNewFolderWaitsForABlankDisk(t *testing.T) {
 	t.Parallel()
 	node := api.Identity{Name: "data-1", Role: api.RoleData}
-	d := api.Deployment{Nodes: []api.Identity{node}, Disks: map[string]api.Disk{node.Name: {ID: "vol-1"}}}
+	d := api.Target{Deployment: api.Deployment{
+		Nodes: []api.Identity{node}, Disks: map[string]api.Disk{node.Name: {ID: "vol-1"}},
+	}}
 	d.Endpoint.Platform = "aws"
 	for state, want := range map[string]string{"": "", "activating": "", "active": node.Name} {
 		reported := kind.Units{node.Name: {units.DiskName("vol-1"): {Active: state, Sub: "exited"}}}

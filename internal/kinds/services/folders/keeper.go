@@ -48,7 +48,7 @@ func pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error)
 
 // round is what the controllers know at one moment. Its methods are pure.
 type round struct {
-	d       api.Deployment
+	d       api.Target
 	current []api.Assignment
 	nodes   kind.Nodes
 	units   kind.Units

@@ -11,10 +11,13 @@ import (
 )
 
 // sharing returns a local stack with a service that mounts the folder uploads.
-func sharing(workers int) api.Deployment {
-	d := api.Deployment{
-		Services: []api.Service{{Name: "wiki", Instances: 1, Folders: []api.Volume{{Name: "uploads", Target: "/uploads"}}}},
-		Images:   api.ServiceImages{Others: "localhost/devctl/syncthing:1"}, Volumes: map[string]string{},
+func sharing(workers int) api.Target {
+	d := api.Target{
+		Deployment: api.Deployment{
+			Services: []api.Service{{Name: "wiki", Instances: 1, Folders: []api.Volume{{Name: "uploads", Target: "/uploads"}}}},
+			Images:   api.ServiceImages{Others: "localhost/devctl/syncthing:1"},
+		},
+		StackFacts: api.StackFacts{Volumes: map[string]string{}},
 	}
 	for i := range workers {
 		d.Nodes = append(d.Nodes, api.Identity{Name: fmt.Sprint("worker-", i+1), Role: api.RoleWorker, Address: fmt.Sprint("198.18.0.2", i+1)})
@@ -133,23 +136,23 @@ func TestObstacles(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		folder api.Folder
-		change func(*api.Deployment)
+		change func(*api.Target)
 		want   string
 	}{
 		"another copy is complete": {folder(true, "A+ B+"), nil, ""},
 		"the other one fills":      {folder(true, "A B+"), nil, "last complete copy with worker-2"},
 		"the other one is silent":  {folder(true, "A+? B+"), nil, "last complete copy with worker-2"},
-		"the line is gone too":     {folder(true, "A B+"), func(d *api.Deployment) { d.Services = nil }, "last complete copy"},
+		"the line is gone too":     {folder(true, "A B+"), func(d *api.Target) { d.Services = nil }, "last complete copy"},
 		"all are lost already":     {folder(true, "A B"), nil, ""},
-		"it is still plain":        {folder(false, ""), func(d *api.Deployment) { d.Volumes["uploads"] = "worker-2" }, "only on a disk of worker-2"},
-		"no image":                 {api.Folder{}, func(d *api.Deployment) { d.Images.Others = "" }, "devctl up"},
-		"no image for an app":      {api.Folder{}, func(d *api.Deployment) { d.Images.Others, d.Apps.Names = "", []string{"wiki"} }, "`devctl:folders: {}`"},
-		"no disks":                 {api.Folder{}, func(d *api.Deployment) { d.Endpoint.Platform = "aws" }, "needs disks"},
-		"its port":                 {folder(true, "A+"), func(d *api.Deployment) { d.Services[0].Ports = []api.ServicePort{{Published: firstPort}} }, "publishes port 28000"},
-		"plain for another service": {folder(true, "A+"), func(d *api.Deployment) {
+		"it is still plain":        {folder(false, ""), func(d *api.Target) { d.Volumes["uploads"] = "worker-2" }, "only on a disk of worker-2"},
+		"no image":                 {api.Folder{}, func(d *api.Target) { d.Images.Others = "" }, "devctl up"},
+		"no image for an app":      {api.Folder{}, func(d *api.Target) { d.Images.Others, d.Apps.Names = "", []string{"wiki"} }, "`devctl:folders: {}`"},
+		"no disks":                 {api.Folder{}, func(d *api.Target) { d.Endpoint.Platform = "aws" }, "needs disks"},
+		"its port":                 {folder(true, "A+"), func(d *api.Target) { d.Services[0].Ports = []api.ServicePort{{Published: firstPort}} }, "publishes port 28000"},
+		"plain for another service": {folder(true, "A+"), func(d *api.Target) {
 			d.Services = append(d.Services, api.Service{Name: "cron", Volumes: d.Services[0].Folders})
 		}, "cron mounts uploads as a plain volume"},
-		"too many": {api.Folder{}, func(d *api.Deployment) {
+		"too many": {api.Folder{}, func(d *api.Target) {
 			for i := range api.MaxFolders {
 				d.Services[0].Folders = append(d.Services[0].Folders, api.Volume{Name: fmt.Sprint(i)})
 			}
@@ -182,7 +185,7 @@ func TestStatus(t *testing.T) {
 		"one is silent":  {"A+? B+", ". B+", []string{"worker-2"}, "1 of 2 copies complete, 0 files (0 KiB), worker-1 does not report"},
 		"all are lost":   {"A B", "AB BA", nil, "[] [folder uploads has lost all complete copies"},
 	} {
-		v := kind.View{Deployment: sharing(2), Nodes: reporting(tc.reports), Values: kind.Values{}}
+		v := kind.View{Deployment: sharing(2).Deployment, Nodes: reporting(tc.reports), Values: kind.Values{}}
 		v.Nodes[len(v.Nodes)-1].Folders[0].Lag = api.FolderLag{Changes: 3, Bytes: 2000, Seconds: 70}
 		Key.Set(v.Values, api.Folders{folder(true, tc.copies)})
 		st := status(v)

@@ -55,7 +55,7 @@ func must(t *testing.T, err error) {
 type world struct {
 	*testing.T
 	program, dir string
-	d            api.Deployment
+	d            api.Target
 	current      []api.Assignment
 	values       kind.Values
 	down         map[string]bool
@@ -137,15 +137,19 @@ func (w *world) step() {
 			states[a.Node][a.Unit] = api.UnitStatus{Active: "active"}
 		}
 	}
-	target := func() (api.Deployment, []api.Assignment) { return kind.Complete(w.d, w.values), w.current }
+	target := func() (api.Target, []api.Assignment) {
+		d := w.d
+		d.StackFacts = kind.Complete(d.StackFacts, w.values)
+		return d, w.current
+	}
 	leader := kind.Leader{PlaceVolume: func(context.Context, string, string) error { return nil }}
 	leader.Store = func(_ context.Context, _ string, change func([]byte) ([]byte, error)) error {
 		_, err := change(nil)
 		return err
 	}
-	_, err := pass(w.Context(), leader, kind.State{Deployment: &w.d, Nodes: records, Units: states, Volumes: w.d.Volumes, Values: w.values, Sorted: target})
+	_, err := pass(w.Context(), leader, kind.State{Deployment: &w.d.Deployment, Nodes: records, Units: states, Volumes: w.d.Volumes, Values: w.values, Sorted: target})
 	must(w.T, err)
-	w.state = status(kind.View{Deployment: w.d, Assignments: w.current, Nodes: records, Values: w.values})
+	w.state = status(kind.View{Deployment: w.d.Deployment, Assignments: w.current, Nodes: records, Values: w.values})
 	assigned := place(target())
 	w.current = nil
 	stays := map[string]bool{}

@@ -22,7 +22,7 @@ type detail api.FolderStatus
 func (f detail) AddTo(st *api.Status) { st.Folders = append(st.Folders, api.FolderStatus(f)) }
 
 func status(v kind.View) (st kind.Status) {
-	r := round{d: v.Deployment, current: v.Assignments, nodes: v.Nodes}
+	r := round{d: v.Deployment.With(v.Facts), current: v.Assignments, nodes: v.Nodes}
 	for _, f := range Key.In(v.Values) {
 		one := r.statusOf(f)
 		st.Details = append(st.Details, detail(one))

@@ -34,12 +34,12 @@ type settings struct {
 }
 
 // wanted reports whether a service of the deployment mounts the folder.
-func wanted(d api.Deployment, name string) bool {
+func wanted(d api.Target, name string) bool {
 	return slices.Contains(api.FolderNames(d.Services...), name)
 }
 
 // planned returns the known folders and the new ones, with the deployment's image.
-func planned(d api.Deployment, current []api.Assignment) api.Folders {
+func planned(d api.Target, current []api.Assignment) api.Folders {
 	all := slices.Clone(d.Folders)
 	for _, name := range api.FolderNames(d.Services...) {
 		if all.Named(name).Name == "" {
@@ -52,7 +52,7 @@ func planned(d api.Deployment, current []api.Assignment) api.Folders {
 	return all
 }
 
-func freePort(d api.Deployment, current []api.Assignment, others api.Folders) int {
+func freePort(d api.Target, current []api.Assignment, others api.Folders) int {
 	taken, _ := api.PublishedPorts(d.Services)
 	for _, f := range others {
 		taken = append(taken, f.Port)
@@ -70,7 +70,7 @@ func freePort(d api.Deployment, current []api.Assignment, others api.Folders) in
 }
 
 // place returns the copies, and the units that delete those that leave. The two never run together: Syncthing would send the deletions on.
-func place(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
+func place(d api.Target, current []api.Assignment) (out []kind.Unit) {
 	for _, f := range planned(d, current) {
 		for _, n := range d.FolderNodes() {
 			has := func(unit string) bool {
@@ -87,7 +87,7 @@ func place(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
 	return out
 }
 
-func copyOn(d api.Deployment, f api.Folder, n api.Identity) kind.Unit {
+func copyOn(d api.Target, f api.Folder, n api.Identity) kind.Unit {
 	disk := d.Disks[n.Name].ID
 	unit := units.Folder(f.Name, f.Image, disk)
 	text, _ := json.MarshalIndent(settingsOf(d, f, n), "", "  ") // it is plain data
@@ -102,7 +102,7 @@ func copyOn(d api.Deployment, f api.Folder, n api.Identity) kind.Unit {
 	return kind.Unit{Assignment: a, Image: f.Image, Reason: "keeps a copy of the folder " + f.Name}
 }
 
-func settingsOf(d api.Deployment, f api.Folder, self api.Identity) settings {
+func settingsOf(d api.Target, f api.Folder, self api.Identity) settings {
 	at := func(n api.Identity) netip.AddrPort {
 		address, _ := netip.ParseAddr(n.Address) // a preview may not know it yet
 		return netip.AddrPortFrom(address, uint16(f.Port))
@@ -120,7 +120,7 @@ func settingsOf(d api.Deployment, f api.Folder, self api.Identity) settings {
 	return s
 }
 
-func discard(d api.Deployment, f api.Folder, n api.Identity) kind.Unit {
+func discard(d api.Target, f api.Folder, n api.Identity) kind.Unit {
 	unit := units.Discard(f.Name, units.FolderName(f.Name), d.Disks[n.Name].ID)
 	return kind.Once(n.Name, serviceDiscard, unit, "the folder "+f.Name+" is no longer replicated, and another node has all its files")
 }

@@ -40,7 +40,7 @@ func DrainOf(container, text string) Drain {
 
 // drainFiles returns the DrainFile, if the stack needs it. The instances of a removed service only stop after their
 // assignments are gone. So such a service stays in the file until that changes for another reason.
-func drainFiles(d api.Deployment, current []api.Assignment) []api.File {
+func drainFiles(d api.Target, current []api.Assignment) []api.File {
 	all := map[string]Drain{}
 	former := parseDrains(proxyFiles(current)[DrainFile])
 	changed := false

@@ -12,23 +12,23 @@ import (
 )
 
 // frontOf returns the sites of the deployment, each with the instances of its service's listener. outdated has names of instances.
-func frontOf(d api.Deployment, all []haproxy.Listener, outdated map[string]bool) haproxy.Front {
-	out := haproxy.Front{External: externalbalancer.ForProxies(d)}
-	if !ingress.Used(d) {
+func frontOf(d api.Target, all []haproxy.Listener, outdated map[string]bool) haproxy.Front {
+	out := haproxy.Front{External: externalbalancer.ForProxies(d.Deployment)}
+	if !ingress.Used(d.Deployment) {
 		return out
 	}
 
-	out.Certificates = ingress.Certificates(d)
-	out.Challenges = ingress.Challenges(d)
+	out.Certificates = ingress.Certificates(d.Deployment)
+	out.Challenges = ingress.Challenges(d.Deployment)
 	out.Trusted = d.Endpoint.TrustedProxies
-	out.Gate = login.Gate(d)
+	out.Gate = login.Gate(d.Deployment)
 
 	console := d.ConsoleHost()
 	if console != "" { // the gate leads its requests to the controllers
 		out.Sites = []haproxy.Site{{Site: api.Site{Host: console, Port: api.ConsolePort}, Service: login.ConsoleService}}
 	}
 
-	compress := ingress.Compresses(d)
+	compress := ingress.Compresses(d.Deployment)
 	for _, s := range d.Services {
 		for _, wanted := range s.Sites {
 			if wanted.Host == console { // a failed deployment has returned to services from before the console
@@ -70,8 +70,8 @@ func withInstances(site haproxy.Site, all []haproxy.Listener, outdated map[strin
 }
 
 // withoutFrontPorts takes the ports of the front from the instances that still publish them. The kernel would divide the clients between both.
-func withoutFrontPorts(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
-	if !ingress.Used(d) {
+func withoutFrontPorts(d api.Target, all []haproxy.Listener) []haproxy.Listener {
+	if !ingress.Used(d.Deployment) {
 		return all
 	}
 	for i := range all {

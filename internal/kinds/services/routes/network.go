@@ -30,7 +30,7 @@ func address(text string) netip.Addr {
 }
 
 // networkMap returns the file with the map of the wanted instances, and of those that still run. Without services, there is none.
-func networkMap(d api.Deployment, current []api.Assignment, wanted []scheduler.Instance, proxied []haproxy.Listener) []api.File {
+func networkMap(d api.Target, current []api.Assignment, wanted []scheduler.Instance, proxied []haproxy.Listener) []api.File {
 	older := currentMaps(current)
 	nodes := map[string]netip.Addr{}
 	for _, n := range slices.Concat(d.ServiceWorkers(), kind.Group(d.Regular(d.VolumeNodes()), api.RoleData)) {
@@ -64,7 +64,7 @@ func networkMap(d api.Deployment, current []api.Assignment, wanted []scheduler.I
 		return nil
 	}
 
-	m := mesh.Map{Stack: StackNetwork(d), Egress: d.Egress}
+	m := mesh.Map{Stack: StackNetwork(d.Deployment), Egress: d.Egress}
 	m.Local = localDatabases(d)
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		m.Services = append(m.Services, *services[name])

@@ -14,7 +14,7 @@ const spareConnections = 50
 
 // toPrimaries returns the ports of the PostgreSQL servers at the endpoint. Each proxy finds the primary by itself, so a failover changes
 // no file.
-func toPrimaries(d api.Deployment) (out []haproxy.Listener) {
+func toPrimaries(d api.Target) (out []haproxy.Listener) {
 	for _, s := range d.Postgres {
 		l := haproxy.Listener{Service: s.Service(), Port: s.Port, Published: []int{s.Port}, PrimaryPort: postgres.APIPort(s)}
 		l.MaxConnections = postgres.MaxConnections(s) + spareConnections
@@ -33,7 +33,7 @@ func toPrimaries(d api.Deployment) (out []haproxy.Listener) {
 }
 
 // atEndpoint returns listeners for a data node, which has the endpoint's address only for its own containers.
-func atEndpoint(d api.Deployment, published []haproxy.Listener) []haproxy.Listener {
+func atEndpoint(d api.Target, published []haproxy.Listener) []haproxy.Listener {
 	out := slices.Clone(published)
 	for i := range out {
 		out[i].Address, out[i].Published = d.Endpoint.Address, nil
@@ -42,7 +42,7 @@ func atEndpoint(d api.Deployment, published []haproxy.Listener) []haproxy.Listen
 }
 
 // databasePorts returns the ports of the PostgreSQL server and of the Redis server that a service uses.
-func databasePorts(d api.Deployment, service api.Service) (ports []int) {
+func databasePorts(d api.Target, service api.Service) (ports []int) {
 	name, _ := api.SplitPostgres(service.Postgres)
 	for _, s := range d.Postgres {
 		if s.Name == name && !s.Deleted {
@@ -58,7 +58,7 @@ func databasePorts(d api.Deployment, service api.Service) (ports []int) {
 }
 
 // withDatabases tells the listeners of services for which databases their requests wait.
-func withDatabases(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+func withDatabases(d api.Target, all []haproxy.Listener) []haproxy.Listener {
 	ports := map[string][]int{}
 	for _, s := range d.Services {
 		ports[s.Name] = databasePorts(d, s)
@@ -71,7 +71,7 @@ func withDatabases(d api.Deployment, all []haproxy.Listener) []haproxy.Listener 
 
 // localDatabases returns the ports of all databases if the endpoint's address moves between the nodes. Other nodes each
 // have that address for their own containers.
-func localDatabases(d api.Deployment) []mesh.LocalPorts {
+func localDatabases(d api.Target) []mesh.LocalPorts {
 	endpoint := address(d.Endpoint.Address)
 	if !endpoint.IsValid() || d.Facts().MappedEndpoint || len(d.Endpoint.Servers) > 0 || d.HasDataDisks() {
 		return nil

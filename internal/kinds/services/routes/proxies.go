@@ -19,7 +19,7 @@ type setup struct {
 }
 
 // forDataNodes returns what remains of a worker's setup on a node that only serves its own containers.
-func (s setup) forDataNodes(d api.Deployment, current []api.Assignment) setup {
+func (s setup) forDataNodes(d api.Target, current []api.Assignment) setup {
 	return setup{
 		services:  unpublished(s.services),
 		databases: slices.Concat(toEndpoint(d, current), toServers(d, current, s.servers), atEndpoint(d, toPrimaries(d))),
@@ -28,7 +28,7 @@ func (s setup) forDataNodes(d api.Deployment, current []api.Assignment) setup {
 }
 
 // units returns the proxies of these nodes. Those for databases are first, because services need them.
-func (s setup) units(d api.Deployment, nodes []api.Identity) (out []kind.Unit) {
+func (s setup) units(d api.Target, nodes []api.Identity) (out []kind.Unit) {
 	if len(nodes) == 0 {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (s setup) units(d api.Deployment, nodes []api.Identity) (out []kind.Unit) {
 }
 
 // proxyUnit returns a proxy without a node. Both proxies are one service, so a new image restarts them in the same turn.
-func proxyUnit(d api.Deployment, define func(image, endpoint string) units.Unit, files []api.File, reason string) kind.Unit {
+func proxyUnit(d api.Target, define func(image, endpoint string) units.Unit, files []api.File, reason string) kind.Unit {
 	public := ""
 	essentials := []string{haproxy.InText(d.Images.HAProxy)}
 	if d.Facts().MappedEndpoint {

@@ -23,7 +23,7 @@ const SSHPort = 22
 
 // Units returns the proxies. They lead to the instances of the stack's own services, and to those copies of Redis servers that the
 // sentinels (host:port) name. wanted are the units of the own instances.
-func Units(d api.Deployment, current []api.Assignment, own, copies []scheduler.Instance, wanted []kind.Unit, sentinels []string) []kind.Unit {
+func Units(d api.Target, current []api.Assignment, own, copies []scheduler.Instance, wanted []kind.Unit, sentinels []string) []kind.Unit {
 	old := leaving(d, own, current)
 	reachable := slices.Concat(withoutHeldPorts(own, old), old)
 	slices.SortStableFunc(reachable, func(a, b scheduler.Instance) int {
@@ -43,7 +43,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []scheduler.I
 	}
 
 	network := networkMap(d, current, own, worker.services)
-	worker.shared = slices.Concat(hosts(reachable), network, drainFiles(d, current), externalbalancer.Files(d))
+	worker.shared = slices.Concat(hosts(reachable), network, drainFiles(d, current), externalbalancer.Files(d.Deployment))
 	if worker.servers.Routes != nil { // also without Sentinels, because a new file takes a reload
 		worker.shared = append(worker.shared, sentinel.SentinelsFile(sentinels))
 	}
@@ -65,7 +65,7 @@ func hostRole(n api.Identity) api.Role {
 
 // leaving returns the instances that are no longer wanted, or that still have ports that are not. They serve until they end. A copy
 // of a Redis server does not: it is a replica, or the whole server is deleted.
-func leaving(d api.Deployment, wanted []scheduler.Instance, current []api.Assignment) []scheduler.Instance {
+func leaving(d api.Target, wanted []scheduler.Instance, current []api.Assignment) []scheduler.Instance {
 	stays := map[[2]string]map[int]int{} // ports by node and unit
 	for _, i := range wanted {
 		stays[[2]string{i.Node.Name, i.Unit()}] = i.Reach.Ports
@@ -152,7 +152,7 @@ func withoutNodePorts(all []haproxy.Listener, current []api.Assignment) []haprox
 
 // withoutMachinePorts takes the ports of a node's SSH server and controller off the addresses of services. These
 // programs listen on all addresses, so the proxy would not start. The services' published ports still work.
-func withoutMachinePorts(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+func withoutMachinePorts(d api.Target, all []haproxy.Listener) []haproxy.Listener {
 	for i := range all {
 		ofSSH := all[i].Port == SSHPort && d.Facts().WholeMachines
 		ofController := all[i].Port == api.ControllerPort && d.MainsWork()
@@ -165,19 +165,19 @@ func withoutMachinePorts(d api.Deployment, all []haproxy.Listener) []haproxy.Lis
 
 // toEndpoint returns the ports of the Redis Cluster for services on clouds. From there, the endpoint's public address leads nowhere,
 // so each worker has it too, and sends connections to the load balancers.
-func toEndpoint(d api.Deployment, current []api.Assignment) []haproxy.Listener {
+func toEndpoint(d api.Target, current []api.Assignment) []haproxy.Listener {
 	if !d.Facts().MappedEndpoint || d.Balancer.Port == 0 {
 		return nil
 	}
 	ports := []int{d.Balancer.Port}
-	for shard := range balancer.Spec(d, current).Shards {
+	for shard := range balancer.Spec(d.Deployment, current).Shards {
 		ports = append(ports, api.RedisPort(shard+1))
 	}
 	return toBalancers(d, current, ports)
 }
 
 // toBalancers returns listeners that lead these ports of the endpoint's address to the load balancers.
-func toBalancers(d api.Deployment, current []api.Assignment, ports []int) []haproxy.Listener {
+func toBalancers(d api.Target, current []api.Assignment, ports []int) []haproxy.Listener {
 	var out []haproxy.Listener
 	balancers := balancer.Nodes(d, current)
 	for _, n := range d.Nodes { // that of a drained worker serves until its successor works
@@ -208,7 +208,7 @@ func unpublished(all []haproxy.Listener) []haproxy.Listener {
 }
 
 // toServers returns the listener with which the URLs of Redis servers work on a data node. The load balancers have the certificate.
-func toServers(d api.Deployment, current []api.Assignment, ports haproxy.Servers) []haproxy.Listener {
+func toServers(d api.Target, current []api.Assignment, ports haproxy.Servers) []haproxy.Listener {
 	if ports.First == 0 {
 		return nil
 	}
@@ -218,7 +218,7 @@ func toServers(d api.Deployment, current []api.Assignment, ports haproxy.Servers
 }
 
 // ofKinds returns the listeners that the kinds of services declare.
-func ofKinds(d api.Deployment) (out []haproxy.Listener) {
+func ofKinds(d api.Target) (out []haproxy.Listener) {
 	for _, wanted := range d.Listeners {
 		l := haproxy.Listener{Service: wanted.Name, Port: wanted.Port, Published: []int{wanted.Port}, HTTP: wanted.HTTP}
 		for _, n := range kind.Group(d.Nodes, wanted.Role) {
@@ -230,7 +230,7 @@ func ofKinds(d api.Deployment) (out []haproxy.Listener) {
 }
 
 // serverPorts returns where the ports of the Redis servers lead.
-func serverPorts(d api.Deployment, copies []scheduler.Instance) haproxy.Servers {
+func serverPorts(d api.Target, copies []scheduler.Instance) haproxy.Servers {
 	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
 		return haproxy.Servers{}
 	}
@@ -270,7 +270,7 @@ func serverPorts(d api.Deployment, copies []scheduler.Instance) haproxy.Servers 
 
 // serviceSources returns from where the stack's services reach the endpoint: directly, or through another node. The
 // workers of a cloud all have the endpoint's address.
-func serviceSources(d api.Deployment) []string {
+func serviceSources(d api.Target) []string {
 	out := []string{units.ContainerNetwork}
 	for _, n := range d.VolumeNodes() {
 		if address(n.Address).IsValid() {

@@ -19,7 +19,7 @@ import (
 )
 
 // relays returns the units that lead UDP ports to the instances, if a service has such a port.
-func relays(d api.Deployment, all []scheduler.Instance) (out []kind.Unit) {
+func relays(d api.Target, all []scheduler.Instance) (out []kind.Unit) {
 	routes := udpRoutes(d, all)
 	if len(routes[api.RoleWorker]) == 0 {
 		return nil
@@ -45,7 +45,7 @@ func relays(d api.Deployment, all []scheduler.Instance) (out []kind.Unit) {
 }
 
 // udpRoutes returns the routes of workers and those of data nodes. Only workers have published ports.
-func udpRoutes(d api.Deployment, all []scheduler.Instance) map[api.Role]relay.Routes {
+func udpRoutes(d api.Target, all []scheduler.Instance) map[api.Role]relay.Routes {
 	routes := map[api.Role]relay.Routes{api.RoleWorker: {}, api.RoleData: {}}
 	add := func(role api.Role, from, to netip.AddrPort) {
 		if from.IsValid() && from.Port() > 0 && to.Port() > 0 && !slices.Contains(routes[role][from], to) {

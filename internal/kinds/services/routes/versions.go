@@ -15,7 +15,7 @@ func serverName(service string, number int, node string, port int) string {
 }
 
 // outdatedServers returns the names of the servers behind hosts that still run an earlier version of their service.
-func outdatedServers(d api.Deployment, current []api.Assignment, wanted []kind.Unit) map[string]bool {
+func outdatedServers(d api.Target, current []api.Assignment, wanted []kind.Unit) map[string]bool {
 	successors := map[[2]string]api.Assignment{} // by node and unit
 	for _, u := range wanted {
 		successors[[2]string{u.Node, u.Unit}] = u.Assignment

@@ -117,7 +117,7 @@ func (t Taker) describe(group []string) string {
 // dumpers returns the services that mount a volume of the group, and have a backup command.
 func (t Taker) dumpers(group []string) []api.Service {
 	volumes := lists.Map(group, func(name string) backup.Volume { return backup.Volume{Name: name} })
-	return lists.Filter(mounting(t.Deployment.Services, volumes), func(s api.Service) bool {
+	return lists.Filter(mounting(t.Target.Services, volumes), func(s api.Service) bool {
 		return s.Labels[api.LabelBackupCommand] != ""
 	})
 }

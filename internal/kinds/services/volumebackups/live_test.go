@@ -112,7 +112,9 @@ func newRig(t *testing.T, volumes ...string) *rig {
 		r.taker.Locations[name] = "worker-1"
 		must(0, os.MkdirAll(r.path(name), 0o700))
 	}
-	r.taker.Deployment = api.Deployment{Services: []api.Service{app}, Settings: map[string]json.RawMessage{fullSetting: []byte("7")}}
+	r.taker.Target = api.Target{Deployment: api.Deployment{
+		Services: []api.Service{app}, Settings: map[string]json.RawMessage{fullSetting: []byte("7")},
+	}}
 	return r
 }
 

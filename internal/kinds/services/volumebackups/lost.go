@@ -23,7 +23,7 @@ type Loss struct {
 }
 
 // Losses returns the lost volumes of the services in d.
-func Losses(d api.Deployment) (all []Loss) {
+func Losses(d api.Target) (all []Loss) {
 	for _, s := range api.VolumeUsers(d.Services) {
 		for _, v := range s.Volumes {
 			if !scheduler.IsLost(d, v.Name) {
@@ -66,7 +66,7 @@ func (l Loss) advice() string {
 
 // CheckLosses refuses new versions of the services with lost volumes, because nothing could show that they work.
 // It allows everything else, also to stop or remove them. before may be nil.
-func CheckLosses(before *api.Deployment, after api.Deployment) error {
+func CheckLosses(before *api.Deployment, after api.Target) error {
 	changes := func(name string) bool {
 		old := before.Service(name)
 		next := after.Service(name)
@@ -83,7 +83,7 @@ func CheckLosses(before *api.Deployment, after api.Deployment) error {
 
 // status leaves out environments, because a broken pull request harms no visitor.
 func status(v kind.View) (st kind.Status) {
-	for _, l := range Losses(v.Deployment) {
+	for _, l := range Losses(v.Deployment.With(v.Facts)) {
 		if l.environment == "" {
 			st.Add(l.Condition())
 		}

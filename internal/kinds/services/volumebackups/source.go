@@ -20,13 +20,13 @@ func saveVolumes(ctx context.Context, c kind.Controller, d *backup.Draft) error 
 	if err != nil {
 		return err
 	}
-	t := Taker{Send: Relay{c}.Send, Deployment: kind.Complete(*s.Deployment, s.Values), Locations: s.Volumes}
+	t := Taker{Send: Relay{c}.Send, Target: s.Deployment.With(s.Stored()), Locations: s.Volumes}
 	return t.Add(ctx, d)
 }
 
 func downloadVolumes(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 	now := c.Assigned
-	t := Taker{Send: c.VolumeJob, Deployment: now.WithVolumeOwners(), Locations: now.Volumes, Saved: true}
+	t := Taker{Send: c.VolumeJob, Target: now.Deployment.With(now.StackFacts), Locations: now.Volumes, Saved: true}
 	return t.Add(ctx, d)
 }
 
@@ -38,10 +38,9 @@ func volumesAway(s kind.State) (out []backup.Part) {
 			ready[a.Node] = s.Done(a)
 		}
 	}
-	var d api.Deployment
+	var d api.Target
 	if s.Deployment != nil {
-		d = *s.Deployment
-		d.Volumes = s.Volumes
+		d = s.Deployment.With(s.Stored())
 	}
 	for name, location := range s.Volumes {
 		if node, _ := api.SplitLocation(location); !ready[node] || scheduler.IsLost(d, name) {

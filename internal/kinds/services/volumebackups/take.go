@@ -20,10 +20,10 @@ const maxNeeds = 200
 
 // Taker adds volumes to a backup.
 type Taker struct {
-	Send       Sender
-	Deployment api.Deployment    // with all that owns volumes
-	Locations  map[string]string // of the volumes
-	Saved      bool              // as in a Job
+	Send      Sender
+	Target    api.Target        // with all that owns volumes
+	Locations map[string]string // of the volumes
+	Saved     bool              // as in a Job
 }
 
 // Groups returns the existing volumes of services. Those that a service mounts together are in one group, and so on one node. Each
@@ -75,7 +75,7 @@ func (t Taker) Add(ctx context.Context, d *backup.Draft) error {
 
 // groups is Groups with one more for each volume that no service mounts any longer. It still has the only copy of its files.
 func (t Taker) groups(locations map[string]string) [][]string {
-	d := t.Deployment
+	d := t.Target
 	d.Volumes = locations
 	out := Groups(d.OwnServices(), locations)
 	mounted := slices.Concat(out...)
@@ -90,7 +90,7 @@ func (t Taker) groups(locations map[string]string) [][]string {
 // withoutLost returns the locations of the other volumes, and notes the lost ones as missing. They would look empty
 // on the new disk, and their last copies would expire.
 func (t Taker) withoutLost(info *backup.Info) map[string]string {
-	d := t.Deployment
+	d := t.Target
 	d.Services = d.OwnServices()
 	d.Volumes = t.Locations
 	intact := maps.Clone(t.Locations)
@@ -130,7 +130,7 @@ func (t Taker) base(ctx context.Context, d *backup.Draft) (none backup.Info) {
 // fullIsDue reports whether the sorted backups are too old or too many to build on. The first backup of a night looks
 // a day ahead, so that no full copy is due in between.
 func (t Taker) fullIsDue(ctx context.Context, d *backup.Draft, needs []string) bool {
-	until, every := cmp.Or(d.NextNight, d.Time), t.Deployment.Backups.Every()
+	until, every := cmp.Or(d.NextNight, d.Time), t.Target.Backups.Every()
 	coming := 0
 	if every > 0 {
 		coming = int(until.Sub(d.Time) / every)
@@ -142,7 +142,7 @@ func (t Taker) fullIsDue(ctx context.Context, d *backup.Draft, needs []string) b
 
 	return slices.ContainsFunc(needs, func(name string) bool {
 		begun, err := backup.Begun(name)
-		due := begun.AddDate(0, 0, FullEveryDays(t.Deployment))
+		due := begun.AddDate(0, 0, FullEveryDays(t.Target.Deployment))
 		isOld := !due.After(d.Time) || due.Before(d.NextNight)
 		return err != nil || isOld || begun.Before(d.Since) || !begun.Before(d.Time)
 	})

@@ -59,9 +59,10 @@ func twoBackups(t *testing.T) (dir backup.Dir, names []string) {
 	return dir, names
 }
 
-var weekly = Taker{Deployment: api.Deployment{
-	Settings: map[string]json.RawMessage{fullSetting: []byte("7")}, Backups: api.BackupSpec{Minutes: 360},
-}}
+var weekly = Taker{Target: api.Target{Deployment: api.Deployment{
+	Settings: map[string]json.RawMessage{fullSetting: []byte("7")},
+	Backups:  api.BackupSpec{Minutes: 360},
+}}}
 
 func draftOn(day int, to backup.Place, last string) *backup.Draft {
 	return &backup.Draft{Info: backup.Info{Time: firstDay.AddDate(0, 0, day)}, To: to, Last: last}
@@ -117,11 +118,11 @@ func TestHangingCommandDelaysNoOtherVolume(t *testing.T) {
 	dumps := map[string]string{api.LabelBackupCommand: "dump"}
 	taker := Taker{
 		Locations: map[string]string{"a": "n", "b": "n", "c": "n"},
-		Deployment: api.Deployment{Services: []api.Service{
+		Target: api.Target{Deployment: api.Deployment{Services: []api.Service{
 			{Name: "hangs", Volumes: []api.Volume{{Name: "a"}}, Labels: dumps},
 			{Name: "works", Volumes: []api.Volume{{Name: "b"}}, Labels: dumps},
 			{Name: "plain", Volumes: []api.Volume{{Name: "c"}}},
-		}},
+		}}},
 	}
 	othersSaved := make(chan struct{})
 	taker.Send = func(_ context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error) {

@@ -63,8 +63,8 @@ func ports(d api.Deployment) []kind.Port {
 	return nodejob.Ports(d, "volume-backups", api.VolumeBackupsPort, "the backups of volumes")
 }
 
-func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
-	if !On(d) || !hasVolumes(d) {
+func servers(d api.Target, _ []api.Assignment) (out []kind.Unit) {
+	if !On(d.Deployment) || !hasVolumes(d) {
 		return nil
 	}
 	for _, n := range d.VolumeNodes() {
@@ -76,7 +76,7 @@ func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
 }
 
 // hasVolumes reports whether services have volumes, or had them. A recovery fills them before it deploys the services.
-func hasVolumes(d api.Deployment) bool {
+func hasVolumes(d api.Target) bool {
 	mounted := slices.ContainsFunc(d.Services, func(s api.Service) bool { return len(s.Stored()) > 0 })
 	return mounted || d.Backups.Recovering != "" || len(d.ServiceVolumes()) > 0
 }

@@ -75,14 +75,14 @@ func RunsOn(n api.NodeStatus) bool {
 }
 
 // place returns the units of the load balancers.
-func place(d api.Deployment, current []api.Assignment) []kind.Unit {
+func place(d api.Target, current []api.Assignment) []kind.Unit {
 	balancers := Nodes(d, current)
 	var out []kind.Unit
 	for _, b := range balancers {
 		unit := haproxy.Unit(d.Images.HAProxy)
 		a := api.Assignment{
 			Node: b.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServiceBalancer,
-			Files: haproxy.Files(Spec(d, current), b), Dirs: haproxy.Dirs(), Reloads: true,
+			Files: haproxy.Files(Spec(d.Deployment, current), b), Dirs: haproxy.Dirs(), Reloads: true,
 		}
 		if d.Endpoint.Everywhere() {
 			a.Endpoint = d.Endpoint.Address
@@ -102,7 +102,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 }
 
 // Nodes returns the load balancers. A drained elastic worker is about to end, so it only is one if there are too few others.
-func Nodes(d api.Deployment, current []api.Assignment) []api.Identity {
+func Nodes(d api.Target, current []api.Assignment) []api.Identity {
 	workers := kind.Group(d.Regular(d.Nodes), api.RoleWorker)
 	if d.Workers == nil {
 		return choose(d.Balancer.Instances, workers, current)
@@ -169,7 +169,7 @@ func choose(count int, workers []api.Identity, current []api.Assignment) []api.I
 // movers returns the units that keep the endpoint's address at one of the load balancers. These are keepalived and, on
 // clouds that move the address themselves, a unit that asks the cloud. On DigitalOcean that unit also chooses the node,
 // because firewalls there block VRRP.
-func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
+func movers(d api.Target, balancers []api.Identity) []kind.Unit {
 	reason := "keeps " + d.Endpoint.ForClients() + " available"
 	anyStays := slices.ContainsFunc(balancers, func(b api.Identity) bool {
 		return !slices.Contains(d.Resting, b.Name) && !slices.Contains(d.Silent, b.Name)
@@ -192,7 +192,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 }
 
 // cloudMoverOn returns the unit that asks the cloud to move the address to a load balancer.
-func cloudMoverOn(d api.Deployment, self api.Identity) api.Assignment {
+func cloudMoverOn(d api.Target, self api.Identity) api.Assignment {
 	unit := units.Endpoint(unitName)
 	return api.Assignment{
 		Node: self.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServiceBalancer,
@@ -201,7 +201,7 @@ func cloudMoverOn(d api.Deployment, self api.Identity) api.Assignment {
 }
 
 // keepalivedOn returns the keepalived of one of the load balancers.
-func keepalivedOn(d api.Deployment, self api.Identity, balancers []api.Identity) api.Assignment {
+func keepalivedOn(d api.Target, self api.Identity, balancers []api.Identity) api.Assignment {
 	unit := keepalived.Unit(d.Images.Keepalived)
 	peers := slices.DeleteFunc(slices.Clone(balancers), func(p api.Identity) bool { return p.Name == self.Name })
 	files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, self, peers)

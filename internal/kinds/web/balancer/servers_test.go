@@ -9,8 +9,8 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-func onServers(floating string) api.Deployment {
-	return api.Deployment{
+func onServers(floating string) api.Target {
+	return api.Target{Deployment: api.Deployment{
 		Balancer: api.BalancerSpec{Instances: 2, StatsPort: 7020},
 		Nodes: []api.Identity{
 			{Name: "main-1", Role: api.RoleMain, Works: true, Address: "198.18.0.11"},
@@ -20,12 +20,12 @@ func onServers(floating string) api.Deployment {
 			Platform: api.PlatformServers, Address: "198.18.0.10", Floating: floating,
 			Servers: map[string]string{"main-1": "192.0.2.1", "main-2": "192.0.2.2"},
 		},
-	}
+	}}
 }
 
 func TestEveryServerHoldsTheEndpoint(t *testing.T) {
-	v := kind.View{Deployment: onServers("")}
-	for _, u := range place(v.Deployment, nil) {
+	v := kind.View{Deployment: onServers("").Deployment}
+	for _, u := range place(api.Target{Deployment: v.Deployment}, nil) {
 		if !Runs(u.Assignment) || u.Endpoint != "198.18.0.10" {
 			t.Errorf("%s runs %s for the endpoint %q", u.Node, u.Unit, u.Endpoint)
 		}

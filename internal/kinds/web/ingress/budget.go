@@ -15,7 +15,7 @@ const (
 
 // temporary reports whether only environments have a host.
 func temporary(d api.Deployment, host string) bool {
-	if len(d.Environments) == 0 {
+	if !slices.ContainsFunc(d.Services, func(s api.Service) bool { return s.OfEnvironment != "" }) {
 		return false
 	}
 	d.Services = d.OwnServices()

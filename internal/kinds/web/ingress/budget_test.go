@@ -14,9 +14,12 @@ func TestEnvironmentsLeaveCertificatesToTheStack(t *testing.T) {
 	serve := func(name, host string) []api.Service {
 		return []api.Service{{Name: name, Sites: []api.Site{{Host: host}}}}
 	}
-	d := api.Deployment{Services: serve("web", "shop.test"), Environments: []api.Environment{
-		{Name: "a", Services: serve("a-web", "a.shop.test")}, {Name: "b", Services: serve("b-web", "b.shop.test")},
-	}}.WithEnvironments()
+	d := api.Target{
+		Deployment: api.Deployment{Services: serve("web", "shop.test")},
+		StackFacts: api.StackFacts{Environments: []api.Environment{
+			{Name: "a", Services: serve("a-web", "a.shop.test")}, {Name: "b", Services: serve("b-web", "b.shop.test")},
+		}},
+	}.WithEnvironments().Deployment
 	now := time.Date(2027, 1, 8, 0, 0, 0, 0, time.UTC)
 	for _, tc := range []struct {
 		used int

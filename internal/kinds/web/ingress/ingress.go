@@ -47,12 +47,12 @@ func ports(d api.Deployment) []kind.Port {
 	return []kind.Port{plain, open(api.HTTPSPort)}
 }
 
-func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+func obstacles(d api.Target, _ []api.Assignment) (out []string) {
 	clashes := slices.Concat(ConsoleClashes(d.Services, d.ConsoleHost()), takenHosts(d))
-	for _, p := range slices.Concat(Problems(d.Services), clashes, Uncertified(d)) {
+	for _, p := range slices.Concat(Problems(d.Services), clashes, Uncertified(d.Deployment)) {
 		out = append(out, fmt.Sprintf("service %q %s", p.Service, p.Text))
 	}
-	if problem := issuerOf(d).problem(d.Endpoint.Platform); problem != "" {
+	if problem := issuerOf(d.Deployment).problem(d.Endpoint.Platform); problem != "" {
 		out = append(out, problem)
 	}
 	return out
@@ -60,7 +60,7 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 
 // takenHosts returns the hosts of environments that the stack's own services have too. With a path of such a host, an
 // environment would get the cookies of its users.
-func takenHosts(d api.Deployment) (out []Problem) {
+func takenHosts(d api.Target) (out []Problem) {
 	own := api.Hosts(d.OwnServices())
 	for _, s := range d.Services {
 		for _, host := range api.Hosts([]api.Service{s}) {

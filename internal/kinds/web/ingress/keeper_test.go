@@ -43,7 +43,7 @@ type stack struct {
 	holder  string            // the address of the last one
 	keys    map[string][]byte
 	ahead   time.Duration
-	d       api.Deployment
+	d       api.Target
 }
 
 func newStack(t *testing.T, hosts ...string) *stack {
@@ -118,7 +118,7 @@ func networkOf(resolver, zone *knot.Server) network {
 func (s *stack) secret(name string) string { return string(s.keys[api.SecretsPrefix+name]) }
 
 func (s *stack) files() []api.File {
-	f := haproxy.Front{Certificates: Certificates(s.d), Challenges: Challenges(s.d)}
+	f := haproxy.Front{Certificates: Certificates(s.d.Deployment), Challenges: Challenges(s.d.Deployment)}
 	for _, site := range s.d.Services[0].Sites {
 		f.Sites = append(f.Sites, haproxy.Site{Site: site, Service: "web"})
 	}
@@ -129,7 +129,7 @@ func (s *stack) state() kind.State {
 	values := kind.Values{}
 	s.must(key.Decode(values, s.keys[key.String()]))
 	return kind.State{
-		Time: s.Now(), Deployment: &s.d, Values: values,
+		Time: s.Now(), Deployment: &s.d.Deployment, Values: values,
 		Secrets:     map[string]string{thumbprintSecret: s.secret(thumbprintSecret), tokensSecret: s.secret(tokensSecret)},
 		Nodes:       kind.Nodes{{Identity: api.Identity{Name: "worker-1", Address: s.holder}, HoldsEndpoint: true}},
 		Assignments: []api.Assignment{{Node: "worker-1", Unit: units.ServicesProxyName, Service: api.ServiceProxy, Files: s.files()}},
@@ -156,7 +156,7 @@ func (s *stack) after(wait time.Duration) string {
 func (s *stack) says(row, warning string) {
 	s.Helper()
 	now := s.state()
-	rows, all := status(kind.View{Deployment: s.d, Values: now.Values}).Rows, warnings(now).Sentences()
+	rows, all := status(kind.View{Deployment: s.d.Deployment, Values: now.Values}).Rows, warnings(now).Sentences()
 	if !strings.Contains(fmt.Sprint(rows), row) || !strings.Contains(fmt.Sprint(all), warning) || warning == "" && len(all) > 0 {
 		s.Fatalf("got %v and %q, want %q and %q", rows, all, row, warning)
 	}
@@ -178,7 +178,7 @@ func (s *stack) startProxy(address string) {
 	}
 	socket := path.Join(dir, "master")
 	program.Start(s.T, program.HAProxy(s.T), "-W", "-db", "-S", socket, "-f", here.Replace(haproxy.ServicesConfig))
-	if Challenges(s.d).Tokens != "" {
+	if Challenges(s.d.Deployment).Tokens != "" {
 		s.sockets[dir] = socket
 	}
 	s.holder = address
@@ -207,7 +207,7 @@ func TestOwnAuthority(t *testing.T) {
 	if s.serve(); s.after(0) != "" || len(key.In(s.state().Values)) > 0 {
 		t.Error("a former host still has a certificate")
 	}
-	if s.secret(accountSecret) != "" || len(archives(s.d)) > 0 {
+	if s.secret(accountSecret) != "" || len(archives(s.d.Deployment)) > 0 {
 		t.Error("the stack has an ACME account, or an archive")
 	}
 }
@@ -298,7 +298,7 @@ func TestObstacles(t *testing.T) {
 		"which the service does not have": {Services: with(api.Site{Host: "a.test", Port: 81})},
 		"[]":                              {Endpoint: cloud, Services: with(api.Site{Host: "a.test"})},
 	} {
-		if got := fmt.Sprint(obstacles(d, nil)); !strings.Contains(got, want) {
+		if got := fmt.Sprint(obstacles(api.Target{Deployment: d}, nil)); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q", got, want)
 		}
 	}

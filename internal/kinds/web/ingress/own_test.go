@@ -138,7 +138,7 @@ func TestViaACME(t *testing.T) {
 	for platform, want := range map[api.Platform]bool{"": false, "aws": true} {
 		s.d.Endpoint.Platform = platform
 		var st api.Status
-		status(kind.View{Deployment: s.d}).AddTo(&st)
+		status(kind.View{Deployment: s.d.Deployment}).AddTo(&st)
 		if st.ACME != want {
 			t.Errorf("%v: got %t", st.Kinds, !want)
 		}
@@ -147,10 +147,10 @@ func TestViaACME(t *testing.T) {
 
 func TestEnvironmentTakesNoPathOfTheStack(t *testing.T) {
 	t.Parallel()
-	got := obstacles(api.Deployment{Services: []api.Service{
+	got := obstacles(api.Target{Deployment: api.Deployment{Services: []api.Service{
 		{Name: "web", Sites: []api.Site{{Host: "www.a.test"}}},
 		{Name: "www-web", OfEnvironment: "www", Sites: []api.Site{{Host: "www.a.test", Path: "/login"}}},
-	}}, nil)
+	}}}, nil)
 	const want = `service "www-web" has www.a.test, which is a host of the stack: environment www needs another name`
 	if len(got) != 1 || got[0] != want {
 		t.Errorf("got %q", got)

@@ -92,17 +92,17 @@ func leadsAround(s api.Service, p api.ServicePort) bool {
 }
 
 // obstacles returns the mistakes in a deployment. Controllers check them too, because a client can send anything.
-func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
-	site := SiteOf(d)
+func obstacles(d api.Target, _ []api.Assignment) (out []string) {
+	site := SiteOf(d.Deployment)
 	for _, s := range d.Services {
 		for _, problem := range Problems(s, site.Provider) {
 			out = append(out, fmt.Sprintf("x-devctl.auth of %s %s", s.Name, problem))
 		}
 	}
-	for _, m := range ConsoleMistakes(d) {
+	for _, m := range ConsoleMistakes(d.Deployment) {
 		out = append(out, m.Key+" "+m.Text)
 	}
-	if Used(&d) && site.Host != "" && !slices.Contains(d.Hosts(), site.Host) {
+	if Used(&d.Deployment) && site.Host != "" && !slices.Contains(d.Hosts(), site.Host) {
 		out = append(out, fmt.Sprintf("%s is %s, but no service has this host", SettingHost, site.Host))
 	}
 	return out

@@ -36,8 +36,8 @@ func TestConsoleIsOnlyThereWithItsHost(t *testing.T) {
 	d := deployment("", "", api.Service{Sites: wiki, Auth: &api.Auth{}})
 	check := func(open bool, home string) {
 		t.Helper()
-		got := slices.ContainsFunc(ports(d), func(p kind.Port) bool { return p.First == api.ConsolePort })
-		if at := SiteOf(d).Home("wiki.test"); got != open || at != home {
+		got := slices.ContainsFunc(ports(d.Deployment), func(p kind.Port) bool { return p.First == api.ConsolePort })
+		if at := SiteOf(d.Deployment).Home("wiki.test"); got != open || at != home {
 			t.Errorf("its port is open: %v, and links lead to %s; want %v and %s", got, at, open, home)
 		}
 	}

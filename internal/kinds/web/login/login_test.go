@@ -11,10 +11,13 @@ import (
 	"devctl/internal/sso"
 )
 
-func deployment(issuer, host string, s api.Service) api.Deployment {
+func deployment(issuer, host string, s api.Service) api.Target {
 	s.Name = "wiki"
-	return api.Deployment{Services: []api.Service{s}, Settings: map[string]json.RawMessage{
-		SettingIssuer: fmt.Appendf(nil, "%q", issuer), SettingHost: fmt.Appendf(nil, "%q", host),
+	return api.Target{Deployment: api.Deployment{
+		Services: []api.Service{s},
+		Settings: map[string]json.RawMessage{
+			SettingIssuer: fmt.Appendf(nil, "%q", issuer), SettingHost: fmt.Appendf(nil, "%q", host),
+		},
 	}}
 }
 
@@ -23,7 +26,7 @@ var wiki = []api.Site{{Host: "wiki.test"}}
 func TestObstacles(t *testing.T) {
 	t.Parallel()
 	const google = "https://accounts.google.com"
-	for want, d := range map[string]api.Deployment{
+	for want, d := range map[string]api.Target{
 		"[]":                              deployment(google, "wiki.test", api.Service{Sites: wiki, Auth: &api.Auth{Domains: []string{"example.com"}}}),
 		"would admit anyone":              deployment(google, "wiki.test", api.Service{Sites: wiki, Auth: &api.Auth{}}),
 		"no service has this host":        deployment("https://id.test", "login.test", api.Service{Sites: wiki, Auth: &api.Auth{}}),
@@ -47,7 +50,7 @@ func TestLinksLeadToTheHostOfTheSpec(t *testing.T) {
 		d := deployment("", c.host, api.Service{Sites: wiki, Auth: &api.Auth{Groups: []string{"staff"}}})
 		first := api.Service{Name: "api", Sites: []api.Site{{Host: "api.test"}}, Auth: &api.Auth{}}
 		d.Services = append([]api.Service{first}, d.Services...)
-		if got := SiteOf(d).OpenTo(sso.Person{Groups: []string{c.group}})[0]; got != c.want {
+		if got := SiteOf(d.Deployment).OpenTo(sso.Person{Groups: []string{c.group}})[0]; got != c.want {
 			t.Errorf("%+v: the link leads to %s", c, got)
 		}
 	}
@@ -76,7 +79,7 @@ func TestKeepAuth(t *testing.T) {
 
 func TestStatus(t *testing.T) {
 	t.Parallel()
-	v := kind.View{Deployment: deployment("https://id.test", "wiki.test", api.Service{Sites: wiki}), Values: kind.Values{}}
+	v := kind.View{Deployment: deployment("https://id.test", "wiki.test", api.Service{Sites: wiki}).Deployment, Values: kind.Values{}}
 	alice := sso.Session{Person: sso.Person{Name: "alice"}}
 	Key.Set(v.Values, sso.Sessions{All: []sso.Session{alice, alice}, Problem: "connection refused"})
 	if st, gate := status(v), Gate(v.Deployment); len(st.Rows)+len(st.Conditions)+len(gate.Files)+len(gate.Sections) > 0 {
@@ -91,7 +94,7 @@ func TestStatus(t *testing.T) {
 func TestStatusWithoutRefreshTokens(t *testing.T) {
 	t.Parallel()
 	d := deployment("https://id.test", "wiki.test", api.Service{Sites: wiki, Auth: &api.Auth{}})
-	v := kind.View{Deployment: d, Values: kind.Values{}}
+	v := kind.View{Deployment: d.Deployment, Values: kind.Values{}}
 	for grant, warns := range map[sso.Grant]bool{{AccessToken: "a"}: true, {RefreshToken: "r"}: false} {
 		Key.Set(v.Values, sso.Sessions{All: []sso.Session{{Grant: grant}}})
 		if got := fmt.Sprint(status(v).Conditions); strings.Contains(got, "offline_access") != warns {
