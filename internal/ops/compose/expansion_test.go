@@ -39,15 +39,15 @@ func TestLimits(t *testing.T) {
 		others  texts
 		want    string
 	}{
-		".env doubles":                     {web, texts{".env": doubling(doubled)}, ".env: line 18 " + tooLarge},
+		".env doubles":                     {web, texts{".env": doubling(doubled)}, ".env: line 17 " + tooLarge},
 		"a variable doubles itself":        {web, texts{".env": "A=x\n" + repeat("A=$A$A\n", 40)}, tooLarge},
 		"values with several lines double": {web, texts{".env": doubling("V%d=\"$V%d\nx=$V%[2]d\"\n")}, tooLarge},
-		"an env_file doubles":              {web + "    env_file: vars", texts{"vars": doubling(doubled)}, "vars: line 18 " + tooLarge},
+		"an env_file doubles":              {web + "    env_file: vars", texts{"vars": doubling(doubled)}, "vars: line 17 " + tooLarge},
 		"an env_file repeats an earlier one": {web + "    env_file: [one, two]",
 			texts{"one": "A=" + large, "two": "B=" + repeat("$A", 3000)}, tooLarge},
 		"a label_file doubles": {web + "    label_file: vars", texts{"vars": doubling(doubled)}, tooLarge},
 		"the .env of an include doubles": {"include: [sub/a.yml]",
-			texts{"sub/a.yml": web, "sub/.env": doubling(doubled)}, "sub/.env: line 18 " + tooLarge},
+			texts{"sub/a.yml": web, "sub/.env": doubling(doubled)}, "sub/.env: line 17 " + tooLarge},
 		"many variables": {web, texts{".env": numbered("V%d=a\n", 10_001)}, "has 10001 variables, must be at most 10000"},
 		"many services have an env_file": {"services:\n" + numbered("  s%d: {image: a, env_file: vars}\n", 100),
 			texts{"vars": numbered("V%d=a\n", 5000)}, "env_file: leads to more than 200000 keys and values"},
