@@ -30,7 +30,8 @@ func newBackupFilesCommand(d *session.Session) *cobra.Command {
 the container's root. "backup restore --path" takes them. The stack must run, because one of its nodes reads the backup.`,
 		Example: `  devctl backup files --volume uploads
   devctl backup files 20261121T075600.123Z --volume uploads --path 2026/11`,
-		Args: cmdutil.AtMostOne("NAME"),
+		Annotations: cmdutil.Needs(cmdutil.State),
+		Args:        cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(volumes) != 1 {
 				return cmdutil.Usagef(cmd, "give one --volume: `devctl volume list` shows the names")
