@@ -24,27 +24,27 @@ import (
 var benchmarking = netip.MustParsePrefix("198.18.0.0/15")
 
 // openGateway implements Connector.Gateway.
-func openGateway(ctx context.Context, d *session.Session, out *stacks.Outputs) (session.Gateway, error) {
+func openGateway(ctx context.Context, sess *session.Session, out *stacks.Outputs) (session.Gateway, error) {
 	if len(out.Addresses) > 0 { // the user's own servers need no gateway, and stand in for each other
 		return nil, routeToServers(out)
 	}
 	endpoint, _ := netip.ParseAddr(out.Endpoint.Address)
 	onCloud := out.EndpointID != "" || len(out.Nodes) > 0
-	byAccess := d.Global.Access != ""
+	byAccess := sess.Global.Access != ""
 	if byAccess { // the file does not name the cloud
 		onCloud = !endpoint.IsPrivate() && !benchmarking.Contains(endpoint)
 	}
 	if onCloud || !endpoint.IsValid() {
 		return nil, nil
 	}
-	g := &localcloud.Gateway{Endpoint: endpoint, Images: d.Images}
-	g.Program = func() ([]byte, error) { return readSupervisor(d) }
+	g := &localcloud.Gateway{Endpoint: endpoint, Images: sess.Images}
+	g.Program = func() ([]byte, error) { return readSupervisor(sess) }
 	err := g.Open(ctx)
 	if !errors.Is(err, localcloud.ErrNoEngine) {
 		return g, err
 	}
 	if !byAccess { // the stack may be on another machine, so the command still tries its addresses
-		d.Warnf("%s. Start Docker if the stack runs on this machine.", err)
+		sess.Warnf("%s. Start Docker if the stack runs on this machine.", err)
 	}
 	return nil, nil
 }
@@ -68,8 +68,8 @@ func routeToServers(out *stacks.Outputs) error {
 }
 
 // readSupervisor returns the program of a local stack's supervisor, backup store and gateway.
-func readSupervisor(d *session.Session) ([]byte, error) {
-	bin := host.BinDir(d.Getenv)
+func readSupervisor(sess *session.Session) ([]byte, error) {
+	bin := host.BinDir(sess.Getenv)
 	program, err := os.ReadFile(filepath.Join(bin, localcloud.SupervisorBinary))
 	if err != nil {
 		return nil, ops.WithNext(fmt.Errorf("read the supervisor of local machines: %w", err), engine.Reinstall(bin))

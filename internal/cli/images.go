@@ -24,7 +24,7 @@ import (
 
 // imageSource implements session.ImageSource with devctl's installation, Docker and registries.
 type imageSource struct {
-	d          *session.Session
+	sess       *session.Session
 	registries *registry.Client
 
 	once sync.Once
@@ -34,21 +34,21 @@ type imageSource struct {
 
 // Images reads the programs for nodes only once, because they are large.
 func (s *imageSource) Images() (*images.Set, error) {
-	s.once.Do(func() { s.set, s.err = loadImages(s.d) })
+	s.once.Do(func() { s.set, s.err = loadImages(s.sess) })
 	return s.set, s.err
 }
 
-func loadImages(d *session.Session) (*images.Set, error) {
-	_, spec, err := d.Files()
+func loadImages(sess *session.Session) (*images.Set, error) {
+	_, spec, err := sess.Files()
 	if err != nil {
 		return nil, err
 	}
-	bin := host.BinDir(d.Getenv)
+	bin := host.BinDir(sess.Getenv)
 	dir := host.NodeDir(bin, spec)
 	if err := host.CheckProcessor(dir, spec); err != nil {
 		return nil, fmt.Errorf("%w; %s", err, host.GetPrograms(bin, spec))
 	}
-	set, err := d.Services().ForImages(spec).LoadImages(os.DirFS(dir))
+	set, err := sess.Services().ForImages(spec).LoadImages(os.DirFS(dir))
 	if err != nil {
 		return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, host.GetPrograms(bin, spec))
 	}
@@ -56,15 +56,15 @@ func loadImages(d *session.Session) (*images.Set, error) {
 }
 
 func (s *imageSource) DeployImages() (*images.Set, error) {
-	_, spec, err := s.d.Files()
+	_, spec, err := s.sess.Files()
 	if err != nil {
 		return nil, err
 	}
-	return s.d.Services().ForImages(spec).LoadImages(nil)
+	return s.sess.Services().ForImages(spec).LoadImages(nil)
 }
 
 func (s *imageSource) ImageDates(ctx context.Context) map[string]time.Time {
-	_, spec, err := s.d.Files()
+	_, spec, err := s.sess.Files()
 	if err != nil || spec == nil || !spec.Facts().Remote {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (s *imageSource) ImageDates(ctx context.Context) map[string]time.Time {
 	if err != nil {
 		return nil
 	}
-	dates := bundle.ShippedDates(shippedFolder(s.d, spec), set.Refs())
+	dates := bundle.ShippedDates(shippedFolder(s.sess, spec), set.Refs())
 	docker, err := localcloud.Connect()
 	if err != nil { // shipped images need no Docker
 		return dates
@@ -88,8 +88,8 @@ func (s *imageSource) ImageDates(ctx context.Context) map[string]time.Time {
 }
 
 // shippedFolder returns the images that devctl was installed with.
-func shippedFolder(d *session.Session, spec *stacks.Spec) fs.FS {
-	return os.DirFS(filepath.Join(host.NodeDir(host.BinDir(d.Getenv), spec), "images"))
+func shippedFolder(sess *session.Session, spec *stacks.Spec) fs.FS {
+	return os.DirFS(filepath.Join(host.NodeDir(host.BinDir(sess.Getenv), spec), "images"))
 }
 
 func (s *imageSource) ImageStore(architecture string) (serviceimages.Store, error) {

@@ -13,16 +13,16 @@ import (
 )
 
 // opener implements session.Opener with the real engine.
-type opener struct{ d *session.Session }
+type opener struct{ sess *session.Session }
 
 func (o opener) Open(
 	ctx context.Context, stack string, spec *stacks.Spec, allowed []string,
 ) (session.Environment, error) {
-	return opening{d: o.d, stack: stack, spec: spec, allowed: allowed}.open(ctx)
+	return opening{sess: o.sess, stack: stack, spec: spec, allowed: allowed}.open(ctx)
 }
 
 func (o opener) OpenToDestroy(ctx context.Context, stack string, forgetLost bool) (session.Environment, error) {
-	return opening{d: o.d, stack: stack, forgetLost: forgetLost}.open(ctx)
+	return opening{sess: o.sess, stack: stack, forgetLost: forgetLost}.open(ctx)
 }
 
 func (o opener) Renew(ctx context.Context, spec *stacks.Spec, node string) (session.Environment, error) {
@@ -34,7 +34,7 @@ func (o opener) Renew(ctx context.Context, spec *stacks.Spec, node string) (sess
 }
 
 func (o opener) Revive(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
-	run := opening{d: o.d, stack: spec.Stack, spec: spec, etcdData: data, only: "**NodeGroup::" + string(api.RoleMain)}
+	run := opening{sess: o.sess, stack: spec.Stack, spec: spec, etcdData: data, only: "**NodeGroup::" + string(api.RoleMain)}
 	if data == nil { // on clouds, the names of their machines and files start with the role
 		run.only, run.restoresOverSSH = "**::main* **::"+api.DiskPrefix+"main*", true
 	}
@@ -42,7 +42,7 @@ func (o opener) Revive(ctx context.Context, spec *stacks.Spec, data etcdrestore.
 }
 
 func (o opener) Rotate(ctx context.Context, spec *stacks.Spec, resourceType string) (session.Environment, error) {
-	return opening{d: o.d, stack: spec.Stack, spec: spec, only: "**" + resourceType + "::*"}.open(ctx)
+	return opening{sess: o.sess, stack: spec.Stack, spec: spec, only: "**" + resourceType + "::*"}.open(ctx)
 }
 
 // openedStack is a stack with the provider for its resources.

@@ -30,7 +30,7 @@ const closeGrace = 10 * time.Second
 
 // opening prepares a stack for a run of the engine.
 type opening struct {
-	d       *session.Session
+	sess    *session.Session
 	stack   string
 	spec    *stacks.Spec // nil for a run without a program
 	allowed []string     // the nodes that the run may replace
@@ -62,7 +62,7 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 	cloud.Stop = ctx.Done()
 	cloud.EtcdData = o.etcdData
 
-	serving, stopServing := context.WithCancel(o.d.Hard)
+	serving, stopServing := context.WithCancel(o.sess.Hard)
 	var served <-chan struct{}
 	stop := func() {
 		stopServing()
@@ -81,15 +81,15 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 	}
 
 	run := engine.Options{
-		Stack: o.stack, Refresh: o.spec != nil, Kill: o.d.Hard.Done(), Download: true,
-		PassphraseCreated: o.d.TellPassphrase, Only: o.only,
+		Stack: o.stack, Refresh: o.spec != nil, Kill: o.sess.Hard.Done(), Download: true,
+		PassphraseCreated: o.sess.TellPassphrase, Only: o.only,
 	}
 	made := make(chan *stacks.Outputs, 1)
 	if o.spec != nil {
 		if err := o.completeSpec(ctx, work.Images); err != nil {
 			return nil, err
 		}
-		run.Program = stacks.Program(o.spec, o.d.CloudOf(o.spec, work.Images, o.allowed), work.Images.Etcd(), offerTo(made))
+		run.Program = stacks.Program(o.spec, o.sess.CloudOf(o.spec, work.Images, o.allowed), work.Images.Etcd(), offerTo(made))
 	}
 
 	port, served, err := provider.Serve(serving, provider.Options{Cloud: cloud, Images: work.Images, Bundles: work.Bundles, Servers: work.Servers})
@@ -98,7 +98,7 @@ func (o opening) open(ctx context.Context) (_ session.Environment, err error) {
 	}
 	run.Providers = map[string]int{provider.Name: port}
 
-	opened, err := o.d.Engine(ctx, run)
+	opened, err := o.sess.Engine(ctx, run)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func (o opening) await(served <-chan struct{}) {
 	}
 	select {
 	case <-served:
-	case <-o.d.After(closeGrace):
+	case <-o.sess.After(closeGrace):
 	}
 }
 
@@ -142,24 +142,24 @@ func offerTo(made chan<- *stacks.Outputs) func(*stacks.Outputs) {
 
 // prepare returns the backends. Without a spec, they have no images.
 func (o opening) prepare(ctx context.Context, cloud *localcloud.Cloud) (work backends, err error) {
-	dir, err := o.d.Bundles()
+	dir, err := o.sess.Bundles()
 	if err != nil {
 		return work, err
 	}
-	work = backends{Cloud: cloud, Bundles: &bundle.Store{Dir: dir, Buckets: o.d.Buckets}, Servers: newServers(ctx, o.d)}
+	work = backends{Cloud: cloud, Bundles: &bundle.Store{Dir: dir, Buckets: o.sess.Buckets}, Servers: newServers(ctx, o.sess)}
 	work.Servers.ForgetLost = o.forgetLost
 	work.Servers.Restoring = o.restoresOverSSH
 	if o.spec == nil {
 		return work, nil
 	}
-	if err := compose.Publish(o.spec, o.d.Environ()); err != nil {
+	if err := compose.Publish(o.spec, o.sess.Environ()); err != nil {
 		return work, err
 	}
-	if work.Images, err = o.d.Images(); err != nil {
+	if work.Images, err = o.sess.Images(); err != nil {
 		return work, err
 	}
-	if o.d.Driver(o.spec.Provider).Host != nil {
-		if cloud.Supervisor, err = readSupervisor(o.d); err != nil {
+	if o.sess.Driver(o.spec.Provider).Host != nil {
+		if cloud.Supervisor, err = readSupervisor(o.sess); err != nil {
 			return work, err
 		}
 	}
@@ -171,7 +171,7 @@ func (o opening) prepare(ctx context.Context, cloud *localcloud.Cloud) (work bac
 func (o opening) addImages(work backends) {
 	own := ownImages{
 		set: work.Images, architecture: o.spec.NodeArchitecture(), docker: work.Cloud.Engine,
-		shipped: shippedFolder(o.d, o.spec),
+		shipped: shippedFolder(o.sess, o.spec),
 	}
 	work.Bundles.Images = work.Images.Refs()
 	work.Bundles.Save = own.saveOne
@@ -182,10 +182,10 @@ func (o opening) addImages(work backends) {
 func (o opening) completeSpec(ctx context.Context, set *images.Set) error {
 	o.spec.Build = provision.BuildOf(set)
 	if o.only != "" { // the other machines keep their programs
-		last, _ := session.ReadOutputs(ctx, o.d, o.stack) // the update reports an unreadable state
+		last, _ := session.ReadOutputs(ctx, o.sess, o.stack) // the update reports an unreadable state
 		o.spec.Build = cmp.Or(last, &stacks.Outputs{}).Build
 	}
-	state := func() (*engine.Stack, error) { return o.d.Engine(ctx, engine.Options{Stack: o.stack}) }
+	state := func() (*engine.Stack, error) { return o.sess.Engine(ctx, engine.Options{Stack: o.stack}) }
 	return stackstate.CompleteSpec(ctx, state, o.spec, o.allowed)
 }
 
@@ -193,11 +193,11 @@ func (o opening) completeSpec(ctx context.Context, set *images.Set) error {
 func (o opening) checkOwnership(ctx context.Context, opened *engine.Stack) error {
 	spec := o.spec
 	if spec == nil {
-		spec, _ = o.d.Spec() // a stack without a valid one can still be destroyed
+		spec, _ = o.sess.Spec() // a stack without a valid one can still be destroyed
 	} else if err := stackstate.CheckOwn(ctx, o.stack, opened); err != nil {
 		return err
 	}
-	return stackstate.CheckAccount(o.d.InSession(ctx), o.stack, spec, opened, o.d.Getenv)
+	return stackstate.CheckAccount(o.sess.InSession(ctx), o.stack, spec, opened, o.sess.Getenv)
 }
 
 // lookAround checks the servers, the tags and the DNS zone. It changes the spec, which the program only reads when it runs.
@@ -205,14 +205,14 @@ func (o opening) lookAround(ctx context.Context, work backends, opened *engine.S
 	if err := ownservers.Survey(ctx, work.Servers, o.spec, opened); err != nil {
 		return err
 	}
-	if err := o.d.CheckHeld(o.spec); err != nil {
+	if err := o.sess.CheckHeld(o.spec); err != nil {
 		return err
 	}
 	if o.spec == nil {
 		return nil
 	}
 
-	account := o.d.LeftoversOf(o.stack, o.spec, opened)
+	account := o.sess.LeftoversOf(o.stack, o.spec, opened)
 	if err := account.KeepTags(ctx); err != nil || !o.spec.HasHostsAndZone() {
 		return err
 	}
@@ -222,12 +222,12 @@ func (o opening) lookAround(ctx context.Context, work backends, opened *engine.S
 // addGates makes the provider wait for the running stack before and after it replaces a machine.
 func (o opening) addGates(ctx context.Context, work backends) {
 	// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
-	before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(ctx, o.d, o.stack) })
-	vacate := apply.Gate(o.d, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+	before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(ctx, o.sess, o.stack) })
+	vacate := apply.Gate(o.sess, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
 		return machines.Vacate(ctx, s, o.spec, node)
 	})
 	work.Cloud.Spare, work.Servers.Vacate = vacate, vacate
-	work.Cloud.Healthy = apply.Gate(o.d, before, machines.WaitHealthy)
-	work.Servers.Spare = apply.Gate(o.d, before, machines.WaitReplaceable)
-	work.Servers.Joined = apply.Gate(o.d, before, machines.WaitJoined)
+	work.Cloud.Healthy = apply.Gate(o.sess, before, machines.WaitHealthy)
+	work.Servers.Spare = apply.Gate(o.sess, before, machines.WaitReplaceable)
+	work.Servers.Joined = apply.Gate(o.sess, before, machines.WaitJoined)
 }

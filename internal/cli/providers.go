@@ -22,7 +22,7 @@ import (
 
 // providers implements session.Clouds with the real drivers.
 type providers struct {
-	d     *session.Session
+	sess  *session.Session
 	local *driver.Driver
 }
 
@@ -37,15 +37,15 @@ func (providers) Credentials(ctx context.Context, spec *stacks.Spec) error {
 }
 
 func (p providers) CheckAccount(ctx context.Context, spec *stacks.Spec) error {
-	state, err := p.d.Engine(ctx, engine.Options{Stack: spec.Stack})
+	state, err := p.sess.Engine(ctx, engine.Options{Stack: spec.Stack})
 	if err != nil {
 		return err
 	}
-	return stackstate.CheckAccount(p.d.InSession(ctx), spec.Stack, spec, state, p.d.Getenv)
+	return stackstate.CheckAccount(p.sess.InSession(ctx), spec.Stack, spec, state, p.sess.Getenv)
 }
 
 func (p providers) Account(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error) {
-	return clouds.Driver(spec.Provider).Account(ctx, spec, token, p.d.AccessKey)
+	return clouds.Driver(spec.Provider).Account(ctx, spec, token, p.sess.AccessKey)
 }
 
 func (p providers) Slots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error) {
@@ -65,6 +65,6 @@ func (providers) Sweeper(cloud, token string) driver.Sweeper {
 
 func (p providers) BucketsWith(keys driver.Keys) serviceimages.Buckets {
 	return func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
-		return clouds.Buckets(p.d.InSession(ctx), cloud, region, keys)
+		return clouds.Buckets(p.sess.InSession(ctx), cloud, region, keys)
 	}
 }

@@ -18,9 +18,9 @@ import (
 )
 
 // newServers returns what reaches the user's own servers, if the stack has any.
-func newServers(ctx context.Context, d *session.Session) *servers.Cloud {
-	own := &servers.Cloud{Stop: ctx.Done(), Warn: d.Warnf, Targets: map[string]string{}}
-	if spec, err := d.Spec(); err == nil { // destroy works without one
+func newServers(ctx context.Context, sess *session.Session) *servers.Cloud {
+	own := &servers.Cloud{Stop: ctx.Done(), Warn: sess.Warnf, Targets: map[string]string{}}
+	if spec, err := sess.Spec(); err == nil { // destroy works without one
 		for name, s := range spec.Servers {
 			own.Targets[name] = s.SSH
 		}

@@ -8,10 +8,10 @@ import (
 )
 
 // states implements session.States with the real engine.
-type states struct{ d *session.Session }
+type states struct{ sess *session.Session }
 
 func (s states) Hold(stack, command string) (func(), error) {
-	o, err := s.d.EngineOptions(engine.Options{Stack: stack})
+	o, err := s.sess.EngineOptions(engine.Options{Stack: stack})
 	if err != nil {
 		return nil, err
 	}
@@ -19,7 +19,7 @@ func (s states) Hold(stack, command string) (func(), error) {
 }
 
 func (s states) Read(ctx context.Context, stack string) (map[string]engine.Output, error) {
-	state, err := s.d.Engine(ctx, engine.Options{Stack: stack})
+	state, err := s.sess.Engine(ctx, engine.Options{Stack: stack})
 	if err != nil {
 		return nil, err
 	}
@@ -27,12 +27,12 @@ func (s states) Read(ctx context.Context, stack string) (map[string]engine.Outpu
 }
 
 func (s states) Exists(stack string) bool {
-	state, err := s.d.Engine(context.Background(), engine.Options{Stack: stack})
+	state, err := s.sess.Engine(context.Background(), engine.Options{Stack: stack})
 	return err == nil && state.Exists()
 }
 
 func (s states) State(ctx context.Context, stack string, moved bool) (session.StateStore, error) {
-	return s.d.OpenState(ctx, stack, moved)
+	return s.sess.OpenState(ctx, stack, moved)
 }
 
-func (s states) List(ctx context.Context) ([]engine.StackInfo, error) { return s.d.ListStacks(ctx) }
+func (s states) List(ctx context.Context) ([]engine.StackInfo, error) { return s.sess.ListStacks(ctx) }

@@ -38,8 +38,8 @@ func realDeps(s session.Streams) *session.Session {
 	d.System = system{d}
 	d.States, d.StateServers = states{d}, statestore.Of
 	d.Opener = opener{d}
-	d.Clouds = providers{d: d, local: local}
-	d.ImageSource = &imageSource{d: d, registries: &registry.Client{}}
+	d.Clouds = providers{sess: d, local: local}
+	d.ImageSource = &imageSource{sess: d, registries: &registry.Client{}}
 	d.Connector = connector{d}
 	return d
 }
@@ -53,23 +53,23 @@ func programName(args []string) string {
 }
 
 // system implements session.System with the operating system.
-type system struct{ d *session.Session }
+type system struct{ sess *session.Session }
 
 func (system) Getenv(name string) string                 { return os.Getenv(name) }
 func (system) Environ() []string                         { return os.Environ() }
 func (system) Now() time.Time                            { return time.Now() }
 func (system) After(wait time.Duration) <-chan time.Time { return time.After(wait) }
-func (s system) Checks() []host.Check                    { return s.d.Doctor().Checks() }
+func (s system) Checks() []host.Check                    { return s.sess.Doctor().Checks() }
 
 // connector implements session.Connector with the real network.
-type connector struct{ d *session.Session }
+type connector struct{ sess *session.Session }
 
 func (c connector) Dial(out *stacks.Outputs) (session.Cluster, error) {
-	return c.d.DialControllers(out)
+	return c.sess.DialControllers(out)
 }
 
 func (c connector) Gateway(ctx context.Context, out *stacks.Outputs) (session.Gateway, error) {
-	return openGateway(ctx, c.d, out)
+	return openGateway(ctx, c.sess, out)
 }
 
 func (connector) SSH(ctx context.Context, s remote.Session, argv []string) (int, error) {

@@ -18,8 +18,8 @@ import (
 )
 
 // NewAlarmsCommand returns the command that lists alarms, with its subcommands.
-func NewAlarmsCommand(d *session.Session) *cobra.Command {
-	list := newListCommand(d)
+func NewAlarmsCommand(sess *session.Session) *cobra.Command {
+	list := newListCommand(sess)
 	cmd := &cobra.Command{
 		Use:   "alarms",
 		Short: "List, silence and test alarms (Prometheus alerts)",
@@ -39,11 +39,11 @@ The key devctl:alarms in the spec turns alarms on, and says where they go.`,
 		},
 	}
 	cmd.Flags().AddFlagSet(list.Flags())
-	cmd.AddCommand(list, newSilenceCommand(d), newUnsilenceCommand(d), newTestCommand(d), newShrinkCommand(d))
+	cmd.AddCommand(list, newSilenceCommand(sess), newUnsilenceCommand(sess), newTestCommand(sess), newShrinkCommand(sess))
 	return cmd
 }
 
-func newListCommand(d *session.Session) *cobra.Command {
+func newListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:         "list",
@@ -53,11 +53,11 @@ func newListCommand(d *session.Session) *cobra.Command {
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return withAlarms(cmd.Context(), d, func(_ session.AlarmAPI, now api.Alarms) error {
-				if err := checkKnown(d, now); err != nil {
+			return withAlarms(cmd.Context(), sess, func(_ session.AlarmAPI, now api.Alarms) error {
+				if err := checkKnown(sess, now); err != nil {
 					return err
 				}
-				return d.Write(format, now, lines(d, now)...)
+				return sess.Write(format, now, lines(sess, now)...)
 			})
 		},
 	}
@@ -66,8 +66,8 @@ func newListCommand(d *session.Session) *cobra.Command {
 }
 
 // withAlarms connects to a stack that has alarms.
-func withAlarms(ctx context.Context, d *session.Session, use func(c session.AlarmAPI, now api.Alarms) error) error {
-	c, _, err := d.Controllers(ctx)
+func withAlarms(ctx context.Context, sess *session.Session, use func(c session.AlarmAPI, now api.Alarms) error) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
@@ -77,46 +77,46 @@ func withAlarms(ctx context.Context, d *session.Session, use func(c session.Alar
 	case err != nil:
 		return err
 	case !now.Enabled:
-		return ops.WithNext(fmt.Errorf("alarms are off in stack %q", d.Global.Stack),
+		return ops.WithNext(fmt.Errorf("alarms are off in stack %q", sess.Global.Stack),
 			"add a receiver to the spec, such as `devctl:alarms: {chat: {}}`, and run %s", "up")
 	}
 	return use(c, now)
 }
 
 // checkKnown fails if the lists are unknown. Empty ones would look like good news.
-func checkKnown(d *session.Session, now api.Alarms) error {
+func checkKnown(sess *session.Session, now api.Alarms) error {
 	if now.Problem == "" {
 		return nil
 	}
-	return ops.WithNext(fmt.Errorf("get the alarms of stack %q: %s", d.Global.Stack, now.Problem), "%s", "status")
+	return ops.WithNext(fmt.Errorf("get the alarms of stack %q: %s", sess.Global.Stack, now.Problem), "%s", "status")
 }
 
-func lines(d *session.Session, now api.Alarms) []string {
+func lines(sess *session.Session, now api.Alarms) []string {
 	out := []string{"No alarm is firing."}
 	if len(now.Firing) > 0 {
 		g := output.NewGrid("ALARM", "SEVERITY", "FOR", "SUMMARY", "LABELS")
 		for _, a := range now.Firing {
-			g.Row(a.Name, severity(a, d.OutStyle()), view.Age(d.Now().Sub(a.Since)), a.Summary, a.Labels.String())
+			g.Row(a.Name, severity(a, sess.OutStyle()), view.Age(sess.Now().Sub(a.Since)), a.Summary, a.Labels.String())
 		}
 		out = g.Lines()
 	}
 	if len(now.Recent) > 0 {
 		g := output.NewGrid("RESOLVED", "AGO", "AFTER", "SUMMARY")
 		for _, a := range now.Recent {
-			g.Row(a.Name, view.Age(d.Now().Sub(a.Until)), view.Age(a.Until.Sub(a.Since)), a.Summary)
+			g.Row(a.Name, view.Age(sess.Now().Sub(a.Until)), view.Age(a.Until.Sub(a.Since)), a.Summary)
 		}
 		out = append(append(out, ""), g.Lines()...)
 	}
 	if len(now.Silences) > 0 {
 		g := output.NewGrid("SILENCE", "LEFT", "COMMENT")
 		for _, s := range now.Silences {
-			g.Row(s.Selector(), view.Age(s.Until.Sub(d.Now())), s.Comment)
+			g.Row(s.Selector(), view.Age(s.Until.Sub(sess.Now())), s.Comment)
 		}
 		out = append(append(out, ""), g.Lines()...)
 	}
 	out = append(out, "")
 	for _, name := range session.SortedKeys(now.Grown) {
-		out = append(out, fmt.Sprintf("%s has grown to %d instances; %s undoes this.", name, now.Grown[name], d.Command("alarms shrink "+name)))
+		out = append(out, fmt.Sprintf("%s has grown to %d instances; %s undoes this.", name, now.Grown[name], sess.Command("alarms shrink "+name)))
 	}
 	return append(out, destination(now.Receivers))
 }
@@ -138,7 +138,7 @@ func destination(receivers []string) string {
 	return "Alarms go to: " + strings.Join(receivers, ", ") + "."
 }
 
-func newShrinkCommand(d *session.Session) *cobra.Command {
+func newShrinkCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "shrink SERVICE",
 		Short:             "Remove the instances that alarms have added",
@@ -146,13 +146,13 @@ func newShrinkCommand(d *session.Session) *cobra.Command {
 		Example:           "  devctl alarms shrink web",
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("SERVICE"),
-		ValidArgsFunction: completion.Services(d),
+		ValidArgsFunction: completion.Services(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, _ api.Alarms) error {
+			return withAlarms(cmd.Context(), sess, func(c session.AlarmAPI, _ api.Alarms) error {
 				if err := c.Shrink(cmd.Context(), args[0]); err != nil {
 					return err
 				}
-				d.Say("%s returns to the replicas in its Compose file.", args[0])
+				sess.Say("%s returns to the replicas in its Compose file.", args[0])
 				return nil
 			})
 		},

@@ -39,7 +39,7 @@ func (s *selector) parse(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func newSilenceCommand(d *session.Session) *cobra.Command {
+func newSilenceCommand(sess *session.Session) *cobra.Command {
 	var (
 		alarms  selector
 		length  time.Duration
@@ -58,13 +58,13 @@ func newSilenceCommand(d *session.Session) *cobra.Command {
 			if length < time.Second {
 				return cmdutil.Usagef(cmd, "--for is %s, must be 1s or more", length)
 			}
-			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, _ api.Alarms) error {
+			return withAlarms(cmd.Context(), sess, func(c session.AlarmAPI, _ api.Alarms) error {
 				req := api.SilenceRequest{Name: alarms.name, Labels: alarms.labels, Seconds: int(length.Seconds()), Comment: comment}
 				s, err := c.Silence(cmd.Context(), req)
 				if err != nil {
 					return err
 				}
-				d.Say("%s is silenced until %s UTC.", s.Selector(), s.Until.UTC().Format(time.DateTime))
+				sess.Say("%s is silenced until %s UTC.", s.Selector(), s.Until.UTC().Format(time.DateTime))
 				return nil
 			})
 		},
@@ -74,7 +74,7 @@ func newSilenceCommand(d *session.Session) *cobra.Command {
 	return cmd
 }
 
-func newUnsilenceCommand(d *session.Session) *cobra.Command {
+func newUnsilenceCommand(sess *session.Session) *cobra.Command {
 	var alarms selector
 	return &cobra.Command{
 		Use:               "unsilence NAME [LABEL=VALUE...]",
@@ -85,8 +85,8 @@ func newUnsilenceCommand(d *session.Session) *cobra.Command {
 		Args:              alarms.parse,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, now api.Alarms) error {
-				if err := checkKnown(d, now); err != nil {
+			return withAlarms(cmd.Context(), sess, func(c session.AlarmAPI, now api.Alarms) error {
+				if err := checkKnown(sess, now); err != nil {
 					return err
 				}
 				meant := slices.DeleteFunc(slices.Clone(now.Silences), func(s api.Silence) bool {
@@ -99,7 +99,7 @@ func newUnsilenceCommand(d *session.Session) *cobra.Command {
 					if err := c.EndSilence(cmd.Context(), s.ID); err != nil {
 						return err
 					}
-					d.Say("%s is no longer silenced.", s.Selector())
+					sess.Say("%s is no longer silenced.", s.Selector())
 				}
 				return nil
 			})

@@ -24,7 +24,7 @@ const (
 	testTime = time.Minute
 )
 
-func newTestCommand(d *session.Session) *cobra.Command {
+func newTestCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "test",
 		Short: "Send a test alarm",
@@ -35,15 +35,15 @@ It waits for each receiver, and fails unless all of them accept the message.`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, now api.Alarms) error {
-				return sendTest(cmd.Context(), d, c, now)
+			return withAlarms(cmd.Context(), sess, func(c session.AlarmAPI, now api.Alarms) error {
+				return sendTest(cmd.Context(), sess, c, now)
 			})
 		},
 	}
 }
 
-func sendTest(ctx context.Context, d *session.Session, c session.AlarmAPI, now api.Alarms) error {
-	before, err := awaitManager(ctx, d, c, now)
+func sendTest(ctx context.Context, sess *session.Session, c session.AlarmAPI, now api.Alarms) error {
+	before, err := awaitManager(ctx, sess, c, now)
 	if err != nil {
 		return err
 	}
@@ -52,37 +52,37 @@ func sendTest(ctx context.Context, d *session.Session, c session.AlarmAPI, now a
 	if err != nil {
 		return err
 	}
-	d.Say("The alarm Test fires for a minute. %s", destination(sent.Receivers))
+	sess.Say("The alarm Test fires for a minute. %s", destination(sent.Receivers))
 	if len(sent.Receivers) > 0 && len(before.Deliveries) == 0 {
 		return ops.WithNext(errors.New("the controllers are too old to report whether it arrives"), "upgrade them with %s", "up")
 	}
 
-	results, err := awaitDeliveries(ctx, d, c, before.Deliveries)
+	results, err := awaitDeliveries(ctx, sess, c, before.Deliveries)
 	if err != nil {
 		return err
 	}
-	return report(d, results)
+	return report(sess, results)
 }
 
 // awaitManager waits until an Alertmanager responds. now is the last answer of the controllers.
-func awaitManager(ctx context.Context, d *session.Session, c session.AlarmAPI, now api.Alarms) (_ api.Alarms, err error) {
+func awaitManager(ctx context.Context, sess *session.Session, c session.AlarmAPI, now api.Alarms) (_ api.Alarms, err error) {
 	if now.Problem != "" {
-		d.Say("Waiting for Alertmanager to start.")
+		sess.Say("Waiting for Alertmanager to start.")
 	}
 	for waited := time.Duration(0); now.Problem != "" && waited < managerStart; waited += time.Second {
-		if now, err = askAgain(ctx, d, c); err != nil {
+		if now, err = askAgain(ctx, sess, c); err != nil {
 			return now, err
 		}
 	}
-	return now, checkKnown(d, now)
+	return now, checkKnown(sess, now)
 }
 
 // askAgain gets the alarms after a second.
-func askAgain(ctx context.Context, d *session.Session, c session.AlarmAPI) (api.Alarms, error) {
+func askAgain(ctx context.Context, sess *session.Session, c session.AlarmAPI) (api.Alarms, error) {
 	select {
 	case <-ctx.Done():
 		return api.Alarms{}, ctx.Err()
-	case <-d.After(time.Second):
+	case <-sess.After(time.Second):
 		return c.Alarms(ctx)
 	}
 }
@@ -118,12 +118,12 @@ func (t trial) open(waited time.Duration) bool {
 }
 
 // awaitDeliveries returns the result of each receiver. before has the counts from before the test.
-func awaitDeliveries(ctx context.Context, d *session.Session, c session.AlarmAPI, before []api.Delivery) (map[string]result, error) {
+func awaitDeliveries(ctx context.Context, sess *session.Session, c session.AlarmAPI, before []api.Delivery) (map[string]result, error) {
 	t := trial{last: map[[2]string]api.Delivery{}, results: map[string]result{}}
 	t.note(before)
 
 	for waited := time.Duration(0); t.open(waited); waited += time.Second {
-		now, err := askAgain(ctx, d, c)
+		now, err := askAgain(ctx, sess, c)
 		if err != nil {
 			return nil, err
 		}
@@ -133,17 +133,17 @@ func awaitDeliveries(ctx context.Context, d *session.Session, c session.AlarmAPI
 }
 
 // report prints the result of each receiver, and fails unless all have accepted the test.
-func report(d *session.Session, results map[string]result) error {
+func report(sess *session.Session, results map[string]result) error {
 	var missed []string
 	for _, receiver := range session.SortedKeys(results) {
 		switch r := results[receiver]; {
 		case r.accepted:
-			d.Say("%s: accepted", receiver)
+			sess.Say("%s: accepted", receiver)
 			continue
 		case r.failed:
-			d.Say("%s: refused, or cannot be reached", receiver)
+			sess.Say("%s: refused, or cannot be reached", receiver)
 		default:
-			d.Say("%s: no result within a minute", receiver)
+			sess.Say("%s: no result within a minute", receiver)
 		}
 		missed = append(missed, receiver)
 	}

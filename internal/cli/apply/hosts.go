@@ -17,14 +17,14 @@ import (
 
 // AwaitHosts waits until the URLs of an environment answer, or with "" those of the stack itself. It only warns of the
 // others, because the deployment has worked. It updates the rows of st, which count the certificates.
-func AwaitHosts(ctx context.Context, d *session.Session, spec *stacks.Spec, out *stacks.Outputs,
+func AwaitHosts(ctx context.Context, sess *session.Session, spec *stacks.Spec, out *stacks.Outputs,
 	st *api.Status, environment string) error {
 	urls := st.Within(environment).URLs()
-	if len(urls) == 0 || d.Network == nil {
+	if len(urls) == 0 || sess.Network == nil {
 		return nil
 	}
 
-	stack, err := d.Connected(out)
+	stack, err := sess.Connected(out)
 	if err != nil {
 		return err
 	}
@@ -32,11 +32,11 @@ func AwaitHosts(ctx context.Context, d *session.Session, spec *stacks.Spec, out 
 
 	hosts := reach.Hosts{
 		Stack:    stack,
-		Network:  d.Network,
-		Now:      d.Now,
+		Network:  sess.Network,
+		Now:      sess.Now,
 		Endpoint: out.Endpoint.Address,
 		CA:       out.CACert,
-		Local:    d.Driver(spec.Provider).Host != nil,
+		Local:    sess.Driver(spec.Provider).Host != nil,
 		Proxied:  len(spec.Endpoint.TrustedProxies) > 0,
 		Others:   out.ClientAddresses()[1:],
 		Kept:     spec.KeepsRecords(),
@@ -49,7 +49,7 @@ func AwaitHosts(ctx context.Context, d *session.Session, spec *stacks.Spec, out 
 	}
 
 	for _, problem := range append(problems, reach.Failing(ctx, stack, *st, environment)...) {
-		d.Warnf("%s.", problem)
+		sess.Warnf("%s.", problem)
 	}
 	return nil
 }
@@ -68,16 +68,16 @@ func SitesOf(spec *stacks.Spec, out *stacks.Outputs, st api.Status) host.Sites {
 }
 
 // beforeBrowsing returns lines about what the URLs of hosts still need, or nothing.
-func beforeBrowsing(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status) []string {
+func beforeBrowsing(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status) []string {
 	sites := SitesOf(spec, out, st)
 	switch {
 	case len(sites.Hosts) == 0:
-	case d.Driver(spec.Provider).Host == nil:
+	case sess.Driver(spec.Provider).Host == nil:
 		if at := slices.IndexFunc(st.Kinds, func(k api.KindStatus) bool { return k.Name == ingress.Row }); at >= 0 {
 			return []string{"", "HTTPS: " + st.Kinds[at].Text + "."}
 		}
-	case !d.Trust.Has(sites):
-		return []string{"", "To open the https URLs on this machine, run this once:", "  " + d.Command("trust")}
+	case !sess.Trust.Has(sites):
+		return []string{"", "To open the https URLs on this machine, run this once:", "  " + sess.Command("trust")}
 	}
 	return nil
 }

@@ -15,11 +15,11 @@ import (
 )
 
 // hasBegun reports whether an update has created any part of a stack.
-func hasBegun(ctx context.Context, d *session.Session, stack string) (bool, error) {
-	if IsUp(ctx, d, stack) {
+func hasBegun(ctx context.Context, sess *session.Session, stack string) (bool, error) {
+	if IsUp(ctx, sess, stack) {
 		return true, nil
 	}
-	state, err := d.State(ctx, stack, false)
+	state, err := sess.State(ctx, stack, false)
 	if err != nil {
 		return false, err
 	}
@@ -33,48 +33,48 @@ func hasBegun(ctx context.Context, d *session.Session, stack string) (bool, erro
 
 // refuseUnsharedState refuses to create a cloud stack whose spec names no place for its state. An existing state stays
 // where it is.
-func refuseUnsharedState(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+func refuseUnsharedState(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
 	problems := spec.UnsharedState()
 	if len(problems) == 0 {
 		return nil
 	}
-	if begun, err := hasBegun(ctx, d, spec.Stack); err != nil || begun {
+	if begun, err := hasBegun(ctx, sess, spec.Stack); err != nil || begun {
 		return err
 	}
 
 	next := "change the spec, and run the command again; if the stack runs already, " +
-		d.Command("stack import FILE") + " takes its state from another machine"
+		sess.Command("stack import FILE") + " takes its state from another machine"
 	return &stacks.SpecError{Problems: problems, Next: next}
 }
 
 // withNewestCoreOS replaces an old release of Fedora CoreOS in the spec of a stack that has no machines yet. A later
 // change would replace all of them.
-func withNewestCoreOS(ctx context.Context, d *session.Session, spec *stacks.Spec, hasPlan bool) (*stacks.Spec, error) {
+func withNewestCoreOS(ctx context.Context, sess *session.Session, spec *stacks.Spec, hasPlan bool) (*stacks.Spec, error) {
 	_, release := spec.CoreOS()
-	days, old := patching.CoreOSAge(release, d.Now())
+	days, old := patching.CoreOSAge(release, sess.Now())
 	if !old || len(spec.ExampleValues()) > 0 {
 		return spec, nil
 	}
-	if begun, err := hasBegun(ctx, d, spec.Stack); err != nil || begun {
+	if begun, err := hasBegun(ctx, sess, spec.Stack); err != nil || begun {
 		return spec, err
 	}
 
 	age := fmt.Sprintf("the spec's release of Fedora CoreOS is %d days old", days)
-	newer, err := outdated.NewerCoreOS(ctx, spec, d.Newest)
+	newer, err := outdated.NewerCoreOS(ctx, spec, sess.Newest)
 	if err != nil {
-		d.Warnf("%s, and devctl cannot find a newer one: %s.", age, err)
+		sess.Warnf("%s, and devctl cannot find a newer one: %s.", age, err)
 	}
 	if newer == "" {
 		return spec, nil
 	}
 
 	// A saved plan has the old release. A job in CI forgets the new one, so its next run would go back.
-	if hasPlan || d.Getenv("CI") != "" {
+	if hasPlan || sess.Getenv("CI") != "" {
 		err := fmt.Errorf("nothing was changed: %s, and lacks security updates", age)
 		return nil, ops.WithNext(err, "run %s, and commit the spec", "outdated --update")
 	}
 
-	project, _, err := d.Project()
+	project, _, err := sess.Project()
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +82,6 @@ func withNewestCoreOS(ctx context.Context, d *session.Session, spec *stacks.Spec
 	if err != nil {
 		return nil, err
 	}
-	d.Say("Wrote the newest release of Fedora CoreOS to %s. Commit that file.", changed[0])
-	return d.CheckedSpec()
+	sess.Say("Wrote the newest release of Fedora CoreOS to %s. Commit that file.", changed[0])
+	return sess.CheckedSpec()
 }

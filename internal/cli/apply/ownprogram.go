@@ -16,7 +16,7 @@ import (
 
 // DeployAfterPulumi deploys on a stack whose machines come from an own program. It also looks after the backups, as
 // `up` does for other stacks.
-func DeployAfterPulumi(ctx context.Context, d *session.Session, deployment deploy.Deploy) (api.Status, bool, error) {
+func DeployAfterPulumi(ctx context.Context, sess *session.Session, deployment deploy.Deploy) (api.Status, bool, error) {
 	spec := deployment.Spec
 	before, err := deployment.Running(ctx, deployment.Stack.API.Assignments) // new machines may still boot
 	if err != nil {
@@ -25,31 +25,31 @@ func DeployAfterPulumi(ctx context.Context, d *session.Session, deployment deplo
 	isNew := before.Deployment == nil
 
 	if isNew {
-		if err := refuseEarlierBackups(ctx, d, spec); err != nil {
+		if err := refuseEarlierBackups(ctx, sess, spec); err != nil {
 			const next = "to start with those backups, run %s, and then %s; " +
 				"to start empty, choose another devctl:backups.bucket"
 			return api.Status{}, false, &ops.NextError{Err: err, Next: next, Commands: []string{"destroy --no-backup", "recover"}}
 		}
 	}
-	if err := prepareBackupBucket(ctx, d, deployment, isNew); err != nil {
+	if err := prepareBackupBucket(ctx, sess, deployment, isNew); err != nil {
 		return api.Status{}, false, err
 	}
 
 	deployment.Whole = isNew
-	deployment.Built = d.ImageDates
+	deployment.Built = sess.ImageDates
 	status, changed, err := deployment.RunAlone(ctx)
 	if err != nil {
 		return status, changed, err
 	}
 
 	running := provision.Running{Outputs: deployment.Outputs, Status: status}
-	return status, changed, protect(ctx, d, spec, running, isNew)
+	return status, changed, protect(ctx, sess, spec, running, isNew)
 }
 
 // prepareBackupBucket creates the bucket for backups and its rule. They outlive the stack, so no program has them.
-func prepareBackupBucket(ctx context.Context, d *session.Session, deployment deploy.Deploy, isNew bool) error {
+func prepareBackupBucket(ctx context.Context, sess *session.Session, deployment deploy.Deploy, isNew bool) error {
 	spec := deployment.Spec
-	account, err := d.Account(ctx, spec, d.Getenv(d.Driver(spec.Provider).Token.Env))
+	account, err := sess.Account(ctx, spec, sess.Getenv(sess.Driver(spec.Provider).Token.Env))
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func prepareBackupBucket(ctx context.Context, d *session.Session, deployment dep
 		Project: spec.ProjectName,
 		New:     isNew,
 		Account: account,
-		Say:     d.Say,
+		Say:     sess.Say,
 	}
 	if err := update.PlanBuckets(ctx, backups.RetentionDays(spec)); err != nil {
 		return fmt.Errorf("check the bucket for backups, nothing was changed: %w", err)

@@ -12,11 +12,11 @@ import (
 )
 
 // Prepare checks that this project and this devctl may update the stack, and adds the key of its variables to the spec.
-func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Options) error {
-	if err := d.CheckNameFree(ctx, spec.Stack); err != nil {
+func Prepare(ctx context.Context, sess *session.Session, spec *stacks.Spec, opts Options) error {
+	if err := sess.CheckNameFree(ctx, spec.Stack); err != nil {
 		return err
 	}
-	if err := refuseExample(ctx, d, spec); err != nil {
+	if err := refuseExample(ctx, sess, spec); err != nil {
 		return err
 	}
 
@@ -28,25 +28,25 @@ func Prepare(ctx context.Context, d *session.Session, spec *stacks.Spec, opts Op
 		return err
 	}
 	if !opts.StartEmpty {
-		if err := refuseBurying(ctx, d, spec); err != nil {
+		if err := refuseBurying(ctx, sess, spec); err != nil {
 			return err
 		}
 	}
-	if err := refuseUnsharedState(ctx, d, spec); err != nil {
+	if err := refuseUnsharedState(ctx, sess, spec); err != nil {
 		return err
 	}
 	if !opts.NewBuild {
-		if err := d.CheckBuild(ctx, spec.Stack); err != nil {
+		if err := sess.CheckBuild(ctx, spec.Stack); err != nil {
 			return err
 		}
 	}
-	return d.AdoptVariables(ctx, spec)
+	return sess.AdoptVariables(ctx, spec)
 }
 
 // refuseExample refuses the placeholders of an example. An existing stack may keep the ranges, which let no stranger in.
-func refuseExample(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+func refuseExample(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
 	problems := spec.ExampleValues()
-	if len(problems) > 0 && IsUp(ctx, d, spec.Stack) {
+	if len(problems) > 0 && IsUp(ctx, sess, spec.Stack) {
 		problems = lists.Filter(problems, func(p stacks.Problem) bool { return p.Path == "devctl:sshKeys" })
 	}
 	if len(problems) == 0 {
@@ -65,20 +65,20 @@ func refuseExpiringState(spec *stacks.Spec) error {
 }
 
 // IsUp reports whether an update of the stack has ever finished.
-func IsUp(ctx context.Context, d *session.Session, stack string) bool {
-	last, err := session.ReadOutputs(ctx, d, stack)
+func IsUp(ctx context.Context, sess *session.Session, stack string) bool {
+	last, err := session.ReadOutputs(ctx, sess, stack)
 	return err == nil && last != nil
 }
 
 // checkServersLeft refuses to update a stack that has lost most of its servers. It needs their survey.
-func checkServersLeft(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+func checkServersLeft(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
 	away := len(spec.Away)
 	all := len(spec.Servers)
 	if away == 0 || 2*away < all {
 		return nil
 	}
 
-	return d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+	return sess.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 		if _, err := ops.Ask(ctx, s.API.Status); err == nil || ctx.Err() != nil { // only SSH may be closed
 			return ctx.Err()
 		}

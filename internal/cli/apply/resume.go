@@ -10,16 +10,16 @@ import (
 )
 
 // Resume starts the machines of a stack, and waits until it is healthy.
-func Resume(ctx context.Context, d *session.Session, stack string, out *stacks.Outputs, timeout time.Duration) (api.Status, error) {
-	show := d.Display()
+func Resume(ctx context.Context, sess *session.Session, stack string, out *stacks.Outputs, timeout time.Duration) (api.Status, error) {
+	show := sess.Display()
 	defer show.Close()
 	show.Start("Starting stack " + stack)
 
-	if err := d.Host.Resume(ctx, stack); err != nil {
+	if err := sess.Host.Resume(ctx, stack); err != nil {
 		return api.Status{}, err
 	}
 
-	connected, err := d.Connected(out)
+	connected, err := sess.Connected(out)
 	if err != nil {
 		return api.Status{}, err
 	}
@@ -32,28 +32,28 @@ func Resume(ctx context.Context, d *session.Session, stack string, out *stacks.O
 }
 
 // IsParked reports whether `stack stop` has stopped a local stack. spec may be nil.
-func IsParked(ctx context.Context, d *session.Session, spec *stacks.Spec) (bool, error) {
-	if spec == nil || d.Driver(spec.Provider).Host == nil {
+func IsParked(ctx context.Context, sess *session.Session, spec *stacks.Spec) (bool, error) {
+	if spec == nil || sess.Driver(spec.Provider).Host == nil {
 		return false, nil
 	}
-	return d.Host.Parked(ctx, spec.Stack)
+	return sess.Host.Parked(ctx, spec.Stack)
 }
 
 // resumePatience is how long an update waits for a stopped stack to become healthy. The update may be its repair.
 const resumePatience = time.Minute
 
 // resumeIfParked starts a stopped stack, because an update must know what runs on it.
-func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	if parked, err := IsParked(ctx, d, spec); err != nil || !parked {
+func resumeIfParked(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
+	if parked, err := IsParked(ctx, sess, spec); err != nil || !parked {
 		return err
 	}
 
-	out, err := session.ReadOutputs(ctx, d, spec.Stack)
+	out, err := session.ReadOutputs(ctx, sess, spec.Stack)
 	if err != nil || out == nil { // the update refuses the machines of another state
 		return err
 	}
-	if _, err := Resume(ctx, d, spec.Stack, out, resumePatience); err != nil && ctx.Err() == nil {
-		d.Warnf("%s", err)
+	if _, err := Resume(ctx, sess, spec.Stack, out, resumePatience); err != nil && ctx.Err() == nil {
+		sess.Warnf("%s", err)
 	}
-	return d.CheckUpgradable(ctx) // its controllers could not answer before
+	return sess.CheckUpgradable(ctx) // its controllers could not answer before
 }

@@ -30,12 +30,12 @@ import (
 const RollTimeout = 20 * time.Minute
 
 // RollNodes replaces the machines of nodes, and shows the progress.
-func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots driver.Slots, out *stacks.Outputs,
+func RollNodes(ctx context.Context, sess *session.Session, spec *stacks.Spec, slots driver.Slots, out *stacks.Outputs,
 	nodes []api.Identity, timeout time.Duration) error {
-	show := d.Display()
+	show := sess.Display()
 	defer func() { show.Close() }()
 
-	stack, err := d.Connected(out)
+	stack, err := sess.Connected(out)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots
 	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
 	show.Start("Rolling " + what)
 
-	began := d.Now()
+	began := sess.Now()
 	firstDisplay := show // Finishing runs in another goroutine
 	roll := machines.Roll{
 		Cloud:    cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
@@ -52,18 +52,18 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots
 		Machines: slots,
 		Configs:  out.Configs,
 		Timeout:  timeout,
-		Hard:     d.Hard,
+		Hard:     sess.Hard,
 		Silent:   len(nodes) == 1 && machines.SilentOnlyMain(ctx, stack.API, out, nodes[0].Name),
 		Renew: func(ctx context.Context, node api.Identity) (ops.Stack, error) {
 			show.Close() // the engine shows its own steps
-			out, err := Renew(ctx, d, spec, node.Name, timeout)
+			out, err := Renew(ctx, sess, spec, node.Name, timeout)
 			if err != nil {
 				return stack, err
 			}
-			show = d.Display()
+			show = sess.Display()
 			show.Start("Rolling " + what)
 
-			reconnected, err := d.Connected(out)
+			reconnected, err := sess.Connected(out)
 			if err != nil {
 				return stack, err
 			}
@@ -72,25 +72,25 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots
 			return stack, nil
 		},
 		Replaced: func(node api.Identity, id string) {
-			elapsed := progress.Elapsed(d.Now().Sub(began))
+			elapsed := progress.Elapsed(sess.Now().Sub(began))
 			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, elapsed))
-			began = d.Now()
+			began = sess.Now()
 		},
 		Finishing: func(node api.Identity) {
 			text := "Interrupted: finishing " + node.Name + ". Ctrl-C again stops at once."
 			if !firstDisplay.Print(progress.Warn, text) {
-				fmt.Fprintln(d.Streams.Err, text)
+				fmt.Fprintln(sess.Streams.Err, text)
 			}
 		},
 	}
 
 	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
 		show.Close()
-		return rollError(d, roll.Cloud, nodes, done, stopped && slots != nil, err)
+		return rollError(sess, roll.Cloud, nodes, done, stopped && slots != nil, err)
 	}
 	show.Done("Rolled " + what)
 
-	if _, err := d.KeepBackupKey(ctx, spec); err != nil { // the old controllers may not have taken it
+	if _, err := sess.KeepBackupKey(ctx, spec); err != nil { // the old controllers may not have taken it
 		return ops.WithNext(fmt.Errorf("after the roll: %w", err), "%s tries again", "backup create")
 	}
 	return nil
@@ -98,15 +98,15 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots
 
 // rollError says how far the roll got. done is the number of replaced nodes. stopped is set if the machine of the next one
 // was already stopped.
-func rollError(d *session.Session, cloud string, nodes []api.Identity, done int, stopped bool, err error) error {
+func rollError(sess *session.Session, cloud string, nodes []api.Identity, done int, stopped bool, err error) error {
 	if !errors.Is(err, context.Canceled) {
 		left := ""
 		if done+1 < len(nodes) {
 			left = "\n  not started: " + NodeNames(nodes[done+1:])
 		}
 		next := fmt.Sprintf("%s shows when the stack is healthy again, then %s continues",
-			d.Command("status --watch"), d.Command("roll"))
-		return ops.WithNext(fmt.Errorf("%w%s", view.WithCopies(d, err), left), next)
+			sess.Command("status --watch"), sess.Command("roll"))
+		return ops.WithNext(fmt.Errorf("%w%s", view.WithCopies(sess, err), left), next)
 	}
 
 	what := "replaced so far: " + NodeNames(nodes[:done])
@@ -118,7 +118,7 @@ func rollError(d *session.Session, cloud string, nodes []api.Identity, done int,
 	if len(rest) > 0 {
 		what += "; not started: " + NodeNames(rest)
 	}
-	next := fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll"))
+	next := fmt.Sprintf("%s shows when the stack is healthy, then %s continues", sess.Command("status"), sess.Command("roll"))
 	return ops.WithNext(&cmdutil.CancelledError{What: what}, next)
 }
 
@@ -129,18 +129,18 @@ func NodeNames(nodes []api.Identity) string {
 }
 
 // Renew lets the engine replace the machine of a node, see provision.Renewal.
-func Renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node string, timeout time.Duration) (*stacks.Outputs, error) {
-	last, err := d.Outputs(ctx, spec.Stack)
+func Renew(ctx context.Context, sess *session.Session, spec *stacks.Spec, node string, timeout time.Duration) (*stacks.Outputs, error) {
+	last, err := sess.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return nil, err
 	}
 
-	env, err := d.Renew(ctx, spec, node)
+	env, err := sess.Renew(ctx, spec, node)
 	if err != nil {
 		return nil, err
 	}
 	defer env.Close()
-	previewer, err := Previewer(d, spec, env, deploy.Options{})
+	previewer, err := Previewer(sess, spec, env, deploy.Options{})
 	if err != nil {
 		return nil, err
 	}
@@ -149,32 +149,32 @@ func Renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node stri
 		Up: provision.Up{
 			Engine:    env,
 			Previewer: previewer,
-			Leftovers: d.LeftoversOf(spec.Stack, spec, env),
-			Last:      d.Last(spec.Stack),
+			Leftovers: sess.LeftoversOf(spec.Stack, spec, env),
+			Last:      sess.Last(spec.Stack),
 		},
 		Node:    node,
 		Timeout: timeout,
 		Ask: func(ctx context.Context) error {
-			return d.Prompt().Confirm(ctx, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
+			return sess.Prompt().Confirm(ctx, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
 		},
 		Operate: func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
-			show := d.Display()
+			show := sess.Display()
 			defer show.Close()
 			show.HideDetails()
-			return d.Operate(show)(ctx, op, title, done)
+			return sess.Operate(show)(ctx, op, title, done)
 		},
 	}.Run(ctx, last)
 }
 
 // Gate returns a function that waits for a node of a roll.
-func Gate(d *session.Session, outputs func() (*stacks.Outputs, error),
+func Gate(sess *session.Session, outputs func() (*stacks.Outputs, error),
 	wait func(context.Context, ops.Stack, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
 	last := ops.Last{
 		Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() },
-		Connect: d.Connected,
+		Connect: sess.Connected,
 	}
 	return func(ctx context.Context, node api.Identity) error {
-		return view.WithCopies(d, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+		return view.WithCopies(sess, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 			_, err := wait(ctx, s, node)
 			return err
 		}))

@@ -21,16 +21,16 @@ import (
 )
 
 // PublishAndWrite lets this machine's programs reach a stack, and prints its addresses.
-func PublishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, running provision.Running) error {
-	publishErr := d.PublishAll(ctx, spec, running.Outputs, running.Status)
+func PublishAndWrite(ctx context.Context, sess *session.Session, spec *stacks.Spec, running provision.Running) error {
+	publishErr := sess.PublishAll(ctx, spec, running.Outputs, running.Status)
 	if publishErr == nil {
-		if err := AwaitHosts(ctx, d, spec, running.Outputs, &running.Status, ""); err != nil {
+		if err := AwaitHosts(ctx, sess, spec, running.Outputs, &running.Status, ""); err != nil {
 			return err
 		}
 	}
 
 	ops.MarkOutdated(&running.Status, running.Outputs.Configs)
-	if err := writeSummary(d, spec, running.Outputs, running.Status, running.Changed); err != nil {
+	if err := writeSummary(sess, spec, running.Outputs, running.Status, running.Changed); err != nil {
 		return err
 	}
 
@@ -42,8 +42,8 @@ func PublishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec,
 }
 
 // writeSummary prints the result of `up`: how to reach the stack, what is left to do, and what to try.
-func writeSummary(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, status api.Status, changed bool) error {
-	style := d.OutStyle()
+func writeSummary(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs, status api.Status, changed bool) error {
+	style := sess.OutStyle()
 	nodes := ops.Count(len(status.Nodes), "node", "nodes")
 	headline := fmt.Sprintf("Stack %s is up: %s", style.Bold(status.Stack), nodes)
 	if !changed {
@@ -52,29 +52,29 @@ func writeSummary(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st
 
 	addresses := output.NewGrid()
 	commands := output.NewGrid()
-	commands.Row("  "+d.Command("status --watch"), style.Faint("# show nodes, services and the endpoint"))
-	headline += view.IntroduceKinds(d, spec, out, status, addresses, commands)
+	commands.Row("  "+sess.Command("status --watch"), style.Faint("# show nodes, services and the endpoint"))
+	headline += view.IntroduceKinds(sess, spec, out, status, addresses, commands)
 
 	if closed := len(spec.Servers) > 0 && len(spec.AdminCIDRs) == 0; !closed {
 		addresses.Row("  Stats page", view.ClientURL(out.StatsURL))
 	}
 	addresses.Optional("  Console", status.ConsoleURL())
-	composed, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
+	composed, _ := sess.Services().Load(spec, &compose.Vault{}) // it was just deployed
 	for _, service := range status.Services {
 		for _, address := range urls(out.Endpoint.Address, withOpenPorts(spec, service), composed) {
 			addresses.Row("  "+service.Name, address)
 		}
 	}
 
-	return output.WriteLines(d.Streams.Out, slices.Concat(
+	return output.WriteLines(sess.Streams.Out, slices.Concat(
 		[]string{headline + "."},
 		addresses.Lines(),
-		beforeBrowsing(d, spec, out, status),
-		missingRecords(d, spec, out),
+		beforeBrowsing(sess, spec, out, status),
+		missingRecords(sess, spec, out),
 		afterLostServer(spec, out),
-		outdatedNodes(d, spec, status),
-		displacedNodes(d, spec, status),
-		onOneMachine(d, spec, status),
+		outdatedNodes(sess, spec, status),
+		displacedNodes(sess, spec, status),
+		onOneMachine(sess, spec, status),
 		[]string{"", "Try:"},
 		commands.Lines(),
 	))
@@ -88,34 +88,34 @@ func withOpenPorts(spec *stacks.Spec, s api.ServiceStatus) api.ServiceStatus {
 }
 
 // missingRecords lists the DNS records that users must create themselves.
-func missingRecords(d *session.Session, spec *stacks.Spec, out *stacks.Outputs) []string {
+func missingRecords(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs) []string {
 	records := deploy.MissingRecords(out)
 	if len(records) == 0 || len(spec.Balancers()) > 0 {
 		return nil
 	}
 	return []string{
 		"",
-		d.OutStyle().Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"),
+		sess.OutStyle().Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"),
 		"  " + strings.Join(records, "\n  "),
 	}
 }
 
 // outdatedNodes names the nodes with an older machine configuration, and says how to replace them.
-func outdatedNodes(d *session.Session, spec *stacks.Spec, status api.Status) []string {
+func outdatedNodes(sess *session.Session, spec *stacks.Spec, status api.Status) []string {
 	names := ops.Outdated(status.Nodes)
 	if len(names) == 0 {
 		return nil
 	}
 
-	lines := []string{"", d.OutStyle().Warn(ops.OutdatedText(names) + ".")}
-	for _, line := range renewal(d, spec.Provider, status.Nodes) {
+	lines := []string{"", sess.OutStyle().Warn(ops.OutdatedText(names) + ".")}
+	for _, line := range renewal(sess, spec.Provider, status.Nodes) {
 		lines = append(lines, "  "+line)
 	}
 	return lines
 }
 
 // displacedNodes names the nodes outside the spec's zones, and says how to move them.
-func displacedNodes(d *session.Session, spec *stacks.Spec, status api.Status) []string {
+func displacedNodes(sess *session.Session, spec *stacks.Spec, status api.Status) []string {
 	names := stackstate.Displaced(spec, status.Nodes)
 	if len(names) == 0 {
 		return nil
@@ -124,8 +124,8 @@ func displacedNodes(d *session.Session, spec *stacks.Spec, status api.Status) []
 	warning := fmt.Sprintf("%s in a zone that the spec no longer lists: %s.",
 		ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))
 	advice := fmt.Sprintf("  %s moves one; continue with the next when %s says healthy",
-		d.Command("up --allow-replace "+names[0]), d.Command("status"))
-	return []string{"", d.OutStyle().Warn(warning), advice}
+		sess.Command("up --allow-replace "+names[0]), sess.Command("status"))
+	return []string{"", sess.OutStyle().Warn(warning), advice}
 }
 
 // urls returns where clients reach a service. Addresses that a browser can probably open have a scheme.
@@ -146,9 +146,9 @@ func urls(endpoint string, s api.ServiceStatus, all []compose.Service) []string 
 }
 
 // renewal says how to replace outdated nodes, one line for each way.
-func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []string {
+func renewal(sess *session.Session, provider string, nodes []api.NodeStatus) []string {
 	if !api.Platform(provider).Facts().Rented && len(ops.Outdated(nodes)) > 0 {
-		return []string{d.Command("up") + " replaces them one by one"}
+		return []string{sess.Command("up") + " replaces them one by one"}
 	}
 
 	workers := ops.NamesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role == api.RoleWorker })
@@ -157,14 +157,14 @@ func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []stri
 
 	var lines []string
 	if len(workers) > 0 {
-		command := d.Command("up")
-		if d.HasOwnProgram() {
-			command = d.Command("roll")
+		command := sess.Command("up")
+		if sess.HasOwnProgram() {
+			command = sess.Command("roll")
 		}
 		lines = append(lines, strings.Join(workers, ", ")+": "+command+" replaces them, new ones first")
 	}
 	if len(slots) > 0 {
-		lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
+		lines = append(lines, strings.Join(slots, ", ")+": "+sess.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
 	}
 	return lines
 }
@@ -184,10 +184,10 @@ func afterLostServer(spec *stacks.Spec, out *stacks.Outputs) []string {
 }
 
 // onOneMachine returns the lines that say what a stack of working main nodes loses with one machine.
-func onOneMachine(d *session.Session, spec *stacks.Spec, st api.Status) []string {
+func onOneMachine(sess *session.Session, spec *stacks.Spec, st api.Status) []string {
 	if len(st.Nodes) == 1 && len(st.Missing) == 0 && st.Nodes[0].Works {
 		return []string{"", "Everything runs on " + st.Nodes[0].Name + ". To keep serving without it, the stack needs " +
-			forFailover(compose.WithServices(*spec, d.Environ())) + "."}
+			forFailover(compose.WithServices(*spec, sess.Environ())) + "."}
 	}
 
 	var lines []string
@@ -200,8 +200,8 @@ func onOneMachine(d *session.Session, spec *stacks.Spec, st api.Status) []string
 		return nil
 	}
 
-	head := "This data is still on one machine (" + d.Command("status") + " shows the current list):"
-	return append([]string{"", d.OutStyle().Warn(head)}, lines...)
+	head := "This data is still on one machine (" + sess.Command("status") + " shows the current list):"
+	return append([]string{"", sess.OutStyle().Warn(head)}, lines...)
 }
 
 // forFailover lists what a stack of one machine needs to keep serving without it.

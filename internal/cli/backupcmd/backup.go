@@ -26,7 +26,7 @@ const (
 	restoreTimeout = time.Hour
 )
 
-func NewBackupCommand(d *session.Session) *cobra.Command {
+func NewBackupCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "backup",
 		Short: "Back up and restore Redis, PostgreSQL and volumes",
@@ -44,9 +44,9 @@ The controllers take backups as devctl:backups says:
 		Example: `  devctl backup create
   devctl backup list
   devctl backup restore --latest`,
-	}, newBackupCreateCommand(d), newBackupSaveCommand(d), newBackupListCommand(d), newBackupFilesCommand(d),
-		newBackupRestoreCommand(d),
-		newBackupCheckCommand(d), newBackupExportCommand(d), newBackupVerifyCommand(d), newBackupCancelCommand(d))
+	}, newBackupCreateCommand(sess), newBackupSaveCommand(sess), newBackupListCommand(sess), newBackupFilesCommand(sess),
+		newBackupRestoreCommand(sess),
+		newBackupCheckCommand(sess), newBackupExportCommand(sess), newBackupVerifyCommand(sess), newBackupCancelCommand(sess))
 }
 
 // takeOptions are those of the commands that take a backup.
@@ -60,7 +60,7 @@ func (o *takeOptions) addFlags(cmd *cobra.Command) {
 	cmdutil.AddTimeout(cmd, &o.timeout, backupTimeout, "time limit for the backup")
 }
 
-func newBackupCreateCommand(d *session.Session) *cobra.Command {
+func newBackupCreateCommand(sess *session.Session) *cobra.Command {
 	var opts takeOptions
 	cmd := &cobra.Command{
 		Use:   "create",
@@ -72,13 +72,13 @@ If a part cannot be copied, it saves the others and exits with 1.`,
   devctl backup create --timeout 1h`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), d, opts) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), sess, opts) },
 	}
 	opts.addFlags(cmd)
 	return cmd
 }
 
-func newBackupSaveCommand(d *session.Session) *cobra.Command {
+func newBackupSaveCommand(sess *session.Session) *cobra.Command {
 	var opts takeOptions
 	cmd := &cobra.Command{
 		Use:   "save",
@@ -90,13 +90,13 @@ files. They are encrypted, except those of Redis in stacks that were created bef
   devctl -s prod backup save --timeout 1h`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), d, opts) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), sess, opts) },
 	}
 	opts.addFlags(cmd)
 	return cmd
 }
 
-func newBackupListCommand(d *session.Session) *cobra.Command {
+func newBackupListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -107,14 +107,14 @@ While the controllers respond, it shows which ones they have verified.`,
   devctl backup list -o json | jq -r '.[0].name'`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupList(cmd.Context(), d, format) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runBackupList(cmd.Context(), sess, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runBackupList(ctx context.Context, d *session.Session, format output.Format) error {
-	catalog, err := d.Backups()
+func runBackupList(ctx context.Context, sess *session.Session, format output.Format) error {
+	catalog, err := sess.Backups()
 	if err != nil {
 		return err
 	}
@@ -123,14 +123,14 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 		return err
 	}
 
-	addVerifications(ctx, d, all)
+	addVerifications(ctx, sess, all)
 
 	none := "There is no backup of stack %s."
 	if len(unreadable) > 0 {
 		none = "There is no readable backup of stack %s."
-		d.Warnf("the list is incomplete, because %s.", unreadable)
+		sess.Warnf("the list is incomplete, because %s.", unreadable)
 	}
-	return d.WriteList(format, all, backupGrid(all, d.Now()), none, catalog.Spec.Stack)
+	return sess.WriteList(format, all, backupGrid(all, sess.Now()), none, catalog.Spec.Stack)
 }
 
 // backupGrid only has the columns of verifications and missing parts if a backup has some.
@@ -164,73 +164,73 @@ func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
 	return g
 }
 
-func runBackupCreate(ctx context.Context, d *session.Session, opts takeOptions) error {
-	c, _, err := d.Controllers(ctx)
+func runBackupCreate(ctx context.Context, sess *session.Session, opts takeOptions) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
 	var where string
-	var keyErr error           // the backup is still better than none
-	if d.Global.Access == "" { // a user of --access may have no spec
-		catalog, err := d.Backups()
+	var keyErr error              // the backup is still better than none
+	if sess.Global.Access == "" { // a user of --access may have no spec
+		catalog, err := sess.Backups()
 		if err != nil {
 			return err
 		}
 		where = " It is in " + catalog.KeptIn() + "."
-		_, keyErr = d.KeepBackupKey(ctx, catalog.Spec)
+		_, keyErr = sess.KeepBackupKey(ctx, catalog.Spec)
 	}
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 	create := backups.Create
 	if opts.full {
 		create = backups.CreateFull
 	}
-	done, err := create(ctx, d.Stack(c), opts.timeout)
+	done, err := create(ctx, sess.Stack(c), opts.timeout)
 	if err != nil && done.Missing == "" {
 		return err
 	}
 	show.Close()
-	warnOfUnchecked(d, done.Unchecked)
-	warnOfOldDumps(d, done.OldDumps)
+	warnOfUnchecked(sess, done.Unchecked)
+	warnOfOldDumps(sess, done.OldDumps)
 	if done.Keys == 0 && done.Unchecked == "" && done.Volumes+done.Postgres == 0 && err == nil {
-		d.Say("Stack %s has no data, so there is nothing to back up.", d.Global.Stack)
+		sess.Say("Stack %s has no data, so there is nothing to back up.", sess.Global.Stack)
 		return nil
 	}
 	contents := view.Contents(done.Keys, done.Volumes, done.Postgres)
-	d.Say("Backup %s of stack %s has %s.%s", done.Backup, d.Global.Stack, contents, where)
+	sess.Say("Backup %s of stack %s has %s.%s", done.Backup, sess.Global.Stack, contents, where)
 	return errors.Join(err, keyErr)
 }
 
-func runBackupSave(ctx context.Context, d *session.Session, opts takeOptions) error {
-	catalog, err := d.Backups()
+func runBackupSave(ctx context.Context, sess *session.Session, opts takeOptions) error {
+	catalog, err := sess.Backups()
 	if err != nil {
 		return err
 	}
 	spec, dir := catalog.Spec, catalog.Dir()
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
-	wrapped, err := d.KeepBackupKey(ctx, spec)
+	wrapped, err := sess.KeepBackupKey(ctx, spec)
 	if err != nil {
 		return err
 	}
 	if !wrapped {
-		d.Say("The key for the backups is in %s. Another machine needs it to read them.", backups.KeysOf(catalog.Home, spec.Stack))
+		sess.Say("The key for the backups is in %s. Another machine needs it to read them.", backups.KeysOf(catalog.Home, spec.Stack))
 	}
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	info, err := backups.Save(ctx, d.Stack(c), dir, d.Now(), opts.full, opts.timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
+	info, err := backups.Save(ctx, sess.Stack(c), dir, sess.Now(), opts.full, opts.timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
 	if err != nil {
 		return err
 	}
-	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes), len(info.Postgres)), dir)
-	warnOfUnchecked(d, info.Unchecked())
-	warnOfOldDumps(d, info.OldDumpsWarning())
+	sess.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes), len(info.Postgres)), dir)
+	warnOfUnchecked(sess, info.Unchecked())
+	warnOfOldDumps(sess, info.OldDumpsWarning())
 	if len(info.Missing) > 0 {
 		return ops.WithNext(errors.New(info.Lacks()), "%s shows the state of the stack", "status")
 	}
@@ -238,20 +238,20 @@ func runBackupSave(ctx context.Context, d *session.Session, opts takeOptions) er
 }
 
 // warnOfUnchecked prints the description of a backup's unchecked parts, if it has any.
-func warnOfUnchecked(d *session.Session, text string) {
+func warnOfUnchecked(sess *session.Session, text string) {
 	if text != "" {
-		d.Warnf("%s. %s loads it into its engine.", text, d.Command("backup check"))
+		sess.Warnf("%s. %s loads it into its engine.", text, sess.Command("backup check"))
 	}
 }
 
 // warnOfOldDumps prints which backup commands did not run, if there are any.
-func warnOfOldDumps(d *session.Session, text string) {
+func warnOfOldDumps(sess *session.Session, text string) {
 	if text != "" {
-		d.Warnf("%s.", text)
+		sess.Warnf("%s.", text)
 	}
 }
 
-func newBackupCancelCommand(d *session.Session) *cobra.Command {
+func newBackupCancelCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "cancel",
 		Short: "End the backup that the controllers are taking",
@@ -261,10 +261,10 @@ If the schedule is due, the controllers try again after 10 minutes.`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return d.WithControllers(cmd.Context(), func(c session.Cluster, _ *stacks.Outputs) error {
+			return sess.WithControllers(cmd.Context(), func(c session.Cluster, _ *stacks.Outputs) error {
 				task, err := ops.Ask(cmd.Context(), c.CancelBackup)
 				if err == nil {
-					d.Say("Cancelled backup %s. %s takes another one.", task.Backup, d.Command("backup create"))
+					sess.Say("Cancelled backup %s. %s takes another one.", task.Backup, sess.Command("backup create"))
 				}
 				return err
 			})

@@ -24,7 +24,7 @@ import (
 	"devctl/stacks"
 )
 
-func newBackupCheckCommand(d *session.Session) *cobra.Command {
+func newBackupCheckCommand(sess *session.Session) *cobra.Command {
 	var opts openOptions
 	cmd := &cobra.Command{
 		Use:   "check [NAME]",
@@ -40,14 +40,14 @@ Without a name, PostgreSQL is restored to its last archived commit.`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return opts.run(cmd.Context(), d, append(args, "")[0], "can be restored", backupcheck.Backup.Check)
+			return opts.run(cmd.Context(), sess, append(args, "")[0], "can be restored", backupcheck.Backup.Check)
 		},
 	}
 	opts.addFlags(cmd)
 	return cmdutil.WithTimeout(cmd)
 }
 
-func newBackupExportCommand(d *session.Session) *cobra.Command {
+func newBackupExportCommand(sess *session.Session) *cobra.Command {
 	var opts openOptions
 	var folder string
 	cmd := &cobra.Command{
@@ -70,11 +70,11 @@ it writes the others and exits with 1. Without a name, PostgreSQL has its last a
 			}
 			export := func(b backupcheck.Backup, ctx context.Context) (backupcheck.Report, error) {
 				if others, _ := os.ReadDir(folder); len(others) == 0 { // a folder with other files is refused
-					defer d.KeepOutOfGit(filepath.Clean(folder))
+					defer sess.KeepOutOfGit(filepath.Clean(folder))
 				}
 				return b.Export(ctx, folder)
 			}
-			return opts.run(cmd.Context(), d, append(args, "")[0], "is in "+folder+", without encryption", export)
+			return opts.run(cmd.Context(), sess, append(args, "")[0], "is in "+folder+", without encryption", export)
 		},
 	}
 	cmd.Flags().StringVar(&folder, "to", "", "write the files into this new or empty `FOLDER`")
@@ -100,27 +100,27 @@ func (o *openOptions) addFlags(cmd *cobra.Command) {
 type operation func(backupcheck.Backup, context.Context) (backupcheck.Report, error)
 
 // run prints the result for each part. success ends the last sentence.
-func (o openOptions) run(ctx context.Context, d *session.Session, name, success string, do operation) error {
-	b, err := o.open(ctx, d, name)
+func (o openOptions) run(ctx context.Context, sess *session.Session, name, success string, do operation) error {
+	b, err := o.open(ctx, sess, name)
 	if err != nil {
 		return err
 	}
-	show := d.Display()
+	show := sess.Display()
 	b.Show = show
 	report, err := do(b, ctx)
 	show.Close()
 	if err != nil {
 		return err
 	}
-	if err := d.Write(o.format, report, reportLines(report)...); err != nil {
+	if err := sess.Write(o.format, report, reportLines(report)...); err != nil {
 		return err
 	}
 	if err := report.Err(); err != nil {
 		const next = "their rows say why; if data is damaged or missing, %s shows other backups, and %s takes a new one"
 		return ops.WithNext(err, next, "backup list", "backup create --full")
 	}
-	warnOfOldDumps(d, b.Info.OldDumpsWarning())
-	d.Say("Backup %s (%s old) %s.", report.Backup, view.Age(d.Now().Sub(b.Info.Time)), success)
+	warnOfOldDumps(sess, b.Info.OldDumpsWarning())
+	sess.Say("Backup %s (%s old) %s.", report.Backup, view.Age(sess.Now().Sub(b.Info.Time)), success)
 	return nil
 }
 
@@ -137,18 +137,18 @@ func reportLines(report backupcheck.Report) []string {
 }
 
 // open finds the named backup, or the latest one.
-func (o openOptions) open(ctx context.Context, d *session.Session, name string) (b backupcheck.Backup, err error) {
-	home, err := host.DataDir(d.Getenv)
+func (o openOptions) open(ctx context.Context, sess *session.Session, name string) (b backupcheck.Backup, err error) {
+	home, err := host.DataDir(sess.Getenv)
 	if err != nil {
 		return b, err
 	}
 	spec := &stacks.Spec{} // a bucket or a folder needs no project
 	if o.from == "" {
-		if spec, err = d.Spec(); err != nil {
+		if spec, err = sess.Spec(); err != nil {
 			return b, err
 		}
 	}
-	catalog, err := source(ctx, d, spec, home, o.from)
+	catalog, err := source(ctx, sess, spec, home, o.from)
 	if err != nil {
 		return b, err
 	}
@@ -156,11 +156,11 @@ func (o openOptions) open(ctx context.Context, d *session.Session, name string) 
 	if err != nil {
 		return b, err
 	}
-	b = backupcheck.Backup{Info: stored.Info, Only: o.only.parts(), Scratch: d.Host.Scratch, Packages: catalog.Spec.Packages}
+	b = backupcheck.Backup{Info: stored.Info, Only: o.only.parts(), Scratch: sess.Host.Scratch, Packages: catalog.Spec.Packages}
 	if names, set := catalog.Spec.Settings[postgreshost.SettingExtensions].(*[]string); set {
 		b.Extensions = *names
 	}
-	known, err := d.BackupKeys(ctx, catalog)
+	known, err := sess.BackupKeys(ctx, catalog)
 	if err != nil {
 		return b, err
 	}

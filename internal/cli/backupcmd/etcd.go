@@ -16,7 +16,7 @@ import (
 	"devctl/stacks"
 )
 
-func NewEtcdCommand(d *session.Session) *cobra.Command {
+func NewEtcdCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "etcd",
 		Short: "Back up and restore etcd, the control plane's database",
@@ -41,10 +41,10 @@ Snapshots contain passwords, so only their owner can read the files.`,
 		Example: `  devctl etcd snapshot list -o json | jq -r '.[0].name'
   devctl etcd snapshot save
   devctl etcd snapshot restore 20261121T075600.123Z`,
-	}, newSnapshotSaveCommand(d), newSnapshotListCommand(d), newSnapshotRestoreCommand(d)))
+	}, newSnapshotSaveCommand(sess), newSnapshotListCommand(sess), newSnapshotRestoreCommand(sess)))
 }
 
-func newSnapshotSaveCommand(d *session.Session) *cobra.Command {
+func newSnapshotSaveCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "save [FILE]",
 		Short: "Save a snapshot of etcd on this machine",
@@ -56,12 +56,12 @@ passwords, so only you can read it.`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runSnapshotSave(cmd.Context(), d, append(args, "")[0])
+			return runSnapshotSave(cmd.Context(), sess, append(args, "")[0])
 		},
 	}
 }
 
-func newSnapshotListCommand(d *session.Session) *cobra.Command {
+func newSnapshotListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -72,24 +72,24 @@ It works without a running main node.`,
   devctl etcd snapshot list -o json | jq -r '.[0].name'`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runSnapshotList(cmd.Context(), d, format) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runSnapshotList(cmd.Context(), sess, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
 // snapshotsOf returns the snapshots of a stack.
-func snapshotsOf(d *session.Session, spec *stacks.Spec) (etcdrestore.Snapshots, error) {
-	home, err := host.DataDir(d.Getenv)
-	return etcdrestore.Snapshots{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
+func snapshotsOf(sess *session.Session, spec *stacks.Spec) (etcdrestore.Snapshots, error) {
+	home, err := host.DataDir(sess.Getenv)
+	return etcdrestore.Snapshots{Spec: spec, Home: home, Cloud: sess.Driver(spec.Provider)}, err
 }
 
-func runSnapshotList(ctx context.Context, d *session.Session, format output.Format) error {
-	spec, err := d.Spec()
+func runSnapshotList(ctx context.Context, sess *session.Session, format output.Format) error {
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	snapshots, err := snapshotsOf(d, spec)
+	snapshots, err := snapshotsOf(sess, spec)
 	if err != nil {
 		return err
 	}
@@ -99,30 +99,30 @@ func runSnapshotList(ctx context.Context, d *session.Session, format output.Form
 	}
 	g := output.NewGrid("NAME", "AGE", "SIZE", "REVISION", "SHA256", "WHERE")
 	for _, s := range all {
-		g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), bytesize.Rounded(s.Size), fmt.Sprint(s.Revision), fmt.Sprintf("%.12s", s.SHA256), s.Where)
+		g.Row(s.Name, sess.Now().Sub(s.Time).Round(time.Second).String(), bytesize.Rounded(s.Size), fmt.Sprint(s.Revision), fmt.Sprintf("%.12s", s.SHA256), s.Where)
 	}
-	return d.WriteList(format, all, g, "There is no snapshot of stack %s.", spec.Stack)
+	return sess.WriteList(format, all, g, "There is no snapshot of stack %s.", spec.Stack)
 }
 
-func runSnapshotSave(ctx context.Context, d *session.Session, file string) error {
-	spec, err := d.Spec()
+func runSnapshotSave(ctx context.Context, sess *session.Session, file string) error {
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	snapshots, err := snapshotsOf(d, spec)
+	snapshots, err := snapshotsOf(sess, spec)
 	if err != nil {
 		return err
 	}
-	file, revision, err := etcdrestore.Save(ctx, c, snapshots.Dir(), file, d.Now())
+	file, revision, err := etcdrestore.Save(ctx, c, snapshots.Dir(), file, sess.Now())
 	if err != nil {
 		return err
 	}
-	d.KeepOutOfGit(file)
-	d.Say("Saved a snapshot of stack %s at revision %d to %s. It contains passwords, so keep it secret.", spec.Stack, revision, file)
+	sess.KeepOutOfGit(file)
+	sess.Say("Saved a snapshot of stack %s at revision %d to %s. It contains passwords, so keep it secret.", spec.Stack, revision, file)
 	return nil
 }

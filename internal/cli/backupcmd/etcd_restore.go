@@ -32,7 +32,7 @@ type restoreOptions struct {
 	force  string // the stack whose main nodes may be replaced while they run
 }
 
-func newSnapshotRestoreCommand(d *session.Session) *cobra.Command {
+func newSnapshotRestoreCommand(sess *session.Session) *cobra.Command {
 	var opts restoreOptions
 	cmd := &cobra.Command{
 		Use:   "restore [NAME|FILE]",
@@ -60,10 +60,10 @@ run it again: it starts from scratch.`,
 			if opts.latest == (len(args) == 1) {
 				return cmdutil.Usagef(cmd, "give either the name or file of a snapshot, or --latest")
 			}
-			if err := session.MayAsk(cmd, d); err != nil {
+			if err := session.MayAsk(cmd, sess); err != nil {
 				return err
 			}
-			return runSnapshotRestore(cmd.Context(), d, append(args, "")[0], opts)
+			return runSnapshotRestore(cmd.Context(), sess, append(args, "")[0], opts)
 		},
 	}
 	cmd.Flags().BoolVar(&opts.latest, "latest", false, "restore the latest snapshot")
@@ -71,29 +71,29 @@ run it again: it starts from scratch.`,
 	return cmd
 }
 
-func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, opts restoreOptions) error {
-	spec, err := session.Preflight(ctx, d)
+func runSnapshotRestore(ctx context.Context, sess *session.Session, wanted string, opts restoreOptions) error {
+	spec, err := session.Preflight(ctx, sess)
 	if err != nil {
 		return err
 	}
-	snapshots, err := snapshotsOf(d, spec)
+	snapshots, err := snapshotsOf(sess, spec)
 	if err == nil {
 		err = snapshots.CheckRestore(opts.force)
 	}
 	if err == nil && spec.BackupFolder() != "" { // snapshots there need the key
-		_, err = d.BackupKeys(ctx, backups.Catalog{Spec: spec, Home: snapshots.Home, Cloud: snapshots.Cloud})
+		_, err = sess.BackupKeys(ctx, backups.Catalog{Spec: spec, Home: snapshots.Home, Cloud: snapshots.Cloud})
 	}
 	if err != nil {
 		return err
 	}
 
-	release, err := d.Hold(spec.Stack, restoreOp)
+	release, err := sess.Hold(spec.Stack, restoreOp)
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	out, err := d.Outputs(ctx, spec.Stack)
+	out, err := sess.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 		return err
 	}
 
-	connect := func() (ops.Stack, error) { return d.Connected(out) }
+	connect := func() (ops.Stack, error) { return sess.Connected(out) }
 	if opts.force == "" {
 		if err := snapshots.CheckLost(ctx, connect); err != nil {
 			return err
@@ -110,35 +110,35 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	}
 
 	question := fmt.Sprintf("This replaces the %d main nodes of stack %s and restores etcd from snapshot %s (%s old). Continue?",
-		len(spec.Mains()), spec.Stack, chosen.Name, d.Now().Sub(chosen.Time).Round(time.Second))
+		len(spec.Mains()), spec.Stack, chosen.Name, sess.Now().Sub(chosen.Time).Round(time.Second))
 	onCloud := snapshots.Cloud.Restorer == nil
 	if onCloud {
 		question = strings.Replace(question, "replaces the", "replaces the data of the", 1)
 	}
-	if err := d.Prompt().Confirm(ctx, question); err != nil { // ask first: the latest keys may change while the question is open
+	if err := sess.Prompt().Confirm(ctx, question); err != nil { // ask first: the latest keys may change while the question is open
 		return err
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 	recovery := etcdrestore.Recovery{
-		Snapshots: snapshots, Etcdutl: filepath.Join(host.BinDir(d.Getenv), "etcdutl"), Connect: connect,
+		Snapshots: snapshots, Etcdutl: filepath.Join(host.BinDir(sess.Getenv), "etcdutl"), Connect: connect,
 		Revive: func(ctx context.Context, data etcdrestore.EtcdData) (etcdrestore.Revived, error) {
-			return d.Revive(ctx, spec, data)
+			return sess.Revive(ctx, spec, data)
 		},
 		Operate: func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
-			return session.RunOperation(ctx, d, show, renamed(op, restoreOp, restoreOp+" "+shellwords.Readable(chosen.Name)), title, done)
+			return session.RunOperation(ctx, sess, show, renamed(op, restoreOp, restoreOp+" "+shellwords.Readable(chosen.Name)), title, done)
 		},
-		Status: func(st api.Status) { view.ShowNodes(d, show, spec, st) },
+		Status: func(st api.Status) { view.ShowNodes(sess, show, spec, st) },
 	}
 
 	run := recovery.Run
 	if onCloud {
 		run = etcdrestore.CloudRecovery{
-			Recovery: recovery, SSH: d.SSH, Forced: opts.force != "", Show: show, After: d.After,
+			Recovery: recovery, SSH: sess.SSH, Forced: opts.force != "", Show: show, After: sess.After,
 			Mains: func(ctx context.Context) (mains etcdrestore.CloudMains, err error) {
-				if mains.Machine, err = mainMachines(ctx, d, spec, recovery.Operate); err == nil {
-					out, err = d.Outputs(ctx, spec.Stack) // new machines may have new addresses
+				if mains.Machine, err = mainMachines(ctx, sess, spec, recovery.Operate); err == nil {
+					out, err = sess.Outputs(ctx, spec.Stack) // new machines may have new addresses
 				}
 				mains.Outputs = out
 				return mains, err
@@ -152,13 +152,13 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	}
 
 	show.Close()
-	d.Say("Restored the main nodes of stack %s from snapshot %s: %s, %s, deployment %s.",
+	sess.Say("Restored the main nodes of stack %s from snapshot %s: %s, %s, deployment %s.",
 		spec.Stack, chosen.Name, ops.Count(len(st.Nodes), "node", "nodes"), view.ShardCount(st), st.Deployed)
-	return sayWhatIsLeft(ctx, d, connect, st, snapshots.Cloud.InPlace)
+	return sayWhatIsLeft(ctx, sess, connect, st, snapshots.Cloud.InPlace)
 }
 
 // sayWhatIsLeft names the steps after a restore. ownServers is set if the user may have replaced servers.
-func sayWhatIsLeft(ctx context.Context, d *session.Session, connect func() (ops.Stack, error), st api.Status, ownServers bool) error {
+func sayWhatIsLeft(ctx context.Context, sess *session.Session, connect func() (ops.Stack, error), st api.Status, ownServers bool) error {
 	s, err := connect()
 	if err != nil {
 		return err
@@ -169,21 +169,21 @@ func sayWhatIsLeft(ctx context.Context, d *session.Session, connect func() (ops.
 		return ops.WithNext(fmt.Errorf("etcd is restored, but the state of the databases is unknown: %w", err), "%s shows it", "status")
 	}
 	for _, server := range stuck {
-		d.Warnf("PostgreSQL server %s has no primary: %s", server.Name, postgres.WayToPrimary(server, d.Command))
+		sess.Warnf("PostgreSQL server %s has no primary: %s", server.Name, postgres.WayToPrimary(server, sess.Command))
 	}
 	if ownServers || len(stuck) > 0 {
-		d.Say("To finish, run %s. It repeats the changes that are newer than the snapshot.", d.Command("up"))
+		sess.Say("To finish, run %s. It repeats the changes that are newer than the snapshot.", sess.Command("up"))
 	}
 	return nil
 }
 
 // mainMachines returns etcdrestore.CloudMains.Machine. It creates the lost main nodes, unless the cloud does.
-func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, operate stackstate.Operate) (func(context.Context, api.Identity) (string, error), error) {
+func mainMachines(ctx context.Context, sess *session.Session, spec *stacks.Spec, operate stackstate.Operate) (func(context.Context, api.Identity) (string, error), error) {
 	if facts.Of(spec.Provider).Slots {
-		slots, err := d.Slots(ctx, spec)
+		slots, err := sess.Slots(ctx, spec)
 		return etcdrestore.MachineInSlot(slots), err
 	}
-	env, err := d.Revive(ctx, spec, nil)
+	env, err := sess.Revive(ctx, spec, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +192,7 @@ func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, op
 		return nil, ops.WithNext(fmt.Errorf("nothing was restored: SSH does not reach %s", strings.Join(spec.Away, ", ")),
 			"start the servers; if they are lost, give their names in devctl:servers to new ones, and run %s", restoreOp+" --latest")
 	}
-	left := d.LeftoversOf(spec.Stack, spec, env)
+	left := sess.LeftoversOf(spec.Stack, spec, env)
 	if _, err := left.AdoptSuccessors(ctx); err != nil {
 		return nil, err
 	}

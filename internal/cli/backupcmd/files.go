@@ -19,7 +19,7 @@ import (
 	"devctl/internal/ops/backups"
 )
 
-func newBackupFilesCommand(d *session.Session) *cobra.Command {
+func newBackupFilesCommand(sess *session.Session) *cobra.Command {
 	var opts pathOptions
 	var volumes []string
 	var format output.Format
@@ -43,7 +43,7 @@ the container's root. "backup restore --path" takes them. The stack must run, be
 			if len(args) > 0 {
 				opts.backup = args[0]
 			}
-			return runBackupFiles(cmd.Context(), d, opts, format)
+			return runBackupFiles(cmd.Context(), sess, opts, format)
 		},
 	}
 	cmd.Flags().StringArrayVar(&volumes, "volume", nil, "list the volume with this `name`")
@@ -61,8 +61,8 @@ type pathOptions struct {
 }
 
 // with finds the backup, and reaches the stack.
-func (o pathOptions) with(ctx context.Context, d *session.Session, do func(backups.Restore, session.Cluster) error) error {
-	catalog, err := d.Backups()
+func (o pathOptions) with(ctx context.Context, sess *session.Session, do func(backups.Restore, session.Cluster) error) error {
+	catalog, err := sess.Backups()
 	if err != nil {
 		return err
 	}
@@ -70,32 +70,32 @@ func (o pathOptions) with(ctx context.Context, d *session.Session, do func(backu
 	if err != nil {
 		return err
 	}
-	c, _, err := d.Reach(ctx, catalog.Spec.Stack)
+	c, _, err := sess.Reach(ctx, catalog.Spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
-	d.KeepBackupKey(ctx, catalog.Spec)
+	sess.KeepBackupKey(ctx, catalog.Spec)
 	keys := backups.KeysOf(catalog.Home, catalog.Spec.Stack)
-	return do(backups.Restore{From: from, Backups: catalog, Keys: keys, Now: d.Now(), Timeout: o.timeout}, c)
+	return do(backups.Restore{From: from, Backups: catalog, Keys: keys, Now: sess.Now(), Timeout: o.timeout}, c)
 }
 
-func runBackupFiles(ctx context.Context, d *session.Session, o pathOptions, format output.Format) error {
-	return o.with(ctx, d, func(plan backups.Restore, c session.Cluster) error {
-		show := d.Display()
+func runBackupFiles(ctx context.Context, sess *session.Session, o pathOptions, format output.Format) error {
+	return o.with(ctx, sess, func(plan backups.Restore, c session.Cluster) error {
+		show := sess.Display()
 		defer show.Close()
-		files, err := plan.Files(ctx, d.Stack(c), o.path)
+		files, err := plan.Files(ctx, sess.Stack(c), o.path)
 		if err != nil {
 			return err
 		}
 		show.Close()
 
-		if err := d.Write(format, files, fileGrid(files).Lines()...); err != nil {
+		if err := sess.Write(format, files, fileGrid(files).Lines()...); err != nil {
 			return err
 		}
-		d.Say("That is %s of backup %s (%s old).",
-			ops.Count(len(files), "entry", "entries"), plan.From.Name, view.Age(d.Now().Sub(plan.From.Time)))
+		sess.Say("That is %s of backup %s (%s old).",
+			ops.Count(len(files), "entry", "entries"), plan.From.Name, view.Age(sess.Now().Sub(plan.From.Time)))
 		return nil
 	})
 }
@@ -117,7 +117,7 @@ func fileGrid(files []volumebackups.File) *output.Grid {
 }
 
 // runPathRestore is `backup restore --path`.
-func runPathRestore(cmd *cobra.Command, d *session.Session, name string, only selection, path string, timeout time.Duration) error {
+func runPathRestore(cmd *cobra.Command, sess *session.Session, name string, only selection, path string, timeout time.Duration) error {
 	if len(only.volumes) != 1 || len(only.parts()) != 1 {
 		return cmdutil.Usagef(cmd, "--path needs one --volume, and no other part")
 	}
@@ -127,31 +127,31 @@ func runPathRestore(cmd *cobra.Command, d *session.Session, name string, only se
 	}
 
 	o := pathOptions{backup: name, volume: only.volumes[0], path: path, timeout: timeout}
-	return o.with(cmd.Context(), d, func(plan backups.Restore, c session.Cluster) error {
-		if err := o.confirm(cmd, d, plan.From); err != nil {
+	return o.with(cmd.Context(), sess, func(plan backups.Restore, c session.Cluster) error {
+		if err := o.confirm(cmd, sess, plan.From); err != nil {
 			return err
 		}
-		show := d.Display()
+		show := sess.Display()
 		defer show.Close()
-		replaced, err := plan.RunPath(cmd.Context(), d.Stack(c), path)
+		replaced, err := plan.RunPath(cmd.Context(), sess.Stack(c), path)
 		if err != nil {
 			return err
 		}
 		show.Close()
 
-		d.Say("Volume %s has %q from backup %s.", o.volume, path, plan.From.Name)
+		sess.Say("Volume %s has %q from backup %s.", o.volume, path, plan.From.Name)
 		if replaced != "" {
-			d.Say("The replaced files stay until you run %s.", d.Command("volume delete "+replaced))
+			sess.Say("The replaced files stay until you run %s.", sess.Command("volume delete "+replaced))
 		}
 		return nil
 	})
 }
 
-func (o pathOptions) confirm(cmd *cobra.Command, d *session.Session, from backups.Stored) error {
-	if err := session.MayAsk(cmd, d); err != nil {
+func (o pathOptions) confirm(cmd *cobra.Command, sess *session.Session, from backups.Stored) error {
+	if err := session.MayAsk(cmd, sess); err != nil {
 		return err
 	}
 	const question = "Restore %q in volume %s as it was %s ago? " +
 		"If that replaces files, they are kept, and the services restart."
-	return d.Prompt().Confirm(cmd.Context(), fmt.Sprintf(question, o.path, o.volume, view.Age(d.Now().Sub(from.Time))))
+	return sess.Prompt().Confirm(cmd.Context(), fmt.Sprintf(question, o.path, o.volume, view.Age(sess.Now().Sub(from.Time))))
 }

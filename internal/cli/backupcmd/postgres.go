@@ -20,7 +20,7 @@ import (
 )
 
 // NewPostgresRestoreCommand returns `postgres restore`.
-func NewPostgresRestoreCommand(d *session.Session) *cobra.Command {
+func NewPostgresRestoreCommand(sess *session.Session) *cobra.Command {
 	var to, as string
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -41,7 +41,7 @@ goes into a new server instead. Unlogged tables come back empty, and the command
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			at, err := parseTarget(to, d.Now())
+			at, err := parseTarget(to, sess.Now())
 			if err == nil {
 				err = checkServerName(args[0])
 			}
@@ -51,7 +51,7 @@ goes into a new server instead. Unlogged tables come back empty, and the command
 			if err != nil {
 				return cmdutil.Usagef(cmd, "%v", err)
 			}
-			return runPostgresRestore(cmd, d, args[0], as, at, timeout)
+			return runPostgresRestore(cmd, sess, args[0], as, at, timeout)
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "restore the commits up to this `TIME`")
@@ -118,56 +118,56 @@ func parseAge(text string) (_ time.Duration, valid bool) {
 	return time.Duration(days)*24*time.Hour + age, err == nil
 }
 
-func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string, to time.Time, timeout time.Duration) error {
-	home, err := host.DataDir(d.Getenv)
+func runPostgresRestore(cmd *cobra.Command, sess *session.Session, name, as string, to time.Time, timeout time.Duration) error {
+	home, err := host.DataDir(sess.Getenv)
 	if err != nil {
 		return err
 	}
-	c, _, err := d.Controllers(cmd.Context())
+	c, _, err := sess.Controllers(cmd.Context())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	plan, err := backups.PlanPostgresRestore(cmd.Context(), d.Stack(c), name, as, to)
+	plan, err := backups.PlanPostgresRestore(cmd.Context(), sess.Stack(c), name, as, to)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if err := confirmReplace(cmd, d, c, plan); err != nil {
+	if err := confirmReplace(cmd, sess, c, plan); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 	defer cancel()
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	if err := backups.RestorePostgres(ctx, d.Stack(c), plan, backups.KeysOf(home, d.Global.Stack)); err != nil {
+	if err := backups.RestorePostgres(ctx, sess.Stack(c), plan, backups.KeysOf(home, sess.Global.Stack)); err != nil {
 		return err
 	}
 	show.Close()
-	d.Say("PostgreSQL server %s has the data of %s.", plan.Name, api.ExactTime(plan.From.Time))
+	sess.Say("PostgreSQL server %s has the data of %s.", plan.Name, api.ExactTime(plan.From.Time))
 	if as != "" {
-		d.Say("Its databases have their old names: %s opens one, and %s copies a table.",
-			d.Command("postgres connect "+as+"/"+name), d.Command("postgres export "+as+"/"+name+" --table TABLE"))
+		sess.Say("Its databases have their old names: %s opens one, and %s copies a table.",
+			sess.Command("postgres connect "+as+"/"+name), sess.Command("postgres export "+as+"/"+name+" --table TABLE"))
 	}
 	return nil
 }
 
 // confirmReplace asks before a restore replaces the data of a server.
-func confirmReplace(cmd *cobra.Command, d *session.Session, c session.Cluster, plan backups.PostgresRestore) error {
+func confirmReplace(cmd *cobra.Command, sess *session.Session, c session.Cluster, plan backups.PostgresRestore) error {
 	if plan.Replace == "" {
 		return nil
 	}
-	users, err := d.MayChange(cmd.Context(), c, kinds.Data{Kind: kinds.PostgresServer, Name: plan.Name})
+	users, err := sess.MayChange(cmd.Context(), c, kinds.Data{Kind: kinds.PostgresServer, Name: plan.Name})
 	if err != nil {
 		return err
 	}
-	if err := session.MayAsk(cmd, d); err != nil {
+	if err := session.MayAsk(cmd, sess); err != nil {
 		return err
 	}
 	if plan.Unsaved != nil {
-		d.Warnf("the backups may lack the last commits of the present data: %s.", plan.Unsaved)
+		sess.Warnf("the backups may lack the last commits of the present data: %s.", plan.Unsaved)
 	}
 
 	question := fmt.Sprintf("Replace all databases of PostgreSQL server %s with the data of %s, and restart it?",
 		plan.Name, api.ExactTime(plan.From.Time))
-	return d.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users)+" The present data stays in the backups.")
+	return sess.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users)+" The present data stays in the backups.")
 }

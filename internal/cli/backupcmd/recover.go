@@ -31,7 +31,7 @@ type recoverOptions struct {
 	timeout             time.Duration
 }
 
-func NewRecoverCommand(d *session.Session) *cobra.Command {
+func NewRecoverCommand(sess *session.Session) *cobra.Command {
 	var opts recoverOptions
 	cmd := &cobra.Command{
 		Use:   "recover [BACKUP]",
@@ -61,8 +61,8 @@ machine, set DEVCTL_PASSPHRASE, or give a copy of the key with --key.`,
   devctl recover --from aws://eu-central-1/example-backups/prod`,
 		Annotations: cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
 		Args:        cmdutil.AtMostOne("BACKUP"),
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runRecover(cmd.Context(), d, append(args, "")[0], opts)
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runRecover(cmd.Context(), sess, append(args, "")[0], opts)
 		}),
 	}
 	cmd.Flags().StringVar(&opts.from, "from", "", "use the backups of this `SOURCE`: a stack, a bucket or a directory")
@@ -73,73 +73,73 @@ machine, set DEVCTL_PASSPHRASE, or give a copy of the key with --key.`,
 	return cmd
 }
 
-func runRecover(ctx context.Context, d *session.Session, name string, opts recoverOptions) error {
-	if err := apply.CreateStateBucket(ctx, d); err != nil {
+func runRecover(ctx context.Context, sess *session.Session, name string, opts recoverOptions) error {
+	if err := apply.CreateStateBucket(ctx, sess); err != nil {
 		return err
 	}
-	if err := findVariables(ctx, d, name, opts); err != nil {
+	if err := findVariables(ctx, sess, name, opts); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	spec, release, err := d.Begin(ctx, "recover")
+	spec, release, err := sess.Begin(ctx, "recover")
 	if err != nil {
 		return err
 	}
 	defer release()
-	lost, err := lostStack(ctx, d, spec, opts)
+	lost, err := lostStack(ctx, sess, spec, opts)
 	if err != nil {
 		return err
 	}
-	show := d.Display()
+	show := sess.Display()
 	lost.Show = show
 	rebuild, empty, err := lost.Plan(ctx, name)
 	if show.Close(); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	d.Say("%s\n", describeRebuild(d, rebuild, empty))
+	sess.Say("%s\n", describeRebuild(sess, rebuild, empty))
 	for _, from := range append([]backups.Stored{rebuild.From}, rebuild.From.LastCopies...) {
-		warnOfOldDumps(d, from.OldDumpsWarning())
+		warnOfOldDumps(sess, from.OldDumpsWarning())
 	}
-	warnOfPassphrase(d, lost)
+	warnOfPassphrase(sess, lost)
 	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
-	err = apply.Recover(ctx, d, spec, &rebuild)
+	err = apply.Recover(ctx, sess, spec, &rebuild)
 	if next, ok := errors.AsType[*ops.NextError](err); ok { // both commands would refuse
-		again := strings.NewReplacer(d.Command("up"), "the same command", d.Command("deploy"), "the same command")
-		return &ops.NextError{Err: err, Next: again.Replace(next.Text(d.Command))}
+		again := strings.NewReplacer(sess.Command("up"), "the same command", sess.Command("deploy"), "the same command")
+		return &ops.NextError{Err: err, Next: again.Replace(next.Text(sess.Command))}
 	}
 	return err
 }
 
 // warnOfPassphrase says that a new shared state gets a passphrase that the rest of the team may not have.
-func warnOfPassphrase(d *session.Session, lost backups.Lost) {
+func warnOfPassphrase(sess *session.Session, lost backups.Lost) {
 	state := lost.Spec.State
 	usesPassphrase := state.Secrets == "" || state.Secrets == "passphrase"
 	if state.Backend == "" || !usesPassphrase || lost.State.Exists() {
 		return
 	}
 	source := "of this machine"
-	if variable := d.PassphraseVariable(lost.Spec.Stack); variable != "" {
+	if variable := sess.PassphraseVariable(lost.Spec.Stack); variable != "" {
 		source = "in " + variable
 	}
-	d.Warnf("the shared state gets the passphrase %s. If your team uses another one, all colleagues and CI need the "+
+	sess.Warnf("the shared state gets the passphrase %s. If your team uses another one, all colleagues and CI need the "+
 		"new one afterwards. To keep theirs, stop here and set %s to it.", source, secretfile.PassphraseVariable)
 }
 
-func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts recoverOptions) (backups.Lost, error) {
-	lost := backups.Lost{Spec: spec, Services: d.Services(), Last: d.Last(spec.Stack), Partial: opts.partial, NewSecrets: opts.newSecrets}
-	if nodes := d.Driver(spec.Provider).Host; nodes != nil {
+func lostStack(ctx context.Context, sess *session.Session, spec *stacks.Spec, opts recoverOptions) (backups.Lost, error) {
+	lost := backups.Lost{Spec: spec, Services: sess.Services(), Last: sess.Last(spec.Stack), Partial: opts.partial, NewSecrets: opts.newSecrets}
+	if nodes := sess.Driver(spec.Provider).Host; nodes != nil {
 		lost.Leftovers = nodes.Leftovers
 	}
-	home, err := host.DataDir(d.Getenv)
+	home, err := host.DataDir(sess.Getenv)
 	if err != nil {
 		return lost, err
 	}
-	if lost.State, err = d.State(ctx, spec.Stack, false); err != nil {
+	if lost.State, err = sess.State(ctx, spec.Stack, false); err != nil {
 		return lost, err
 	}
-	if lost.Backups, err = source(ctx, d, spec, home, opts.from); err != nil {
+	if lost.Backups, err = source(ctx, sess, spec, home, opts.from); err != nil {
 		return lost, err
 	}
-	lost.Keys, err = d.BackupKeys(ctx, lost.Backups)
+	lost.Keys, err = sess.BackupKeys(ctx, lost.Backups)
 	if err == nil && opts.key != "" {
 		err = lost.Keys.Import(opts.key)
 	}
@@ -147,14 +147,14 @@ func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts 
 }
 
 // source returns the backups that --from names.
-func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, from string) (backups.Catalog, error) {
+func source(ctx context.Context, sess *session.Session, spec *stacks.Spec, home, from string) (backups.Catalog, error) {
 	switch cloud, rest, isURL := strings.Cut(from, "://"); {
 	case from == "" || from == spec.Stack:
 	case isURL && (cloud == "https" || cloud == "http"):
-		return sourceInStore(ctx, d, from)
+		return sourceInStore(ctx, sess, from)
 	case isURL:
 		region, folder, _ := strings.Cut(strings.TrimSuffix(rest, "/"), "/")
-		open := d.Driver(cloud).Folder
+		open := sess.Driver(cloud).Folder
 		if open == nil || region == "" || !strings.Contains(folder, "/") {
 			return backups.Catalog{}, ops.Inputf("--from is %q, must be CLOUD://REGION/BUCKET/STACK (clouds: %s)", from, strings.Join(facts.Names(), ", "))
 		}
@@ -168,15 +168,15 @@ func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, fr
 		all, err := backup.Dir(from).List()
 		return backups.CatalogOf(filepath.Base(from), from, backup.Dir(from), all), err
 	default:
-		other := *d
+		other := *sess
 		other.Global.Stack = from
 		var err error
 		if spec, err = other.Spec(); err != nil {
 			return backups.Catalog{}, err
 		}
-		driver.SessionOf(ctx).Keys = keysOfEither(&other, d)
+		driver.SessionOf(ctx).Keys = keysOfEither(&other, sess)
 	}
-	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, nil
+	return backups.Catalog{Spec: spec, Home: home, Cloud: sess.Driver(spec.Provider)}, nil
 }
 
 // keysOfEither prefers the access keys of the lost stack. It has none for a bucket that the new one has elsewhere.
@@ -193,7 +193,7 @@ func keysOfEither(lost, next *session.Session) func(context.Context, driver.Key)
 }
 
 // sourceInStore returns the backups at a URL of an S3-compatible store.
-func sourceInStore(ctx context.Context, d *session.Session, from string) (backups.Catalog, error) {
+func sourceInStore(ctx context.Context, sess *session.Session, from string) (backups.Catalog, error) {
 	store, folder, err := api.ParseObjectURL(from)
 	if err == nil && !strings.Contains(folder, "/") {
 		err = errors.New("it lacks the bucket or the stack")
@@ -201,7 +201,7 @@ func sourceInStore(ctx context.Context, d *session.Session, from string) (backup
 	if err != nil {
 		return backups.Catalog{}, ops.Inputf("--from must be https://HOST/BUCKET/STACK: %v", err)
 	}
-	kept, _, err := d.Driver(stacks.ProviderServers).Store(ctx, store, "s3://"+folder)
+	kept, _, err := sess.Driver(stacks.ProviderServers).Store(ctx, store, "s3://"+folder)
 	if err != nil {
 		return backups.Catalog{}, err
 	}
@@ -211,15 +211,15 @@ func sourceInStore(ctx context.Context, d *session.Session, from string) (backup
 
 // findVariables gets the key of the stack's secret variables from a backup, if the passphrase is lost too. All later
 // steps read the Compose files, which need these variables.
-func findVariables(ctx context.Context, d *session.Session, backup string, opts recoverOptions) error {
-	spec, err := d.Spec()
+func findVariables(ctx context.Context, sess *session.Session, backup string, opts recoverOptions) error {
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	if d.CanDecrypt(ctx, spec) {
+	if sess.CanDecrypt(ctx, spec) {
 		return nil
 	}
-	lost, err := lostStack(ctx, d, spec, opts)
+	lost, err := lostStack(ctx, sess, spec, opts)
 	if err != nil {
 		return err
 	}
@@ -232,6 +232,6 @@ func findVariables(ctx context.Context, d *session.Session, backup string, opts 
 	if file.OwnKey {
 		name = api.SecretVariablesKey
 	}
-	d.Variables.LostKey, err = lost.Secret(ctx, backup, name)
+	sess.Variables.LostKey, err = lost.Secret(ctx, backup, name)
 	return err
 }

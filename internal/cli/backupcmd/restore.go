@@ -21,7 +21,7 @@ import (
 	"devctl/internal/ops/redisops"
 )
 
-func newBackupRestoreCommand(d *session.Session) *cobra.Command {
+func newBackupRestoreCommand(sess *session.Session) *cobra.Command {
 	var latest, noBackup bool
 	var only selection
 	var path string
@@ -66,9 +66,9 @@ If a restore fails or is interrupted, run it again with the same backup.`,
 				name = args[0]
 			}
 			if path != "" {
-				return runPathRestore(cmd, d, name, only, path, timeout)
+				return runPathRestore(cmd, sess, name, only, path, timeout)
 			}
-			return runBackupRestore(cmd, d, name, only.parts(), noBackup, timeout)
+			return runBackupRestore(cmd, sess, name, only.parts(), noBackup, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
@@ -106,9 +106,9 @@ func (only *selection) parts() (out []backup.Part) {
 		lists.Map(only.volumes, backup.VolumePart.Named))
 }
 
-func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only []backup.Part, noBackup bool, timeout time.Duration) error {
+func runBackupRestore(cmd *cobra.Command, sess *session.Session, name string, only []backup.Part, noBackup bool, timeout time.Duration) error {
 	ctx := cmd.Context()
-	catalog, err := d.Backups()
+	catalog, err := sess.Backups()
 	if err != nil {
 		return err
 	}
@@ -118,36 +118,36 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 		return err
 	}
 	if whole {
-		warnOfMissing(d, from)
+		warnOfMissing(sess, from)
 	}
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	occupied := backups.Occupied(ctx, d.Stack(c), from)
-	if err := confirmRestore(cmd, d, from, occupied); err != nil {
+	occupied := backups.Occupied(ctx, sess.Stack(c), from)
+	if err := confirmRestore(cmd, sess, from, occupied); err != nil {
 		return err
 	}
-	_, _ = d.KeepBackupKey(ctx, spec) // the restore names a key that it lacks
-	show := d.Display()
+	_, _ = sess.KeepBackupKey(ctx, spec) // the restore names a key that it lacks
+	show := sess.Display()
 	defer show.Close()
 	if !noBackup {
 		for _, part := range occupied {
-			if err := d.KeepKeys(ctx, d.Stack(c), redisops.Target(part.Name)); err != nil {
+			if err := sess.KeepKeys(ctx, sess.Stack(c), redisops.Target(part.Name)); err != nil {
 				return err
 			}
 		}
 	}
 
 	keys := backups.KeysOf(catalog.Home, spec.Stack)
-	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Now: d.Now(), Timeout: timeout, Replace: occupied}
-	done, err := plan.Run(ctx, d.Stack(c))
+	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Now: sess.Now(), Timeout: timeout, Replace: occupied}
+	done, err := plan.Run(ctx, sess.Stack(c))
 	if err != nil {
 		return err
 	}
 	show.Close()
-	sayRestored(d, from.Name, done)
+	sayRestored(sess, from.Name, done)
 	if whole && name == "" {
 		return checkClusterRestored(from)
 	}
@@ -155,21 +155,21 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 }
 
 // warnOfMissing names the parts that a backup lacks, and their last copies.
-func warnOfMissing(d *session.Session, from backups.Stored) {
-	warnOfOldDumps(d, from.OldDumpsWarning())
+func warnOfMissing(sess *session.Session, from backups.Stored) {
+	warnOfOldDumps(sess, from.OldDumpsWarning())
 	if len(from.Missing) == 0 {
 		return
 	}
-	d.Warnf("%s. That data stays as it is.", from.Lacks())
+	sess.Warnf("%s. That data stays as it is.", from.Lacks())
 	for _, old := range from.LastCopies {
-		command := d.Command(backups.RestoreCommand(old.Name, old.Selected...))
-		d.Say("  %s restores it as it was %s ago.", command, view.Age(d.Now().Sub(old.Time)))
+		command := sess.Command(backups.RestoreCommand(old.Name, old.Selected...))
+		sess.Say("  %s restores it as it was %s ago.", command, view.Age(sess.Now().Sub(old.Time)))
 	}
 }
 
 // confirmRestore asks before a restore replaces volumes, PostgreSQL servers, or keys of the occupied parts.
-func confirmRestore(cmd *cobra.Command, d *session.Session, from backups.Stored, occupied []backup.Part) error {
-	age := view.Age(d.Now().Sub(from.Time))
+func confirmRestore(cmd *cobra.Command, sess *session.Session, from backups.Stored, occupied []backup.Part) error {
+	age := view.Age(sess.Now().Sub(from.Time))
 	replaced := lists.Filter(from.Selected, func(p backup.Part) bool {
 		return p.Kind == backup.VolumePart || p.Kind == backup.PostgresPart
 	})
@@ -187,21 +187,21 @@ func confirmRestore(cmd *cobra.Command, d *session.Session, from backups.Stored,
 		return nil
 	}
 
-	if err := session.MayAsk(cmd, d); err != nil {
+	if err := session.MayAsk(cmd, sess); err != nil {
 		return err
 	}
-	return d.Prompt().Confirm(cmd.Context(), strings.Join(questions, "\n"))
+	return sess.Prompt().Confirm(cmd.Context(), strings.Join(questions, "\n"))
 }
 
-func sayRestored(d *session.Session, name string, done backups.Restored) {
+func sayRestored(sess *session.Session, name string, done backups.Restored) {
 	contents := view.Contents(done.Keys, done.Volumes, done.Postgres)
-	d.Say("Restored backup %s into stack %s: %s.", name, d.Global.Stack, contents)
+	sess.Say("Restored backup %s into stack %s: %s.", name, sess.Global.Stack, contents)
 	for _, volume := range done.Replaced {
-		d.Say("The replaced data stays until you run %s.", d.Command("volume delete "+volume))
+		sess.Say("The replaced data stays until you run %s.", sess.Command("volume delete "+volume))
 	}
 	if done.NewServers > 0 {
-		d.Say("Servers that were missing have new passwords. %s prints the URL of one.",
-			d.Command("redis show NAME --show-secrets"))
+		sess.Say("Servers that were missing have new passwords. %s prints the URL of one.",
+			sess.Command("redis show NAME --show-secrets"))
 	}
 }
 
@@ -218,12 +218,12 @@ func checkClusterRestored(from backups.Stored) error {
 }
 
 // describeRebuild says what a lost stack gets back. empty are the volumes that the backup does not have.
-func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) string {
+func describeRebuild(sess *session.Session, r backups.Rebuild, empty []string) string {
 	b, g := r.From, output.NewGrid()
 	if keys := b.Cluster().Keys(); keys > 0 {
 		text := view.KeyCount(keys)
 		if len(b.SelectedNames(backup.ClusterPart)) == 0 {
-			text = d.ErrStyle().Warn(text + ", left out")
+			text = sess.ErrStyle().Warn(text + ", left out")
 		}
 		g.Row("  Redis Cluster", text)
 	}
@@ -233,7 +233,7 @@ func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) stri
 	for _, p := range b.Postgres {
 		text := "as of " + api.ExactTime(p.Time)
 		if !slices.Contains(b.SelectedNames(backup.PostgresPart), p.Server) {
-			text = d.ErrStyle().Warn("left out")
+			text = sess.ErrStyle().Warn("left out")
 		}
 		g.Row("  PostgreSQL "+p.Server, text)
 	}
@@ -241,8 +241,8 @@ func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) stri
 		g.Row("  Volumes", strings.Join(b.SelectedNames(backup.VolumePart), ", "))
 	}
 	for _, old := range b.LastCopies {
-		text := fmt.Sprintf("%s from backup %s (%s old)", backup.JoinParts(old.Selected), old.Name, view.Age(d.Now().Sub(old.Time)))
-		g.Row("  Older data", d.ErrStyle().Warn(text))
+		text := fmt.Sprintf("%s from backup %s (%s old)", backup.JoinParts(old.Selected), old.Name, view.Age(sess.Now().Sub(old.Time)))
+		g.Row("  Older data", sess.ErrStyle().Warn(text))
 	}
 	g.Optional("  Empty volumes", empty...)
 	g.Optional("  Stopped services", b.Stopped...)
@@ -250,14 +250,14 @@ func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) stri
 		g.Row("  Images", "as at the backup: "+strings.Join(r.Images.Same, ", "))
 	}
 	for _, change := range r.Images.Changes {
-		g.Row("  Image of "+change.Service, d.ErrStyle().Warn(change.Gets))
+		g.Row("  Image of "+change.Service, sess.ErrStyle().Warn(change.Gets))
 	}
 	g.Optional("  Missing", b.Lacks())
 	if r.Secrets != nil {
 		g.Row("  Generated secrets", "as in the lost stack")
 	} else {
-		g.Row("  Generated secrets", d.ErrStyle().Warn("new: clients and databases do not know them"))
+		g.Row("  Generated secrets", sess.ErrStyle().Warn("new: clients and databases do not know them"))
 	}
 	return fmt.Sprintf("Stack %s gets backup %s (%s old) from %s:\n%s",
-		d.Global.Stack, b.Name, view.Age(d.Now().Sub(b.Time)), b.Where, strings.Join(g.Lines(), "\n"))
+		sess.Global.Stack, b.Name, view.Age(sess.Now().Sub(b.Time)), b.Where, strings.Join(g.Lines(), "\n"))
 }

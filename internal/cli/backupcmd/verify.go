@@ -15,7 +15,7 @@ import (
 	"devctl/stacks"
 )
 
-func newBackupVerifyCommand(d *session.Session) *cobra.Command {
+func newBackupVerifyCommand(sess *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "verify",
@@ -27,10 +27,10 @@ If a file is lost or damaged, it exits with 1, and they take a full backup. If y
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return d.WithStack(cmd.Context(), func(s ops.Stack, _ *stacks.Outputs) error {
+			return sess.WithStack(cmd.Context(), func(s ops.Stack, _ *stacks.Outputs) error {
 				task, err := backups.Verify(cmd.Context(), s, timeout)
 				if err == nil {
-					d.Say("All files of backup %s match their checksums.", task.Backup)
+					sess.Say("All files of backup %s match their checksums.", task.Backup)
 				}
 				return err
 			})
@@ -44,13 +44,13 @@ If a file is lost or damaged, it exits with 1, and they take a full backup. If y
 const listTimeout = 5 * time.Second
 
 // addVerifications adds what the controllers know about the backups. It adds nothing if they do not respond.
-func addVerifications(ctx context.Context, d *session.Session, all []backups.Stored) {
+func addVerifications(ctx context.Context, sess *session.Session, all []backups.Stored) {
 	if len(all) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	_ = d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+	_ = sess.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
 		known, err := c.ListBackups(ctx)
 		backups.AddVerifications(all, known)
 		return err

@@ -12,7 +12,7 @@ import (
 )
 
 // keepEarlier gives the flags that the user has left out their values from the existing files.
-func keepEarlier(cmd *cobra.Command, d *session.Session, opts *initOptions, earlier workflows.Choices) {
+func keepEarlier(cmd *cobra.Command, sess *session.Session, opts *initOptions, earlier workflows.Choices) {
 	given, source := cmd.Flags().Changed, &opts.config.Source
 	if given("git") || given("archive") { // a checksum or a tag belongs to the old source
 		earlier.Source = workflows.Source{}
@@ -32,17 +32,17 @@ func keepEarlier(cmd *cobra.Command, d *session.Session, opts *initOptions, earl
 	keep("archive", &source.Archive, earlier.Source.Archive)
 	keep("sha256", &source.SHA256, earlier.Source.SHA256)
 	if len(kept) > 0 {
-		d.Say("Kept from the existing files: %s", strings.Join(kept, " "))
+		sess.Say("Kept from the existing files: %s", strings.Join(kept, " "))
 	}
 	sameArchive := earlier.Source.SHA256 != "" && !given("sha256")
 	sameRef := earlier.Source.Ref != "" && !given("ref")
 	if sameArchive || sameRef {
-		d.Say("So jobs install the same devctl as before. After an upgrade, give a new --archive and --sha256, or --git.")
+		sess.Say("So jobs install the same devctl as before. After an upgrade, give a new --archive and --sha256, or --git.")
 	}
 }
 
 // warnOfEdits names the files whose edits CI no longer runs. It also prints with --quiet.
-func warnOfEdits(d *session.Session, saved []workflows.Saved) {
+func warnOfEdits(sess *session.Session, saved []workflows.Saved) {
 	if len(saved) == 0 {
 		return
 	}
@@ -54,5 +54,5 @@ func warnOfEdits(d *session.Session, saved []workflows.Saved) {
 		}
 		lines = append(lines, fmt.Sprintf("  %s %s", s.Copy, note))
 	}
-	fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+strings.Join(lines, "\n"))
+	fmt.Fprintln(sess.Streams.Err, sess.ErrStyle().Warn("warning: ")+strings.Join(lines, "\n"))
 }

@@ -23,13 +23,13 @@ import (
 )
 
 // NewCICommand returns `devctl ci`.
-func NewCICommand(d *session.Session) *cobra.Command {
+func NewCICommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:     "ci",
 		Short:   "Set up CI/CD with GitHub Actions or GitLab CI",
 		Long:    "Sets up CI in the repository of your own project.",
 		Example: "  devctl ci init github",
-	}, newInitCommand(d))
+	}, newInitCommand(sess))
 }
 
 type initOptions struct {
@@ -46,7 +46,7 @@ type initResult struct {
 	Steps []string          `json:"steps"`
 }
 
-func newInitCommand(d *session.Session) *cobra.Command {
+func newInitCommand(sess *session.Session) *cobra.Command {
 	var opts initOptions
 	systems := []string{string(workflows.GitHub), string(workflows.GitLab)}
 	cmd := &cobra.Command{
@@ -78,7 +78,7 @@ as FILE.orig, so that you can repeat them.`,
 				return cmdutil.Usagef(cmd, "unknown system %.80q: use %s", args[0], strings.Join(systems, " or "))
 			}
 			opts.config.System = workflows.System(args[0])
-			return runInit(cmd, d, opts)
+			return runInit(cmd, sess, opts)
 		},
 	}
 	flags, source := cmd.Flags(), &opts.config.Source
@@ -94,14 +94,14 @@ as FILE.orig, so that you can repeat them.`,
 	return cmd
 }
 
-func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
-	project, err := stacks.FindProject(d.Global.Dir)
+func runInit(cmd *cobra.Command, sess *session.Session, opts initOptions) error {
+	project, err := stacks.FindProject(sess.Global.Dir)
 	if err != nil {
 		return err
 	}
 	root := project.Root
-	if opts.config.App = cmp.Or(d.Global.App, d.AppFolder.Name); opts.config.App != "" {
-		root = d.AppFolder.Dir
+	if opts.config.App = cmp.Or(sess.Global.App, sess.AppFolder.Name); opts.config.App != "" {
+		root = sess.AppFolder.Dir
 	}
 	if root == "" {
 		return ops.WithNext(errors.New("this folder is not a project"), "%s creates one", "init")
@@ -110,7 +110,7 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	if err != nil {
 		return err
 	}
-	keepEarlier(cmd, d, &opts, repository.Earlier(opts.config.System))
+	keepEarlier(cmd, sess, &opts, repository.Earlier(opts.config.System))
 	c := opts.config
 	c.Project, c.Branch = repository.Project, cmp.Or(c.Branch, repository.Branch)
 	c.Source.Go, _, _ = strings.Cut(runtime.Version(), " ") // another version would build another devctl
@@ -124,16 +124,16 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 		return cmdutil.Usagef(cmd, "%w", err)
 	}
 	files, saved, err := repository.Write(c, opts.force)
-	warnOfEdits(d, saved)
+	warnOfEdits(sess, saved)
 	if err != nil {
 		return err
 	}
-	if err := pin(d, project, c.App); err != nil {
+	if err := pin(sess, project, c.App); err != nil {
 		return err
 	}
 	var done workflows.Settings
-	if c.App == "" && repository.CanConfigure(c) && session.MayAsk(cmd, d) == nil {
-		done = configure(cmd.Context(), d, repository, c.Branch)
+	if c.App == "" && repository.CanConfigure(c) && session.MayAsk(cmd, sess) == nil {
+		done = configure(cmd.Context(), sess, repository, c.Branch)
 	}
 	if cmd.Context().Err() != nil {
 		return &cmdutil.CancelledError{What: "the files are written; run the command again for the other steps"}
@@ -144,43 +144,43 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 		number := fmt.Sprintf("%d. ", i+1)
 		lines = append(lines, number+strings.ReplaceAll(step, "\n", "\n"+strings.Repeat(" ", len(number))))
 	}
-	return d.Write(opts.format, result, lines...)
+	return sess.Write(opts.format, result, lines...)
 }
 
 // pin writes the version that jobs install, unless the project or the app has one.
-func pin(d *session.Session, project *stacks.Project, app string) error {
+func pin(sess *session.Session, project *stacks.Project, app string) error {
 	switch {
-	case app != "" && d.AppFolder.Name == "":
-		return drafts.NameApp(d.AppFolder.Dir, app)
+	case app != "" && sess.AppFolder.Name == "":
+		return drafts.NameApp(sess.AppFolder.Dir, app)
 	case app != "", project.Version != "":
 		return nil
 	}
 	if err := specedit.Pin(project); err != nil {
 		return err
 	}
-	d.Say("Pulumi.yaml now pins this version of devctl.")
+	sess.Say("Pulumi.yaml now pins this version of devctl.")
 	return nil
 }
 
 // configure offers to change the repository's settings on GitHub. What it cannot do stays in the user's list.
-func configure(ctx context.Context, d *session.Session, r workflows.Repository, branch string) (done workflows.Settings) {
+func configure(ctx context.Context, sess *session.Session, r workflows.Repository, branch string) (done workflows.Settings) {
 	changes, err := done.Plan(ctx, r, branch)
 	if err != nil {
-		d.Warnf("cannot read the settings of %s: %v", r.Path, err)
+		sess.Warnf("cannot read the settings of %s: %v", r.Path, err)
 	}
 	if len(changes) == 0 {
 		return done
 	}
-	d.Say("Changes to %s on GitHub:", r.Path)
+	sess.Say("Changes to %s on GitHub:", r.Path)
 	for _, change := range changes {
-		d.Say("  %s", change.What)
+		sess.Say("  %s", change.What)
 	}
-	if d.Prompt().Confirm(ctx, "Make these changes?") != nil {
+	if sess.Prompt().Confirm(ctx, "Make these changes?") != nil {
 		return done
 	}
 	for _, change := range changes {
 		if err := change.Apply(ctx); err != nil && ctx.Err() == nil {
-			d.Warnf("cannot %v", err)
+			sess.Warnf("cannot %v", err)
 		}
 	}
 	return done

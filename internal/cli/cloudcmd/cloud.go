@@ -12,16 +12,16 @@ import (
 )
 
 // NewCloudCommand returns `devctl cloud`.
-func NewCloudCommand(d *session.Session) *cobra.Command {
+func NewCloudCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:     "cloud",
 		Short:   "Prepare a cloud account for a stack",
 		Long:    "Creates what a stack needs in a cloud account before its first update, and prints the permissions for it.",
 		Example: "  devctl cloud setup -s prod",
-	}, newSetupCommand(d), newPolicyCommand(d))
+	}, newSetupCommand(sess), newPolicyCommand(sess))
 }
 
-func newPolicyCommand(d *session.Session) *cobra.Command {
+func newPolicyCommand(sess *session.Session) *cobra.Command {
 	uses := []string{"preview", "up"}
 	return &cobra.Command{
 		Use:   "policy preview|up",
@@ -39,15 +39,15 @@ covers deploy, roll, recover and destroy. It can give the stack's machines any p
 			if !slices.Contains(uses, args[0]) {
 				return cmdutil.Usagef(cmd, "there is no policy for %.80q: use preview or up", args[0])
 			}
-			project, spec, err := d.Project()
+			project, spec, err := sess.Project()
 			if err != nil {
 				return err
 			}
-			policy := d.Driver(spec.Provider).Policy
+			policy := sess.Driver(spec.Provider).Policy
 			if policy == nil {
 				return cmdutil.Usagef(cmd, "stack %q has the provider %s, which has no policies", spec.Stack, spec.Provider)
 			}
-			_, err = fmt.Fprintln(d.Streams.Out, policy(project.Name, spec, args[0] == "up"))
+			_, err = fmt.Fprintln(sess.Streams.Out, policy(project.Name, spec, args[0] == "up"))
 			return err
 		},
 	}

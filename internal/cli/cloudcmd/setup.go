@@ -26,7 +26,7 @@ type setupOptions struct {
 	format                 output.Format
 }
 
-func newSetupCommand(d *session.Session) *cobra.Command {
+func newSetupCommand(sess *session.Session) *cobra.Command {
 	var opts setupOptions
 	cmd := &cobra.Command{
 		Use:   "setup",
@@ -43,7 +43,7 @@ it only trusts the jobs of one branch. Protect that branch first.`,
   devctl cloud setup -s prod --github example/shop`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        d.Asking(func(cmd *cobra.Command, _ []string) error { return runSetup(cmd, d, opts) }),
+		RunE:        sess.Asking(func(cmd *cobra.Command, _ []string) error { return runSetup(cmd, sess, opts) }),
 	}
 	cmd.Flags().StringVar(&opts.gitHub, "github", "", "create a role for the jobs of `OWNER/REPOSITORY`")
 	cmd.Flags().StringVar(&opts.gitLab, "gitlab", "", "create a role for the jobs of `GROUP/PROJECT`, or of a project's URL")
@@ -69,27 +69,27 @@ func (o setupOptions) jobs(ctx context.Context, dir string) (*driver.Jobs, error
 	return nil, nil
 }
 
-func runSetup(cmd *cobra.Command, d *session.Session, opts setupOptions) error {
+func runSetup(cmd *cobra.Command, sess *session.Session, opts setupOptions) error {
 	ctx := cmd.Context()
-	project, spec, err := d.Project()
+	project, spec, err := sess.Project()
 	if err != nil {
 		return err
 	}
-	if d.Driver(spec.Provider).Account == nil {
+	if sess.Driver(spec.Provider).Account == nil {
 		return cmdutil.Usagef(cmd, "stack %q is not on a cloud: choose another one with -s", spec.Stack)
 	}
 	jobs, err := opts.jobs(ctx, project.Root)
 	if err != nil {
 		return cmdutil.Usagef(cmd, "%w", err)
 	}
-	steps, err := plan(ctx, d, driver.Setup{Project: project.Name, Spec: spec, BackupDays: backups.RetentionDays(spec), CI: jobs})
+	steps, err := plan(ctx, sess, driver.Setup{Project: project.Name, Spec: spec, BackupDays: backups.RetentionDays(spec), CI: jobs})
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	if spec.State.Backend == "" {
-		d.Say("Only this machine has the state. To share it, name a new bucket in devctl:state.backend, and run this again.")
+		sess.Say("Only this machine has the state. To share it, name a new bucket in devctl:state.backend, and run this again.")
 	}
-	if err := apply.SetUp(ctx, d, steps); err != nil {
+	if err := apply.SetUp(ctx, sess, steps); err != nil {
 		return err
 	}
 	lines := []string{fmt.Sprintf("The account is ready for stack %s.", spec.Stack)}
@@ -98,19 +98,19 @@ func runSetup(cmd *cobra.Command, d *session.Session, opts setupOptions) error {
 			lines = append(lines, "Set these variables in CI:", "  "+strings.Join(step.Variables, "\n  "))
 		}
 	}
-	return d.Write(opts.format, steps, lines...)
+	return sess.Write(opts.format, steps, lines...)
 }
 
-func plan(ctx context.Context, d *session.Session, setup driver.Setup) ([]driver.Step, error) {
-	if err := d.Credentials(ctx, setup.Spec); err != nil {
+func plan(ctx context.Context, sess *session.Session, setup driver.Setup) ([]driver.Step, error) {
+	if err := sess.Credentials(ctx, setup.Spec); err != nil {
 		return nil, err
 	}
-	if d.Exists(setup.Spec.Stack) { // otherwise the bucket of its state may be missing
-		if err := d.CheckAccount(ctx, setup.Spec); err != nil {
+	if sess.Exists(setup.Spec.Stack) { // otherwise the bucket of its state may be missing
+		if err := sess.CheckAccount(ctx, setup.Spec); err != nil {
 			return nil, err
 		}
 	}
-	account, err := d.Account(ctx, setup.Spec, "")
+	account, err := sess.Account(ctx, setup.Spec, "")
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/ops/machines"
 )
 
-func NewDrainCommand(d *session.Session) *cobra.Command {
+func NewDrainCommand(sess *session.Session) *cobra.Command {
 	var undo bool
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -29,9 +29,9 @@ drain workers by themselves.`,
   devctl drain worker-2 --undo`,
 		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("WORKER"),
-		ValidArgsFunction: completion.Nodes(d),
+		ValidArgsFunction: completion.Nodes(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runDrain(cmd.Context(), d, args[0], undo, timeout)
+			return runDrain(cmd.Context(), sess, args[0], undo, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "let the worker take instances again")
@@ -39,8 +39,8 @@ drain workers by themselves.`,
 	return cmd
 }
 
-func runDrain(ctx context.Context, d *session.Session, node string, undo bool, timeout time.Duration) error {
-	c, _, err := d.Controllers(ctx)
+func runDrain(ctx context.Context, sess *session.Session, node string, undo bool, timeout time.Duration) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,23 +50,23 @@ func runDrain(ctx context.Context, d *session.Session, node string, undo bool, t
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		if _, err = c.Drain(limited, api.DrainRequest{Node: node, Undo: true}); err == nil {
-			d.Say("%s takes instances again.", node)
+			sess.Say("%s takes instances again.", node)
 		}
 		return err
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 	show.Start("Draining " + node)
-	staying, err := machines.DrainWorker(ctx, d.Stack(c), node, timeout)
+	staying, err := machines.DrainWorker(ctx, sess.Stack(c), node, timeout)
 	if err != nil {
 		return err
 	}
 	show.Done("Drained " + node)
 
 	if len(staying) > 0 {
-		d.Say("These services cannot move, and still run there: %s.", strings.Join(staying, ", "))
+		sess.Say("These services cannot move, and still run there: %s.", strings.Join(staying, ", "))
 	}
-	d.Say("%s lets it take instances again.", d.Command("drain "+node+" --undo"))
+	sess.Say("%s lets it take instances again.", sess.Command("drain "+node+" --undo"))
 	return nil
 }

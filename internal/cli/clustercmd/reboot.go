@@ -19,7 +19,7 @@ type rebootOptions struct {
 	timeout        time.Duration
 }
 
-func NewRebootCommand(d *session.Session) *cobra.Command {
+func NewRebootCommand(sess *session.Session) *cobra.Command {
 	var opts rebootOptions
 	cmd := &cobra.Command{
 		Use:   "reboot [SERVER...]",
@@ -38,12 +38,12 @@ does the same every week.`,
   devctl reboot --update`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: completion.Nodes(d),
+		ValidArgsFunction: completion.Nodes(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.cancel && (len(args) > 0 || opts.update) {
 				return cmdutil.Usagef(cmd, "--cancel takes neither servers nor --update")
 			}
-			return runReboot(cmd, d, opts, args)
+			return runReboot(cmd, sess, opts, args)
 		},
 	}
 	cmd.Flags().BoolVar(&opts.update, "update", false, "install security updates, and only reboot if they need it")
@@ -52,46 +52,46 @@ does the same every week.`,
 	return cmd
 }
 
-func runReboot(cmd *cobra.Command, d *session.Session, opts rebootOptions, servers []string) error {
+func runReboot(cmd *cobra.Command, sess *session.Session, opts rebootOptions, servers []string) error {
 	ctx := cmd.Context()
-	c, _, err := d.Controllers(ctx)
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
-	downtime, err := machines.Downtime(ctx, d.Stack(c), servers)
+	downtime, err := machines.Downtime(ctx, sess.Stack(c), servers)
 	if err != nil {
 		return err
 	}
 	if opts.cancel {
-		return cancelReboot(ctx, d, c)
+		return cancelReboot(ctx, sess, c)
 	}
 
 	if len(downtime) > 0 {
-		d.Say("Visitors will notice a reboot:")
+		sess.Say("Visitors will notice a reboot:")
 		for _, line := range downtime {
-			d.Say("  %s", line)
+			sess.Say("  %s", line)
 		}
-		if err := session.MayAsk(cmd, d); err != nil {
+		if err := session.MayAsk(cmd, sess); err != nil {
 			return err
 		}
-		if err := d.Prompt().Confirm(ctx, "Continue?"); err != nil {
+		if err := sess.Prompt().Confirm(ctx, "Continue?"); err != nil {
 			return err
 		}
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	return machines.Reboot(ctx, d.Stack(c), api.MaintenanceRequest{Servers: servers, Update: opts.update}, opts.timeout)
+	return machines.Reboot(ctx, sess.Stack(c), api.MaintenanceRequest{Servers: servers, Update: opts.update}, opts.timeout)
 }
 
-func cancelReboot(ctx context.Context, d *session.Session, c ops.Controllers) error {
+func cancelReboot(ctx context.Context, sess *session.Session, c ops.Controllers) error {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
 	defer cancel()
 	if err := c.CancelMaintenance(ctx); err != nil {
 		return err
 	}
-	d.Say("No further server is touched. An installation or a reboot that has begun still ends by itself.")
+	sess.Say("No further server is touched. An installation or a reboot that has begun still ends by itself.")
 	return nil
 }

@@ -31,7 +31,7 @@ type rollOptions struct {
 	nodes   []string // if empty, the outdated nodes
 }
 
-func NewRollCommand(d *session.Session) *cobra.Command {
+func NewRollCommand(sess *session.Session) *cobra.Command {
 	var opts rollOptions
 	cmd := &cobra.Command{
 		Use:   "roll [NODE...]",
@@ -54,10 +54,10 @@ On local, "up" replaces all outdated nodes, and "roll" without names continues a
   devctl roll workers
   devctl -s prod roll --yes --timeout 30m`,
 		Annotations:       cmdutil.Needs(cmdutil.State),
-		ValidArgsFunction: completeSlots(d),
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
+		ValidArgsFunction: completeSlots(sess),
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
 			opts.nodes = args
-			return runRoll(cmd.Context(), d, opts)
+			return runRoll(cmd.Context(), sess, opts)
 		}),
 	}
 	cmdutil.AddTimeout(cmd, &opts.timeout, apply.RollTimeout, "time limit for each node, until the stack is healthy")
@@ -65,118 +65,118 @@ On local, "up" replaces all outdated nodes, and "roll" without names continues a
 }
 
 // completeSlots offers main and data nodes that were not given yet.
-func completeSlots(d *session.Session) cobra.CompletionFunc {
-	return completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
+func completeSlots(sess *session.Session) cobra.CompletionFunc {
+	return completion.FromSpec(sess, func(spec *stacks.Spec, args []string) []string {
 		return slices.DeleteFunc(spec.SlotNames(), func(name string) bool { return slices.Contains(args, name) })
 	})
 }
 
-func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
-	spec, err := d.Spec()
+func runRoll(ctx context.Context, sess *session.Session, opts rollOptions) error {
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	if err := d.CheckUpgradable(ctx); err != nil {
+	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
 
 	workers := slices.Equal(opts.nodes, []string{"workers"})
-	if d.Driver(spec.Provider).Rolls && (workers || len(opts.nodes) == 0) {
-		return finishUpdate(ctx, d, spec)
+	if sess.Driver(spec.Provider).Rolls && (workers || len(opts.nodes) == 0) {
+		return finishUpdate(ctx, sess, spec)
 	}
-	if d.Driver(spec.Provider).InPlace {
+	if sess.Driver(spec.Provider).InPlace {
 		return ops.WithNext(fmt.Errorf("stack %q runs on your own servers, so devctl cannot create new machines", spec.Stack),
 			"reinstall the server, or put another one into devctl:servers; then run %s", "up --allow-replace "+opts.nodes[0])
 	}
 	if workers {
-		return rollWorkers(ctx, d, spec, opts.timeout)
+		return rollWorkers(ctx, sess, spec, opts.timeout)
 	}
 	if err := rollable(spec, opts.nodes); err != nil {
 		return err
 	}
 
-	if !d.HasOwnProgram() {
-		return rollSlots(ctx, d, spec, opts)
+	if !sess.HasOwnProgram() {
+		return rollSlots(ctx, sess, spec, opts)
 	}
 	if machines.NeedsRenewal(spec) {
 		err := fmt.Errorf("only your own program can replace the machines of stack %q, nothing was changed", spec.Stack)
 		return ops.WithNext(err, "name one node in its cluster.Args.Replace, and run %s", "up")
 	}
-	if err := rollSlots(ctx, d, spec, opts); err != nil || len(opts.nodes) > 0 {
+	if err := rollSlots(ctx, sess, spec, opts); err != nil || len(opts.nodes) > 0 {
 		return err
 	}
-	return rollWorkers(ctx, d, spec, opts.timeout) // Pulumi leaves them outdated
+	return rollWorkers(ctx, sess, spec, opts.timeout) // Pulumi leaves them outdated
 }
 
 // rollSlots replaces main and data nodes.
-func rollSlots(ctx context.Context, d *session.Session, spec *stacks.Spec, opts rollOptions) error {
-	release, err := d.Hold(spec.Stack, "roll")
+func rollSlots(ctx context.Context, sess *session.Session, spec *stacks.Spec, opts rollOptions) error {
+	release, err := sess.Hold(spec.Stack, "roll")
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	status, out, err := beforeRoll(ctx, d, spec, opts)
+	status, out, err := beforeRoll(ctx, sess, spec, opts)
 	if err != nil {
 		return err
 	}
 	ops.MarkOutdated(&status, out.Configs)
 	nodes := machines.ToRoll(spec, status, opts.nodes)
 	if len(nodes) == 0 {
-		d.Say("No changes: no main or data node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
+		sess.Say("No changes: no main or data node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
 		return nil
 	}
 
 	var slots driver.Slots
 	if !machines.NeedsRenewal(spec) {
-		if slots, err = d.Slots(ctx, spec); err != nil {
+		if slots, err = sess.Slots(ctx, spec); err != nil {
 			return err
 		}
 	}
 
-	for _, line := range rollPlan(spec, nodes, d.ErrStyle()) {
-		d.Say("%s", line)
+	for _, line := range rollPlan(spec, nodes, sess.ErrStyle()) {
+		sess.Say("%s", line)
 	}
 	question := fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)
-	if err := d.Prompt().Confirm(ctx, question); err != nil {
+	if err := sess.Prompt().Confirm(ctx, question); err != nil {
 		return err
 	}
 
-	return apply.RollNodes(ctx, d, spec, slots, out, nodes, opts.timeout)
+	return apply.RollNodes(ctx, sess, spec, slots, out, nodes, opts.timeout)
 }
 
 // rollWorkers replaces the workers that the last update has left outdated.
-func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, timeout time.Duration) error {
-	release, err := d.Hold(spec.Stack, "roll")
+func rollWorkers(ctx context.Context, sess *session.Session, spec *stacks.Spec, timeout time.Duration) error {
+	release, err := sess.Hold(spec.Stack, "roll")
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	controllers, out, err := d.Reach(ctx, spec.Stack)
+	controllers, out, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer controllers.Close()
 
-	env, err := d.Open(ctx, spec.Stack, nil, nil)
+	env, err := sess.Open(ctx, spec.Stack, nil, nil)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
-	workers, err := d.LeftoversOf(spec.Stack, spec, env).Workers(ctx)
+	workers, err := sess.LeftoversOf(spec.Stack, spec, env).Workers(ctx)
 	if workers == nil {
-		return cmp.Or(err, ops.WithNext(fmt.Errorf("stack %q is not up", spec.Stack), d.Command("up")))
+		return cmp.Or(err, ops.WithNext(fmt.Errorf("stack %q is not up", spec.Stack), sess.Command("up")))
 	}
 
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace the outdated workers of stack %s, new ones first?", spec.Stack)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Replace the outdated workers of stack %s, new ones first?", spec.Stack)); err != nil {
 		return err
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 	roll := machines.WorkerRoll{
-		Stack:   d.Stack(controllers),
+		Stack:   sess.Stack(controllers),
 		Spec:    spec,
 		Workers: workers,
 		Config:  out.Configs[api.RoleWorker],
@@ -187,7 +187,7 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 	}
 	_, changed, err := roll.Run(ctx)
 	if err == nil && !changed {
-		d.Say("No worker of stack %s is outdated.", spec.Stack)
+		sess.Say("No worker of stack %s is outdated.", spec.Stack)
 	}
 	return err
 }
@@ -237,15 +237,15 @@ func noticed(spec *stacks.Spec, role api.Role) string {
 
 // beforeRoll completes what an interrupted roll has left, and returns the status. That is empty if the roll is to
 // repair the only main node.
-func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts rollOptions) (st api.Status, _ *stacks.Outputs, _ error) {
-	c, out, err := d.Reach(ctx, spec.Stack)
+func beforeRoll(ctx context.Context, sess *session.Session, spec *stacks.Spec, opts rollOptions) (st api.Status, _ *stacks.Outputs, _ error) {
+	c, out, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return st, nil, err
 	}
 	defer c.Close()
 
 	if machines.NeedsRenewal(spec) {
-		if err := apply.Prepare(ctx, d, spec, apply.Options{}); err != nil {
+		if err := apply.Prepare(ctx, sess, spec, apply.Options{}); err != nil {
 			return st, out, err
 		}
 	}
@@ -254,40 +254,40 @@ func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts
 	}
 
 	if machines.NeedsRenewal(spec) {
-		if out, err = apply.Renew(ctx, d, spec, "", opts.timeout); err != nil {
+		if out, err = apply.Renew(ctx, sess, spec, "", opts.timeout); err != nil {
 			return st, nil, err
 		}
-		if c, err = d.Dial(out); err != nil {
+		if c, err = sess.Dial(out); err != nil {
 			return st, nil, err
 		}
 		defer c.Close()
 	}
 
-	st, err = machines.StatusToRoll(ctx, d.Stack(c), spec, opts.timeout)
+	st, err = machines.StatusToRoll(ctx, sess.Stack(c), spec, opts.timeout)
 	if err == nil && len(opts.nodes) == 0 {
-		st, err = machines.AwaitMissing(ctx, d.Stack(c), st, opts.timeout)
+		st, err = machines.AwaitMissing(ctx, sess.Stack(c), st, opts.timeout)
 	}
 	return st, out, err
 }
 
 // finishUpdate is the roll of a stack whose updates replace all outdated nodes. Only an interrupted one leaves some.
-func finishUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	c, out, err := d.Reach(ctx, spec.Stack)
+func finishUpdate(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
+	c, out, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
-	st, err := session.AskStatus(ctx, d, c)
+	st, err := session.AskStatus(ctx, sess, c)
 	if err != nil {
 		return err
 	}
 	ops.MarkOutdated(&st, out.Configs)
 	if len(ops.Outdated(st.Nodes)) == 0 {
-		d.Say("No changes: no node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
+		sess.Say("No changes: no node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
 		return nil
 	}
 
-	d.Say("An update has replaced only some nodes of stack %s. Continuing it.", spec.Stack)
-	return apply.Up(ctx, d, apply.Options{Confirmed: d.Global.Yes, Brief: true})
+	sess.Say("An update has replaced only some nodes of stack %s. Continuing it.", spec.Stack)
+	return apply.Up(ctx, sess, apply.Options{Confirmed: sess.Global.Yes, Brief: true})
 }

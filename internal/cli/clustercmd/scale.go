@@ -27,7 +27,7 @@ import (
 // scaleTimeout is how long workers may take to start or stop.
 const scaleTimeout = 10 * time.Minute
 
-func NewScaleCommand(d *session.Session) *cobra.Command {
+func NewScaleCommand(sess *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "scale ROLE COUNT",
@@ -56,32 +56,32 @@ To change other numbers of nodes, edit the spec.`,
   devctl -s sea scale data 7`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly("ROLE", "COUNT"),
-		ValidArgsFunction: completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
+		ValidArgsFunction: completion.FromSpec(sess, func(spec *stacks.Spec, args []string) []string {
 			if facts.Of(spec.Provider).Anonymous {
 				return []string{string(api.RoleData), string(api.RoleWorker)}[2*min(1, len(args)):]
 			}
 			return []string{string(api.RoleWorker)}[min(1, len(args)):]
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runScale(cmd, d, args[0], args[1], timeout)
+			return runScale(cmd, sess, args[0], args[1], timeout)
 		},
 	}
 	cmdutil.AddTimeout(cmd, &timeout, 0, "time limit for the nodes to join (default 10m for workers, and that of up for data nodes)")
 	return cmd
 }
 
-func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeout time.Duration) error {
-	spec, err := d.Spec()
+func runScale(cmd *cobra.Command, sess *session.Session, role, asked string, timeout time.Duration) error {
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	if err := d.CheckUpgradable(cmd.Context()); err != nil {
+	if err := sess.CheckUpgradable(cmd.Context()); err != nil {
 		return err
 	}
 
 	cloud := facts.Of(spec.Provider)
 	if cloud.Anonymous && api.Role(role) == api.RoleData {
-		return scaleData(cmd, d, asked, timeout)
+		return scaleData(cmd, sess, asked, timeout)
 	}
 
 	ctx := cmd.Context()
@@ -89,15 +89,15 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 	if err != nil {
 		return err
 	}
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	err = machines.Scale(ctx, d.Stack(c), cloud, count, cmp.Or(timeout, scaleTimeout))
+	err = machines.Scale(ctx, sess.Stack(c), cloud, count, cmp.Or(timeout, scaleTimeout))
 	if next := (*ops.NextError)(nil); errors.Is(err, context.Canceled) && errors.As(err, &next) {
 		next.Err = &cmdutil.CancelledError{What: cmp.Or(cloud.Title, "the stack") + " continues"}
 	}
@@ -105,23 +105,23 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 }
 
 // scaleData changes the number of data nodes in the spec, and runs up. It is for clouds where controllers cannot start machines.
-func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout time.Duration) error {
+func scaleData(cmd *cobra.Command, sess *session.Session, asked string, timeout time.Duration) error {
 	count, err := strconv.Atoi(asked)
 	if err != nil {
 		return cmdutil.Usagef(cmd, "%q is not a number of data nodes", asked)
 	}
-	if err := session.MayAsk(cmd, d); err != nil {
+	if err := session.MayAsk(cmd, sess); err != nil {
 		return err
 	}
 
-	if _, err := session.Preflight(cmd.Context(), d); err != nil { // before the spec changes
+	if _, err := session.Preflight(cmd.Context(), sess); err != nil { // before the spec changes
 		return err
 	}
-	project, spec, err := d.Project()
+	project, spec, err := sess.Project()
 	if err != nil {
 		return err
 	}
-	if _, err := d.Outputs(cmd.Context(), spec.Stack); err != nil {
+	if _, err := sess.Outputs(cmd.Context(), spec.Stack); err != nil {
 		return err
 	}
 
@@ -129,8 +129,8 @@ func scaleData(cmd *cobra.Command, d *session.Session, asked string, timeout tim
 	if err != nil {
 		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)
 	}
-	d.Say("Set devctl:nodes.data.count from %d to %d in %s.", spec.Nodes.Data.Count, count, file)
-	return apply.Up(cmd.Context(), d, apply.Options{Timeout: timeout, Confirmed: d.Global.Yes, Shrinks: true})
+	sess.Say("Set devctl:nodes.data.count from %d to %d in %s.", spec.Nodes.Data.Count, count, file)
+	return apply.Up(cmd.Context(), sess, apply.Options{Timeout: timeout, Confirmed: sess.Global.Yes, Shrinks: true})
 }
 
 // scalable returns the asked number of workers, or an error if this command cannot change it.

@@ -12,7 +12,7 @@ import (
 	"devctl/internal/cli/session"
 )
 
-func newCompletionCommand(d *session.Session) *cobra.Command {
+func newCompletionCommand(sess *session.Session) *cobra.Command {
 	shells := []string{"bash", "zsh", "fish", "powershell"}
 	cmd := &cobra.Command{
 		Use:   "completion bash|zsh|fish|powershell",
@@ -37,7 +37,7 @@ only reads the spec, and does not contact the cluster.`,
 		},
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		root, out := cmd.Root(), d.Streams.Out
+		root, out := cmd.Root(), sess.Streams.Out
 		switch args[0] {
 		case "bash":
 			if _, err := io.WriteString(out, completion.BashWords); err != nil {

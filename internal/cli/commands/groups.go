@@ -29,7 +29,7 @@ func init() { cobra.EnableCommandSorting = false }
 const groupOther = "Other"
 
 // addCommands adds all commands, grouped by task. Those that a team needs most come first.
-func addCommands(root *cobra.Command, d *session.Session) {
+func addCommands(root *cobra.Command, sess *session.Session) {
 	add := func(group string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: group, Title: group + ":"})
 		for _, cmd := range commands {
@@ -37,70 +37,70 @@ func addCommands(root *cobra.Command, d *session.Session) {
 			root.AddCommand(cmd)
 		}
 	}
-	service := servicecmd.NewServiceCommand(d)
-	service.AddCommand(deploycmd.NewControlCommands(d)...)
-	postgres := postgrescmd.NewPostgresCommand(d, backupcmd.NewPostgresRestoreCommand(d))
+	service := servicecmd.NewServiceCommand(sess)
+	service.AddCommand(deploycmd.NewControlCommands(sess)...)
+	postgres := postgrescmd.NewPostgresCommand(sess, backupcmd.NewPostgresRestoreCommand(sess))
 
 	add("Everyday work",
-		statuscmd.NewStatusCommand(d),
-		deploycmd.NewDeployCommand(d),
-		nodecmd.NewLogsCommand(d),
-		deploycmd.NewHistoryCommand(d),
-		deploycmd.NewRollbackCommand(d),
+		statuscmd.NewStatusCommand(sess),
+		deploycmd.NewDeployCommand(sess),
+		nodecmd.NewLogsCommand(sess),
+		deploycmd.NewHistoryCommand(sess),
+		deploycmd.NewRollbackCommand(sess),
 		service,
-		nodecmd.NewRunCommand(d),
-		nodecmd.NewExecCommand(d),
-		secretcmd.NewSecretsCommand(d),
-		consolecmd.NewConsoleCommand(d),
+		nodecmd.NewRunCommand(sess),
+		nodecmd.NewExecCommand(sess),
+		secretcmd.NewSecretsCommand(sess),
+		consolecmd.NewConsoleCommand(sess),
 	)
 	add("Create and change stacks",
-		stackcmd.NewInitCommand(d),
-		upcmd.NewPreviewCommand(d),
-		upcmd.NewUpCommand(d),
-		upcmd.NewTrustCommand(d),
-		clustercmd.NewScaleCommand(d),
-		upcmd.NewDestroyCommand(d),
-		stackcmd.NewStackCommand(d),
-		configcmd.NewConfigCommand(d),
-		cloudcmd.NewCloudCommand(d),
+		stackcmd.NewInitCommand(sess),
+		upcmd.NewPreviewCommand(sess),
+		upcmd.NewUpCommand(sess),
+		upcmd.NewTrustCommand(sess),
+		clustercmd.NewScaleCommand(sess),
+		upcmd.NewDestroyCommand(sess),
+		stackcmd.NewStackCommand(sess),
+		configcmd.NewConfigCommand(sess),
+		cloudcmd.NewCloudCommand(sess),
 	)
 	add("Store and restore data",
 		postgres,
-		rediscmd.NewRedisCommand(d),
-		servicecmd.NewVolumeCommand(d),
-		backupcmd.NewBackupCommand(d),
-		backupcmd.NewRecoverCommand(d),
+		rediscmd.NewRedisCommand(sess),
+		servicecmd.NewVolumeCommand(sess),
+		backupcmd.NewBackupCommand(sess),
+		backupcmd.NewRecoverCommand(sess),
 	)
 	add("Work in a team",
-		secretcmd.NewAccessCommand(d),
-		cicmd.NewCICommand(d),
-		deploycmd.NewEnvCommand(d),
+		secretcmd.NewAccessCommand(sess),
+		cicmd.NewCICommand(sess),
+		deploycmd.NewEnvCommand(sess),
 	)
 	add("Watch and debug",
-		statuscmd.NewTopCommand(d),
-		alarmcmd.NewAlarmsCommand(d),
-		statuscmd.NewMetricsCommand(d),
-		statuscmd.NewOutputsCommand(d),
-		statuscmd.NewDoctorCommand(d),
-		nodecmd.NewForwardCommand(d),
-		nodecmd.NewCopyCommand(d),
-		nodecmd.NewSSHCommand(d),
-		configcmd.NewRenderCommand(d),
+		statuscmd.NewTopCommand(sess),
+		alarmcmd.NewAlarmsCommand(sess),
+		statuscmd.NewMetricsCommand(sess),
+		statuscmd.NewOutputsCommand(sess),
+		statuscmd.NewDoctorCommand(sess),
+		nodecmd.NewForwardCommand(sess),
+		nodecmd.NewCopyCommand(sess),
+		nodecmd.NewSSHCommand(sess),
+		configcmd.NewRenderCommand(sess),
 	)
 	add("Test a stack",
-		statuscmd.NewVerifyCommand(d),
-		statuscmd.NewChaosCommand(d),
+		statuscmd.NewVerifyCommand(sess),
+		statuscmd.NewChaosCommand(sess),
 	)
 	add("Maintain a stack",
-		upcmd.NewOutdatedCommand(d),
-		clustercmd.NewRebootCommand(d),
-		clustercmd.NewRollCommand(d),
-		clustercmd.NewDrainCommand(d),
-		upcmd.NewRefreshCommand(d),
-		secretcmd.NewCACommand(d),
-		backupcmd.NewEtcdCommand(d),
+		upcmd.NewOutdatedCommand(sess),
+		clustercmd.NewRebootCommand(sess),
+		clustercmd.NewRollCommand(sess),
+		clustercmd.NewDrainCommand(sess),
+		upcmd.NewRefreshCommand(sess),
+		secretcmd.NewCACommand(sess),
+		backupcmd.NewEtcdCommand(sess),
 	)
-	add(groupOther, docscmd.NewDocsCommand(d), newVersionCommand(d), newCompletionCommand(d), upcmd.NewImagesCommand(d))
+	add(groupOther, docscmd.NewDocsCommand(sess), newVersionCommand(sess), newCompletionCommand(sess), upcmd.NewImagesCommand(sess))
 }
 
 // aliases are the other names that a verb has below every command.

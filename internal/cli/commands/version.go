@@ -37,7 +37,7 @@ type versionOptions struct {
 	client bool
 }
 
-func newVersionCommand(d *session.Session) *cobra.Command {
+func newVersionCommand(sess *session.Session) *cobra.Command {
 	var opts versionOptions
 	cmd := &cobra.Command{
 		Use:   "version",
@@ -48,20 +48,20 @@ controllers. It does not fail if they do not respond.`,
   devctl version --client -o json | jq -r .devctl`,
 		Annotations: cmdutil.Needs(cmdutil.NoStack),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runVersion(cmd.Context(), d, opts) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runVersion(cmd.Context(), sess, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.client, "client", false, "do not ask the controllers")
 	return cmd
 }
 
-func runVersion(ctx context.Context, d *session.Session, opts versionOptions) error {
+func runVersion(ctx context.Context, sess *session.Session, opts versionOptions) error {
 	v := versionView{
 		Devctl: version.Version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
-		Engine: engine.Version(), Stack: d.Global.Stack, Controllers: []controllerVersion{},
+		Engine: engine.Version(), Stack: sess.Global.Stack, Controllers: []controllerVersion{},
 	}
 	if !opts.client {
-		v.Controllers = controllerVersions(ctx, d)
+		v.Controllers = controllerVersions(ctx, sess)
 	}
 	g := output.NewGrid()
 	g.Row("devctl", v.Devctl+" ("+v.Go+", "+v.Platform+")")
@@ -76,18 +76,18 @@ func runVersion(ctx context.Context, d *session.Session, opts versionOptions) er
 			g.Row("controller", fmt.Sprintf("%s on %s", c.Version, c.Node))
 		}
 	}
-	return output.Write(d.Streams.Out, opts.format, v, g.Write)
+	return output.Write(sess.Streams.Out, opts.format, v, g.Write)
 }
 
 // controllerVersions asks every controller of the stack for its version. It returns none if the stack is not up.
-func controllerVersions(ctx context.Context, d *session.Session) []controllerVersion {
-	_, out, err := d.Standing(ctx)
+func controllerVersions(ctx context.Context, sess *session.Session) []controllerVersion {
+	_, out, err := sess.Standing(ctx)
 	if err != nil {
 		return []controllerVersion{}
 	}
 
 	all := []controllerVersion{}
-	for _, c := range d.AskEachController(ctx, out) {
+	for _, c := range sess.AskEachController(ctx, out) {
 		v := controllerVersion{Address: c.Address, Node: c.Node, Version: c.Version, Leader: c.Leader}
 		if c.Err != nil {
 			v.Error = c.Err.Error()

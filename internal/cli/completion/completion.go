@@ -16,16 +16,16 @@ import (
 )
 
 // Stacks offers the stacks of the project.
-func Stacks(d *session.Session) cobra.CompletionFunc {
+func Stacks(sess *session.Session) cobra.CompletionFunc {
 	return func(_ *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
-		_, names, _ := d.Stacks()
+		_, names, _ := sess.Stacks()
 		return startingWith(toComplete, names), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
 // Nodes offers the nodes of the stack as the only argument.
-func Nodes(d *session.Session) cobra.CompletionFunc {
-	return FromSpec(d, func(spec *stacks.Spec, args []string) []string {
+func Nodes(sess *session.Session) cobra.CompletionFunc {
+	return FromSpec(sess, func(spec *stacks.Spec, args []string) []string {
 		if len(args) > 0 {
 			return nil
 		}
@@ -36,24 +36,24 @@ func Nodes(d *session.Session) cobra.CompletionFunc {
 }
 
 // Services offers the stack's own services as the first argument.
-func Services(d *session.Session) cobra.CompletionFunc {
-	return FromSpec(d, func(spec *stacks.Spec, args []string) []string {
+func Services(sess *session.Session) cobra.CompletionFunc {
+	return FromSpec(sess, func(spec *stacks.Spec, args []string) []string {
 		if len(args) > 0 {
 			return nil
 		}
-		services, _ := d.Services().Load(spec, &compose.Vault{})
+		services, _ := sess.Services().Load(spec, &compose.Vault{})
 		return session.ServiceNames(services)
 	})
 }
 
 // Volumes offers the volumes of the stack's Compose files as the first argument. The second one is a file.
-func Volumes(d *session.Session) cobra.CompletionFunc {
+func Volumes(sess *session.Session) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		return FromSpec(d, func(spec *stacks.Spec, _ []string) []string {
-			services, _ := d.Services().Load(spec, &compose.Vault{})
+		return FromSpec(sess, func(spec *stacks.Spec, _ []string) []string {
+			services, _ := sess.Services().Load(spec, &compose.Vault{})
 			var names []string
 			for _, s := range services {
 				for _, v := range s.Volumes {
@@ -66,8 +66,8 @@ func Volumes(d *session.Session) cobra.CompletionFunc {
 }
 
 // Targets offers nodes and the stack's own services as the first argument.
-func Targets(d *session.Session) cobra.CompletionFunc {
-	nodes, services := Nodes(d), Services(d)
+func Targets(sess *session.Session) cobra.CompletionFunc {
+	nodes, services := Nodes(sess), Services(sess)
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		offers, directive := nodes(cmd, args, word)
 		more, _ := services(cmd, args, word)
@@ -76,12 +76,12 @@ func Targets(d *session.Session) cobra.CompletionFunc {
 }
 
 // FromSpec offers names that only depend on the spec.
-func FromSpec(d *session.Session, offer func(*stacks.Spec, []string) []string) cobra.CompletionFunc {
+func FromSpec(sess *session.Session, offer func(*stacks.Spec, []string) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
-		if err := d.Bind(cmd); err != nil {
+		if err := sess.Bind(cmd); err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		spec, err := d.Spec()
+		spec, err := sess.Spec()
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}

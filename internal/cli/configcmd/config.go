@@ -18,7 +18,7 @@ import (
 	"devctl/stacks"
 )
 
-func NewConfigCommand(d *session.Session) *cobra.Command {
+func NewConfigCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "config",
 		Short: "Describe, validate and compare specs",
@@ -27,10 +27,10 @@ nothing.`,
 		Example: `  devctl config check
   devctl config diff staging prod
   devctl config schema`,
-	}, newConfigCheckCommand(d), newConfigDiffCommand(d), newConfigSchemaCommand(d))
+	}, newConfigCheckCommand(sess), newConfigDiffCommand(sess), newConfigSchemaCommand(sess))
 }
 
-func newConfigSchemaCommand(d *session.Session) *cobra.Command {
+func newConfigSchemaCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print the JSON Schema of specs",
@@ -40,13 +40,13 @@ spec with the line "# yaml-language-server: $schema=FILE".`,
 		Annotations: cmdutil.Needs(cmdutil.NoStack),
 		Args:        cmdutil.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			_, err := io.WriteString(d.Streams.Out, strings.TrimRight(string(stacks.Schema()), "\n")+"\n")
+			_, err := io.WriteString(sess.Streams.Out, strings.TrimRight(string(stacks.Schema()), "\n")+"\n")
 			return err
 		},
 	}
 }
 
-func newConfigCheckCommand(d *session.Session) *cobra.Command {
+func newConfigCheckCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check [FILE|-]",
 		Short: "Validate a spec, and report all problems at once",
@@ -63,41 +63,41 @@ In the repository of an app, it checks the app's Compose files, and what its sta
 		Annotations: cmdutil.Needs(cmdutil.Project, cmdutil.PinnedVersion),
 		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return ops.Abandonable(d.Interrupted, func() error { return runCheck(cmd.Context(), d, args) })
+			return ops.Abandonable(sess.Interrupted, func() error { return runCheck(cmd.Context(), sess, args) })
 		},
 	}
 }
 
-func runCheck(ctx context.Context, d *session.Session, args []string) error {
+func runCheck(ctx context.Context, sess *session.Session, args []string) error {
 	switch {
 	case len(args) > 0:
-		return checkFile(d, args[0])
-	case d.InApp():
-		return checkApp(ctx, d)
+		return checkFile(sess, args[0])
+	case sess.InApp():
+		return checkApp(ctx, sess)
 	}
-	return checkStack(ctx, d)
+	return checkStack(ctx, sess)
 }
 
-func checkStack(ctx context.Context, d *session.Session) error {
-	spec, err := d.CheckedSpec()
+func checkStack(ctx context.Context, sess *session.Session) error {
+	spec, err := sess.CheckedSpec()
 	if err != nil {
 		return err
 	}
-	if err := d.CheckFeasible(spec); err != nil {
+	if err := sess.CheckFeasible(spec); err != nil {
 		return err
 	}
-	if err := checkServices(d, spec); err != nil {
+	if err := checkServices(sess, spec); err != nil {
 		return err
 	}
-	d.SayNotes(spec)
-	if err := checkRefusals(ctx, d, spec); err != nil {
+	sess.SayNotes(spec)
+	if err := checkRefusals(ctx, sess, spec); err != nil {
 		return err
 	}
-	return checked(d, "the spec of stack "+spec.Stack, spec)
+	return checked(sess, "the spec of stack "+spec.Stack, spec)
 }
 
-func checkFile(d *session.Session, file string) error {
-	data, err := session.ReadText(d, file)
+func checkFile(sess *session.Session, file string) error {
+	data, err := session.ReadText(sess, file)
 	if err != nil {
 		return &cmdutil.UsageError{Command: "devctl config check", Err: fmt.Errorf("read spec: %w", err)}
 	}
@@ -105,7 +105,7 @@ func checkFile(d *session.Session, file string) error {
 	if file == "-" {
 		name = "stdin"
 	}
-	spec, err := stacks.Parse(name, data, stackOf(file, d.Global.Stack))
+	spec, err := stacks.Parse(name, data, stackOf(file, sess.Global.Stack))
 	if err != nil {
 		return err
 	}
@@ -114,19 +114,19 @@ func checkFile(d *session.Session, file string) error {
 			return err
 		}
 	}
-	if err := d.CheckFeasible(spec); err != nil {
+	if err := sess.CheckFeasible(spec); err != nil {
 		return err
 	}
-	if err := d.CheckSize(spec, nil); err != nil {
+	if err := sess.CheckSize(spec, nil); err != nil {
 		return err
 	}
 	if len(spec.Services) > 0 {
-		d.Global.Stack = spec.Stack
-		d.Say("This does not check its Compose files: %s does.", d.Command("config check"))
+		sess.Global.Stack = spec.Stack
+		sess.Say("This does not check its Compose files: %s does.", sess.Command("config check"))
 	}
-	d.Warn(spec.OpenToAll())
-	d.Warn(spec.Risks())
-	return checked(d, name, spec)
+	sess.Warn(spec.OpenToAll())
+	sess.Warn(spec.Risks())
+	return checked(sess, name, spec)
 }
 
 // stackOf returns the stack named by a spec's file name, or else the selected stack.
@@ -138,12 +138,12 @@ func stackOf(file, stack string) string {
 	return stack
 }
 
-func checked(d *session.Session, what string, spec *stacks.Spec) error {
-	if d.Global.Quiet {
+func checked(sess *session.Session, what string, spec *stacks.Spec) error {
+	if sess.Global.Quiet {
 		return nil
 	}
 	nodes := ops.Count(spec.Size(), "node", "nodes")
-	_, err := fmt.Fprintf(d.Streams.Err, "%s is valid: provider %s, %s%s\n", what, spec.Provider, nodes, endpointOf(spec))
+	_, err := fmt.Fprintf(sess.Streams.Err, "%s is valid: provider %s, %s%s\n", what, spec.Provider, nodes, endpointOf(spec))
 	return err
 }
 

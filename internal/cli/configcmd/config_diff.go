@@ -16,7 +16,7 @@ import (
 	"devctl/stacks"
 )
 
-func newConfigDiffCommand(d *session.Session) *cobra.Command {
+func newConfigDiffCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "diff STACK STACK",
@@ -27,17 +27,17 @@ files. Secrets that differ are named, but never shown.`,
   devctl config diff staging prod -o json | jq -r '.[].key'`,
 		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("STACK", "STACK"),
-		ValidArgsFunction: completeTwoStacks(d),
+		ValidArgsFunction: completeTwoStacks(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runConfigDiff(cmd.Context(), d, args[0], args[1], format)
+			return runConfigDiff(cmd.Context(), sess, args[0], args[1], format)
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runConfigDiff(ctx context.Context, d *session.Session, left, right string, format output.Format) error {
-	project, err := stacks.FindProject(d.Global.Dir)
+func runConfigDiff(ctx context.Context, sess *session.Session, left, right string, format output.Format) error {
+	project, err := stacks.FindProject(sess.Global.Dir)
 	if err != nil {
 		return err
 	}
@@ -49,21 +49,21 @@ func runConfigDiff(ctx context.Context, d *session.Session, left, right string, 
 	if err != nil {
 		return err
 	}
-	d.Variables.Offline = true
-	d.Unlock(l)
-	d.Unlock(r)
+	sess.Variables.Offline = true
+	sess.Unlock(l)
+	sess.Unlock(r)
 	differences := stacks.Diff(l, r)
-	services, missing, err := d.Services().Diff(ctx, l, r)
+	services, missing, err := sess.Services().Diff(ctx, l, r)
 	if err != nil {
-		d.Warnf("the services are not compared: %s", err)
+		sess.Warnf("the services are not compared: %s", err)
 	} else if len(missing) > 0 {
-		d.Say("Not compared, because this machine lacks them: %s.", strings.Join(missing, ", "))
+		sess.Say("Not compared, because this machine lacks them: %s.", strings.Join(missing, ", "))
 	}
 	differences = append(differences, services...)
 	if len(differences) == 0 {
-		return d.Write(format, differences, fmt.Sprintf("The specs of %s and %s do not differ.", left, right))
+		return sess.Write(format, differences, fmt.Sprintf("The specs of %s and %s do not differ.", left, right))
 	}
-	return d.Write(format, differences, diffTable(left, right, differences)...)
+	return sess.Write(format, differences, diffTable(left, right, differences)...)
 }
 
 // diffTable returns the lines of a table with at most 120 columns. Long values continue below.
@@ -99,8 +99,8 @@ func cutLine(text string, width int) (line, rest string) {
 }
 
 // completeTwoStacks offers a stack for the first argument and another one for the second.
-func completeTwoStacks(d *session.Session) cobra.CompletionFunc {
-	all := completion.Stacks(d)
+func completeTwoStacks(sess *session.Session) cobra.CompletionFunc {
+	all := completion.Stacks(sess)
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		offers, directive := all(cmd, args, toComplete)
 		rest := lists.Filter(offers, func(offer cobra.Completion) bool {

@@ -44,7 +44,7 @@ type rendered struct {
 	text string
 }
 
-func NewRenderCommand(d *session.Session) *cobra.Command {
+func NewRenderCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "render",
 		Short: "Print the Ignition configs, Butane configs and systemd units of nodes",
@@ -53,17 +53,17 @@ Secrets are shown by name only.`,
 		Example: `  devctl render butane --role main
   devctl render units --node data-1 --to rendered`,
 	},
-		newRenderKind(d, "ignition", "Print Ignition configs",
+		newRenderKind(sess, "ignition", "Print Ignition configs",
 			`Prints the Ignition config of a role. All its machines share this config, and it contains no secrets. With --node,
 prints the config of one machine: the role's config, its secret files (by name only) and the machine's identity.`,
 			`  devctl render ignition --role main | jq '.systemd.units[].name'
   devctl render ignition --node data-1 | ignition-validate -`, renderer.ignition),
-		newRenderKind(d, "butane", "Print Butane configs",
+		newRenderKind(sess, "butane", "Print Butane configs",
 			`Prints the Butane config of a role, the readable form of its Ignition config, and then your snippets for it.
 With --node, also prints the Butane config of the role's secret files (by name only).`,
 			`  devctl render butane --role data
   devctl render butane --to rendered`, renderer.butane),
-		newRenderKind(d, "units", "Print the systemd units of nodes and the files of services",
+		newRenderKind(sess, "units", "Print the systemd units of nodes and the files of services",
 			`Prints the systemd units that come with a machine, and the units and files that are deployed on it when all nodes
 have joined. Secrets in files are placeholders, which the node's agent replaces.`,
 			`  devctl render units --node data-1
@@ -71,7 +71,7 @@ have joined. Secrets in files are placeholders, which the node's agent replaces.
 	)
 }
 
-func newRenderKind(d *session.Session, kind, short, long, example string, render func(renderer) ([]rendered, error)) *cobra.Command {
+func newRenderKind(sess *session.Session, kind, short, long, example string, render func(renderer) ([]rendered, error)) *cobra.Command {
 	var opts renderOptions
 	cmd := &cobra.Command{
 		Use:         kind,
@@ -81,24 +81,24 @@ func newRenderKind(d *session.Session, kind, short, long, example string, render
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := d.Spec()
+			spec, err := sess.Spec()
 			if err != nil {
 				return err
 			}
 			if err := opts.complete(cmd, spec); err != nil {
 				return err
 			}
-			set, err := d.Images()
+			set, err := sess.Images()
 			if err != nil {
 				return err
 			}
 			// No command for a secret runs, and the names of secrets say nothing about their values.
 			vault := &compose.Vault{Offline: true, Hash: func(string) (string, error) { return api.HashOf(""), nil }}
-			services, err := d.Services().Render(cmd.Context(), spec, vault)
+			services, err := sess.Services().Render(cmd.Context(), spec, vault)
 			if err != nil {
 				return err
 			}
-			files, err := render(renderer{spec, services, set, d.CloudOf(spec, set, nil).Boot(), opts})
+			files, err := render(renderer{spec, services, set, sess.CloudOf(spec, set, nil).Boot(), opts})
 			if err != nil {
 				return fmt.Errorf("render %s of stack %q: %w", kind, spec.Stack, err)
 			}
@@ -107,14 +107,14 @@ func newRenderKind(d *session.Session, kind, short, long, example string, render
 				files[i].name = mask.Text(files[i].name)
 				files[i].text = mask.Text(files[i].text)
 			}
-			return writeRendered(d, opts.dir, files)
+			return writeRendered(sess, opts.dir, files)
 		},
 	}
 	cmd.Flags().Var(&opts.role, "role", "only this role: main, worker or data")
 	cmd.Flags().StringVar(&opts.node, "node", "", "only this node, for example data-1")
 	cmd.Flags().StringVar(&opts.dir, "to", "", "write the files into this `FOLDER` instead of stdout")
 	cmdutil.MustRegister(cmd, "role", cobra.FixedCompletions(roleNames(), cobra.ShellCompDirectiveNoFileComp))
-	cmdutil.MustRegister(cmd, "node", completion.Nodes(d))
+	cmdutil.MustRegister(cmd, "node", completion.Nodes(sess))
 	return cmd
 }
 
@@ -283,9 +283,9 @@ func indentJSON(data []byte) string {
 }
 
 // writeRendered writes files to a folder. Without a folder it writes them to stdout, with headers if there are several.
-func writeRendered(d *session.Session, dir string, files []rendered) error {
+func writeRendered(sess *session.Session, dir string, files []rendered) error {
 	if dir == "" {
-		return printRendered(d.Streams.Out, files)
+		return printRendered(sess.Streams.Out, files)
 	}
 	for _, f := range files {
 		path := filepath.Join(dir, f.name)
@@ -296,7 +296,7 @@ func writeRendered(d *session.Session, dir string, files []rendered) error {
 			return fmt.Errorf("write %s: %w", path, err)
 		}
 	}
-	fmt.Fprintf(d.Streams.Err, "%s written to %s\n", ops.Count(len(files), "file", "files"), dir)
+	fmt.Fprintf(sess.Streams.Err, "%s written to %s\n", ops.Count(len(files), "file", "files"), dir)
 	return nil
 }
 

@@ -23,7 +23,7 @@ import (
 const checkTimeout = 3 * time.Second
 
 // NewConsoleCommand returns `devctl console`.
-func NewConsoleCommand(d *session.Session) *cobra.Command {
+func NewConsoleCommand(sess *session.Session) *cobra.Command {
 	var port int
 	var noBrowser bool
 	cmd := &cobra.Command{
@@ -43,7 +43,7 @@ For a console that your whole team can open, set devctl:console.host in the spec
 			if port < 0 || port > math.MaxUint16 {
 				return cmdutil.Usagef(cmd, "--port does not take \"%d\": use 1 to %d", port, math.MaxUint16)
 			}
-			return runConsole(cmd.Context(), d, port, !noBrowser)
+			return runConsole(cmd.Context(), sess, port, !noBrowser)
 		},
 	}
 	cmd.Flags().IntVar(&port, "port", 0, "listen on this `port` instead of a free one")
@@ -51,32 +51,32 @@ For a console that your whole team can open, set devctl:console.host in the spec
 	return cmd
 }
 
-func runConsole(ctx context.Context, d *session.Session, port int, open bool) error {
-	c, _, err := d.Controllers(ctx)
+func runConsole(ctx context.Context, sess *session.Session, port int, open bool) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := checkAccess(ctx, d, c); err != nil {
+	if err := checkAccess(ctx, sess, c); err != nil {
 		return err
 	}
 	l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
 	if err != nil {
 		return ops.WithNext(fmt.Errorf("serve the console: %w", err), "%s chooses a free port", "console")
 	}
-	user := console.Session{Stack: d.Global.Stack, User: api.OwnerAdmin, Role: api.Admin}
-	if d.Global.Access != "" {
-		user.User, user.Role = d.Access.Name, d.Access.Role
+	user := console.Session{Stack: sess.Global.Stack, User: api.OwnerAdmin, Role: api.Admin}
+	if sess.Global.Access != "" {
+		user.User, user.Role = sess.Access.Name, sess.Access.Role
 	}
 	pages, origin := console.NewLocal(user, console.Relay(c)), "http://"+l.Addr().String()
-	printLink := func(link string) { fmt.Fprintln(d.Streams.Out, origin+link) }
+	printLink := func(link string) { fmt.Fprintln(sess.Streams.Out, origin+link) }
 	pages.Used = printLink
 	if open {
-		if err := openBrowser(d.Getenv, origin+pages.LaunchLink()); err != nil {
-			d.Say("Cannot open a browser: %v.", err)
+		if err := openBrowser(sess.Getenv, origin+pages.LaunchLink()); err != nil {
+			sess.Say("Cannot open a browser: %v.", err)
 		}
 	}
-	d.Say("The console of stack %s runs until you press Ctrl-C. Each link signs one browser in as %s:", user.Stack, user.User)
+	sess.Say("The console of stack %s runs until you press Ctrl-C. Each link signs one browser in as %s:", user.Stack, user.User)
 	printLink(pages.Link())
 
 	server := &http.Server{Handler: pages, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute}
@@ -88,12 +88,12 @@ func runConsole(ctx context.Context, d *session.Session, port int, open bool) er
 }
 
 // checkAccess fails if the controllers refuse the user. If they do not answer, the console starts anyway, and shows their return.
-func checkAccess(ctx context.Context, d *session.Session, c session.Cluster) error {
+func checkAccess(ctx context.Context, sess *session.Session, c session.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	_, err := c.Health(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		d.Say("warning: the controllers do not answer, so the console waits for them")
+		sess.Say("warning: the controllers do not answer, so the console waits for them")
 		return nil
 	}
 	return err

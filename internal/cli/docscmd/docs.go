@@ -23,7 +23,7 @@ const (
 )
 
 // NewDocsCommand returns `devctl docs`.
-func NewDocsCommand(d *session.Session) *cobra.Command {
+func NewDocsCommand(sess *session.Session) *cobra.Command {
 	var noPager bool
 
 	cmd := &cobra.Command{
@@ -39,17 +39,17 @@ On a terminal, the text goes to the pager in PAGER, or to less.`,
   devctl docs servers
   devctl docs failover   # searches for a term`,
 		Annotations:       cmdutil.Needs(cmdutil.NoStack),
-		ValidArgsFunction: completeTopics(d),
+		ValidArgsFunction: completeTopics(sess),
 		RunE: func(_ *cobra.Command, args []string) error {
-			lines, err := read(d, strings.TrimSpace(strings.Join(args, " ")))
+			lines, err := read(sess, strings.TrimSpace(strings.Join(args, " ")))
 			if err != nil {
 				return err
 			}
 
 			if noPager {
-				return output.WriteLines(d.Streams.Out, lines)
+				return output.WriteLines(sess.Streams.Out, lines)
 			}
-			return show(d, lines)
+			return show(sess, lines)
 		},
 	}
 
@@ -58,13 +58,13 @@ On a terminal, the text goes to the pager in PAGER, or to less.`,
 }
 
 // read returns the lines of the one topic that a query finds. Without a query, it returns the list of pages.
-func read(d *session.Session, query string) ([]string, error) {
-	m, err := manual.Load(d.Manual)
+func read(sess *session.Session, query string) ([]string, error) {
+	m, err := manual.Load(sess.Manual)
 	if err != nil {
 		return nil, err
 	}
 
-	layout := manual.Layout{Width: textWidth(d.Streams), Style: d.OutStyle(), Command: d.Program + " docs"}
+	layout := manual.Layout{Width: textWidth(sess.Streams), Style: sess.OutStyle(), Command: sess.Program + " docs"}
 	if query == "" {
 		return listPages(m, layout), nil
 	}
@@ -138,9 +138,9 @@ func usageError(message, next string) error {
 }
 
 // completeTopics offers the names of pages, and after a slash those of sections.
-func completeTopics(d *session.Session) cobra.CompletionFunc {
+func completeTopics(sess *session.Session) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, typed string) (offers []string, _ cobra.ShellCompDirective) {
-		m, err := manual.Load(d.Manual)
+		m, err := manual.Load(sess.Manual)
 		if err != nil || len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}

@@ -14,10 +14,10 @@ import (
 )
 
 // show writes lines to stdout. On a terminal it uses a pager, as git does.
-func show(d *session.Session, lines []string) error {
-	pager := choosePager(d)
+func show(sess *session.Session, lines []string) error {
+	pager := choosePager(sess)
 	if pager == "" {
-		return output.WriteLines(d.Streams.Out, lines)
+		return output.WriteLines(sess.Streams.Out, lines)
 	}
 
 	// The pager handles Ctrl-C itself, and must restore the terminal before devctl exits.
@@ -27,11 +27,11 @@ func show(d *session.Session, lines []string) error {
 
 	cmd := exec.Command("sh", "-c", pager)
 	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
-	cmd.Stdout = d.Streams.Out
-	cmd.Stderr = d.Streams.Err
+	cmd.Stdout = sess.Streams.Out
+	cmd.Stderr = sess.Streams.Err
 
 	// With these options, less shows colors, exits if the text fits on the screen, and leaves the text there.
-	cmd.Env = append(d.Environ(), "LESS="+cmp.Or(d.Getenv("LESS"), "FRX"))
+	cmd.Env = append(sess.Environ(), "LESS="+cmp.Or(sess.Getenv("LESS"), "FRX"))
 
 	err := cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && !exit.Exited() {
@@ -44,12 +44,12 @@ func show(d *session.Session, lines []string) error {
 }
 
 // choosePager returns a shell command, or "" if the text should be printed directly.
-func choosePager(d *session.Session) string {
-	if !d.Streams.OutTerminal || d.Getenv("TERM") == "dumb" {
+func choosePager(sess *session.Session) string {
+	if !sess.Streams.OutTerminal || sess.Getenv("TERM") == "dumb" {
 		return ""
 	}
 
-	for _, variable := range d.Environ() {
+	for _, variable := range sess.Environ() {
 		if pager, ok := strings.CutPrefix(variable, "PAGER="); ok {
 			return pager
 		}

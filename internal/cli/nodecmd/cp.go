@@ -15,7 +15,7 @@ import (
 )
 
 // NewCopyCommand returns `devctl cp`.
-func NewCopyCommand(d *session.Session) *cobra.Command {
+func NewCopyCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "cp SOURCE TARGET",
 		Short: "Copy files to or from a container of a service",
@@ -35,7 +35,7 @@ With --access, this needs the role operator.`,
 			if (source == "") == (target == "") || from == "" || to == "" || from == "-" || to == "-" {
 				return cmdutil.Usagef(cmd, "one argument must be SERVICE:PATH, and the other a path on this machine")
 			}
-			container, err := containerOf(cmd.Context(), d, source+target)
+			container, err := containerOf(cmd.Context(), sess, source+target)
 			if err != nil {
 				return err
 			}
@@ -61,12 +61,12 @@ func splitPlace(arg string) (service, path string) {
 }
 
 // containerOf returns the container of an instance, or the first one of a service.
-func containerOf(ctx context.Context, d *session.Session, name string) (transfer.Container, error) {
-	found, err := findInstance(ctx, d, name, nil)
+func containerOf(ctx context.Context, sess *session.Session, name string) (transfer.Container, error) {
+	found, err := findInstance(ctx, sess, name, nil)
 	return transfer.Container{Run: func(req api.ExecRequest, in io.Reader, out io.Writer) error {
 		var complaint strings.Builder
 		req.Node, req.Unit = found.Node, found.Unit
-		code, err := execute(ctx, d, req, in, out, &complaint)
+		code, err := execute(ctx, sess, req, in, out, &complaint)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()

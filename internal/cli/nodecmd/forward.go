@@ -20,7 +20,7 @@ import (
 )
 
 // NewForwardCommand returns `devctl forward`.
-func NewForwardCommand(d *session.Session) *cobra.Command {
+func NewForwardCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "forward SERVICE [LOCAL:]PORT",
 		Short: "Forward a local port to a service",
@@ -34,7 +34,7 @@ Connections go through the controllers, and need no SSH. With --access, you need
   devctl --access prod-bob.json forward db 0:5432`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("SERVICE", "PORT"),
-		ValidArgsFunction: completion.Services(d),
+		ValidArgsFunction: completion.Services(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			local, far, both := strings.Cut(args[1], ":")
 			if !both {
@@ -45,13 +45,13 @@ Connections go through the controllers, and need no SSH. With --access, you need
 			if errLocal != nil || err != nil || port == 0 {
 				return cmdutil.Usagef(cmd, "%q is not a TCP port: write 5432, or 15432:5432 for another port on this machine", args[1])
 			}
-			return runForward(cmd.Context(), d, local, api.ForwardRequest{Name: d.ServiceName(args[0]), Port: int(port)})
+			return runForward(cmd.Context(), sess, local, api.ForwardRequest{Name: sess.ServiceName(args[0]), Port: int(port)})
 		},
 	}
 }
 
-func runForward(ctx context.Context, d *session.Session, local string, to api.ForwardRequest) error {
-	c, _, err := d.Controllers(ctx)
+func runForward(ctx context.Context, sess *session.Session, local string, to api.ForwardRequest) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
@@ -66,12 +66,12 @@ func runForward(ctx context.Context, d *session.Session, local string, to api.Fo
 	if err != nil {
 		return ops.WithNext(err, "%s chooses a free port", fmt.Sprintf("forward %s 0:%d", to.Name, to.Port))
 	}
-	fmt.Fprintln(d.Streams.Out, l.Addr())
-	d.Say("Forwarding %s to port %d of %s. Press Ctrl-C to stop.", l.Addr(), to.Port, to.Name)
+	fmt.Fprintln(sess.Streams.Out, l.Addr())
+	sess.Say("Forwarding %s to port %d of %s. Press Ctrl-C to stop.", l.Addr(), to.Port, to.Name)
 	var mu sync.Mutex
 	return access.Forward(ctx, l, connect, func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
-		d.Say("warning: %v", err)
+		sess.Say("warning: %v", err)
 	})
 }

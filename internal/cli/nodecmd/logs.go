@@ -47,7 +47,7 @@ type journals struct {
 	read     func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (exit int, err error)
 }
 
-func NewLogsCommand(d *session.Session) *cobra.Command {
+func NewLogsCommand(sess *session.Session) *cobra.Command {
 	var opts logsOptions
 	var since string
 	cmd := &cobra.Command{
@@ -80,14 +80,14 @@ With x-devctl.log_requests, it shows all requests.`,
 			}
 			opts.all = !cmd.Flags().Changed("lines")
 			var ok bool
-			if opts.since, ok = parseSince(since, d.Now()); !ok {
+			if opts.since, ok = parseSince(since, sess.Now()); !ok {
 				return cmdutil.Usagef(cmd, "--since does not take %q: use an age such as 10m or 48h, or a time such as 2026-01-31T08:00:00Z", since)
 			}
 			opts.since = opts.since.Truncate(time.Second) // as in the lines
 			return nil
 		},
-		ValidArgsFunction: completeLogs(d),
-		RunE:              func(cmd *cobra.Command, args []string) error { return runLogs(cmd.Context(), d, opts, args) },
+		ValidArgsFunction: completeLogs(sess),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runLogs(cmd.Context(), sess, opts, args) },
 	}
 	cmd.Flags().BoolVarP(&opts.follow, "follow", "f", false, "follow new lines")
 	cmd.Flags().IntVarP(&opts.lines, "lines", "n", 200, "number of lines per node")
@@ -95,17 +95,17 @@ With x-devctl.log_requests, it shows all requests.`,
 	return cmd
 }
 
-func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []string) error {
-	from, mistakes, err := openJournals(ctx, d)
+func runLogs(ctx context.Context, sess *session.Session, opts logsOptions, args []string) error {
+	from, mistakes, err := openJournals(ctx, sess)
 	if err != nil {
 		return err
 	}
-	args = lists.Map(args, func(name string) string { return from.ofApp(name, d.ServiceName(name)) })
+	args = lists.Map(args, func(name string) string { return from.ofApp(name, sess.ServiceName(name)) })
 	if slices.Contains(from.nodes, args[0]) {
-		return nodeLogs(ctx, d, opts, from, args[0], args[1:])
+		return nodeLogs(ctx, sess, opts, from, args[0], args[1:])
 	}
 	if from.unknown(args) >= 0 && !from.hasHost(args) { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
-		if deployed, err := deployedJournals(ctx, d); err == nil {
+		if deployed, err := deployedJournals(ctx, sess); err == nil {
 			from.services = append(from.services, deployed.services...)
 			from.units = lists.Union(from.units, deployed.units)
 		}
@@ -113,9 +113,9 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 	at := from.unknown(args)
 	switch {
 	case at < 0:
-		return unitLogs(ctx, d, opts, from, args)
+		return unitLogs(ctx, sess, opts, from, args)
 	case from.hasHost(args):
-		return hostLogs(ctx, d, opts, from, args[0])
+		return hostLogs(ctx, sess, opts, from, args[0])
 	case mistakes != nil: // it may be the name of a service
 		return mistakes
 	}
@@ -149,13 +149,13 @@ func (j journals) unknown(names []string) int {
 
 // openJournals finds the logs of the selected stack. The logs of most units must be readable even if the Compose files contain
 // mistakes, which it returns separately.
-func openJournals(ctx context.Context, d *session.Session) (from journals, mistakes, err error) {
-	if d.Global.Access == "" && d.Global.App == "" {
-		spec, err := d.Spec()
+func openJournals(ctx context.Context, sess *session.Session) (from journals, mistakes, err error) {
+	if sess.Global.Access == "" && sess.Global.App == "" {
+		spec, err := sess.Spec()
 		if err != nil {
 			return from, nil, err
 		}
-		if exec := d.Driver(spec.Provider).Exec; exec != nil {
+		if exec := sess.Driver(spec.Provider).Exec; exec != nil {
 			from = journals{stack: spec.Stack, nodes: ops.NodeNames(spec), units: shortUnits(spec)}
 			for _, spare := range spec.Spares() { // only those that run; logs must work without controllers
 				if _, err := exec(ctx, spec.Stack, spare.Name, process.Options{Argv: []string{"true"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
@@ -168,11 +168,11 @@ func openJournals(ctx context.Context, d *session.Session) (from journals, mista
 				code, err := exec(ctx, spec.Stack, req.Node, command)
 				return code, cmp.Or(err, printer.Close())
 			}
-			from.services, mistakes = d.Services().Load(spec, &compose.Vault{})
+			from.services, mistakes = sess.Services().Load(spec, &compose.Vault{})
 			return from, mistakes, nil
 		}
 	}
-	from, err = deployedJournals(ctx, d)
+	from, err = deployedJournals(ctx, sess)
 	return from, nil, err
 }
 
@@ -184,12 +184,12 @@ func logsCommand(req api.LogsRequest) []string {
 }
 
 // deployedJournals returns the logs that the controllers know.
-func deployedJournals(ctx context.Context, d *session.Session) (from journals, err error) {
-	c, err := d.Connect(ctx) // devctl ends before its connections matter
+func deployedJournals(ctx context.Context, sess *session.Session) (from journals, err error) {
+	c, err := sess.Connect(ctx) // devctl ends before its connections matter
 	if err != nil {
 		return from, err
 	}
-	st, err := session.AskStatus(ctx, d, c)
+	st, err := session.AskStatus(ctx, sess, c)
 	if err != nil {
 		return from, err
 	}
@@ -220,16 +220,16 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 
 // nodeLogs prints the journal of one node. Units that devctl does not know have logs too. A name is therefore only
 // wrong if it has no logs.
-func nodeLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, node string, units []string) error {
+func nodeLogs(ctx context.Context, sess *session.Session, opts logsOptions, from journals, node string, units []string) error {
 	var printed bool
 	out := &lineWriter{since: opts.since, send: func(line logLine) error {
 		printed = true
-		_, err := d.Streams.Out.Write(line.text)
+		_, err := sess.Streams.Out.Write(line.text)
 		return err
 	}}
-	code, err := from.read(ctx, from.request(opts, node, units), out, d.Streams.Err)
+	code, err := from.read(ctx, from.request(opts, node, units), out, sess.Streams.Err)
 	out.flush()
-	if err := logsError(ctx, d, node, code, err); err != nil || printed || opts.follow || opts.lines == 0 || !opts.since.IsZero() || len(units) == 0 {
+	if err := logsError(ctx, sess, node, code, err); err != nil || printed || opts.follow || opts.lines == 0 || !opts.since.IsZero() || len(units) == 0 {
 		return err
 	}
 	hint := ""
@@ -239,12 +239,12 @@ func nodeLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		}
 	}
 	return ops.WithNext(fmt.Errorf("%s has no log of %s%s", node, strings.Join(units, ", "), hint),
-		d.Command("exec "+node+" -- systemctl list-units")+" shows its units")
+		sess.Command("exec "+node+" -- systemctl list-units")+" shows its units")
 }
 
 // unitLogs shows units on all nodes. The controllers know which nodes run a unit, but logs must also work when the
 // controllers do not.
-func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, units []string) error {
+func unitLogs(ctx context.Context, sess *session.Session, opts logsOptions, from journals, units []string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
@@ -252,28 +252,28 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 	warn := func(err error) {
 		warning.Lock()
 		defer warning.Unlock()
-		fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+err.Error())
+		fmt.Fprintln(sess.Streams.Err, sess.ErrStyle().Warn("warning: ")+err.Error())
 	}
 
 	failures := make([]error, len(from.nodes)) // the logs of the other nodes are still shown
 	sources := readAtOnce(len(from.nodes), opts.follow, func(i int, lines chan<- logLine) {
-		failures[i] = from.sendLines(ctx, d, opts, from.nodes[i], units, lines)
+		failures[i] = from.sendLines(ctx, sess, opts, from.nodes[i], units, lines)
 		if failures[i] != nil && opts.follow { // the others may continue for hours
 			warn(failures[i])
 		}
 	})
-	printed, err := printByTime(d.Streams.Out, sources)
+	printed, err := printByTime(sess.Streams.Out, sources)
 	if err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
-		return logsError(ctx, d, "", 0, nil)
+		return logsError(ctx, sess, "", 0, nil)
 	}
 
 	failed := slices.DeleteFunc(failures, func(err error) bool { return err == nil })
 	switch {
 	case opts.follow && len(failed) > 0:
-		return ops.WithNext(errors.New("no node sends its journal any longer"), d.Command("status")+" shows the nodes")
+		return ops.WithNext(errors.New("no node sends its journal any longer"), sess.Command("status")+" shows the nodes")
 	case printed:
 		for _, err := range failed {
 			warn(err)
@@ -282,7 +282,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 	case len(failed) > 0:
 		return failed[0]
 	case opts.host != "" && opts.lines > 0:
-		d.Say("The log has no failed request for %s. To log all requests, set x-devctl.log_requests to true.", opts.host)
+		sess.Say("The log has no failed request for %s. To log all requests, set x-devctl.log_requests to true.", opts.host)
 		return nil
 	case !opts.since.IsZero() || opts.lines == 0:
 		return nil
@@ -290,7 +290,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		err := fmt.Errorf("task %s has no log, because it has not run on the stack's current nodes", units[0])
 		return ops.WithNext(err, "%s shows when it runs, and %s runs it now", "service show "+units[0], "run "+units[0])
 	}
-	return ops.WithNext(fmt.Errorf("no node of stack %q has a log of %s", from.stack, strings.Join(units, ", ")), d.Command("status")+" shows the units")
+	return ops.WithNext(fmt.Errorf("no node of stack %q has a log of %s", from.stack, strings.Join(units, ", ")), sess.Command("status")+" shows the units")
 }
 
 // queuedLines is how far a node's reader can be ahead of the output.
@@ -324,7 +324,7 @@ func readAtOnce(count int, follow bool, read func(node int, lines chan<- logLine
 }
 
 // sendLines reads the log of units on a node. Each line starts with the node's name.
-func (j journals) sendLines(ctx context.Context, d *session.Session, opts logsOptions, node string, units []string,
+func (j journals) sendLines(ctx context.Context, sess *session.Session, opts logsOptions, node string, units []string,
 	lines chan<- logLine) error {
 	send := func(line logLine) error {
 		select {
@@ -352,7 +352,7 @@ func (j journals) sendLines(ctx context.Context, d *session.Session, opts logsOp
 		err = cmp.Or(err, send(line))
 	}
 
-	if err = logsError(ctx, d, node, code, err); err != nil && complaint.Len() > 0 {
+	if err = logsError(ctx, sess, node, code, err); err != nil && complaint.Len() > 0 {
 		return fmt.Errorf("%w: %s", err, strings.TrimSpace(complaint.String()))
 	}
 	return err
@@ -378,12 +378,12 @@ func (j journals) request(opts logsOptions, node string, names []string) api.Log
 }
 
 // logsError returns the error of reading a journal. Ctrl-C is not an error: it is how you stop following.
-func logsError(ctx context.Context, d *session.Session, node string, code int, err error) error {
+func logsError(ctx context.Context, sess *session.Session, node string, code int, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return nil
 	case err != nil:
-		return ops.WithNext(fmt.Errorf("read the journal of %s: %w", node, err), d.Command("status")+" shows the nodes, "+d.Command("up")+" replaces missing ones")
+		return ops.WithNext(fmt.Errorf("read the journal of %s: %w", node, err), sess.Command("status")+" shows the nodes, "+sess.Command("up")+" replaces missing ones")
 	case code != 0:
 		return fmt.Errorf("read the journal of %s: journalctl exited with code %d", node, code)
 	}
@@ -419,13 +419,13 @@ func shortUnits(spec *stacks.Spec) []string {
 }
 
 // completeLogs offers nodes and units as the first argument. After that it offers units that were not given yet.
-func completeLogs(d *session.Session) cobra.CompletionFunc {
-	return completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
+func completeLogs(sess *session.Session) cobra.CompletionFunc {
+	return completion.FromSpec(sess, func(spec *stacks.Spec, args []string) []string {
 		var offers []string
 		if len(args) == 0 {
 			offers = ops.NodeNames(spec)
 		}
-		services, _ := d.Services().Load(spec, &compose.Vault{})
+		services, _ := sess.Services().Load(spec, &compose.Vault{})
 		names := append(session.ServiceNames(services), unitNames(spec)...)
 		return append(offers, lists.Filter(names, func(name string) bool { return !slices.Contains(args, name) })...)
 	})

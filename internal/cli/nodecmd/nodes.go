@@ -21,7 +21,7 @@ import (
 	"devctl/stacks"
 )
 
-func NewExecCommand(d *session.Session) *cobra.Command {
+func NewExecCommand(sess *session.Session) *cobra.Command {
 	var user string
 	cmd := &cobra.Command{
 		Use:   "exec NODE|SERVICE [--] COMMAND [ARG...]",
@@ -45,27 +45,27 @@ the role admin.`,
 			}
 			return nil
 		},
-		ValidArgsFunction: completion.Targets(d),
+		ValidArgsFunction: completion.Targets(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			argv := args[1:]
-			target, err := findTarget(cmd, d, args[0])
+			target, err := findTarget(cmd, sess, args[0])
 			switch {
 			case err != nil:
 				return err
 			case target.Unit != "":
 				req := api.ExecRequest{Action: api.ExecEnter, Node: target.Node, Unit: target.Unit, User: user, Argv: argv}
-				return attach(cmd.Context(), d, instances.Command{ExecRequest: req})
+				return attach(cmd.Context(), sess, instances.Command{ExecRequest: req})
 			case user != "":
 				argv = append([]string{"runuser", "--user=" + user, "--"}, argv...)
 			}
-			return RunOnNode(cmd.Context(), d, target.Node, argv)
+			return RunOnNode(cmd.Context(), sess, target.Node, argv)
 		},
 	}
 	cmd.Flags().StringVarP(&user, "user", "u", "", "run as this user; in a container also UID or USER:GROUP")
-	return d.PassAfterName(cmd)
+	return sess.PassAfterName(cmd)
 }
 
-func NewRunCommand(d *session.Session) *cobra.Command {
+func NewRunCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run SERVICE [[--] COMMAND [ARG...]]",
 		Short: "Run a one-off command or task in a new container",
@@ -87,34 +87,34 @@ until it has exited.`,
 			}
 			return nil
 		},
-		ValidArgsFunction: completion.Services(d),
+		ValidArgsFunction: completion.Services(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				run := func(s ops.Stack, _ *stacks.Outputs) error {
-					return instances.RunTask(cmd.Context(), s, d.ServiceName(args[0]))
+					return instances.RunTask(cmd.Context(), s, sess.ServiceName(args[0]))
 				}
-				return d.WithStack(cmd.Context(), run)
+				return sess.WithStack(cmd.Context(), run)
 			}
-			return runOnce(cmd.Context(), d, d.ServiceName(args[0]), args[1:])
+			return runOnce(cmd.Context(), sess, sess.ServiceName(args[0]), args[1:])
 		},
 	}
-	return d.PassAfterName(cmd)
+	return sess.PassAfterName(cmd)
 }
 
 // runOnce runs argv in a new container of a service.
-func runOnce(ctx context.Context, d *session.Session, service string, argv []string) error {
-	return d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+func runOnce(ctx context.Context, sess *session.Session, service string, argv []string) error {
+	return sess.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
 		return instances.Once{
-			Stack: d.Stack(c), Hard: d.Hard,
-			Attach: func(ctx context.Context, command instances.Command) error { return attach(ctx, d, command) },
+			Stack: sess.Stack(c), Hard: sess.Hard,
+			Attach: func(ctx context.Context, command instances.Command) error { return attach(ctx, sess, command) },
 			Exec: func(ctx context.Context, req api.ExecRequest) (int, error) {
-				return execute(ctx, d, req, nil, io.Discard, io.Discard)
+				return execute(ctx, sess, req, nil, io.Discard, io.Discard)
 			},
 		}.Run(ctx, service, argv)
 	})
 }
 
-func NewSSHCommand(d *session.Session) *cobra.Command {
+func NewSSHCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ssh NODE",
 		Short: "Open a shell on a node",
@@ -125,39 +125,39 @@ the one that you got with "devctl access grant --ssh-key". With such a key, it a
   echo 'systemctl is-system-running' | devctl ssh main-1`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NODE"),
-		ValidArgsFunction: completion.Nodes(d),
+		ValidArgsFunction: completion.Nodes(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if d.Global.Access != "" && d.Access.SSHKeys == "" {
-				return ops.WithNext(fmt.Errorf("the access of %s has no SSH key", d.Access.Name),
+			if sess.Global.Access != "" && sess.Access.SSHKeys == "" {
+				return ops.WithNext(fmt.Errorf("the access of %s has no SSH key", sess.Access.Name),
 					"ask an admin of the stack for a new file from `devctl access grant --role admin --ssh-key FILE`")
 			}
-			return openShell(cmd.Context(), d, args[0])
+			return openShell(cmd.Context(), sess, args[0])
 		},
 	}
 }
 
 // EnterContainer returns the start of a command that runs in a container of a node. It gets a terminal if devctl has one.
-func EnterContainer(d *session.Session, container string, options ...string) []string {
+func EnterContainer(sess *session.Session, container string, options ...string) []string {
 	enter := append([]string{"podman", "exec", "--interactive"}, options...)
-	if d.Streams.Terminal() {
+	if sess.Streams.Terminal() {
 		enter = append(enter, "--tty")
 	}
 	return append(enter, container)
 }
 
 // findTarget returns the instance that an argument of exec names. For a node, the result has no unit.
-func findTarget(cmd *cobra.Command, d *session.Session, arg string) (api.Assignment, error) {
+func findTarget(cmd *cobra.Command, sess *session.Session, arg string) (api.Assignment, error) {
 	name, isNode := strings.CutPrefix(arg, "node/")
 	node := api.Assignment{Node: name}
 	if isNode {
 		return node, nil
 	}
-	nodes, services, err := targets(cmd.Context(), d)
+	nodes, services, err := targets(cmd.Context(), sess)
 	if err != nil || services == nil {
 		return node, err
 	}
 	if !slices.Contains(nodes, name) {
-		return findInstance(cmd.Context(), d, strings.TrimPrefix(name, "service/"), nodes)
+		return findInstance(cmd.Context(), sess, strings.TrimPrefix(name, "service/"), nodes)
 	}
 	if role, _, _ := strings.Cut(name, "-"); slices.Contains(services(), role) {
 		const both = "%s may be a node or an instance of service %s: write node/%[1]s or service/%[1]s"
@@ -167,52 +167,52 @@ func findTarget(cmd *cobra.Command, d *session.Session, arg string) (api.Assignm
 }
 
 // findInstance returns an instance, or the first one of a service. others are names that the command takes too.
-func findInstance(ctx context.Context, d *session.Session, name string, others []string) (api.Assignment, error) {
-	c, _, err := d.Controllers(ctx)
+func findInstance(ctx context.Context, sess *session.Session, name string, others []string) (api.Assignment, error) {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return api.Assignment{}, err
 	}
 	defer c.Close()
-	found, _, err := instances.Find(ctx, d.Stack(c), d.ServiceName(name), others)
+	found, _, err := instances.Find(ctx, sess.Stack(c), sess.ServiceName(name), others)
 	return found, err
 }
 
 // targets returns the names of nodes and services. Both are nil if the spec has no Compose files.
-func targets(ctx context.Context, d *session.Session) (nodes []string, services func() []string, err error) {
-	if d.Global.Access != "" {
-		return reportedTargets(ctx, d)
+func targets(ctx context.Context, sess *session.Session) (nodes []string, services func() []string, err error) {
+	if sess.Global.Access != "" {
+		return reportedTargets(ctx, sess)
 	}
-	spec, err := d.Spec()
+	spec, err := sess.Spec()
 	if err != nil || len(spec.Services)+len(spec.Apps) == 0 {
 		return nil, nil, err
 	}
-	nodes, err = nodeNames(ctx, d, spec)
+	nodes, err = nodeNames(ctx, sess, spec)
 	return nodes, func() []string {
 		// A node must be reachable without controllers, and with a broken file.
-		all, _ := d.Services().Load(spec, &compose.Vault{})
+		all, _ := sess.Services().Load(spec, &compose.Vault{})
 		return session.ServiceNames(all)
 	}, err
 }
 
 // reportedTargets is targets for a user without the project.
-func reportedTargets(ctx context.Context, d *session.Session) (nodes []string, services func() []string, err error) {
-	c, _, err := d.Controllers(ctx)
+func reportedTargets(ctx context.Context, sess *session.Session) (nodes []string, services func() []string, err error) {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer c.Close()
-	st, err := session.AskStatus(ctx, d, c)
+	st, err := session.AskStatus(ctx, sess, c)
 	nodes = lists.Map(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) string { return n.Name })
 	names := lists.Map(st.Services, func(s api.ServiceStatus) string { return s.Name })
 	return nodes, func() []string { return names }, err
 }
 
 // nodeNames returns the names of all nodes. On clouds, only the controllers know the workers.
-func nodeNames(ctx context.Context, d *session.Session, spec *stacks.Spec) ([]string, error) {
-	if d.Driver(spec.Provider).FixedWorkers {
+func nodeNames(ctx context.Context, sess *session.Session, spec *stacks.Spec) ([]string, error) {
+	if sess.Driver(spec.Provider).FixedWorkers {
 		return ops.NodeNames(spec), nil
 	}
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := sess.Reach(ctx, spec.Stack)
 	if err != nil {
 		return nil, err
 	}

@@ -17,9 +17,9 @@ import (
 const searchedLines = 10000
 
 // hostLogs shows the requests for a host that the proxies have logged.
-func hostLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, host string) error {
+func hostLogs(ctx context.Context, sess *session.Session, opts logsOptions, from journals, host string) error {
 	opts.host = strings.ToLower(host)
-	return unitLogs(ctx, d, opts, from, []string{units.ServicesProxyName})
+	return unitLogs(ctx, sess, opts, from, []string{units.ServicesProxyName})
 }
 
 // hosts returns those of the services.

@@ -61,8 +61,8 @@ func (o *settings) request(cmd *cobra.Command, name string) (api.PostgresRequest
 type change func(ops.Databases, context.Context, api.PostgresRequest) (api.PostgresAccess, error)
 
 // apply sends a request, waits until the server is ready, and prints how to use it. secrets shows the password.
-func (o *settings) apply(ctx context.Context, d *session.Session, action string, send change, req api.PostgresRequest, secrets bool) error {
-	return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
+func (o *settings) apply(ctx context.Context, sess *session.Session, action string, send change, req api.PostgresRequest, secrets bool) error {
+	return sess.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
 		if _, err := send(s.API, ctx, req); err != nil {
 			return err
 		}
@@ -72,11 +72,11 @@ func (o *settings) apply(ctx context.Context, d *session.Session, action string,
 			return err
 		}
 		s.Show.Done("PostgreSQL server " + req.Name + " is ready")
-		return writeServer(d, o.format, newServerView(out.Endpoint.Address, server, secrets))
+		return writeServer(sess, o.format, newServerView(out.Endpoint.Address, server, secrets))
 	})
 }
 
-func newCreateCommand(d *session.Session) *cobra.Command {
+func newCreateCommand(sess *session.Session) *cobra.Command {
 	o := settings{memory: postgreshost.DefaultMemory, version: postgres.Version}
 	cmd := &cobra.Command{
 		Use:   "create NAME",
@@ -99,16 +99,16 @@ On clouds, the spec must have devctl:nodes.data.disk.`,
 			if err != nil {
 				return err
 			}
-			create := func() error { return o.apply(cmd.Context(), d, "Creating", ops.Databases.CreatePostgres, req, true) }
+			create := func() error { return o.apply(cmd.Context(), sess, "Creating", ops.Databases.CreatePostgres, req, true) }
 			err = create()
-			if !ops.Refused(err, http.StatusPreconditionFailed) || d.Global.Access != "" {
+			if !ops.Refused(err, http.StatusPreconditionFailed) || sess.Global.Access != "" {
 				return err
 			}
-			if session.MayAsk(cmd, d) != nil {
+			if session.MayAsk(cmd, sess) != nil {
 				return ops.WithNext(errors.New("create PostgreSQL server: the nodes have no PostgreSQL yet"),
-					fmt.Sprintf("run the command with --yes, which adds `%s: {}` to the spec and runs %s", postgreshost.Setting, d.Command("up")))
+					fmt.Sprintf("run the command with --yes, which adds `%s: {}` to the spec and runs %s", postgreshost.Setting, sess.Command("up")))
 			}
-			if err := turnOn(cmd.Context(), d); err != nil {
+			if err := turnOn(cmd.Context(), sess); err != nil {
 				return err
 			}
 			return create()
@@ -119,32 +119,32 @@ On clouds, the spec must have devctl:nodes.data.disk.`,
 }
 
 // turnOn adds PostgreSQL to the spec, and brings the stack up to date.
-func turnOn(ctx context.Context, d *session.Session) error {
-	project, spec, err := d.Project()
+func turnOn(ctx context.Context, sess *session.Session) error {
+	project, spec, err := sess.Project()
 	if err != nil {
 		return err
 	}
 	if project.Root == "" {
 		return ops.WithNext(errors.New("add PostgreSQL to the built-in stack: it has no file"), "`devctl stack init NAME` creates a stack with one")
 	}
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("The nodes have no PostgreSQL yet. Add `%s: {}` to the spec, and run up?", postgreshost.Setting)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("The nodes have no PostgreSQL yet. Add `%s: {}` to the spec, and run up?", postgreshost.Setting)); err != nil {
 		return err
 	}
 	file, err := specedit.TurnOn(project, spec.Stack, postgreshost.Setting)
 	if err != nil {
 		return err
 	}
-	d.Say("Added `%s: {}` to %s.", postgreshost.Setting, file)
-	spec, release, err := d.Begin(ctx, "up")
+	sess.Say("Added `%s: {}` to %s.", postgreshost.Setting, file)
+	spec, release, err := sess.Begin(ctx, "up")
 	if err != nil {
 		return err
 	}
 	defer release()
-	_, err = apply.BringUp(ctx, d, spec, nil, apply.Options{Confirmed: d.Global.Yes})
+	_, err = apply.BringUp(ctx, sess, spec, nil, apply.Options{Confirmed: sess.Global.Yes})
 	return err
 }
 
-func newUpdateCommand(d *session.Session) *cobra.Command {
+func newUpdateCommand(sess *session.Session) *cobra.Command {
 	var o settings
 	var set, reset []string
 	cmd := &cobra.Command{
@@ -177,7 +177,7 @@ It refuses another major version, and prints the steps for that. Minor versions 
 			if req == (api.PostgresRequest{Name: req.Name}) {
 				return cmdutil.Usagef(cmd, "--memory, --replicas, --async, --set or --reset is missing:\n%s", cmd.Example)
 			}
-			return o.apply(cmd.Context(), d, "Updating", ops.Databases.UpdatePostgres, req, false)
+			return o.apply(cmd.Context(), sess, "Updating", ops.Databases.UpdatePostgres, req, false)
 		},
 	}
 	o.addFlags(cmd, "")

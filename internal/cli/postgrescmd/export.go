@@ -19,7 +19,7 @@ import (
 	"devctl/internal/postgres/dump"
 )
 
-func newExportCommand(d *session.Session) *cobra.Command {
+func newExportCommand(sess *session.Session) *cobra.Command {
 	var tables []string
 	cmd := &cobra.Command{
 		Use:     "export NAME[/DATABASE] [FILE]",
@@ -47,7 +47,7 @@ owner, and needs an admin if that user cannot read a table.
 			if len(args) > 1 {
 				path = args[1]
 			}
-			if err := runDump(cmd.Context(), d, args[0], tables, path); err != nil {
+			if err := runDump(cmd.Context(), sess, args[0], tables, path); err != nil {
 				return fmt.Errorf("dump %s: %w", args[0], err)
 			}
 			return nil
@@ -57,19 +57,19 @@ owner, and needs an admin if that user cannot read a table.
 	return cmdutil.WithTimeout(cmd)
 }
 
-func runDump(ctx context.Context, d *session.Session, name string, tables []string, path string) error {
+func runDump(ctx context.Context, sess *session.Session, name string, tables []string, path string) error {
 	if stat, err := os.Lstat(path); err == nil && !stat.Mode().IsRegular() && path != "-" {
 		return fmt.Errorf("%s is not a regular file; without FILE, the dump goes to the standard output", path)
 	}
 
-	c, _, err := d.Controllers(ctx)
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
-	d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
-	db, server, err := openDatabase(ctx, d, c, name)
+	sess.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
+	db, server, err := openDatabase(ctx, sess, c, name)
 	if err != nil {
 		return err
 	}
@@ -84,16 +84,16 @@ func runDump(ctx context.Context, d *session.Session, name string, tables []stri
 		return db.Dump(ctx, path, to)
 	}
 	if path == "-" { // progress would disturb a pager
-		return write(d.Streams.Out)
+		return write(sess.Streams.Out)
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 	show.Start("Dumping " + name)
 	db.Progress = showBytes(show, 0)
 	err = atomicfile.Fill(path, 0o600, func(file *os.File) error { return write(file) })
 	if err == nil {
-		d.KeepOutOfGit(path)
+		sess.KeepOutOfGit(path)
 		show.Done("Dumped " + name + " to " + path)
 	}
 	return err

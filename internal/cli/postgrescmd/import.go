@@ -23,7 +23,7 @@ import (
 	"devctl/internal/postgres/dump"
 )
 
-func newImportCommand(d *session.Session) *cobra.Command {
+func newImportCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.WithTimeout(&cobra.Command{
 		Use:   "import NAME[/DATABASE] FILE|URL",
 		Short: "Replace a database with a dump, or with one from another server",
@@ -45,9 +45,9 @@ ones keep their definitions, and get the file's rows in place of theirs. Their c
 			name, from := args[0], args[1]
 			switch scheme, _, isURL := strings.Cut(from, "://"); {
 			case from == "-":
-				return importStream(cmd, d, name, d.Streams.In, 0)
+				return importStream(cmd, sess, name, sess.Streams.In, 0)
 			case !isURL:
-				return importFile(cmd, d, name, from)
+				return importFile(cmd, sess, name, from)
 			case scheme != "postgres" && scheme != "postgresql":
 				return cmdutil.Usagef(cmd, "a URL must start with postgresql://; for a download, run: "+
 					"curl -fL URL | devctl postgres import %s - --yes", name)
@@ -56,12 +56,12 @@ ones keep their definitions, and get the file's rows in place of theirs. Their c
 			if err != nil {
 				return cmdutil.Usagef(cmd, "%v", err)
 			}
-			return runImport(cmd, d, name, source)
+			return runImport(cmd, sess, name, source)
 		},
 	})
 }
 
-func importFile(cmd *cobra.Command, d *session.Session, name, path string) error {
+func importFile(cmd *cobra.Command, sess *session.Session, name, path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -76,17 +76,17 @@ func importFile(cmd *cobra.Command, d *session.Session, name, path string) error
 		if err != nil {
 			return fmt.Errorf("%s is a folder, but not one of pg_dump --format=directory: %w", path, err)
 		}
-		return runImport(cmd, d, name, source)
+		return runImport(cmd, sess, name, source)
 	}
-	return importStream(cmd, d, name, file, stat.Size())
+	return importStream(cmd, sess, name, file, stat.Size())
 }
 
-func importStream(cmd *cobra.Command, d *session.Session, name string, file io.Reader, size int64) error {
+func importStream(cmd *cobra.Command, sess *session.Session, name string, file io.Reader, size int64) error {
 	tables, file, err := dump.TablesIn(file)
 	if err != nil {
 		return fmt.Errorf("import into %s: %w", name, err)
 	}
-	return withTarget(cmd, d, name, size, func(to importTarget) error {
+	return withTarget(cmd, sess, name, size, func(to importTarget) error {
 		if len(tables) > 0 {
 			return to.loadTables(tables, file)
 		}
@@ -94,49 +94,49 @@ func importStream(cmd *cobra.Command, d *session.Session, name string, file io.R
 	})
 }
 
-func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.Source) error {
-	return withTarget(cmd, d, name, 0, func(to importTarget) error { return to.replace(from) })
+func runImport(cmd *cobra.Command, sess *session.Session, name string, from dump.Source) error {
+	return withTarget(cmd, sess, name, 0, func(to importTarget) error { return to.replace(from) })
 }
 
 // importTarget is the database that an import changes.
 type importTarget struct {
 	cmd   *cobra.Command
-	d     *session.Session
+	sess  *session.Session
 	name  string // as the user has written it
 	db    dump.Database
 	users []string // the services that use it
 	size  int64    // of the source, or 0
 }
 
-func withTarget(cmd *cobra.Command, d *session.Session, name string, size int64, use func(importTarget) error) error {
+func withTarget(cmd *cobra.Command, sess *session.Session, name string, size int64, use func(importTarget) error) error {
 	ctx := cmd.Context()
-	c, _, err := d.Controllers(ctx)
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 
-	users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.Database, Name: name})
+	users, err := sess.MayChange(ctx, c, kinds.Data{Kind: kinds.Database, Name: name})
 	if err != nil {
 		return err
 	}
-	db, _, err := openDatabase(ctx, d, c, name)
+	db, _, err := openDatabase(ctx, sess, c, name)
 	if err != nil {
 		return err
 	}
-	return use(importTarget{cmd: cmd, d: d, name: name, db: db, users: users, size: size})
+	return use(importTarget{cmd: cmd, sess: sess, name: name, db: db, users: users, size: size})
 }
 
 func (to importTarget) confirm(question string) error {
-	if err := session.MayAsk(to.cmd, to.d); err != nil {
+	if err := session.MayAsk(to.cmd, to.sess); err != nil {
 		return err
 	}
-	return to.d.Prompt().Confirm(to.cmd.Context(), view.WithUsers(question, to.users))
+	return to.sess.Prompt().Confirm(to.cmd.Context(), view.WithUsers(question, to.users))
 }
 
 // load shows the progress of an import.
 func (to importTarget) load(do func(dump.Database) error) error {
-	show := to.d.Display()
+	show := to.sess.Display()
 	defer show.Close()
 	show.Start("Importing into " + to.name)
 
@@ -172,9 +172,9 @@ func (to importTarget) replace(from dump.Source) error {
 		return explain(err, to.name)
 	}
 
-	to.d.Say("The user %s owns all objects. Owners, rights and tablespaces are not imported.", to.db.Name)
+	to.sess.Say("The user %s owns all objects. Owners, rights and tablespaces are not imported.", to.db.Name)
 	if len(leftOut) > 0 {
-		to.d.Say("The import also left out:\n  %s", strings.Join(leftOut, "\n  "))
+		to.sess.Say("The import also left out:\n  %s", strings.Join(leftOut, "\n  "))
 	}
 	return nil
 }
@@ -227,14 +227,14 @@ func explain(err error, name string) error {
 	return err
 }
 
-func openDatabase(ctx context.Context, d *session.Session, c session.Cluster, name string) (dump.Database, api.PostgresServer, error) {
+func openDatabase(ctx context.Context, sess *session.Session, c session.Cluster, name string) (dump.Database, api.PostgresServer, error) {
 	server, primary, err := findPrimary(ctx, c, name)
 	enter := []string{"podman", "exec", "--interactive", postgres.Container(server.PostgresServer, primary.Number)}
 	exec := func(ctx context.Context, p dump.Program, in io.Reader, out, errs io.Writer) (int, error) {
-		return nodecmd.ExecOn(d)(ctx, primary.Node, slices.Concat(enter, p.Argv), in, out, errs)
+		return nodecmd.ExecOn(sess)(ctx, primary.Node, slices.Concat(enter, p.Argv), in, out, errs)
 	}
-	if !entersMembers(d) {
-		exec = execAsOperator(d, server, primary.Node)
+	if !entersMembers(sess) {
+		exec = execAsOperator(sess, server, primary.Node)
 	}
 	return dump.Database{Name: server.Database, Exec: exec, Progress: func(int64) {}}, server.PostgresServer, err
 }

@@ -15,8 +15,8 @@ import (
 
 // entersMembers reports whether the user may run programs in the containers of a server. Others get a new container
 // that logs in as the owner of one database.
-func entersMembers(d *session.Session) bool {
-	return d.Global.Access == "" || d.Access.Role == api.Admin
+func entersMembers(sess *session.Session) bool {
+	return sess.Global.Access == "" || sess.Access.Role == api.Admin
 }
 
 // requestFor returns how an operator runs a program for a database on a node.
@@ -33,8 +33,8 @@ func requestFor(server api.PostgresAccess, node string, p dump.Program) api.Exec
 	return req
 }
 
-func execAsOperator(d *session.Session, server api.PostgresAccess, node string) dump.Exec {
+func execAsOperator(sess *session.Session, server api.PostgresAccess, node string) dump.Exec {
 	return func(ctx context.Context, p dump.Program, in io.Reader, out, errs io.Writer) (int, error) {
-		return nodecmd.ExecRelayed(ctx, d, requestFor(server, node, p), in, out, errs)
+		return nodecmd.ExecRelayed(ctx, sess, requestFor(server, node, p), in, out, errs)
 	}
 }

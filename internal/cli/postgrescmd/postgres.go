@@ -26,11 +26,11 @@ import (
 )
 
 // NewPostgresCommand returns the group, which also gets the commands in more.
-func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Command {
+func NewPostgresCommand(sess *session.Session, more ...*cobra.Command) *cobra.Command {
 	own := []*cobra.Command{
-		newCreateCommand(d), newListCommand(d), newShowCommand(d), newUpdateCommand(d), newConnectCommand(d),
-		newImportCommand(d), newExportCommand(d), newRotateCommand(d), newSwitchoverCommand(d), newPromoteCommand(d),
-		newDeleteCommand(d),
+		newCreateCommand(sess), newListCommand(sess), newShowCommand(sess), newUpdateCommand(sess), newConnectCommand(sess),
+		newImportCommand(sess), newExportCommand(sess), newRotateCommand(sess), newSwitchoverCommand(sess), newPromoteCommand(sess),
+		newDeleteCommand(sess),
 	}
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "postgres",
@@ -66,7 +66,7 @@ func namedFirst(cmd *cobra.Command, args []string) error {
 	return named(true)(cmd, args[:min(1, len(args))])
 }
 
-func newListCommand(d *session.Session) *cobra.Command {
+func newListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -77,12 +77,12 @@ func newListCommand(d *session.Session) *cobra.Command {
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
+			return sess.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				st, err := s.Status(cmd.Context())
 				if err != nil {
 					return err
 				}
-				return writeServers(d, format, out.Endpoint.Address, st.Postgres)
+				return writeServers(sess, format, out.Endpoint.Address, st.Postgres)
 			})
 		},
 	}
@@ -90,7 +90,7 @@ func newListCommand(d *session.Session) *cobra.Command {
 	return cmd
 }
 
-func newShowCommand(d *session.Session) *cobra.Command {
+func newShowCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var secrets bool
 	cmd := &cobra.Command{
@@ -104,7 +104,7 @@ is hidden unless you use --show-secrets. Without a database, the URL leads to th
 		Args:              named(true),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
+			return sess.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				server, err := s.API.Postgres(cmd.Context(), args[0])
 				if err != nil {
 					return err
@@ -115,7 +115,7 @@ is hidden unless you use --show-secrets. Without a database, the URL leads to th
 				}
 				v := newServerView(out.Endpoint.Address, server, secrets)
 				v.Backups = new(st.BackupsOfPostgres(server.Name))
-				return writeServer(d, format, v)
+				return writeServer(sess, format, v)
 			})
 		},
 	}
@@ -124,7 +124,7 @@ is hidden unless you use --show-secrets. Without a database, the URL leads to th
 	return cmd
 }
 
-func newConnectCommand(d *session.Session) *cobra.Command {
+func newConnectCommand(sess *session.Session) *cobra.Command {
 	var superuser bool
 	cmd := &cobra.Command{
 		Use:   "connect NAME[/DATABASE] [ARG...]",
@@ -139,11 +139,11 @@ runs on the primary's node. --superuser needs the role admin.`,
 		Args:              namedFirst,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runConnect(cmd.Context(), d, args[0], superuser, args[1:])
+			return runConnect(cmd.Context(), sess, args[0], superuser, args[1:])
 		},
 	}
 	cmd.Flags().BoolVar(&superuser, "superuser", false, "log in as the superuser, for example to create roles")
-	return d.PassAfterName(cmd)
+	return sess.PassAfterName(cmd)
 }
 
 // findPrimary fails unless a SERVER or a SERVER/DATABASE can be used now.
@@ -161,14 +161,14 @@ func findPrimary(ctx context.Context, c session.Cluster, name string) (server ap
 	return server, primary, ops.WithNext(err, "%s shows its state", "postgres show "+server.Name)
 }
 
-func runConnect(ctx context.Context, d *session.Session, name string, superuser bool, args []string) error {
-	if superuser && !entersMembers(d) {
-		return ops.WithNext(fmt.Errorf("you have the role %s, but --superuser needs the role %s", d.Access.Role, api.Admin),
+func runConnect(ctx context.Context, sess *session.Session, name string, superuser bool, args []string) error {
+	if superuser && !entersMembers(sess) {
+		return ops.WithNext(fmt.Errorf("you have the role %s, but --superuser needs the role %s", sess.Access.Role, api.Admin),
 			"leave it out to log in as the database's owner, or ask an admin")
 	}
-	d.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
+	sess.WarnOfOwner(ctx, kinds.Data{Kind: kinds.Database, Name: name})
 
-	c, _, err := d.Controllers(ctx)
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
@@ -177,19 +177,19 @@ func runConnect(ctx context.Context, d *session.Session, name string, superuser 
 	if err != nil {
 		return err
 	}
-	if !entersMembers(d) {
+	if !entersMembers(sess) {
 		psql := dump.Program{Argv: append([]string{"psql"}, args...)}
-		return nodecmd.AttachRelayed(ctx, d, requestFor(server, primary.Node, psql))
+		return nodecmd.AttachRelayed(ctx, sess, requestFor(server, primary.Node, psql))
 	}
 	user := server.Database
 	if superuser {
 		user = postgres.Superuser
 	}
-	enter := nodecmd.EnterContainer(d, postgres.Container(server.PostgresServer, primary.Number), "--env=PGUSER="+user, "--env=PGDATABASE="+server.Database)
-	return nodecmd.RunOnNode(ctx, d, primary.Node, slices.Concat(enter, []string{"psql"}, args))
+	enter := nodecmd.EnterContainer(sess, postgres.Container(server.PostgresServer, primary.Number), "--env=PGUSER="+user, "--env=PGDATABASE="+server.Database)
+	return nodecmd.RunOnNode(ctx, sess, primary.Node, slices.Concat(enter, []string{"psql"}, args))
 }
 
-func newSwitchoverCommand(d *session.Session) *cobra.Command {
+func newSwitchoverCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var node string
@@ -205,22 +205,22 @@ becomes a replica.`,
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
+			return sess.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				server, err := postgresops.Switchover(cmd.Context(), s, args[0], node, out.Endpoint.Address, timeout)
 				if err != nil {
 					return err
 				}
-				return writeServer(d, format, newServerView(out.Endpoint.Address, server, false))
+				return writeServer(sess, format, newServerView(out.Endpoint.Address, server, false))
 			})
 		},
 	}
-	nodecmd.AddSwitchoverTarget(d, cmd, &node, "any replica that is in sync")
+	nodecmd.AddSwitchoverTarget(sess, cmd, &node, "any replica that is in sync")
 	cmdutil.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait for the new primary")
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func newDeleteCommand(d *session.Session) *cobra.Command {
+func newDeleteCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -233,8 +233,8 @@ while a service of a Compose file names the server. Its backups stay, and "postg
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runDelete(cmd.Context(), d, args[0], timeout, format)
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runDelete(cmd.Context(), sess, args[0], timeout, format)
 		}),
 	}
 	cmdutil.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait until the data is deleted")
@@ -242,8 +242,8 @@ while a service of a Compose file names the server. Its backups stay, and "postg
 	return cmd
 }
 
-func runDelete(ctx context.Context, d *session.Session, name string, timeout time.Duration, format output.Format) error {
-	c, out, err := d.Controllers(ctx)
+func runDelete(ctx context.Context, sess *session.Session, name string, timeout time.Duration, format output.Format) error {
+	c, out, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
@@ -252,21 +252,21 @@ func runDelete(ctx context.Context, d *session.Session, name string, timeout tim
 	if err != nil {
 		return err
 	}
-	users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.PostgresServer, Name: name})
+	users, err := sess.MayChange(ctx, c, kinds.Data{Kind: kinds.PostgresServer, Name: name})
 	if err != nil {
 		return err
 	}
 	gone := newServerView(out.Endpoint.Address, server, false)
 	question := fmt.Sprintf("Delete PostgreSQL server %s, with all data in %s?", name, strings.Join(gone.Databases, ", "))
-	if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
 		return err
 	}
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	backups.ArchivePostgres(ctx, d.Stack(c), name)
-	if err := postgresops.Delete(ctx, d.Stack(c), server.PostgresServer, timeout); err != nil {
+	backups.ArchivePostgres(ctx, sess.Stack(c), name)
+	if err := postgresops.Delete(ctx, sess.Stack(c), server.PostgresServer, timeout); err != nil {
 		return err
 	}
 	gone.State, gone.Problem, gone.Primary, gone.Copies = "deleted", "", "", []api.PostgresCopy{}
-	return d.Write(format, gone)
+	return sess.Write(format, gone)
 }

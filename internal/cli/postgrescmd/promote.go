@@ -17,7 +17,7 @@ import (
 	"devctl/stacks"
 )
 
-func newPromoteCommand(d *session.Session) *cobra.Command {
+func newPromoteCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -35,8 +35,8 @@ It refuses while the server has a primary. "postgres switchover" moves that one.
 		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runPromote(cmd.Context(), d, args[0], timeout, format)
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runPromote(cmd.Context(), sess, args[0], timeout, format)
 		}),
 	}
 	cmdutil.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait for the new primary")
@@ -44,29 +44,29 @@ It refuses while the server has a primary. "postgres switchover" moves that one.
 	return cmd
 }
 
-func runPromote(ctx context.Context, d *session.Session, name string, timeout time.Duration, format output.Format) error {
-	c, _, err := d.Controllers(ctx)
+func runPromote(ctx context.Context, sess *session.Session, name string, timeout time.Duration, format output.Format) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	plan, err := postgresops.PlanPromotion(ctx, d.Stack(c), name)
+	plan, err := postgresops.PlanPromotion(ctx, sess.Stack(c), name)
 	if err != nil {
 		return err
 	}
-	d.Warnf("%s", describeRisk(plan, d.Now()))
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Make the member on %s the primary of %s?", plan.Node, name)); err != nil {
+	sess.Warnf("%s", describeRisk(plan, sess.Now()))
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Make the member on %s the primary of %s?", plan.Node, name)); err != nil {
 		return err
 	}
-	return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
+	return sess.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
 		server, err := postgresops.Promote(ctx, s, name, plan.Node, out.Endpoint.Address, timeout)
 		if err != nil {
 			return err
 		}
 		if len(plan.Missing) > 0 {
-			s.Say("Commits are on one disk until a replica is in sync. If you have replaced machines, run %s.", d.Command("up"))
+			s.Say("Commits are on one disk until a replica is in sync. If you have replaced machines, run %s.", sess.Command("up"))
 		}
-		return writeServer(d, format, newServerView(out.Endpoint.Address, server, false))
+		return writeServer(sess, format, newServerView(out.Endpoint.Address, server, false))
 	})
 }
 

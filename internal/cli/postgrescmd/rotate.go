@@ -14,7 +14,7 @@ import (
 	"devctl/stacks"
 )
 
-func newRotateCommand(d *session.Session) *cobra.Command {
+func newRotateCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var secrets bool
@@ -28,25 +28,25 @@ connections stay. Services that name the database then restart with the new URL,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(true),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			name := args[0]
-			return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
-				users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.Database, Name: name})
+			return sess.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
+				users, err := sess.MayChange(ctx, c, kinds.Data{Kind: kinds.Database, Name: name})
 				if err != nil {
 					return err
 				}
 				question := "Replace the password of " + name + "? Its services restart, and other clients need the new URL."
-				if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
+				if err := sess.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
 					return err
 				}
 
-				defer d.Display().Close()
-				server, err := postgresops.Rotate(ctx, d.Stack(c), name, timeout)
+				defer sess.Display().Close()
+				server, err := postgresops.Rotate(ctx, sess.Stack(c), name, timeout)
 				if err != nil {
 					return err
 				}
-				return writeServer(d, format, newServerView(out.Endpoint.Address, server, secrets))
+				return writeServer(sess, format, newServerView(out.Endpoint.Address, server, secrets))
 			})
 		}),
 	}

@@ -76,7 +76,7 @@ func (v serverView) commits() string {
 	return "synchronous"
 }
 
-func writeServer(d *session.Session, format output.Format, v serverView) error {
+func writeServer(sess *session.Session, format output.Format, v serverView) error {
 	g := output.NewGrid()
 	g.Row("url", v.URL)
 	g.Row("state", v.State)
@@ -92,12 +92,12 @@ func writeServer(d *session.Session, format output.Format, v serverView) error {
 		g.Row(fmt.Sprint("member ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
 	}
 	if v.Backups != nil {
-		g.Row("backups", v.Backups.Summary(d.Now()))
+		g.Row("backups", v.Backups.Summary(sess.Now()))
 		for _, times := range earlierTimes(*v.Backups) {
 			g.Row("earlier", times)
 		}
 	}
-	return output.Write(d.Streams.Out, format, v, g.Write)
+	return output.Write(sess.Streams.Out, format, v, g.Write)
 }
 
 // earlierTimes returns the ranges before a gap or a restore, newest first. Copies of an archive repeat theirs.
@@ -111,7 +111,7 @@ func earlierTimes(b api.PostgresBackups) (out []string) {
 	return slices.Compact(out)
 }
 
-func writeServers(d *session.Session, format output.Format, endpoint string, servers []api.PostgresServer) error {
+func writeServers(sess *session.Session, format output.Format, endpoint string, servers []api.PostgresServer) error {
 	all := []serverView{}
 	g := output.NewGrid("NAME", "STATE", "MEMORY", "PRIMARY", "REPLICAS", "ADDRESS", "DATABASES")
 	for _, s := range servers {
@@ -127,5 +127,5 @@ func writeServers(d *session.Session, format output.Format, endpoint string, ser
 		}
 		g.Row(v.Name, v.State, v.Memory.String(), v.Primary, strings.Join(replicas, ", "), view.JoinPort(v.Address, v.Port), strings.Join(v.Databases, ", "))
 	}
-	return d.WriteList(format, all, g, "There are no PostgreSQL servers yet. %s creates one.", d.Command("postgres create NAME"))
+	return sess.WriteList(format, all, g, "There are no PostgreSQL servers yet. %s creates one.", sess.Command("postgres create NAME"))
 }

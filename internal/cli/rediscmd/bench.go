@@ -33,7 +33,7 @@ type benchOptions struct {
 	girsClient int
 }
 
-func newRedisBenchCommand(d *session.Session) *cobra.Command {
+func newRedisBenchCommand(sess *session.Session) *cobra.Command {
 	var o benchOptions
 	cmd := &cobra.Command{
 		Use:   "bench",
@@ -55,7 +55,7 @@ It deletes its own keys, also after Ctrl-C. If it is killed, they expire.`,
 			if err != nil {
 				return cmdutil.Usagef(cmd, "%w", err)
 			}
-			return runRedisBench(cmd.Context(), d, b, o)
+			return runRedisBench(cmd.Context(), sess, b, o)
 		},
 	}
 	cmd.Flags().StringVar(&o.to, "to", "", toUsage)
@@ -116,34 +116,34 @@ func (o benchOptions) prepareFiles() error {
 	return file.Close()
 }
 
-func runRedisBench(ctx context.Context, d *session.Session, b bench.Bench, o benchOptions) (err error) {
-	if b.Address, b.Login, b.TLS, err = redisAt(ctx, d, o.to); err != nil {
+func runRedisBench(ctx context.Context, sess *session.Session, b bench.Bench, o benchOptions) (err error) {
+	if b.Address, b.Login, b.TLS, err = redisAt(ctx, sess, o.to); err != nil {
 		return err
 	}
 	if err := o.prepareFiles(); err != nil {
 		return err
 	}
 
-	c, _, err := d.Controllers(ctx)
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	b.FreeDisk = freeDisk(c)
 
-	b.Name = "the Redis Cluster of stack " + d.Global.Stack
-	state, grow := d.Command("status"), "raise devctl:redis.maxmemory"
+	b.Name = "the Redis Cluster of stack " + sess.Global.Stack
+	state, grow := sess.Command("status"), "raise devctl:redis.maxmemory"
 	if o.to != "" {
 		b.Name = "Redis server " + o.to
-		state, grow = d.Command("redis show "+o.to), "run "+d.Command("redis update "+o.to+" --memory SIZE")
+		state, grow = sess.Command("redis show "+o.to), "run "+sess.Command("redis update "+o.to+" --memory SIZE")
 	}
 
-	report, err := measureWithProgress(ctx, d, b)
+	report, err := measureWithProgress(ctx, sess, b)
 	switch {
 	case errors.Is(err, bench.ErrNoRoom):
 		err = ops.WithNext(err, "use smaller --sizes, or "+grow)
 	case errors.Is(err, bench.ErrNoDisk):
-		err = ops.WithNext(err, d.Command("top")+" shows the disks")
+		err = ops.WithNext(err, sess.Command("top")+" shows the disks")
 	case ctx.Err() == nil:
 		err = ops.WithNext(err, state+" shows its state")
 	}
@@ -151,7 +151,7 @@ func runRedisBench(ctx context.Context, d *session.Session, b bench.Bench, o ben
 	if len(report.Results) == 0 {
 		return err
 	}
-	return errors.Join(err, o.write(d, report))
+	return errors.Join(err, o.write(sess, report))
 }
 
 // freeDisk returns a function that asks for the free bytes of the stack's fullest disk. Without an answer, it repeats the last one.
@@ -174,14 +174,14 @@ func freeDisk(c session.Cluster) func(context.Context) int64 {
 	}
 }
 
-func measureWithProgress(ctx context.Context, d *session.Session, b bench.Bench) (bench.Report, error) {
-	show := d.Display()
+func measureWithProgress(ctx context.Context, sess *session.Session, b bench.Bench) (bench.Report, error) {
+	show := sess.Display()
 	defer show.Close()
 	show.Start(fmt.Sprintf("Measuring %s for %s", b.Name, progress.Elapsed(b.Duration)))
 	b.Starting = func(size bench.Size) {
 		show.Detail(progress.Info, fmt.Sprintf("values of %s (%d of %d)", size, slices.Index(b.Sizes, size)+1, len(b.Sizes)))
 	}
-	report, err := b.Run(ctx, d.Hard)
+	report, err := b.Run(ctx, sess.Hard)
 	if err != nil {
 		return report, fmt.Errorf("measure %s: %w", b.Name, err)
 	}
@@ -190,7 +190,7 @@ func measureWithProgress(ctx context.Context, d *session.Session, b bench.Bench)
 }
 
 // write prints the report, and writes its files.
-func (o benchOptions) write(d *session.Session, report bench.Report) error {
+func (o benchOptions) write(sess *session.Session, report bench.Report) error {
 	g := output.NewGrid(report.Header()...)
 	for _, row := range report.Rows() {
 		g.Row(row...)
@@ -199,7 +199,7 @@ func (o benchOptions) write(d *session.Session, report bench.Report) error {
 	if len(report.Skipped) > 0 {
 		lines = append(lines, "", report.SkippedText())
 	}
-	err := d.Write(o.format, report, lines...)
+	err := sess.Write(o.format, report, lines...)
 	if o.html != "" {
 		err = errors.Join(err, report.WriteHTML(o.html))
 	}

@@ -18,7 +18,7 @@ import (
 	"devctl/stacks"
 )
 
-func newRedisExportCommand(d *session.Session) *cobra.Command {
+func newRedisExportCommand(sess *session.Session) *cobra.Command {
 	var cluster bool
 	cmd := &cobra.Command{
 		Use:   "export NAME|--cluster [FILE]",
@@ -46,12 +46,12 @@ cluster one after the other.`,
 			}
 
 			if target != "" { // all apps may use the cluster
-				d.WarnOfOwner(cmd.Context(), dataOf(target))
+				sess.WarnOfOwner(cmd.Context(), dataOf(target))
 			}
 			if len(rest) == 0 || rest[0] == "-" {
-				err = exportToOutput(cmd, d, target)
+				err = exportToOutput(cmd, sess, target)
 			} else {
-				err = exportToFile(cmd.Context(), d, target, rest[0])
+				err = exportToFile(cmd.Context(), sess, target, rest[0])
 			}
 			if err != nil {
 				return fmt.Errorf("export %s: %w", target, err)
@@ -64,24 +64,24 @@ cluster one after the other.`,
 }
 
 // exportToOutput shows no progress, which would disturb that of the next command in a pipe.
-func exportToOutput(cmd *cobra.Command, d *session.Session, from redisops.Target) error {
-	if d.Streams.OutTerminal {
+func exportToOutput(cmd *cobra.Command, sess *session.Session, from redisops.Target) error {
+	if sess.Streams.OutTerminal {
 		return cmdutil.Usagef(cmd, "FILE is missing, and the data is not text: name a file, or redirect the output")
 	}
-	return d.WithStack(cmd.Context(), func(s ops.Stack, _ *stacks.Outputs) error {
-		done, err := redisops.Export(cmd.Context(), s, from, d.Streams.Out, func(string) {})
-		sayNotes(d, done)
+	return sess.WithStack(cmd.Context(), func(s ops.Stack, _ *stacks.Outputs) error {
+		done, err := redisops.Export(cmd.Context(), s, from, sess.Streams.Out, func(string) {})
+		sayNotes(sess, done)
 		return err
 	})
 }
 
-func exportToFile(ctx context.Context, d *session.Session, from redisops.Target, path string) error {
+func exportToFile(ctx context.Context, sess *session.Session, from redisops.Target, path string) error {
 	if stat, err := os.Lstat(path); err == nil && !stat.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file; without FILE, the data goes to the standard output", path)
 	}
 
 	var done redisops.Result
-	err := d.WithStack(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+	err := sess.WithStack(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 		s.Show.Start("Exporting " + from.String())
 		err := fillFile(path, func(file io.Writer) (err error) {
 			done, err = redisops.Export(ctx, s, from, file, func(keys string) { s.Show.Wait("the data: " + keys) })
@@ -96,9 +96,9 @@ func exportToFile(ctx context.Context, d *session.Session, from redisops.Target,
 		return err
 	}
 
-	d.KeepOutOfGit(path)
-	d.Say("Wrote %s to %s.", describeContents(done), path)
-	sayNotes(d, done)
+	sess.KeepOutOfGit(path)
+	sess.Say("Wrote %s to %s.", describeContents(done), path)
+	sayNotes(sess, done)
 	return nil
 }
 

@@ -19,7 +19,7 @@ import (
 	"devctl/stacks"
 )
 
-func newRedisImportCommand(d *session.Session) *cobra.Command {
+func newRedisImportCommand(sess *session.Session) *cobra.Command {
 	var cluster, partial, allowFull, noBackup bool
 	cmd := &cobra.Command{
 		Use:   "import NAME|--cluster FILE|URL",
@@ -51,12 +51,12 @@ the data, nothing changes. If it fails later, run it again.`,
 			if err != nil {
 				return err
 			}
-			source, closeSource, err := openSource(cmd, d, rest[0])
+			source, closeSource, err := openSource(cmd, sess, rest[0])
 			if err != nil {
 				return err
 			}
 			defer closeSource()
-			return runImport(cmd, d, redisops.Import{From: source, To: target, Partial: partial, AllowFull: allowFull}, noBackup)
+			return runImport(cmd, sess, redisops.Import{From: source, To: target, Partial: partial, AllowFull: allowFull}, noBackup)
 		},
 	}
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "import into the Redis Cluster")
@@ -98,12 +98,12 @@ func dataOf(target redisops.Target) kinds.Data {
 	return kinds.Data{Kind: kinds.RedisServer, Name: string(target)}
 }
 
-func openSource(cmd *cobra.Command, d *session.Session, from string) (source redisops.Source, release func(), err error) {
+func openSource(cmd *cobra.Command, sess *session.Session, from string) (source redisops.Source, release func(), err error) {
 	switch {
 	case from == "-":
-		return redisops.File{In: d.Streams.In}, func() {}, nil
+		return redisops.File{In: sess.Streams.In}, func() {}, nil
 	case isURL(from):
-		server, err := scan.Parse(from, d.Getenv("REDISCLI_AUTH"))
+		server, err := scan.Parse(from, sess.Getenv("REDISCLI_AUTH"))
 		if err != nil {
 			return nil, nil, cmdutil.Usagef(cmd, "%v", err)
 		}
@@ -121,15 +121,15 @@ func openSource(cmd *cobra.Command, d *session.Session, from string) (source red
 	return redisops.File{In: file}, func() { _ = file.Close() }, nil
 }
 
-func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import, noBackup bool) (err error) {
+func runImport(cmd *cobra.Command, sess *session.Session, work redisops.Import, noBackup bool) (err error) {
 	ctx := cmd.Context()
-	if work.TempDir, err = host.DataDir(d.Getenv); err != nil {
+	if work.TempDir, err = host.DataDir(sess.Getenv); err != nil {
 		return err
 	}
 
 	var done redisops.Result
-	err = d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
-		users, err := d.MayChange(ctx, c, dataOf(work.To))
+	err = sess.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+		users, err := sess.MayChange(ctx, c, dataOf(work.To))
 		if err != nil {
 			return err
 		}
@@ -137,45 +137,45 @@ func runImport(cmd *cobra.Command, d *session.Session, work redisops.Import, noB
 		if err != nil {
 			return fmt.Errorf("import into %s: %w", work.To, err)
 		}
-		if err := confirmImport(cmd, d, work.To, usage.Keys, users); err != nil {
+		if err := confirmImport(cmd, sess, work.To, usage.Keys, users); err != nil {
 			return err
 		}
 
 		work.Usage = usage
-		defer d.Display().Close()
+		defer sess.Display().Close()
 		if usage.Keys > 0 && !noBackup {
-			if err := d.KeepKeys(ctx, d.Stack(c), work.To); err != nil {
+			if err := sess.KeepKeys(ctx, sess.Stack(c), work.To); err != nil {
 				return err
 			}
 		}
-		done, err = work.Run(ctx, d.Stack(c))
+		done, err = work.Run(ctx, sess.Stack(c))
 		return err
 	})
 	if err != nil {
 		return err
 	}
 
-	d.Say("Imported %s into %s.", describeContents(done), work.To)
+	sess.Say("Imported %s into %s.", describeContents(done), work.To)
 	if done.Expired > 0 {
-		d.Say("Left out %s that had expired.", view.KeyCount(int64(done.Expired)))
+		sess.Say("Left out %s that had expired.", view.KeyCount(int64(done.Expired)))
 	}
 	for _, loss := range done.Losses {
-		d.Warnf("left out %s.", loss)
+		sess.Warnf("left out %s.", loss)
 	}
-	sayNotes(d, done)
+	sayNotes(sess, done)
 	return nil
 }
 
-func confirmImport(cmd *cobra.Command, d *session.Session, to redisops.Target, keys int64, users []string) error {
+func confirmImport(cmd *cobra.Command, sess *session.Session, to redisops.Target, keys int64, users []string) error {
 	if keys == 0 {
 		return nil
 	}
-	if err := session.MayAsk(cmd, d); err != nil {
+	if err := session.MayAsk(cmd, sess); err != nil {
 		return err
 	}
 	question := fmt.Sprintf("Import into %s, which has %s? Keys with the same names are replaced, and the others stay.",
 		to, view.KeyCount(keys))
-	return d.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users))
+	return sess.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users))
 }
 
 func describeContents(r redisops.Result) string {
@@ -186,8 +186,8 @@ func describeContents(r redisops.Result) string {
 	return text
 }
 
-func sayNotes(d *session.Session, r redisops.Result) {
+func sayNotes(sess *session.Session, r redisops.Result) {
 	for _, note := range r.Notes {
-		d.Say("%s", note)
+		sess.Say("%s", note)
 	}
 }

@@ -28,8 +28,8 @@ const (
 	toUsage      = "name of a Redis server; without it, the Redis Cluster"
 )
 
-func NewRedisCommand(d *session.Session) *cobra.Command {
-	send := newRedisSendCommand(d)
+func NewRedisCommand(sess *session.Session) *cobra.Command {
+	send := newRedisSendCommand(sess)
 	cmd := cmdutil.NewGroup(&cobra.Command{
 		Use:   "redis [COMMAND [ARG...]]",
 		Short: "Manage Redis servers, and send commands to Redis",
@@ -41,9 +41,9 @@ any Redis client can use it. It keeps its data if its process or its machine is 
   devctl redis list
   devctl redis send GET greeting`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
-	}, newRedisCreateCommand(d), newRedisListCommand(d), newRedisShowCommand(d), newRedisUpdateCommand(d), newRedisDeleteCommand(d),
-		newRedisSwitchoverCommand(d), newRedisConnectCommand(d), newRedisImportCommand(d), newRedisExportCommand(d),
-		newRedisBenchCommand(d), send)
+	}, newRedisCreateCommand(sess), newRedisListCommand(sess), newRedisShowCommand(sess), newRedisUpdateCommand(sess), newRedisDeleteCommand(sess),
+		newRedisSwitchoverCommand(sess), newRedisConnectCommand(sess), newRedisImportCommand(sess), newRedisExportCommand(sess),
+		newRedisBenchCommand(sess), send)
 	cmd.Flags().SetInterspersed(false)
 	cmd.Flags().AddFlagSet(send.Flags())
 	missing := cmd.RunE
@@ -61,7 +61,7 @@ any Redis client can use it. It keeps its data if its process or its machine is 
 	return cmd
 }
 
-func newRedisSendCommand(d *session.Session) *cobra.Command {
+func newRedisSendCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var to string
 	cmd := &cobra.Command{
@@ -83,10 +83,10 @@ It does not need redis-cli, and does not show the password in arguments or proce
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := d.RefuseLateStack(cmd, args[1:]); err != nil {
+			if err := sess.RefuseLateStack(cmd, args[1:]); err != nil {
 				return err
 			}
-			return runRedisSend(cmd.Context(), d, to, format, args)
+			return runRedisSend(cmd.Context(), sess, to, format, args)
 		},
 	}
 	cmd.Flags().SetInterspersed(false) // flags after COMMAND belong to it
@@ -95,8 +95,8 @@ It does not need redis-cli, and does not show the password in arguments or proce
 	return cmd
 }
 
-func runRedisSend(ctx context.Context, d *session.Session, to string, format output.Format, args []string) error {
-	address, credentials, encryption, err := redisAt(ctx, d, to)
+func runRedisSend(ctx context.Context, sess *session.Session, to string, format output.Format, args []string) error {
+	address, credentials, encryption, err := redisAt(ctx, sess, to)
 	if err != nil {
 		return err
 	}
@@ -109,32 +109,32 @@ func runRedisSend(ctx context.Context, d *session.Session, to string, format out
 	case errors.As(err, new(redis.ReplyError)):
 		return fmt.Errorf("redis refused %s: %w", strings.ToUpper(args[0]), err)
 	case err != nil && to != "":
-		return ops.WithNext(fmt.Errorf("connect to Redis server %s at %s: %w", to, address, err), d.Command("redis show "+to)+" shows its state")
+		return ops.WithNext(fmt.Errorf("connect to Redis server %s at %s: %w", to, address, err), sess.Command("redis show "+to)+" shows its state")
 	case err != nil:
-		return ops.WithNext(fmt.Errorf("connect to redis at %s: %w", address, err), d.Command("status")+" shows the state of the cluster and its endpoint")
+		return ops.WithNext(fmt.Errorf("connect to redis at %s: %w", address, err), sess.Command("status")+" shows the state of the cluster and its endpoint")
 	}
-	return d.Write(format, answer, answerText(answer, ""))
+	return sess.Write(format, answer, answerText(answer, ""))
 }
 
 // redisAt returns how to log in to a Redis server, or to the Redis Cluster if the name is empty. encryption is nil if there is none.
-func redisAt(ctx context.Context, d *session.Session, name string) (address string, credentials redis.Credentials, encryption *tls.Config, err error) {
+func redisAt(ctx context.Context, sess *session.Session, name string) (address string, credentials redis.Credentials, encryption *tls.Config, err error) {
 	if name != "" {
-		err = withServer(ctx, d, name, func(out *stacks.Outputs, s api.RedisServerStatus) error {
+		err = withServer(ctx, sess, name, func(out *stacks.Outputs, s api.RedisServerStatus) error {
 			address, credentials = view.JoinPort(out.Endpoint.Address, s.Port), redis.Credentials{User: redisops.ServerUser, Password: s.Password}
 			encryption = out.ClientTLS(s.TLS)
 			return nil
 		})
 		return address, credentials, encryption, err
 	}
-	spec, out, err := d.Standing(ctx)
+	spec, out, err := sess.Standing(ctx)
 	if err != nil {
 		return "", credentials, nil, err
 	}
 	o := view.NewCluster(out, true).Redis
 	if o == nil {
-		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+d.Command("up"))
+		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+sess.Command("up"))
 	}
-	_, err = d.Gateway(ctx, out)
+	_, err = sess.Gateway(ctx, out)
 	credentials = redis.Credentials{User: o.Username, Password: o.Password}
 	return view.JoinPort(out.Endpoint.Address, out.Endpoint.Port), credentials, out.ClientTLS(out.Endpoint.TLS), err
 }

@@ -73,7 +73,7 @@ func newServerView(endpoint string, s api.RedisServerStatus) serverView {
 	return v
 }
 
-func newRedisCreateCommand(d *session.Session) *cobra.Command {
+func newRedisCreateCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var replicas int
@@ -108,7 +108,7 @@ or portCidrs.redisServers.`,
 			}
 			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}
 			req.Engine, req.Settings = api.Engine(engine), settings
-			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, req, timeout, format, true)
+			return applyServer(cmd.Context(), sess, "Creating", ops.Servers.CreateRedis, req, timeout, format, true)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
@@ -121,7 +121,7 @@ or portCidrs.redisServers.`,
 	return cmd
 }
 
-func newRedisListCommand(d *session.Session) *cobra.Command {
+func newRedisListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -131,13 +131,13 @@ func newRedisListCommand(d *session.Session) *cobra.Command {
   devctl redis list -o json`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runRedisList(cmd.Context(), d, format) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runRedisList(cmd.Context(), sess, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func newRedisShowCommand(d *session.Session) *cobra.Command {
+func newRedisShowCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var secrets bool
 	cmd := &cobra.Command{
@@ -151,11 +151,11 @@ use --show-secrets.`,
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withServer(cmd.Context(), d, args[0], func(out *stacks.Outputs, s api.RedisServerStatus) error {
+			return withServer(cmd.Context(), sess, args[0], func(out *stacks.Outputs, s api.RedisServerStatus) error {
 				if !secrets {
 					s.Password = ""
 				}
-				return writeServer(d, format, out, s)
+				return writeServer(sess, format, out, s)
 			})
 		},
 	}
@@ -164,7 +164,7 @@ use --show-secrets.`,
 	return cmd
 }
 
-func newRedisUpdateCommand(d *session.Session) *cobra.Command {
+func newRedisUpdateCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var memory stacks.Size
@@ -197,7 +197,7 @@ Redis is through a backup.`,
 			if req == (api.RedisServerRequest{Name: req.Name}) {
 				return cmdutil.Usagef(cmd, "--set, --reset, --engine, --memory or --replicas is missing:\n%s", cmd.Example)
 			}
-			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format, false)
+			return applyServer(cmd.Context(), sess, "Updating", ops.Servers.UpdateRedis, req, timeout, format, false)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
@@ -210,7 +210,7 @@ Redis is through a backup.`,
 	return cmd
 }
 
-func newRedisConnectCommand(d *session.Session) *cobra.Command {
+func newRedisConnectCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "connect NAME [ARG...]",
 		Short: "Open redis-cli for a Redis server",
@@ -225,26 +225,26 @@ runs on the server's node.`,
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d.WarnOfOwner(cmd.Context(), kinds.Data{Kind: kinds.RedisServer, Name: args[0]})
-			return withServer(cmd.Context(), d, args[0], func(_ *stacks.Outputs, s api.RedisServerStatus) error {
+			sess.WarnOfOwner(cmd.Context(), kinds.Data{Kind: kinds.RedisServer, Name: args[0]})
+			return withServer(cmd.Context(), sess, args[0], func(_ *stacks.Outputs, s api.RedisServerStatus) error {
 				if s.State != api.ServerRunning {
-					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), d.Command("redis show "+s.Name)+" shows its state")
+					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), sess.Command("redis show "+s.Name)+" shows its state")
 				}
-				if d.Global.Access != "" && d.Access.Role != api.Admin {
-					return nodecmd.AttachRelayed(cmd.Context(), d, api.ExecRequest{
+				if sess.Global.Access != "" && sess.Access.Role != api.Admin {
+					return nodecmd.AttachRelayed(cmd.Context(), sess, api.ExecRequest{
 						Action: redisservers.ExecClient, Node: s.Node, Name: s.Name, Number: 1 + rand.N[uint16](math.MaxUint16),
 						Argv: append([]string{"redis-cli"}, args[1:]...),
 					})
 				}
-				enter := nodecmd.EnterContainer(d, fmt.Sprintf("%s%s-%d", api.InstancePrefix, s.Service(), max(1, s.Primary)), "--env=REDISCLI_AUTH")
-				return nodecmd.RunOnNode(cmd.Context(), d, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", sentinel.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
+				enter := nodecmd.EnterContainer(sess, fmt.Sprintf("%s%s-%d", api.InstancePrefix, s.Service(), max(1, s.Primary)), "--env=REDISCLI_AUTH")
+				return nodecmd.RunOnNode(cmd.Context(), sess, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", sentinel.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
 			})
 		},
 	}
-	return d.PassAfterName(cmd)
+	return sess.PassAfterName(cmd)
 }
 
-func newRedisDeleteCommand(d *session.Session) *cobra.Command {
+func newRedisDeleteCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var noBackup bool
@@ -258,8 +258,8 @@ The command waits until the name is free again.`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runRedisDelete(cmd.Context(), d, args[0], noBackup, timeout, format)
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runRedisDelete(cmd.Context(), sess, args[0], noBackup, timeout, format)
 		}),
 	}
 	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "skip the backup")
@@ -269,8 +269,8 @@ The command waits until the name is free again.`,
 }
 
 // withServer calls use with one Redis server and its password.
-func withServer(ctx context.Context, d *session.Session, name string, use func(out *stacks.Outputs, s api.RedisServerStatus) error) error {
-	return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
+func withServer(ctx context.Context, sess *session.Session, name string, use func(out *stacks.Outputs, s api.RedisServerStatus) error) error {
+	return sess.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, name)
 		if err != nil {
 			return err
@@ -280,8 +280,8 @@ func withServer(ctx context.Context, d *session.Session, name string, use func(o
 }
 
 // applyServer creates or updates a server, waits until it answers, and prints how to use it. secrets shows the password.
-func applyServer(ctx context.Context, d *session.Session, action string, change redisops.Change, req api.RedisServerRequest, timeout time.Duration, format output.Format, secrets bool) error {
-	return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
+func applyServer(ctx context.Context, sess *session.Session, action string, change redisops.Change, req api.RedisServerRequest, timeout time.Duration, format output.Format, secrets bool) error {
+	return sess.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
 		ready, err := redisops.Apply(ctx, s, action, change, req, out, timeout)
 		if err != nil {
 			return err
@@ -289,7 +289,7 @@ func applyServer(ctx context.Context, d *session.Session, action string, change 
 		if !secrets {
 			ready.Password = ""
 		}
-		return writeServer(d, format, out, ready)
+		return writeServer(sess, format, out, ready)
 	})
 }
 
@@ -301,7 +301,7 @@ func hostLabel(out *stacks.Outputs) string {
 	return "worker"
 }
 
-func writeServer(d *session.Session, format output.Format, out *stacks.Outputs, status api.RedisServerStatus) error {
+func writeServer(sess *session.Session, format output.Format, out *stacks.Outputs, status api.RedisServerStatus) error {
 	s := newServerView(out.Endpoint.Address, status)
 	g := output.NewGrid()
 	g.Row("url", s.URL)
@@ -325,11 +325,11 @@ func writeServer(d *session.Session, format output.Format, out *stacks.Outputs, 
 	g.Optional(hostLabel(out), s.Node)
 	g.Optional("replicas", tally(s.Replicas))
 	g.Optional("problem", s.Problem)
-	return output.Write(d.Streams.Out, format, s, g.Write)
+	return output.Write(sess.Streams.Out, format, s, g.Write)
 }
 
-func runRedisList(ctx context.Context, d *session.Session, format output.Format) error {
-	return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
+func runRedisList(ctx context.Context, sess *session.Session, format output.Format) error {
+	return sess.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, "")
 		if err != nil {
 			return err
@@ -345,36 +345,36 @@ func runRedisList(ctx context.Context, d *session.Session, format output.Format)
 			}
 			g.Row(s.Name, s.stateText(), s.Memory.String(), s.Node, tally(s.Replicas), view.JoinPort(s.Address, s.Port))
 		}
-		return d.WriteList(format, all, g, "There are no Redis servers yet. %s creates one.", d.Command("redis create NAME"))
+		return sess.WriteList(format, all, g, "There are no Redis servers yet. %s creates one.", sess.Command("redis create NAME"))
 	})
 }
 
-func runRedisDelete(ctx context.Context, d *session.Session, name string, noBackup bool, timeout time.Duration, format output.Format) error {
-	return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
+func runRedisDelete(ctx context.Context, sess *session.Session, name string, noBackup bool, timeout time.Duration, format output.Format) error {
+	return sess.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, name)
 		if err != nil {
 			return err
 		}
-		users, err := d.MayChange(ctx, c, kinds.Data{Kind: kinds.RedisServer, Name: name})
+		users, err := sess.MayChange(ctx, c, kinds.Data{Kind: kinds.RedisServer, Name: name})
 		if err != nil {
 			return err
 		}
 		question := fmt.Sprintf("Delete Redis server %s, with all its data?", name)
-		if err := d.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
+		if err := sess.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
 			return err
 		}
-		show := d.Display()
+		show := sess.Display()
 		defer show.Close()
 		if !noBackup {
-			if err := backups.SaveKeysFirst(ctx, d.Stack(c), found[0].RedisServer); err != nil {
+			if err := backups.SaveKeysFirst(ctx, sess.Stack(c), found[0].RedisServer); err != nil {
 				return err
 			}
 		}
-		if err := redisops.Delete(ctx, d.Stack(c), found[0].RedisServer, timeout); err != nil {
+		if err := redisops.Delete(ctx, sess.Stack(c), found[0].RedisServer, timeout); err != nil {
 			return err
 		}
 		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: "deleted", TLS: found[0].TLS}
-		return d.Write(format, newServerView(out.Endpoint.Address, gone))
+		return sess.Write(format, newServerView(out.Endpoint.Address, gone))
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 	"devctl/stacks"
 )
 
-func newRedisSwitchoverCommand(d *session.Session) *cobra.Command {
+func newRedisSwitchoverCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var node string
@@ -30,17 +30,17 @@ moment, until the old primary follows the new one.`,
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
+			return sess.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				server, err := redisops.Switchover(cmd.Context(), s, args[0], node, timeout)
 				if err != nil {
 					return err
 				}
 				server.Password = ""
-				return writeServer(d, format, out, server)
+				return writeServer(sess, format, out, server)
 			})
 		},
 	}
-	nodecmd.AddSwitchoverTarget(d, cmd, &node, "any replica")
+	nodecmd.AddSwitchoverTarget(sess, cmd, &node, "any replica")
 	cmdutil.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait for the new primary")
 	cmdutil.AddFormat(cmd, &format)
 	return cmd

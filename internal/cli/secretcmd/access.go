@@ -23,7 +23,7 @@ import (
 	"devctl/internal/ops/access"
 )
 
-func NewAccessCommand(d *session.Session) *cobra.Command {
+func NewAccessCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "access",
 		Short: "Manage users and their roles",
@@ -38,10 +38,10 @@ Access ends by itself. You can revoke it earlier.`,
 		Example: `  devctl access grant alice --role viewer --for 8h
   devctl --access local-alice.json status
   devctl access revoke alice`,
-	}, newAccessGrantCommand(d), newAccessListCommand(d), newAccessRevokeCommand(d), newAccessLinkCommand(d), newAccessLogoutCommand(d))
+	}, newAccessGrantCommand(sess), newAccessListCommand(sess), newAccessRevokeCommand(sess), newAccessLinkCommand(sess), newAccessLogoutCommand(sess))
 }
 
-func newAccessGrantCommand(d *session.Session) *cobra.Command {
+func newAccessGrantCommand(sess *session.Session) *cobra.Command {
 	var role, file string
 	var validity time.Duration
 	var keyFiles []string
@@ -65,7 +65,7 @@ end with the access. No machine is replaced.`,
 			if err != nil {
 				return cmdutil.Usagef(cmd, "%v", err)
 			}
-			return runAccessGrant(cmd.Context(), d, api.AccessRequest{Name: args[0], Role: api.AccessRole(role), Seconds: int(validity / time.Second), SSHKeys: keys}, file)
+			return runAccessGrant(cmd.Context(), sess, api.AccessRequest{Name: args[0], Role: api.AccessRole(role), Seconds: int(validity / time.Second), SSHKeys: keys}, file)
 		},
 	}
 	cmd.Flags().StringVar(&role, "role", string(api.Viewer), strings.Join(roles, "|"))
@@ -102,40 +102,40 @@ func withoutPath(err error) error {
 	return err
 }
 
-func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessRequest, file string) error {
-	c, out, err := d.Controllers(ctx)
+func runAccessGrant(ctx context.Context, sess *session.Session, req api.AccessRequest, file string) error {
+	c, out, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	file = cmp.Or(file, d.Global.Stack+"-"+req.Name+".json")
-	granted, err := access.Grant(ctx, d.Stack(c), req, out, file)
+	file = cmp.Or(file, sess.Global.Stack+"-"+req.Name+".json")
+	granted, err := access.Grant(ctx, sess.Stack(c), req, out, file)
 	if err != nil {
 		return err
 	}
-	d.KeepOutOfGit(file)
-	d.Say("Wrote %s. With it, %s has the role %s on stack %s until %s:\n  %s --access %s status", file, req.Name, req.Role, d.Global.Stack,
-		granted.Expires.Local().Format(time.DateTime), d.Program, shellwords.Readable(file))
+	sess.KeepOutOfGit(file)
+	sess.Say("Wrote %s. With it, %s has the role %s on stack %s until %s:\n  %s --access %s status", file, req.Name, req.Role, sess.Global.Stack,
+		granted.Expires.Local().Format(time.DateTime), sess.Program, shellwords.Readable(file))
 	if granted.SSHKeys == "" {
 		return nil
 	}
-	spec, err := d.Spec()
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	if d.Driver(spec.Provider).InPlace {
-		d.Say("The SSH keys have no effect here, because devctl never changes who can log in to your own servers.")
+	if sess.Driver(spec.Provider).InPlace {
+		sess.Say("The SSH keys have no effect here, because devctl never changes who can log in to your own servers.")
 		return nil
 	}
-	if d.Driver(spec.Provider).Exec != nil {
-		d.Say("The SSH keys have no effect here, because the nodes of this stack run no SSH server.")
+	if sess.Driver(spec.Provider).Exec != nil {
+		sess.Say("The SSH keys have no effect here, because the nodes of this stack run no SSH server.")
 		return nil
 	}
-	d.Say("In a few seconds, the SSH keys work on all machines:\n  %s --access %s ssh main-1", d.Program, shellwords.Readable(file))
+	sess.Say("In a few seconds, the SSH keys work on all machines:\n  %s --access %s ssh main-1", sess.Program, shellwords.Readable(file))
 	return nil
 }
 
-func newAccessListCommand(d *session.Session) *cobra.Command {
+func newAccessListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -146,7 +146,7 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, _, err := d.Controllers(cmd.Context())
+			c, _, err := sess.Controllers(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -160,14 +160,14 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 				g.Row(one.Name, string(one.Role), one.Created.Local().Format(time.DateTime), one.Expires.Local().Format(time.DateTime),
 					strconv.Itoa(strings.Count(one.SSHKeys, "\n")))
 			}
-			return d.WriteList(format, all, g, "No other user has access.")
+			return sess.WriteList(format, all, g, "No other user has access.")
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func newAccessRevokeCommand(d *session.Session) *cobra.Command {
+func newAccessRevokeCommand(sess *session.Session) *cobra.Command {
 	var renew bool
 	cmd := &cobra.Command{
 		Use:   "revoke NAME",
@@ -185,7 +185,7 @@ a new certificate by itself, and all older ones end.`,
 		Args:              cmdutil.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, _, err := d.Controllers(cmd.Context())
+			c, _, err := sess.Controllers(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -194,10 +194,10 @@ a new certificate by itself, and all older ones end.`,
 				return err
 			}
 			if renew {
-				d.Say("All certificates that %s had are no longer valid. It now gets a new one by itself.", args[0])
+				sess.Say("All certificates that %s had are no longer valid. It now gets a new one by itself.", args[0])
 				return nil
 			}
-			d.Say("%s no longer has access to stack %s.", args[0], d.Global.Stack)
+			sess.Say("%s no longer has access to stack %s.", args[0], sess.Global.Stack)
 			return nil
 		},
 	}

@@ -13,20 +13,20 @@ import (
 // An app has secret variables, but no state, and so none of devctl's own secrets.
 
 // specOf returns the spec of the selected stack, also in the repository of an app.
-func specOf(d *session.Session) (*stacks.Spec, error) {
-	if !d.InApp() {
-		return d.Spec()
+func specOf(sess *session.Session) (*stacks.Spec, error) {
+	if !sess.InApp() {
+		return sess.Spec()
 	}
-	_, spec, err := d.Files()
+	_, spec, err := sess.Files()
 	return spec, err
 }
 
 // listOwn describes devctl's own secrets.
-func listOwn(ctx context.Context, d *session.Session, spec *stacks.Spec) ([]secrets.Secret, error) {
-	if d.InApp() {
+func listOwn(ctx context.Context, sess *session.Session, spec *stacks.Spec) ([]secrets.Secret, error) {
+	if sess.InApp() {
 		return []secrets.Secret{}, nil
 	}
-	return d.SecretsOf(spec).List(ctx)
+	return sess.SecretsOf(spec).List(ctx)
 }
 
 func refuseOwn(key string) error {

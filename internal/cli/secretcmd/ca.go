@@ -17,14 +17,14 @@ import (
 	"devctl/stacks"
 )
 
-func NewCACommand(d *session.Session) *cobra.Command {
+func NewCACommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "ca",
 		Short: "Manage the certificate authority of a stack",
 		Long: `Manages the stack's certificate authority (CA). It signs the certificates of nodes, users and the endpoint. "devctl
 outputs -o json" shows its certificate.`,
 		Example: "  devctl ca rotate",
-	}, newCARotateCommand(d))
+	}, newCARotateCommand(sess))
 }
 
 type caOptions struct {
@@ -32,7 +32,7 @@ type caOptions struct {
 	timeout time.Duration
 }
 
-func newCARotateCommand(d *session.Session) *cobra.Command {
+func newCARotateCommand(sess *session.Session) *cobra.Command {
 	var opts caOptions
 	cmd := &cobra.Command{
 		Use:   "rotate",
@@ -53,8 +53,8 @@ If the command fails or is interrupted, the stack keeps working, and the error s
   devctl ca rotate --finish`,
 		Annotations: cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
 		Args:        cmdutil.Exactly(),
-		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
-			return runCARotate(cmd.Context(), d, opts)
+		RunE: sess.Asking(func(cmd *cobra.Command, _ []string) error {
+			return runCARotate(cmd.Context(), sess, opts)
 		}),
 	}
 	cmd.Flags().BoolVar(&opts.finish, "finish", false, "complete a rotation that has begun")
@@ -69,37 +69,37 @@ var caSteps = map[pki.Phase]string{
 	pki.Switched: "Step 3 of 3: stop trusting the old CA",
 }
 
-func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error {
-	spec, release, err := d.Begin(ctx, "ca rotate")
+func runCARotate(ctx context.Context, sess *session.Session, opts caOptions) error {
+	spec, release, err := sess.Begin(ctx, "ca rotate")
 	if err != nil {
 		return err
 	}
 	defer release()
-	if err := d.CheckUpgraded(ctx); err != nil {
+	if err := sess.CheckUpgraded(ctx); err != nil {
 		return err
 	}
-	out, err := d.Outputs(ctx, spec.Stack)
+	out, err := sess.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
-	trusted, asking := pki.Bundle(out.CACert), !d.Global.Yes
+	trusted, asking := pki.Bundle(out.CACert), !sess.Global.Yes
 	rotation := provision.Rotation{
-		Spec: spec, Finish: opts.finish, Timeout: opts.timeout, Connect: d.Connected,
+		Spec: spec, Finish: opts.finish, Timeout: opts.timeout, Connect: sess.Connected,
 		Advance: func(ctx context.Context, from pki.Bundle) error {
 			asking = false // later updates only contain the rotation
 			next := *spec
 			next.Authority.Advance = from.Fingerprint()
-			return session.UpdateOnly(ctx, d, &next, components.AuthorityType, caSteps[from.Phase()], "Stored the certificates of this step")
+			return session.UpdateOnly(ctx, sess, &next, components.AuthorityType, caSteps[from.Phase()], "Stored the certificates of this step")
 		},
 		Up: func(ctx context.Context, allowed []string) (provision.Running, error) {
-			return apply.BringUp(ctx, d, spec, nil, apply.Options{Timeout: opts.timeout, AllowReplace: allowed, Confirmed: !asking})
+			return apply.BringUp(ctx, sess, spec, nil, apply.Options{Timeout: opts.timeout, AllowReplace: allowed, Confirmed: !asking})
 		},
 		Roll: func(ctx context.Context, out *stacks.Outputs, nodes []api.Identity) error {
-			machines, err := d.Slots(ctx, spec)
+			machines, err := sess.Slots(ctx, spec)
 			if err != nil {
 				return err
 			}
-			return apply.RollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
+			return apply.RollNodes(ctx, sess, spec, machines, out, nodes, opts.timeout)
 		},
 	}
 	if err := rotation.Check(trusted); err != nil {
@@ -109,7 +109,7 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 	if opts.finish {
 		question = "Stop using the old CA of stack %s? Clients with TLS must have the new one by now."
 	}
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf(question, spec.Stack)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf(question, spec.Stack)); err != nil {
 		return err
 	}
 	phase, err := rotation.Run(ctx, trusted)
@@ -117,10 +117,10 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 		return err
 	}
 	if phase == pki.Added {
-		_, err = fmt.Fprintf(d.Streams.Out, "Stack %s trusts the old and the new CA. Give both to your clients with TLS, then finish:\n  %s | jq -r .ca > ca.pem\n  %s\n",
-			spec.Stack, d.Command("outputs -o json"), d.Command("ca rotate --finish"))
+		_, err = fmt.Fprintf(sess.Streams.Out, "Stack %s trusts the old and the new CA. Give both to your clients with TLS, then finish:\n  %s | jq -r .ca > ca.pem\n  %s\n",
+			spec.Stack, sess.Command("outputs -o json"), sess.Command("ca rotate --finish"))
 		return err
 	}
-	_, err = fmt.Fprintf(d.Streams.Out, "Stack %s trusts only its newest CA. Other users need a new file from %s.\n", spec.Stack, d.Command("access grant"))
+	_, err = fmt.Fprintf(sess.Streams.Out, "Stack %s trusts only its newest CA. Other users need a new file from %s.\n", spec.Stack, sess.Command("access grant"))
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"devctl/internal/ops"
 )
 
-func newAccessLinkCommand(d *session.Session) *cobra.Command {
+func newAccessLinkCommand(sess *session.Session) *cobra.Command {
 	var host string
 	cmd := &cobra.Command{
 		Use:   "link [NAME]",
@@ -28,14 +28,14 @@ With --access, users print their own link. A stack with a provider (devctl:login
 		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req := api.LinkRequest{Name: d.Access.Name, Host: host}
+			req := api.LinkRequest{Name: sess.Access.Name, Host: host}
 			if len(args) > 0 {
 				req.Name = args[0]
 			}
 			if req.Name == "" {
-				return cmdutil.Usagef(cmd, "NAME is missing; `%s` shows who has access", d.Command("access list"))
+				return cmdutil.Usagef(cmd, "NAME is missing; `%s` shows who has access", sess.Command("access list"))
 			}
-			c, _, err := d.Controllers(cmd.Context())
+			c, _, err := sess.Controllers(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -44,8 +44,8 @@ With --access, users print their own link. A stack with a provider (devctl:login
 			if err != nil {
 				return err
 			}
-			d.Say("This link signs %s in. It works once, until %s.", req.Name, link.Expires.Local().Format(time.DateTime))
-			_, err = fmt.Fprintln(d.Streams.Out, link.URL)
+			sess.Say("This link signs %s in. It works once, until %s.", req.Name, link.Expires.Local().Format(time.DateTime))
+			_, err = fmt.Fprintln(sess.Streams.Out, link.URL)
 			return err
 		},
 	}
@@ -53,7 +53,7 @@ With --access, users print their own link. A stack with a provider (devctl:login
 	return cmd
 }
 
-func newAccessLogoutCommand(d *session.Session) *cobra.Command {
+func newAccessLogoutCommand(sess *session.Session) *cobra.Command {
 	var req api.LogoutRequest
 	cmd := &cobra.Command{
 		Use:   "logout [NAME]",
@@ -75,7 +75,7 @@ the account.
 			if req.All == (req.Name != "") {
 				return cmdutil.Usagef(cmd, "give either NAME or --all")
 			}
-			c, _, err := d.Controllers(cmd.Context())
+			c, _, err := sess.Controllers(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ the account.
 			if err != nil {
 				return err
 			}
-			d.Say("Ended %s on stack %s.", ops.Count(ended.Sessions, "session", "sessions"), d.Global.Stack)
+			sess.Say("Ended %s on stack %s.", ops.Count(ended.Sessions, "session", "sessions"), sess.Global.Stack)
 			return nil
 		},
 	}

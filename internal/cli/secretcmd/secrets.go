@@ -22,7 +22,7 @@ import (
 	"devctl/stacks"
 )
 
-func NewSecretsCommand(d *session.Session) *cobra.Command {
+func NewSecretsCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "secrets",
 		Short: "Manage passwords, credentials and secret environment variables",
@@ -37,10 +37,10 @@ without a shared state, colleagues set their own values, which stay on their mac
   devctl secrets example > ~/local.secrets
   devctl secrets import ~/local.secrets
   devctl secrets list`,
-	}, newSecretsListCommand(d), newSecretsImportCommand(d), newSecretsSetCommand(d), newSecretsRotateCommand(d), newSecretsRemoveCommand(d), newSecretsExampleCommand(d))
+	}, newSecretsListCommand(sess), newSecretsImportCommand(sess), newSecretsSetCommand(sess), newSecretsRotateCommand(sess), newSecretsRemoveCommand(sess), newSecretsExampleCommand(sess))
 }
 
-func newSecretsListCommand(d *session.Session) *cobra.Command {
+func newSecretsListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -52,11 +52,11 @@ set. Set the missing ones before you run "devctl up".`,
 		Annotations: cmdutil.Needs(cmdutil.Project),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := specOf(d)
+			spec, err := specOf(sess)
 			if err != nil {
 				return err
 			}
-			return writeSecrets(cmd.Context(), d, spec, format)
+			return writeSecrets(cmd.Context(), sess, spec, format)
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
@@ -64,13 +64,13 @@ set. Set the missing ones before you run "devctl up".`,
 }
 
 // writeSecrets prints the secrets of a stack. If keys are given, a table only has their rows.
-func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, format output.Format,
+func writeSecrets(ctx context.Context, sess *session.Session, spec *stacks.Spec, format output.Format,
 	keys ...string) error {
-	views, err := listOwn(ctx, d, spec)
+	views, err := listOwn(ctx, sess, spec)
 	if err != nil {
 		return err
 	}
-	variables, err := listVariables(ctx, d, spec)
+	variables, err := listVariables(ctx, sess, spec)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, fo
 			return nil
 		}
 	}
-	s := d.OutStyle()
+	s := sess.OutStyle()
 	g := output.NewGrid("KEY", "FROM", "SET", "FOR")
 	for _, v := range views {
 		set := ""
@@ -94,10 +94,10 @@ func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, fo
 		}
 		g.Row(v.Key, from, set, s.Faint(v.Doc))
 	}
-	return output.Write(d.Streams.Out, format, views, g.Write)
+	return output.Write(sess.Streams.Out, format, views, g.Write)
 }
 
-func newSecretsImportCommand(d *session.Session) *cobra.Command {
+func newSecretsImportCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "import [FILE|-]",
@@ -112,23 +112,23 @@ In a stack with Compose files, a key that devctl does not use itself is a variab
 		Annotations: cmdutil.Needs(cmdutil.Project),
 		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runSecretsImport(cmd, d, append(args, "-")[0], format)
+			return runSecretsImport(cmd, sess, append(args, "-")[0], format)
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, format output.Format) error {
+func runSecretsImport(cmd *cobra.Command, sess *session.Session, file string, format output.Format) error {
 	ctx := cmd.Context()
-	spec, err := specOf(d)
+	spec, err := specOf(sess)
 	if err != nil {
 		return err
 	}
-	if file == "-" && d.Streams.InTerminal {
+	if file == "-" && sess.Streams.InTerminal {
 		return cmdutil.Usagef(cmd, "FILE is missing, and stdin is a terminal: usage: %s", cmd.UseLine())
 	}
-	data, err := session.ReadText(d, file)
+	data, err := session.ReadText(sess, file)
 	if err != nil {
 		return cmdutil.Usagef(cmd, "read secrets: %w", err)
 	}
@@ -136,47 +136,47 @@ func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, forma
 	if file == "-" {
 		name = "stdin"
 	} else if info, err := os.Stat(file); err == nil && info.Mode().Perm()&host.NobodyElse != 0 {
-		d.Warnf("others can read %s (mode %04o): chmod 600 it, or remove it.", file, info.Mode().Perm())
+		sess.Warnf("others can read %s (mode %04o): chmod 600 it, or remove it.", file, info.Mode().Perm())
 	}
 	values, err := parseInput(spec, name, data)
 	if err != nil {
-		return ops.WithNext(&cmdutil.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets example")+" shows every key")
+		return ops.WithNext(&cmdutil.UsageError{Command: cmd.CommandPath(), Err: err}, sess.Command("secrets example")+" shows every key")
 	}
-	return setSecrets(ctx, d, spec, values, format)
+	return setSecrets(ctx, sess, spec, values, format)
 }
 
 // setSecrets saves the values for the stack and shows the result.
-func setSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, in input, format output.Format) error {
-	if len(in.own) > 0 && d.InApp() {
+func setSecrets(ctx context.Context, sess *session.Session, spec *stacks.Spec, in input, format output.Format) error {
+	if len(in.own) > 0 && sess.InApp() {
 		return refuseOwn(in.own[0].Secret.Key)
 	}
-	if err := setVariables(ctx, d, spec, in.variables); err != nil {
+	if err := setVariables(ctx, sess, spec, in.variables); err != nil {
 		return err
 	}
 	values, keys := in.own, session.SortedKeys(in.variables)
 	if len(values) == 0 {
-		return writeSecrets(ctx, d, spec, format, keys...)
+		return writeSecrets(ctx, sess, spec, format, keys...)
 	}
-	release, err := d.HoldSecrets(spec.Stack)
+	release, err := sess.HoldSecrets(spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer release()
-	state, err := d.State(ctx, spec.Stack, false)
+	state, err := sess.State(ctx, spec.Stack, false)
 	if err != nil {
 		return err
 	}
 	for i, value := range values {
-		if err := state.SetSecret(ctx, value.Secret.Config, value.Value, d.Now()); err != nil {
+		if err := state.SetSecret(ctx, value.Secret.Config, value.Value, sess.Now()); err != nil {
 			return ops.WithNext(fmt.Errorf("%s set; then: %w", ops.Count(i, "secret was", "secrets were"), err), "run the command again")
 		}
 		keys = append(keys, value.Secret.Key)
 	}
-	d.Say("Set %s of stack %s. %s applies the change.", ops.Count(len(values), "secret", "secrets"), spec.Stack, d.Command("up"))
-	return writeSecrets(ctx, d, spec, format, keys...)
+	sess.Say("Set %s of stack %s. %s applies the change.", ops.Count(len(values), "secret", "secrets"), spec.Stack, sess.Command("up"))
+	return writeSecrets(ctx, sess, spec, format, keys...)
 }
 
-func newSecretsSetCommand(d *session.Session) *cobra.Command {
+func newSecretsSetCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "set KEY",
@@ -193,28 +193,28 @@ prompt on a terminal. An argument would be visible in the shell's history and in
 			}
 			return cmdutil.Exactly("KEY")(cmd, args)
 		},
-		ValidArgsFunction: completeSecrets(d),
-		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsSet(cmd, d, args[0], format) },
+		ValidArgsFunction: completeSecrets(sess),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsSet(cmd, sess, args[0], format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func unknownKey(cmd *cobra.Command, d *session.Session, err error) error {
-	err = d.AdviseApp(&cmdutil.UsageError{Command: cmd.CommandPath(), Err: err})
-	return ops.WithNext(err, d.Command("secrets list")+" lists the keys")
+func unknownKey(cmd *cobra.Command, sess *session.Session, err error) error {
+	err = sess.AdviseApp(&cmdutil.UsageError{Command: cmd.CommandPath(), Err: err})
+	return ops.WithNext(err, sess.Command("secrets list")+" lists the keys")
 }
 
-func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
-	spec, err := specOf(d)
+func runSecretsSet(cmd *cobra.Command, sess *session.Session, key string, format output.Format) error {
+	spec, err := specOf(sess)
 	if err != nil {
 		return err
 	}
 	secret, err := spec.FindSecret(key)
 	if err != nil && !spec.IsVariable(key) {
-		return unknownKey(cmd, d, err)
+		return unknownKey(cmd, sess, err)
 	}
-	value, err := readSecret(cmd.Context(), d, key)
+	value, err := readSecret(cmd.Context(), sess, key)
 	if err != nil {
 		return err
 	}
@@ -225,22 +225,22 @@ func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format ou
 	if message := check(value); message != "" {
 		return cmdutil.Usagef(cmd, "the value of %s %s; nothing was changed", key, message)
 	}
-	return setSecrets(cmd.Context(), d, spec, in, format)
+	return setSecrets(cmd.Context(), sess, spec, in, format)
 }
 
 // readSecret reads a value from stdin. On a terminal it hides the input.
-func readSecret(ctx context.Context, d *session.Session, key string) (string, error) {
-	if d.Streams.InTerminal {
-		return d.Prompt().AskHidden(ctx, "Value of "+key+" (not shown): ")
+func readSecret(ctx context.Context, sess *session.Session, key string) (string, error) {
+	if sess.Streams.InTerminal {
+		return sess.Prompt().AskHidden(ctx, "Value of "+key+" (not shown): ")
 	}
-	data, err := session.ReadText(d, "-")
+	data, err := session.ReadText(sess, "-")
 	if err != nil {
 		return "", fmt.Errorf("read the value of %s from stdin: %w", key, err)
 	}
 	return strings.TrimRight(string(data), "\r\n"), nil
 }
 
-func newSecretsRemoveCommand(d *session.Session) *cobra.Command {
+func newSecretsRemoveCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "delete KEY",
@@ -250,38 +250,38 @@ until you set another one, because the stack's state keeps it.`,
 		Example:           "  devctl secrets delete DIGITALOCEAN_TOKEN -s prod",
 		Annotations:       cmdutil.Needs(cmdutil.Project),
 		Args:              cmdutil.Exactly("KEY"),
-		ValidArgsFunction: completeSecrets(d),
-		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, d, args[0], format) },
+		ValidArgsFunction: completeSecrets(sess),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, sess, args[0], format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
+func runSecretsRemove(cmd *cobra.Command, sess *session.Session, key string, format output.Format) error {
 	ctx := cmd.Context()
-	spec, err := specOf(d)
+	spec, err := specOf(sess)
 	if err != nil {
 		return err
 	}
 	if spec.IsVariable(key) {
-		if err := removeVariable(ctx, d, spec, key); err != nil {
+		if err := removeVariable(ctx, sess, spec, key); err != nil {
 			return err
 		}
-		return writeSecrets(ctx, d, spec, format, key)
+		return writeSecrets(ctx, sess, spec, format, key)
 	}
 	secret, err := spec.FindSecret(key)
 	if err != nil {
-		return unknownKey(cmd, d, err)
+		return unknownKey(cmd, sess, err)
 	}
-	if d.InApp() {
+	if sess.InApp() {
 		return refuseOwn(key)
 	}
-	release, err := d.HoldSecrets(spec.Stack)
+	release, err := sess.HoldSecrets(spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer release()
-	state, err := d.State(ctx, spec.Stack, false)
+	state, err := sess.State(ctx, spec.Stack, false)
 	if err != nil {
 		return err
 	}
@@ -293,14 +293,14 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 		if err := state.RemoveSecret(ctx, secret.Config); err != nil {
 			return err
 		}
-		d.Say("Removed %s of stack %s.", key, spec.Stack)
+		sess.Say("Removed %s of stack %s.", key, spec.Stack)
 	} else {
-		d.Say("%s was not imported for stack %s on this machine.", key, spec.Stack)
+		sess.Say("%s was not imported for stack %s on this machine.", key, spec.Stack)
 	}
-	return writeSecrets(ctx, d, spec, format, key)
+	return writeSecrets(ctx, sess, spec, format, key)
 }
 
-func newSecretsExampleCommand(d *session.Session) *cobra.Command {
+func newSecretsExampleCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "example",
 		Short: "Print secrets.example: every key, with a placeholder and a comment",
@@ -310,15 +310,15 @@ and is the same as secrets.example in devctl's repository.`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			_, err := d.Streams.Out.Write(stacks.SecretsExample())
+			_, err := sess.Streams.Out.Write(stacks.SecretsExample())
 			return err
 		},
 	}
 }
 
 // completeSecrets offers the secrets of the stack as the only argument.
-func completeSecrets(d *session.Session) cobra.CompletionFunc {
-	return completion.FromSpec(d, func(spec *stacks.Spec, args []string) []string {
+func completeSecrets(sess *session.Session) cobra.CompletionFunc {
+	return completion.FromSpec(sess, func(spec *stacks.Spec, args []string) []string {
 		if len(args) > 0 {
 			return nil
 		}

@@ -22,7 +22,7 @@ type rotateOptions struct {
 	timeout time.Duration
 }
 
-func newSecretsRotateCommand(d *session.Session) *cobra.Command {
+func newSecretsRotateCommand(sess *session.Session) *cobra.Command {
 	var opts rotateOptions
 	cmd := &cobra.Command{
 		Use:   "rotate [KEY...]",
@@ -38,16 +38,16 @@ If the command fails or is interrupted, run it again.`,
   devctl secrets rotate redis-app --keep 1h
   devctl secrets rotate --keep 0s --yes      # after a theft`,
 		Annotations:       cmdutil.Needs(cmdutil.State, cmdutil.PinnedVersion),
-		ValidArgsFunction: completeSecrets(d),
+		ValidArgsFunction: completeSecrets(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args
 			if opts.keep < 0 {
 				return cmdutil.Usagef(cmd, "--keep does not take %q: use a duration, for example 12h", opts.keep)
 			}
-			if err := session.MayAsk(cmd, d); err != nil {
+			if err := session.MayAsk(cmd, sess); err != nil {
 				return err
 			}
-			return runSecretsRotate(cmd.Context(), d, opts)
+			return runSecretsRotate(cmd.Context(), sess, opts)
 		},
 	}
 	cmdutil.AddTimeout(cmd, &opts.timeout, apply.DeployTimeout, "time limit for the nodes to accept the new passwords")
@@ -55,52 +55,52 @@ If the command fails or is interrupted, run it again.`,
 	return cmd
 }
 
-func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOptions) error {
-	spec, _, err := d.Standing(ctx)
+func runSecretsRotate(ctx context.Context, sess *session.Session, opts rotateOptions) error {
+	spec, _, err := sess.Standing(ctx)
 	if err != nil {
 		return err
 	}
-	if err := d.CheckUpgraded(ctx); err != nil {
+	if err := sess.CheckUpgraded(ctx); err != nil {
 		return err
 	}
-	passwords, err := d.SecretsOf(spec).Passwords(opts.keys)
+	passwords, err := sess.SecretsOf(spec).Passwords(opts.keys)
 	if err != nil {
 		return err
 	}
 	what := ops.Count(len(passwords), "password", "passwords")
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Replace %s of stack %s? The old ones end after %s.", what, spec.Stack, opts.keep)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Replace %s of stack %s? The old ones end after %s.", what, spec.Stack, opts.keep)); err != nil {
 		return err
 	}
-	release, err := d.Hold(spec.Stack, "secrets rotate")
+	release, err := sess.Hold(spec.Stack, "secrets rotate")
 	if err != nil {
 		return err
 	}
 	defer release()
-	d.Running = strings.Join(append([]string{d.Running}, opts.keys...), " ") // errors name the command to repeat
+	sess.Running = strings.Join(append([]string{sess.Running}, opts.keys...), " ") // errors name the command to repeat
 	if opts.keep != api.KeepPasswords {
-		d.Running += " --keep " + opts.keep.String()
+		sess.Running += " --keep " + opts.keep.String()
 	}
-	err = d.SecretsOf(spec).Renew(ctx, passwords, d.Now(), func(ctx context.Context) error {
-		return session.UpdateOnly(ctx, d, spec, secrets.PasswordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
+	err = sess.SecretsOf(spec).Renew(ctx, passwords, sess.Now(), func(ctx context.Context) error {
+		return session.UpdateOnly(ctx, sess, spec, secrets.PasswordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
 	})
 	if err != nil {
 		return err
 	}
-	out, err := d.Outputs(ctx, spec.Stack)
+	out, err := sess.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
-	work, err := apply.Redeployment(d, show, spec, out, apply.DeployOptions{Timeout: opts.timeout})
+	work, err := apply.Redeployment(sess, show, spec, out, apply.DeployOptions{Timeout: opts.timeout})
 	if err != nil {
 		return err
 	}
 	defer work.Stack.API.Close()
 	if err := work.Passwords(ctx, opts.keep); err != nil { // up and deploy would keep the old ones for the usual time
-		return &ops.NextError{Err: err, Next: "the old passwords may still work: %s shows the problems, %s tries again", Commands: []string{"status", d.Arguments()}}
+		return &ops.NextError{Err: err, Next: "the old passwords may still work: %s shows the problems, %s tries again", Commands: []string{"status", sess.Arguments()}}
 	}
 	show.Close()
-	d.Say("Replaced %s of stack %s. %s shows the new ones. The old ones end after %s.", what, spec.Stack, d.Command("outputs --show-secrets"), opts.keep)
+	sess.Say("Replaced %s of stack %s. %s shows the new ones. The old ones end after %s.", what, spec.Stack, sess.Command("outputs --show-secrets"), opts.keep)
 	return nil
 }

@@ -112,48 +112,48 @@ func checkVariable(spec *stacks.Spec, name, value string) string {
 }
 
 // changeVariables calls change with the stack's file, while no other command on this machine can.
-func changeVariables(ctx context.Context, d *session.Session, spec *stacks.Spec,
+func changeVariables(ctx context.Context, sess *session.Session, spec *stacks.Spec,
 	change func(secretfile.File) error) error {
-	if !d.InApp() { // the lock belongs to the state
-		release, err := d.Hold(spec.Stack, "secrets")
+	if !sess.InApp() { // the lock belongs to the state
+		release, err := sess.Hold(spec.Stack, "secrets")
 		if err != nil {
 			return err
 		}
 		defer release()
 	}
-	file, err := d.SecretsFile(ctx, spec)
+	file, err := sess.SecretsFile(ctx, spec)
 	if err != nil {
 		return err
 	}
 	return change(file)
 }
 
-func setVariables(ctx context.Context, d *session.Session, spec *stacks.Spec, values map[string]string) error {
+func setVariables(ctx context.Context, sess *session.Session, spec *stacks.Spec, values map[string]string) error {
 	if len(values) == 0 {
 		return nil
 	}
-	return changeVariables(ctx, d, spec, func(file secretfile.File) error {
+	return changeVariables(ctx, sess, spec, func(file secretfile.File) error {
 		if err := os.MkdirAll(filepath.Dir(file.Path), 0o700); err != nil {
 			return fmt.Errorf("nothing was set: %w", err)
 		}
-		if err := encrypt(ctx, d, spec, file, values); err != nil {
+		if err := encrypt(ctx, sess, spec, file, values); err != nil {
 			return fmt.Errorf("nothing was set: %w", err)
 		}
-		d.Say("Encrypted %s in %s: %s. %s applies the change.",
-			ops.Count(len(values), "variable", "variables"), file.Path, whoGetsIt(spec), d.Command("deploy"))
+		sess.Say("Encrypted %s in %s: %s. %s applies the change.",
+			ops.Count(len(values), "variable", "variables"), file.Path, whoGetsIt(spec), sess.Command("deploy"))
 		return nil
 	})
 }
 
-func encrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, file secretfile.File, values map[string]string) error {
-	if d.InApp() {
-		return cmp.Or(d.SetAppVariables(ctx, file, values), d.RememberNewApp(ctx))
+func encrypt(ctx context.Context, sess *session.Session, spec *stacks.Spec, file secretfile.File, values map[string]string) error {
+	if sess.InApp() {
+		return cmp.Or(sess.SetAppVariables(ctx, file, values), sess.RememberNewApp(ctx))
 	}
-	keys, err := d.VariableKeys(spec)
+	keys, err := sess.VariableKeys(spec)
 	if err != nil {
 		return err
 	}
-	return keys.Set(ctx, file, values, d.Now())
+	return keys.Set(ctx, file, values, sess.Now())
 }
 
 // whoGetsIt says how the stack's file with variables reaches colleagues.
@@ -167,30 +167,30 @@ func whoGetsIt(spec *stacks.Spec) string {
 	return "commit this file"
 }
 
-func removeVariable(ctx context.Context, d *session.Session, spec *stacks.Spec, name string) error {
-	return changeVariables(ctx, d, spec, func(file secretfile.File) error {
+func removeVariable(ctx context.Context, sess *session.Session, spec *stacks.Spec, name string) error {
+	return changeVariables(ctx, sess, spec, func(file secretfile.File) error {
 		if _, found := file.Entries[name]; !found {
-			d.Say("Stack %s has no secret variable %s.", spec.Stack, name)
+			sess.Say("Stack %s has no secret variable %s.", spec.Stack, name)
 			return nil
 		}
 		delete(file.Entries, name)
 		if err := file.Write(); err != nil {
 			return err
 		}
-		d.Say("Removed %s from %s. %s applies the change.", name, file.Path, d.Command("deploy"))
+		sess.Say("Removed %s from %s. %s applies the change.", name, file.Path, sess.Command("deploy"))
 		return nil
 	})
 }
 
 // listVariables describes the secret variables of a stack. It also works without their key.
-func listVariables(ctx context.Context, d *session.Session, spec *stacks.Spec) (all []secrets.Secret, err error) {
+func listVariables(ctx context.Context, sess *session.Session, spec *stacks.Spec) (all []secrets.Secret, err error) {
 	const doc = "Variable of your services."
-	file, err := d.SecretsFile(ctx, spec)
+	file, err := sess.SecretsFile(ctx, spec)
 	for _, name := range file.Names() {
 		set := file.Entries[name].Set
 		all = append(all, secrets.Secret{Key: name, From: secrets.FromImported, Set: &set, Doc: doc})
 	}
-	for _, name := range d.UnsetVariables(spec, file.Names()) {
+	for _, name := range sess.UnsetVariables(spec, file.Names()) {
 		all = append(all, secrets.Secret{Key: name, From: secrets.FromNowhere, Doc: doc})
 	}
 	return all, err

@@ -28,7 +28,7 @@ import (
 	"devctl/internal/planner"
 )
 
-func NewServiceCommand(d *session.Session) *cobra.Command {
+func NewServiceCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "service",
 		Short: "List, restart, stop and start your services",
@@ -36,10 +36,10 @@ func NewServiceCommand(d *session.Session) *cobra.Command {
 the name of a service.`,
 		Example: `  devctl service list
   devctl service show web`,
-	}, newServiceListCommand(d), newServiceShowCommand(d), newServiceMarkCommand(d), newServiceImportCommand(d))
+	}, newServiceListCommand(sess), newServiceShowCommand(sess), newServiceMarkCommand(sess), newServiceImportCommand(sess))
 }
 
-func newServiceListCommand(d *session.Session) *cobra.Command {
+func newServiceListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -50,8 +50,8 @@ func newServiceListCommand(d *session.Session) *cobra.Command {
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return useStatus(cmd.Context(), d, func(_ session.Cluster, st api.Status) error {
-				return d.WriteList(format, append([]api.ServiceStatus{}, st.Services...), view.ServiceGrid(st, d.Now(), d.OutStyle()), "Stack %s has no services of its own.", st.Stack)
+			return useStatus(cmd.Context(), sess, func(_ session.Cluster, st api.Status) error {
+				return sess.WriteList(format, append([]api.ServiceStatus{}, st.Services...), view.ServiceGrid(st, sess.Now(), sess.OutStyle()), "Stack %s has no services of its own.", st.Stack)
 			})
 		},
 	}
@@ -59,7 +59,7 @@ func newServiceListCommand(d *session.Session) *cobra.Command {
 	return cmd
 }
 
-func newServiceShowCommand(d *session.Session) *cobra.Command {
+func newServiceShowCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:               "show SERVICE",
@@ -68,16 +68,16 @@ func newServiceShowCommand(d *session.Session) *cobra.Command {
 		Example:           `  devctl service show web`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("SERVICE"),
-		ValidArgsFunction: completion.Services(d),
+		ValidArgsFunction: completion.Services(sess),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runServiceShow(cmd.Context(), d, args[0], format)
+			return runServiceShow(cmd.Context(), sess, args[0], format)
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func newServiceMarkCommand(d *session.Session) *cobra.Command {
+func newServiceMarkCommand(sess *session.Session) *cobra.Command {
 	states := []string{api.MarkUp, api.MarkDown, api.MarkAuto}
 	return &cobra.Command{
 		Use:   "mark SERVICE up|down|auto",
@@ -93,24 +93,24 @@ state. The instances and their connections stay as they are.`,
 			if len(args) == 1 {
 				return states, cobra.ShellCompDirectiveNoFileComp
 			}
-			return completion.Services(d)(cmd, args, word)
+			return completion.Services(sess)(cmd, args, word)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(states, args[1]) {
 				return cmdutil.Usagef(cmd, "%q is not a state: use up, down or auto", args[1])
 			}
-			return withService(cmd.Context(), d, args[0], func(c session.Cluster, _ api.Status, s api.ServiceStatus) error {
+			return withService(cmd.Context(), sess, args[0], func(c session.Cluster, _ api.Status, s api.ServiceStatus) error {
 				if err := c.Mark(cmd.Context(), api.MarkRequest{Service: s.Name, State: args[1]}); err != nil {
 					return err
 				}
-				d.Say("Service %s is marked %s.", s.Name, args[1])
+				sess.Say("Service %s is marked %s.", s.Name, args[1])
 				return nil
 			})
 		},
 	}
 }
 
-func newServiceImportCommand(d *session.Session) *cobra.Command {
+func newServiceImportCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "import FILE",
 		Short: "Convert settings of PicoRed to a Compose file",
@@ -132,20 +132,20 @@ the same events and with the same arguments, but only once for each event. Then 
 			if err != nil {
 				return fmt.Errorf("convert %s: %w", args[0], err)
 			}
-			_, err = io.WriteString(d.Streams.Out, text)
+			_, err = io.WriteString(sess.Streams.Out, text)
 			return err
 		},
 	}
 }
 
 // useStatus calls use with the status of the stack.
-func useStatus(ctx context.Context, d *session.Session, use func(session.Cluster, api.Status) error) error {
-	c, err := d.Connect(ctx)
+func useStatus(ctx context.Context, sess *session.Session, use func(session.Cluster, api.Status) error) error {
+	c, err := sess.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	st, err := session.AskStatus(ctx, d, c)
+	st, err := session.AskStatus(ctx, sess, c)
 	if err != nil {
 		return err
 	}
@@ -153,9 +153,9 @@ func useStatus(ctx context.Context, d *session.Session, use func(session.Cluster
 }
 
 // withService calls use with the status of one service.
-func withService(ctx context.Context, d *session.Session, name string, use func(session.Cluster, api.Status, api.ServiceStatus) error) error {
-	name = d.ServiceName(name)
-	return useStatus(ctx, d, func(c session.Cluster, st api.Status) error {
+func withService(ctx context.Context, sess *session.Session, name string, use func(session.Cluster, api.Status, api.ServiceStatus) error) error {
+	name = sess.ServiceName(name)
+	return useStatus(ctx, sess, func(c session.Cluster, st api.Status) error {
 		var names []string
 		for _, s := range st.Services {
 			if s.Name == name {
@@ -163,7 +163,7 @@ func withService(ctx context.Context, d *session.Session, name string, use func(
 			}
 			names = append(names, s.Name)
 		}
-		return ops.WithNext(fmt.Errorf("stack %q has no service %q%s", st.Stack, name, suggest.Hint(name, names)), d.Command("service list")+" shows the services")
+		return ops.WithNext(fmt.Errorf("stack %q has no service %q%s", st.Stack, name, suggest.Hint(name, names)), sess.Command("service list")+" shows the services")
 	})
 }
 
@@ -183,13 +183,13 @@ type serviceView struct {
 	Where    []instanceView `json:"where"`
 }
 
-func runServiceShow(ctx context.Context, d *session.Session, name string, format output.Format) error {
-	return withService(ctx, d, name, func(c session.Cluster, st api.Status, s api.ServiceStatus) error {
+func runServiceShow(ctx context.Context, sess *session.Session, name string, format output.Format) error {
+	return withService(ctx, sess, name, func(c session.Cluster, st api.Status, s api.ServiceStatus) error {
 		now, err := c.Services(ctx)
 		if ops.Refused(err, http.StatusForbidden) {
-			d.Say("Only operators and admins see the instances.")
+			sess.Say("Only operators and admins see the instances.")
 		} else if err != nil {
-			return ops.WithNext(err, d.Command("status")+" shows more")
+			return ops.WithNext(err, sess.Command("status")+" shows more")
 		}
 		v := serviceView{ServiceStatus: s, Endpoint: view.Published(st.Endpoint.Address, s), Inside: []string{}, Where: []instanceView{}}
 		for _, port := range s.Ports {
@@ -204,7 +204,7 @@ func runServiceShow(ctx context.Context, d *session.Session, name string, format
 			}
 		}
 		slices.SortFunc(v.Where, func(a, b instanceView) int { return planner.CompareNames(a.Name, b.Name) })
-		return d.Write(format, v, serviceLines(d, v)...)
+		return sess.Write(format, v, serviceLines(sess, v)...)
 	})
 }
 
@@ -220,11 +220,11 @@ func instanceOn(st api.Status, a api.Assignment) instanceView {
 
 const runTime = time.DateTime + " MST"
 
-func serviceLines(d *session.Session, v serviceView) []string {
+func serviceLines(sess *session.Session, v serviceView) []string {
 	head := output.NewGrid()
 	state := fmt.Sprintf("%d of %d instances are ready", v.Ready, v.Instances)
 	if v.Trigger != nil {
-		state = view.RunText(v.ServiceStatus, d.Now(), d.OutStyle())
+		state = view.RunText(v.ServiceStatus, sess.Now(), sess.OutStyle())
 		switch {
 		case v.Trigger.Schedule != "":
 			head.Row("schedule", v.Trigger.Schedule+" ("+cmp.Or(v.Trigger.TimeZone, "UTC")+")")

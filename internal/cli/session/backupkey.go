@@ -14,12 +14,12 @@ import (
 
 // KeepBackupKey copies the key for backups to this machine. A remote stack also gets it back encrypted, for its next
 // backups, so that its passphrase or KMS key is enough after a loss. It reports whether it has done both.
-func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped bool, err error) {
-	home, err := host.DataDir(d.Getenv)
+func (s *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped bool, err error) {
+	home, err := host.DataDir(s.Getenv)
 	if err != nil {
 		return false, err
 	}
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := s.Reach(ctx, spec.Stack)
 	if err != nil {
 		return false, err
 	}
@@ -33,7 +33,7 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped
 		return false, nil
 	}
 
-	keys, err := d.VariableKeys(spec)
+	keys, err := s.VariableKeys(spec)
 	if err == nil {
 		err = backups.WrapKey(ctx, c, key, keys.Ciphers[0])
 	}
@@ -45,20 +45,20 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped
 
 // BackupKeys returns this machine's keys for the backups in a catalog. It first adds those in the backups that open with
 // the passphrase or KMS key of their own stack, or of the selected one.
-func (d *Session) BackupKeys(ctx context.Context, catalog backups.Catalog) (backups.Keys, error) {
-	home, err := host.DataDir(d.Getenv)
+func (s *Session) BackupKeys(ctx context.Context, catalog backups.Catalog) (backups.Keys, error) {
+	home, err := host.DataDir(s.Getenv)
 	if err != nil {
 		return "", err
 	}
 	known := backups.KeysOf(home, catalog.Spec.Stack)
 
 	owners := []*stacks.Spec{catalog.Spec}
-	if selected, err := d.Spec(); err == nil {
+	if selected, err := s.Spec(); err == nil {
 		owners = append(owners, selected)
 	}
 	var ciphers []driver.Cipher
 	for _, spec := range owners {
-		keys, _ := d.VariableKeys(spec) // the caller reports a key that stays missing
+		keys, _ := s.VariableKeys(spec) // the caller reports a key that stays missing
 		ciphers = append(ciphers, keys.Ciphers...)
 	}
 
@@ -67,11 +67,11 @@ func (d *Session) BackupKeys(ctx context.Context, catalog backups.Catalog) (back
 }
 
 // Backups returns the backups of the selected stack.
-func (d *Session) Backups() (backups.Catalog, error) {
-	spec, err := d.Spec()
+func (s *Session) Backups() (backups.Catalog, error) {
+	spec, err := s.Spec()
 	if err != nil {
 		return backups.Catalog{}, err
 	}
-	home, err := host.DataDir(d.Getenv)
-	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
+	home, err := host.DataDir(s.Getenv)
+	return backups.Catalog{Spec: spec, Home: home, Cloud: s.Driver(spec.Provider)}, err
 }

@@ -10,17 +10,17 @@ import (
 )
 
 // addCauses adds what the cloud knows to the failures in the error of a run. If it cannot ask, they stay as they are.
-func (d *Session) addCauses(ctx context.Context, runErr error) {
+func (s *Session) addCauses(ctx context.Context, runErr error) {
 	failed, hasFailures := errors.AsType[*engine.FailedError](runErr)
 	if !hasFailures || ctx.Err() != nil {
 		return
 	}
-	account := d.explainer(ctx)
+	account := s.explainer(ctx)
 	if account == nil {
 		return
 	}
 	for i, f := range failed.Failures {
-		cause, err := account.Cause(ctx, d.Global.Stack, driver.Resource{Type: f.Type, Name: f.Name})
+		cause, err := account.Cause(ctx, s.Global.Stack, driver.Resource{Type: f.Type, Name: f.Name})
 		if err == nil && cause != "" {
 			failed.Failures[i].Message += "\nThe cloud's last attempt: " + cause
 		}
@@ -28,16 +28,16 @@ func (d *Session) addCauses(ctx context.Context, runErr error) {
 }
 
 // explainer returns the account of the selected stack, or nil if that explains nothing.
-func (d *Session) explainer(ctx context.Context) driver.Explainer {
-	project, err := stacks.FindProject(d.Global.Dir)
+func (s *Session) explainer(ctx context.Context) driver.Explainer {
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil {
 		return nil
 	}
-	spec, err := project.Load(d.Global.Stack)
-	if err != nil || d.Driver(spec.Provider).Account == nil {
+	spec, err := project.Load(s.Global.Stack)
+	if err != nil || s.Driver(spec.Provider).Account == nil {
 		return nil
 	}
-	account, err := d.Account(ctx, spec, "")
+	account, err := s.Account(ctx, spec, "")
 	if err != nil {
 		return nil
 	}

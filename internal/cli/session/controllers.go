@@ -34,49 +34,49 @@ type Cluster interface {
 }
 
 // Reach connects to the controllers of a stack that is up. It also returns the stack's outputs.
-func (d *Session) Reach(ctx context.Context, stack string) (Cluster, *stacks.Outputs, error) {
-	out, err := d.Outputs(ctx, stack)
+func (s *Session) Reach(ctx context.Context, stack string) (Cluster, *stacks.Outputs, error) {
+	out, err := s.Outputs(ctx, stack)
 	if err != nil {
 		return nil, nil, err
 	}
-	c, err := d.Dial(out)
+	c, err := s.Dial(out)
 	return c, out, err
 }
 
 // Stack returns the stack that the controllers manage, for operations on it. They use the progress that is shown.
-func (d *Session) Stack(c Cluster) ops.Stack {
-	return ops.Stack{Name: d.Global.Stack, API: c, After: d.After, Say: d.Say, Show: d.shown}
+func (s *Session) Stack(c Cluster) ops.Stack {
+	return ops.Stack{Name: s.Global.Stack, API: c, After: s.After, Say: s.Say, Show: s.shown}
 }
 
 // Connected connects to the controllers of a stack that is up, for operations on it.
-func (d *Session) Connected(out *stacks.Outputs) (ops.Stack, error) {
-	c, err := d.Dial(out)
-	return d.Stack(c), err
+func (s *Session) Connected(out *stacks.Outputs) (ops.Stack, error) {
+	c, err := s.Dial(out)
+	return s.Stack(c), err
 }
 
 // Last returns a stack as its last update has left it.
-func (d *Session) Last(stack string) ops.Last {
-	return ops.Last{Outputs: func(ctx context.Context) (*stacks.Outputs, error) { return ReadOutputs(ctx, d, stack) }, Connect: d.Connected}
+func (s *Session) Last(stack string) ops.Last {
+	return ops.Last{Outputs: func(ctx context.Context) (*stacks.Outputs, error) { return ReadOutputs(ctx, s, stack) }, Connect: s.Connected}
 }
 
 // Controllers connects to the controllers of the selected stack, or of the stack that the file of --access is for. It also
 // returns the stack's outputs, or the few that are in the file.
-func (d *Session) Controllers(ctx context.Context) (Cluster, *stacks.Outputs, error) {
-	if d.Global.Access != "" {
-		out := d.Access.Outputs()
-		c, err := d.Dial(out)
+func (s *Session) Controllers(ctx context.Context) (Cluster, *stacks.Outputs, error) {
+	if s.Global.Access != "" {
+		out := s.Access.Outputs()
+		c, err := s.Dial(out)
 		return c, out, err
 	}
-	spec, err := d.Spec()
+	spec, err := s.Spec()
 	if err != nil {
 		return nil, nil, err
 	}
-	return d.Reach(ctx, spec.Stack)
+	return s.Reach(ctx, spec.Stack)
 }
 
 // WithControllers calls use while it is connected to these controllers.
-func (d *Session) WithControllers(ctx context.Context, use func(Cluster, *stacks.Outputs) error) error {
-	c, out, err := d.Controllers(ctx)
+func (s *Session) WithControllers(ctx context.Context, use func(Cluster, *stacks.Outputs) error) error {
+	c, out, err := s.Controllers(ctx)
 	if err != nil {
 		return err
 	}
@@ -85,27 +85,27 @@ func (d *Session) WithControllers(ctx context.Context, use func(Cluster, *stacks
 }
 
 // WithStack connects to these controllers, and shows the progress of use.
-func (d *Session) WithStack(ctx context.Context, use func(ops.Stack, *stacks.Outputs) error) error {
-	return d.WithControllers(ctx, func(c Cluster, out *stacks.Outputs) error {
-		defer d.Display().Close()
-		return use(d.Stack(c), out)
+func (s *Session) WithStack(ctx context.Context, use func(ops.Stack, *stacks.Outputs) error) error {
+	return s.WithControllers(ctx, func(c Cluster, out *stacks.Outputs) error {
+		defer s.Display().Close()
+		return use(s.Stack(c), out)
 	})
 }
 
 // Connect is Controllers for commands that show the status. It marks outdated nodes.
-func (d *Session) Connect(ctx context.Context) (Cluster, error) {
-	c, out, err := d.Controllers(ctx)
-	if err != nil || d.Global.Access != "" {
+func (s *Session) Connect(ctx context.Context) (Cluster, error) {
+	c, out, err := s.Controllers(ctx)
+	if err != nil || s.Global.Access != "" {
 		return c, err
 	}
-	return &configWatch{Cluster: c, d: d, stack: d.Global.Stack, configs: out.Configs, read: d.Now()}, nil
+	return &configWatch{Cluster: c, sess: s, stack: s.Global.Stack, configs: out.Configs, read: s.Now()}, nil
 }
 
 // configWatch is a cluster whose status marks outdated nodes: those with an older machine configuration than the
 // stack's.
 type configWatch struct {
 	Cluster
-	d       *Session
+	sess    *Session
 	stack   string
 	configs map[api.Role]string // hashes from the outputs
 	read    time.Time           // when the outputs were read
@@ -121,11 +121,11 @@ func (c *configWatch) Status(ctx context.Context) (api.Status, error) {
 		return st, err
 	}
 	ops.MarkOutdated(&st, c.configs)
-	if len(ops.Outdated(st.Nodes)) == 0 || c.d.Now().Sub(c.read) < ConfigsAge {
+	if len(ops.Outdated(st.Nodes)) == 0 || c.sess.Now().Sub(c.read) < ConfigsAge {
 		return st, nil
 	}
-	c.read = c.d.Now()
-	if out, err := c.d.Outputs(ctx, c.stack); err == nil { // keep the old ones on an error
+	c.read = c.sess.Now()
+	if out, err := c.sess.Outputs(ctx, c.stack); err == nil { // keep the old ones on an error
 		c.configs = out.Configs
 		ops.MarkOutdated(&st, c.configs)
 	}
@@ -133,16 +133,16 @@ func (c *configWatch) Status(ctx context.Context) (api.Status, error) {
 }
 
 // AskStatus asks the controllers once.
-func AskStatus(ctx context.Context, d *Session, c Cluster) (api.Status, error) {
-	st, err := d.Stack(c).Status(ctx)
-	if next := (*ops.NextError)(nil); d.Global.Access != "" && errors.As(err, &next) {
+func AskStatus(ctx context.Context, s *Session, c Cluster) (api.Status, error) {
+	st, err := s.Stack(c).Status(ctx)
+	if next := (*ops.NextError)(nil); s.Global.Access != "" && errors.As(err, &next) {
 		return st, next.Err // the next commands need more than the access of a user
 	}
 	return st, err
 }
 
 // caller says who runs which command. Events contain it.
-func (d *Session) caller() string {
+func (s *Session) caller() string {
 	name := "somebody"
 	if who, err := user.Current(); err == nil {
 		name = who.Username
@@ -151,18 +151,18 @@ func (d *Session) caller() string {
 	if known, err := os.Hostname(); err == nil {
 		host = known
 	}
-	return fmt.Sprintf("%s on %s, %s", name, host, d.Running)
+	return fmt.Sprintf("%s on %s, %s", name, host, s.Running)
 }
 
 // DialControllers connects with the certificate in the outputs. It is the stack's admin, unless it is from --access.
-func (d *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
+func (s *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
 	c, err := o.Client()
 	if err != nil {
 		return nil, fmt.Errorf("read the stack's admin certificate: %w", err)
 	}
-	c.Caller = d.caller()
-	c.App = d.Global.App
-	return d.throughGateway(c, o)
+	c.Caller = s.caller()
+	c.App = s.Global.App
+	return s.throughGateway(c, o)
 }
 
 // AlarmAPI is the part of a Cluster for alarms.

@@ -23,9 +23,9 @@ func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.cause }
 
 // Explain prints an error: what failed, then what to do next.
-func (d *Session) Explain(err error) {
-	w := d.Streams.Err
-	style := d.ErrStyle()
+func (s *Session) Explain(err error) {
+	w := s.Streams.Err
+	style := s.ErrStyle()
 	var (
 		usage *cmdutil.UsageError
 		next  *ops.NextError
@@ -33,17 +33,17 @@ func (d *Session) Explain(err error) {
 	)
 
 	if errors.As(err, new(*ops.InputError)) {
-		err = &cmdutil.UsageError{Command: d.Running, Err: err}
+		err = &cmdutil.UsageError{Command: s.Running, Err: err}
 	}
 	if errors.As(err, new(*stacks.NotFoundError)) {
-		err = d.AdviseApp(err)
+		err = s.AdviseApp(err)
 	}
 
 	switch {
 	case err == nil, errors.As(err, new(*cmdutil.ExitError)):
 		return
 	case errors.As(err, &spec):
-		d.explainSpec(spec)
+		s.explainSpec(spec)
 		return
 	case errors.Is(err, context.Canceled):
 		fmt.Fprintln(w, style.Warn("cancelled: ")+"interrupted")
@@ -57,16 +57,16 @@ func (d *Session) Explain(err error) {
 		err = &ops.NextError{Err: err, Next: unsupported.Fix} // it says more than the step of the command
 	}
 	if errors.As(err, &next) {
-		fmt.Fprintln(w, style.Bold("next: ")+next.Text(d.Command))
+		fmt.Fprintln(w, style.Bold("next: ")+next.Text(s.Command))
 	} else if errors.As(err, &usage) {
-		fmt.Fprintln(w, style.Bold("next: ")+d.Program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
+		fmt.Fprintln(w, style.Bold("next: ")+s.Program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
 	}
 }
 
 // explainSpec prints all problems of a spec, then what to do next.
-func (d *Session) explainSpec(spec *stacks.SpecError) {
-	w := d.Streams.Err
-	style := d.ErrStyle()
+func (s *Session) explainSpec(spec *stacks.SpecError) {
+	w := s.Streams.Err
+	style := s.ErrStyle()
 
 	fmt.Fprintf(w, "%s%s, nothing was changed:\n",
 		style.Bad("error: "), ops.Count(len(spec.Problems), "problem in the spec", "problems in the spec"))
@@ -76,7 +76,7 @@ func (d *Session) explainSpec(spec *stacks.SpecError) {
 	for _, note := range stacks.Summarize(spec.Notes) {
 		fmt.Fprintf(w, "note: %s\n", note)
 	}
-	if note := d.otherSecretsNote(spec.Problems); note != "" {
+	if note := s.otherSecretsNote(spec.Problems); note != "" {
 		fmt.Fprintf(w, "note: %s\n", note)
 	}
 
@@ -85,5 +85,5 @@ func (d *Session) explainSpec(spec *stacks.SpecError) {
 		return
 	}
 	fmt.Fprintf(w, "%s%[2]s config schema describes every key, %[2]s config check %[3]s checks the file again\n",
-		style.Bold("next: "), d.Program, shellwords.Readable(spec.Problems[0].File))
+		style.Bold("next: "), s.Program, shellwords.Readable(spec.Problems[0].File))
 }

@@ -14,33 +14,33 @@ import (
 
 // KeepOutOfGit makes git ignore a file with keys or passwords that a command has written, also after an interruption.
 // Builds and mounted folders leave it out too.
-func (d *Session) KeepOutOfGit(file string) {
-	if err := gitignore.Add(d.Hard, file); err != nil {
-		d.Warnf("%s is secret, and your next commit may contain it: %v. Move it out of the repository.", file, err)
+func (s *Session) KeepOutOfGit(file string) {
+	if err := gitignore.Add(s.Hard, file); err != nil {
+		s.Warnf("%s is secret, and your next commit may contain it: %v. Move it out of the repository.", file, err)
 	}
-	if file == d.Global.Access { // builds recognize it
+	if file == s.Global.Access { // builds recognize it
 		return
 	}
-	if err := d.recordExport(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		d.Warnf("%s is secret, and your next build may contain it: %v. Move it out of the project.", file, err)
+	if err := s.recordExport(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.Warnf("%s is secret, and your next build may contain it: %v. Move it out of the project.", file, err)
 	}
 }
 
-func (d *Session) exportsFile() (string, error) {
-	home, err := host.DataDir(d.Getenv)
+func (s *Session) exportsFile() (string, error) {
+	home, err := host.DataDir(s.Getenv)
 	return filepath.Join(home, "exports.json"), err
 }
 
 // exports returns the paths of the secret files and folders that commands have written on this machine.
-func (d *Session) exports() (paths []string) {
-	if file, err := d.exportsFile(); err == nil {
+func (s *Session) exports() (paths []string) {
+	if file, err := s.exportsFile(); err == nil {
 		_ = jsonfile.Read(file, &paths) // most machines have none
 	}
 	return paths
 }
 
 // recordExport adds a path to these, and forgets the deleted ones.
-func (d *Session) recordExport(path string) error {
+func (s *Session) recordExport(path string) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return err
@@ -48,12 +48,12 @@ func (d *Session) recordExport(path string) error {
 	if path, err = filepath.EvalSymlinks(path); err != nil {
 		return err
 	}
-	kept := slices.DeleteFunc(d.exports(), func(old string) bool {
+	kept := slices.DeleteFunc(s.exports(), func(old string) bool {
 		_, err := os.Lstat(old)
 		return old == path || errors.Is(err, fs.ErrNotExist)
 	})
 
-	file, err := d.exportsFile()
+	file, err := s.exportsFile()
 	if err != nil {
 		return err
 	}

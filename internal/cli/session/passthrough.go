@@ -20,7 +20,7 @@ var stackFlags = []string{"stack", "project-dir", "access"}
 // PassAfterName sets up a command that takes a name, and passes the other arguments to a program. Directly after the
 // name, the command's own flags still belong to devctl. So do those that choose a stack, if -- follows or if they name
 // something that exists.
-func (d *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
+func (s *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().SetInterspersed(false)
 	check := cmd.Args
 	run := cmd.RunE
@@ -35,9 +35,9 @@ func (d *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
 
 		own := leadingFlags(cmd, args[1:])
 		if rest := args[1+countWords(own):]; len(rest) == 0 || rest[0] != "--" {
-			own, passedOn = d.splitAtUnknown(own)
+			own, passedOn = s.splitAtUnknown(own)
 		}
-		if err := d.refuseSecondChoice(cmd, own); err != nil {
+		if err := s.refuseSecondChoice(cmd, own); err != nil {
 			return err
 		}
 
@@ -50,12 +50,12 @@ func (d *Session) PassAfterName(cmd *cobra.Command) *cobra.Command {
 	}
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := d.RefuseLateStack(cmd, remaining[1:]); err != nil {
+		if err := s.RefuseLateStack(cmd, remaining[1:]); err != nil {
 			return err
 		}
 		if len(passedOn) > 0 && passedOn[0].name == "stack" { // it may be a typo
-			d.Say("There is no stack %q, so the command gets %q and runs on stack %s.",
-				passedOn[0].value, passedOn[0], d.Global.Stack)
+			s.Say("There is no stack %q, so the command gets %q and runs on stack %s.",
+				passedOn[0].value, passedOn[0], s.Global.Stack)
 		}
 		if len(remaining) > 1 && remaining[1] == "--" {
 			remaining = slices.Delete(remaining, 1, 2)
@@ -100,9 +100,9 @@ func countWords(flags []lateFlag) (count int) {
 }
 
 // splitAtUnknown splits flags before the first that names no stack, project or access file, as in `nginx -s reload`.
-func (d *Session) splitAtUnknown(flags []lateFlag) (own, passedOn []lateFlag) {
-	dir := d.globalOr(d.Global.Dir, ".", "DEVCTL_PROJECT_DIR")
-	accessFile := d.globalOr(d.Global.Access, "", "DEVCTL_ACCESS")
+func (s *Session) splitAtUnknown(flags []lateFlag) (own, passedOn []lateFlag) {
+	dir := s.globalOr(s.Global.Dir, ".", "DEVCTL_PROJECT_DIR")
+	accessFile := s.globalOr(s.Global.Access, "", "DEVCTL_ACCESS")
 	for _, f := range flags {
 		if f.name == "project-dir" && stacks.IsProject(f.value) {
 			dir = f.value
@@ -115,7 +115,7 @@ func (d *Session) splitAtUnknown(flags []lateFlag) (own, passedOn []lateFlag) {
 		exists := true
 		switch f.name {
 		case "stack":
-			exists = hasStack(dir, f.value) || d.stackOfAccess(accessFile) == f.value
+			exists = hasStack(dir, f.value) || s.stackOfAccess(accessFile) == f.value
 		case "project-dir":
 			exists = stacks.IsProject(f.value)
 		case "access":
@@ -130,11 +130,11 @@ func (d *Session) splitAtUnknown(flags []lateFlag) (own, passedOn []lateFlag) {
 }
 
 // globalOr returns what Bind will make of a global flag.
-func (d *Session) globalOr(value, unset, variable string) string {
+func (s *Session) globalOr(value, unset, variable string) string {
 	if value != unset {
 		return value
 	}
-	return cmp.Or(d.Getenv(variable), unset)
+	return cmp.Or(s.Getenv(variable), unset)
 }
 
 func hasStack(dir, stack string) bool {
@@ -147,30 +147,30 @@ func hasStack(dir, stack string) bool {
 }
 
 // stackOfAccess returns the stack of an access file, also of an expired one. It returns "" for any other file.
-func (d *Session) stackOfAccess(file string) string {
+func (s *Session) stackOfAccess(file string) string {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe can only be read once
 		return ""
 	}
-	granted, _ := access.Read(file, d.Now()) // Bind reports the error
+	granted, _ := access.Read(file, s.Now()) // Bind reports the error
 	return granted.Stack
 }
 
 // refuseSecondChoice fails if flags after the name contradict the stack or the project before it.
-func (d *Session) refuseSecondChoice(cmd *cobra.Command, flags []lateFlag) error {
+func (s *Session) refuseSecondChoice(cmd *cobra.Command, flags []lateFlag) error {
 	var stack string
 	switch {
 	case cmd.Flags().Changed("access"):
-		stack = cmp.Or(d.stackOfAccess(d.Global.Access), d.Global.Access)
+		stack = cmp.Or(s.stackOfAccess(s.Global.Access), s.Global.Access)
 	case cmd.Flags().Changed("stack"):
-		stack = d.Global.Stack
+		stack = s.Global.Stack
 	}
 	for _, f := range flags {
 		var first string
 		switch {
-		case f.name == "stack" && f.value != stack, f.name == "access" && d.stackOfAccess(f.value) != stack:
+		case f.name == "stack" && f.value != stack, f.name == "access" && s.stackOfAccess(f.value) != stack:
 			first = stack
-		case f.name == "project-dir" && cmd.Flags().Changed(f.name) && !sameFolder(f.value, d.Global.Dir):
-			first = d.Global.Dir
+		case f.name == "project-dir" && cmd.Flags().Changed(f.name) && !sameFolder(f.value, s.Global.Dir):
+			first = s.Global.Dir
 		}
 		if first != "" {
 			return cmdutil.Usagef(cmd, "%q contradicts %q before the name, so nothing was run: "+
@@ -203,7 +203,7 @@ func startsWithValue(words []string) bool { return len(words) > 0 && !strings.Ha
 
 // RefuseLateStack fails if the arguments for a program seem to choose another stack, as in `redis DEL key -s prod`.
 // The program would otherwise run on the selected one.
-func (d *Session) RefuseLateStack(cmd *cobra.Command, words []string) error {
+func (s *Session) RefuseLateStack(cmd *cobra.Command, words []string) error {
 	if cmd.Flags().Changed("stack") || cmd.Flags().Changed("access") || cmd.ArgsLenAtDash() >= 0 {
 		return nil
 	}
@@ -213,10 +213,10 @@ func (d *Session) RefuseLateStack(cmd *cobra.Command, words []string) error {
 	for i := range words {
 		flag, value, rest := cutFlag(words[i:])
 		insideCommand := startsWithValue(words) && startsWithValue(rest) // as in `ln -s prod current`
-		if !insideCommand && d.choosesOtherStack(flag, value) {
+		if !insideCommand && s.choosesOtherStack(flag, value) {
 			const unclear = `"%s %s" may be meant for devctl or for the command, so nothing was run: ` +
 				`write it directly after "devctl", or write -- before the command to run it on stack %s`
-			return cmdutil.Usagef(cmd, unclear, flag, value, d.Global.Stack)
+			return cmdutil.Usagef(cmd, unclear, flag, value, s.Global.Stack)
 		}
 	}
 	return nil
@@ -236,13 +236,13 @@ func cutFlag(words []string) (flag, value string, rest []string) {
 	return flag, "", nil
 }
 
-func (d *Session) choosesOtherStack(flag, value string) bool {
+func (s *Session) choosesOtherStack(flag, value string) bool {
 	switch flag {
 	case "-s", "--stack":
-		_, names, _ := d.Stacks() // without a project, there is no other stack
-		return value != d.Global.Stack && slices.Contains(names, value)
+		_, names, _ := s.Stacks() // without a project, there is no other stack
+		return value != s.Global.Stack && slices.Contains(names, value)
 	case "--access":
-		return value != d.Global.Access && strings.HasSuffix(value, ".json")
+		return value != s.Global.Access && strings.HasSuffix(value, ".json")
 	}
 	return false
 }

@@ -16,21 +16,21 @@ import (
 
 // KeepKeys exports a Redis server or the cluster to this machine, before a command replaces keys there. A backup would
 // become the latest one, and could expire the one that is being restored.
-func (d *Session) KeepKeys(ctx context.Context, s ops.Stack, from redisops.Target) error {
-	home, err := host.DataDir(d.Getenv)
+func (s *Session) KeepKeys(ctx context.Context, stack ops.Stack, from redisops.Target) error {
+	home, err := host.DataDir(s.Getenv)
 	if err != nil {
 		return err
 	}
-	name := cmp.Or(string(from), "cluster") + "-" + backup.Name(d.Now()) + ".rdb"
-	path := filepath.Join(home, "replaced", s.Name, name)
+	name := cmp.Or(string(from), "cluster") + "-" + backup.Name(s.Now()) + ".rdb"
+	path := filepath.Join(home, "replaced", stack.Name, name)
 
-	s.Show.Start("Saving the present keys of " + from.String())
-	if err := exportKeys(ctx, s, from, path); err != nil {
+	stack.Show.Start("Saving the present keys of " + from.String())
+	if err := exportKeys(ctx, stack, from, path); err != nil {
 		err = fmt.Errorf("nothing was changed, because the keys of %s cannot be saved first: %s", from, err)
 		return ops.WithNext(cmp.Or(ctx.Err(), err), "add --no-backup to replace them anyway")
 	}
-	s.Show.Done("Saved the present keys of " + from.String())
-	s.Say("%s brings them back.", d.Command("redis import "+cmp.Or(string(from), "--cluster")+" "+path))
+	stack.Show.Done("Saved the present keys of " + from.String())
+	stack.Say("%s brings them back.", s.Command("redis import "+cmp.Or(string(from), "--cluster")+" "+path))
 	return nil
 }
 

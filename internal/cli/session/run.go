@@ -24,7 +24,7 @@ import (
 
 // RunOperation runs the engine and shows its progress. title and done name the step while it runs and afterwards. The
 // first Ctrl-C (ctx) lets current steps finish, the second (d.Hard) stops the engine at once.
-func RunOperation(ctx context.Context, d *Session, show *progress.Display, op stackstate.Operation,
+func RunOperation(ctx context.Context, s *Session, show *progress.Display, op stackstate.Operation,
 	title, done string) (engine.Summary, error) {
 	show.Start(title)
 
@@ -32,7 +32,7 @@ func RunOperation(ctx context.Context, d *Session, show *progress.Display, op st
 		show.Print(progress.Warn, "Interrupted: finishing the running steps. Ctrl-C again stops at once.")
 	})
 	defer stopWarning()
-	stopHardWarning := context.AfterFunc(d.Hard, func() {
+	stopHardWarning := context.AfterFunc(s.Hard, func() {
 		show.Print(progress.Warn, "Stopping at once. Unfinished resources may be incomplete.")
 	})
 	defer stopHardWarning()
@@ -41,14 +41,14 @@ func RunOperation(ctx context.Context, d *Session, show *progress.Display, op st
 	show.Wait("the engine")
 	summary, err := op(ctx, view.Event)
 	if summary.Op != "preview" {
-		d.saveCopy()
+		s.saveCopy()
 	}
 
 	switch {
 	case err != nil:
 		show.Close()
-		d.addCauses(ctx, err)
-		return summary, OperationError(d, summary, view.busyWith(), err)
+		s.addCauses(ctx, err)
+		return summary, OperationError(s, summary, view.busyWith(), err)
 	case summary.Changed():
 		show.Done(done)
 	default:
@@ -58,53 +58,53 @@ func RunOperation(ctx context.Context, d *Session, show *progress.Display, op st
 }
 
 // Operate returns RunOperation for operations of package ops.
-func (d *Session) Operate(show *progress.Display) stackstate.Operate {
+func (s *Session) Operate(show *progress.Display) stackstate.Operate {
 	return func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
-		return RunOperation(ctx, d, show, op, title, done)
+		return RunOperation(ctx, s, show, op, title, done)
 	}
 }
 
 // UpdateOnly updates the resources of one type, and nothing else. title and done are as for RunOperation.
-func UpdateOnly(ctx context.Context, d *Session, spec *stacks.Spec, resourceType, title, done string) error {
-	env, err := d.Rotate(ctx, spec, resourceType)
+func UpdateOnly(ctx context.Context, s *Session, spec *stacks.Spec, resourceType, title, done string) error {
+	env, err := s.Rotate(ctx, spec, resourceType)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
-	show := d.Display()
+	show := s.Display()
 	defer show.Close()
-	_, err = RunOperation(ctx, d, show, stackstate.Operation(env.Up).ContinuedBy(d.Arguments()), title, done)
+	_, err = RunOperation(ctx, s, show, stackstate.Operation(env.Up).ContinuedBy(s.Arguments()), title, done)
 	return err
 }
 
 // OperationError says what a failed or interrupted run leaves behind, and what to do next. busy is what it was working
 // on when it stopped.
-func OperationError(d *Session, summary engine.Summary, busy []string, err error) error {
+func OperationError(s *Session, summary engine.Summary, busy []string, err error) error {
 	failed, _ := errors.AsType[*engine.FailedError](err)
 	if errors.Is(err, engine.ErrCancelled) {
-		return interruptedError(d, summary, busy, failed)
+		return interruptedError(s, summary, busy, failed)
 	}
 	if failed == nil {
 		return err
 	}
 
-	next := fmt.Sprintf("%s checks this machine; the log is in %s", d.Command("doctor"), failed.Dir)
+	next := fmt.Sprintf("%s checks this machine; the log is in %s", s.Command("doctor"), failed.Dir)
 	if summary.Op != "preview" {
-		next = remedy(failed) + d.Command(summary.Op) + " continues where it stopped; " + next
+		next = remedy(failed) + s.Command(summary.Op) + " continues where it stopped; " + next
 	}
 	text := fmt.Sprintf("%s failed:%s", failed.Op, failuresText(failed))
 	return ops.WithNext(&explainedError{text: text, cause: err}, next)
 }
 
 // interruptedError is OperationError after Ctrl-C. failed is nil if no step has failed.
-func interruptedError(d *Session, summary engine.Summary, busy []string, failed *engine.FailedError) error {
+func interruptedError(s *Session, summary engine.Summary, busy []string, failed *engine.FailedError) error {
 	if summary.Op == "preview" {
 		return &cmdutil.CancelledError{What: "nothing was changed"}
 	}
 
 	what := "done so far: " + changesText(summary.Changes)
 	switch {
-	case d.Hard.Err() != nil:
+	case s.Hard.Err() != nil:
 		what = stoppedText(what, failed, busy)
 	case failed != nil:
 		what += "; not complete:" + failuresText(failed)
@@ -112,9 +112,9 @@ func interruptedError(d *Session, summary engine.Summary, busy []string, failed 
 		what += "; the rest was not started"
 	}
 
-	next := d.Command(summary.Op) + " continues where it stopped"
+	next := s.Command(summary.Op) + " continues where it stopped"
 	if summary.Op == "up" {
-		next += ", " + d.Command("destroy") + " removes the stack"
+		next += ", " + s.Command("destroy") + " removes the stack"
 	}
 	return ops.WithNext(&cmdutil.CancelledError{What: what}, next)
 }

@@ -56,8 +56,8 @@ func projectKey(p *stacks.Project) (string, error) {
 }
 
 // Remember selects a stack for a project. It does not store the default stack.
-func (d *Session) Remember(p *stacks.Project, stack string) error {
-	home, err := host.DataDir(d.Getenv)
+func (s *Session) Remember(p *stacks.Project, stack string) error {
+	home, err := host.DataDir(s.Getenv)
 	if err != nil {
 		return err
 	}

@@ -31,12 +31,12 @@ type StateStore interface {
 }
 
 // OpenState implements States.State.
-func (d *Session) OpenState(ctx context.Context, stack string, moved bool) (StateStore, error) {
-	return d.Engine(ctx, engine.Options{Stack: stack, Moved: moved, PassphraseCreated: d.TellPassphrase})
+func (s *Session) OpenState(ctx context.Context, stack string, moved bool) (StateStore, error) {
+	return s.Engine(ctx, engine.Options{Stack: stack, Moved: moved, PassphraseCreated: s.TellPassphrase})
 }
 
-func (d *Session) TellPassphrase(path string) {
-	d.Say("The stack's secrets are encrypted with the passphrase in %s: keep a copy of it.", path)
+func (s *Session) TellPassphrase(path string) {
+	s.Say("The stack's secrets are encrypted with the passphrase in %s: keep a copy of it.", path)
 }
 
 // backendOf sets the state's backend and secrets provider in options, as the spec says. If the spec is missing or has mistakes,
@@ -66,8 +66,8 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 
 // ListStacks is States.List. It lists the stacks in the data folder and in every backend that a spec of the project
 // names. If a backend does not respond, or a spec's mistakes hide it, its stacks have an unknown state.
-func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
-	_, names, err := d.Stacks()
+func (s *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
+	_, names, err := s.Stacks()
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
 	backends := []string{""}
 	of := map[string]string{}
 	for _, name := range names {
-		o, err := d.EngineOptions(engine.Options{Stack: name})
+		o, err := s.EngineOptions(engine.Options{Stack: name})
 		if errors.As(err, new(*stacks.SpecError)) {
 			all = append(all, engine.StackInfo{Name: name, Unknown: errors.New("its spec has mistakes")})
 			continue
@@ -91,13 +91,13 @@ func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
 	}
 
 	for _, backend := range backends {
-		o, err := d.EngineOptions(engine.Options{Backend: backend})
+		o, err := s.EngineOptions(engine.Options{Backend: backend})
 		if err != nil {
 			return nil, err
 		}
 		var infos []engine.StackInfo
-		if o.Env, err = d.signIn(ctx, o); err == nil {
-			infos, err = engine.List(d.InSession(ctx), o)
+		if o.Env, err = s.signIn(ctx, o); err == nil {
+			infos, err = engine.List(s.InSession(ctx), o)
 		}
 		if err != nil && backend == "" {
 			return nil, err
@@ -117,28 +117,28 @@ func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
 }
 
 // Record returns the file with the last deployment of a stack from this machine.
-func (d *Session) Record(stack string) (string, error) {
-	project, err := stacks.FindProject(d.Global.Dir)
+func (s *Session) Record(stack string) (string, error) {
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil {
 		return "", err
 	}
-	home, err := host.DataDir(d.Getenv)
+	home, err := host.DataDir(s.Getenv)
 	return filepath.Join(home, "deployments", project.Name, stack+".json"), err
 }
 
 // Bundles returns the folder for images on their way to a bucket.
-func (d *Session) Bundles() (string, error) {
-	home, err := host.DataDir(d.Getenv)
+func (s *Session) Bundles() (string, error) {
+	home, err := host.DataDir(s.Getenv)
 	return filepath.Join(home, "bundles"), err
 }
 
 // EngineOptions sets the options that are the same for all stacks.
-func (d *Session) EngineOptions(o engine.Options) (engine.Options, error) {
-	project, err := stacks.FindProject(d.Global.Dir)
+func (s *Session) EngineOptions(o engine.Options) (engine.Options, error) {
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil {
 		return o, err
 	}
-	home, err := host.DataDir(d.Getenv)
+	home, err := host.DataDir(s.Getenv)
 	if err != nil {
 		return o, err
 	}
@@ -149,21 +149,21 @@ func (d *Session) EngineOptions(o engine.Options) (engine.Options, error) {
 	o.Project = project.Name
 	o.Description = project.Description
 	o.Home = home
-	o.BinDir = host.BinDir(d.Getenv)
-	o.Passphrase, o.FormerPassphrase = d.passphrases(o.Stack)
+	o.BinDir = host.BinDir(s.Getenv)
+	o.Passphrase, o.FormerPassphrase = s.passphrases(o.Stack)
 	o.Bucket = clouds.StateBucket{}
 	return backendOf(project, o)
 }
 
-func (d *Session) Engine(ctx context.Context, o engine.Options) (*engine.Stack, error) {
-	o, err := d.EngineOptions(o)
+func (s *Session) Engine(ctx context.Context, o engine.Options) (*engine.Stack, error) {
+	o, err := s.EngineOptions(o)
 	if err != nil {
 		return nil, err
 	}
-	if o.Env, err = d.signIn(ctx, o); err != nil {
+	if o.Env, err = s.signIn(ctx, o); err != nil {
 		return nil, err
 	}
-	o.SignIn = d.signIn
-	stack, err := engine.Open(d.InSession(ctx), o)
+	o.SignIn = s.signIn
+	stack, err := engine.Open(s.InSession(ctx), o)
 	return stack, clouds.ExplainStateError(err)
 }

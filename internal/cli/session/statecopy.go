@@ -18,11 +18,11 @@ import (
 )
 
 // copiedSpec returns the spec of a stack whose servers keep a copy of its state, or nil. A bucket needs no copy.
-func (d *Session) copiedSpec(stack string) *stacks.Spec {
-	if d.StateServers == nil || d.Global.Access != "" {
+func (s *Session) copiedSpec(stack string) *stacks.Spec {
+	if s.StateServers == nil || s.Global.Access != "" {
 		return nil
 	}
-	project, err := stacks.FindProject(d.Global.Dir)
+	project, err := stacks.FindProject(s.Global.Dir)
 	if err != nil {
 		return nil // the code that needs a spec reports the error
 	}
@@ -37,54 +37,54 @@ func (d *Session) copiedSpec(stack string) *stacks.Spec {
 }
 
 // StateCopies returns the copies of a stack's state on its servers, or nil if they keep none.
-func (d *Session) StateCopies(ctx context.Context, stack string) (*statecopy.Copies, error) {
-	spec := d.copiedSpec(stack)
+func (s *Session) StateCopies(ctx context.Context, stack string) (*statecopy.Copies, error) {
+	spec := s.copiedSpec(stack)
 	if spec == nil {
 		return nil, nil
 	}
 
-	o, err := d.EngineOptions(engine.Options{Stack: stack})
+	o, err := s.EngineOptions(engine.Options{Stack: stack})
 	if err != nil {
 		return nil, err
 	}
-	state, err := d.Engine(ctx, o)
+	state, err := s.Engine(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := d.VariableKeys(spec)
+	keys, err := s.VariableKeys(spec)
 	if err != nil {
 		return nil, err
 	}
 
 	return &statecopy.Copies{
-		Project: o.Project, Stack: stack, Servers: d.StateServers(spec), State: state, Cipher: keys.Ciphers[0],
+		Project: o.Project, Stack: stack, Servers: s.StateServers(spec), State: state, Cipher: keys.Ciphers[0],
 		BackupKeys:  backups.KeysOf(o.Home, stack),
 		HistoryFile: filepath.Join(o.Home, "copies", o.Project, stack+".json"),
-		Who:         d.caller(), Now: d.Now,
+		Who:         s.caller(), Now: s.Now,
 	}, nil
 }
 
 // Locker returns how this command locks servers. It stops the command if the lock is lost.
-func (d *Session) Locker(copies *statecopy.Copies) statestore.Locker {
+func (s *Session) Locker(copies *statecopy.Copies) statestore.Locker {
 	machine, _ := os.Hostname() // a wrong guess only makes a command wait before it refuses
 	holder := statestore.Holder{
-		Who: copies.Who, Since: d.Now().UTC().Truncate(time.Second), Home: api.HashOf(machine + " " + copies.HistoryFile),
+		Who: copies.Who, Since: s.Now().UTC().Truncate(time.Second), Home: api.HashOf(machine + " " + copies.HistoryFile),
 	}
 	return statestore.Locker{Holder: holder, Lease: statestore.Lease, Lost: func(by *statestore.BusyError) {
-		d.Warnf("the connection broke, and stack %s is now being changed by %s. Stopping.", copies.Stack, by)
-		d.Interrupt()
+		s.Warnf("the connection broke, and stack %s is now being changed by %s. Stopping.", copies.Stack, by)
+		s.Interrupt()
 	}}
 }
 
 // Hold locks a stack until release is called: on this machine, and on the servers that keep a copy of its state.
 // It refuses a state that is older than their copy, and release updates that.
-func (d *Session) Hold(stack, command string) (release func(), err error) {
-	releaseHere, err := d.States.Hold(stack, command)
+func (s *Session) Hold(stack, command string) (release func(), err error) {
+	releaseHere, err := s.States.Hold(stack, command)
 	if err != nil {
 		return nil, err
 	}
 
-	copies, err := d.StateCopies(d.Hard, stack)
+	copies, err := s.StateCopies(s.Hard, stack)
 	if err != nil {
 		releaseHere()
 		return nil, err
@@ -93,43 +93,43 @@ func (d *Session) Hold(stack, command string) (release func(), err error) {
 		return releaseHere, nil
 	}
 
-	d.held, err = copies.Hold(d.Hard, d.Locker(copies))
+	s.held, err = copies.Hold(s.Hard, s.Locker(copies))
 	if err != nil {
 		releaseHere()
 		return nil, err
 	}
-	if d.held.Unsure != nil && d.held.HasState {
-		d.Warnf("too few servers answer to lock stack %s, and to compare and copy its state: %s.", stack, oneLine(d.held.Unsure))
+	if s.held.Unsure != nil && s.held.HasState {
+		s.Warnf("too few servers answer to lock stack %s, and to compare and copy its state: %s.", stack, oneLine(s.held.Unsure))
 	}
 
 	return func() {
-		d.releaseServers(stack)
+		s.releaseServers(stack)
 		releaseHere()
 	}, nil
 }
 
 // HoldSecrets is Hold for a change of imported secrets. These need no lock, unless the servers have a copy of them.
-func (d *Session) HoldSecrets(stack string) (release func(), err error) {
-	if d.copiedSpec(stack) == nil {
+func (s *Session) HoldSecrets(stack string) (release func(), err error) {
+	if s.copiedSpec(stack) == nil {
 		return func() {}, nil
 	}
-	return d.Hold(stack, "secrets")
+	return s.Hold(stack, "secrets")
 }
 
-func (d *Session) releaseServers(stack string) {
-	held := d.held
+func (s *Session) releaseServers(stack string) {
+	held := s.held
 	if held == nil {
 		return
 	}
-	d.held = nil
+	s.held = nil
 	defer held.Release()
 
-	if err := held.Save(d.Hard); err != nil {
-		d.Warnf("not all servers have the newest copy of the state: %s. %s copies it again.", oneLine(err), d.Command("up"))
+	if err := held.Save(s.Hard); err != nil {
+		s.Warnf("not all servers have the newest copy of the state: %s. %s copies it again.", oneLine(err), s.Command("up"))
 	}
-	if spec := d.copiedSpec(stack); held.WroteFirst() && spec != nil && UsesPassphrase(spec) {
-		d.Say("The servers now keep an encrypted copy of the state. Another machine needs its passphrase: "+
-			"store the output of `%s` in a password manager.", d.Command("stack passphrase"))
+	if spec := s.copiedSpec(stack); held.WroteFirst() && spec != nil && UsesPassphrase(spec) {
+		s.Say("The servers now keep an encrypted copy of the state. Another machine needs its passphrase: "+
+			"store the output of `%s` in a password manager.", s.Command("stack passphrase"))
 	}
 }
 
@@ -139,25 +139,25 @@ func UsesPassphrase(spec *stacks.Spec) bool {
 }
 
 // saveCopy updates the servers' copy during a command, which may still run for long.
-func (d *Session) saveCopy() {
-	if d.held != nil {
-		_ = d.held.Save(d.Hard) // the release tries again, and reports the error
+func (s *Session) saveCopy() {
+	if s.held != nil {
+		_ = s.held.Save(s.Hard) // the release tries again, and reports the error
 	}
 }
 
 // CheckHeld refuses to change servers that did not answer when the command began, and so are not locked.
 // spec is nil, or has the result of a survey.
-func (d *Session) CheckHeld(spec *stacks.Spec) error {
-	if spec == nil || d.held == nil || d.held.Unsure == nil || 2*len(spec.Away) >= len(spec.Servers) {
+func (s *Session) CheckHeld(spec *stacks.Spec) error {
+	if spec == nil || s.held == nil || s.held.Unsure == nil || 2*len(spec.Away) >= len(spec.Servers) {
 		return nil
 	}
-	return ops.WithNext(fmt.Errorf("lock stack %q, nothing was changed: %s", spec.Stack, oneLine(d.held.Unsure)),
+	return ops.WithNext(fmt.Errorf("lock stack %q, nothing was changed: %s", spec.Stack, oneLine(s.held.Unsure)),
 		"the servers answer now: run the command again")
 }
 
 // CheckNewest refuses a state that is missing, or older than the servers' copy.
-func (d *Session) CheckNewest(ctx context.Context, stack string) error {
-	copies, err := d.StateCopies(ctx, stack)
+func (s *Session) CheckNewest(ctx context.Context, stack string) error {
+	copies, err := s.StateCopies(ctx, stack)
 	if copies == nil {
 		return err
 	}
@@ -165,13 +165,13 @@ func (d *Session) CheckNewest(ctx context.Context, stack string) error {
 }
 
 // CheckHasState refuses a stack that runs on its servers, if this machine does not have its state.
-func (d *Session) CheckHasState(ctx context.Context, stack string) error {
-	_, err := d.findRunning(ctx, stack)
+func (s *Session) CheckHasState(ctx context.Context, stack string) error {
+	_, err := s.findRunning(ctx, stack)
 	return err
 }
 
-func (d *Session) findRunning(ctx context.Context, stack string) (away, err error) {
-	copies, _ := d.StateCopies(ctx, stack) // the command reports a state that it cannot open
+func (s *Session) findRunning(ctx context.Context, stack string) (away, err error) {
+	copies, _ := s.StateCopies(ctx, stack) // the command reports a state that it cannot open
 	if copies == nil {
 		return nil, nil
 	}
@@ -179,8 +179,8 @@ func (d *Session) findRunning(ctx context.Context, stack string) (away, err erro
 }
 
 // NotUp returns the error for a stack without outputs. It asks the stack's servers whether it runs anyway.
-func (d *Session) NotUp(ctx context.Context, stack string) error {
-	away, err := d.findRunning(ctx, stack)
+func (s *Session) NotUp(ctx context.Context, stack string) error {
+	away, err := s.findRunning(ctx, stack)
 	switch {
 	case err != nil:
 		return err
@@ -189,11 +189,11 @@ func (d *Session) NotUp(ctx context.Context, stack string) error {
 		return ops.WithNext(err, "%s fetches the state of a running stack, %s creates a new one", statecopy.ImportCommand, "up")
 	}
 
-	next := d.Command("up")
-	if d.HasOwnProgram() {
+	next := s.Command("up")
+	if s.HasOwnProgram() {
 		next += "; if that has run, set devctl:state to Pulumi's backend and secrets provider"
 	}
-	return ops.WithNext(d.AdviseApp(fmt.Errorf("stack %q is not up", stack)), next)
+	return ops.WithNext(s.AdviseApp(fmt.Errorf("stack %q is not up", stack)), next)
 }
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

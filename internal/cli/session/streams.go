@@ -112,47 +112,47 @@ func followSize(terminal *os.File) (sizes <-chan process.Size, stop func()) {
 }
 
 // OutStyle returns the style of stdout. It uses colours only on a terminal.
-func (d *Session) OutStyle() output.Style {
-	return output.Style{On: d.Streams.OutTerminal && d.colour()}
+func (s *Session) OutStyle() output.Style {
+	return output.Style{On: s.Streams.OutTerminal && s.colour()}
 }
 
-func (d *Session) ErrStyle() output.Style {
-	return output.Style{On: d.Streams.ErrTerminal && d.colour()}
+func (s *Session) ErrStyle() output.Style {
+	return output.Style{On: s.Streams.ErrTerminal && s.colour()}
 }
 
 // colour also reads NO_COLOR itself, because errors in the command line happen before flags are read from the
 // environment.
-func (d *Session) colour() bool {
-	return !d.Global.NoColor && d.Getenv("NO_COLOR") == "" && d.Getenv("TERM") != "dumb"
+func (s *Session) colour() bool {
+	return !s.Global.NoColor && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb"
 }
 
 // Display starts showing progress on stderr; the caller closes it.
-func (d *Session) Display() *progress.Display {
-	d.shown = progress.New(d.Streams.Err, progress.Options{
-		Live:  d.Streams.ErrTerminal && d.Getenv("TERM") != "dumb",
-		Size:  d.Streams.Size,
-		Style: d.ErrStyle(),
-		Quiet: d.Global.Quiet,
-		Now:   d.Now,
+func (s *Session) Display() *progress.Display {
+	s.shown = progress.New(s.Streams.Err, progress.Options{
+		Live:  s.Streams.ErrTerminal && s.Getenv("TERM") != "dumb",
+		Size:  s.Streams.Size,
+		Style: s.ErrStyle(),
+		Quiet: s.Global.Quiet,
+		Now:   s.Now,
 	})
-	return d.shown
+	return s.shown
 }
 
 // WriteList writes data in a format. A table without rows becomes the sentence none.
-func (d *Session) WriteList(format output.Format, data any, table *output.Grid, none string, args ...any) error {
+func (s *Session) WriteList(format output.Format, data any, table *output.Grid, none string, args ...any) error {
 	lines := table.Lines()
 	if table.Empty() {
 		lines = []string{fmt.Sprintf(none, args...)}
 	}
-	return d.Write(format, data, lines...)
+	return s.Write(format, data, lines...)
 }
 
 // Write writes the result of a command: data as JSON or YAML, or else the lines.
-func (d *Session) Write(format output.Format, data any, lines ...string) error {
-	return output.Write(d.Streams.Out, format, data, func(w io.Writer) error { return output.WriteLines(w, lines) })
+func (s *Session) Write(format output.Format, data any, lines ...string) error {
+	return output.Write(s.Streams.Out, format, data, func(w io.Writer) error { return output.WriteLines(w, lines) })
 }
 
 // Warnf is Say for a warning.
-func (d *Session) Warnf(format string, args ...any) {
-	d.Say("%s%s", d.ErrStyle().Warn("warning: "), fmt.Sprintf(format, args...))
+func (s *Session) Warnf(format string, args ...any) {
+	s.Say("%s%s", s.ErrStyle().Warn("warning: "), fmt.Sprintf(format, args...))
 }

@@ -24,28 +24,28 @@ type Variables struct {
 }
 
 // VariableKeys returns the ways to the key of a stack's secret variables.
-func (d *Session) VariableKeys(spec *stacks.Spec) (variables.Keys, error) {
-	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack, PassphraseCreated: d.TellPassphrase})
+func (s *Session) VariableKeys(spec *stacks.Spec) (variables.Keys, error) {
+	o, err := s.EngineOptions(engine.Options{Stack: spec.Stack, PassphraseCreated: s.TellPassphrase})
 	if err != nil {
 		return variables.Keys{}, err
 	}
 
 	keys := variables.Keys{Owner: o.Project + "/" + spec.Stack, Ciphers: []driver.Cipher{engine.Passphrase{Options: o}}}
-	if o.Passphrase == "" || d.Variables.rotated != "" { // a wrong variable must not go unnoticed
+	if o.Passphrase == "" || s.Variables.rotated != "" { // a wrong variable must not go unnoticed
 		for _, former := range (engine.Passphrase{Options: o}).Former() {
 			keys.Ciphers = append(keys.Ciphers, former)
 		}
 	}
 	cloud := clouds.Cipher(spec.State.Secrets)
-	if cloud != nil && !d.Variables.Offline {
+	if cloud != nil && !s.Variables.Offline {
 		keys.Ciphers = append([]driver.Cipher{cloud}, keys.Ciphers...)
 	}
 
 	keys.Stack = func(ctx context.Context) (string, error) {
-		if d.Variables.LostKey != "" || d.Variables.Offline {
-			return d.Variables.LostKey, nil
+		if s.Variables.LostKey != "" || s.Variables.Offline {
+			return s.Variables.LostKey, nil
 		}
-		out, err := ReadOutputs(ctx, d, spec.Stack)
+		out, err := ReadOutputs(ctx, s, spec.Stack)
 		if out == nil {
 			return "", err
 		}
@@ -55,29 +55,29 @@ func (d *Session) VariableKeys(spec *stacks.Spec) (variables.Keys, error) {
 }
 
 // Unlock lets the spec's Compose files use its secret variables. They are decrypted once, when they are first needed.
-func (d *Session) Unlock(spec *stacks.Spec) {
-	if spec == nil || d.Variables.opened == nil {
+func (s *Session) Unlock(spec *stacks.Spec) {
+	if spec == nil || s.Variables.opened == nil {
 		return
 	}
-	d.findOwnSecrets(spec)
+	s.findOwnSecrets(spec)
 	spec.SecretVariables = func() (map[string]string, error) {
 		file, err := secretfile.Read(spec.SecretsFile())
 		if err != nil || len(file.Entries) == 0 {
 			return nil, err
 		}
-		open := sync.OnceValues(func() (map[string]string, error) { return d.openVariables(spec, file) })
-		first, _ := d.Variables.opened.LoadOrStore(d.Variables.LostKey+file.String(), open)
+		open := sync.OnceValues(func() (map[string]string, error) { return s.openVariables(spec, file) })
+		first, _ := s.Variables.opened.LoadOrStore(s.Variables.LostKey+file.String(), open)
 		return first.(func() (map[string]string, error))()
 	}
 }
 
 // CanDecrypt reports whether this machine has the key of the stack's secret variables, or needs none.
-func (d *Session) CanDecrypt(ctx context.Context, spec *stacks.Spec) bool {
+func (s *Session) CanDecrypt(ctx context.Context, spec *stacks.Spec) bool {
 	file, err := secretfile.Read(spec.SecretsFile())
 	if err != nil || len(file.Entries) == 0 {
 		return err == nil
 	}
-	keys, err := d.VariableKeys(spec)
+	keys, err := s.VariableKeys(spec)
 	if err == nil {
 		_, err = keys.Open(ctx, file)
 	}
@@ -87,27 +87,27 @@ func (d *Session) CanDecrypt(ctx context.Context, spec *stacks.Spec) bool {
 // hashTimeout is how long the controllers have to send the key of one variable.
 const hashTimeout = 30 * time.Second
 
-func (d *Session) openVariables(spec *stacks.Spec, file secretfile.File) (map[string]string, error) {
-	if d.Global.Access != "" {
-		return d.openThroughControllers(file)
+func (s *Session) openVariables(spec *stacks.Spec, file secretfile.File) (map[string]string, error) {
+	if s.Global.Access != "" {
+		return s.openThroughControllers(file)
 	}
 
-	keys, err := d.VariableKeys(spec)
+	keys, err := s.VariableKeys(spec)
 	if err != nil {
 		return nil, err
 	}
-	values, err := keys.Open(d.Hard, file)
-	if err != nil && !d.ofColleague(spec, err) {
+	values, err := keys.Open(s.Hard, file)
+	if err != nil && !s.ofColleague(spec, err) {
 		return values, err
 	}
 
-	d.warnOfUnset(spec, values)
+	s.warnOfUnset(spec, values)
 	return values, nil
 }
 
 // openThroughControllers decrypts variables for a user with an access file, who does not have their key.
-func (d *Session) openThroughControllers(file secretfile.File) (map[string]string, error) {
-	c, err := d.Dial(d.Access.Outputs())
+func (s *Session) openThroughControllers(file secretfile.File) (map[string]string, error) {
+	c, err := s.Dial(s.Access.Outputs())
 	if err != nil {
 		return nil, err
 	}
@@ -115,22 +115,22 @@ func (d *Session) openThroughControllers(file secretfile.File) (map[string]strin
 
 	var unanswered error
 	values, err := file.Open(func(text string) (sum string, _ error) {
-		ctx, cancel := context.WithTimeout(d.Hard, hashTimeout)
+		ctx, cancel := context.WithTimeout(s.Hard, hashTimeout)
 		defer cancel()
 		sum, unanswered = c.Hash(ctx, text)
 		return sum, unanswered
 	})
 	if err != nil && unanswered == nil {
-		err = fmt.Errorf("%w: %s must set it again with `devctl secrets set`", err, d.whoSetsVariables())
+		err = fmt.Errorf("%w: %s must set it again with `devctl secrets set`", err, s.whoSetsVariables())
 	}
 	return values, err
 }
 
 // SetAppVariables encrypts values in the file of an app, and writes it. Only the controllers have the key.
-func (d *Session) SetAppVariables(ctx context.Context, file secretfile.File, values map[string]string) error {
-	return d.WithControllers(ctx, func(c Cluster, _ *stacks.Outputs) error {
+func (s *Session) SetAppVariables(ctx context.Context, file secretfile.File, values map[string]string) error {
+	return s.WithControllers(ctx, func(c Cluster, _ *stacks.Outputs) error {
 		for name, value := range values {
-			if err := file.Set(func(text string) (string, error) { return c.Hash(ctx, text) }, name, value, d.Now()); err != nil {
+			if err := file.Set(func(text string) (string, error) { return c.Hash(ctx, text) }, name, value, s.Now()); err != nil {
 				return err
 			}
 		}
@@ -139,12 +139,12 @@ func (d *Session) SetAppVariables(ctx context.Context, file secretfile.File, val
 }
 
 // AdoptVariables gives a stack that does not exist yet the key of its secret variables.
-func (d *Session) AdoptVariables(ctx context.Context, spec *stacks.Spec) error {
+func (s *Session) AdoptVariables(ctx context.Context, spec *stacks.Spec) error {
 	file, err := secretfile.Read(spec.SecretsFile())
 	if err != nil || len(file.Entries) == 0 {
 		return err
 	}
-	keys, err := d.VariableKeys(spec)
+	keys, err := s.VariableKeys(spec)
 	if err != nil {
 		return err
 	}
@@ -154,30 +154,30 @@ func (d *Session) AdoptVariables(ctx context.Context, spec *stacks.Spec) error {
 
 // ShareVariablesKey gives the controllers the key of the stack's secret variables, if their file has its own. After a
 // recovery without the passphrase, the file first gets a key that this machine can read.
-func (d *Session) ShareVariablesKey(ctx context.Context, spec *stacks.Spec) error {
+func (s *Session) ShareVariablesKey(ctx context.Context, spec *stacks.Spec) error {
 	file, err := secretfile.Read(spec.SecretsFile())
 	if err != nil || !file.OwnKey {
 		return err
 	}
-	if spec.IsPersonal() && !d.CanDecrypt(ctx, spec) { // the file is a colleague's
+	if spec.IsPersonal() && !s.CanDecrypt(ctx, spec) { // the file is a colleague's
 		return nil
 	}
-	keys, err := d.VariableKeys(spec)
+	keys, err := s.VariableKeys(spec)
 	if err != nil {
 		return err
 	}
 
-	if d.Variables.LostKey != "" {
+	if s.Variables.LostKey != "" {
 		if err := keys.Rotate(ctx, file); err != nil {
 			return fmt.Errorf("give %s a new key: %w", file.Path, err)
 		}
-		d.Say("%s has a new key: commit this file.", file.Path)
+		s.Say("%s has a new key: commit this file.", file.Path)
 		if file, err = secretfile.Read(file.Path); err != nil {
 			return err
 		}
 	}
 
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := s.Reach(ctx, spec.Stack)
 	if err == nil {
 		defer c.Close()
 		err = keys.Share(ctx, file, c)
@@ -188,8 +188,8 @@ func (d *Session) ShareVariablesKey(ctx context.Context, spec *stacks.Spec) erro
 	return nil
 }
 
-func (d *Session) whoSetsVariables() string {
-	if d.InApp() {
+func (s *Session) whoSetsVariables() string {
+	if s.InApp() {
 		return "you"
 	}
 	return "an admin"

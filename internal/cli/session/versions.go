@@ -24,7 +24,7 @@ type ControllerHealth struct {
 }
 
 // AskEachController asks all controllers of a stack at once.
-func (d *Session) AskEachController(ctx context.Context, out *stacks.Outputs) []ControllerHealth {
+func (s *Session) AskEachController(ctx context.Context, out *stacks.Outputs) []ControllerHealth {
 	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
 
@@ -32,7 +32,7 @@ func (d *Session) AskEachController(ctx context.Context, out *stacks.Outputs) []
 	var asked sync.WaitGroup
 	for i, address := range out.Controllers {
 		asked.Go(func() {
-			health, err := d.askController(ctx, *out, address)
+			health, err := s.askController(ctx, *out, address)
 			all[i] = ControllerHealth{Health: health, Address: address, Err: err}
 		})
 	}
@@ -40,9 +40,9 @@ func (d *Session) AskEachController(ctx context.Context, out *stacks.Outputs) []
 	return all
 }
 
-func (d *Session) askController(ctx context.Context, out stacks.Outputs, address string) (api.Health, error) {
+func (s *Session) askController(ctx context.Context, out stacks.Outputs, address string) (api.Health, error) {
 	out.Controllers = []string{address}
-	c, err := d.Dial(&out)
+	c, err := s.Dial(&out)
 	if err != nil {
 		return api.Health{}, err
 	}
@@ -51,51 +51,51 @@ func (d *Session) askController(ctx context.Context, out stacks.Outputs, address
 }
 
 // CheckUpgradable refuses to change the selected stack if it is too old for this devctl. A stack that is not up passes.
-func (d *Session) CheckUpgradable(ctx context.Context) error {
-	age, out := d.recordedAge(ctx)
+func (s *Session) CheckUpgradable(ctx context.Context) error {
+	age, out := s.recordedAge(ctx)
 	if out == nil && age.Build == "" {
 		return nil
 	}
 
 	if out != nil && age.NeedsControllers() {
-		for _, c := range d.AskEachController(ctx, out) {
+		for _, c := range s.AskEachController(ctx, out) {
 			if c.Err == nil {
 				age.Controllers = append(age.Controllers, c.Health)
 			}
 		}
 	}
 	if age.NeedsStatus() {
-		age.Status = d.statusBeforeUpgrade(ctx, out)
+		age.Status = s.statusBeforeUpgrade(ctx, out)
 	}
 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return age.Check(d.Global.Stack)
+	return age.Check(s.Global.Stack)
 }
 
 // CheckUpgraded is CheckUpgradable for a command that updates only some resources, and it also refuses the last release.
 // Such an update writes all outputs, so the state would claim configurations and defaults that no machine has.
-func (d *Session) CheckUpgraded(ctx context.Context) error {
-	if err := d.CheckUpgradable(ctx); err != nil {
+func (s *Session) CheckUpgraded(ctx context.Context) error {
+	if err := s.CheckUpgradable(ctx); err != nil {
 		return err
 	}
-	if age, _ := d.recordedAge(ctx); !age.OfLastRelease() {
+	if age, _ := s.recordedAge(ctx); !age.OfLastRelease() {
 		return nil
 	}
 
-	err := fmt.Errorf("nothing was changed: stack %q runs devctl %s, and this is %s", d.Global.Stack, version.Last, version.Version)
+	err := fmt.Errorf("nothing was changed: stack %q runs devctl %s, and this is %s", s.Global.Stack, version.Last, version.Version)
 	return ops.WithNext(err, "upgrade it with %s first. `devctl docs upgrade` has the steps", "up")
 }
 
 // recordedAge returns what the state or the access file says. The outputs are nil if they are missing or incomplete,
 // which the command itself reports.
-func (d *Session) recordedAge(ctx context.Context) (provision.Age, *stacks.Outputs) {
-	if d.Global.Access != "" {
-		return provision.Age{}, d.Access.Outputs()
+func (s *Session) recordedAge(ctx context.Context) (provision.Age, *stacks.Outputs) {
+	if s.Global.Access != "" {
+		return provision.Age{}, s.Access.Outputs()
 	}
 
-	values, err := d.Read(ctx, d.Global.Stack)
+	values, err := s.Read(ctx, s.Global.Stack)
 	if err != nil || len(values) == 0 {
 		return provision.Age{}, nil
 	}
@@ -110,15 +110,15 @@ func (d *Session) recordedAge(ctx context.Context) (provision.Age, *stacks.Outpu
 }
 
 // statusBeforeUpgrade returns the status for an Age. It is empty without an answer, because the update may be the repair.
-func (d *Session) statusBeforeUpgrade(ctx context.Context, out *stacks.Outputs) api.Status {
-	c, err := d.Dial(out)
+func (s *Session) statusBeforeUpgrade(ctx context.Context, out *stacks.Outputs) api.Status {
+	c, err := s.Dial(out)
 	if err != nil {
 		return api.Status{}
 	}
 	defer c.Close()
 
 	st, _ := ops.Ask(ctx, c.Status)
-	if _, spec, err := d.Files(); err == nil && !d.Driver(spec.Provider).Rolls {
+	if _, spec, err := s.Files(); err == nil && !s.Driver(spec.Provider).Rolls {
 		ops.MarkOutdated(&st, out.Configs)
 	}
 	return st

@@ -15,13 +15,13 @@ import (
 const askTimeout = 15 * time.Second
 
 // findArchitecture asks servers for their processors. It returns "" if none answers.
-func findArchitecture(ctx context.Context, d *session.Session, servers []stacks.Server) (string, error) {
+func findArchitecture(ctx context.Context, sess *session.Session, servers []stacks.Server) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	answers := make([]string, len(servers))
 	var asking sync.WaitGroup
 	for i, s := range servers {
-		asking.Go(func() { answers[i], _ = d.AskProcessor(ctx, s.SSH) }) // the preview explains a failed login
+		asking.Go(func() { answers[i], _ = sess.AskProcessor(ctx, s.SSH) }) // the preview explains a failed login
 	}
 	asking.Wait()
 	var found, first string

@@ -19,9 +19,9 @@ import (
 )
 
 // derive writes a stack for the project's app, or a copy of another stack.
-func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r drafts.Request, format output.Format) error {
-	survey := func() error { return compose.Survey(&r.App, r.Stack, d.Environ()) }
-	if err := ops.Abandonable(d.Interrupted, survey); err != nil {
+func derive(cmd *cobra.Command, sess *session.Session, project *stacks.Project, r drafts.Request, format output.Format) error {
+	survey := func() error { return compose.Survey(&r.App, r.Stack, sess.Environ()) }
+	if err := ops.Abandonable(sess.Interrupted, survey); err != nil {
 		return err
 	}
 	draft, err := drafts.New(project, r)
@@ -29,7 +29,7 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r d
 		return notCreated(cmd, r.Stack, err)
 	}
 	// The first draft has checked the targets for ssh.
-	architecture, err := findArchitecture(cmd.Context(), d, r.Answers.Servers)
+	architecture, err := findArchitecture(cmd.Context(), sess, r.Answers.Servers)
 	if err != nil {
 		return fmt.Errorf("nothing was written: %w", err)
 	}
@@ -39,8 +39,8 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r d
 			return notCreated(cmd, r.Stack, err)
 		}
 	}
-	asking := interview{d: d, project: project, request: r, draft: draft}
-	if draft.Spec.Facts().Remote && d.Streams.InTerminal && d.Streams.ErrTerminal && !d.Global.Yes {
+	asking := interview{sess: sess, project: project, request: r, draft: draft}
+	if draft.Spec.Facts().Remote && sess.Streams.InTerminal && sess.Streams.ErrTerminal && !sess.Global.Yes {
 		if err := asking.run(cmd); err != nil {
 			return err
 		}
@@ -49,25 +49,25 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r d
 	if err := draft.Write(); err != nil {
 		return notCreated(cmd, r.Stack, err)
 	}
-	stored := storeSecrets(cmd.Context(), d, r.Stack, asking.secrets)
+	stored := storeSecrets(cmd.Context(), sess, r.Stack, asking.secrets)
 	for _, old := range compose.OldHosts(draft.Spec, r.App) {
-		d.Warnf("%s of service %s names %s, which is not a host of stack %s. ${%s} has the host on each stack.",
+		sess.Warnf("%s of service %s names %s, which is not a host of stack %s. ${%s} has the host on each stack.",
 			old.Variable, old.Service, old.Host, r.Stack, old.Instead)
 	}
 	for _, warning := range draft.Warnings(r.App) {
-		d.Warnf("%s", warning)
+		sess.Warnf("%s", warning)
 	}
-	chooseCoreOS(cmd.Context(), d, r.Stack)
+	chooseCoreOS(cmd.Context(), sess, r.Stack)
 	draft.Variables = compose.Unset(draft.Spec)
-	return output.Write(d.Streams.Out, format, draft.Created, func(w io.Writer) error {
+	return output.Write(sess.Streams.Out, format, draft.Created, func(w io.Writer) error {
 		spec := draft.Spec
-		next := nextSteps(d, &draft.Created, spec.Provider, unsetSecrets(spec, stored))
-		return output.WriteLines(w, slices.Concat(describe(d, draft), describeLosses(spec), describeProtection(d, spec), next))
+		next := nextSteps(sess, &draft.Created, spec.Provider, unsetSecrets(spec, stored))
+		return output.WriteLines(w, slices.Concat(describe(sess, draft), describeLosses(spec), describeProtection(sess, spec), next))
 	})
 }
 
 // describe says what was derived.
-func describe(d *session.Session, draft *drafts.Draft) []string {
+func describe(sess *session.Session, draft *drafts.Draft) []string {
 	spec := draft.Spec
 	region, _ := spec.Bucket()
 	g := output.NewGrid()
@@ -94,7 +94,7 @@ func describe(d *session.Session, draft *drafts.Draft) []string {
 	if strings.Contains(spec.State.Backend, "endpoint=") {
 		g.Optional("  ", "`devctl docs stacks` says how to give devctl this bucket's key")
 	}
-	files := []string{d.OutStyle().Bold(draft.File)}
+	files := []string{sess.OutStyle().Bold(draft.File)}
 	for _, file := range append(draft.Overrides, draft.Project) {
 		if file != "" {
 			files = append(files, filepath.Base(file))

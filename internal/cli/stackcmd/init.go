@@ -17,7 +17,7 @@ import (
 )
 
 // NewInitCommand returns `devctl init`.
-func NewInitCommand(d *session.Session) *cobra.Command {
+func NewInitCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "init [NAME]",
@@ -33,56 +33,56 @@ never overwrites a file. For a larger stack or a cloud, use "devctl stack init".
 		Args:              cmdutil.AtMostOne("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			dir, err := filepath.Abs(d.Global.Dir)
+			dir, err := filepath.Abs(sess.Global.Dir)
 			if err != nil {
 				return err
 			}
 			name := drafts.NameFor(dir)
 			if len(args) > 0 {
 				name = args[0]
-			} else if cmd.Flags().Changed("stack") || d.Getenv("DEVCTL_STACK") != "" {
-				name = d.Global.Stack
+			} else if cmd.Flags().Changed("stack") || sess.Getenv("DEVCTL_STACK") != "" {
+				name = sess.Global.Stack
 			}
-			return runInit(cmd, d, name, format)
+			return runInit(cmd, sess, name, format)
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runInit(cmd *cobra.Command, d *session.Session, name string, format output.Format) error {
-	project, err := stacks.FindProject(d.Global.Dir)
+func runInit(cmd *cobra.Command, sess *session.Session, name string, format output.Format) error {
+	project, err := stacks.FindProject(sess.Global.Dir)
 	if err != nil {
 		return err
 	}
-	if other := d.Services().OtherProject(name); other != "" { // up would replace its services
+	if other := sess.Services().OtherProject(name); other != "" { // up would replace its services
 		return ops.WithNext(fmt.Errorf("the project in %s has a stack %q, nothing was written", other, name), "%s uses another name", "init NAME")
 	}
-	if other, _ := d.Services().Namesake(name); other != "" {
+	if other, _ := sess.Services().Namesake(name); other != "" {
 		return ops.WithNext(fmt.Errorf("the project %s has a stack %q, nothing was written", other, name), "%s uses another name", "init NAME")
 	}
-	if err := drafts.NameProject(project, d.Global.Dir); err != nil {
+	if err := drafts.NameProject(project, sess.Global.Dir); err != nil {
 		return err
 	}
-	created, err := drafts.Small(project, d.Global.Dir, name, ownNetworks())
+	created, err := drafts.Small(project, sess.Global.Dir, name, ownNetworks())
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}
-	if project, err = stacks.FindProject(d.Global.Dir); err != nil {
+	if project, err = stacks.FindProject(sess.Global.Dir); err != nil {
 		return err
 	}
-	if err := d.Remember(project, name); err != nil {
+	if err := sess.Remember(project, name); err != nil {
 		return err
 	}
-	d.Global.Stack, d.Global.Selected = name, name
+	sess.Global.Stack, sess.Global.Selected = name, name
 	files := created.File
 	if created.Project != "" {
 		files += " and " + created.Project
 	}
-	return d.Write(format, created,
+	return sess.Write(format, created,
 		"Wrote "+files+".",
-		"Stack "+d.OutStyle().Bold(name)+" has one main node and one worker. To start it:",
-		"  "+d.Command("up"))
+		"Stack "+sess.OutStyle().Bold(name)+" has one main node and one worker. To start it:",
+		"  "+sess.Command("up"))
 }
 
 // ownNetworks returns the networks of this machine, among them those of running stacks.

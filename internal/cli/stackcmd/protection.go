@@ -65,7 +65,7 @@ func (i *interview) askSecrets(ctx context.Context) error {
 // askSecret repeats a question until the answer is valid or empty.
 func (i *interview) askSecret(ctx context.Context, secret stacks.Secret, prompt string) (string, error) {
 	for {
-		value, err := i.d.Prompt().AskHidden(ctx, prompt+" (not shown): ")
+		value, err := i.sess.Prompt().AskHidden(ctx, prompt+" (not shown): ")
 		if err != nil {
 			return "", err
 		}
@@ -74,7 +74,7 @@ func (i *interview) askSecret(ctx context.Context, secret stacks.Secret, prompt 
 			i.secrets = append(i.secrets, stacks.SecretValue{Secret: secret, Value: value})
 			return value, nil
 		}
-		fmt.Fprintln(i.d.Streams.Err, i.d.ErrStyle().Bad("the value "+problem))
+		fmt.Fprintln(i.sess.Streams.Err, i.sess.ErrStyle().Bad("the value "+problem))
 	}
 }
 
@@ -88,19 +88,19 @@ func unsetSecrets(spec *stacks.Spec, known []stacks.SecretValue) []stacks.Secret
 
 // storeSecrets gives a new stack the secrets from the interview, and returns those that it has stored. It only warns,
 // because the spec is written, and the next steps name the others.
-func storeSecrets(ctx context.Context, d *session.Session, stack string, values []stacks.SecretValue) []stacks.SecretValue {
+func storeSecrets(ctx context.Context, sess *session.Session, stack string, values []stacks.SecretValue) []stacks.SecretValue {
 	values = lists.Filter(values, func(v stacks.SecretValue) bool { return v.Value != "" })
 	if len(values) == 0 {
 		return nil
 	}
-	state, err := d.State(ctx, stack, false)
+	state, err := sess.State(ctx, stack, false)
 	if err != nil {
-		d.Warnf("cannot store the secrets: %s.", err)
+		sess.Warnf("cannot store the secrets: %s.", err)
 		return nil
 	}
 	for i, v := range values {
-		if err := state.SetSecret(ctx, v.Secret.Config, v.Value, d.Now()); err != nil {
-			d.Warnf("cannot store the secret %s: %s.", v.Secret.Key, err)
+		if err := state.SetSecret(ctx, v.Secret.Config, v.Value, sess.Now()); err != nil {
+			sess.Warnf("cannot store the secret %s: %s.", v.Secret.Key, err)
 			return values[:i]
 		}
 	}
@@ -108,13 +108,13 @@ func storeSecrets(ctx context.Context, d *session.Session, stack string, values 
 }
 
 // describeProtection says what a stack on the user's own servers lacks, and what must outlive this machine.
-func describeProtection(d *session.Session, spec *stacks.Spec) []string {
+func describeProtection(sess *session.Session, spec *stacks.Spec) []string {
 	if len(spec.Servers) == 0 {
 		return nil
 	}
-	on := *d
+	on := *sess
 	on.Global.Stack = spec.Stack
-	return append(view.Unprotected(d.OutStyle(), spec), "",
+	return append(view.Unprotected(sess.OutStyle(), spec), "",
 		"Keep these outside this machine:",
 		"  the repository, and an SSH key for the servers",
 		"  the passphrase, which "+on.Command("stack passphrase")+" prints after the first up; it also opens the backups")

@@ -123,7 +123,7 @@ func answersOf(cmd *cobra.Command) (a drafts.Answers, given bool, err error) {
 
 // interview completes the draft of a stack on the terminal.
 type interview struct {
-	d       *session.Session
+	sess    *session.Session
 	project *stacks.Project
 	request drafts.Request
 	draft   *drafts.Draft
@@ -131,7 +131,7 @@ type interview struct {
 }
 
 func (i *interview) run(cmd *cobra.Command) error {
-	i.d.Say("Press Enter to take the value in brackets, or to fill in the value later.")
+	i.sess.Say("Press Enter to take the value in brackets, or to fill in the value later.")
 	if len(i.draft.Spec.Servers) > 0 {
 		return i.runForServers(cmd)
 	}
@@ -155,18 +155,18 @@ func (i *interview) ask(ctx context.Context, q question) error {
 		q.prompt += " [" + usual + "]"
 	}
 	for {
-		answer, err := i.d.Prompt().Ask(ctx, q.prompt+": ")
+		answer, err := i.sess.Prompt().Ask(ctx, q.prompt+": ")
 		answer = cmp.Or(answer, usual)
 		if err != nil || answer == "" {
 			return err
 		}
 		if rest, found := strings.CutPrefix(answer, "~/"); found {
-			answer = filepath.Join(i.d.Getenv("HOME"), rest)
+			answer = filepath.Join(i.sess.Getenv("HOME"), rest)
 		}
 		if err = i.try(q, answer); err == nil {
 			return nil
 		}
-		fmt.Fprintln(i.d.Streams.Err, i.d.ErrStyle().Bad(err.Error()))
+		fmt.Fprintln(i.sess.Streams.Err, i.sess.ErrStyle().Bad(err.Error()))
 	}
 }
 
@@ -187,12 +187,12 @@ func (i *interview) usual(ctx context.Context, q question) string {
 	switch q.flag {
 	case "region":
 		region, _ := i.draft.Spec.Bucket()
-		if own := i.d.Driver(i.draft.Spec.Provider).UsualRegion; own != nil { // a new account may allow no other
-			region = cmp.Or(own(ctx, i.d.Getenv), region)
+		if own := i.sess.Driver(i.draft.Spec.Provider).UsualRegion; own != nil { // a new account may allow no other
+			region = cmp.Or(own(ctx, i.sess.Getenv), region)
 		}
 		return region
 	case "ssh-key":
-		files, _ := filepath.Glob(filepath.Join(i.d.Getenv("HOME"), ".ssh", "id_*.pub")) // there may be none
+		files, _ := filepath.Glob(filepath.Join(i.sess.Getenv("HOME"), ".ssh", "id_*.pub")) // there may be none
 		return cmp.Or(files...)
 	}
 	return ""

@@ -27,7 +27,7 @@ type stackView struct {
 	Stopped  bool       `json:"stopped,omitempty"` // by `stack stop`
 }
 
-func NewStackCommand(d *session.Session) *cobra.Command {
+func NewStackCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "stack",
 		Short: "Create, select, stop, move and delete stacks",
@@ -36,13 +36,13 @@ directory, or where the spec's devctl:state.backend says.`,
 		Example: `  devctl stack init alpha --from local
   devctl stack select alpha
   devctl stack list`,
-	}, newStackInitCommand(d), newStackListCommand(d), newStackSelectCommand(d), newStackRemoveCommand(d),
-		newStackExportCommand(d), newStackImportCommand(d), newStackPassphraseCommand(d), newStackUnlockCommand(d),
-		newStackRepairCommand(d),
-		upcmd.NewStackStopCommand(d), upcmd.NewStackStartCommand(d))
+	}, newStackInitCommand(sess), newStackListCommand(sess), newStackSelectCommand(sess), newStackRemoveCommand(sess),
+		newStackExportCommand(sess), newStackImportCommand(sess), newStackPassphraseCommand(sess), newStackUnlockCommand(sess),
+		newStackRepairCommand(sess),
+		upcmd.NewStackStopCommand(sess), upcmd.NewStackStartCommand(sess))
 }
 
-func newStackListCommand(d *session.Session) *cobra.Command {
+func newStackListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -53,18 +53,18 @@ asterisk marks the selected stack, which commands use by default.`,
   devctl stack list -o json | jq -r '.[] | select(.state == "created") | .name'`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackList(cmd.Context(), d, format) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackList(cmd.Context(), sess, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runStackList(ctx context.Context, d *session.Session, format output.Format) error {
-	project, names, err := d.Stacks()
+func runStackList(ctx context.Context, sess *session.Session, format output.Format) error {
+	project, names, err := sess.Stacks()
 	if err != nil {
 		return err
 	}
-	existing, err := d.List(ctx)
+	existing, err := sess.List(ctx)
 	if err != nil {
 		return err
 	}
@@ -77,9 +77,9 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 		} else {
 			v.Provider, v.Nodes = spec.Provider, spec.Size()
 		}
-		if err := d.CheckHasState(ctx, name); err != nil {
+		if err := sess.CheckHasState(ctx, name); err != nil {
 			v.State = engine.StateUnknown
-			d.Warnf("%s.", err)
+			sess.Warnf("%s.", err)
 		}
 		views[name] = v
 	}
@@ -93,11 +93,11 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 			v = stackView{Name: info.Name, Spec: "missing"}
 		}
 		v.State = info.State()
-		if v.State == engine.Created && v.Provider != "" && d.Driver(v.Provider).Host != nil {
-			v.Stopped, _ = d.Host.Parked(ctx, v.Name) // the list also works without Docker
+		if v.State == engine.Created && v.Provider != "" && sess.Driver(v.Provider).Host != nil {
+			v.Stopped, _ = sess.Host.Parked(ctx, v.Name) // the list also works without Docker
 		}
 		if info.Unknown != nil {
-			d.Warnf("stack %s is unknown: %s", info.Name, info.Unknown)
+			sess.Warnf("stack %s is unknown: %s", info.Name, info.Unknown)
 		}
 		if !info.LastUpdate.IsZero() {
 			v.Updated = &info.LastUpdate
@@ -108,7 +108,7 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 	all := []stackView{}
 	for _, name := range session.SortedKeys(views) {
 		v := views[name]
-		v.Selected = name == d.Global.Selected
+		v.Selected = name == sess.Global.Selected
 		all = append(all, v)
 	}
 
@@ -127,5 +127,5 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 		}
 		g.Row(name, v.Provider, v.State, strconv.Itoa(v.Nodes), updated, v.Spec)
 	}
-	return output.Write(d.Streams.Out, format, all, g.Write)
+	return output.Write(sess.Streams.Out, format, all, g.Write)
 }

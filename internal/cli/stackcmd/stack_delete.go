@@ -14,7 +14,7 @@ import (
 	"devctl/stacks"
 )
 
-func newStackRemoveCommand(d *session.Session) *cobra.Command {
+func newStackRemoveCommand(sess *session.Session) *cobra.Command {
 	var keepSpec bool
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
@@ -25,17 +25,17 @@ func newStackRemoveCommand(d *session.Session) *cobra.Command {
   devctl stack delete alpha --keep-spec     # keeps stacks/Pulumi.alpha.yaml`,
 		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
-		ValidArgsFunction: firstStack(d),
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runStackRemove(cmd.Context(), d, args[0], keepSpec)
+		ValidArgsFunction: firstStack(sess),
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runStackRemove(cmd.Context(), sess, args[0], keepSpec)
 		}),
 	}
 	cmd.Flags().BoolVar(&keepSpec, "keep-spec", false, "keep the spec file")
 	return cmd
 }
 
-func runStackRemove(ctx context.Context, d *session.Session, stack string, keepSpec bool) error {
-	project, names, err := d.Stacks()
+func runStackRemove(ctx context.Context, sess *session.Session, stack string, keepSpec bool) error {
+	project, names, err := sess.Stacks()
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	}
 
 	hasSpec := slices.Contains(names, stack)
-	state, err := d.State(ctx, stack, false)
+	state, err := sess.State(ctx, stack, false)
 	if err != nil {
 		return err
 	}
@@ -52,18 +52,18 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 		return &stacks.NotFoundError{Stack: stack, Project: project, Existing: names}
 	}
 
-	release, err := d.States.Hold(stack, "stack delete")
+	release, err := sess.States.Hold(stack, "stack delete")
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	leftovers := d.Host.Leftovers
-	if spec, err := project.Load(stack); err == nil && d.Driver(spec.Provider).Host == nil {
+	leftovers := sess.Host.Leftovers
+	if spec, err := project.Load(stack); err == nil && sess.Driver(spec.Provider).Host == nil {
 		leftovers = nil
 	}
 	if err := stackstate.CheckEmpty(ctx, stack, state, leftovers); err != nil {
-		d.Global.Stack = stack // for the commands in the error
+		sess.Global.Stack = stack // for the commands in the error
 		return err
 	}
 
@@ -72,7 +72,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 	if removesSpec {
 		what = "stack " + stack + " and its spec"
 	}
-	if err := d.Prompt().ConfirmName(ctx, fmt.Sprintf("This removes %s.\nType the stack's name to continue: ", what), stack); err != nil {
+	if err := sess.Prompt().ConfirmName(ctx, fmt.Sprintf("This removes %s.\nType the stack's name to continue: ", what), stack); err != nil {
 		return err
 	}
 
@@ -90,16 +90,16 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, keepS
 		if err != nil {
 			return err
 		}
-		d.Say("Removed %s.", file)
+		sess.Say("Removed %s.", file)
 	}
 
-	if d.Global.Selected == stack && stack != session.DefaultStack {
-		if err := d.Remember(project, session.DefaultStack); err != nil {
+	if sess.Global.Selected == stack && stack != session.DefaultStack {
+		if err := sess.Remember(project, session.DefaultStack); err != nil {
 			return err
 		}
-		d.Say("Commands in this project use stack %s again.", session.DefaultStack)
+		sess.Say("Commands in this project use stack %s again.", session.DefaultStack)
 	}
 
-	d.Say("Removed stack %s.", stack)
+	sess.Say("Removed stack %s.", stack)
 	return nil
 }

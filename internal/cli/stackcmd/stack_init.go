@@ -28,7 +28,7 @@ type stackInitOptions struct {
 	example bool
 }
 
-func newStackInitCommand(d *session.Session) *cobra.Command {
+func newStackInitCommand(sess *session.Session) *cobra.Command {
 	var opts stackInitOptions
 	cmd := &cobra.Command{
 		Use:   "init NAME --from " + strings.Join(stacks.Providers(), "|") + "|STACK",
@@ -62,7 +62,7 @@ the spec of another stack, but not its secrets or its override file.`,
 			if opts.from == "" {
 				return cmdutil.Usagef(cmd, "--from is missing: use %s", strings.Join(stacks.Providers(), ", "))
 			}
-			return runStackInit(cmd, d, args[0], opts)
+			return runStackInit(cmd, sess, args[0], opts)
 		},
 	}
 	cmd.Flags().StringVar(&opts.from, "from", "", "stack to copy, or provider: "+strings.Join(stacks.Providers(), ", "))
@@ -79,12 +79,12 @@ the spec of another stack, but not its secrets or its override file.`,
 	return cmd
 }
 
-func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stackInitOptions) error {
-	project, err := stacks.FindProject(d.Global.Dir)
+func runStackInit(cmd *cobra.Command, sess *session.Session, name string, opts stackInitOptions) error {
+	project, err := stacks.FindProject(sess.Global.Dir)
 	if err != nil {
 		return err
 	}
-	request := drafts.Request{Dir: d.Global.Dir, Stack: name, From: opts.from, Taken: ownNetworks()}
+	request := drafts.Request{Dir: sess.Global.Dir, Stack: name, From: opts.from, Taken: ownNetworks()}
 	request.Preset = drafts.Preset(opts.size)
 	var answered bool
 	if request.Answers, answered, err = answersOf(cmd); err != nil {
@@ -92,41 +92,41 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 	}
 	copies := !slices.Contains(stacks.Providers(), opts.from)
 	if copies || !opts.example {
-		if request.App, err = drafts.FindApp(project, d.Global.Dir, opts.from); err != nil {
+		if request.App, err = drafts.FindApp(project, sess.Global.Dir, opts.from); err != nil {
 			return err
 		}
 	}
 	hasApp := len(request.App.Parts) > 0
 	// Without an app, a new project gets the built-in stack, which must keep its state.
-	if project.Root == "" && (hasApp || !d.Exists(session.DefaultStack)) {
-		if err := drafts.NameProject(project, d.Global.Dir); err != nil {
+	if project.Root == "" && (hasApp || !sess.Exists(session.DefaultStack)) {
+		if err := drafts.NameProject(project, sess.Global.Dir); err != nil {
 			return err
 		}
 	}
 	if hasApp || copies || answered || opts.size != "" {
-		return derive(cmd, d, project, request, opts.format)
+		return derive(cmd, sess, project, request, opts.format)
 	}
-	created, err := drafts.FromExample(project, d.Global.Dir, name, opts.from)
+	created, err := drafts.FromExample(project, sess.Global.Dir, name, opts.from)
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}
-	chooseCoreOS(cmd.Context(), d, name)
-	return d.Write(opts.format, created, createdLines(d, created)...)
+	chooseCoreOS(cmd.Context(), sess, name)
+	return sess.Write(opts.format, created, createdLines(sess, created)...)
 }
 
 // chooseCoreOS gives a new spec the newest release of Fedora CoreOS. A later change would replace all machines.
-func chooseCoreOS(ctx context.Context, d *session.Session, stack string) {
-	if err := writeNewestCoreOS(ctx, d, stack); err != nil {
-		on := *d
+func chooseCoreOS(ctx context.Context, sess *session.Session, stack string) {
+	if err := writeNewestCoreOS(ctx, sess, stack); err != nil {
+		on := *sess
 		on.Global.Stack = stack
-		d.Warnf("the spec may have an old release of Fedora CoreOS: %s. Run `%s` before you create the machines.",
+		sess.Warnf("the spec may have an old release of Fedora CoreOS: %s. Run `%s` before you create the machines.",
 			err, on.Command("outdated --update"))
 	}
 }
 
 // writeNewestCoreOS reads the project again, because it may be a new one.
-func writeNewestCoreOS(ctx context.Context, d *session.Session, stack string) error {
-	project, err := stacks.FindProject(d.Global.Dir)
+func writeNewestCoreOS(ctx context.Context, sess *session.Session, stack string) error {
+	project, err := stacks.FindProject(sess.Global.Dir)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func writeNewestCoreOS(ctx context.Context, d *session.Session, stack string) er
 		return err
 	}
 
-	release, err := outdated.NewerCoreOS(ctx, spec, d.Newest)
+	release, err := outdated.NewerCoreOS(ctx, spec, sess.Newest)
 	if err != nil {
 		return err
 	}
@@ -157,18 +157,18 @@ func notCreated(cmd *cobra.Command, name string, err error) error {
 }
 
 // createdLines describes a new spec and the next steps.
-func createdLines(d *session.Session, c *drafts.Created) []string {
-	s := d.OutStyle()
+func createdLines(sess *session.Session, c *drafts.Created) []string {
+	s := sess.OutStyle()
 	lines := []string{fmt.Sprintf("Wrote %s from the example for %s: network %s, domain %s.", s.Bold(c.File), c.From, c.CIDR, c.Domain)}
 	if c.Project != "" {
 		lines = append(lines, "Wrote "+c.Project+", which makes this folder a project. The project also has the stack local.")
 	}
-	return append(lines, nextSteps(d, c, c.From, nil)...)
+	return append(lines, nextSteps(sess, c, c.From, nil)...)
 }
 
 // nextSteps returns what a new stack lacks, and the commands that create it.
-func nextSteps(d *session.Session, c *drafts.Created, provider string, unset []stacks.Secret) (lines []string) {
-	s := d.OutStyle()
+func nextSteps(sess *session.Session, c *drafts.Created, provider string, unset []stacks.Secret) (lines []string) {
+	s := sess.OutStyle()
 	list := func(title string, optional bool) {
 		edits := lists.Filter(c.Edit, func(e drafts.EditedNext) bool { return e.Optional == optional })
 		if len(edits) == 0 {
@@ -186,21 +186,21 @@ func nextSteps(d *session.Session, c *drafts.Created, provider string, unset []s
 	list("Optional, but recommended:", true)
 	lines = append(lines, "", "Then:")
 	then := output.NewGrid()
-	on := *d
+	on := *sess
 	on.Global.Stack = c.Stack
-	if d.Driver(provider).Account != nil {
+	if sess.Driver(provider).Account != nil {
 		then.Row("  "+on.Command("cloud setup"), s.Faint("# create the buckets"))
 	}
 	for _, name := range c.Variables {
 		then.Row("  "+on.Command("secrets set "+name), s.Faint("# your services need it"))
 	}
-	if d.Driver(provider).Account == nil { // a cloud has `secrets list` below
+	if sess.Driver(provider).Account == nil { // a cloud has `secrets list` below
 		for _, secret := range unset {
 			then.Row("  "+on.Command("secrets set "+secret.Key), s.Faint("# the spec needs it"))
 		}
 	}
 	then.Row("  "+on.Command("config check"), s.Faint("# check the spec"))
-	if d.Driver(provider).Account != nil {
+	if sess.Driver(provider).Account != nil {
 		then.Row("  "+on.Command("secrets list"), s.Faint("# show missing credentials"))
 	}
 	then.Row("  "+on.Command("preview"), s.Faint("# show what up creates"))

@@ -18,7 +18,7 @@ import (
 	"devctl/stacks"
 )
 
-func newStackPassphraseCommand(d *session.Session) *cobra.Command {
+func newStackPassphraseCommand(sess *session.Session) *cobra.Command {
 	var rotate bool
 	cmd := &cobra.Command{
 		Use:   "passphrase",
@@ -34,19 +34,19 @@ With --rotate, it first gives the stack a new one. If that is interrupted, run i
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if rotate {
-				if err := session.MayAsk(cmd, d); err != nil {
+				if err := session.MayAsk(cmd, sess); err != nil {
 					return err
 				}
 			}
-			return runStackPassphrase(cmd.Context(), d, rotate)
+			return runStackPassphrase(cmd.Context(), sess, rotate)
 		},
 	}
 	cmd.Flags().BoolVar(&rotate, "rotate", false, "encrypt the stack's state and secrets with a new passphrase")
 	return cmd
 }
 
-func runStackPassphrase(ctx context.Context, d *session.Session, rotate bool) error {
-	spec, err := d.Spec()
+func runStackPassphrase(ctx context.Context, sess *session.Session, rotate bool) error {
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
@@ -54,17 +54,17 @@ func runStackPassphrase(ctx context.Context, d *session.Session, rotate bool) er
 		return fmt.Errorf("stack %q has no passphrase: its secrets are encrypted with %s", spec.Stack, spec.State.Secrets)
 	}
 	if rotate {
-		return rotatePassphrase(ctx, d, spec)
+		return rotatePassphrase(ctx, sess, spec)
 	}
 
 	// A machine without the state must not pass off its own passphrase as that of a running stack.
-	if err := d.CheckHasState(ctx, spec.Stack); err != nil {
+	if err := sess.CheckHasState(ctx, spec.Stack); err != nil {
 		return err
 	}
-	if _, err := d.Read(ctx, spec.Stack); err != nil && !errors.Is(err, engine.ErrNoStack) {
+	if _, err := sess.Read(ctx, spec.Stack); err != nil && !errors.Is(err, engine.ErrNoStack) {
 		return err
 	}
-	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack})
+	o, err := sess.EngineOptions(engine.Options{Stack: spec.Stack})
 	if err != nil {
 		return err
 	}
@@ -72,51 +72,51 @@ func runStackPassphrase(ctx context.Context, d *session.Session, rotate bool) er
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(d.Streams.Out, phrase)
+	_, err = fmt.Fprintln(sess.Streams.Out, phrase)
 	return err
 }
 
-func rotatePassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+func rotatePassphrase(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
 	question := fmt.Sprintf("Give stack %s a new passphrase? Colleagues and CI need it afterwards.", spec.Stack)
-	if err := d.Prompt().Confirm(ctx, question); err != nil {
+	if err := sess.Prompt().Confirm(ctx, question); err != nil {
 		return err
 	}
-	phrase, err := d.RotatePassphrase(ctx, spec)
+	phrase, err := sess.RotatePassphrase(ctx, spec)
 	if err != nil {
 		return err
 	}
 
-	if _, err := fmt.Fprintln(d.Streams.Out, phrase); err != nil {
+	if _, err := fmt.Fprintln(sess.Streams.Out, phrase); err != nil {
 		return err
 	}
 	variable := secretfile.PassphraseVariableOf(spec.Stack)
-	d.Say("Store the new passphrase in your password manager, and in %s for colleagues and CI. Commit %s, if it has changed.",
+	sess.Say("Store the new passphrase in your password manager, and in %s for colleagues and CI. Commit %s, if it has changed.",
 		variable, spec.SharedSecretsFile())
-	if set := d.PassphraseVariable(spec.Stack); set != "" {
-		d.Warnf("%s still has the former passphrase: unset it, or set %s to the new one.", set, variable)
+	if set := sess.PassphraseVariable(spec.Stack); set != "" {
+		sess.Warnf("%s still has the former passphrase: unset it, or set %s to the new one.", set, variable)
 	}
-	if !apply.IsUp(ctx, d, spec.Stack) {
+	if !apply.IsUp(ctx, sess, spec.Stack) {
 		return nil
 	}
 
-	if err := d.ShareVariablesKey(ctx, spec); err != nil {
+	if err := sess.ShareVariablesKey(ctx, spec); err != nil {
 		err = fmt.Errorf("the passphrase is new, but %w", err)
 		return &ops.NextError{Err: err, Next: "keep both passphrases until %s and %s have worked", Commands: []string{"up", "backup create"}}
 	}
 	if spec.Facts().Remote {
-		return backUpWithNewPassphrase(ctx, d, spec)
+		return backUpWithNewPassphrase(ctx, sess, spec)
 	}
 	return nil
 }
 
 // backUpWithNewPassphrase takes a backup whose key opens with the new passphrase. That key also opens the older ones.
-func backUpWithNewPassphrase(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	wrapped, err := d.KeepBackupKey(ctx, spec)
+func backUpWithNewPassphrase(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
+	wrapped, err := sess.KeepBackupKey(ctx, spec)
 	if err == nil && !wrapped {
 		err = errors.New("the controllers have not taken their key")
 	}
 	if err == nil {
-		err = d.WithStack(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+		err = sess.WithStack(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 			_, err := backups.Create(ctx, s, time.Hour)
 			return err
 		})

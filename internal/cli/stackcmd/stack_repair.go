@@ -12,7 +12,7 @@ import (
 	"devctl/internal/engine"
 )
 
-func newStackRepairCommand(d *session.Session) *cobra.Command {
+func newStackRepairCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "repair NAME",
 		Short: "Restore a corrupt state from its last good version",
@@ -21,19 +21,19 @@ state is in a directory. The command needs no free space, and changes neither ma
 		Example:           "  devctl stack repair prod",
 		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
-		ValidArgsFunction: firstStack(d),
-		RunE:              func(cmd *cobra.Command, args []string) error { return runStackRepair(cmd.Context(), d, args[0]) },
+		ValidArgsFunction: firstStack(sess),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runStackRepair(cmd.Context(), sess, args[0]) },
 	}
 }
 
-func runStackRepair(ctx context.Context, d *session.Session, stack string) error {
-	release, err := d.States.Hold(stack, "stack repair")
+func runStackRepair(ctx context.Context, sess *session.Session, stack string) error {
+	release, err := sess.States.Hold(stack, "stack repair")
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	state, err := d.State(ctx, stack, true)
+	state, err := sess.State(ctx, stack, true)
 	if err != nil {
 		return err
 	}
@@ -46,10 +46,10 @@ func runStackRepair(ctx context.Context, d *session.Session, stack string) error
 		return err
 	}
 	if restored == nil {
-		d.Say("The state of stack %s is not damaged.", stack)
+		sess.Say("The state of stack %s is not damaged.", stack)
 		return nil
 	}
-	d.Global.Stack = stack // for the command in the message
-	d.Say("Restored the state of stack %s from %s. %s finishes an interrupted update.", stack, restored.Time.Format(time.RFC3339), d.Command("up"))
+	sess.Global.Stack = stack // for the command in the message
+	sess.Say("Restored the state of stack %s from %s. %s finishes an interrupted update.", stack, restored.Time.Format(time.RFC3339), sess.Command("up"))
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"devctl/stacks"
 )
 
-func newStackSelectCommand(d *session.Session) *cobra.Command {
+func newStackSelectCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "select NAME",
 		Short: "Select the stack that commands use",
@@ -23,29 +23,29 @@ another one. "devctl stack select local" selects the default stack again.`,
   devctl status -s prod          # shows prod`,
 		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
-		ValidArgsFunction: firstStack(d),
-		RunE:              func(_ *cobra.Command, args []string) error { return runStackSelect(d, args[0]) },
+		ValidArgsFunction: firstStack(sess),
+		RunE:              func(_ *cobra.Command, args []string) error { return runStackSelect(sess, args[0]) },
 	}
 }
 
-func runStackSelect(d *session.Session, stack string) error {
-	project, names, err := d.Stacks()
+func runStackSelect(sess *session.Session, stack string) error {
+	project, names, err := sess.Stacks()
 	if err != nil {
 		return err
 	}
 	if !slices.Contains(names, stack) {
-		return ops.WithNext(&stacks.NotFoundError{Stack: stack, Project: project, Existing: names}, d.Command("stack list")+" lists the stacks")
+		return ops.WithNext(&stacks.NotFoundError{Stack: stack, Project: project, Existing: names}, sess.Command("stack list")+" lists the stacks")
 	}
-	if err := d.Remember(project, stack); err != nil {
+	if err := sess.Remember(project, stack); err != nil {
 		return err
 	}
-	d.Say("Commands in this project now use stack %s, unless --stack or DEVCTL_STACK names another one.", stack)
+	sess.Say("Commands in this project now use stack %s, unless --stack or DEVCTL_STACK names another one.", stack)
 	return nil
 }
 
 // firstStack offers the stacks of the project as the only argument.
-func firstStack(d *session.Session) cobra.CompletionFunc {
-	all := completion.Stacks(d)
+func firstStack(sess *session.Session) cobra.CompletionFunc {
+	all := completion.Stacks(sess)
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp

@@ -19,33 +19,33 @@ import (
 )
 
 // runImportFromServers continues with the copy of the state that the stack's servers keep.
-func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImportOptions) error {
+func runImportFromServers(cmd *cobra.Command, sess *session.Session, opts stackImportOptions) error {
 	ctx := cmd.Context()
-	spec, err := d.Spec()
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	release, err := d.States.Hold(spec.Stack, "stack import")
+	release, err := sess.States.Hold(spec.Stack, "stack import")
 	if err != nil {
 		return err
 	}
 	defer release()
-	copies, err := d.StateCopies(ctx, spec.Stack)
+	copies, err := sess.StateCopies(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	if copies == nil {
 		return cmdutil.Usagef(cmd, "--from-servers needs a stack on your own servers whose state is not in a bucket")
 	}
-	fetched, err := copies.Fetch(ctx, d.Locker(copies))
+	fetched, err := copies.Fetch(ctx, sess.Locker(copies))
 	if err != nil {
 		return err
 	}
-	if err := decrypt(ctx, d, spec, copies, fetched); err != nil {
+	if err := decrypt(ctx, sess, spec, copies, fetched); err != nil {
 		return err
 	}
 	if session.UsesPassphrase(spec) {
-		_ = d.Reencrypt(ctx, spec.Stack) // after a colleague's rotation; the import reports a state that stays unreadable
+		_ = sess.Reencrypt(ctx, spec.Stack) // after a colleague's rotation; the import reports a state that stays unreadable
 	}
 	if opts.force {
 		what := "the state and the imported secrets"
@@ -53,11 +53,11 @@ func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImpo
 			what = "the state"
 		}
 		question := fmt.Sprintf("Replace %s of stack %s with the servers' copy?", what, spec.Stack)
-		if err := d.Prompt().Confirm(ctx, question); err != nil {
+		if err := sess.Prompt().Confirm(ctx, question); err != nil {
 			return err
 		}
 	}
-	state, err := d.Engine(ctx, engine.Options{Stack: spec.Stack}) // again, because it may have a passphrase now
+	state, err := sess.Engine(ctx, engine.Options{Stack: spec.Stack}) // again, because it may have a passphrase now
 	if err != nil {
 		return err
 	}
@@ -72,13 +72,13 @@ func runImportFromServers(cmd *cobra.Command, d *session.Session, opts stackImpo
 		return err
 	}
 	if fetched.Doubt != nil {
-		d.Warnf("another server may have a newer copy: %s.", strings.ReplaceAll(fetched.Doubt.Error(), "\n", "; "))
+		sess.Warnf("another server may have a newer copy: %s.", strings.ReplaceAll(fetched.Doubt.Error(), "\n", "; "))
 	}
-	text := describeImport(d, spec.Stack, fetched.Version, imported)
-	return d.Write(opts.format, importedView{Stack: spec.Stack, Resources: resources}, text)
+	text := describeImport(sess, spec.Stack, fetched.Version, imported)
+	return sess.Write(opts.format, importedView{Stack: spec.Stack, Resources: resources}, text)
 }
 
-func describeImport(d *session.Session, stack string, copied statecopy.Version, imported statecopy.Imported) string {
+func describeImport(sess *session.Session, stack string, copied statecopy.Version, imported statecopy.Imported) string {
 	saved := fmt.Sprintf("It was saved at %s by %s.", copied.Time.Format(time.RFC3339), copied.By)
 	switch {
 	case !imported.State:
@@ -86,33 +86,33 @@ func describeImport(d *session.Session, stack string, copied statecopy.Version, 
 	case !imported.Secrets:
 		const text = "Imported the state of stack %s, and kept this machine's imported secrets.\n" +
 			"%s %s applies your secrets, and copies them for other machines."
-		return fmt.Sprintf(text, stack, saved, d.Command("up"))
+		return fmt.Sprintf(text, stack, saved, sess.Command("up"))
 	}
 	const text = "Imported the state of stack %s, with its secrets and the key for its backups.\n%s %s shows the stack."
-	return fmt.Sprintf(text, stack, saved, d.Command("status"))
+	return fmt.Sprintf(text, stack, saved, sess.Command("status"))
 }
 
 // decrypt asks for the passphrase if this machine has none or another one, and keeps it.
-func decrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, copies *statecopy.Copies, fetched *statecopy.Fetched) error {
+func decrypt(ctx context.Context, sess *session.Session, spec *stacks.Spec, copies *statecopy.Copies, fetched *statecopy.Fetched) error {
 	err := fetched.Decrypt(ctx, copies.Cipher)
 	if !session.UsesPassphrase(spec) {
 		return err
 	}
-	if variable := d.PassphraseVariable(spec.Stack); variable != "" {
+	if variable := sess.PassphraseVariable(spec.Stack); variable != "" {
 		if err == nil {
-			d.Say("devctl does not store %s, so keep it set for this stack.", variable)
+			sess.Say("devctl does not store %s, so keep it set for this stack.", variable)
 		}
 		return err
 	}
 	if !errors.As(err, new(*statecopy.LockedError)) {
 		return err
 	}
-	o, err := d.EngineOptions(engine.Options{Stack: spec.Stack})
+	o, err := sess.EngineOptions(engine.Options{Stack: spec.Stack})
 	if err != nil {
 		return err
 	}
 	const whereIs = "%s prints it on a machine with the state"
-	if o.Passphrase, err = readPassphrase(ctx, d, spec.Stack); err != nil {
+	if o.Passphrase, err = readPassphrase(ctx, sess, spec.Stack); err != nil {
 		return err
 	}
 	if o.Passphrase == "" {
@@ -131,11 +131,11 @@ func decrypt(ctx context.Context, d *session.Session, spec *stacks.Spec, copies 
 	return engine.Passphrase{Options: o}.Keep()
 }
 
-func readPassphrase(ctx context.Context, d *session.Session, stack string) (string, error) {
-	if d.Streams.InTerminal {
-		return d.Prompt().AskHidden(ctx, "Passphrase of stack "+stack+" (not shown): ")
+func readPassphrase(ctx context.Context, sess *session.Session, stack string) (string, error) {
+	if sess.Streams.InTerminal {
+		return sess.Prompt().AskHidden(ctx, "Passphrase of stack "+stack+" (not shown): ")
 	}
-	text, err := session.ReadText(d, "-")
+	text, err := session.ReadText(sess, "-")
 	if err != nil {
 		return "", fmt.Errorf("read the passphrase from stdin: %w", err)
 	}

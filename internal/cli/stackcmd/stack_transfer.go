@@ -14,7 +14,7 @@ import (
 	"devctl/internal/ops/stackstate"
 )
 
-func newStackExportCommand(d *session.Session) *cobra.Command {
+func newStackExportCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "export [FILE|-]",
 		Short: "Write the state of a stack to a file or to stdout",
@@ -25,13 +25,13 @@ keep the passphrase file or the KMS key that they are encrypted with.`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.AtMostOne("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runStackExport(cmd.Context(), d, append(args, "-")[0])
+			return runStackExport(cmd.Context(), sess, append(args, "-")[0])
 		},
 	}
 }
 
-func runStackExport(ctx context.Context, d *session.Session, file string) error {
-	state, err := d.State(ctx, d.Global.Stack, false)
+func runStackExport(ctx context.Context, sess *session.Session, file string) error {
+	state, err := sess.State(ctx, sess.Global.Stack, false)
 	if err != nil {
 		return err
 	}
@@ -40,14 +40,14 @@ func runStackExport(ctx context.Context, d *session.Session, file string) error 
 		return err
 	}
 	if file == "-" {
-		_, err := d.Streams.Out.Write(data)
+		_, err := sess.Streams.Out.Write(data)
 		return err
 	}
 	if err := atomicfile.Write(file, data, 0o600); err != nil {
-		return fmt.Errorf("export stack %q: %w", d.Global.Stack, err)
+		return fmt.Errorf("export stack %q: %w", sess.Global.Stack, err)
 	}
-	d.KeepOutOfGit(file)
-	d.Say("Wrote the state of stack %s to %s.", d.Global.Stack, file)
+	sess.KeepOutOfGit(file)
+	sess.Say("Wrote the state of stack %s to %s.", sess.Global.Stack, file)
 	return nil
 }
 
@@ -64,7 +64,7 @@ type importedView struct {
 	Resources int    `json:"resources"` // including the engine's own
 }
 
-func newStackImportCommand(d *session.Session) *cobra.Command {
+func newStackImportCommand(sess *session.Session) *cobra.Command {
 	var opts stackImportOptions
 	cmd := &cobra.Command{
 		Use:   "import [FILE|-]",
@@ -99,17 +99,17 @@ With --from-servers, --force takes the servers' secrets, and --keep-secrets keep
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.force || !opts.fromServers { // otherwise, nothing can be lost
-				if err := session.MayAsk(cmd, d); err != nil {
+				if err := session.MayAsk(cmd, sess); err != nil {
 					return err
 				}
 			}
 			if opts.fromServers {
-				return runImportFromServers(cmd, d, opts)
+				return runImportFromServers(cmd, sess, opts)
 			}
-			if args[0] == "-" && !d.Global.Yes {
+			if args[0] == "-" && !sess.Global.Yes {
 				return cmdutil.Usagef(cmd, "stdin cannot contain both the state and an answer: use --yes")
 			}
-			return runStackImport(cmd, d, args[0], opts)
+			return runStackImport(cmd, sess, args[0], opts)
 		},
 	}
 	cmd.Flags().BoolVar(&opts.fromServers, "from-servers", false, "fetch the copy that the stack's own servers keep")
@@ -119,18 +119,18 @@ With --from-servers, --force takes the servers' secrets, and --keep-secrets keep
 	return cmd
 }
 
-func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts stackImportOptions) error {
-	ctx, stack := cmd.Context(), d.Global.Stack
-	data, err := session.ReadInput(d, file)
+func runStackImport(cmd *cobra.Command, sess *session.Session, file string, opts stackImportOptions) error {
+	ctx, stack := cmd.Context(), sess.Global.Stack
+	data, err := session.ReadInput(sess, file)
 	if err != nil {
 		return cmdutil.Usagef(cmd, "read state: %w", err)
 	}
-	release, err := d.States.Hold(stack, "stack import")
+	release, err := sess.States.Hold(stack, "stack import")
 	if err != nil {
 		return err
 	}
 	defer release()
-	state, err := d.State(ctx, stack, true)
+	state, err := sess.State(ctx, stack, true)
 	if err != nil {
 		return err
 	}
@@ -139,19 +139,19 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 		return err
 	}
 	if foreign != nil {
-		d.Warnf("%s; the next %s removes everything in it.", foreign, d.Command("up"))
+		sess.Warnf("%s; the next %s removes everything in it.", foreign, sess.Command("up"))
 	}
 	question := fmt.Sprintf("Replace the state of stack %s with %s?", stack, file)
 	if !state.Exists() {
 		question = fmt.Sprintf("Create stack %s from %s?", stack, file)
 	}
-	if err := d.Prompt().Confirm(ctx, question); err != nil {
+	if err := sess.Prompt().Confirm(ctx, question); err != nil {
 		return err
 	}
 	if err := state.Import(ctx, data, opts.force); err != nil {
 		return err
 	}
-	copies, err := d.StateCopies(ctx, stack)
+	copies, err := sess.StateCopies(ctx, stack)
 	if copies != nil {
 		err = copies.Replaced(ctx, opts.force)
 	}
@@ -160,10 +160,10 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 	}
 	view := importedView{Stack: stack, Resources: resources}
 	const text = "Imported the state of stack %s. %s compares it with the real resources."
-	return d.Write(opts.format, view, fmt.Sprintf(text, stack, d.Command("refresh")))
+	return sess.Write(opts.format, view, fmt.Sprintf(text, stack, sess.Command("refresh")))
 }
 
-func newStackUnlockCommand(d *session.Session) *cobra.Command {
+func newStackUnlockCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "unlock NAME",
 		Short: "Remove the stale locks of a killed command",
@@ -173,27 +173,27 @@ check that no command is still running. Two commands at once damage the state.`,
 		Example:           "  devctl stack unlock prod",
 		Annotations:       cmdutil.Needs(cmdutil.State),
 		Args:              cmdutil.Exactly("NAME"),
-		ValidArgsFunction: firstStack(d),
-		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runStackUnlock(cmd.Context(), d, args[0])
+		ValidArgsFunction: firstStack(sess),
+		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
+			return runStackUnlock(cmd.Context(), sess, args[0])
 		}),
 	}
 }
 
-func runStackUnlock(ctx context.Context, d *session.Session, stack string) error {
-	state, err := d.State(ctx, stack, false)
+func runStackUnlock(ctx context.Context, sess *session.Session, stack string) error {
+	state, err := sess.State(ctx, stack, false)
 	if err != nil {
 		return err
 	}
 	if !state.Exists() {
 		return fmt.Errorf("stack %q: %w", stack, engine.ErrNoStack)
 	}
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Remove the locks of stack %s? Only do this if no command is changing it.", stack)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Remove the locks of stack %s? Only do this if no command is changing it.", stack)); err != nil {
 		return err
 	}
 	if err := state.Unlock(ctx); err != nil {
 		return err
 	}
-	d.Say("Stack %s is not locked.", stack)
+	sess.Say("Stack %s is not locked.", stack)
 	return nil
 }

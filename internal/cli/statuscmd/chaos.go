@@ -29,7 +29,7 @@ type chaosOptions struct {
 	format        output.Format
 }
 
-func NewChaosCommand(d *session.Session) *cobra.Command {
+func NewChaosCommand(sess *session.Session) *cobra.Command {
 	var o chaosOptions
 	cmd := &cobra.Command{
 		Use:   "chaos [instance|node|zone] [NAME]",
@@ -49,10 +49,10 @@ a confirmed write is lost.`,
 		Args:        o.readArgs,
 		ValidArgs:   chaosScopes,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := session.MayAsk(cmd, d); err != nil && o.run {
+			if err := session.MayAsk(cmd, sess); err != nil && o.run {
 				return err
 			}
-			return runChaos(cmd.Context(), d, o)
+			return runChaos(cmd.Context(), sess, o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.run, "run", false, "cause the fault; without it, nothing is changed")
@@ -80,26 +80,26 @@ func (o *chaosOptions) readArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func runChaos(ctx context.Context, d *session.Session, o chaosOptions) error {
-	c, out, err := d.Controllers(ctx)
+func runChaos(ctx context.Context, sess *session.Session, o chaosOptions) error {
+	c, out, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	plan, err := chaosprobe.Plan(ctx, d.Stack(c), o.scope, o.name)
+	plan, err := chaosprobe.Plan(ctx, sess.Stack(c), o.scope, o.name)
 	if err != nil {
 		return err
 	}
 	allowed := plan.Allowed()
 	if !o.run || len(allowed) == 0 {
-		return showChaosPlan(d, o, plan)
+		return showChaosPlan(sess, o, plan)
 	}
 	target := allowed[rand.N(len(allowed))]
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Crash %s of stack %q?", target, d.Global.Stack)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Crash %s of stack %q?", target, sess.Global.Stack)); err != nil {
 		return err
 	}
-	show := d.Display()
-	r, err := chaosprobe.Drill{Stack: d.Stack(c), Outputs: out, Target: target, Down: o.down, Timeout: o.timeout, Hard: d.Hard}.Run(ctx)
+	show := sess.Display()
+	r, err := chaosprobe.Drill{Stack: sess.Stack(c), Outputs: out, Target: target, Down: o.down, Timeout: o.timeout, Hard: sess.Hard}.Run(ctx)
 	if err == nil {
 		show.Done("Removed the probes' data")
 	}
@@ -107,11 +107,11 @@ func runChaos(ctx context.Context, d *session.Session, o chaosOptions) error {
 	if r.Fault == nil {
 		return err
 	}
-	return errors.Join(err, d.Write(o.format, r, drillLines(r)...))
+	return errors.Join(err, sess.Write(o.format, r, drillLines(r)...))
 }
 
 // showChaosPlan lists the targets. It fails if none may end.
-func showChaosPlan(d *session.Session, o chaosOptions, plan api.ChaosPlan) error {
+func showChaosPlan(sess *session.Session, o chaosOptions, plan api.ChaosPlan) error {
 	grid := output.NewGrid()
 	if len(plan.Problems) == 0 {
 		grid = output.NewGrid("SCOPE", "NAME", "NODES", "MAY END")
@@ -119,7 +119,7 @@ func showChaosPlan(d *session.Session, o chaosOptions, plan api.ChaosPlan) error
 			grid.Row(string(t.Scope), t.Name, strings.Join(t.Nodes, ","), mayEnd(t))
 		}
 	}
-	if err := output.Write(d.Streams.Out, o.format, chaosprobe.Report{DryRun: !o.run, ChaosPlan: plan}, grid.Write); err != nil {
+	if err := output.Write(sess.Streams.Out, o.format, chaosprobe.Report{DryRun: !o.run, ChaosPlan: plan}, grid.Write); err != nil {
 		return err
 	}
 	allowed := plan.Allowed()
@@ -129,7 +129,7 @@ func showChaosPlan(d *session.Session, o chaosOptions, plan api.ChaosPlan) error
 	case len(allowed) == 0:
 		return ops.WithNext(errors.New("no such fault is safe, so nothing was ended"), "add nodes or replicas, or choose another target")
 	}
-	d.Say("This was a dry run. %s causes a fault.", d.Command(fmt.Sprintf("chaos %s %s --run", allowed[0].Scope, allowed[0].Name)))
+	sess.Say("This was a dry run. %s causes a fault.", sess.Command(fmt.Sprintf("chaos %s %s --run", allowed[0].Scope, allowed[0].Name)))
 	return nil
 }
 

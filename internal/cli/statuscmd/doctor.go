@@ -12,7 +12,7 @@ import (
 	"devctl/internal/ops/host"
 )
 
-func NewDoctorCommand(d *session.Session) *cobra.Command {
+func NewDoctorCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "doctor",
@@ -24,15 +24,15 @@ warnings.`,
   devctl doctor -o json | jq -r '.[] | select(.verdict != "ok") | .fix'`,
 		Annotations: cmdutil.Needs(cmdutil.NoStack),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), d, format) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), sess, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runDoctor(ctx context.Context, d *session.Session, format output.Format) error {
+func runDoctor(ctx context.Context, sess *session.Session, format output.Format) error {
 	findings := []host.Finding{}
-	for _, c := range d.Checks() {
+	for _, c := range sess.Checks() {
 		f := c.Run(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -40,12 +40,12 @@ func runDoctor(ctx context.Context, d *session.Session, format output.Format) er
 		f.Check = c.Name
 		findings = append(findings, f)
 	}
-	return report(d, format, findings)
+	return report(sess, format, findings)
 }
 
 // report prints findings, and fails the command if one has failed.
-func report(d *session.Session, format output.Format, findings []host.Finding) error {
-	err := output.Write(d.Streams.Out, format, findings, findingGrid(findings, d.OutStyle()).Write)
+func report(sess *session.Session, format output.Format, findings []host.Finding) error {
+	err := output.Write(sess.Streams.Out, format, findings, findingGrid(findings, sess.OutStyle()).Write)
 	if err == nil && slices.ContainsFunc(findings, func(f host.Finding) bool { return f.Verdict == host.VerdictFail }) {
 		return &cmdutil.ExitError{Code: cmdutil.ExitFailed}
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // NewMetricsCommand returns `devctl metrics`.
-func NewMetricsCommand(d *session.Session) *cobra.Command {
+func NewMetricsCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "metrics",
 		Short: "Read a stack's metrics, or connect your own Prometheus",
@@ -25,10 +25,10 @@ func NewMetricsCommand(d *session.Session) *cobra.Command {
 Your own Prometheus can also scrape them.`,
 		Example: `  devctl metrics show
   devctl --access local-prometheus.json metrics config scrape`,
-	}, newMetricsShowCommand(d), newMetricsConfigCommand(d))
+	}, newMetricsShowCommand(sess), newMetricsConfigCommand(sess))
 }
 
-func newMetricsShowCommand(d *session.Session) *cobra.Command {
+func newMetricsShowCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "show [NODE [UNIT]]",
 		Short: "Print the current metrics of the stack, a node or an instance",
@@ -47,13 +47,13 @@ what the instance serves at the port in x-devctl.metrics.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = append(args, "", "")
-			return showMetrics(cmd.Context(), d, args[0], args[1])
+			return showMetrics(cmd.Context(), sess, args[0], args[1])
 		},
 	}
 }
 
-func showMetrics(ctx context.Context, d *session.Session, node, unit string) error {
-	c, _, err := d.Controllers(ctx)
+func showMetrics(ctx context.Context, sess *session.Session, node, unit string) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
@@ -66,11 +66,11 @@ func showMetrics(ctx context.Context, d *session.Session, node, unit string) err
 		return fmt.Errorf("read the metrics: %w", err)
 	}
 	defer text.Close()
-	_, err = io.Copy(d.Streams.Out, text)
+	_, err = io.Copy(sess.Streams.Out, text)
 	return err
 }
 
-func newMetricsConfigCommand(d *session.Session) *cobra.Command {
+func newMetricsConfigCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "config FOLDER",
 		Short: "Write the configuration and the certificates for your own Prometheus",
@@ -84,16 +84,16 @@ Then grant it again, and repeat this command.`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly("FOLDER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if d.Access.Role != api.Viewer {
+			if sess.Access.Role != api.Viewer {
 				return cmdutil.Usagef(cmd, "--access must name a viewer's file: `devctl access grant prometheus --for 8760h` writes one")
 			}
-			config, err := d.Access.WriteScrapeConfig(args[0])
+			config, err := sess.Access.WriteScrapeConfig(args[0])
 			if err != nil {
 				return err
 			}
-			d.KeepOutOfGit(filepath.Join(args[0], "client.key"))
-			d.Say("Wrote %s and its certificates. They work until %s:\n  prometheus --config.file %s",
-				config, d.Access.Expires.Local().Format(time.DateTime), shellwords.Readable(config))
+			sess.KeepOutOfGit(filepath.Join(args[0], "client.key"))
+			sess.Say("Wrote %s and its certificates. They work until %s:\n  prometheus --config.file %s",
+				config, sess.Access.Expires.Local().Format(time.DateTime), shellwords.Readable(config))
 			return nil
 		},
 	}

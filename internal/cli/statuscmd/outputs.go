@@ -49,7 +49,7 @@ type outputsOptions struct {
 	showSecrets bool
 }
 
-func NewOutputsCommand(d *session.Session) *cobra.Command {
+func NewOutputsCommand(sess *session.Session) *cobra.Command {
 	var opts outputsOptions
 	cmd := &cobra.Command{
 		Use:   "outputs",
@@ -64,24 +64,24 @@ Redis clients must support Redis Cluster. With redis-cli, use the option -c.`,
     redis-cli -c -h 198.18.0.10 -p 7010 --user app`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runOutputs(cmd.Context(), d, opts) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runOutputs(cmd.Context(), sess, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.showSecrets, "show-secrets", false, "show passwords")
 	return cmd
 }
 
-func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) error {
-	spec, out, err := d.Standing(ctx)
+func runOutputs(ctx context.Context, sess *session.Session, opts outputsOptions) error {
+	spec, out, err := sess.Standing(ctx)
 	if err != nil {
 		return err
 	}
-	if err := d.PublishOutputs(ctx, spec, out); err != nil {
-		d.Warnf("%s.", err)
+	if err := sess.PublishOutputs(ctx, spec, out); err != nil {
+		sess.Warnf("%s.", err)
 	}
-	v := publicOutputs(compose.WithPorts(*spec, d.Environ()), out, opts.showSecrets)
+	v := publicOutputs(compose.WithPorts(*spec, sess.Environ()), out, opts.showSecrets)
 	g := output.NewGrid()
-	if !v.ClusterView.AddRows(d, g) {
+	if !v.ClusterView.AddRows(sess, g) {
 		g.Row("endpoint", cmp.Or(strings.Join(v.Addresses, ", "), v.Endpoint.Address))
 	}
 	g.Row("stats", v.Stats.URL)
@@ -92,7 +92,7 @@ func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) er
 		g.Row(map[bool]string{true: "api", false: " "}[i == 0], address)
 	}
 	addCloudIDs(g, v.CloudIDs)
-	return output.Write(d.Streams.Out, opts.format, v, g.Write)
+	return output.Write(sess.Streams.Out, opts.format, v, g.Write)
 }
 
 // addCloudIDs adds a row for each kind of resource that the stack's cloud has.

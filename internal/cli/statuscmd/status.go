@@ -26,7 +26,7 @@ type statusOptions struct {
 	verbose bool
 }
 
-func NewStatusCommand(d *session.Session) *cobra.Command {
+func NewStatusCommand(sess *session.Session) *cobra.Command {
 	var opts statusOptions
 	cmd := &cobra.Command{
 		Use:   "status",
@@ -62,7 +62,7 @@ With --watch, a terminal is updated every 2 seconds. Other outputs get a line fo
   devctl status -o json | jq -r '.nodes[] | select(.outdated) | .name'`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), d, opts) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), sess, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep updating until interrupted")
@@ -70,21 +70,21 @@ With --watch, a terminal is updated every 2 seconds. Other outputs get a line fo
 	return cmd
 }
 
-func runStatus(ctx context.Context, d *session.Session, opts statusOptions) error {
-	c, err := d.Connect(ctx)
+func runStatus(ctx context.Context, sess *session.Session, opts statusOptions) error {
+	c, err := sess.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	if opts.watch {
-		return watchStatus(ctx, d, c, opts)
+		return watchStatus(ctx, sess, c, opts)
 	}
-	st, err := askVerdict(ctx, d, c)
+	st, err := askVerdict(ctx, sess, c)
 	if err != nil {
-		return errors.Join(err, writeOutage(d, opts.format, err))
+		return errors.Join(err, writeOutage(sess, opts.format, err))
 	}
 
-	if err := d.Write(opts.format, st, statusLines(st, d.Now(), d.OutStyle())...); err != nil {
+	if err := sess.Write(opts.format, st, statusLines(st, sess.Now(), sess.OutStyle())...); err != nil {
 		return err
 	}
 	if st.Verdict == api.VerdictDown {

@@ -25,7 +25,7 @@ type topOptions struct {
 	once   bool
 }
 
-func NewTopCommand(d *session.Session) *cobra.Command {
+func NewTopCommand(sess *session.Session) *cobra.Command {
 	var opts topOptions
 	orders := session.SortedKeys(unitOrders)
 	cmd := &cobra.Command{
@@ -45,7 +45,7 @@ number of busy processors, and sizes are in bytes.`,
 			if !slices.Contains(orders, opts.order) {
 				return cmdutil.Usagef(cmd, "--sort does not take %q: use one of %s", opts.order, strings.Join(orders, ", "))
 			}
-			return runTop(cmd.Context(), d, opts)
+			return runTop(cmd.Context(), sess, opts)
 		},
 	}
 	cmd.Flags().BoolVar(&opts.once, "once", false, "print one reading, also on a terminal")
@@ -55,28 +55,28 @@ number of busy processors, and sizes are in bytes.`,
 	return cmd
 }
 
-func runTop(ctx context.Context, d *session.Session, opts topOptions) error {
-	c, _, err := d.Controllers(ctx)
+func runTop(ctx context.Context, sess *session.Session, opts topOptions) error {
+	c, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	m := meter{d: d, c: c, order: opts.order}
+	m := meter{sess: sess, c: c, order: opts.order}
 	if err := m.read(ctx, 0); err != nil {
 		return err
 	}
-	if d.Streams.OutTerminal && opts.format == output.Table && !opts.once && d.Getenv("TERM") != "dumb" {
+	if sess.Streams.OutTerminal && opts.format == output.Table && !opts.once && sess.Getenv("TERM") != "dumb" {
 		return m.watch(ctx)
 	}
 	if err := m.read(ctx, firstSample); err != nil {
 		return err
 	}
-	return d.Write(opts.format, m.use, m.use.lines(d.OutStyle())...)
+	return sess.Write(opts.format, m.use, m.use.lines(sess.OutStyle())...)
 }
 
 // meter turns a series of counters into the current use.
 type meter struct {
-	d     *session.Session
+	sess  *session.Session
 	c     session.Cluster
 	order string
 
@@ -89,9 +89,9 @@ func (m *meter) read(ctx context.Context, pause time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-m.d.After(pause):
+	case <-m.sess.After(pause):
 	}
-	st, err := session.AskStatus(ctx, m.d, m.c)
+	st, err := session.AskStatus(ctx, m.sess, m.c)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (m *meter) read(ctx context.Context, pause time.Duration) error {
 func (m *meter) watch(ctx context.Context) error {
 	var failed error
 	for pause := firstSample; ctx.Err() == nil; pause = watchEvery {
-		if err := redraw(m.d, m.use.lines(m.d.OutStyle()), failed); err != nil {
+		if err := redraw(m.sess, m.use.lines(m.sess.OutStyle()), failed); err != nil {
 			return err
 		}
 		failed = m.read(ctx, pause)

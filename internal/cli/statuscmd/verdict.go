@@ -14,22 +14,22 @@ import (
 
 // askVerdict returns the status for users and their scripts. Unlike updates of machines, they must not take a stack
 // for healthy while something is down.
-func askVerdict(ctx context.Context, d *session.Session, c session.Cluster) (api.Status, error) {
-	st, err := session.AskStatus(ctx, d, c)
+func askVerdict(ctx context.Context, sess *session.Session, c session.Cluster) (api.Status, error) {
+	st, err := session.AskStatus(ctx, sess, c)
 	st.Healthy = st.Healthy && st.Verdict != api.VerdictDown
 	return st, err
 }
 
 // writeOutage gives scripts a verdict if the status has failed for lack of a quorum. Other errors do not show whether
 // the stack is down, or only out of reach.
-func writeOutage(d *session.Session, format output.Format, failed error) error {
+func writeOutage(sess *session.Session, format output.Format, failed error) error {
 	refusal := api.ErrorWith(failed, api.ErrorNoQuorum)
 	if refusal == nil || format == output.Table {
 		return nil
 	}
-	st := api.Status{Stack: d.Global.Stack, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}}
+	st := api.Status{Stack: sess.Global.Stack, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}}
 	st.Add(api.CodeNoQuorum.Of("", "%s", refusal.Message))
-	return d.Write(format, st)
+	return sess.Write(format, st)
 }
 
 // verdictText returns the verdict, with its age if it rests on old states of units.

@@ -20,7 +20,7 @@ import (
 	"devctl/internal/ops/verify"
 )
 
-func NewVerifyCommand(d *session.Session) *cobra.Command {
+func NewVerifyCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -40,12 +40,12 @@ The exit code is 1 if a step failed.`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			results, err := runVerify(cmd.Context(), d, timeout)
+			results, err := runVerify(cmd.Context(), sess, timeout)
 			if err != nil {
 				return err
 			}
-			findings := lists.Map(results, func(r verify.Result) host.Finding { return findingOf(r, d.Command) })
-			return report(d, format, findings)
+			findings := lists.Map(results, func(r verify.Result) host.Finding { return findingOf(r, sess.Command) })
+			return report(sess, format, findings)
 		},
 	}
 	cmdutil.AddFormat(cmd, &format)
@@ -53,20 +53,20 @@ The exit code is 1 if a step failed.`,
 	return cmd
 }
 
-func runVerify(ctx context.Context, d *session.Session, timeout time.Duration) ([]verify.Result, error) {
-	catalog, err := d.Backups()
+func runVerify(ctx context.Context, sess *session.Session, timeout time.Duration) ([]verify.Result, error) {
+	catalog, err := sess.Backups()
 	if err != nil {
 		return nil, err
 	}
-	c, out, err := d.Reach(ctx, catalog.Spec.Stack)
+	c, out, err := sess.Reach(ctx, catalog.Spec.Stack)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	defer d.Display().Close()
+	defer sess.Display().Close()
 	return verify.Trial{
-		Stack: d.Stack(c), Spec: catalog.Spec, Outputs: out, Cloud: catalog.Cloud, Backups: catalog,
-		Exec: nodecmd.ExecDirectly(d), Timeout: timeout, Hard: d.Hard,
+		Stack: sess.Stack(c), Spec: catalog.Spec, Outputs: out, Cloud: catalog.Cloud, Backups: catalog,
+		Exec: nodecmd.ExecDirectly(sess), Timeout: timeout, Hard: sess.Hard,
 		Logs: func(ctx context.Context, node string) error {
 			return c.Logs(ctx, api.LogsRequest{Node: node, Lines: 1}, io.Discard)
 		},

@@ -16,10 +16,10 @@ import (
 const watchEvery = 2 * time.Second
 
 // watchStatus shows the status until ctx ends, which is not an error.
-func watchStatus(ctx context.Context, d *session.Session, c session.Cluster, opts statusOptions) error {
-	w := statusWatch{d: d, format: opts.format, verbose: opts.verbose}
+func watchStatus(ctx context.Context, sess *session.Session, c session.Cluster, opts statusOptions) error {
+	w := statusWatch{sess: sess, format: opts.format, verbose: opts.verbose}
 	for {
-		st, err := askVerdict(ctx, d, c)
+		st, err := askVerdict(ctx, sess, c)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -29,14 +29,14 @@ func watchStatus(ctx context.Context, d *session.Session, c session.Cluster, opt
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-d.After(watchEvery):
+		case <-sess.After(watchEvery):
 		}
 	}
 }
 
 // statusWatch shows a series of statuses.
 type statusWatch struct {
-	d        *session.Session
+	sess     *session.Session
 	format   output.Format
 	verbose  bool
 	seen     bool
@@ -47,15 +47,15 @@ type statusWatch struct {
 
 func (w *statusWatch) show(st api.Status, failed error) error {
 	switch {
-	case w.d.Streams.OutTerminal && w.format == output.Table:
+	case w.sess.Streams.OutTerminal && w.format == output.Table:
 		return w.redraw(st, failed)
 	case failed != nil:
 		if w.silent {
 			return nil
 		}
 		w.silent = true
-		_, err := fmt.Fprintf(w.d.Streams.Err, "%s %s\n", w.d.Now().Format(time.TimeOnly), failed)
-		return errors.Join(err, writeOutage(w.d, w.format, failed))
+		_, err := fmt.Fprintf(w.sess.Streams.Err, "%s %s\n", w.sess.Now().Format(time.TimeOnly), failed)
+		return errors.Join(err, writeOutage(w.sess, w.format, failed))
 	}
 	lines := statusChanges(w.last, st, w.verbose || w.format != output.Table)
 	again := w.silent
@@ -66,13 +66,13 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 	case !first && !again && len(lines) == 0:
 		return nil
 	case first, w.format != output.Table:
-		return w.d.Write(w.format, st, statusLines(st, w.d.Now(), w.d.OutStyle())...)
+		return w.sess.Write(w.format, st, statusLines(st, w.sess.Now(), w.sess.OutStyle())...)
 	}
 	if again {
 		lines = append([]string{"the controllers answer again"}, lines...)
 	}
 	for _, line := range lines {
-		if _, err := fmt.Fprintf(w.d.Streams.Out, "%s %s\n", w.d.Now().Format(time.TimeOnly), line); err != nil {
+		if _, err := fmt.Fprintf(w.sess.Streams.Out, "%s %s\n", w.sess.Now().Format(time.TimeOnly), line); err != nil {
 			return err
 		}
 	}
@@ -81,22 +81,22 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 
 func (w *statusWatch) redraw(st api.Status, failed error) error {
 	if failed == nil {
-		w.last, w.seen, w.answered = st, true, w.d.Now()
+		w.last, w.seen, w.answered = st, true, w.sess.Now()
 	}
 	if !w.seen {
-		return redraw(w.d, nil, failed)
+		return redraw(w.sess, nil, failed)
 	}
-	lines := statusLines(w.last, w.d.Now(), w.d.OutStyle())
+	lines := statusLines(w.last, w.sess.Now(), w.sess.OutStyle())
 	if failed != nil {
-		lines[0] += asOf(w.answered, w.d.Now())
+		lines[0] += asOf(w.answered, w.sess.Now())
 	}
-	return redraw(w.d, lines, failed)
+	return redraw(w.sess, lines, failed)
 }
 
 // redraw draws the last answer over the last frame, and the error if a later request has failed. It only clears the rest of each line
 // and what is below, so the terminal does not flicker.
-func redraw(d *session.Session, answer []string, failed error) error {
-	style := d.OutStyle()
+func redraw(sess *session.Session, answer []string, failed error) error {
+	style := sess.OutStyle()
 	var lines []string
 	if failed != nil {
 		lines = append(lines, style.Bad("no answer: ")+strings.ReplaceAll(failed.Error(), "\n", " "))
@@ -105,10 +105,10 @@ func redraw(d *session.Session, answer []string, failed error) error {
 		}
 	}
 	lines = append(lines, answer...)
-	lines = append(lines, "", style.Faint(d.Now().Format(time.TimeOnly)+", every 2s, Ctrl-C stops"))
+	lines = append(lines, "", style.Faint(sess.Now().Format(time.TimeOnly)+", every 2s, Ctrl-C stops"))
 	width, height := 80, 24
-	if d.Streams.Size != nil {
-		if cols, rows := d.Streams.Size(); cols > 0 && rows > 0 {
+	if sess.Streams.Size != nil {
+		if cols, rows := sess.Streams.Size(); cols > 0 && rows > 0 {
 			width, height = cols, rows
 		}
 	}
@@ -122,6 +122,6 @@ func redraw(d *session.Session, answer []string, failed error) error {
 		b.WriteString(output.Cut(line, width-1) + "\x1b[K\n")
 	}
 	b.WriteString("\x1b[J")
-	_, err := io.WriteString(d.Streams.Out, b.String())
+	_, err := io.WriteString(sess.Streams.Out, b.String())
 	return err
 }

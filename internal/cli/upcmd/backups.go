@@ -17,28 +17,28 @@ import (
 
 // planLastBackup returns an error if the stack may have data, and cannot take the backup that destroy needs. spec may
 // be nil.
-func planLastBackup(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec,
+func planLastBackup(ctx context.Context, sess *session.Session, stack string, spec *stacks.Spec,
 	opts destroyOptions) (backups.LastBackup, error) {
 	if opts.noBackup {
 		var plan backups.LastBackup
-		if spec != nil && backups.RunsPostgres(d.Services(), spec) { // its last commits still go to the archive
-			plan = askForLastBackup(ctx, d, stack, spec)
+		if spec != nil && backups.RunsPostgres(sess.Services(), spec) { // its last commits still go to the archive
+			plan = askForLastBackup(ctx, sess, stack, spec)
 		}
 		plan.Obstacle, plan.Optional = errors.New("--no-backup is set"), true
 		return plan, nil
 	}
 
-	plan := askForLastBackup(ctx, d, stack, spec)
+	plan := askForLastBackup(ctx, sess, stack, spec)
 	if plan.Obstacle == nil || plan.Optional || ctx.Err() != nil {
 		return plan, ctx.Err()
 	}
 	const text = "stack %q may have data%s, and cannot take a last backup: %w"
-	return plan, refuseLoss(d, fmt.Errorf(text, stack, afterLatestBackup(ctx, d), plan.Obstacle))
+	return plan, refuseLoss(sess, fmt.Errorf(text, stack, afterLatestBackup(ctx, sess), plan.Obstacle))
 }
 
 // afterLatestBackup names the latest backup for an error, if there is one. An interrupted destroy may have taken it.
-func afterLatestBackup(ctx context.Context, d *session.Session) string {
-	catalog, err := d.Backups()
+func afterLatestBackup(ctx context.Context, sess *session.Session) string {
+	catalog, err := sess.Backups()
 	if err != nil {
 		return ""
 	}
@@ -50,16 +50,16 @@ func afterLatestBackup(ctx context.Context, d *session.Session) string {
 }
 
 // askForLastBackup asks the controllers, if the stack has ever had any. spec may be nil.
-func askForLastBackup(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec) backups.LastBackup {
-	if !d.Exists(stack) && hasLeftovers(ctx, d, stack, spec) {
+func askForLastBackup(ctx context.Context, sess *session.Session, stack string, spec *stacks.Spec) backups.LastBackup {
+	if !sess.Exists(stack) && hasLeftovers(ctx, sess, stack, spec) {
 		return backups.LastBackup{Obstacle: errors.New("its state is missing")}
 	}
 
 	plan := backups.LastBackup{Obstacle: errors.New("it has never been up"), Optional: true}
-	err := d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) (err error) {
+	err := sess.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) (err error) {
 		var catalog backups.Catalog
 		if spec != nil {
-			catalog, err = d.Backups()
+			catalog, err = sess.Backups()
 		}
 		plan = backups.PlanLastBackup(ctx, s, catalog)
 		return err
@@ -71,60 +71,60 @@ func askForLastBackup(ctx context.Context, d *session.Session, stack string, spe
 }
 
 // hasLeftovers reports whether this machine may have containers or volumes of a stack. spec may be nil.
-func hasLeftovers(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec) bool {
-	if spec != nil && d.Driver(spec.Provider).Host == nil {
+func hasLeftovers(ctx context.Context, sess *session.Session, stack string, spec *stacks.Spec) bool {
+	if spec != nil && sess.Driver(spec.Provider).Host == nil {
 		return false
 	}
-	left, err := d.Host.Leftovers(ctx, stack)
+	left, err := sess.Host.Leftovers(ctx, stack)
 	return err != nil || slices.ContainsFunc(left, func(what string) bool { return !strings.HasPrefix(what, "network ") })
 }
 
 // refuseLoss adds the way on to the reason why destroy stops.
-func refuseLoss(d *session.Session, why error) error {
-	next := d.Command("destroy --no-backup") + " deletes the data anyway"
+func refuseLoss(sess *session.Session, why error) error {
+	next := sess.Command("destroy --no-backup") + " deletes the data anyway"
 	if advice, ok := errors.AsType[*ops.NextError](why); ok {
-		next = advice.Text(d.Command) + "; " + next
+		next = advice.Text(sess.Command) + "; " + next
 	}
 	return &ops.NextError{Err: fmt.Errorf("nothing was removed: %w", why), Next: next}
 }
 
 // takeLastBackup returns an error if destroy must stop.
-func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan backups.LastBackup, opts destroyOptions) error {
+func takeLastBackup(ctx context.Context, sess *session.Session, stack string, plan backups.LastBackup, opts destroyOptions) error {
 	if !plan.Answered() {
 		return nil
 	}
 
-	show := d.Display()
-	err := d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
+	show := sess.Display()
+	err := sess.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
 	show.Close()
 
 	switch {
 	case ctx.Err() != nil:
 		return ops.WithNext(ctx.Err(), "nothing was removed; %s skips the backup", "destroy --no-backup")
 	case err != nil && !plan.Optional:
-		return refuseLoss(d, fmt.Errorf("the last backup has failed: %w", err))
+		return refuseLoss(sess, fmt.Errorf("the last backup has failed: %w", err))
 	case err != nil:
-		apply.WarnAboutBackups(d, "the backups may lack the latest data: "+err.Error())
+		apply.WarnAboutBackups(sess, "the backups may lack the latest data: "+err.Error())
 	}
 	return nil
 }
 
 // warnOfUnsaved names the data that is in no backup, as far as the stack and its backups can be read.
-func warnOfUnsaved(ctx context.Context, d *session.Session, spec *stacks.Spec) []backup.Part {
-	catalog, err := d.Backups()
+func warnOfUnsaved(ctx context.Context, sess *session.Session, spec *stacks.Spec) []backup.Part {
+	catalog, err := sess.Backups()
 	if err != nil {
 		return nil
 	}
 
 	var holdings backups.Holdings
-	_ = d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) (err error) { // it may be broken
+	_ = sess.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) (err error) { // it may be broken
 		holdings, err = backups.HoldingsOf(ctx, s)
 		return err
 	})
 
 	unsaved, _ := catalog.Unsaved(ctx, holdings) // destroy also works without access to the backups
 	if len(unsaved) > 0 {
-		apply.WarnAboutBackups(d, "this data is in no backup: "+backup.JoinParts(unsaved))
+		apply.WarnAboutBackups(sess, "this data is in no backup: "+backup.JoinParts(unsaved))
 	}
 	return unsaved
 }

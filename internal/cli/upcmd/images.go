@@ -8,7 +8,7 @@ import (
 )
 
 // NewImagesCommand returns the command that `make up` runs while pulumi is compiled.
-func NewImagesCommand(d *session.Session) *cobra.Command {
+func NewImagesCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:         "images",
 		Short:       "Build the images of local nodes",
@@ -17,11 +17,11 @@ func NewImagesCommand(d *session.Session) *cobra.Command {
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			set, err := d.Images()
+			set, err := sess.Images()
 			if err != nil {
 				return err
 			}
-			return d.Host.Artifacts(cmd.Context(), set, func(line string) { d.Say("%s", line) })
+			return sess.Host.Artifacts(cmd.Context(), set, func(line string) { sess.Say("%s", line) })
 		},
 	}
 }

@@ -7,8 +7,8 @@ import (
 )
 
 // warnOfBuild says why a preview replaces all machines.
-func warnOfBuild(ctx context.Context, d *session.Session, stack string) {
-	if err := d.CheckBuild(ctx, stack); err != nil {
-		d.Warnf("%s. Only %s does that.", err, d.Command("up --new-build"))
+func warnOfBuild(ctx context.Context, sess *session.Session, stack string) {
+	if err := sess.CheckBuild(ctx, stack); err != nil {
+		sess.Warnf("%s. Only %s does that.", err, sess.Command("up --new-build"))
 	}
 }

@@ -11,18 +11,18 @@ import (
 
 // planRecordRemoval reads the token while the state has it. Call the result when the controllers are gone, because they
 // would create the records again.
-func planRecordRemoval(ctx context.Context, d *session.Session, spec *stacks.Spec) (remove func()) {
+func planRecordRemoval(ctx context.Context, sess *session.Session, spec *stacks.Spec) (remove func()) {
 	if spec == nil || !spec.KeepsRecords() {
 		return func() {}
 	}
-	out, err := session.ReadOutputs(ctx, d, spec.Stack)
+	out, err := session.ReadOutputs(ctx, sess, spec.Stack)
 	return func() {
 		if out != nil && out.Secrets[dnsrecords.Secret] != "" {
 			zone := dnsrecords.ZoneOf(spec.Deployment(api.ServiceImages{}, out), out.Secrets[dnsrecords.Secret])
 			err = zone.Clear(ctx)
 		}
 		if err != nil {
-			d.Warnf("the stack's DNS records may stay: %s. Delete its A records, and their TXT records _devctl.", err)
+			sess.Warnf("the stack's DNS records may stay: %s. Delete its A records, and their TXT records _devctl.", err)
 		}
 	}
 }

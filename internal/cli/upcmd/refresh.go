@@ -13,7 +13,7 @@ import (
 	"devctl/internal/ops/resources"
 )
 
-func NewRefreshCommand(d *session.Session) *cobra.Command {
+func NewRefreshCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "refresh",
 		Short: "Detect drift, and update the state from the real resources",
@@ -23,41 +23,41 @@ changes no machines. "up" also checks the resources, and repairs them.`,
   devctl refresh --yes && devctl preview`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
-			return runRefresh(cmd.Context(), d)
+		RunE: sess.Asking(func(cmd *cobra.Command, _ []string) error {
+			return runRefresh(cmd.Context(), sess)
 		}),
 	}
 }
 
-func runRefresh(ctx context.Context, d *session.Session) error {
-	spec, release, err := d.Begin(ctx, "refresh")
+func runRefresh(ctx context.Context, sess *session.Session) error {
+	spec, release, err := sess.Begin(ctx, "refresh")
 	if err != nil {
 		return err
 	}
 	defer release()
-	if err := d.CheckUpgradable(ctx); err != nil {
+	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
 
-	env, err := d.Open(ctx, spec.Stack, spec, nil)
+	env, err := sess.Open(ctx, spec.Stack, spec, nil)
 	if err != nil {
 		return err
 	}
 	defer env.Close()
 	if !env.Exists() {
-		return d.NotUp(ctx, spec.Stack)
+		return sess.NotUp(ctx, spec.Stack)
 	}
 
-	if err := d.Prompt().Confirm(ctx, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
+	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
 		return err
 	}
-	account := d.LeftoversOf(spec.Stack, spec, env)
+	account := sess.LeftoversOf(spec.Stack, spec, env)
 	adopted, err := account.AdoptSuccessors(ctx)
 	if err != nil {
 		return err
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 
 	var drift []engine.Event
@@ -70,7 +70,7 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 			each(e)
 		})
 	}
-	if _, err := session.RunOperation(ctx, d, show, refresh, "Refreshing stack "+spec.Stack, "Refreshed stack "+spec.Stack); err != nil {
+	if _, err := session.RunOperation(ctx, sess, show, refresh, "Refreshing stack "+spec.Stack, "Refreshed stack "+spec.Stack); err != nil {
 		return err
 	}
 	show.Close()
@@ -80,21 +80,21 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 		return err
 	}
 	for _, rule := range rules {
-		d.Say("drift: %s.", rule)
+		sess.Say("drift: %s.", rule)
 	}
 
 	drift = slices.DeleteFunc(drift, func(e engine.Event) bool { return resources.OnlyGotTags(spec.Provider, e) })
 	for _, e := range drift {
 		found := map[engine.Op]string{engine.OpUpdate: "changed", engine.OpDelete: "deleted"}[e.Op]
-		d.Say("%s: %s", resources.Noun(e.Type, e.Name), found)
+		sess.Say("%s: %s", resources.Noun(e.Type, e.Name), found)
 	}
 	switch {
 	case len(drift) == 0 && adopted:
-		d.Say("%s updates the addresses in the outputs.", d.Command("up"))
+		sess.Say("%s updates the addresses in the outputs.", sess.Command("up"))
 	case len(drift) == 0:
-		d.Say("No changes: the state of stack %s is up to date.", spec.Stack)
+		sess.Say("No changes: the state of stack %s is up to date.", spec.Stack)
 	default:
-		d.Say("%s repairs it.", d.Command("up"))
+		sess.Say("%s repairs it.", sess.Command("up"))
 	}
 	return nil
 }

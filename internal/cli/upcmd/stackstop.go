@@ -17,7 +17,7 @@ import (
 )
 
 // NewStackStopCommand returns `stack stop`.
-func NewStackStopCommand(d *session.Session) *cobra.Command {
+func NewStackStopCommand(sess *session.Session) *cobra.Command {
 	var noBackup bool
 	cmd := &cobra.Command{
 		Use:   "stop",
@@ -29,14 +29,14 @@ It takes a backup first, because "docker system prune" deletes the machines of a
 		Example:     "  devctl stack stop\n  devctl stack stop -s alpha",
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d, noBackup) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), sess, noBackup) },
 	}
 	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "skip the backup")
 	return cmd
 }
 
 // NewStackStartCommand returns `stack start`.
-func NewStackStartCommand(d *session.Session) *cobra.Command {
+func NewStackStartCommand(sess *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "start",
@@ -46,30 +46,30 @@ func NewStackStartCommand(d *session.Session) *cobra.Command {
 		Example:     "  devctl stack start\n  devctl stack start -s alpha",
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackStart(cmd.Context(), d, timeout) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runStackStart(cmd.Context(), sess, timeout) },
 	}
 	cmdutil.AddTimeout(cmd, &timeout, apply.DeployTimeout, "how long to wait until the stack is healthy")
 	return cmd
 }
 
 // withLocalStack locks the selected stack, which must be up on this machine.
-func withLocalStack(ctx context.Context, d *session.Session, use func(*stacks.Spec, *stacks.Outputs) error) error {
-	spec, err := d.Spec()
+func withLocalStack(ctx context.Context, sess *session.Session, use func(*stacks.Spec, *stacks.Outputs) error) error {
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	if d.Driver(spec.Provider).Host == nil {
+	if sess.Driver(spec.Provider).Host == nil {
 		err := fmt.Errorf("stack %q runs on a cloud, and only local stacks can be stopped and started", spec.Stack)
 		return ops.WithNext(err, "%s stops one service", "service stop NAME")
 	}
-	out, err := d.Outputs(ctx, spec.Stack)
+	out, err := sess.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
-	if err := d.CheckNameFree(ctx, spec.Stack); err != nil {
+	if err := sess.CheckNameFree(ctx, spec.Stack); err != nil {
 		return err
 	}
-	release, err := d.Hold(spec.Stack, d.Arguments())
+	release, err := sess.Hold(spec.Stack, sess.Arguments())
 	if err != nil {
 		return err
 	}
@@ -77,38 +77,38 @@ func withLocalStack(ctx context.Context, d *session.Session, use func(*stacks.Sp
 	return use(spec, out)
 }
 
-func runStackStop(ctx context.Context, d *session.Session, noBackup bool) error {
-	return withLocalStack(ctx, d, func(spec *stacks.Spec, _ *stacks.Outputs) error {
-		show := d.Display()
+func runStackStop(ctx context.Context, sess *session.Session, noBackup bool) error {
+	return withLocalStack(ctx, sess, func(spec *stacks.Spec, _ *stacks.Outputs) error {
+		show := sess.Display()
 		defer show.Close()
 		if !noBackup {
-			if err := backUpBeforeStop(ctx, d, spec); err != nil {
+			if err := backUpBeforeStop(ctx, sess, spec); err != nil {
 				return err
 			}
 		}
 
 		show.Start("Stopping stack " + spec.Stack)
-		if err := d.Host.Park(ctx, spec.Stack); err != nil {
+		if err := sess.Host.Park(ctx, spec.Stack); err != nil {
 			return ops.WithNext(err, "%s continues, and %s undoes it", "stack stop", "stack start")
 		}
 		show.Done("Stopped stack " + spec.Stack)
 		show.Close()
-		d.Say("It keeps its data. %s starts it again.", d.Command("stack start"))
+		sess.Say("It keeps its data. %s starts it again.", sess.Command("stack start"))
 		return nil
 	})
 }
 
 // backUpBeforeStop takes the same backup as destroy. It fails without one, if the stack may have data.
-func backUpBeforeStop(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	if parked, err := apply.IsParked(ctx, d, spec); err != nil || parked {
+func backUpBeforeStop(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
+	if parked, err := apply.IsParked(ctx, sess, spec); err != nil || parked {
 		return err
 	}
-	catalog, err := d.Backups()
+	catalog, err := sess.Backups()
 	if err != nil {
 		return err
 	}
 
-	err = d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+	err = sess.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 		plan := backups.PlanLastBackup(ctx, s, catalog)
 		switch {
 		case plan.Obstacle == nil:
@@ -125,20 +125,20 @@ func backUpBeforeStop(ctx context.Context, d *session.Session, spec *stacks.Spec
 	return err
 }
 
-func runStackStart(ctx context.Context, d *session.Session, timeout time.Duration) error {
-	d.PublishLater()
-	return withLocalStack(ctx, d, func(spec *stacks.Spec, out *stacks.Outputs) error {
-		st, err := apply.Resume(ctx, d, spec.Stack, out, timeout)
+func runStackStart(ctx context.Context, sess *session.Session, timeout time.Duration) error {
+	sess.PublishLater()
+	return withLocalStack(ctx, sess, func(spec *stacks.Spec, out *stacks.Outputs) error {
+		st, err := apply.Resume(ctx, sess, spec.Stack, out, timeout)
 		if err != nil {
 			return ops.WithNext(err, "%s shows more, and %s repairs the stack", "status", "up")
 		}
-		return apply.PublishAndWrite(ctx, d, spec, provision.Running{Outputs: out, Status: st, Changed: true})
+		return apply.PublishAndWrite(ctx, sess, spec, provision.Running{Outputs: out, Status: st, Changed: true})
 	})
 }
 
 // checkCanBackUp refuses to destroy a stopped stack, which would lose all changes since its last backup.
-func checkCanBackUp(ctx context.Context, d *session.Session, spec *stacks.Spec, opts destroyOptions) error {
-	if parked, err := apply.IsParked(ctx, d, spec); err != nil || !parked || opts.noBackup {
+func checkCanBackUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, opts destroyOptions) error {
+	if parked, err := apply.IsParked(ctx, sess, spec); err != nil || !parked || opts.noBackup {
 		return err
 	}
 	err := fmt.Errorf("stack %q is stopped and cannot take a last backup, nothing was changed", spec.Stack)

@@ -21,7 +21,7 @@ import (
 	"devctl/internal/proxy/gateway"
 )
 
-func NewTrustCommand(d *session.Session) *cobra.Command {
+func NewTrustCommand(sess *session.Session) *cobra.Command {
 	var undo bool
 	cmd := &cobra.Command{
 		Use:   "trust",
@@ -37,14 +37,14 @@ removes everything, also after the stack is gone.`,
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !undo {
-				return runTrust(cmd.Context(), d)
+				return runTrust(cmd.Context(), sess)
 			}
-			if err := d.Trust.Set(cmd.Context(), host.Sites{Stack: d.Global.Stack}); err != nil {
-				return fmt.Errorf("remove the hosts and the CA of stack %q: %w", d.Global.Stack, err)
+			if err := sess.Trust.Set(cmd.Context(), host.Sites{Stack: sess.Global.Stack}); err != nil {
+				return fmt.Errorf("remove the hosts and the CA of stack %q: %w", sess.Global.Stack, err)
 			}
-			d.Say("This machine has neither the hosts nor the CA of stack %s.", d.Global.Stack)
-			if inWSL(d) {
-				d.Say("To remove the CA from Windows too, delete \"devctl %s\" in certmgr.msc.", d.Global.Stack)
+			sess.Say("This machine has neither the hosts nor the CA of stack %s.", sess.Global.Stack)
+			if inWSL(sess) {
+				sess.Say("To remove the CA from Windows too, delete \"devctl %s\" in certmgr.msc.", sess.Global.Stack)
 			}
 			return nil
 		},
@@ -53,15 +53,15 @@ removes everything, also after the stack is gone.`,
 	return cmd
 }
 
-func runTrust(ctx context.Context, d *session.Session) error {
-	spec, out, err := d.Standing(ctx)
+func runTrust(ctx context.Context, sess *session.Session) error {
+	spec, out, err := sess.Standing(ctx)
 	if err != nil {
 		return err
 	}
-	if d.Driver(spec.Provider).Host == nil {
+	if sess.Driver(spec.Provider).Host == nil {
 		return fmt.Errorf("stack %q runs on a cloud, where its hosts have DNS records and their own certificates", spec.Stack)
 	}
-	c, err := d.Connect(ctx)
+	c, err := sess.Connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -74,49 +74,49 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	if len(sites.Hosts) == 0 {
 		return ops.WithNext(fmt.Errorf("no service of stack %q has a host", spec.Stack), "add x-devctl: {host: NAME.localhost} to a service, and run %s", "up")
 	}
-	if sites.CA, err = limitedCA(ctx, d, sites, out.Endpoint.Address); err != nil {
+	if sites.CA, err = limitedCA(ctx, sess, sites, out.Endpoint.Address); err != nil {
 		return err
 	}
-	warnOfWildcards(d, st, sites.Address)
+	warnOfWildcards(sess, st, sites.Address)
 
-	switch err := d.Trust.Set(ctx, sites); {
-	case inWSL(d) && (err == nil || errors.Is(err, host.ErrNoCertutil)):
-		d.Say("%s", windowsAdvice(d.Trust.File(spec.Stack), sites))
+	switch err := sess.Trust.Set(ctx, sites); {
+	case inWSL(sess) && (err == nil || errors.Is(err, host.ErrNoCertutil)):
+		sess.Say("%s", windowsAdvice(sess.Trust.File(spec.Stack), sites))
 		return nil
 	case errors.Is(err, host.ErrNoCertutil):
 		return ops.WithNext(fmt.Errorf("programs such as curl can open the hosts, but %w", err), "then run %s again", "trust")
 	case err != nil:
 		return fmt.Errorf("add the hosts and the CA of stack %q: %w", spec.Stack, err)
 	}
-	d.Say("This machine now opens https://%s. Restart a browser that runs.", strings.Join(sites.Hosts, ", https://"))
+	sess.Say("This machine now opens https://%s. Restart a browser that runs.", strings.Join(sites.Hosts, ", https://"))
 	return nil
 }
 
 // warnOfWildcards names the wildcards whose names this machine cannot find.
-func warnOfWildcards(d *session.Session, st api.Status, address string) {
+func warnOfWildcards(sess *session.Session, st api.Status, address string) {
 	for _, url := range st.URLs() {
 		site, err := ingress.ParseSite(strings.TrimPrefix(url, "https://"))
 		if err == nil && api.IsWildcard(site.Host) && !gateway.IsLocalhost(site.Host) {
-			d.Warnf("/etc/hosts cannot have %s: add each name there with %s, or use .localhost.", site.Host, address)
+			sess.Warnf("/etc/hosts cannot have %s: add each name there with %s, or use .localhost.", site.Host, address)
 		}
 	}
 }
 
 // limitedCA returns the stack's CA in a form that cannot vouch for other sites.
-func limitedCA(ctx context.Context, d *session.Session, sites host.Sites, endpoint string) (string, error) {
+func limitedCA(ctx context.Context, sess *session.Session, sites host.Sites, endpoint string) (string, error) {
 	address, err := netip.ParseAddr(endpoint)
 	if err != nil {
 		return "", err
 	}
-	ca, err := d.Host.Authority(ctx, sites.Stack)
+	ca, err := sess.Host.Authority(ctx, sites.Stack)
 	if err != nil {
 		return "", err
 	}
 	// The endpoint's certificate also names the loopback, and clients check all of its names.
-	return ca.Limited(append([]string{"localhost"}, sites.Hosts...), []netip.Addr{address, gateway.Loopback}, d.Now())
+	return ca.Limited(append([]string{"localhost"}, sites.Hosts...), []netip.Addr{address, gateway.Loopback}, sess.Now())
 }
 
-func inWSL(d *session.Session) bool { return d.Getenv("WSL_DISTRO_NAME") != "" }
+func inWSL(sess *session.Session) bool { return sess.Getenv("WSL_DISTRO_NAME") != "" }
 
 // windowsAdvice says what browsers outside WSL need. They have their own certificates and names.
 func windowsAdvice(file string, sites host.Sites) string {
@@ -133,8 +133,8 @@ func windowsAdvice(file string, sites host.Sites) string {
 }
 
 // remindOfTrust says that the names of a destroyed stack still hide those in DNS.
-func remindOfTrust(d *session.Session, stack string) {
-	if d.Trust.Knows(stack) {
-		d.Say("This machine still has the stack's hosts and CA: %s removes them.", d.Command("trust --undo"))
+func remindOfTrust(sess *session.Session, stack string) {
+	if sess.Trust.Knows(stack) {
+		sess.Say("This machine still has the stack's hosts and CA: %s removes them.", sess.Command("trust --undo"))
 	}
 }

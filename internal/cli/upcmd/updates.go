@@ -37,7 +37,7 @@ type outdatedView struct {
 	Caution  string           `json:"caution,omitempty"`
 }
 
-func NewOutdatedCommand(d *session.Session) *cobra.Command {
+func NewOutdatedCommand(sess *session.Session) *cobra.Command {
 	var opts outdatedOptions
 	cmd := &cobra.Command{
 		Use:   "outdated",
@@ -56,7 +56,7 @@ access to the running stack. "deploy --pull" installs them.`,
   devctl outdated -o json | jq -r '.outdated[].package'`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
-		RunE:        func(cmd *cobra.Command, _ []string) error { return runOutdated(cmd.Context(), d, opts) },
+		RunE:        func(cmd *cobra.Command, _ []string) error { return runOutdated(cmd.Context(), sess, opts) },
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVar(&opts.update, "update", false, "use the newest versions from the next up on")
@@ -64,8 +64,8 @@ access to the running stack. "deploy --pull" installs them.`,
 	return cmd
 }
 
-func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) error {
-	project, spec, err := d.Project()
+func runOutdated(ctx context.Context, sess *session.Session, opts outdatedOptions) error {
+	project, spec, err := sess.Project()
 	if err != nil {
 		return err
 	}
@@ -73,16 +73,16 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 		return ops.WithNext(errors.New("the versions belong next to the spec, and this folder is not a project"),
 			"%s creates one for the same stack", "stack init "+spec.Stack+" --from "+spec.Provider)
 	}
-	imageSet, err := d.Images()
+	imageSet, err := sess.Images()
 	if err != nil {
 		return err
 	}
 
-	show := d.Display()
+	show := sess.Display()
 	defer show.Close()
 	show.Start("Looking for newer versions of what stack " + spec.Stack + " runs")
 	show.Wait("Debian")
-	found, err := outdated.Updates{Spec: spec, Images: imageSet, Store: d.ImageStore, Newest: d.Newest, Say: d.Say}.Find(ctx, opts.update)
+	found, err := outdated.Updates{Spec: spec, Images: imageSet, Store: sess.ImageStore, Newest: sess.Newest, Say: sess.Say}.Find(ctx, opts.update)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 
 	if len(spec.Services) > 0 {
 		show.Wait("the registries")
-		if report.Images, report.Unknowns, err = newerImages(ctx, d, spec); err != nil {
+		if report.Images, report.Unknowns, err = newerImages(ctx, sess, spec); err != nil {
 			report.Unknowns = []string{fmt.Sprintf("The images of your services were not checked: %s.", err)}
 		}
 	}
@@ -112,23 +112,23 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 		report.Changed = append(report.Changed, changed...)
 	}
 
-	if err := output.Write(d.Streams.Out, opts.format, report, report.writeTables); err != nil {
+	if err := output.Write(sess.Streams.Out, opts.format, report, report.writeTables); err != nil {
 		return err
 	}
 
 	switch {
 	case len(report.Changed) > 0:
-		d.Say("Wrote %s. %s shows what changes, and %s installs it.", strings.Join(report.Changed, " and "), d.Command("preview"), d.Command("up"))
+		sess.Say("Wrote %s. %s shows what changes, and %s installs it.", strings.Join(report.Changed, " and "), sess.Command("preview"), sess.Command("up"))
 	case len(report.Outdated) > 0:
-		d.Say("%s uses them from the next up on.", d.Command("outdated --update"))
+		sess.Say("%s uses them from the next up on.", sess.Command("outdated --update"))
 	case len(report.Images) == 0:
-		d.Say("There are no newer versions than in the images for stack %s.", spec.Stack)
+		sess.Say("There are no newer versions than in the images for stack %s.", spec.Stack)
 	}
 	if len(report.Images) > 0 {
-		d.Say("%s gives your services the newer images.", d.Command("deploy --pull"))
+		sess.Say("%s gives your services the newer images.", sess.Command("deploy --pull"))
 	}
 	for _, unknown := range report.Unknowns {
-		d.Warnf("%s", unknown)
+		sess.Warnf("%s", unknown)
 	}
 
 	if opts.detailedExitCode && len(report.Outdated)+len(report.Images) > 0 {
@@ -137,13 +137,13 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 	return nil
 }
 
-func newerImages(ctx context.Context, d *session.Session, spec *stacks.Spec) (newer []pins.Newer, unknowns []string, _ error) {
-	controllers, _, err := d.Controllers(ctx)
+func newerImages(ctx context.Context, sess *session.Session, spec *stacks.Spec) (newer []pins.Newer, unknowns []string, _ error) {
+	controllers, _, err := sess.Controllers(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer controllers.Close()
-	return outdated.ServiceImages(ctx, d.Services(), spec, controllers)
+	return outdated.ServiceImages(ctx, sess.Services(), spec, controllers)
 }
 
 func (v outdatedView) writeTables(w io.Writer) error {

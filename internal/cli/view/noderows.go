@@ -15,8 +15,8 @@ import (
 )
 
 // ShowNodes shows how far the nodes are, and what is missing.
-func ShowNodes(d *session.Session, show *progress.Display, spec *stacks.Spec, st api.Status) {
-	show.Rows(nodeRows(spec, st, d.ErrStyle()))
+func ShowNodes(sess *session.Session, show *progress.Display, spec *stacks.Spec, st api.Status) {
+	show.Rows(nodeRows(spec, st, sess.ErrStyle()))
 	show.Wait(WaitingFor(spec, st))
 }
 

@@ -32,14 +32,14 @@ func ShardLines(st api.Status, s output.Style) (lines []string) {
 }
 
 // IntroduceKinds adds how to reach Redis, and what to try with it, to the result of `up`. It returns the end of the headline.
-func IntroduceKinds(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, reach, try *output.Grid) (head string) {
-	if s := d.OutStyle(); out.Endpoint.Port > 0 {
+func IntroduceKinds(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, reach, try *output.Grid) (head string) {
+	if s := sess.OutStyle(); out.Endpoint.Port > 0 {
 		head = ", " + ShardCount(st)
 		reach.Row("  Redis endpoint", s.Good(ClientAddress(out.Endpoint.Address, out.Endpoint.Port)))
-		try.Row("  "+d.Command("redis send SET greeting hello"), s.Faint("# send a command to Redis"))
-		try.Row("  "+d.Command("outputs --show-secrets"), s.Faint("# show the URL for a Redis Cluster client, such as redis-cli -c"))
+		try.Row("  "+sess.Command("redis send SET greeting hello"), s.Faint("# send a command to Redis"))
+		try.Row("  "+sess.Command("outputs --show-secrets"), s.Faint("# show the URL for a Redis Cluster client, such as redis-cli -c"))
 	}
-	NewInstances(compose.WithPorts(*spec, d.Environ()), out).AddRows(reach, "  ", "Get A Redis")
+	NewInstances(compose.WithPorts(*spec, sess.Environ()), out).AddRows(reach, "  ", "Get A Redis")
 	return head
 }
 
@@ -95,9 +95,9 @@ func ShardChanges(a, b api.Status, say func(format string, args ...any)) {
 func ShardCount(st api.Status) string { return fmt.Sprintf("%d Redis shards", len(st.Redis.Shards)) }
 
 // WithCopies says how Redis gets more copies, if an operation failed because of the only one.
-func WithCopies(d *session.Session, err error) error {
+func WithCopies(sess *session.Session, err error) error {
 	if _, ok := errors.AsType[*rediscluster.OnlyCopyError](err); ok {
-		return fmt.Errorf("%w: set devctl:redis.replicas above 0, run %q, then try again", err, d.Command("deploy"))
+		return fmt.Errorf("%w: set devctl:redis.replicas above 0, run %q, then try again", err, sess.Command("deploy"))
 	}
 	return err
 }
@@ -131,7 +131,7 @@ func NewCluster(o *stacks.Outputs, showSecrets bool) ClusterView {
 }
 
 // AddRows reports whether there is a cluster.
-func (v ClusterView) AddRows(d *session.Session, g *output.Grid) bool {
+func (v ClusterView) AddRows(sess *session.Session, g *output.Grid) bool {
 	if v.Redis == nil {
 		return false
 	}
@@ -142,7 +142,7 @@ func (v ClusterView) AddRows(d *session.Session, g *output.Grid) bool {
 	g.Row("  url", v.Redis.URL)
 	if v.Redis.TLSURL != "" {
 		g.Row("  with TLS", v.Redis.TLSURL)
-		g.Row("  certificate", d.Command("outputs -o json")+" | jq -r .ca")
+		g.Row("  certificate", sess.Command("outputs -o json")+" | jq -r .ca")
 	}
 	return true
 }
@@ -187,7 +187,7 @@ func openURL(out *stacks.Outputs, port int) string {
 }
 
 // BackupsLeft says where the backups of a destroyed stack are, and what to do with them. unsaved is in none of them.
-func BackupsLeft(d *session.Session, stack string, all []backup.Info, unsaved []backup.Part) string {
+func BackupsLeft(sess *session.Session, stack string, all []backup.Info, unsaved []backup.Part) string {
 	what := "Its Redis data"
 	switch {
 	case len(unsaved) > 0:
@@ -197,6 +197,6 @@ func BackupsLeft(d *session.Session, stack string, all []backup.Info, unsaved []
 	}
 	return what + fmt.Sprintf(" is in %s in %s, the latest %s old with %s.\n"+
 		"  %s creates the stack again with this data.\n  docker volume rm %s removes all backups.",
-		ops.Count(len(all), "backup", "backups"), d.Host.Backups.Where(stack), Age(d.Now().Sub(all[0].Time)), Contents(all[0].Keys(), len(all[0].Volumes), len(all[0].Postgres)),
-		d.Command("recover"), d.Host.BackupVolume(stack))
+		ops.Count(len(all), "backup", "backups"), sess.Host.Backups.Where(stack), Age(sess.Now().Sub(all[0].Time)), Contents(all[0].Keys(), len(all[0].Volumes), len(all[0].Postgres)),
+		sess.Command("recover"), sess.Host.BackupVolume(stack))
 }
