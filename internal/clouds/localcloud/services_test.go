@@ -11,6 +11,7 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
+	"devctl/api"
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/image/docker"
@@ -86,6 +87,9 @@ func TestProvideServices(t *testing.T) {
 	}
 
 	edited := version("a")[0]
+	sources, err := edited.Build.Hash()
+	must(err)
+	edited.Origin = &api.Origin{Sources: sources}
 	must(os.WriteFile(filepath.Join(dir, "a"), []byte("saved during a deployment"), 0o644))
 	err = c.MakeImage(ctx, edited, log)
 	if exists, _ := c.ImageExists(ctx, edited.Ref); exists || err == nil || !strings.Contains(err.Error(), "its files have changed") {
