@@ -37,9 +37,10 @@ func (c fixedConfig) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArg
 	return c.Cloud.NodeGroup(ctx, args)
 }
 
-// Network leaves out the rules for the tunnel between instances, which an upgrade adds.
+// Network leaves out the rules that an upgrade adds: for the tunnel between instances, and for volume backups.
 func (c fixedConfig) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
-	args.Rules = slices.DeleteFunc(slices.Clone(args.Rules), func(r components.Rule) bool { return r.First == api.TunnelPort })
+	isNew := func(r components.Rule) bool { return r.First == api.TunnelPort || r.First == api.VolumeBackupsPort }
+	args.Rules = slices.DeleteFunc(slices.Clone(args.Rules), isNew)
 	return c.Cloud.Network(ctx, args)
 }
 
