@@ -29,6 +29,8 @@ type testAgent struct {
 	broken map[string]string
 	// erring is an image whose instances answer with status 500.
 	erring string
+	// retired are the units that were ever assigned as retiring.
+	retired []string
 	// ahead is how far the node's clock is ahead.
 	ahead   time.Duration
 	memory  atomic.Uint64
@@ -97,6 +99,9 @@ func (a *testAgent) apply(assigned map[string]api.Assignment) {
 		}
 		if a.erring != "" && strings.Contains(as.Text, a.erring) {
 			u = api.UnitStatus{Name: name, Active: "failed", Sub: api.SubAnswer, Hash: as.Hash}
+		}
+		if as.Retires() && !slices.Contains(a.retired, name) {
+			a.retired = append(a.retired, name)
 		}
 		a.runs[name] = u
 	}

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
 	"devctl/internal/controller/controllertest"
+	"devctl/internal/planner"
 	"devctl/test/poll"
 	"devctl/test/size"
 )
@@ -101,10 +102,15 @@ func TestNoDeploymentWaitsForOldPages(t *testing.T) {
 		{image: "image:3", retiring: "image:2 retires"},
 		{image: "image:2", retiring: "image:3 retires"},
 	} {
+		begun := time.Now()
 		st := s.release(step.image)
 		want := []string{step.image, step.retiring}
 		slices.Sort(want)
-		if err := s.runs(want...); err != nil {
+		err := s.runs(want...)
+		if err != nil && time.Since(begun) > planner.Retirement { // on a busy machine, the retirement may be over
+			err = s.runs(step.image)
+		}
+		if err != nil {
 			t.Errorf("after the release of %s: %v", step.image, err)
 		}
 		if web := st.Services[0]; web.Ready != 1 || web.Outdated != 0 {
@@ -116,6 +122,12 @@ func TestNoDeploymentWaitsForOldPages(t *testing.T) {
 		t.Errorf("the history has %d releases: %v", len(history.Releases), err)
 	}
 	poll.Until(t, "the old instance has stopped", func() error { return s.runs("image:2") })
+
+	s.agent.mu.Lock()
+	defer s.agent.mu.Unlock()
+	if len(s.agent.retired) != 3 {
+		t.Errorf("these units have retired: %v", s.agent.retired)
+	}
 }
 
 func TestABadReleaseRetiresNothing(t *testing.T) {
