@@ -2,6 +2,7 @@ package deploy_test
 
 import (
 	"encoding/json"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -14,6 +15,9 @@ import (
 	"devctl/internal/ops/deploy"
 	"devctl/internal/planner"
 )
+
+// sameValues also compares the fields that a package does not export.
+var sameValues = cmp.Options{cmpopts.EquateEmpty(), cmp.Exporter(func(reflect.Type) bool { return true })}
 
 // received returns what a preview gets from controllers that do not send some fields.
 func received(t *testing.T, s state.State, without ...string) (now api.Assigned) {
@@ -74,11 +78,11 @@ func TestPreviewsPlanLikeTheControllers(t *testing.T) {
 		now := received(t, s)
 
 		target := planner.NewTarget(*now.Deployment, now)
-		if diff := cmp.Diff(s.Target(), target, cmpopts.EquateEmpty()); diff != "" || !slices.Equal(target.Silent, c.silent) {
+		if diff := cmp.Diff(s.Target(), target, sameValues); diff != "" || !slices.Equal(target.Silent, c.silent) {
 			t.Errorf("%s: %q are silent, and the targets differ (-controllers +preview):\n%s", name, target.Silent, diff)
 		}
 		got := deploy.Compare(*now.Deployment, now).Operations
-		if diff := cmp.Diff(s.Operations(), got, cmpopts.EquateEmpty()); diff != "" || len(got) == 0 {
+		if diff := cmp.Diff(s.Operations(), got, sameValues); diff != "" || len(got) == 0 {
 			t.Errorf("%s: of %d operations (-controllers +preview):\n%s", name, len(got), diff)
 		}
 	}
@@ -90,7 +94,7 @@ func TestPreviewsAvoidTheLostNodesOfOlderControllers(t *testing.T) {
 	silence(&s, "worker-2")
 
 	now := received(t, s, "releases", "resting", "unjoined")
-	if diff := cmp.Diff(s.Operations(), deploy.Compare(*now.Deployment, now).Operations, cmpopts.EquateEmpty()); diff != "" {
+	if diff := cmp.Diff(s.Operations(), deploy.Compare(*now.Deployment, now).Operations, sameValues); diff != "" {
 		t.Errorf("(-controllers +preview):\n%s", diff)
 	}
 }
