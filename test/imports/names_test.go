@@ -33,11 +33,12 @@ var products = []rule{
 			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/observability/alarms",
 			"kinds/maintenance/chaos/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go",
-			"api/codes.go", "api/conditions.go", "api/inventory.go", "api/uncoded.go",
+			"api/codes.go", "api/conditions.go", "api/inventory.go", "api/target.go", "api/uncoded.go",
 		},
 		exceptions: []string{
 			"api/types.go", "api/heartbeat.go", "api/status.go", "console/console.go", "cli/backupcmd/restore.go",
-			"cli/commands/groups.go", "cli/session/access.go", "cli/session/gateway.go", "ops/backups/restore.go",
+			"cli/commands/groups.go", "cli/session/gateway.go", "ops/backups/restore.go",
+			"kinds/services/environments/removal.go",
 		},
 	},
 	{
@@ -58,7 +59,7 @@ var products = []rule{
 		exceptions: []string{
 			"components/aws/policy.go",
 			"ops/machines/data.go", "ops/volumes/volumes.go", "cli/commands/groups.go", "cli/nodecmd/logs.go",
-			"cli/session/access.go", "cli/session/gateway.go", "cli/statuscmd/status.go",
+			"cli/session/gateway.go", "cli/statuscmd/status.go",
 			"cli/upcmd/backups.go", "cli/upcmd/destroy.go",
 		},
 	},
@@ -99,7 +100,7 @@ var folders = rule{
 		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/maintenance/chaos",
 		"kinds/maintenance/disruption/data.go", "ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
 	},
-	exceptions: []string{"cli/planview/risks.go", "ops/machines/data.go", "ops/machines/drain.go"},
+	exceptions: []string{"cli/planview/risks.go", "ops/machines/drain.go"},
 }
 
 var clouds = rule{
