@@ -12,7 +12,7 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// uncompressed returns the content of a file that may be compressed.
+// uncompressed returns the content of a file that may be compressed, without the byte order mark of an editor.
 func uncompressed(file io.Reader) (*bufio.Reader, error) {
 	data := bufio.NewReaderSize(file, bufferSize)
 	var content io.Reader = data
@@ -32,8 +32,13 @@ func uncompressed(file io.Reader) (*bufio.Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the file: %w", err)
 	}
+
 	// The struct hides WriteTo, which lz4 refuses after a Read.
-	return bufio.NewReaderSize(struct{ io.Reader }{content}, bufferSize), nil
+	plain := bufio.NewReaderSize(struct{ io.Reader }{content}, bufferSize)
+	if startsWith(plain, utf8Mark) {
+		_, _ = plain.Discard(len(utf8Mark)) // it is in the buffer
+	}
+	return plain, nil
 }
 
 func startsWith(data *bufio.Reader, magic string) bool {

@@ -73,9 +73,6 @@ func FromFolder(folder fs.FS) (Source, error) {
 }
 
 func (l *load) loadSQL(ctx context.Context, sql *bufio.Reader) error {
-	if startsWith(sql, utf8Mark) {
-		_, _ = sql.Discard(len(utf8Mark)) // it is in the buffer
-	}
 	return l.feed(ctx, loadSQL, func(w io.Writer) error { return adapt(w, sql, &l.filter) })
 }
 

@@ -18,7 +18,8 @@ func TestTablesIn(t *testing.T) {
 	for file, want := range map[string][]string{
 		"":   nil,
 		rows: nil,
-		`-- devctl: only the tables ["public.a"]` + "\n" + rows: {"public.a"},
+		`-- devctl: only the tables ["public.a"]` + "\n" + rows:       {"public.a"},
+		"\ufeff" + `-- devctl: only the tables ["public.a"]` + "\r\n": {"public.a"},
 	} {
 		tables, whole, err := dump.TablesIn(strings.NewReader(file))
 		if err != nil || !slices.Equal(tables, want) {
