@@ -178,7 +178,8 @@ func (i Info) Summary() *api.Backup {
 // ReportTo notes in a task what it has saved.
 func (i Info) ReportTo(task *api.BackupTask) {
 	task.Keys, task.Volumes, task.Postgres, task.Missing = i.Keys(), len(i.Volumes), len(i.Postgres), i.Lacks()
-	task.Unchecked, task.OldDumps = i.Unchecked(), i.OldDumpsWarning()
+	task.Unchecked = i.Unchecked()
+	task.OldDumps = i.OldDumpsWarning()
 }
 
 // Empty reports whether no part has data.

@@ -24,7 +24,9 @@ func Renew(ctx context.Context, place Place, name string, parts []Part) (Info, e
 	if done, err := place.Find(ctx, d.Name); err == nil {
 		return done, nil
 	}
-	d.Secrets, d.Missing, d.OldDumps = old.Secrets, maps.Clone(old.Missing), old.OldDumps
+	d.Secrets = old.Secrets
+	d.Missing = maps.Clone(old.Missing)
+	d.OldDumps = old.OldDumps
 	for _, p := range old.Parts() {
 		if !slices.Contains(parts, p) || p.Kind.Continuous() {
 			d.MissPart(p, errors.New("this backup only preserves other parts of "+name))

@@ -80,6 +80,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		_, _ = io.WriteString(stderr, usage)
 		return exitUsage
 	}
+
 	var run func(context.Context, getter, *slog.Logger) error
 	switch args[0] {
 	case "setup":
@@ -139,6 +140,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 			return command.Run(ctx, newCall(args[1:], get, log))
 		}
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	log := newLogger(stderr)
@@ -146,6 +148,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		err = run(ctx, get, log)
 	}
+
 	ignoresSignals := args[0] == "install" || args[0] == "uninstall" || args[0] == "stand-down"
 	switch {
 	case err == nil, ctx.Err() != nil && !ignoresSignals:

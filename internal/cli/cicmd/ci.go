@@ -106,11 +106,13 @@ func runInit(cmd *cobra.Command, sess *session.Session, opts initOptions) error 
 	if root == "" {
 		return ops.WithNext(errors.New("this folder is not a project"), "%s creates one", "init")
 	}
+
 	repository, err := workflows.FindRepository(cmd.Context(), root)
 	if err != nil {
 		return err
 	}
 	keepEarlier(cmd, sess, &opts, repository.Earlier(opts.config.System))
+
 	c := opts.config
 	c.Project, c.Branch = repository.Project, cmp.Or(c.Branch, repository.Branch)
 	c.Source.Go, _, _ = strings.Cut(runtime.Version(), " ") // another version would build another devctl
@@ -123,6 +125,7 @@ func runInit(cmd *cobra.Command, sess *session.Session, opts initOptions) error 
 	if err := c.Check(); err != nil {
 		return cmdutil.Usagef(cmd, "%w", err)
 	}
+
 	files, saved, err := repository.Write(c, opts.force)
 	warnOfEdits(sess, saved)
 	if err != nil {
@@ -131,6 +134,7 @@ func runInit(cmd *cobra.Command, sess *session.Session, opts initOptions) error 
 	if err := pin(sess, project, c.App); err != nil {
 		return err
 	}
+
 	var done workflows.Settings
 	if c.App == "" && repository.CanConfigure(c) && session.MayAsk(cmd, sess) == nil {
 		done = configure(cmd.Context(), sess, repository, c.Branch)
@@ -138,6 +142,7 @@ func runInit(cmd *cobra.Command, sess *session.Session, opts initOptions) error 
 	if cmd.Context().Err() != nil {
 		return &cmdutil.CancelledError{What: "the files are written; run the command again for the other steps"}
 	}
+
 	result := initResult{Files: files, Saved: saved, Steps: repository.Steps(cmd.Context(), c, done)}
 	lines := []string{"Wrote:", "  " + strings.Join(result.Files, "\n  "), "", "Before you commit them:"}
 	for i, step := range result.Steps {

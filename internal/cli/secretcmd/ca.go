@@ -75,6 +75,7 @@ func runCARotate(ctx context.Context, sess *session.Session, opts caOptions) err
 		return err
 	}
 	defer release()
+
 	if err := sess.CheckUpgraded(ctx); err != nil {
 		return err
 	}
@@ -82,6 +83,7 @@ func runCARotate(ctx context.Context, sess *session.Session, opts caOptions) err
 	if err != nil {
 		return err
 	}
+
 	trusted, asking := pki.Bundle(out.CACert), !sess.Global.Yes
 	rotation := provision.Rotation{
 		Spec: spec, Finish: opts.finish, Timeout: opts.timeout, Connect: sess.Connected,
@@ -102,9 +104,11 @@ func runCARotate(ctx context.Context, sess *session.Session, opts caOptions) err
 			return apply.RollNodes(ctx, sess, spec, machines, out, nodes, opts.timeout)
 		},
 	}
+
 	if err := rotation.Check(trusted); err != nil {
 		return err
 	}
+
 	question := "Replace the CA of stack %s? This replaces each machine three times, and ends the access of other users."
 	if opts.finish {
 		question = "Stop using the old CA of stack %s? Clients with TLS must have the new one by now."
@@ -112,6 +116,7 @@ func runCARotate(ctx context.Context, sess *session.Session, opts caOptions) err
 	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf(question, spec.Stack)); err != nil {
 		return err
 	}
+
 	phase, err := rotation.Run(ctx, trusted)
 	if err != nil {
 		return err

@@ -30,6 +30,7 @@ func runImportFromServers(cmd *cobra.Command, sess *session.Session, opts stackI
 		return err
 	}
 	defer release()
+
 	copies, err := sess.StateCopies(ctx, spec.Stack)
 	if err != nil {
 		return err
@@ -41,12 +42,14 @@ func runImportFromServers(cmd *cobra.Command, sess *session.Session, opts stackI
 	if err != nil {
 		return err
 	}
+
 	if err := decrypt(ctx, sess, spec, copies, fetched); err != nil {
 		return err
 	}
 	if session.UsesPassphrase(spec) {
 		_ = sess.Reencrypt(ctx, spec.Stack) // after a colleague's rotation; the import reports a state that stays unreadable
 	}
+
 	if opts.force {
 		what := "the state and the imported secrets"
 		if opts.keepSecrets {
@@ -57,6 +60,7 @@ func runImportFromServers(cmd *cobra.Command, sess *session.Session, opts stackI
 			return err
 		}
 	}
+
 	state, err := sess.Engine(ctx, engine.Options{Stack: spec.Stack}) // again, because it may have a passphrase now
 	if err != nil {
 		return err
@@ -66,11 +70,13 @@ func runImportFromServers(cmd *cobra.Command, sess *session.Session, opts stackI
 	if err != nil {
 		return fmt.Errorf("import into stack %q: %w; nothing was changed", spec.Stack, err)
 	}
+
 	choice := statecopy.ImportOptions{Force: opts.force, KeepSecrets: opts.keepSecrets}
 	imported, err := copies.Import(ctx, fetched, choice)
 	if err != nil {
 		return err
 	}
+
 	if fetched.Doubt != nil {
 		sess.Warnf("another server may have a newer copy: %s.", strings.ReplaceAll(fetched.Doubt.Error(), "\n", "; "))
 	}

@@ -125,6 +125,7 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	if err != nil {
 		return "", fmt.Errorf("create the Ignition config of %s: %w", node.Name, err)
 	}
+
 	labels := map[string]string{labelStack: node.Stack, labelRole: string(node.Role)}
 	host := c.nodeHostConfig()
 	host.NetworkMode = container.NetworkMode(g.Network)
@@ -148,6 +149,7 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	if node.Works {
 		host.DeviceCgroupRules = loopDevices
 	}
+
 	machine := &container.Config{
 		Image:       g.Image,
 		Hostname:    node.Name,
@@ -161,6 +163,7 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	attachment := &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
 		g.Network: {IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: node.Address}},
 	}}
+
 	err = c.Call(ctx, "create node "+node.Name, func(ctx context.Context) error {
 		id, err = c.createMachine(ctx, machine, host, attachment, containerName(node))
 		return err
@@ -168,6 +171,7 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	if err != nil {
 		return "", err
 	}
+
 	err = c.Call(ctx, "copy the Ignition config to node "+node.Name, func(ctx context.Context) error {
 		packed, err := docker.Pack([]images.File{{Name: strings.TrimPrefix(machineConfig, "/"), Mode: 0o600, Data: config}})
 		if err != nil {

@@ -48,11 +48,13 @@ func (u *update) run(ctx context.Context) error {
 	if err := u.checkImages(ctx, present); err != nil {
 		return fmt.Errorf("no server was changed: %w", err)
 	}
+
 	added := lists.Filter(present, func(s Server) bool { return u.found[s.Name].applied.Node == "" })
 	if len(added) > 0 && u.PackImages != nil {
 		stop := u.packAhead(ctx)
 		defer stop()
 	}
+
 	// A new server may fail here, so no old one goes before.
 	if err := together(ctx, added, u.installPackages); err != nil {
 		return err
@@ -63,6 +65,7 @@ func (u *update) run(ctx context.Context) error {
 	if err := u.oneByOne(ctx, leaving(u.Servers, u.state.Installed), u.remove); err != nil {
 		return err
 	}
+
 	u.Group.lost = u.state.Lost
 	if err := together(ctx, present, u.prepare); err != nil {
 		return err
@@ -73,11 +76,13 @@ func (u *update) run(ctx context.Context) error {
 	if err := together(ctx, present, u.sendImages); err != nil {
 		return err
 	}
+
 	if !u.state.Formed || u.Restoring { // the first members of etcd wait for each other
 		err := together(ctx, added, u.start)
 		u.state.Formed = u.state.Formed || err == nil
 		return err
 	}
+
 	// A server that an earlier update has left halfway comes first, because the others must wait for it.
 	var broken, outdated []Server
 	for _, s := range present {
@@ -91,6 +96,7 @@ func (u *update) run(ctx context.Context) error {
 			outdated = append(outdated, s)
 		}
 	}
+
 	if err := u.oneByOne(ctx, slices.Concat(broken, added), u.start); err != nil {
 		return err
 	}

@@ -87,6 +87,7 @@ func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err e
 			err = fmt.Errorf("replace %s: %w", node.Name, err)
 		}
 	}()
+
 	r.Stack.Show.Wait("the other nodes to be able to replace " + node.Name)
 	st, err := r.awaitTurn(ctx, node)
 	if err != nil {
@@ -99,12 +100,14 @@ func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err e
 	if ctx.Err() != nil {
 		return "", ctx.Err()
 	}
+
 	told := context.AfterFunc(ctx, func() { r.Finishing(node) })
 	defer told()
 	r.Stack.Show.Wait(node.Name + " to be back, " + old + " stops")
 	if err := r.end(node, old); err != nil {
 		return old, err
 	}
+
 	st, err = r.Stack.Wait(r.Hard, ops.Condition{
 		Who: node.Name, Until: "it is back and the stack is healthy", Timeout: r.Timeout,
 		Fits: func(st api.Status) bool {
@@ -119,6 +122,7 @@ func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err e
 			return nil
 		},
 	})
+
 	if errors.Is(err, ops.ErrLate) {
 		err = fmt.Errorf("%w\n  %s", err, r.seen(st, node, old))
 	}

@@ -71,6 +71,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
+
 	newest := map[string]map[string]string{} // by Debian release
 	var coreOS images.Package
 	var found Found
@@ -90,6 +91,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 	if err := asking.Wait(); err != nil {
 		return Found{}, err
 	}
+
 	all, outdated := map[string][]images.Package{}, map[string][]images.Package{}
 	unwritten := false
 	for _, i := range tracked {
@@ -108,6 +110,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 			all[image] = append(all[image], p)
 		}
 	}
+
 	found.Outdated = images.Join(outdated)
 	if len(found.Outdated) > 0 || unwritten && !clouds.Driver(u.Spec.Provider).HostImages {
 		found.Packages = images.Join(all)

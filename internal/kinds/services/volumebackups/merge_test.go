@@ -55,7 +55,7 @@ func (files tree) check(t *testing.T, folder string) {
 // mergeOn returns a node with the volume data, and a job for files that were picked from its backup.
 func mergeOn(t *testing.T, path string, live, picked tree) (*node, Job) {
 	if runtime.GOOS != "linux" {
-		t.Skip("only nodes merge files")
+		t.Skip("a merge needs renameat2, which only Linux has, and all nodes run Linux")
 	}
 	noProgram := func(context.Context, string, ...string) (string, error) { return "", nil }
 	n := &node{dir: t.TempDir(), services: services{output: noProgram}}
