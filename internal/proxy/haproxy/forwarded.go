@@ -10,8 +10,8 @@ import (
 const claims = `'^((x.)?(original.)?forwarded(.+)?|x.real.ip|((x|true|fastly|x.cluster).)?client.ip|cf.connecting.ip(v6)?|` +
 	`x.(url.)?scheme|front.end.https)$' -m reg`
 
-// passedOn matches the claims of a client's address that behindProxy does not replace, and other spellings of the rest.
-const passedOn = `'^((x.)?forwarded|(x.)?original.forwarded.*|forwarded.for|((x|fastly|x.cluster).)?client.ip|` +
+// passedOn matches the claims of a site's name or a client's address that behindProxy does not replace, and other spellings of the rest.
+const passedOn = `'^((x.)?forwarded|x.forwarded.(host|server|port|prefix)|(x.)?original.forwarded.*|forwarded.for|((x|fastly|x.cluster).)?client.ip|` +
 	`x([^-]forwarded.|.forwarded[^-])for|x([^-]real.|.real[^-])ip)$' -m reg`
 
 // forwarded is Listener.forwarded. It needs fewer rules for each request if all clients are alike.

@@ -55,7 +55,8 @@ func TestClaimsAtPublishedPort(t *testing.T) {
 	const claim = "Forwarded: " + forged + "\r\nX-Real-IP: " + forged + "\r\nTrue-Client-IP: " + forged + "\r\n"
 	const list = "X-Forwarded-For: " + forged + ", 192.0.2.1\r\n"
 	const kept = "client [" + forged + "], forged: Forwarded X-Real-IP True-Client-IP"
-	const others = "X-Client-IP: " + forged + "\r\nCF-Connecting-IP: " + forged + "\r\nX_Forwarded_For: " + forged + "\r\n"
+	const others = "X-Client-IP: " + forged + "\r\nCF-Connecting-IP: " + forged + "\r\nX_Forwarded_For: " + forged + "\r\n" +
+		"X-Forwarded-Host: " + forged + "\r\nX-Forwarded-Prefix: " + forged + "\r\n"
 	for name, tc := range map[string]struct{ from, to, headers, want string }{
 		"client":               {"127.0.0.2", "127.0.0.1", claim + list, "client [127.0.0.2], forged:"},
 		"service":              {"127.0.0.2", "127.0.0.9", claim + list, kept},

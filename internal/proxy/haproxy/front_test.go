@@ -227,7 +227,7 @@ func TestFrontBehindProxy(t *testing.T) {
 	client, _ := startFront(t, 17306, 17307, Front{Trusted: []string{"127.0.0.0/8"}, Sites: []Site{siteWith(t, "web", "a.test", "", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.Header["X-Forwarded-For"], r.Header["X-Forwarded-Host"])
 	})}})
-	if got, want := answer(client, "GET", "https://a.test/", ""), "200 [192.0.2.1, 127.0.0.1] [other]"; got != want {
+	if got, want := answer(client, "GET", "https://a.test/", ""), "200 [192.0.2.1, 127.0.0.1] []"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
