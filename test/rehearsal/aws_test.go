@@ -21,8 +21,8 @@ func TestAWS(t *testing.T) {
 		p.shareIsSmall = true
 		// ssh-keys also loses a worker and the data node. team comes late, because its servers slow down each later step.
 		p.share = []string{
-			"firewall", "previewer", "ssh-keys", "lose-main", "autoscale", "bad-release", "roll",
-			"team", "backup", "restore", "destroy", "leave",
+			"firewall", "development", "previewer", "ssh-keys", "lose-main", "autoscale", "bad-release", "roll",
+			"team", "damage", "destroy", "leave",
 		}
 		rehearse(l, p)
 	})

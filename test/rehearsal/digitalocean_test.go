@@ -31,7 +31,7 @@ func TestDigitalOcean(t *testing.T) {
 		p := digitalOcean(l, dosim.New(l), "hostedZone: "+account.Zone)
 		p.needsUp = true
 		p.skip = []string{"adopt", "autoscale", "leave"}
-		p.share = []string{"firewall", "verify", "operator", "app", "roll-data", "lose-three", "backup", "etcd", "destroy"}
+		p.share = []string{"firewall", "development", "verify", "operator", "app", "roll-data", "lose-three", "backup", "etcd", "destroy"}
 		rehearse(l, p)
 	})
 }

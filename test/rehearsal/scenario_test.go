@@ -111,9 +111,10 @@ type step struct {
 	run  func(*scenario)
 }
 
-// Each step leaves the stack healthy. restore and recover need the backup, and leave needs team and destroy.
+// Each step leaves the stack healthy. restore and recover need the backup, damage needs team, and leave needs team and destroy.
 var steps = []step{
 	{"firewall", (*scenario).checkFirewall},
+	{"development", (*scenario).development},
 	{"verify", (*scenario).verify},
 	{"chaos", (*scenario).chaos},
 	{"team", (*scenario).team},
@@ -133,6 +134,7 @@ var steps = []step{
 	{"roll", (*scenario).rollNodes},
 	{"backup", func(s *scenario) { s.Devctl("backup", "create") }},
 	{"restore", (*scenario).restore},
+	{"damage", (*scenario).damage},
 	{"etcd", (*scenario).restoreEtcd},
 	{"recover", (*scenario).recoverStack},
 	{"destroy", (*scenario).destroy},

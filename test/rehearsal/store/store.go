@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"html"
+	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -59,6 +60,28 @@ func (s *Store) PutInputs(inputs property.Map) (err error) {
 func (s *Store) Delete(bucket, key string) error {
 	_, err := s.memory.DeleteObject(bucket, key)
 	return err
+}
+
+// Get reads an object.
+func (s *Store) Get(bucket, key string) ([]byte, error) {
+	object, err := s.memory.GetObject(bucket, key, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = object.Contents.Close() }()
+	return io.ReadAll(object.Contents)
+}
+
+// Keys returns the keys that start with a prefix.
+func (s *Store) Keys(bucket, prefix string) (keys []string, err error) {
+	list, err := s.memory.ListBucket(bucket, &gofakes3.Prefix{HasPrefix: true, Prefix: prefix}, gofakes3.ListBucketPage{})
+	if err != nil {
+		return nil, err
+	}
+	for _, object := range list.Contents {
+		keys = append(keys, object.Key)
+	}
+	return keys, nil
 }
 
 // Has reports whether an object exists.

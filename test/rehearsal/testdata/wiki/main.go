@@ -29,8 +29,11 @@ func main() {
 	}
 	serve("/page", page)
 	serve("/upload", func(r *http.Request, text []byte) ([]byte, error) {
-		if r.Method == http.MethodPut {
+		switch r.Method {
+		case http.MethodPut:
 			return text, os.WriteFile(upload, text, 0o600)
+		case http.MethodDelete:
+			return nil, os.Remove(upload)
 		}
 		return os.ReadFile(upload)
 	})
