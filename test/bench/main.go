@@ -48,6 +48,7 @@ var parts = []part{
 	{"logs", (*bench).logShipping},
 	{"idle", (*bench).idle},
 	{"peers", (*bench).peers},
+	{"everyday", (*bench).everyday},
 	{"up", (*bench).up},
 	{"servers", (*bench).ownServer},
 	{"visitors", (*bench).visitors},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/image"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/image/layers"
 )
 
@@ -44,7 +45,7 @@ func (e *Engine) ReadLayers(ctx context.Context, refs []string, stored map[strin
 // receive adds the new layers of an image to the archive, if its lower half is stored. It reports whether that has worked. It
 // needs an engine that shares this machine's loopback address, and whose IDs are the digests of configs.
 func (e *Engine) receive(ctx context.Context, archive *layers.Archive, ref string, found image.InspectResponse, stored map[string]bool, meter io.Writer) bool {
-	if all := found.RootFS.Layers; len(all) == 0 || !stored[all[(len(all)-1)/2]] {
+	if all := found.RootFS.Layers; len(all) == 0 || !stored[all[(len(all)-1)/2]] || e.hasLargeTop(ctx, found) {
 		return false
 	}
 	if containerd, err := e.usesContainerd(ctx); err != nil || containerd || runtime.GOOS != "linux" || !strings.HasPrefix(e.API.DaemonHost(), "unix:") {
@@ -52,6 +53,14 @@ func (e *Engine) receive(ctx context.Context, archive *layers.Archive, ref strin
 	}
 	wanted := layers.Image{Names: []string{ref}, Layers: found.RootFS.Layers}
 	return archive.Receive(wanted, found.ID, stored, meter, func(repository string) error { return e.push(ctx, found.ID, repository+":new") }) == nil
+}
+
+// hasLargeTop reports whether the last layer is over a third of an image. That layer changes with most builds, and compressing
+// it takes longer than saving all.
+func (e *Engine) hasLargeTop(ctx context.Context, found image.InspectResponse) bool {
+	steps, _ := e.API.ImageHistory(ctx, found.ID) // the push works without them
+	top, _ := lists.Find(steps, func(step image.HistoryResponseItem) bool { return step.Size > 0 })
+	return top.Size > found.Size/3
 }
 
 // push pushes an image under a name that it only has meanwhile.

@@ -58,4 +58,11 @@ func TestOnlyNewLayersLeaveDocker(t *testing.T) {
 	if after, err := e.inspect(ctx, ref); err != nil || len(after.RepoTags) != 1 || len(after.RepoDigests) != len(found.RepoDigests) {
 		t.Errorf("the image has the names %v %v: %v", after.RepoTags, after.RepoDigests, err)
 	}
+
+	must(e.buildImage(ctx, ref+"-top", images.Build{Context: dir, Inline: "FROM scratch\nCOPY c /first\nCOPY a /\nENV A=b\n"}))
+	top, err := e.inspect(ctx, ref+"-top")
+	must(err)
+	if !containerd && (e.hasLargeTop(ctx, found) || !e.hasLargeTop(ctx, top)) {
+		t.Error("only the second image has a large top layer")
+	}
 }
