@@ -78,10 +78,9 @@ func sqliteCommand(statement string) []string {
 
 // lastVolumeFile returns the key of a volume's file in the latest backup. These files come last.
 func (s *scenario) lastVolumeFile() string {
-	folder := path.Join(lab.Stack, s.waitHealthy().Backups.Last.Name)
-	keys, err := s.Store.Keys(backups, folder+"/")
+	keys, err := s.Store.Keys(backups, path.Join(lab.Stack, s.waitHealthy().Backups.Last.Name)+"/")
 	s.Check(err)
-	return path.Join(folder, backup.FileName(len(keys)-1))
+	return slices.Max(keys)
 }
 
 // lastBaseBackup returns the key of the first piece of PostgreSQL's latest base backup.
