@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/takeover"
 	"devctl/images"
 	"devctl/internal/cli/apply"
 	"devctl/internal/cli/session"
@@ -223,10 +224,14 @@ func (o opening) lookAround(ctx context.Context, work backends, opened *engine.S
 func (o opening) addGates(ctx context.Context, work backends) {
 	// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
 	before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(ctx, o.sess, o.stack) })
-	vacate := apply.Gate(o.sess, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
-		return machines.Vacate(ctx, s, o.spec, node)
-	})
-	work.Cloud.Spare, work.Servers.Vacate = vacate, vacate
+	vacate := func(claims *takeover.Joint) func(context.Context, api.Identity) error {
+		return apply.Gate(o.sess, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+			s.Claims = claims
+			return machines.Vacate(ctx, s, o.spec, node)
+		})
+	}
+	work.Cloud.Spare = vacate(new(takeover.Joint)) // its groups change at the same time
+	work.Servers.Vacate = vacate(nil)
 	work.Cloud.Healthy = apply.Gate(o.sess, before, machines.WaitHealthy)
 	work.Servers.Spare = apply.Gate(o.sess, before, machines.WaitReplaceable)
 	work.Servers.Joined = apply.Gate(o.sess, before, machines.WaitJoined)

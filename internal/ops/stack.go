@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/takeover"
 	"devctl/stacks"
 )
 
@@ -32,6 +33,8 @@ type Stack struct {
 	Say func(format string, args ...any)
 	// Show shows progress. Waits alone do not need it.
 	Show Progress
+	// Claims is set if the command replaces nodes of several roles at the same time.
+	Claims *takeover.Joint
 }
 
 // Status asks the controllers once. Its error says what to do next.

@@ -20,7 +20,7 @@ func WaitJoined(ctx context.Context, s ops.Stack, node api.Identity) (api.Status
 		},
 	})
 	if err == nil {
-		endClaim(ctx, s)
+		endClaim(ctx, s, node)
 	}
 	return st, err
 }

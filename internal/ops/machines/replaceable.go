@@ -25,7 +25,7 @@ func WaitReplaceable(ctx context.Context, s ops.Stack, node api.Identity) (api.S
 		if err == nil && len(kinds.Objections(st, node)) == 0 {
 			return st, nil
 		}
-		endClaim(ctx, s) // a reboot would wait for it
+		endClaim(ctx, s, node) // a reboot would wait for it
 	}
 }
 

@@ -135,7 +135,7 @@ func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err e
 
 // giveBack lets a node work again. If the controllers do not answer, the status names the command that ends its drain.
 func (r Roll) giveBack(node api.Identity, wasDrained bool) {
-	endClaim(r.Hard, r.Stack)
+	endClaim(r.Hard, r.Stack, node)
 	if wasDrained || !isDrained(r.Hard, r.Stack, node) {
 		return
 	}

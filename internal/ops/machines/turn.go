@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -99,7 +100,7 @@ func machinesOf(st api.Status, nodes []string) (ids []string) {
 // so a refusal is only an error if they could reboot another server meanwhile.
 func claimNode(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) (claimed bool, err error) {
 	c := takeover.Claim{Machines: machinesOf(st, []string{node.Name}), Until: time.Now().Add(claimTime)}
-	claimed, err = claim(ctx, s, c)
+	claimed, err = claimFor(ctx, s, node, c)
 	if err == nil || ctx.Err() != nil {
 		return claimed, ctx.Err()
 	}
@@ -112,7 +113,18 @@ func claimNode(ctx context.Context, s ops.Stack, st api.Status, node api.Identit
 }
 
 // endClaim ends the claim of a machine that stays. If that fails, the claim ends after claimTime.
-func endClaim(ctx context.Context, s ops.Stack) { _, _ = claim(ctx, s, takeover.Claim{}) }
+func endClaim(ctx context.Context, s ops.Stack, node api.Identity) {
+	_, _ = claimFor(ctx, s, node, takeover.Claim{})
+}
+
+// claimFor is claim for one node. It keeps the command's claims for other roles.
+func claimFor(ctx context.Context, s ops.Stack, node api.Identity, c takeover.Claim) (claimed bool, err error) {
+	err = cmp.Or(s.Claims, new(takeover.Joint)).Send(node.Role, c, func(all takeover.Claim) error {
+		claimed, err = claim(ctx, s, all)
+		return err
+	})
+	return claimed, err
+}
 
 // claim replaces the list of the machines that are taken over. A stack without a deployment has none.
 func claim(ctx context.Context, s ops.Stack, c takeover.Claim) (claimed bool, err error) {

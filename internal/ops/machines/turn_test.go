@@ -67,6 +67,32 @@ func TestRollWaitsForItsTurn(t *testing.T) {
 	}
 }
 
+// TestGroupsKeepEachOthersClaims has the order of a local update. A worker without a claim would stop with its primaries.
+func TestGroupsKeepEachOthersClaims(t *testing.T) {
+	t.Parallel()
+	st := api.Status{Healthy: true, Nodes: []api.NodeStatus{
+		{Name: "worker-1", ID: "w1", Role: api.RoleWorker, State: api.NodeReady},
+		{Name: "worker-2", ID: "w2", Role: api.RoleWorker, State: api.NodeReady},
+		{Name: "data-1", ID: "d1", Role: api.RoleData, State: api.NodeReady},
+	}}
+	fake := &claiming{Controllers: &opstest.Controllers{
+		Statuses: slices.Repeat([]api.Status{st}, 6), Assigned: api.Assigned{Deployment: &api.Deployment{}},
+	}}
+	stack, _ := opstest.StackOf(fake.Controllers)
+	stack.API, stack.Claims = fake, new(takeover.Joint)
+
+	for _, step := range []struct {
+		node api.NodeStatus
+		want string
+	}{{st.Nodes[0], "w1"}, {st.Nodes[2], "d1 w1"}, {st.Nodes[1], "d1 w2"}} {
+		fake.claims = nil
+		_, err := machines.WaitReplaceable(t.Context(), stack, api.Identity{Name: step.node.Name, Role: step.node.Role})
+		if got := strings.Join(fake.claims, " "); err != nil || got != step.want {
+			t.Errorf("for %s, it claims %q, want %q: %v", step.node.Name, got, step.want, err)
+		}
+	}
+}
+
 func TestRefusedClaimOnlyCountsBesideAMaintenance(t *testing.T) {
 	t.Parallel()
 	waiting := &api.Maintenance{Queue: []string{"main-1"}, Step: api.StepWait}
