@@ -35,10 +35,17 @@ func (s *scenario) damage() {
 	s.Check(s.Store.Delete(backups, s.lastVolumeFile()))
 	s.Devctl("backup", "create")
 	s.Devctl("backup", "verify")
+	if listed := s.Devctl("backup", "list"); !strings.Contains(listed, "damaged") {
+		s.T.Errorf("no backup is marked as damaged:\n%s", listed)
+	}
 
-	s.spoil(s.lastBaseBackup(), func(data []byte) []byte { return data[:len(data)/2] })
+	cut := s.lastBaseBackup()
+	s.spoil(cut, func(data []byte) []byte { return data[:len(data)/2] })
 	s.Devctl("backup", "create")
 	s.Devctl("backup", "verify")
+	if s.lastBaseBackup() == cut {
+		s.T.Error("PostgreSQL has no new base backup")
+	}
 
 	s.spoil(s.lastVolumeFile(), func(data []byte) []byte {
 		data[len(data)/2]++
