@@ -8,6 +8,7 @@ import (
 	"devctl/test/clouds/account"
 	"devctl/test/rehearsal/awssim"
 	"devctl/test/rehearsal/lab"
+	"devctl/test/rehearsal/network"
 )
 
 const (
@@ -17,6 +18,7 @@ const (
   devctl:domain: own.` + account.Zone + `
   devctl:servers: {main-1: {ssh: root@%s}}
   devctl:network: {cidr: 10.213.0.0/24}
+  devctl:endpoint: {portCidrs: {8080: [` + network.Client + `/32]}}
   devctl:acme: {directory: none}
   devctl:services: [compose.yaml]
 `
