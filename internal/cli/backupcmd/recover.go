@@ -85,6 +85,8 @@ func runRecover(ctx context.Context, sess *session.Session, name string, opts re
 		return err
 	}
 	defer release()
+	sess.SayNotes(spec) // such as the ports that stay closed
+
 	lost, err := lostStack(ctx, sess, spec, opts)
 	if err != nil {
 		return err
@@ -95,11 +97,13 @@ func runRecover(ctx context.Context, sess *session.Session, name string, opts re
 	if show.Close(); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
+
 	sess.Say("%s\n", describeRebuild(sess, rebuild, empty))
 	for _, from := range append([]backups.Stored{rebuild.From}, rebuild.From.LastCopies...) {
 		warnOfOldDumps(sess, from.OldDumpsWarning())
 	}
 	warnOfPassphrase(sess, lost)
+
 	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
 	err = apply.Recover(ctx, sess, spec, &rebuild)
 	if next, ok := errors.AsType[*ops.NextError](err); ok { // both commands would refuse
