@@ -20,6 +20,7 @@ func (s *scenario) development() {
 	)
 	s.Write("stacks/compose.yaml", laptop.Replace(s.compose))
 	s.Write("stacks/.env", "COLOUR=pink\n")
+	s.Write("stacks/.env."+lab.Stack, "")
 	_, err := s.Try("up")
 	for _, want := range []string{"COLOUR", ".env." + lab.Stack, "SECRET_KEY", "secrets set"} {
 		if !strings.Contains(fmt.Sprint(err), want) {
