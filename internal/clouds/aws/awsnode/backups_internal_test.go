@@ -101,8 +101,8 @@ func TestBackupsInABucket(t *testing.T) {
 	mu.Lock()
 	delete(objects, last)
 	mu.Unlock()
-	if err := kept.CheckSize(t.Context(), info, 0); err == nil {
-		t.Error("the size is right without the last piece")
+	if err := kept.CheckSize(t.Context(), info, 0); !backup.IsLost(err) {
+		t.Errorf("the size without the last piece: %v", err)
 	}
 	if _, err := read(); err == nil || !strings.Contains(err.Error(), file.Try+".2: Forbidden (403)") {
 		t.Errorf("without its last piece: %v", err)

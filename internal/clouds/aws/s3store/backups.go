@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"path"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/backup"
+	"devctl/internal/clouds/aws"
 )
 
 // Backups are the backups in a folder.
@@ -161,6 +163,7 @@ func (b Backups) Open(ctx context.Context, info backup.Info, shard int) (io.Read
 const parallelLookups = 16
 
 // CheckSize implements backup.Place. It asks for each piece, because main nodes may not list the backups.
+// For the same reason, S3 answers 403 for a lost one. The same permission has just read the description.
 func (b Backups) CheckSize(ctx context.Context, info backup.Info, shard int) error {
 	client, err := b.Connect(ctx)
 	if err != nil {
@@ -174,6 +177,9 @@ func (b Backups) CheckSize(ctx context.Context, info backup.Info, shard int) err
 	for piece := range int((file.Size + size - 1) / size) {
 		lookups.Go(func() error {
 			stored, err := client.Size(ctx, b.object(info.Name, shard, file.Try, piece))
+			if aws.Code(err) == http.StatusText(http.StatusForbidden) {
+				return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
+			}
 			total.Add(stored)
 			return err
 		})
