@@ -12,6 +12,9 @@ import (
 	"devctl/api"
 )
 
+// BucketDays is how long a new bucket keeps backups, unless the spec needs more.
+const BucketDays = 28
+
 // Rule says which backups stay.
 type Rule struct {
 	Keep int           // the latest ones stay

@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
 )
 
@@ -16,14 +17,20 @@ const earlierKey kind.Key[[]api.Backup] = api.KeyRoot + "earlier-backups"
 // maxListed limits the list for stacks that keep very many backups.
 const maxListed = 100
 
-// listed returns the last backup and earlier ones, as many as the stack keeps.
+// listed returns the last backup and earlier ones, as many as the stack or a new bucket keeps.
 func (s state) listed(earlier []api.Backup) []api.Backup {
 	last := s.backups.Last
 	if last == nil || s.Deployment == nil {
 		return []api.Backup{}
 	}
 	all := append([]api.Backup{*last}, slices.DeleteFunc(earlier, func(b api.Backup) bool { return b.Name == last.Name })...)
-	return all[:min(len(all), max(1, s.Deployment.Backups.Keep), maxListed)]
+	if s.Deployment.Backups.Folder == "" {
+		return all[:min(len(all), max(1, s.Deployment.Backups.Keep), maxListed)]
+	}
+
+	expired := last.Time.AddDate(0, 0, -backup.BucketDays)
+	all = slices.DeleteFunc(all, func(b api.Backup) bool { return b.Time.Before(expired) })
+	return all[:min(len(all), maxListed)]
 }
 
 // rememberLast adds the last backup to the earlier ones, before another one takes its place.

@@ -3,6 +3,7 @@ package backups
 import (
 	"reflect"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -18,5 +19,16 @@ func TestListed(t *testing.T) {
 	}
 	if want := []api.Backup{{Name: "d"}, {Name: "c"}, {Name: "b"}}; !reflect.DeepEqual(all, want) {
 		t.Errorf("got %v, want %v", all, want)
+	}
+}
+
+func TestListedInABucket(t *testing.T) {
+	t.Parallel()
+	s := state{State: kind.State{Deployment: &api.Deployment{Backups: api.BackupSpec{Folder: "s3://kept/prod"}}}}
+	now := time.Date(2027, 1, 3, 3, 0, 0, 0, time.UTC)
+	recent, expired := api.Backup{Name: "b", Time: now.AddDate(0, 0, -27)}, api.Backup{Name: "a", Time: now.AddDate(0, 0, -29)}
+	s.backups.Last = &api.Backup{Name: "c", Time: now}
+	if got, want := s.listed([]api.Backup{recent, expired}), []api.Backup{*s.backups.Last, recent}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

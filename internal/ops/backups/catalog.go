@@ -227,7 +227,7 @@ func neededDays(spec *stacks.Spec) (needed, margin int) {
 // RetentionDays returns how long a new bucket keeps backups: four weeks, unless the spec needs more.
 func RetentionDays(spec *stacks.Spec) int {
 	needed, _ := neededDays(spec)
-	return max(28, needed)
+	return max(backup.BucketDays, needed)
 }
 
 // CheckRetention returns for how many days the stack's bucket keeps backups, or 0 if it has no limit or there is no
