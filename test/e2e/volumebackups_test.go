@@ -29,7 +29,7 @@ const backedUpFile = `services:
     labels: {devctl.backup.command: '[ ! -e /dumps/hang ] || sleep 4711; [ ! -e /dumps/broken ] || cat /missing | cat; echo dumped >/dumps/dump'}
   tidy:
     image: %[1]s
-    entrypoint: [sh, -c, '[ ! -e /data/slow ] || sleep 4712; echo tidied >/data/tidied']
+    entrypoint: [sh, -c, '[ ! -e /data/hang ] || sleep 4712; echo tidied >/data/tidied']
     stop_signal: SIGKILL
     user: root
     volumes: ['data:/data']
@@ -261,12 +261,12 @@ func TestVolumeBackups(t *testing.T) {
 		s.must(t, "service", "start", "db")
 	})
 	s.step(t, "a stopped task ends its run, and starts no other", func(t *testing.T, s *stack) {
-		onNode(t, "touch data/_data/slow")
+		onNode(t, "touch data/_data/hang")
 		ended := make(chan result, 1)
 		go func() { ended <- s.run(t, "run", "tidy") }()
 		onNode(t, "timeout 60 sh -c 'until pgrep -f \"^sleep 4712\"; do sleep 0.1; done'")
 		s.must(t, "service", "stop", "tidy")
-		onNode(t, `rm data/_data/slow; ! pgrep -f "^sleep 4712"`)
+		onNode(t, `rm data/_data/hang; ! pgrep -f "^sleep 4712"`)
 		if run := <-ended; run.code == 0 {
 			t.Errorf("the stopped run gives %+v", run)
 		}
