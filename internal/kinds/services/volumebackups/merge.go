@@ -60,7 +60,9 @@ func (m *merger) replaces() bool {
 	return slices.ContainsFunc(m.moves, func(one move) bool { return one.action == replace || one.action == setAside })
 }
 
+// plan compares both sides as they are now. It replaces an earlier plan.
 func (m *merger) plan() error {
+	m.moves, m.hasDatabase = nil, false
 	if m.path != "." && !m.isDatabase(m.path) { // pick cannot know that beforehand
 		for _, suffix := range sqliteSuffixes {
 			if err := m.staged.RemoveAll(m.path + suffix); err != nil && !errors.Is(err, syscall.ENAMETOOLONG) {

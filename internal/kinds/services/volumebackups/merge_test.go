@@ -58,7 +58,7 @@ func mergeOn(t *testing.T, path string, live, picked tree) (*node, Job) {
 		t.Skip("a merge needs renameat2, which only Linux has, and all nodes run Linux")
 	}
 	noProgram := func(context.Context, string, ...string) (string, error) { return "", nil }
-	n := &node{dir: t.TempDir(), services: services{output: noProgram}}
+	n := &node{dir: t.TempDir(), locks: t.TempDir(), services: services{output: noProgram}}
 	v := backup.Volume{Name: "data", Snapshot: "0123abcd"}
 	live.write(t, filepath.Join(n.dir, "data", top))
 	picked.write(t, filepath.Join(n.picked(v, path), top))
@@ -142,6 +142,31 @@ func TestMergeOnlyReplacesWhatItCanKeep(t *testing.T) {
 		t.Error("it needs no volume for the replaced file")
 	}
 	live.check(t, filepath.Join(n.dir, "data", top))
+}
+
+func TestMergeOutlastsWhatAServiceWritesAsItStops(t *testing.T) {
+	t.Parallel()
+	const sqlite = "SQLite format 3\x00"
+	n, job := mergeOn(t, "db", tree{"db": sqlite + "bad"}, tree{"db": sqlite + "good"})
+	job.Suffix, job.Users = ".replaced-1", []user{{Unit: "app-web-1.service"}}
+	live := filepath.Join(n.dir, "data", top)
+
+	var commands []string
+	n.services = services{owedFile: filepath.Join(t.TempDir(), "owed"), output: func(_ context.Context, program string, args ...string) (string, error) {
+		if program == "systemctl" && args[0] != "show" {
+			commands = append(commands, args[0])
+		}
+		if program == "systemctl" && args[0] == "stop" {
+			tree{"db": sqlite + "last", "db-wal": "last"}.write(t, live)
+		}
+		return "Id=app-web-1.service\nMainPID=7", nil
+	}}
+
+	if err := n.merge(t.Context(), job); err != nil || strings.Join(commands, " ") != "stop start" {
+		t.Errorf("it has run %q: %v", commands, err)
+	}
+	tree{"db": sqlite + "good"}.check(t, live)
+	tree{"db": sqlite + "last", "db-wal": "last"}.check(t, filepath.Join(n.dir, "data.replaced-1", top))
 }
 
 func TestMergeKeepsTheModesAboveThePath(t *testing.T) {

@@ -146,15 +146,37 @@ func (n *node) merge(ctx context.Context, job Job) error {
 		return err
 	}
 	defer m.close()
-	if m.replaces() && job.Suffix == "" {
-		return errors.New("nothing was replaced, because the files in the volume have changed meanwhile")
+
+	apply := func() error {
+		if m.replaces() && job.Suffix == "" {
+			return errors.New("nothing was replaced, because the files in the volume have changed meanwhile")
+		}
+		return errors.Join(m.apply(), n.flush(context.WithoutCancel(ctx)))
+	}
+	if !m.hasDatabase && (!m.replaces() || job.Suffix == "") {
+		return apply()
 	}
 
-	apply := func() error { return errors.Join(m.apply(), n.flush(context.WithoutCancel(ctx))) }
-	if m.replaces() || m.hasDatabase { // services would keep using the old files that they have open
-		return n.services.restartAfter(ctx, job.Users, apply)
+	// Services would keep using the old files that they have open, or write over the new ones as they stop.
+	return n.whileStopped(ctx, job, func() error {
+		if err := m.plan(); err != nil {
+			return fmt.Errorf("compare the backup with the volume: %w", err)
+		}
+		return apply()
+	})
+}
+
+// whileStopped calls do while no service runs on the job's volume, and waits until they have started again.
+func (n *node) whileStopped(ctx context.Context, job Job, do func() error) error {
+	var stopped []string
+	unlock, err := n.lock(ctx, pauseLock, job.Volumes)
+	if err == nil {
+		stopped, err = n.services.stopFor(ctx, filepath.Join(n.locks, pauseLock+job.Volumes[0].Name), job.Users, do)
 	}
-	return apply()
+	if unlock(); err != nil {
+		return err
+	}
+	return n.services.awaitStart(ctx, stopped)
 }
 
 // planMerge compares a picked folder with its volume. The caller closes the result.

@@ -161,13 +161,38 @@ func (s services) restartAfter(ctx context.Context, users []user, do func() erro
 		}
 		isOld := func(unit string) bool { return now[unit] != "" && now[unit] == before[unit] }
 		if !slices.ContainsFunc(names, isOld) {
-			_, err := s.output(ctx, "sh", append([]string{"-c", AwaitScript, "sh"}, slices.Sorted(maps.Keys(before))...)...)
-			return err
+			return s.awaitStart(ctx, slices.Sorted(maps.Keys(before)))
 		}
 		if err := backoff.Sleep(ctx, 300*time.Millisecond); err != nil {
 			return err
 		}
 	}
+}
+
+// stopFor calls do while the users are stopped. The caller has locked the file lock, and they start when it unlocks that.
+func (s services) stopFor(ctx context.Context, lock string, users []user, do func() error) (stopped []string, err error) {
+	if err := s.delayStarts(ctx, lock, users); err != nil {
+		return nil, err
+	}
+	running, err := s.running(ctx, users)
+	if err != nil {
+		return nil, err
+	}
+
+	stopped = slices.Sorted(maps.Keys(running))
+	return stopped, s.owing(ctx, []string{"start", "--no-block"}, stopped, func() error {
+		if len(stopped) > 0 {
+			if _, err := s.output(ctx, "systemctl", append([]string{"stop"}, stopped...)...); err != nil {
+				return fmt.Errorf("stop the services: %w", err)
+			}
+		}
+		return do()
+	})
+}
+
+func (s services) awaitStart(ctx context.Context, names []string) error {
+	_, err := s.output(ctx, "sh", append([]string{"-c", AwaitScript, "sh"}, names...)...)
+	return err
 }
 
 // AwaitScript waits until those of the units in the shell's arguments that are starting have a container. It gives up
