@@ -42,12 +42,16 @@ func (db Database) DumpTables(ctx context.Context, names []string, file string, 
 	return db.dump(ctx, to, append(options, "--strict-names")...)
 }
 
-// withPartitionsSQL returns the full names of tables and their partitions. It fails for anything else, such as a view.
+// withPartitionsSQL returns the full names of tables and their partitions. It fails for anything else, such as a view,
+// and for a table that others inherit from, such as one of TimescaleDB.
 const withPartitionsSQL = `SELECT set_config('devctl.tables', :'tables', false) AS unused \gset
 DO $$ DECLARE name text; BEGIN
   FOR name IN SELECT json_array_elements_text(current_setting('devctl.tables')::json) LOOP
     IF NOT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass(name) AND relkind IN ('r', 'p')) THEN
       RAISE 'there is no table %', name USING HINT = 'Write it as in SQL: orders, sales.orders or ''"Order"''.';
+    END IF;
+    IF EXISTS (SELECT FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhparent = to_regclass(name) AND NOT relispartition) THEN
+      RAISE 'table % has rows in child tables', name USING HINT = 'Export the whole database.';
     END IF;
   END LOOP;
 END $$;
@@ -147,6 +151,12 @@ SET search_path = '';
 SET lock_timeout = '30s';
 CREATE TEMP TABLE emptied AS SELECT name::regclass AS id FROM json_array_elements_text(:'tables') name;
 SELECT format('LOCK TABLE %s', id) FROM emptied \gexec
+DO $$ DECLARE other regclass; BEGIN
+  SELECT inhrelid INTO other FROM pg_inherits WHERE inhparent IN (TABLE pg_temp.emptied) AND inhrelid NOT IN (TABLE pg_temp.emptied);
+  IF FOUND THEN
+    RAISE 'the file lacks the partition %, which would keep its rows', other USING HINT = 'Detach or drop it first.';
+  END IF;
+END $$;
 CREATE TEMP TABLE suspended (suspend, resume) AS
   SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname),
     format('ALTER TABLE %s ADD CONSTRAINT %I %s; COMMENT ON CONSTRAINT %2$I ON %1$s IS %4$L',

@@ -110,6 +110,11 @@ func TestSingleTables(t *testing.T) {
 	wantError(db.RefillTables(t.Context(), logs, strings.NewReader(logsFile)), "")
 	want(`TABLE "Log's *"`, "1|7")
 
+	// No rows hide in other tables.
+	want(`CREATE TABLE later PARTITION OF "Log's *" FOR VALUES IN (9); CREATE TABLE chunk () INHERITS (audit)`, "")
+	wantError(db.RefillTables(t.Context(), logs, strings.NewReader(logsFile)), "lacks the partition public.later")
+	wantError(db.DumpTables(t.Context(), []string{"audit"}, "-", io.Discard), "has rows in child tables")
+
 	// Dropped ones are created.
 	want(`DROP TABLE orders, "Log's *" CASCADE`, "")
 	existing, err := db.Existing(t.Context(), append(logs, "public.audit"))
