@@ -311,7 +311,7 @@ func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers
 		}
 		a.marked = time.Now()
 	}
-	if a.baseErr == nil && a.broken {
+	if a.baseErr == nil && a.broken && a.base == nil { // a backup waits for the one that runs
 		return errors.New("a part of the log is lost, so later times can only be restored after the next base backup")
 	}
 	return a.baseErr
