@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -113,7 +114,7 @@ func (b LastBackup) Take(ctx context.Context, s ops.Stack, timeout time.Duration
 
 	var failures []error
 	if b.Obstacle == nil {
-		failures = append(failures, takeLastBackup(ctx, s, timeout))
+		failures = append(failures, b.take(ctx, s, timeout))
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -129,8 +130,20 @@ func (b LastBackup) Take(ctx context.Context, s ops.Stack, timeout time.Duration
 	return errors.Join(failures...)
 }
 
-func takeLastBackup(ctx context.Context, s ops.Stack, timeout time.Duration) error {
-	task, err := ops.Ask(ctx, s.API.Backup)
+// start asks for a full backup, because an earlier one may have damage that no verification has found yet. A broken
+// stack has no time for that, and controllers before 0.8.0 lack the route.
+func (b LastBackup) start(ctx context.Context, s ops.Stack) (api.BackupTask, error) {
+	if b.status.Healthy {
+		task, err := ops.Ask(ctx, s.API.FullBackup)
+		if refusal, refused := errors.AsType[*api.Error](err); !refused || refusal.Status != http.StatusNotFound {
+			return task, err
+		}
+	}
+	return ops.Ask(ctx, s.API.Backup)
+}
+
+func (b LastBackup) take(ctx context.Context, s ops.Stack, timeout time.Duration) error {
+	task, err := b.start(ctx, s)
 	if err == nil && task.Running() {
 		task, err = followBackup(ctx, s, timeout, task)
 	}
