@@ -55,7 +55,7 @@ func New(ctx *pulumi.Context, name string, args Args, opts ...pulumi.ResourceOpt
 
 	cloud := program.Cloud(spec, set, host.NodeDir(bin, spec), func(node string) bool { return node != args.Replace })
 	c, err := stacks.NewCluster(ctx, name, stacks.ClusterArgs{Spec: spec, Cloud: cloud, EtcdImage: set.Etcd()},
-		pulumi.Composite(opts...), unprotect(args.Replace))
+		pulumi.Composite(opts...), unprotect(args.Replace), pulumi.Aliases([]pulumi.Alias{recovered}))
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +65,9 @@ func New(ctx *pulumi.Context, name string, args Args, opts ...pulumi.ResourceOpt
 	ctx.Export(provisioned, c.Outputs[provisioned])
 	return c, nil
 }
+
+// recovered finds the cluster that `devctl recover` has created, even if the program gives it a parent.
+var recovered = pulumi.Alias{Name: pulumi.String(stacks.ClusterName), NoParent: pulumi.Bool(true)}
 
 // loadSpec returns the spec of the program's stack, and the folder with devctl's programs.
 func loadSpec(ctx *pulumi.Context) (spec *stacks.Spec, bin string, err error) {

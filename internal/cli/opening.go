@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/api/takeover"
 	"devctl/images"
+	"devctl/internal/api/takeover"
 	"devctl/internal/cli/apply"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/localcloud"
@@ -197,6 +197,8 @@ func (o opening) checkOwnership(ctx context.Context, opened *engine.Stack) error
 		spec, _ = o.sess.Spec() // a stack without a valid one can still be destroyed
 	} else if err := stackstate.CheckOwn(ctx, o.stack, opened); err != nil {
 		return err
+	} else if ignored := spec.IgnoredKeys(); len(ignored) > 0 { // only an own program would pass them on
+		return &stacks.SpecError{Problems: ignored}
 	}
 	return stackstate.CheckAccount(o.sess.InSession(ctx), o.stack, spec, opened, o.sess.Getenv)
 }

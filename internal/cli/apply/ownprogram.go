@@ -18,6 +18,9 @@ import (
 // `up` does for other stacks.
 func DeployAfterPulumi(ctx context.Context, sess *session.Session, deployment deploy.Deploy) (api.Status, bool, error) {
 	spec := deployment.Spec
+	if err := sess.CheckAccount(ctx, spec); err != nil {
+		return api.Status{}, false, err
+	}
 	before, err := deployment.Running(ctx, deployment.Stack.API.Assignments) // new machines may still boot
 	if err != nil {
 		return api.Status{}, false, err

@@ -28,7 +28,7 @@ func CheckAccount(ctx context.Context, stack string, spec *stacks.Spec, state St
 
 	for _, name := range facts.Names() {
 		cloud := clouds.Driver(name)
-		if cloud.CheckAccount == nil || !saved.Uses(name) {
+		if cloud.CheckAccount == nil || !saved.Uses(name) || spec != nil && spec.Provider != name { // an own program may use both
 			continue
 		}
 		token := cmp.Or(saved.Token(name), getenv(cloud.Token.Env))

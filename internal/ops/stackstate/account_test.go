@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api"
 	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/engine"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
-// withARN is a state with a bucket, and with one more resource.
+// withARN is a state with a bucket, a program's own VPC in a third account, and devctl's VPC.
 type withARN struct {
 	stackstate.State
 	arn string
@@ -25,7 +26,8 @@ func (withARN) Exists() bool { return true }
 func (s withARN) Basis(context.Context, string) (engine.Basis, error) {
 	return engine.Basis{Resources: []engine.BasisResource{
 		{Type: "aws:s3/bucketV2:BucketV2", Properties: map[string]engine.Output{"arn": {Value: "arn:aws:s3:::files"}}},
-		{Type: "aws:ec2/vpc:Vpc", Properties: map[string]engine.Output{"arn": {Value: s.arn}}},
+		{Type: "aws:ec2/vpc:Vpc", Properties: map[string]engine.Output{"arn": {Value: "arn:aws:ec2:eu-west-1:777788889999:vpc/vpc-2"}}},
+		{Type: "aws:ec2/vpc:Vpc", Properties: map[string]engine.Output{"arn": {Value: s.arn}, "tags": {Value: map[string]any{api.TagStack: "prod"}}}},
 	}}, nil
 }
 

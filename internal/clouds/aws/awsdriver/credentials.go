@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"devctl/api"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
@@ -69,11 +70,16 @@ func checkAccount(ctx context.Context, region, _ string, saved []driver.Resource
 	return nil
 }
 
-// accountOf returns the account that has the resources, or "" if none of them names it. Buckets do not.
+// accountOf returns the account that has devctl's resources, or "" if none of them names it. Buckets do not. An own
+// program may have others elsewhere.
 func accountOf(saved []driver.Resource) string {
 	for _, r := range saved {
-		text, _ := r.Properties["arn"].(string)
-		if name, err := arn.Parse(text); err == nil && name.AccountID != "" {
+		var known struct {
+			ARN  string
+			Tags map[string]string
+		}
+		r.Decode(&known)
+		if name, err := arn.Parse(known.ARN); err == nil && name.AccountID != "" && known.Tags[api.TagStack] != "" {
 			return name.AccountID
 		}
 	}
