@@ -52,6 +52,8 @@ type Instance struct {
 	Node    netip.Addr `json:"node"`
 	Address netip.Addr `json:"address"`         // in units.InstanceNetwork
 	Ports   []int      `json:"ports,omitempty"` // of the node, for the proxies
+	// Retiring is as in api.Instance.
+	Retiring bool `json:"retiring,omitempty"`
 }
 
 // Parse reads the content of MapFile.
@@ -142,9 +144,9 @@ func (m Map) divided() bool {
 	return slices.ContainsFunc(m.Services, func(s Service) bool { return len(s.Joins) > 0 })
 }
 
-// running returns the instances that are not down, or all if they all are.
+// running returns the instances that are neither down nor retiring, or all if there are none.
 func (s *Service) running(down map[netip.Addr]bool) []Instance {
-	if up := slices.DeleteFunc(slices.Clone(s.Instances), func(i Instance) bool { return down[i.Address] }); len(up) > 0 {
+	if up := slices.DeleteFunc(slices.Clone(s.Instances), func(i Instance) bool { return down[i.Address] || i.Retiring }); len(up) > 0 {
 		return up
 	}
 	return s.Instances

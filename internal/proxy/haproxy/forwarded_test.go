@@ -83,4 +83,10 @@ func TestOldVersionAnswersForBrokenRelease(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	}
+
+	site.Instances[1].Retiring = true
+	client, _ = startFront(t, 17861, 17862, Front{Sites: []Site{site}})
+	if got := answer(client, http.MethodGet, "https://a.test/", ""); got != "500 " {
+		t.Errorf("next to a retiring instance, got %q", got)
+	}
 }

@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"devctl/internal/base/lists"
@@ -117,7 +118,7 @@ const maxWeight = 256
 // them before the last old instance stops, because the pages of that one still need it for their files.
 func (s Site) chooseVersion() string {
 	var b strings.Builder
-	b.WriteString(ownConnection + "    retries 1\n    retry-on conn-failure empty-response 404 500 502 503\n" + showStartPage)
+	b.WriteString(ownConnection + "    retries 1\n    retry-on " + s.retried() + "\n" + showStartPage)
 	b.WriteString(s.versionACLs())
 	b.WriteString("    use-server old unless new_ready\n    use-server new if !old_ready || !new_incomplete\n")
 	if s.Front.Sticky {
@@ -128,6 +129,16 @@ func (s Site) chooseVersion() string {
 	b.WriteString(serverLine(string(newVersion), newVersion.address(), 0, weight(s.Replicas-old)))
 	b.WriteString(serverLine(string(oldVersion), oldVersion.address(), 0, weight(old)))
 	return b.String()
+}
+
+// retried returns the failures that the other version gets. When the old one retires, the command has returned, and a
+// smoke test must see the errors of the new one.
+func (s Site) retried() string {
+	const missing = "conn-failure empty-response 404"
+	if !slices.ContainsFunc(s.instancesOf(oldVersion), func(i Instance) bool { return !i.Retiring }) {
+		return missing
+	}
+	return missing + " 500 502 503"
 }
 
 // versionACLs returns the conditions new_ready, old_ready and new_incomplete. A sticky site also gets new_visitor and
