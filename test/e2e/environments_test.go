@@ -134,7 +134,7 @@ func TestEnvironments(t *testing.T) {
 	})
 	s.step(t, "it has a seed and its URL, and no schedule", func(t *testing.T, s *stack) {
 		s.awaitOutput(t, "SELECT 'https://pr1.shop.test'", "logs", "pr1-seed")
-		s.awaitOutput(t, "DEVCTL_URL=https://pr1.shop.test", "exec", "worker-1", "--", "podman", "inspect", "app-pr1-web-1")
+		s.awaitOutput(t, "DEVCTL_URL=https://pr1.shop.test", "exec", "worker-1", "--", "sh", "-c", "podman inspect $(podman ps --quiet --filter name=app-pr1-web-1)")
 		if list := s.must(t, "service", "list").stdout; strings.Contains(list, "remind") {
 			t.Errorf("it has the scheduled task:\n%s", list)
 		}
