@@ -98,6 +98,7 @@ secrets: {password: {file: password}}
 		docker(t, "exec", worker, "curl", "-sS", "-d", `{"Distribution": 2}`, web+":5656/v1/CREATE/My_Cache/8/1/2")
 		s.awaitOutput(t, "it has 1 of 2 replicas: its Distribution of 2", "redis", "show", "My_Cache")
 		says(t, s.run(t, "redis", "list"), 0, "My_Cache")
+		s.awaitOutput(t, "PONG", "redis", "send", "--to", "My_Cache", "PING") // its keys are saved first
 		s.must(t, "redis", "delete", "My_Cache", "--yes")
 	})
 	t.Run("logs has whole lines", func(t *testing.T) {
