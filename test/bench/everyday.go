@@ -29,7 +29,7 @@ func (b *bench) everyday() (s section, err error) {
 		title: "Everyday commands",
 		text: fmt.Sprintf("The stack is that of `devctl init`, with one service that has a health check. Deploys take %d turns, and the other rows are one run.\n", everydayTurns) +
 			"Sending a layer is what a deploy takes longer if its image has a new top layer of random bytes. It includes podman's unpacking, which `docker save` lacks.\n" +
-			"The log has lines of 2 KB. Each of the 500 services depends on three others.",
+			"The log has lines of 8 KB. Each of the 500 services depends on three others.",
 		head: []string{"what", "devctl", "compared with", "which takes", "ratio", "bound", ""},
 	}
 	defer func() { err = errors.Join(err, b.removeSmall()) }()
@@ -42,6 +42,7 @@ func (b *bench) everyday() (s section, err error) {
 		if err != nil {
 			return s, err
 		}
+		progress("%s", strings.Join(row, ", "))
 		s.rows = append(s.rows, row)
 	}
 	return s, nil
@@ -115,30 +116,26 @@ func (b *bench) sendLayer() ([]string, error) {
 }
 
 func (b *bench) readLog() ([]string, error) {
-	var peaks []float64
-	for _, lines := range []int{5000, 45000} {
-		resp, err := http.Get(fmt.Sprintf("http://%s.10:%d/say?times=%d&text=%s", prefix, firstAppPort, lines, strings.Repeat("x", 2000)))
+	var sizes, peaks []float64
+	for _, lines := range []int{1250, 11250} {
+		resp, err := http.Get(fmt.Sprintf("http://%s.10:%d/say?times=%d&text=%s", prefix, firstAppPort, lines, strings.Repeat("x", 8000)))
 		if err != nil {
 			return nil, fmt.Errorf("fill the log: %w", err)
 		}
 		_ = resp.Body.Close()
 
-		last := fmt.Sprint("x ", lines-1)
-		if err := b.until("the log is complete", func() bool {
-			tail, _ := b.devctl("logs", "web", "-n", "1") // a failure does not have the line
-			return strings.HasSuffix(tail, last)
-		}); err != nil {
+		args := []string{"logs", "web", "--since", "10m"}
+		log, logErr := b.devctl(args...)
+		_, peak, err := b.measureDevctl(args)
+		if err := errors.Join(logErr, err); err != nil {
 			return nil, err
 		}
-		_, peak, err := b.measureDevctl([]string{"logs", "web", "--since", "10m"})
-		if err != nil {
-			return nil, err
-		}
-		peaks = append(peaks, peak)
+		sizes, peaks = append(sizes, float64(len(log))/1e6), append(peaks, peak)
 	}
 
+	mb := func(size float64) string { return fmt.Sprintf("%.0f MB", size) }
 	ratio := peaks[1] / peaks[0]
-	row := []string{"memory of `logs --since` for 100 MB", fmt.Sprintf("%.0f MB", peaks[1]), "10 MB", fmt.Sprintf("%.0f MB", peaks[0]), fmt.Sprintf("%.2f", ratio)}
+	row := []string{"memory of `logs --since` for " + mb(sizes[1]), mb(peaks[1]), "a log of " + mb(sizes[0]), mb(peaks[0]), fmt.Sprintf("%.2f", ratio)}
 	return slices.Concat(row, atMost(ratio, maxEverydayRatio)), nil
 }
 

@@ -26,6 +26,7 @@ const (
 
 	appImage     = "localhost/devctl-bench/app:1"
 	peerFile     = "peer.yaml" // for Docker Compose
+	composeHost  = "127.0.0.2" // Nomad has the same ports at 127.0.0.1
 	firstAppPort = 9300
 	// appPause is the time between two requests to a service that does not have the new version yet.
 	appPause = 20 * time.Millisecond
@@ -72,7 +73,7 @@ func (b *bench) peers() (s section, err error) {
 	if program, missing := b.findCompose(); missing == nil {
 		defer b.removeCompose(program)
 		deploy := func(count int, version string) error { return b.composeApps(program, count, version) }
-		all = append(all, peer{"Docker Compose", atPorts("127.0.0.1"), deploy})
+		all = append(all, peer{"Docker Compose", atPorts(composeHost), deploy})
 	}
 
 	if s.rows, err = b.race(all); err != nil {
@@ -254,7 +255,7 @@ func (b *bench) removeCompose(program []string) {
 }
 
 func (b *bench) composeApps(program []string, count int, version string) error {
-	if err := b.writeApps(peerFile, "127.0.0.1:", count, version); err != nil {
+	if err := b.writeApps(peerFile, composeHost+":", count, version); err != nil {
 		return err
 	}
 	return b.compose(program, peerFile, "up", "--detach", "--remove-orphans")
