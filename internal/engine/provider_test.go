@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -179,7 +180,7 @@ func (w *world) serve(t *testing.T) int {
 	go func() { served <- s.Serve(listener) }()
 	t.Cleanup(func() {
 		s.Stop()
-		if err := <-served; err != nil {
+		if err := <-served; err != nil && !errors.Is(err, grpc.ErrServerStopped) { // a short test may end before it serves
 			t.Errorf("provider: %v", err)
 		}
 	})
