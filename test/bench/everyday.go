@@ -27,7 +27,7 @@ const checkedService = `services:
 func (b *bench) everyday() (s section, err error) {
 	s = section{
 		title: "Everyday commands",
-		text: fmt.Sprintf("The stack is that of `devctl init`, with one service that has a health check. Deploys take %d turns, and the other rows are one run.\n", everydayTurns) +
+		text: fmt.Sprintf("The stack is that of `devctl init`, with one service that has a health check and no visitors. Deploys take %d turns, and the other rows are one run.\n", everydayTurns) +
 			"Sending a layer is what a deploy takes longer if its image has a new top layer of random bytes. It includes podman's unpacking, which `docker save` lacks.\n" +
 			"The log has lines of 8 KB. Each of the 500 services depends on three others.",
 		head: []string{"what", "devctl", "compared with", "which takes", "ratio", "bound", ""},
