@@ -95,7 +95,7 @@ func RegisterComponent(ctx *pulumi.Context, kind, name string, c pulumi.Componen
 }
 
 // HoldsData protects a resource that cannot be deleted or replaced without a loss of data, so Pulumi refuses both.
-// It does nothing inside a component with pulumi.Protect(false).
+// It does nothing inside a component with pulumi.Protect(false). The cloud's driver lists these types.
 func HoldsData(ctx *pulumi.Context) pulumi.ResourceOption {
 	if ctx.Value(unprotectedKey{}) != nil {
 		return pulumi.Composite()

@@ -9,11 +9,12 @@ import (
 	"devctl/components"
 )
 
-// Unprotect lets Pulumi delete the resources of devctl's components. The program's own resources stay as they are.
-func (s *Stack) Unprotect(ctx context.Context) error {
+// Unprotect lets Pulumi delete the resources of these types in devctl's components. The program's own resources stay as they are,
+// also a database that it has put below the cluster.
+func (s *Stack) Unprotect(ctx context.Context, types []string) error {
 	state, err := s.Export(ctx)
 	if err == nil {
-		state, err = unprotected(state)
+		state, err = unprotected(state, types)
 	}
 	if err == nil {
 		err = s.Import(ctx, state, false)
@@ -24,22 +25,10 @@ func (s *Stack) Unprotect(ctx context.Context) error {
 	return nil
 }
 
-// dataTypes are those of the resources with components.HoldsData.
-var dataTypes = []string{
-	"aws:autoscaling/group:Group", "aws:ebs/volume:Volume", "aws:ec2/networkInterface:NetworkInterface", "aws:ec2/vpc:Vpc",
-	"aws:s3/bucketV2:BucketV2", "digitalocean:index/droplet:Droplet", "digitalocean:index/spacesBucket:SpacesBucket",
-	"digitalocean:index/volume:Volume", "digitalocean:index/vpc:Vpc",
-}
-
-// isProtectedByDevctl leaves out a database that a program has put below the cluster.
-func isProtectedByDevctl(r stateResource) bool {
-	return strings.Contains(r.URN, components.TypePrefix) && slices.Contains(dataTypes, r.Type)
-}
-
-func unprotected(exported []byte) ([]byte, error) {
+func unprotected(exported []byte, types []string) ([]byte, error) {
 	return rewritten(exported, func(known []stateResource, saved []savedResource) []savedResource {
 		for i, r := range known {
-			if isProtectedByDevctl(r) {
+			if strings.Contains(r.URN, components.TypePrefix) && slices.Contains(types, r.Type) {
 				delete(saved[i], "protect")
 			}
 		}

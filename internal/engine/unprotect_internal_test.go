@@ -10,7 +10,8 @@ func TestUnprotectedKeepsOtherResources(t *testing.T) {
 	state, err := unprotected([]byte(`{"deployment": {"resources": [
 		{"urn": "urn:pulumi:prod::shop::devctl:index:Cluster$aws:ebs/volume:Volume::disk-data-1", "type": "aws:ebs/volume:Volume", "protect": true},
 		{"urn": "urn:pulumi:prod::shop::aws:ebs/volume:Volume::own", "type": "aws:ebs/volume:Volume", "protect": true},
-		{"urn": "urn:pulumi:prod::shop::devctl:index:Cluster$aws:rds/instance:Instance::orders", "type": "aws:rds/instance:Instance", "protect": true}]}}`))
+		{"urn": "urn:pulumi:prod::shop::devctl:index:Cluster$aws:rds/instance:Instance::orders", "type": "aws:rds/instance:Instance", "protect": true}]}}`),
+		[]string{"aws:ebs/volume:Volume"})
 	if err != nil {
 		t.Fatal(err)
 	}

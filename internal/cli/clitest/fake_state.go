@@ -87,7 +87,7 @@ func (s *fakeState) Forget() error {
 	return nil
 }
 
-func (s *fakeState) Unprotect(context.Context) error {
+func (s *fakeState) Unprotect(context.Context, []string) error {
 	s.note("unprotect")
 	return nil
 }

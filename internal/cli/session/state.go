@@ -24,7 +24,7 @@ type StateStore interface {
 	Export(ctx context.Context) ([]byte, error)
 	Import(ctx context.Context, data []byte, force bool) error
 	Remove(ctx context.Context) error
-	Unprotect(ctx context.Context) error
+	Unprotect(ctx context.Context, types []string) error
 	Forget() error
 	Unlock(ctx context.Context) error
 	Repair() (*engine.StateVersion, error)

@@ -8,10 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api/facts"
 	"devctl/internal/backup"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/clouds"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -194,7 +196,11 @@ func unprotect(ctx context.Context, sess *session.Session, stack string) error {
 	if err != nil {
 		return err
 	}
-	if err := state.Unprotect(ctx); err != nil {
+	var types []string
+	for _, name := range facts.Names() {
+		types = append(types, clouds.Driver(name).Protected...)
+	}
+	if err := state.Unprotect(ctx, types); err != nil {
 		return err
 	}
 

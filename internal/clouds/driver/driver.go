@@ -28,6 +28,8 @@ type Driver struct {
 	Policy func(project string, spec *stacks.Spec, changes bool) string
 	// Types describe resources in previews, by the last part of their type's name.
 	Types map[string]Type
+	// Protected are the types of the resources with components.HoldsData.
+	Protected []string
 	// Remedies say what to do about errors that a second run alone may not solve, by a part of their message.
 	Remedies map[string]string
 

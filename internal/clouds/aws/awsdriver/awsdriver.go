@@ -23,6 +23,10 @@ var Driver = driver.Driver{
 		client, err := newClient(ctx, spec.AWS.Region)
 		return Account{client}, err
 	},
+	Protected: []string{
+		"aws:autoscaling/group:Group", "aws:ebs/volume:Volume", "aws:ec2/networkInterface:NetworkInterface", "aws:ec2/vpc:Vpc",
+		"aws:s3/bucketV2:BucketV2",
+	},
 	Types:            types,
 	Remedies:         remedies,
 	CheckCredentials: checkCredentials,

@@ -26,7 +26,11 @@ var Driver = driver.Driver{
 	},
 	Types:    types,
 	Remedies: remedies,
-	Token:    driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
+	Protected: []string{
+		"digitalocean:index/droplet:Droplet", "digitalocean:index/spacesBucket:SpacesBucket", "digitalocean:index/volume:Volume",
+		"digitalocean:index/vpc:Vpc",
+	},
+	Token: driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
 	CheckAccount: func(ctx context.Context, _, token string, saved []driver.Resource) error {
 		return Account{API: newClient(token)}.CheckTeam(ctx, saved)
 	},
