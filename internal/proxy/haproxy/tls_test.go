@@ -115,7 +115,7 @@ func TestServerTLS(t *testing.T) {
 func TestFullBalancer(t *testing.T) {
 	t.Parallel()
 	for i, mode := range []string{"", api.TLSOptional} {
-		spec := api.BalancerSpec{Port: 17070 + i, StatsPort: 17072 + i, TLS: mode}
+		spec := api.BalancerSpec{Port: 17090 + i, StatsPort: 17092 + i, TLS: mode}
 		sock, conf, encryption := configure(t, spec)
 		text, err := os.ReadFile(conf)
 		if err != nil {
