@@ -14,6 +14,9 @@ import (
 // drainTime is how long requests of the old configuration may take before they no longer hold up a change.
 const drainTime = 3 * time.Second
 
+// passOnTime is when an old worker has enabled its successor, see waiting.lua. Its idle connections then lead there.
+const passOnTime = 300 * time.Millisecond
+
 // Loaded waits until the proxy works with its latest configuration, and only with this one. After a reload, this takes
 // a moment: the old workers still lead to instances that are about to end.
 func (p Proxy) Loaded(ctx context.Context) error {
@@ -32,14 +35,14 @@ func loaded(ctx context.Context, sock, config string, drain time.Duration) error
 	want := ConfigID(config)
 	var since time.Time // the old workers accept no connections
 	for {
-		busy, err := switched(ctx, sock, want)
+		connected, err := switched(ctx, sock, want)
 		switch {
 		case err == nil && since.IsZero():
 			since = time.Now()
 		case err != nil:
 			since = time.Time{}
 		}
-		if err == nil && (!busy || time.Since(since) >= drain) {
+		if err == nil && drained(ctx, connected, time.Since(since), drain) {
 			return nil
 		}
 		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
@@ -48,30 +51,42 @@ func loaded(ctx context.Context, sock, config string, drain time.Duration) error
 	}
 }
 
-// switched returns an error unless only a worker with the wanted configuration accepts connections. busy means that an old one
-// still has connections.
-func switched(ctx context.Context, sock, want string) (busy bool, err error) {
+// drained reports whether the old workers with connections no longer hold up a change.
+func drained(ctx context.Context, connected []worker, waited, limit time.Duration) bool {
+	if len(connected) == 0 || waited >= limit {
+		return true
+	}
+	if waited < passOnTime {
+		return false
+	}
+	busy, err := hasSession(ctx, connected, func(session) bool { return true })
+	return err == nil && !busy
+}
+
+// switched returns an error unless only a worker with the wanted configuration accepts connections. It returns the old
+// ones that still have connections.
+func switched(ctx context.Context, sock, want string) (connected []worker, err error) {
 	info, err := ask(ctx, sock, "@1 show info;quit")
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if loadedID(info) != want {
-		return false, errors.New("its worker has another configuration")
+		return nil, errors.New("its worker has another configuration")
 	}
 
 	old, err := oldWorkers(ctx, sock)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	for _, w := range old {
 		info, err := w.ask(ctx, "show info")
 		switch {
 		case err != nil || !strings.Contains(info, "\nStopping: "): // it has ended
 		case !strings.Contains(info, "\nStopping: 1\n"):
-			return false, fmt.Errorf("the old worker %s still accepts connections", w.pid)
+			return nil, fmt.Errorf("the old worker %s still accepts connections", w.pid)
 		case !strings.Contains(info, "\nCurrConns: 0\n"):
-			busy = true
+			connected = append(connected, w)
 		}
 	}
-	return busy, nil
+	return connected, nil
 }

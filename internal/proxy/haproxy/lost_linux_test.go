@@ -118,8 +118,8 @@ func linked(t *testing.T, uses ...string) (far machine, links map[string][]link)
 	}
 	connect("old")
 	poll.Until(t, "HAProxy has reloaded", func() error {
-		busy, err := switched(t.Context(), sock, ConfigID(config))
-		if err == nil && !busy {
+		connected, err := switched(t.Context(), sock, ConfigID(config))
+		if err == nil && len(connected) == 0 {
 			return errors.Join(errors.New("there is no old process"), proxy.Process.Signal(syscall.SIGUSR2))
 		}
 		return err

@@ -222,7 +222,7 @@ func TestReloadWithOpenConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	poll.Until(t, "the old worker stops", func() error {
-		if busy, err := switched(t.Context(), sock, ConfigID(config)); !busy {
+		if connected, err := switched(t.Context(), sock, ConfigID(config)); len(connected) == 0 {
 			return fmt.Errorf("no old worker has a connection: %v", err)
 		}
 		return nil

@@ -198,7 +198,7 @@ func (r *runningFront) awaitPassingOn(t *testing.T) {
 }
 
 // TestSlowVisitorsOutlastAReload connects before a reload, and sends the first request after it. The old process must
-// keep the connection, and use the new routes and the new patterns.
+// keep the connection, and use the new routes and the new patterns. The reload must not wait for such a connection.
 func TestSlowVisitorsOutlastAReload(t *testing.T) {
 	t.Parallel()
 	keys := api.File{Path: path.Join(path.Dir(ServicesConfig), "keys.acl"), Content: "revoked\n"}
@@ -212,7 +212,7 @@ func TestSlowVisitorsOutlastAReload(t *testing.T) {
 	encryption := front.encryption.Clone()
 	encryption.ServerName = "a.test"
 	var conns []net.Conn
-	for _, address := range []string{front.at["443"], front.at["443"], "127.0.0.1:17348"} {
+	for _, address := range []string{front.at["443"], front.at["443"], "127.0.0.1:17348", front.at["443"], "127.0.0.1:17348"} {
 		conn, err := net.Dial("tcp", address)
 		if err == nil && address == front.at["443"] {
 			encrypted := tls.Client(conn, encryption)
@@ -225,19 +225,30 @@ func TestSlowVisitorsOutlastAReload(t *testing.T) {
 		conns = append(conns, conn)
 	}
 
+	expect := func(i int, query, want string) {
+		t.Helper()
+		connected := func(context.Context, string, string) (net.Conn, error) { return conns[i], nil }
+		client := &http.Client{Transport: &http.Transport{DialContext: connected}}
+		if got := visit(client, "http://a.test/?"+query); !strings.HasPrefix(got, want) {
+			t.Errorf("connection %d got %q, want %q", i+1, got, want)
+		}
+	}
+
 	front.listeners[0].Instances = []Instance{after.Instance}
 	front.reload(t, with(after))
+	if err := loaded(t.Context(), front.socket, front.configure(t, with(after)), time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	expect(3, "revoked", "200 v2-a")
+	expect(4, "", "200 v2-a")
+
 	time.Sleep(drainTime) // the slow network
 	if err := SetPatterns(t.Context(), front.socket, front.here.Replace(keys.Path), []string{"granted"}); err != nil {
 		t.Fatal(err)
 	}
-	for i, c := range []struct{ query, want string }{{"granted", "200 v2-a"}, {"revoked", "403 "}, {"", "200 v2-a"}} {
-		connected := func(context.Context, string, string) (net.Conn, error) { return conns[i], nil }
-		client := &http.Client{Transport: &http.Transport{DialContext: connected}}
-		if got := visit(client, "http://a.test/?"+c.query); !strings.HasPrefix(got, c.want) {
-			t.Errorf("connection %d got %q, want %q", i+1, got, c.want)
-		}
-	}
+	expect(0, "granted", "200 v2-a")
+	expect(1, "revoked", "403 ")
+	expect(2, "", "200 v2-a")
 }
 
 // TestReleaseCountsRequestsOnce checks the metrics, to which both passes could add.
