@@ -90,6 +90,24 @@ func TestOnlyHostsLeadToARetiringInstance(t *testing.T) {
 	}
 }
 
+func TestARetiringInstancePublishesNoPort(t *testing.T) {
+	t.Parallel()
+	before := with(checked(1, "1"), func(d *api.Target) { d.Services[0].Ports[0].Published = 9300 })
+	publishes := func(a api.Assignment) bool {
+		return a.Unit == units.ServicesProxyName && strings.Contains(a.Files[0].Content, ":9300")
+	}
+	current := apply(nil, Assignments(before, nil))
+	if !slices.ContainsFunc(current, publishes) {
+		t.Fatal("no proxy has the port")
+	}
+
+	current = release(t, checked(1, "2"), current)
+
+	if len(retiring(current)) != 1 || slices.ContainsFunc(current, publishes) {
+		t.Errorf("%d instances retire, and the port is open: %t", len(retiring(current)), slices.ContainsFunc(current, publishes))
+	}
+}
+
 func TestEndOfRetirement(t *testing.T) {
 	t.Parallel()
 	d := checked(1, "2")

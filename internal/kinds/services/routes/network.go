@@ -98,7 +98,8 @@ func addInstance(s *mesh.Service, unit string, node netip.Addr, reach api.Instan
 
 	s.Address = address(reach.Address)
 	s.UDP = lists.Union(s.UDP, slices.Collect(maps.Keys(reach.UDP)))
-	s.Instances[at].Ports, s.Instances[at].Retiring = lists.Union(ports), reach.Retiring
+	s.Instances[at].Ports = lists.Union(ports)
+	s.Instances[at].Retiring = reach.Retiring
 }
 
 // currentMaps returns the different maps that nodes have.

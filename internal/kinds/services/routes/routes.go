@@ -88,6 +88,11 @@ func leaving(d api.Target, wanted []scheduler.Instance, current []api.Assignment
 		if s := d.Service(a.Service); s != nil && s.Auth != nil { // such a port would also lead to its new instances
 			lost = login.Unpublish(*s, lost)
 		}
+		if a.Retires() { // its deployment is complete, so a port that this has removed must be closed
+			for i := range lost {
+				lost[i].Published = 0
+			}
+		}
 		if !found || len(lost) > 0 {
 			service := api.Service{Name: a.Service, Ports: lost, Certificate: files[haproxy.CertificateFile(a.Service)]}
 			out = append(out, scheduler.Instance{Service: service, Number: a.Instance.Number, Node: node, Reach: *a.Instance})
