@@ -3,7 +3,6 @@
 package compose
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -100,13 +99,13 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 
 // readFiles reads the project's Compose files and variables, as input for Compose's library.
 func (l *reader) readFiles(spec *stacks.Spec) (details types.ConfigDetails, _ error) {
-	var first string
+	var names []string
 	for i := range spec.Services {
 		name, project := spec.ComposeFile(i)
 		if project != l.scope {
 			continue
 		}
-		first = cmp.Or(first, name)
+		names = append(names, filepath.Clean(name))
 
 		content, err := textfile.HeadOf(name)
 		if err != nil {
@@ -118,12 +117,18 @@ func (l *reader) readFiles(spec *stacks.Spec) (details types.ConfigDetails, _ er
 			return details, fmt.Errorf("find the Compose file of stack %q: %w", spec.Stack, err)
 		}
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: path, Content: content})
-		l.read(document{file: filepath.Clean(name)}, content)
 	}
 
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
-	l.environment(spec, filepath.Dir(first))
+	l.environment(spec, filepath.Dir(names[0]))
 	details.Environment = l.env
+
+	for i, file := range details.ConfigFiles {
+		l.read(document{file: names[i]}, file.Content)
+	}
+	if l.envFile != stacks.DefaultEnvFile {
+		l.refuseIncludedEnv()
+	}
 	if l.withinLimits() {
 		l.refuseFloods()
 	}

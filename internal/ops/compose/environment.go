@@ -54,9 +54,6 @@ func (l *reader) environment(spec *stacks.Spec, dir string) {
 	l.readSecrets(spec)
 	maps.Copy(l.env, l.secret)
 	l.readEnvFile(filepath.Join(dir, l.envFile))
-	if l.envFile != stacks.DefaultEnvFile {
-		l.refuseIncludedEnv()
-	}
 }
 
 // readLaptopFile reads the .env that the stack does not use, to recognize its values elsewhere.
@@ -95,7 +92,7 @@ func isFile(path string) bool {
 func (l *reader) readSecrets(spec *stacks.Spec) {
 	file, err := secretfile.Read(spec.SecretsFile())
 	if err != nil {
-		l.add(stacks.Problem{File: l.documents[0].file, Message: err.Error()})
+		l.add(stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()})
 		return
 	}
 	if len(file.Entries) == 0 {
@@ -160,7 +157,7 @@ func (l *reader) refuseIncludedEnv() {
 	}
 }
 
-// includeOf returns the first path of an item of include as it is written, and the .env that belongs to it.
+// includeOf returns the first path of an item of include, and the .env that belongs to it.
 func (d document) includeOf(item *yaml.Node) (path, envFile string) {
 	first := item
 	if item.Kind == yaml.MappingNode {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/compose-spec/compose-go/v2/template"
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/base/textfile"
@@ -63,6 +64,17 @@ func expandedSize(text string, sizeOf func(variable string) int) (int, error) {
 		}
 	}
 	return size, nil
+}
+
+// expandPath replaces the variables in a text that names another file, so that the limits apply to that file too.
+// Compose's library reports a text that is wrong, or too long for a path.
+func (l *reader) expandPath(n *yaml.Node) {
+	if size, err := expandedSize(n.Value, func(name string) int { return len(l.env[name]) }); err != nil || size > maxPath {
+		return
+	}
+	if text, err := template.SubstituteWithOptions(n.Value, l.env.Resolve, template.WithoutLogging); err == nil {
+		n.Value = text
+	}
 }
 
 // assignment matches a comment, or a name and its value in the format of .env.

@@ -62,6 +62,10 @@ func TestLimits(t *testing.T) {
 		"aliases of a list": {web + "x-a: &a [" + repeat("a,", 1000) + "]\nx-b: [" + repeat("*a,", 1000) + "]", nil,
 			"leads to more than 200000 keys and values"},
 		"extends": {web + "    user: " + large + "\n" + numbered("  s%d: {extends: web}\n", 400), nil, tooMuch},
+		"a variable names an included file": {"include: ['${NAME}.yml']",
+			texts{".env": "NAME=a", "a.yml": web + deep}, "a.yml:4:402: is nested more than 100 levels deep"},
+		"a default names an extended file": {"services: {app: {extends: {file: '${NAME:-a}.yml', service: web}}}",
+			texts{"a.yml": web + deep}, "a.yml:4:402: is nested more than 100 levels deep"},
 
 		"a large variable, often":   {variable(repeat("$A", 3000)), texts{".env": "A=" + large}, tooMuch},
 		"a large variable in ports": {web + "    ports: [" + repeat("$A", 3000) + "]", texts{".env": "A=" + large}, tooMuch},

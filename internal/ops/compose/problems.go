@@ -87,12 +87,14 @@ func (l *reader) read(d document, content []byte) {
 	l.noteUsesInFile(d.root)
 
 	for _, item := range valueAt(d.root, "include").Content {
+		eachScalar(item, l.expandPath)
 		if item.Kind == yaml.MappingNode {
 			item = valueAt(item, "path")
 		}
 		eachScalar(item, func(n *yaml.Node) { l.follow(document{file: d.resolve(n.Value), included: true, base: d.base}) })
 	}
 	for _, service := range valueAt(d.root, "services").Content {
+		eachScalar(valueAt(service, "extends"), l.expandPath)
 		if file := valueAt(service, "extends", "file").Value; file != "" {
 			l.follow(document{file: d.resolve(file), base: true})
 		}
