@@ -18,6 +18,7 @@ import (
 	"devctl/components"
 	devctlaws "devctl/components/aws"
 	"devctl/components/componentstest"
+	"devctl/internal/clouds"
 	"devctl/internal/clouds/program"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -255,6 +256,14 @@ func TestDataIsProtected(t *testing.T) {
 			p.check(p.run(tc.program))
 			if diff := cmp.Diff(tc.want, p.protected()); diff != "" {
 				t.Errorf("protected (-want +got):\n%s", diff)
+			}
+
+			for _, name := range p.protected() {
+				kind := p.Resources[name].TypeToken
+				provider, _, _ := strings.Cut(kind, ":")
+				if !slices.Contains(clouds.Driver(provider).Protected, kind) {
+					t.Errorf("destroy --unprotect would skip %s, of the type %s", name, kind)
+				}
 			}
 		})
 	}
