@@ -141,7 +141,7 @@ func builtImages(t *testing.T, more ...string) []string {
 // load copies the machine's devctl images, so that devctl does not need to build them.
 func (d *dockerd) load() {
 	d.t.Helper()
-	images := builtImages(d.t)
+	images := builtImages(d.t, "restic")
 	if len(images) == 0 {
 		return
 	}

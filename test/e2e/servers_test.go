@@ -151,7 +151,7 @@ func restoredServers(t *testing.T, s *stack) {
 	s.healthy(t, 5)
 	s.must(t, "backup", "save")
 	s.must(t, "etcd", "snapshot", "save", file)
-	s.must(t, "redis", "delete", "cache", "--yes")
+	s.must(t, "redis", "delete", "cache", "--yes", "--no-backup")
 	s.must(t, "redis", "create", "late")
 	before := runID.FindString(s.must(t, "redis", "connect", "late", "INFO").stdout)
 	poll.Until(t, "the leader has stored the list", func() error {
