@@ -110,7 +110,8 @@ func (b *bench) sendLayer() ([]string, error) {
 		if err := errors.Join(saveErr, firstErr, againErr, kept); err != nil {
 			return nil, err
 		}
-		sent, saved = append(sent, first-again), append(saved, save)
+		sent = append(sent, first-again)
+		saved = append(saved, save)
 	}
 	return timesRow("sending a layer of 300 MB", sent, "`docker save`", saved), nil
 }
@@ -130,7 +131,8 @@ func (b *bench) readLog() ([]string, error) {
 		if err := errors.Join(logErr, err); err != nil {
 			return nil, err
 		}
-		sizes, peaks = append(sizes, float64(len(log))/1e6), append(peaks, peak)
+		sizes = append(sizes, float64(len(log))/1e6)
+		peaks = append(peaks, peak)
 	}
 
 	mb := func(size float64) string { return fmt.Sprintf("%.0f MB", size) }
@@ -149,7 +151,7 @@ func (b *bench) checkManyServices() ([]string, error) {
 		text = fmt.Appendf(text, "  s%d: {image: %q, depends_on: [%s]}\n", i, appImage, strings.Join(earlier, ", "))
 	}
 	if err := os.WriteFile(filepath.Join(b.dir, "compose.yaml"), text, 0o644); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("write the Compose file: %w", err)
 	}
 
 	took, err := b.timeDevctl("config", "check")

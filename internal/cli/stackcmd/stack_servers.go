@@ -113,6 +113,7 @@ func decrypt(ctx context.Context, sess *session.Session, spec *stacks.Spec, copi
 	if !errors.As(err, new(*statecopy.LockedError)) {
 		return err
 	}
+
 	o, err := sess.EngineOptions(engine.Options{Stack: spec.Stack})
 	if err != nil {
 		return err
@@ -126,6 +127,7 @@ func decrypt(ctx context.Context, sess *session.Session, spec *stacks.Spec, copi
 			spec.Stack, secretfile.PassphraseVariable)
 		return ops.WithNext(err, whereIs, "stack passphrase")
 	}
+
 	err = fetched.Decrypt(ctx, engine.Passphrase{Options: o})
 	if errors.As(err, new(*statecopy.LockedError)) {
 		err = fmt.Errorf("that is not the passphrase of stack %q, nothing was changed", spec.Stack)

@@ -67,6 +67,7 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 		if err != nil {
 			return err
 		}
+
 		for _, f := range found {
 			details, err := c.API.ContainerInspect(ctx, f.ID)
 			if errdefs.IsNotFound(err) {
@@ -74,6 +75,7 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 			} else if err != nil {
 				return err
 			}
+
 			removed := details.State.Status == container.StateRemoving || details.State.Status == container.StateDead
 			moving := strings.HasSuffix(details.Name, movingSuffix)
 			nodes = append(nodes, Node{
@@ -90,6 +92,7 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 		}
 		return nil
 	})
+
 	slices.SortStableFunc(nodes, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 	return nodes, err
 }
@@ -231,11 +234,13 @@ func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old str
 		if len(disks) != len(dataDirs) {
 			return fmt.Errorf("its disks are missing: it has %v", details.Mounts)
 		}
+
 		if details.State.Running { // a start that failed while Docker shut down can leave a process without files and network
 			if err := c.API.ContainerKill(ctx, old, "KILL"); err != nil && !errdefs.IsConflict(err) {
 				return err
 			}
 		}
+
 		if strings.TrimPrefix(details.Name, "/") == name {
 			return c.API.ContainerRename(ctx, old, name+movingSuffix)
 		}
@@ -246,6 +251,7 @@ func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old str
 	if err != nil {
 		return "", err
 	}
+
 	etcd := ""
 	if g.Role == api.RoleMain {
 		etcd = ignition.EtcdJoin
@@ -301,6 +307,7 @@ func (c *Cloud) waitBooted(ctx context.Context, id string, settled func()) (boot
 		return boot{}, err
 	}
 	defer console.Close()
+
 	var seen boot
 	lines := bufio.NewScanner(console)
 	for lines.Scan() {
@@ -317,6 +324,7 @@ func (c *Cloud) waitBooted(ctx context.Context, id string, settled func()) (boot
 	if err := errors.Join(ctx.Err(), lines.Err()); err != nil {
 		return seen, err
 	}
+
 	// The console ends when the machine or Docker stops.
 	if details, err = c.API.ContainerInspect(ctx, id); err != nil {
 		return seen, err

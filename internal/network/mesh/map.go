@@ -98,6 +98,7 @@ func (m *Map) Allocate(nodes []netip.Addr, older ...Map) {
 			}
 		}
 	}
+
 	all := netip.MustParsePrefix(units.InstanceNetwork)
 	first, size := all.Addr().As4(), uint32(1)<<(32-all.Bits())
 	take := func(key string) netip.Addr {
@@ -108,6 +109,7 @@ func (m *Map) Allocate(nodes []netip.Addr, older ...Map) {
 		}
 		return had[key]
 	}
+
 	m.Nodes = map[netip.Addr]netip.Addr{}
 	for _, node := range nodes {
 		m.Nodes[node] = take(node.String())

@@ -137,6 +137,7 @@ func (c Catalog) Choose(ctx context.Context, name string, parts []backup.Part) (
 	if err != nil {
 		return none, err
 	}
+
 	i := slices.IndexFunc(all, func(b Stored) bool {
 		lacks := func(p backup.Part) bool { return !b.HasData(p) }
 		return (name == "" || b.Name == name) && !slices.ContainsFunc(parts, lacks)
@@ -151,12 +152,14 @@ func (c Catalog) Choose(ctx context.Context, name string, parts []backup.Part) (
 		err := fmt.Errorf("there is no backup %q of stack %q", name, c.Spec.Stack)
 		return none, ops.WithNext(err, "%s shows the names", "backup list")
 	}
+
 	b := all[i]
 	b.Selected = slices.DeleteFunc(b.Parts(), func(p backup.Part) bool { return len(parts) > 0 && !slices.Contains(parts, p) })
 	b.LastCopies = lastCopies(b.Info, all[i+1:])
 	if name != "" {
 		return b, nil
 	}
+
 	if err := CheckNoneNewer(unreadable, b.Name); err != nil {
 		return none, err
 	}

@@ -141,6 +141,7 @@ func (u Updates) installed(ctx context.Context, tracked []images.Image, update b
 			all[image.Name][name] = p.New
 		}
 	}
+
 	if local || update {
 		store, err := u.Store(u.Spec.NodeArchitecture())
 		if err != nil {
@@ -158,6 +159,7 @@ func (u Updates) installed(ctx context.Context, tracked []images.Image, update b
 			}
 		}
 	}
+
 	for _, image := range tracked {
 		if len(all[image.Name]) == 0 {
 			return nil, ops.WithNext(fmt.Errorf("the versions in the %s image of stack %q are not known", image.Name, u.Spec.Stack),

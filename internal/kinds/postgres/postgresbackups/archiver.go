@@ -44,11 +44,13 @@ func archiveAll(ctx context.Context, l kind.Leader) {
 	defer all.Wait()
 	archivers := map[string]*archiver{}
 	changed := wake.New()
+
 	for ; ctx.Err() == nil; changed.Wait(ctx, roundEvery/2) {
 		s, err := l.Look(ctx)
 		if err != nil {
 			continue
 		}
+
 		maps.DeleteFunc(archivers, func(_ string, a *archiver) bool { return a.ended.Load() })
 		var now states
 		for _, one := range running(s) {
@@ -62,6 +64,7 @@ func archiveAll(ctx context.Context, l kind.Leader) {
 				now = append(now, *state)
 			}
 		}
+
 		if !reflect.DeepEqual(now, key.In(s.Values)) {
 			if err := l.Publish(ctx, key.String(), now); err != nil {
 				l.Log.Warn("cannot store the state of PostgreSQL's backups, retrying", "error", err)

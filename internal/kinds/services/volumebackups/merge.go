@@ -62,11 +62,13 @@ func (m *merger) replaces() bool {
 
 // plan compares both sides as they are now. It replaces an earlier plan.
 func (m *merger) plan() error {
-	m.moves, m.hasDatabase = nil, false
+	m.moves = nil
+	m.hasDatabase = false
+
 	if m.path != "." && !m.isDatabase(m.path) { // pick cannot know that beforehand
 		for _, suffix := range sqliteSuffixes {
 			if err := m.staged.RemoveAll(m.path + suffix); err != nil && !errors.Is(err, syscall.ENAMETOOLONG) {
-				return err
+				return fmt.Errorf("delete an unpacked file: %w", err)
 			}
 		}
 	}

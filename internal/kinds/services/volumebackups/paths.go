@@ -66,8 +66,11 @@ func sendListing(w io.Writer, work string) error {
 		return fmt.Errorf("open the list of files: %w", err)
 	}
 	defer file.Close()
-	_, err = io.Copy(w, file)
-	return err
+
+	if _, err := io.Copy(w, file); err != nil {
+		return fmt.Errorf("send the list of files: %w", err)
+	}
+	return nil
 }
 
 // List does a job with that step, and returns the files.

@@ -191,8 +191,10 @@ func (s services) stopFor(ctx context.Context, lock string, users []user, do fun
 }
 
 func (s services) awaitStart(ctx context.Context, names []string) error {
-	_, err := s.output(ctx, "sh", append([]string{"-c", AwaitScript, "sh"}, names...)...)
-	return err
+	if _, err := s.output(ctx, "sh", append([]string{"-c", AwaitScript, "sh"}, names...)...); err != nil {
+		return fmt.Errorf("wait until the services have started: %w", err)
+	}
+	return nil
 }
 
 // AwaitScript waits until those of the units in the shell's arguments that are starting have a container. It gives up
@@ -211,7 +213,7 @@ func (s services) owing(ctx context.Context, command, names []string, do func() 
 	}
 	args := slices.Concat(command, names)
 	if err := os.WriteFile(s.owedFile, []byte(strings.Join(args, " ")), 0o600); err != nil {
-		return err
+		return fmt.Errorf("note what the services still need: %w", err)
 	}
 	failed := do()
 	if _, err := s.output(context.WithoutCancel(ctx), "systemctl", args...); err != nil {
