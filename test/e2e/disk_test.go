@@ -211,7 +211,7 @@ func (s *stack) complains(t *testing.T, problems ...string) {
 	})
 	note(t, "told within %v", time.Since(begun).Round(100*time.Millisecond))
 	poll.Until(t, "devctl status reports it", func() error {
-		text := s.run(t, "status").stdout.stdout
+		text := s.run(t, "status").stdout
 		for _, p := range append(problems, "Problems") {
 			if !strings.Contains(text, p) {
 				return fmt.Errorf("it does not say %q:\n%s", p, text)
