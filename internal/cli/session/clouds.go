@@ -15,7 +15,6 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
-	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/orphans"
 	"devctl/internal/ops/stackstate"
@@ -53,11 +52,15 @@ func (s *Session) AccessKey(ctx context.Context, key driver.Key) (id, secret str
 		if id, secret := s.Getenv(key.ID.Env), s.Getenv(key.Secret.Env); id != "" && secret != "" {
 			return id, secret, nil
 		}
-		const prefix = stacks.SecretNamespace + ":"
-		err = fmt.Errorf("there is no access key to %s: run %s for %s and %s", key.Service, s.Command("secrets set"),
-			strings.TrimPrefix(key.ID.Config, prefix), strings.TrimPrefix(key.Secret.Config, prefix))
+		err = s.missingKey(key)
 	}
 	return id, secret, err
+}
+
+func (s *Session) missingKey(key driver.Key) error {
+	const prefix = stacks.SecretNamespace + ":"
+	return fmt.Errorf("there is no access key to %s: run %s for %s and %s", key.Service, s.Command("secrets set"),
+		strings.TrimPrefix(key.ID.Config, prefix), strings.TrimPrefix(key.Secret.Config, prefix))
 }
 
 func (s *Session) findAccessKey(ctx context.Context, key driver.Key) (id, secret string, err error) {
@@ -74,7 +77,7 @@ func (s *Session) findAccessKey(ctx context.Context, key driver.Key) (id, secret
 	id, secret = cmp.Or(id, s.Getenv(key.ID.Env)), cmp.Or(secret, s.Getenv(key.Secret.Env))
 	id, secret = s.orDeployed(ctx, id, key.ID), s.orDeployed(ctx, secret, key.Secret)
 	if id == "" || secret == "" {
-		return "", "", ops.WithNext(errors.New("there is no access key to "+key.Service), s.Command("secrets list")+" shows what is missing")
+		return "", "", s.missingKey(key)
 	}
 	return id, secret, nil
 }

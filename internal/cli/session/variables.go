@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/ops/statecopy"
 	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
@@ -98,6 +100,9 @@ func (s *Session) openVariables(spec *stacks.Spec, file secretfile.File) (map[st
 	}
 	values, err := keys.Open(s.Hard, file)
 	if err != nil && !s.ofColleague(spec, err) {
+		if _, foreign := errors.AsType[variables.ForeignError](err); foreign && s.copiedSpec(spec.Stack) != nil {
+			err = fmt.Errorf("%w; if the stack has a new passphrase, `%s` asks for it", err, s.Command(statecopy.ImportCommand))
+		}
 		return values, err
 	}
 
