@@ -275,7 +275,7 @@ func TestPreviewAgainst(t *testing.T) {
 	said := strings.Join(strings.Fields(r.Out), " ")
 	for _, words := range []string{
 		"users notice an outage: clients need the endpoint's new port 7011: the old port 7010 closes, with all its connections ~ on 2 of the workers",
-		"- bind :7010 + bind :7011",
+		"- bind :7010 ssl crt /etc/devctl/services/haproxy.service/endpoint.pem + bind :7011 ssl crt ",
 	} {
 		if !strings.Contains(said, words) {
 			t.Errorf("the preview of another port does not say %q:\n%s", words, r.Out)

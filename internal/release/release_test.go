@@ -73,7 +73,7 @@ devctl -s arm preview --offline 2>&1 | grep "make arm64"
 rm ~/devctl-linux-amd64/cloud/etcd
 devctl -s prod preview --offline 2>&1 | grep "install devctl again"`)
 	script.Dir = dist
-	script.Env = []string{"HOME=" + home, "PATH=/usr/bin:/bin"} // without Go
+	script.Env = []string{"HOME=" + home, "PATH=/usr/bin:/bin", "DEVCTL_NO_DOWNLOADS=1"} // without Go
 	output, err := script.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v:\n%s", err, output)

@@ -71,6 +71,7 @@ func TestAWSDisks(t *testing.T) {
 	s.does("up with disks", up, v, slices.Concat(each("create Volume disk-%", data...), []string{"update RolePolicy data: policy"},
 		each("create SecurityGroupRule %-20000-29999", "data-instances-from-data", "worker-instances-from-data", "data-instances-from-worker", "data-instances-from-main"),
 		each("create SecurityGroupRule %-4789", "data-tunnel-from-data", "worker-tunnel-from-data", "data-tunnel-from-worker"),
+		each("create SecurityGroupRule %-volume-backups-from-main-9449", "data", "worker"),
 		each("create SecurityGroupRule %", "ec2-from-data", "worker-endpoint-from-data-7010", "worker-shards-from-data-7101-7103",
 			"worker-servers-from-data-30000-31999", "worker-tcp-30000-31999-from-"+clients))...)
 	s.knowsNothingElse("aws")
