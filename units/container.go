@@ -17,6 +17,7 @@ type Container struct {
 	Image      string   // reference of a local image; units never pull images
 	Entrypoint string   // program in the image
 	Args       []string // its arguments, each of which arrives as it is
+	Hostname   string   // or "" for that of the node
 	EnvFile    string   // file with its environment, written before each start, or ""
 	Reads      []string // paths mounted read-only
 	Writes     []string // paths mounted writable
@@ -59,6 +60,9 @@ func (c Container) options() options {
 	out.add("--cap-add", c.Capabilities...)
 	out.add("--stop-signal", "SIGTERM")
 	out.add("--stop-timeout", strconv.Itoa(c.Grace))
+	if c.Hostname != "" {
+		out.add("--hostname", c.Hostname)
+	}
 	if c.EnvFile != "" {
 		out.add("--env-file", c.EnvFile)
 	}

@@ -31,7 +31,7 @@ type host struct {
 type server struct {
 	unit, service, entrypoint  string
 	description, documentation string
-	reason                     string
+	reason, hostname           string
 	memory                     int64
 	args                       []string
 	files                      []File
@@ -44,6 +44,7 @@ func (h host) prometheus() kind.Unit {
 		unit: unit, service: servicePrometheus, entrypoint: "prometheus",
 		memory:      kind.Value[int64](h.d.Deployment, memorySetting),
 		description: "Prometheus", documentation: "https://prometheus.io/docs/prometheus/2.53/", reason: "keeps the stack's metrics",
+		hostname: "localhost", // it decides the moments of the scrapes, and both servers must agree on when an alarm ends
 		args: []string{
 			"--storage.tsdb.path=" + units.Data(unit),
 			fmt.Sprintf("--storage.tsdb.retention.time=%dd", kind.Value[int](h.d.Deployment, daysSetting)),
@@ -93,7 +94,7 @@ func (h host) alertmanager() kind.Unit {
 func (h host) run(p server) kind.Unit {
 	ref := h.d.Images.Ref(image)
 	s := units.Container{
-		Image: ref, Entrypoint: p.entrypoint, EnvFile: units.Config(p.unit, units.EnvironmentFile), Grace: 20,
+		Image: ref, Entrypoint: p.entrypoint, Hostname: p.hostname, EnvFile: units.Config(p.unit, units.EnvironmentFile), Grace: 20,
 		Args: append([]string{
 			"--config.file=" + units.Config(p.unit, configFile), "--web.config.file=" + units.Config(p.unit, webFile),
 			"--web.listen-address=" + kind.HostPort(h.Address, portOf(p.unit)),
