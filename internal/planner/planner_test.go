@@ -3,12 +3,14 @@ package planner
 import (
 	"fmt"
 	"math/rand"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"testing/quick"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -204,7 +206,7 @@ func TestProperties(t *testing.T) {
 			})
 			shuffled := slices.Clone(current)
 			r.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
-			if diff := cmp.Diff(ops, Assignments(mixed, shuffled)); diff != "" {
+			if diff := cmp.Diff(ops, Assignments(mixed, shuffled), cmpopts.EquateComparable(netip.AddrPort{})); diff != "" {
 				t.Errorf("seed %d: the order of the input changes the plan:\n%s", seed, diff)
 				return false
 			}
