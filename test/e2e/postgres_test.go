@@ -212,7 +212,8 @@ func TestPostgres(t *testing.T) {
 	})
 	s.step(t, "the primary's container is killed", func(t *testing.T, _ *stack) {
 		primary, _ := s.primary(t)
-		killPatroni(t, primary) // it may be back first, and lead again
+		killPatroni(t, primary)       // it may be back first, and lead again
+		s.must(t, "backup", "create") // it waits for a primary
 		s.recovered(t)
 	})
 	s.step(t, "the primaries leave a disk that fills", s.fillingDisk)

@@ -235,6 +235,7 @@ func replicatedServer(t *testing.T, s *stack) {
 	}
 	poll.Until(t, "all copies are in sync", whole)
 	docker(t, "exec", machine(show().Node), "sh", "-c", lose+kill)
+	s.must(t, "backup", "create") // it waits for the new primary
 	poll.Until(t, "the key is there after the loss of a disk", kept)
 
 	poll.Until(t, "all copies are in sync again", whole)

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
 	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/backups"
 )
 
 // Marker makes the present state of a server restorable.
@@ -95,13 +96,17 @@ func (m Marker) pointFor(ctx context.Context, d *backup.Draft, server api.Postgr
 }
 
 // flushInto is Flush, and then finds all files of the point in the place. It also returns the time of their base backup.
-func (m Marker) flushInto(ctx context.Context, place backup.LogReader, server api.PostgresServer) (_ wal.Point, base time.Time, _ error) {
+func (m Marker) flushInto(ctx context.Context, place backup.LogReader, server api.PostgresServer) (point wal.Point, base time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
-	point, err := m.Flush(ctx, server)
+	err = backups.ThroughFailover(ctx, time.After, func() (err error) {
+		point, err = m.Flush(ctx, server)
+		return err
+	})
 	if err != nil {
 		return point, base, err
 	}
+
 	plan, err := backup.PlanRestore(ctx, place, point)
 	return point, plan.Base.Time, err
 }

@@ -2,9 +2,11 @@ package postgresbackups
 
 import (
 	"context"
+	"io"
 
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 )
@@ -16,6 +18,17 @@ var Source = kind.BackupSource{
 		return keeper{Controller: c}.addPoints(ctx, d)
 	},
 	Download: downloadServers,
+	Away:     serversAway,
+}
+
+// serversAway returns the servers without a primary.
+func serversAway(s kind.State) (out []backup.Part) {
+	for _, one := range running(s) {
+		if _, found := one.Primary(); !found {
+			out = append(out, backup.PostgresPart.Named(one.Name))
+		}
+	}
+	return out
 }
 
 func downloadServers(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
@@ -30,14 +43,20 @@ func downloadServers(ctx context.Context, c kind.BackupClient, d *backup.Draft) 
 	if err != nil {
 		return err
 	}
+
 	download := func(server string) (wal.Point, error) {
-		answer, err := c.PostgresBase(ctx, server)
+		var answer io.ReadCloser
+		err := backups.ThroughFailover(ctx, c.After, func() (err error) {
+			answer, err = c.PostgresBase(ctx, server)
+			return err
+		})
 		if err != nil {
 			return wal.Point{}, err
 		}
 		defer answer.Close()
 		return codec.SaveBase(ctx, d.To, answer)
 	}
+
 	for _, server := range c.Assigned.Postgres {
 		if server.Deleted {
 			continue

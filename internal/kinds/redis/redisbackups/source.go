@@ -25,9 +25,6 @@ var Source = kind.BackupSource{
 	},
 }
 
-// failoverTime is how long the other parts of a backup wait for a cluster that cannot be copied.
-const failoverTime = 15 * time.Second
-
 func away(s kind.State) []backup.Part {
 	if _, err := stateOf(s).copyable(); err != nil {
 		return []backup.Part{backup.Cluster}
@@ -84,21 +81,7 @@ type cluster struct {
 
 // addTo copies the shards, or notes why that still fails after a failover would be done.
 func (c cluster) addTo(ctx context.Context, d *backup.Draft) {
-	err := c.copyShards(ctx, d)
-	if err == nil {
-		return
-	}
-	late := c.after(failoverTime)
-	for retry := true; retry && err != nil && !errors.As(err, new(lasting)); {
-		select {
-		case <-ctx.Done():
-			retry = false
-		case <-late:
-			retry = false
-		case <-c.after(time.Second):
-			err = c.copyShards(ctx, d)
-		}
-	}
+	err := backups.ThroughFailover(ctx, c.after, func() error { return c.copyShards(ctx, d) })
 	if err != nil {
 		d.Shards = nil
 		d.MissPart(backup.Cluster, err)

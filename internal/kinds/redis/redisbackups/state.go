@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/kinds/redis/redisservers"
@@ -54,15 +55,10 @@ func (s state) incompleteRestores() (out api.Conditions) {
 	return out
 }
 
-// lasting is a reason not to copy the cluster that a short wait does not end.
-type lasting struct{ error }
-
-func (l lasting) Unwrap() error { return l.error }
-
 // copyable is wholeShards for a backup. It also fails while the cluster only has a part of a restored backup.
 func (s state) copyable() ([]api.ShardStatus, error) {
 	if t := s.backups.Restore; halfRestored(t) {
-		return nil, lasting{onlyPart(t, "a new backup would be partial")}
+		return nil, backups.Lasting(onlyPart(t, "a new backup would be partial"))
 	}
 	return s.wholeShards()
 }
@@ -78,7 +74,7 @@ func (s state) wholeShards() ([]api.ShardStatus, error) {
 		return nil, nil
 	}
 	if r.Resharding != nil { // a key could leave one shard before its copy, and reach another one after its copy
-		return nil, lasting{errors.New("the Redis Cluster is " + r.Resharding.String())}
+		return nil, backups.Lasting(errors.New("the Redis Cluster is " + r.Resharding.String()))
 	}
 	if r.State != "ok" || len(r.Shards) != s.Deployment.Redis.Shards || r.SlotsAssigned != rediscluster.Slots {
 		return nil, fmt.Errorf("the Redis Cluster is incomplete: state %s, %d of %d primaries",

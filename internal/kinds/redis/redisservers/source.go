@@ -3,9 +3,11 @@ package redisservers
 import (
 	"context"
 	"io"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 )
 
@@ -13,7 +15,7 @@ import (
 var Source = kind.BackupSource{
 	Save: saveServers, Away: serversAway, Secrets: savedSecrets,
 	Download: func(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
-		addServers(ctx, d, c.Assigned.Servers, func(name string) (io.ReadCloser, error) { return c.ServerData(ctx, name) })
+		addServers(ctx, d, c.Assigned.Servers, c.After, func(name string) (io.ReadCloser, error) { return c.ServerData(ctx, name) })
 		return nil
 	},
 }
@@ -23,13 +25,23 @@ func saveServers(ctx context.Context, c kind.Controller, d *backup.Draft) error 
 	if err != nil {
 		return err
 	}
-	addServers(ctx, d, s.servers.Requested(), func(name string) (io.ReadCloser, error) { return openServer(ctx, c, name) })
+	addServers(ctx, d, s.servers.Requested(), time.After, func(name string) (io.ReadCloser, error) { return openServer(ctx, c, name) })
 	return nil
 }
 
-func addServers(ctx context.Context, d *backup.Draft, all []api.RedisServer, open func(string) (io.ReadCloser, error)) {
+// addServers copies each server. It waits for the failover of one that has replicas.
+func addServers(ctx context.Context, d *backup.Draft, all []api.RedisServer, after func(time.Duration) <-chan time.Time,
+	open func(string) (io.ReadCloser, error),
+) {
 	for _, one := range api.Saved(all) {
-		file, err := d.WriteEncrypted(ctx, func() (io.ReadCloser, error) { return open(one.Name) })
+		var file backup.File
+		err := backups.ThroughFailover(ctx, after, func() (err error) {
+			file, err = d.WriteEncrypted(ctx, func() (io.ReadCloser, error) { return open(one.Name) })
+			if err != nil && one.Replicas == 0 {
+				return backups.Lasting(err)
+			}
+			return err
+		})
 		if err != nil {
 			d.MissPart(backup.ServerPart.Named(one.Name), err)
 			continue
