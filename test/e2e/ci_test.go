@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -319,9 +320,12 @@ func (a *appRepository) promoted(t *testing.T, colour string) {
 	image := func(s *stack) string {
 		return docker(t, "exec", "devctl-"+s.name+"-worker-1", "podman", "ps", "--filter", "name=app-web", "--format", "{{.ImageID}}")
 	}
-	if staging, prod := image(a.staging), image(a.prod); staging == "" || staging != prod {
-		t.Errorf("staging runs the image %q, and production %q", staging, prod)
-	}
+	poll.Until(t, "the old instances have retired, and both stacks run one image", func() error {
+		if staging, prod := image(a.staging), image(a.prod); len(strings.Fields(staging)) != 1 || staging != prod {
+			return fmt.Errorf("staging runs %q, and production %q", staging, prod)
+		}
+		return nil
+	})
 }
 
 func wantAboveFold(t *testing.T, comment string, parts ...string) {
