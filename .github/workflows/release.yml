@@ -25,7 +25,7 @@ jobs:
     timeout-minutes: 60
     env:
       GH_TOKEN: ${{ github.token }}
-      GOTOOLCHAIN: go1.26.8
+      GOTOOLCHAIN: go1.27.5
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
       - run: make dist

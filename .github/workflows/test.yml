@@ -12,7 +12,7 @@ concurrency:
   group: test-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 env:
-  GOTOOLCHAIN: go1.26.8
+  GOTOOLCHAIN: go1.27.5
 jobs:
   test:
     runs-on: ubuntu-24.04
@@ -21,6 +21,9 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
+      - uses: actions/setup-node@53b83947a5a98c8d113130e565377fae1a50d02f # v6.3.0
+        with:
+          node-version-file: tools/package.json
       # Some tests create networks and mount disks, which needs root.
       - run: sudo --preserve-env=GOTOOLCHAIN env "PATH=$PATH" make lint test
   choose:
@@ -54,4 +57,7 @@ jobs:
         with:
           fetch-depth: 0 # for the base, and because the upgrade tests build the releases
           persist-credentials: false
+      - uses: actions/setup-node@53b83947a5a98c8d113130e565377fae1a50d02f # v6.3.0
+        with:
+          node-version-file: tools/package.json
       - run: sudo --preserve-env=GOTOOLCHAIN env "PATH=$PATH" make test-changed "BASE=origin/$GITHUB_BASE_REF" "RUN=$AREA"

@@ -19,11 +19,14 @@ const Header = "Devctl-Console"
 // pathSession answers GET with a Session.
 const pathSession = "/session"
 
-// reloadScript is the hash of the only script in index.html that is not a file.
-const reloadScript = "'sha256-4E5aCERlFVyv0A81pA18f/ykzc50GoctIKZqDIxo1EI='"
+// The hashes of the scripts in index.html that are not files.
+const (
+	reloadScript = "'sha256-4E5aCERlFVyv0A81pA18f/ykzc50GoctIKZqDIxo1EI='"
+	importMap    = "'sha256-DD3ClMHY+wjIqYh4J3qaAtm0OHtDMm6xJDiNZ6R7+1M='"
+)
 
 // policy lets the pages load only their own files, and turn no text into markup.
-const policy = "default-src 'none'; script-src 'self' " + reloadScript + "; " +
+const policy = "default-src 'none'; script-src 'self' " + reloadScript + " " + importMap + "; " +
 	"style-src 'self'; connect-src 'self'; font-src 'self'; img-src 'self' data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 

@@ -15,8 +15,8 @@ import (
 func TestLibrariesAreAsReleased(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{
-		"htm/LICENSE", "htm/dist/htm.umd.js",
-		"preact/LICENSE", "preact/dist/preact.umd.js", "preact/hooks/dist/hooks.umd.js",
+		"htm/LICENSE", "htm/dist/htm.mjs",
+		"preact/LICENSE", "preact/dist/preact.mjs", "preact/hooks/dist/hooks.mjs",
 		"uplot/LICENSE", "uplot/dist/uPlot.iife.min.js", "uplot/dist/uPlot.min.css",
 	} {
 		released, err := os.ReadFile("../../../tools/node_modules/" + file)

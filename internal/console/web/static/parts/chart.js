@@ -62,6 +62,6 @@ export function Chart({ title, points, format }) {
         ${format === percent && html`<small>of one processor</small>`}
         ${points[cursor] && html`<small>${dateAndTime(time * 1000)}</small>`}
       </figcaption>
-      <div ref=${box} style=${{ height }} role="img" aria-label="${title} over time"></div>
+      <div ref=${box} style=${{ height: `${height}px` }} role="img" aria-label="${title} over time"></div>
     </figure>`;
 }
