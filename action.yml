@@ -15,7 +15,7 @@ inputs:
     description: Tag or full commit ID to build. The default is the tag of the pinned version, such as v0.7.0.
   go:
     default: ""
-    description: Version of Go for the build, such as go1.26.8. Use the one that built your own devctl.
+    description: Version of Go for the build, such as go1.27.5. Use the one that built your own devctl.
   project:
     default: ""
     description: Folder with Pulumi.yaml. The default is the top of the repository.

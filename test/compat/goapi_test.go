@@ -232,7 +232,7 @@ func TestGoChanges(t *testing.T) {
 	version := func(t *testing.T, folder string, edits ...string) string {
 		dir, edit := t.TempDir(), strings.NewReplacer(edits...).Replace
 		check(t, os.CopyFS(dir, fstest.MapFS{
-			"go.mod":         {Data: []byte("module devctl\ngo 1.26")},
+			"go.mod":         {Data: []byte("module devctl\ngo 1.27")},
 			"lib/a.go":       {Data: []byte(`package lib; import "devctl/` + folder + `"; ` + edit(exposed))},
 			folder + "/a.go": {Data: []byte("package in; " + edit(hidden))},
 		}))

@@ -33,7 +33,7 @@ func TestUnnameable(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	check(t, os.CopyFS(dir, fstest.MapFS{
-		"go.mod":           {Data: []byte("module devctl\ngo 1.26")},
+		"go.mod":           {Data: []byte("module devctl\ngo 1.27")},
 		"internal/in/a.go": {Data: []byte("package in; type (Field int; Result int; Private int)")},
 		"lib/a.go": {Data: []byte(`package lib; import "devctl/internal/in"; type arg int
 			type T struct{ F []in.Field; p in.Private }; func (T) M(func(arg)) *in.Result { return nil }`)},

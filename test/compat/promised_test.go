@@ -72,7 +72,7 @@ func TestOnlyPromisedNamesAreDeclared(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	check(t, os.CopyFS(dir, fstest.MapFS{
-		"go.mod": {Data: []byte("module devctl\ngo 1.26")},
+		"go.mod": {Data: []byte("module devctl\ngo 1.27")},
 		"lib/a.go": {Data: []byte(`package lib
 			type Role string; const (Main Role = "main"; Port = 1)
 			type Node struct{ Role Role }; func (Node) Up() {}; func (Node) Down() {}

@@ -99,7 +99,7 @@ func newProject(t *testing.T) project {
 	text = longest.ReplaceAll(text, []byte("longest=(Test{Trouble,Services,Chaos})"))
 	text = together.ReplaceAll(text, []byte("together=(-p 1)"))
 	p.write("scripts/test", string(text))
-	p.write("go.mod", "module devctl\n\ngo 1.26\n")
+	p.write("go.mod", "module devctl\n\ngo 1.27\n")
 	p.write("docs/start.md", "")
 	p.copyOwners()
 	p.write(".gitignore", "/bin/\n")

@@ -1,7 +1,7 @@
 // Pebble has its own module, so that it does not change the libraries of the programs that users get.
 module devctl/tools/pebble
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/letsencrypt/pebble/v2/cmd/pebble
 

@@ -10,11 +10,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/parser"
-	"github.com/yuin/goldmark/text"
-	"github.com/yuin/goldmark/util"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
 )
 
 // indexFile is the manual's index. The text of each of its links is a term that finds the link's target.
@@ -82,11 +80,11 @@ type Source struct {
 // Load parses a manual.
 func Load(from Source) (*Manual, error) {
 	m := &Manual{}
-	markdown := newParser()
+	markdown := parser.New(parser.WithExtensions(extension.NewTableParser()))
 
 	if from.Changelog != nil {
 		page := &Topic{Name: "changelog", Part: parts[0], file: changelogFile, source: from.Changelog}
-		m.addPage(page, markdown.Parse(text.NewReader(from.Changelog)))
+		m.addPage(page, markdown.Parse(from.Changelog))
 	}
 
 	for _, part := range parts {
@@ -102,24 +100,12 @@ func Load(from Source) (*Manual, error) {
 			}
 
 			page := &Topic{Name: m.freeName(part, file), Part: part, file: file, source: source}
-			m.addPage(page, markdown.Parse(text.NewReader(source)))
+			m.addPage(page, markdown.Parse(source))
 		}
 	}
 
 	m.addTerms()
 	return m, nil
-}
-
-// newParser returns a parser for CommonMark with GitHub's tables.
-func newParser() parser.Parser {
-	const tablePriority = 200 // as in extension.Table
-
-	return parser.NewParser(
-		parser.WithBlockParsers(parser.DefaultBlockParsers()...),
-		parser.WithInlineParsers(parser.DefaultInlineParsers()...),
-		parser.WithParagraphTransformers(util.Prioritized(extension.NewTableParagraphTransformer(), tablePriority)),
-		parser.WithASTTransformers(util.Prioritized(extension.NewTableASTTransformer(), 0)),
-	)
 }
 
 // freeName returns the shortest name for a page that no earlier page has.
@@ -210,7 +196,7 @@ func (m *Manual) addTerms() {
 			link, ok := node.(*ast.Link)
 			if !ok {
 				visit(children(node))
-			} else if target := m.at(index.resolve(string(link.Destination))); target != nil {
+			} else if target := m.at(index.resolve(link.Destination.Value(index.source))); target != nil {
 				m.Terms = append(m.Terms, Term{Text: plainText(link, index.source), Topic: target})
 			}
 		}
@@ -246,12 +232,7 @@ func (m *Manual) first(matches func(*Topic) bool) *Topic {
 	return nil
 }
 
-func children(parent ast.Node) (all []ast.Node) {
-	for child := parent.FirstChild(); child != nil; child = child.NextSibling() {
-		all = append(all, child)
-	}
-	return all
-}
+func children(parent ast.Node) []ast.Node { return slices.Collect(parent.Children()) }
 
 // plainText returns the text of a node without markup.
 func plainText(node ast.Node, source []byte) string {
@@ -264,16 +245,16 @@ func plainText(node ast.Node, source []byte) string {
 
 		switch n := n.(type) {
 		case *ast.Text:
-			b.Write(n.Value(source))
+			b.WriteString(n.Value.Value(source))
 			if n.SoftLineBreak() || n.HardLineBreak() {
 				b.WriteByte(' ')
 			}
-		case *ast.FencedCodeBlock, *ast.CodeBlock:
-			b.Write(n.Lines().Value(source))
-		default:
-			if n.Type() == ast.TypeBlock {
-				b.WriteByte(' ')
-			}
+		case *ast.CodeSpan:
+			b.WriteString(n.Value.Value(source))
+		case *ast.CodeBlock:
+			b.Write(n.Value.Bytes(source))
+		case ast.BlockNode:
+			b.WriteByte(' ')
 		}
 		return ast.WalkContinue, nil
 	})

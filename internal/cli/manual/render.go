@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/yuin/goldmark/ast"
-	tableast "github.com/yuin/goldmark/extension/ast"
-	"github.com/yuin/goldmark/util"
+	"github.com/yuin/goldmark/v2/ast"
+	tableast "github.com/yuin/goldmark/v2/extension/ast"
 
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
@@ -60,10 +59,10 @@ func (r *renderer) block(node ast.Node, width int) []string {
 	switch node := node.(type) {
 	case *ast.Heading:
 		return []string{r.Style.Bold(strings.Repeat("#", node.Level) + " " + plainText(node, r.topic.source))}
-	case *ast.Paragraph, *ast.TextBlock:
+	case *ast.Paragraph:
 		return wrap(r.inline(node), width)
-	case *ast.FencedCodeBlock, *ast.CodeBlock:
-		code := strings.TrimRight(string(node.Lines().Value(r.topic.source)), "\n")
+	case *ast.CodeBlock:
+		code := strings.TrimRight(node.Value.Str(r.topic.source), "\n")
 		return indent(strings.Split(code, "\n"), "    ")
 	case *ast.List:
 		return r.list(node, width)
@@ -91,11 +90,12 @@ func (r *renderer) list(list *ast.List, width int) (lines []string) {
 
 // table returns aligned columns if they fit. Otherwise each row becomes a paragraph, with a line for each cell.
 func (r *renderer) table(table *tableast.Table, width int) []string {
-	var rows [][]string
-	for _, row := range children(table) {
-		rows = append(rows, lists.Map(children(row), r.inline))
+	cells := func(row ast.Node) []string { return lists.Map(children(row), r.inline) }
+	header := cells(table.FirstChild())
+	var body [][]string
+	if rows, ok := table.LastChild().(*tableast.TableBody); ok {
+		body = lists.Map(children(rows), cells)
 	}
-	header, body := rows[0], rows[1:]
 
 	grid := output.NewGrid(lists.Map(header, r.Style.Bold)...)
 	for _, row := range body {
@@ -140,22 +140,22 @@ func (r *renderer) inline(parent ast.Node) string {
 	for _, node := range children(parent) {
 		switch node := node.(type) {
 		case *ast.Text:
-			b.Write(util.ResolveEntityNames(util.UnescapePunctuations(node.Value(source))))
+			b.WriteString(node.Value.Value(source))
 			if node.SoftLineBreak() || node.HardLineBreak() {
 				b.WriteByte(' ')
 			}
 		case *ast.CodeSpan:
 			b.WriteString("`" + strings.ReplaceAll(plainText(node, source), " ", glue) + "`")
-		case *ast.Emphasis:
+		case *ast.Emphasis, *ast.Strong:
 			b.WriteString(eachWord(r.inline(node), r.Style.Bold))
 		case *ast.Link:
-			b.WriteString(r.inline(node) + r.note(string(node.Destination)))
+			b.WriteString(r.inline(node) + r.note(node.Destination.Value(source)))
 		case *ast.Image:
-			b.WriteString("Image: " + r.inline(node) + r.note(string(node.Destination)))
+			b.WriteString("Image: " + r.inline(node) + r.note(node.Destination.Value(source)))
 		case *ast.AutoLink:
-			b.Write(node.URL(source))
+			b.WriteString(node.Destination.Value(source))
 		case *ast.RawHTML:
-			b.Write(node.Segments.Value(source))
+			b.WriteString(node.Value.Value(source))
 		}
 	}
 	return b.String()
