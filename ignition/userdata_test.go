@@ -38,8 +38,8 @@ func bigConfig(t *testing.T, n int, random bool) []byte {
 	}
 	data, mode := "data:,"+text, 0o644
 	parsed.Storage.Files = append(parsed.Storage.Files, types.File{
-		Node:          types.Node{Path: "/etc/big"},
-		FileEmbedded1: types.FileEmbedded1{Mode: &mode, Contents: types.Resource{Source: &data}},
+		Path: "/etc/big",
+		Mode: &mode, Contents: types.Resource{Source: &data},
 	})
 	out, err := json.Marshal(parsed)
 	if err != nil {
@@ -165,17 +165,15 @@ func TestContentErrors(t *testing.T) {
 	t.Parallel()
 	gz, other := "gzip", "zstd"
 	for want, r := range map[string]types.Resource{
-		"decode a data URL: invalid data character":                  {Source: text("data:;base64,?")},
-		"decode a data URL: read the header of gzip: unexpected EOF": {Source: text("data:;base64,H4s="), Compression: &gz},
-		`decode a data URL: compression "zstd"`:                      {Source: text("data:,x"), Compression: &other},
+		"decode a data URL: invalid data character":                  {Source: new("data:;base64,?")},
+		"decode a data URL: read the header of gzip: unexpected EOF": {Source: new("data:;base64,H4s="), Compression: &gz},
+		`decode a data URL: compression "zstd"`:                      {Source: new("data:,x"), Compression: &other},
 	} {
 		if _, _, err := Content(r); err == nil || err.Error() != want {
 			t.Errorf("error = %v\nwant    %s", err, want)
 		}
 	}
 }
-
-func text(s string) *string { return &s }
 
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{"ignition":{"version":"3.3.0"}}`))

@@ -255,8 +255,7 @@ func TestParseReportsProblems(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			_, err := Parse("spec.yaml", []byte(tt.file), "local")
-			var problems *SpecError
-			if !errors.As(err, &problems) {
+			if _, ok := errors.AsType[*SpecError](err); !ok {
 				t.Fatalf("got error %v, want a *SpecError", err)
 			}
 			want := "spec.yaml:" + strings.ReplaceAll(tt.want, "\n", "\nspec.yaml:") + hintText

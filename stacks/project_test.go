@@ -136,8 +136,7 @@ func TestLoadMissingStack(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			_, err := tt.project.Load(tt.stack)
-			var missing *NotFoundError
-			if !errors.As(err, &missing) {
+			if _, ok := errors.AsType[*NotFoundError](err); !ok {
 				t.Fatalf("got error %v, want a *NotFoundError", err)
 			}
 			if !strings.HasSuffix(err.Error(), tt.want) {

@@ -84,7 +84,7 @@ func (r *recorder) NewResource(args pulumi.MockResourceArgs) (string, resource.P
 	id := "id of " + args.Name
 	outputs := args.Inputs.Copy()
 	text := resource.NewStringProperty
-	for name, value := range map[resource.PropertyKey]resource.PropertyValue{
+	maps.Copy(outputs, map[resource.PropertyKey]resource.PropertyValue{
 		"publicIp":      text("public address of " + args.Name),
 		"allocationId":  text("eipalloc-" + args.Name),
 		"arn":           text("arn of " + key),
@@ -94,9 +94,7 @@ func (r *recorder) NewResource(args pulumi.MockResourceArgs) (string, resource.P
 		"adminCert": text("PEM of admin.crt"), "adminKey": text("PEM of admin.key"),
 		"bootstrapCerts": byRole("PEM of bootstrap.crt of "), "bootstrapKeys": byRole("PEM of bootstrap.key of "),
 		"result": text("a password"),
-	} {
-		outputs[name] = value
-	}
+	})
 	return id, outputs, nil
 }
 

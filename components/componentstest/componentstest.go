@@ -3,6 +3,7 @@ package componentstest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -72,9 +73,7 @@ func (e *Engine) NewResource(args pulumi.MockResourceArgs) (string, resource.Pro
 		"arn": "ARN of " + key, "publicIp": "192.0.2.1", "ipAddress": "192.0.2.1", "latestVersion": 1,
 		"accessKey": "access", "secretKey": "secret",
 	})
-	for name, value := range args.Inputs {
-		outputs[name] = value
-	}
+	maps.Copy(outputs, args.Inputs)
 	return strings.ReplaceAll(key, " ", "-"), outputs, nil
 }
 

@@ -99,7 +99,7 @@ func TestChecks(t *testing.T) {
 
 func TestRestartsUntilItWorks(t *testing.T) {
 	t.Parallel()
-	c, k, begun := &checks{}, &checked{URLCheck: api.URLCheck{Tolerance: 2}}, time.Now()
+	c, k, begun := &checks{}, &checked{Tolerance: 2}, time.Now()
 	c.note(k, begun, nil)
 	var restarts []int
 	for minute := range 20 {
@@ -114,7 +114,7 @@ func TestRestartsUntilItWorks(t *testing.T) {
 
 func TestHangsAfterACrash(t *testing.T) {
 	t.Parallel()
-	k := &checked{URLCheck: api.URLCheck{Tolerance: 1}, healthy: true}
+	k := &checked{Tolerance: 1, healthy: true}
 	c := &checks{all: map[string]*checked{"app-web-1.service": k}}
 	c.judge("app-web-1.service", unitState{Active: "activating"})
 	if again, _ := c.note(k, time.Now().Add(2*minGrace), io.EOF); !again {

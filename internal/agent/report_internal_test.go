@@ -73,8 +73,8 @@ func TestRecord(t *testing.T) {
 	b.reporter()(kind.Report{Fill: func(r *api.NodeRecord) { r.Redis = []api.RedisInstance{{Shard: 1}} }})
 	b.reporter()(kind.Report{Fill: func(r *api.NodeRecord) { r.HoldsEndpoint = true }})
 	want := api.NodeRecord{
-		Identity: api.Identity{Stack: "local", Name: "data-1", Role: api.RoleData, Zone: "a", Address: "198.18.0.101"},
-		ID:       "0123", LastHeartbeat: time.Unix(1, 0).UTC(), Memory: 1,
+		Stack: "local", Name: "data-1", Role: api.RoleData, Zone: "a", Address: "198.18.0.101",
+		ID: "0123", LastHeartbeat: time.Unix(1, 0).UTC(), Memory: 1,
 	}
 	got := want
 	b.record(&got)

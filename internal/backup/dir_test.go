@@ -12,7 +12,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/api"
 	"devctl/internal/backup"
 )
 
@@ -128,7 +127,7 @@ func TestLastCopiesStay(t *testing.T) {
 	t.Parallel()
 	d := backup.Dir(t.TempDir())
 	server := func(name string, keys int64) []backup.Server {
-		return []backup.Server{{SavedServer: api.SavedServer{Name: name}, File: backup.File{Keys: keys, Size: int64(len(noKeys))}}}
+		return []backup.Server{{Name: name, Keys: keys, Size: int64(len(noKeys))}}
 	}
 	var want []backup.Info
 	for n, tc := range []struct {

@@ -35,7 +35,7 @@ func NewDraft(to Place, name string) (*Draft, error) {
 		return nil, err
 	}
 	return &Draft{
-		Info: Info{Name: name, Time: begun}, To: to,
+		Name: name, Time: begun, To: to,
 		Step: func(string) {}, Damaged: func(error) {}, Progress: func(int64, int64) {},
 	}, nil
 }

@@ -8,7 +8,7 @@ func TestLastArchiveWithDataStays(t *testing.T) {
 		latest Info
 		stays  bool
 	}{
-		"empty":   {Info{Archives: []Archive{{Name: "db", File: File{Empty: true}}}}, true},
+		"empty":   {Info{Archives: []Archive{{Name: "db", Empty: true}}}, true},
 		"missing": {Info{Missing: map[string]string{"db": "it is down"}}, true},
 		"filled":  {Info{Archives: filled}, false},
 		"removed": {Info{}, false},

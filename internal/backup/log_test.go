@@ -14,7 +14,7 @@ import (
 
 // base returns the entries of a base backup of some days ago.
 func base(days int) []wal.Entry {
-	point := wal.Point{Archive: wal.Archive{Server: "wiki", ID: "1", KeyID: "ab"}, Time: time.Now().UTC().AddDate(0, 0, -days).Truncate(time.Second)}
+	point := wal.Point{Server: "wiki", ID: "1", KeyID: "ab", Time: time.Now().UTC().AddDate(0, 0, -days).Truncate(time.Second)}
 	segment := wal.Segment{Timeline: 1, Number: uint64(1000 - 10*days)}
 	return []wal.Entry{{Point: point, Kind: wal.Piece, Segment: segment}, {Point: point, Kind: wal.Base, Segment: segment, Number: 1}}
 }

@@ -202,7 +202,7 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 	}
 	for _, value := range append(values, c.secret) {
 		// Check every line of a secret configuration, except the header and footer lines of PEM.
-		for _, line := range strings.Fields(value) {
+		for line := range strings.FieldsSeq(value) {
 			if len(line) > 20 && !strings.HasPrefix(line, "{") && strings.Contains(data, line) {
 				t.Errorf("the plan has a secret in it: %q", line)
 			}

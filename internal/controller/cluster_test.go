@@ -25,7 +25,6 @@ import (
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/nodeauth"
-	"devctl/internal/controller/server"
 	"devctl/internal/controller/snapshots"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
@@ -342,5 +341,5 @@ var testSecrets = map[string]string{
 // registry returns the users of nodes, as a controller without its loops has them.
 func (c *cluster) registry() *nodeauth.Registry {
 	db := &store.Store{Etcd: c.etcd(c.load("controller")), Mains: c.mains, Log: slog.New(slog.DiscardHandler)}
-	return &nodeauth.Registry{Backend: server.Backend{Store: db}}
+	return &nodeauth.Registry{Store: db}
 }

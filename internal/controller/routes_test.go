@@ -40,7 +40,7 @@ func TestWritingRoutesDeclareTheirChanges(t *testing.T) {
 func TestChangedData(t *testing.T) {
 	t.Parallel()
 	d := api.Deployment{Apps: api.Apps{Names: []string{"shop", "wiki"}}, Services: []api.Service{
-		{Name: "shop-web", Postgres: "shop", ServerLink: api.ServerLink{Server: "shop"}},
+		{Name: "shop-web", Postgres: "shop", Server: "shop"},
 		{Name: "shop-files", Volumes: []api.Volume{{Name: "shop"}}},
 	}}
 	const body = `{"name": "shop", "names": ["shop"], "volumes": [{"name": "shop"}], ` +

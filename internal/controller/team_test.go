@@ -33,9 +33,7 @@ func TestOperatorDeploys(t *testing.T) {
 	d.Redis.Shards, d.Redis.Replicas, d.Balancer.Instances = 1, 0, 1
 	startAgents(t, c, d.Nodes)
 	secrets := map[string]string{api.SecretServiceKey: "key", api.SecretVariablesKey: "own"}
-	for name, secret := range testSecrets {
-		secrets[name] = secret
-	}
+	maps.Copy(secrets, testSecrets)
 	deploy := func(base string) (string, error) {
 		answer, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: secrets, Base: base})
 		return answer.Revision, err

@@ -31,7 +31,7 @@ type disk struct {
 
 // diskAt returns the disk that the unit names.
 func diskAt(dir string, get getter) (disk, error) {
-	d := disk{Disk: api.Disk{ID: get(units.KeyDisk), Device: get(units.KeyDiskDevice)}, dir: dir}
+	d := disk{ID: get(units.KeyDisk), Device: get(units.KeyDiskDevice), dir: dir}
 	c, err := newCloud(get)
 	if c != nil {
 		d.attach = func(ctx context.Context) error { return c.Attach(ctx, d.ID) }

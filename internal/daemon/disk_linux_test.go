@@ -41,7 +41,7 @@ func blankDisk(t *testing.T) (d disk, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d = disk{Disk: api.Disk{ID: "vol-1", Device: device}, dir: filepath.Join(t.TempDir(), "volumes"), unused: true}
+	d = disk{ID: "vol-1", Device: device, dir: filepath.Join(t.TempDir(), "volumes"), unused: true}
 	t.Cleanup(func() {
 		_ = unix.Unmount(d.dir, unix.MNT_DETACH)
 		_ = held.Close()
@@ -127,7 +127,7 @@ func TestWrongDisks(t *testing.T) {
 // TestWaitForDisk lets the cloud refuse the disk while the previous machine has it.
 func TestWaitForDisk(t *testing.T) {
 	t.Parallel()
-	d, calls := disk{Disk: api.Disk{Device: filepath.Join(t.TempDir(), "device")}}, 0
+	d, calls := disk{Device: filepath.Join(t.TempDir(), "device")}, 0
 	synctest.Test(t, func(t *testing.T) {
 		d.attach = func(context.Context) error { return errors.New("VolumeInUse") }
 		wantError(t, d.wait(t.Context()), "VolumeInUse")

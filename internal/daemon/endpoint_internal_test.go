@@ -18,7 +18,6 @@ import (
 	"devctl/api"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/aws/awsnode"
-	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/clouds/digitalocean/donode"
 	"devctl/internal/proxy/endpoint"
 	"devctl/test/poll"
@@ -103,7 +102,7 @@ func TestClaim(t *testing.T) {
 			return awsnode.Cloud{Client: aws.Client{Metadata: aws.Metadata{Base: base}, Endpoint: func(string) string { return base }}}
 		},
 		"digitalocean": func(base string) cloud {
-			return donode.Cloud{Metadata: digitalocean.Metadata{Base: base}, API: base}
+			return donode.Cloud{Base: base, API: base}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

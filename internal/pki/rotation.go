@@ -91,9 +91,9 @@ func (a Authorities) Advance(now time.Time) (Authorities, error) {
 	signer, other := b.split()
 	switch b.Phase() {
 	case Added:
-		return Authorities{Pair: Pair{Cert: string(other + signer), Key: a.NextKey}}, nil
+		return Authorities{Cert: string(other + signer), Key: a.NextKey}, nil
 	case Switched:
-		return Authorities{Pair: Pair{Cert: string(signer), Key: a.Key}}, nil
+		return Authorities{Cert: string(signer), Key: a.Key}, nil
 	}
 	old, err := a.certificate()
 	if err != nil {
@@ -105,5 +105,5 @@ func (a Authorities) Advance(now time.Time) (Authorities, error) {
 	if err != nil {
 		return Authorities{}, err
 	}
-	return Authorities{Pair: Pair{Cert: a.Cert + next.Cert, Key: a.Key}, NextKey: next.Key}, nil
+	return Authorities{Cert: a.Cert + next.Cert, Key: a.Key, NextKey: next.Key}, nil
 }

@@ -96,7 +96,7 @@ func TestElasticBalancers(t *testing.T) {
 				after[op.Assignment.Node] = op.Kind == Put
 			}
 			want := map[string]bool{}
-			for _, w := range strings.Fields(tc.want) {
+			for w := range strings.FieldsSeq(tc.want) {
 				want[all[w].Name] = true
 			}
 			for name, has := range after {

@@ -126,7 +126,7 @@ func TestNext(t *testing.T) {
 			delete(o.Live, "data-4")
 			o.Lagging = []string{api.ServiceRedis}
 			for node, shards := range map[string][]int{"data-1": {1, 3}, "data-2": {1}, "data-3": {3}} {
-				record := api.NodeRecord{Identity: api.Identity{Name: node}}
+				record := api.NodeRecord{Name: node}
 				for _, shard := range shards {
 					record.Redis = append(record.Redis, api.RedisInstance{Shard: shard, Copy: api.CopyDisk})
 				}

@@ -12,7 +12,7 @@ import (
 // fleet returns a deployment with ten instances for each worker. They have checks, and start before their predecessors stop.
 func fleet(workers, ports int, image string) api.Target {
 	d := api.Target{
-		Deployment: api.Deployment{Images: api.ServiceImages{HAProxy: "haproxy:1", Source: "s3://bucket/images"}},
+		Images: api.ServiceImages{HAProxy: "haproxy:1", Source: "s3://bucket/images"},
 	}
 	for i := range workers {
 		d.Nodes = append(d.Nodes, api.Identity{Name: fmt.Sprint("worker-", i+1), Role: api.RoleWorker, Zone: fmt.Sprint(i % 3), Address: fmt.Sprintf("10.0.%d.%d", i/200, 1+i%200)})

@@ -68,8 +68,8 @@ func TestStrandedReplica(t *testing.T) {
 		now := healthy(current)
 		now.Lagging = []string{api.ServiceRedis}
 		now.Records = kind.Nodes{
-			{Identity: api.Identity{Name: "data-1"}, Redis: []api.RedisInstance{{Shard: 1, Slots: 16384}}},
-			{Identity: api.Identity{Name: "data-2"}, Redis: []api.RedisInstance{{Shard: 1}}},
+			{Name: "data-1", Redis: []api.RedisInstance{{Shard: 1, Slots: 16384}}},
+			{Name: "data-2", Redis: []api.RedisInstance{{Shard: 1}}},
 		}
 		ops := Assignments(valkey, current)
 		if diff := cmp.Diff(want, short(Next(ops, current, now))); diff != "" {

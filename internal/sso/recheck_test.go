@@ -88,7 +88,7 @@ func signInTwice(l *lab, p *provider) user {
 // TestPrivateAccountOfAnOlderSession has a session from a release that did not read the claim hd.
 func TestPrivateAccountOfAnOlderSession(t *testing.T) {
 	t.Parallel()
-	old := Session{Person: Person{Email: "alice@example.com"}}
+	old := Session{Email: "alice@example.com"}
 	for hd, ends := range map[string]bool{`"example.com"`: false, "null": true} {
 		now := Provider{Issuer: google}.person(claims{"email": []byte(`"alice@example.com"`), "hd": []byte(hd)})
 		if reason := (verdict{person: now}).whyEnds(old, time.Now()); (reason != "") != ends {

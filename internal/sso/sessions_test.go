@@ -16,16 +16,16 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 func TestOldestSessionsEnd(t *testing.T) {
 	t.Parallel()
 	var s Sessions
-	bob := s.add(Session{Person: Person{Name: "bob"}}, noon)
+	bob := s.add(Session{Name: "bob"}, noon)
 	var newest Session
 	for range maxOwnSessions + 5 {
-		newest = s.add(Session{Person: Person{Name: "alice"}}, noon.Add(-time.Hour)) // the clock of another controller
+		newest = s.add(Session{Name: "alice"}, noon.Add(-time.Hour)) // the clock of another controller
 	}
 	if len(s.All) != maxOwnSessions+1 || s.All[0].Number != bob.Number || newest.Number != bob.Number+maxOwnSessions+5 {
 		t.Errorf("after many logins of one user: %+v", s)
 	}
 	for i := range 40 {
-		newest = s.add(Session{Person: Person{Name: fmt.Sprint(i)}, Grant: Grant{RefreshToken: strings.Repeat("x", 30<<10)}}, noon)
+		newest = s.add(Session{Name: fmt.Sprint(i), Grant: Grant{RefreshToken: strings.Repeat("x", 30<<10)}}, noon)
 	}
 	if text, _ := json.Marshal(s); len(text) > maxSessionBytes || len(s.All) < 15 || s.All[len(s.All)-1].Number != newest.Number {
 		t.Errorf("%d sessions have %d bytes", len(s.All), len(text))
@@ -54,8 +54,8 @@ func TestTidy(t *testing.T) {
 	} {
 		end := noon.Add(time.Hour)
 		s := Sessions{Home: "wiki.test", Links: []Link{{Access: alice, Expires: end}}, All: []Session{
-			{Person: Person{Name: "alice"}, Expires: end, Access: alice},
-			{Person: Person{Name: "bob"}, Expires: end, Grant: Grant{Issuer: "https://id.test", ClientID: "1"}},
+			{Name: "alice", Expires: end, Access: alice},
+			{Name: "bob", Expires: end, Grant: Grant{Issuer: "https://id.test", ClientID: "1"}},
 		}}
 		shared := s
 		_, changed := s.Tidy(c.site, []api.Access{c.user}, c.now)

@@ -159,7 +159,7 @@ func TestSSHKeysAreUploadedOnce(t *testing.T) {
 	opened, err := p.Account(t.Context(), "")
 	check(t, err)
 	for range 2 {
-		check(t, cloudaccount.Update{Change: driver.Change{Spec: p.Spec}, Account: opened, Say: t.Logf}.Prepare(t.Context()))
+		check(t, cloudaccount.Update{Spec: p.Spec, Account: opened, Say: t.Logf}.Prepare(t.Context()))
 	}
 	if keys := account.SSHKeys(s.world); len(keys) != 1 || keys[0].PublicKey+" "+keys[0].Name != p.Spec.SSHKeys[0] {
 		t.Errorf("the account has %v", keys)

@@ -159,7 +159,7 @@ func (s *stack) refusal(v setting, change func(*cloudaccount.Update)) string {
 	opened, err := left.Account(s.t.Context(), left.Spec, "")
 	check(s.t, err)
 
-	update := cloudaccount.Update{Change: driver.Change{Spec: left.Spec}, Account: opened, Say: s.t.Logf}
+	update := cloudaccount.Update{Spec: left.Spec, Account: opened, Say: s.t.Logf}
 	if change != nil {
 		change(&update)
 	}

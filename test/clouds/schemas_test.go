@@ -174,12 +174,12 @@ func collect(into map[string]string, path string, typ reflect.Type) {
 		collect(into, path+"[]", typ.Elem())
 	case reflect.Struct:
 		kind = "object"
-		for i := range typ.NumField() {
-			name := typ.Field(i).Tag.Get("pulumi")
+		for field := range typ.Fields() {
+			name := field.Tag.Get("pulumi")
 			if path != "" {
 				name = path + "." + name
 			}
-			collect(into, name, typ.Field(i).Type)
+			collect(into, name, field.Type)
 		}
 	case reflect.Interface:
 		if kind = "any"; typ == reflect.TypeFor[pulumi.AssetOrArchive]() {

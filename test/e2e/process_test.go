@@ -116,7 +116,7 @@ func (p *process) engines() []int {
 	var pids []int
 	for _, list := range lists {
 		children, _ := os.ReadFile(list) // a thread that has exited has none
-		for _, child := range strings.Fields(string(children)) {
+		for child := range strings.FieldsSeq(string(children)) {
 			name, _ := os.ReadFile(filepath.Join("/proc", child, "comm"))
 			if pid, err := strconv.Atoi(child); err == nil && strings.TrimSpace(string(name)) == "pulumi" {
 				pids = append(pids, pid)

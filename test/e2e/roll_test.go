@@ -137,7 +137,7 @@ func (s *stack) watchElections(t *testing.T) *elections {
 		read := map[string]bool{}
 		for ctx.Err() == nil {
 			out, _ := exec.CommandContext(ctx, "docker", "ps", "--quiet", "--filter", "label=devctl.stack="+s.name, "--filter", "label=devctl.role=data").Output()
-			for _, id := range strings.Fields(string(out)) {
+			for id := range strings.FieldsSeq(string(out)) {
 				if !read[id] {
 					read[id] = true
 					reading.Go(func() { e.read(ctx, id) })

@@ -313,7 +313,7 @@ func (s *stack) secrets(t *testing.T) *needles {
 		n.add(t, name, text)
 	}
 	for _, machine := range s.complete(t).Nodes {
-		for _, key := range strings.Fields(docker(t, "exec", machine.ID, "find", api.NodePKIDir, "-name", "*.key")) {
+		for key := range strings.FieldsSeq(docker(t, "exec", machine.ID, "find", api.NodePKIDir, "-name", "*.key")) {
 			n.add(t, machine.Name+" "+filepath.Base(key), docker(t, "exec", machine.ID, "cat", key))
 		}
 	}

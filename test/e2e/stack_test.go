@@ -473,7 +473,7 @@ func (s *stack) started(t *testing.T) map[string]string {
 		for _, u := range n.Units {
 			show = append(show, u.Name)
 		}
-		for _, unit := range strings.Split(docker(t, show...), "\n\n") {
+		for unit := range strings.SplitSeq(docker(t, show...), "\n\n") {
 			id, _ := strings.CutPrefix(unit[strings.Index(unit, "Id="):], "Id=")
 			name, _, _ := strings.Cut(id, "\n")
 			all[n.Name+" "+name] = unit
@@ -507,7 +507,7 @@ func (s *stack) labelled(t *testing.T) []string {
 		"network":   docker(t, "network", "ls", "--quiet", "--filter", filter),
 		"volume":    docker(t, "volume", "ls", "--quiet", "--filter", filter),
 	} {
-		for _, id := range strings.Fields(list) {
+		for id := range strings.FieldsSeq(list) {
 			all = append(all, kind+" "+id)
 		}
 	}
@@ -528,7 +528,7 @@ func (s *stack) removeContainers(t *testing.T) {
 			docker(t, kind, "rm", id)
 		}
 	}
-	for _, volume := range strings.Fields(docker(t, "volume", "ls", "--quiet", "--filter", "label=devctl.backups="+s.name)) {
+	for volume := range strings.FieldsSeq(docker(t, "volume", "ls", "--quiet", "--filter", "label=devctl.backups="+s.name)) {
 		docker(t, "volume", "rm", volume) // backups outlive the stack
 	}
 }

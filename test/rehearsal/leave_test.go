@@ -50,7 +50,7 @@ func (s *scenario) leave() {
 	_, err := lan.Follow(append([]string{"recover"}, flags...)...)
 	s.Check(err)
 
-	own := &scenario{Lab: s.Lab, size: size{mains: 1}}
+	own := &scenario{Lab: s.Lab, mains: 1}
 	own.waitHealthy()
 	s.Until("the wiki's row and file", own.checkWiki)
 	s.Until("the volume", own.checkVolume)

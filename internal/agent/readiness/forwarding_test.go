@@ -34,7 +34,7 @@ func TestForwarding(t *testing.T) {
 		"the program has closed it":    {hosted, loopback, []Answer{Open, Refused, Refused}, running},
 		"the program is slow to serve": {hosted, open, []Answer{Open, Silent, Silent}, running},
 	} {
-		node := &knocked{container: container{listeners: listenOn(c.listener)}}
+		node := &knocked{listeners: listenOn(c.listener)}
 		forwarding := &Forwarding{Ports: node}
 		var got api.UnitStatus
 		now := noon

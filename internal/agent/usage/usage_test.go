@@ -49,7 +49,7 @@ func TestRead(t *testing.T) {
 			root[cgroups+"/"+file] = &fstest.MapFile{Data: []byte(text)}
 		}
 		want := api.NodeUsage{
-			Usage: api.Usage{CPU: 9 * time.Second, Memory: 4096}, Uptime: 60500 * time.Millisecond, Processors: runtime.NumCPU(),
+			CPU: 9 * time.Second, Memory: 4096, Uptime: 60500 * time.Millisecond, Processors: runtime.NumCPU(),
 			Units: map[string]api.Usage{"app-web-1.service": {CPU: 2 * time.Second, Memory: 200}}, Commands: 1,
 		}
 		if root["proc/meminfo"] != nil {

@@ -6,7 +6,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/session"
-	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/cloudaccount"
@@ -58,7 +57,7 @@ func prepareBackupBucket(ctx context.Context, sess *session.Session, deployment 
 	}
 
 	update := cloudaccount.Update{
-		Change:  driver.Change{Spec: spec},
+		Spec:    spec,
 		Project: spec.ProjectName,
 		New:     isNew,
 		Account: account,

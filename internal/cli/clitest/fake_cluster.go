@@ -131,7 +131,7 @@ func (c *fakeCluster) CreateRedis(_ context.Context, req api.RedisServerRequest)
 	if c.Refuse != nil {
 		return api.RedisServerStatus{}, c.Refuse
 	}
-	made := api.RedisServerStatus{RedisServer: api.RedisServer{Name: req.Name, Memory: req.Memory, Port: c.ServerPort, Created: Time}, State: api.ServerStarting, Password: "geheim"}
+	made := api.RedisServerStatus{Name: req.Name, Memory: req.Memory, Port: c.ServerPort, Created: Time, State: api.ServerStarting, Password: "geheim"}
 	running := made
 	running.State, running.Node = api.ServerRunning, "worker-1"
 	if req.Replicas != nil {
@@ -226,7 +226,7 @@ func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	return api.Assigned{
 		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Live: c.Live,
 		Project: c.Project, Repository: c.Repository, Commit: c.Commit,
-		StackFacts: api.StackFacts{Volumes: c.Volumes, Servers: c.Requested},
+		Volumes: c.Volumes, Servers: c.Requested,
 	}, c.Deaf
 }
 

@@ -26,8 +26,8 @@ func TestHistoryNamesSources(t *testing.T) {
 	commit := api.Commit{Hash: strings.Repeat("1a", 20), Dirty: true}
 	history := api.History{Services: v1, Stopped: []string{"web"}, Releases: []api.Release{
 		{Number: 1, Services: v1},
-		{Number: 2, Services: v2, Time: clitest.Time.Add(-time.Hour), Source: api.Source{User: "ci", Commit: commit}},
-		{Number: 3, Services: v1, Time: clitest.Time, Source: api.Source{User: "admin", Caller: "alice on laptop", RollbackTo: 1}},
+		{Number: 2, Services: v2, Time: clitest.Time.Add(-time.Hour), User: "ci", Commit: commit},
+		{Number: 3, Services: v1, Time: clitest.Time, User: "admin", Caller: "alice on laptop", RollbackTo: 1},
 	}}
 	w := clitest.NewWorld(t)
 	dial := w.Fake.Dial

@@ -21,7 +21,7 @@ func TestDeploymentNotice(t *testing.T) {
 		folder + "app-cache_redis-1.service/file-1":   {diff.File, NoticeNothing},
 		"devctl-image-redis.service":                  {diff.Unit, NoticeNothing},
 	} {
-		changed := []Config{{Parts: []Part{{Change: diff.Change{Op: diff.Changed, Kind: tc.kind, Name: name, Before: "port 1\n", After: "port 2\n"}}}}}
+		changed := []Config{{Parts: []Part{{Op: diff.Changed, Kind: tc.kind, Name: name, Before: "port 1\n", After: "port 2\n"}}}}
 		if got, why := deploymentNotice(changed, 1); got != tc.want {
 			t.Errorf("a change of %s: %v, want %v: %s", name, got, tc.want, why)
 		}

@@ -275,8 +275,7 @@ func TestEveryFieldIsDocumented(t *testing.T) {
 				return
 			}
 			seen[of] = true
-			for i := range of.NumField() {
-				field := of.Field(i)
+			for field := range of.Fields() {
 				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 				if name != "" && name != "-" && !words[name] {
 					t.Errorf("%s.%s is not documented: there is no %s", of, field.Name, name)

@@ -331,7 +331,7 @@ func TestRunAService(t *testing.T) {
 		st.Services = []api.ServiceStatus{{Name: "clean", Trigger: &api.Trigger{}, Running: running, Last: last}}
 		return st
 	}
-	before := api.RunResult{Run: api.Run{Number: 6}, Error: "an old error"}
+	before := api.RunResult{Number: 6, Error: "an old error"}
 	w.Cluster.Statuses = []api.Status{now(&run, &before), now(nil, &api.RunResult{Run: run})}
 	w.Run("run", "clean").Want(t, 0, "Ran clean on worker-1")
 	w.Cluster.Statuses = []api.Status{now(&run, nil), now(nil, &api.RunResult{Run: run, Error: "no disk"})}
@@ -373,7 +373,7 @@ func TestServiceCommands(t *testing.T) {
 	}
 	prints([]string{"has no services of its own"}, "service", "list")
 	st.Services = []api.ServiceStatus{
-		{Name: "clean", Trigger: &api.Trigger{Schedule: "0 3 * * *"}, Last: &api.RunResult{Run: api.Run{Node: "worker-2"}, Ended: w.Session.Now().Add(-time.Hour), Error: "no disk"}},
+		{Name: "clean", Trigger: &api.Trigger{Schedule: "0 3 * * *"}, Last: &api.RunResult{Node: "worker-2", Ended: w.Session.Now().Add(-time.Hour), Error: "no disk"}},
 		{Name: "web", Instances: 2, Ready: 1, Ports: []api.ServicePort{{Target: 80, Published: 8080}}},
 	}
 	st.Nodes[0].Units = append(st.Nodes[0].Units, api.UnitStatus{Name: "app-web-1.service", Active: "active"})

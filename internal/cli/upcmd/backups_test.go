@@ -121,7 +121,7 @@ func TestDestroyNeedsABackupAfterAFailedFirstUpdate(t *testing.T) {
 func TestDestroyNamesWhatIsInNoBackup(t *testing.T) {
 	t.Parallel()
 	server := func(name string, keys int64) backup.Server {
-		return backup.Server{SavedServer: api.SavedServer{Name: name}, File: backup.File{Keys: keys}}
+		return backup.Server{Name: name, Keys: keys}
 	}
 	own := &api.SealedSecrets{KeyID: backup.KeyID("simulated")}
 	stored := []backup.Info{

@@ -2,6 +2,7 @@ package metadata_test
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -112,9 +113,7 @@ func TestErrors(t *testing.T) {
 	t.Parallel()
 	with := func(answers map[string]string, path, text string) map[string]string {
 		out := map[string]string{}
-		for p, t := range answers {
-			out[p] = t
-		}
+		maps.Copy(out, answers)
 		out[path] = text
 		return out
 	}

@@ -98,7 +98,7 @@ func (authority) Update(_ context.Context, req infer.UpdateRequest[authorityArgs
 		return infer.UpdateResponse[authorityState]{Output: req.State}, nil
 	}
 	now := time.Now()
-	ca := pki.Authorities{Pair: pki.Pair{Cert: req.State.CACert, Key: req.State.CAKey}}
+	ca := pki.Authorities{Cert: req.State.CACert, Key: req.State.CAKey}
 	if req.State.NextKey != nil {
 		ca.NextKey = *req.State.NextKey
 	}

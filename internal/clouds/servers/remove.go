@@ -34,7 +34,7 @@ func (c *Cloud) Sweep(ctx context.Context, stackID string, installed []Server) e
 	var strays []Server
 	for name, target := range c.Targets {
 		r := c.inspect(ctx, target)
-		s := Server{Identity: api.Identity{Name: name}, SSH: target, Machine: r.owner.machine}
+		s := Server{Name: name, SSH: target, Machine: r.owner.machine}
 		if r.runs(stackID, s) && !slices.ContainsFunc(installed, s.is) {
 			strays = append(strays, s)
 		}

@@ -107,8 +107,8 @@ func namesSources(t *testing.T, b *browser.Browser) {
 	s.status.Services = append(s.status.Services, api.ServiceStatus{Name: "blog-web", App: "blog"})
 	s.appHistory = api.History{App: "blog", Deployed: "of-blog", Services: v1, Stopped: []string{"blog-web"}, Releases: []api.Release{
 		{Number: 6, Services: v1},
-		{Number: 7, Services: v2, Source: api.Source{User: "bob", Commit: api.Commit{Hash: "0123456789ab", Dirty: true}}},
-		{Number: 8, Services: v1, Source: api.Source{User: "alice", RollbackTo: 6}},
+		{Number: 7, Services: v2, User: "bob", Commit: api.Commit{Hash: "0123456789ab", Dirty: true}},
+		{Number: 8, Services: v1, User: "alice", RollbackTo: 6},
 	}}
 	v := open(t, b, s, api.Operator, desktop)
 	v.Shows("App blog", "Release #8", "rollback to #6", "by alice")

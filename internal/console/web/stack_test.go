@@ -89,7 +89,7 @@ func (s *stack) addData(at time.Time) {
 	s.status.PostgresBackups = []api.PostgresBackups{{Server: "orders", Ranges: []api.PostgresRange{{From: at, Until: time.Now()}}}}
 	s.inventory.Volumes = []api.VolumeStatus{{Name: "articles", Node: "worker-2", Services: []string{"wiki"}}}
 	s.status.Folders = []api.FolderStatus{{
-		Name: "uploads", FolderContent: api.FolderContent{Files: 12, Bytes: 3 * mib},
+		Name: "uploads", Files: 12, Bytes: 3 * mib,
 		Copies: []api.CopyStatus{{Node: "worker-1", Responds: true, Complete: true, InSync: true}},
 	}}
 	s.backups = []api.Backup{{Name: "20260131-080000", Time: at, Keys: 12345, Size: 5 * mib, Volumes: 1}}
@@ -167,7 +167,7 @@ func (s *stack) usage(uptime time.Duration) map[string]api.NodeUsage {
 	all := map[string]api.NodeUsage{}
 	for _, n := range s.status.Nodes {
 		all[n.Name] = api.NodeUsage{
-			Usage: api.Usage{CPU: uptime / 4, Memory: 700 * mib}, Uptime: uptime, Processors: 2, MemorySize: 2048 * mib,
+			CPU: uptime / 4, Memory: 700 * mib, Uptime: uptime, Processors: 2, MemorySize: 2048 * mib,
 			Disks: []api.DiskUsage{{Size: 20480 * mib, Used: 4096 * mib}}, Units: map[string]api.Usage{},
 		}
 		for _, u := range n.Units {

@@ -13,7 +13,6 @@ import (
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/nodeauth"
-	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
@@ -67,7 +66,7 @@ func TestSharedFiles(t *testing.T) {
 		d.Services = []api.Service{{Name: "web", Instances: instances, Image: "web:1", Ports: []api.ServicePort{{Target: 80, HTTP: true}}}}
 		controllertest.PutJSON(t, l.Etcd, discovery.DeploymentKey, d)
 		s := controllertest.ReadState(t, l)
-		nodes := &nodeauth.Registry{Backend: server.Backend{Store: l.Store}}
+		nodes := &nodeauth.Registry{Store: l.Store}
 		if _, err := Pass(t.Context(), l, nodes.Grant, &s, s.Observed()); err != nil {
 			t.Fatal(err)
 		}

@@ -2,6 +2,7 @@ package autoscale
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -84,9 +85,7 @@ func (w *world) run(length time.Duration) {
 			w.t.Fatalf("%+v goes %s after a change: %q", w.workers[at], w.now.Sub(w.unsteady), w.messages)
 		}
 		w.progress = step.Progress
-		for name, to := range step.Moves {
-			w.on[name] = to
-		}
+		maps.Copy(w.on, step.Moves)
 		if step.Remove {
 			w.workers, w.wanted, w.progress = slices.Delete(w.workers, at, at+1), w.wanted-1, Progress{}
 		}

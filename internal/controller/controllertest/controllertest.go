@@ -100,8 +100,8 @@ func WholeState() state.State {
 	}
 
 	seen := rediscluster.Observation{
-		RedisStatus: api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 3},
-		Machines:    map[string]string{},
+		State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 3,
+		Machines: map[string]string{},
 	}
 	for _, n := range s.Nodes {
 		seen.Machines[n.Name] = n.ID

@@ -65,7 +65,7 @@ func TestClocks(t *testing.T) {
 			c := NewMonitor(time.Time{})
 			var nodes []api.NodeRecord
 			for _, n := range names {
-				nodes = append(nodes, api.NodeRecord{Identity: api.Identity{Name: n}})
+				nodes = append(nodes, api.NodeRecord{Name: n})
 			}
 			for _, ahead := range tc.beats {
 				for i := range ahead {

@@ -14,7 +14,7 @@ func TestSuspectsAreLateAndSilent(t *testing.T) {
 	t.Parallel()
 	var live []api.NodeRecord
 	for _, name := range []string{"punctual", "busy", "lost", "unheard"} {
-		live = append(live, api.NodeRecord{Identity: api.Identity{Name: name, Address: name}})
+		live = append(live, api.NodeRecord{Name: name, Address: name})
 	}
 	var s Suspects
 	s.Among(live)

@@ -105,7 +105,7 @@ func TestUploadAndSign(t *testing.T) {
 	layer := "sha256:" + api.HashOf("layer")
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	err := errors.Join(json.NewEncoder(w).Encode(layers.Index{Image: layers.Image{Layers: []string{layer}}}), w.Close(),
+	err := errors.Join(json.NewEncoder(w).Encode(layers.Index{Layers: []string{layer}}), w.Close(),
 		put(t, c, key, packed.String()), put(t, c, key, "this replaces nothing"), x.Sign(t.Context(), services, secrets))
 	if err != nil {
 		t.Fatal(err)

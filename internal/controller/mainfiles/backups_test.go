@@ -19,7 +19,6 @@ import (
 	"devctl/internal/base/wake"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/mainfiles"
-	"devctl/internal/controller/server"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
@@ -36,8 +35,8 @@ func TestBackupsOnThreeMainNodes(t *testing.T) {
 	join := func(number int) (mainfiles.Files, *httptest.Server) {
 		self := api.Identity{Name: fmt.Sprint("main-", number), Role: api.RoleMain, Address: fmt.Sprint(network, number)}
 		files := mainfiles.Files{
-			Backend: server.Backend{Store: &store.Store{Etcd: term.Etcd, Self: self, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}},
-			Disk:    mainfiles.Disk{Backups: backup.Dir(t.TempDir() + "/devctl/test"), Transport: ca.transport(api.RoleMain)},
+			Store:   &store.Store{Etcd: term.Etcd, Self: self, Log: slog.New(slog.NewTextHandler(t.Output(), nil))},
+			Backups: backup.Dir(t.TempDir() + "/devctl/test"), Transport: ca.transport(api.RoleMain),
 		}
 		files.Damaged = wake.New()
 		listener, err := net.Listen("tcp", kind.HostPort(self.Address, api.ControllerPort))

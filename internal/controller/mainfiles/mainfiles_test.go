@@ -42,7 +42,7 @@ func must(t *testing.T, err error) {
 func serve(t *testing.T, disk mainfiles.Disk, leading *atomic.Bool) (url string, as func(api.Role) http.RoundTripper) {
 	term := controllertest.Lead(t)
 	controllertest.PutJSON(t, term.Etcd, api.DeploymentKey, controllertest.Deployment(1, 0))
-	files := mainfiles.Files{Backend: server.Backend{Store: term.Store, Leading: leading}, Disk: disk}
+	files := mainfiles.Files{Store: term.Store, Leading: leading, Disk: disk}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	ca := newAuthority(t)
@@ -126,7 +126,7 @@ func TestCopyingSnapshots(t *testing.T) {
 	taken, err := theirs.Add(ctx, time.Now(), 7, bytes.NewReader(append(database, sum[:]...)))
 	must(t, err)
 	copyAs := func(role api.Role) (all []snapshot.Info, keys snapshot.Latest, err error) {
-		files := mainfiles.Files{Disk: mainfiles.Disk{Snapshots: own, Transport: as(role)}}
+		files := mainfiles.Files{Snapshots: own, Transport: as(role)}
 		files.Leading = new(atomic.Bool)
 		err = files.CopySnapshot(ctx, url+mainlink.Snapshots)
 		all, _ = own.Dir.List()
@@ -172,7 +172,7 @@ func TestCopyingSnapshots(t *testing.T) {
 func TestCopyingImagesLeavesAResult(t *testing.T) {
 	t.Parallel()
 	for _, deployment := range []*api.Deployment{nil, new(controllertest.Deployment(1, 0))} {
-		files := mainfiles.Files{Disk: mainfiles.Disk{Images: bundlestore.Dir(t.TempDir())}}
+		files := mainfiles.Files{Images: bundlestore.Dir(t.TempDir())}
 		files.Store = &store.Store{Log: slog.New(slog.DiscardHandler)}
 		assigned := func(context.Context) (api.Assigned, error) { return api.Assigned{Deployment: deployment}, nil }
 		ended := make(chan error)

@@ -7,7 +7,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
-	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/planner"
@@ -17,7 +16,7 @@ import (
 func TestRightsOfWorkingMains(t *testing.T) {
 	t.Parallel()
 	ctx, d := t.Context(), controllertest.WorkingMains(1)
-	reg := &Registry{Backend: server.Backend{Store: controllertest.Lead(t).Store}}
+	reg := &Registry{Store: controllertest.Lead(t).Store}
 	reg.Self = d.Nodes[0]
 	check := func(when string, err error, readsCertificate bool) {
 		t.Helper()

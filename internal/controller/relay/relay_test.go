@@ -14,7 +14,7 @@ import (
 func TestJournalNodes(t *testing.T) {
 	t.Parallel()
 	s := state.State{
-		Nodes:       []api.NodeRecord{{Identity: api.Identity{Name: "a"}}, {Identity: api.Identity{Name: "b"}}},
+		Nodes:       []api.NodeRecord{{Name: "a"}, {Name: "b"}},
 		Assignments: []api.Assignment{{Node: "a", Service: "web"}, {Node: "lost", Service: "web"}},
 		Units:       map[string]map[string]api.UnitStatus{"b": {"etcd.service": {}}},
 	}

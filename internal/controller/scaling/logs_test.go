@@ -9,7 +9,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/nodecall"
-	"devctl/internal/controller/server"
 	"devctl/internal/controller/store"
 	"devctl/internal/pki"
 	"devctl/test/program"
@@ -34,7 +33,7 @@ func TestRemovalWaitsForLogs(t *testing.T) {
 	go agent.Serve(listener)
 	defer agent.Close()
 
-	h := API{Backend: server.Backend{Store: &store.Store{TLS: clientTLS}}}
+	h := API{Store: &store.Store{TLS: clientTLS}}
 	for name, c := range map[string]struct {
 		logs                      *api.LogShipping
 		response                  int32
@@ -48,7 +47,7 @@ func TestRemovalWaitsForLogs(t *testing.T) {
 			scalerWaits: true},
 	} {
 		response.Store(c.response)
-		n := api.NodeRecord{Identity: api.Identity{Address: address}, ID: "machine", Logs: c.logs}
+		n := api.NodeRecord{Address: address, ID: "machine", Logs: c.logs}
 		if got := hasUnsentLogs(t.Context(), h.Store, n); got != c.scalerWaits {
 			t.Errorf("%s: the autoscaler waits: %v", name, got)
 		}

@@ -35,7 +35,7 @@ func newSpareStack(t *testing.T, platform api.Platform) *spareStack {
 			d.Disks[fmt.Sprint("data-", n+1)] = api.Disk{ID: fmt.Sprint("vol-", n+1)}
 		}
 	}
-	s := &spareStack{State: state.State{Deployment: &d, Values: kind.Values{}, Volumes: map[string]string{}}, t: t, needed: map[string]time.Time{}, clock: controllertest.Noon}
+	s := &spareStack{Deployment: &d, Values: kind.Values{}, Volumes: map[string]string{}, t: t, needed: map[string]time.Time{}, clock: controllertest.Noon}
 	s.boot(d.Nodes...)
 	s.pass("without servers", 0)
 	return s

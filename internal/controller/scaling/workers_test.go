@@ -62,7 +62,7 @@ func TestScaleWorkers(t *testing.T) {
 func TestScaleWaitsWithoutAskingTheCloud(t *testing.T) {
 	t.Parallel()
 	s := controllertest.WholeState()
-	leaving := api.NodeRecord{ID: "i-9", Identity: api.Identity{Name: "worker-9", Role: api.RoleWorker}}
+	leaving := api.NodeRecord{ID: "i-9", Name: "worker-9", Role: api.RoleWorker}
 	s.Nodes, s.Drains = append(s.Nodes, leaving), map[string]string{leaving.Name: leaving.ID}
 	s.Assignments = append(s.Assignments, api.Assignment{Node: leaving.Name, Unit: "web-1.service", Service: "web", Instance: &api.Instance{}})
 	c := API{Workers: &controllertest.Workers{Refuse: errors.New("the cloud was asked")}}

@@ -19,9 +19,9 @@ func TestCertificates(t *testing.T) {
 	now := time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 	in := func(days int) time.Time { return now.AddDate(0, 0, days) }
 	nodes := []api.NodeRecord{
-		{Identity: api.Identity{Name: "main-1"}, CertificateExpires: in(29)},
-		{Identity: api.Identity{Name: "data-1"}, CertificateExpires: in(31)},
-		{Identity: api.Identity{Name: "worker-1"}}, // its agent is older
+		{Name: "main-1", CertificateExpires: in(29)},
+		{Name: "data-1", CertificateExpires: in(31)},
+		{Name: "worker-1"}, // its agent is older
 	}
 	ca, err := pki.NewAuthority("test", now)
 	if err != nil {

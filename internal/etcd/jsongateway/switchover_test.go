@@ -45,7 +45,7 @@ func TestSwitchoverFilter(t *testing.T) {
 
 			var got []string
 			begun := time.Now()
-			filter := switchoverFilter{Account: Account{Prefix: "/shop/", Member: tt.member}}
+			filter := switchoverFilter{Prefix: "/shop/", Member: tt.member}
 			filter.pass(answers, func(answer *pb.WatchResponse) {
 				for _, event := range answer.Events {
 					key := strings.TrimPrefix(string(event.Kv.Key), "/shop/")

@@ -346,7 +346,7 @@ func (l Loader) prune(ctx context.Context, image, repositories string, keep int)
 		wanted = append(wanted, text...)
 	}
 	stay := 1
-	for _, old := range strings.Fields(list) { // newest first
+	for old := range strings.FieldsSeq(list) { // newest first
 		// podman also lists the other names of these images.
 		if matches, _ := path.Match(repositories+":*", old); old == image || !matches || bytes.Contains(wanted, []byte(old)) {
 			continue

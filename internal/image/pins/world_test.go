@@ -38,7 +38,7 @@ type world struct {
 func newWorld(t *testing.T) *world {
 	t.Parallel()
 	engine, err := localcloud.Connect()
-	w := &world{T: t, engine: engine, Chooser: Chooser{Architecture: runtime.GOARCH}}
+	w := &world{T: t, engine: engine, Architecture: runtime.GOARCH}
 	w.check(err)
 	w.service = api.Service{Name: "pins" + strings.ToLower(rand.Text()), Volumes: []api.Volume{{Name: "data"}}}
 	w.tag, w.stop = registrytest.Start(t)

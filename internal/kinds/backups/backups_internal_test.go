@@ -20,8 +20,8 @@ var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 // scheduled returns a stack whose next backup is due at noon.
 func scheduled() state {
 	return state{
-		State:   kind.State{Deployment: &api.Deployment{Backups: api.BackupSpec{Minutes: 360, Keep: 28}}},
-		backups: api.BackupStatus{Checked: noon.Add(-6 * time.Hour)},
+		Deployment: &api.Deployment{Backups: api.BackupSpec{Minutes: 360, Keep: 28}},
+		backups:    api.BackupStatus{Checked: noon.Add(-6 * time.Hour)},
 	}
 }
 
@@ -152,7 +152,7 @@ func TestStuck(t *testing.T) {
 // TestFailedBackup checks that a failed backup stays a problem until another one is complete.
 func TestFailedBackup(t *testing.T) {
 	t.Parallel()
-	l := &leader{Leader: kind.Leader{Now: time.Now}}
+	l := &leader{Now: time.Now}
 	b := api.BackupStatus{Backup: &api.BackupTask{Backup: "B", Begun: noon}}
 	l.conclude(&b, outcome{name: "B", begun: noon, err: errors.New("a primary is away")})
 	if b.BackupProblem != "" || !b.Backup.Running() {
@@ -173,7 +173,7 @@ func TestFailedBackup(t *testing.T) {
 func TestNoBackupDuringARecovery(t *testing.T) {
 	t.Parallel()
 	for recovering, want := range map[string]work{"": startSchedule, backup.Name(noon): nothing} {
-		s := state{State: kind.State{Deployment: &api.Deployment{Backups: api.BackupSpec{Minutes: 1, Recovering: recovering}}}}
+		s := state{Deployment: &api.Deployment{Backups: api.BackupSpec{Minutes: 1, Recovering: recovering}}}
 		if got := s.next(noon); got != want {
 			t.Errorf("while recovering from %q: %v, want %v", recovering, got, want)
 		}

@@ -6,12 +6,11 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/kind"
 )
 
 func TestListed(t *testing.T) {
 	t.Parallel()
-	s := state{State: kind.State{Deployment: &api.Deployment{Backups: api.BackupSpec{Keep: 3}}}}
+	s := state{Deployment: &api.Deployment{Backups: api.BackupSpec{Keep: 3}}}
 	all := s.listed(nil)
 	for _, name := range []string{"a", "b", "c", "c", "d"} { // after a failed backup, the last one is the same
 		s.backups.Last = &api.Backup{Name: name}
@@ -24,7 +23,7 @@ func TestListed(t *testing.T) {
 
 func TestListedInABucket(t *testing.T) {
 	t.Parallel()
-	s := state{State: kind.State{Deployment: &api.Deployment{Backups: api.BackupSpec{Folder: "s3://kept/prod"}}}}
+	s := state{Deployment: &api.Deployment{Backups: api.BackupSpec{Folder: "s3://kept/prod"}}}
 	now := time.Date(2027, 1, 3, 3, 0, 0, 0, time.UTC)
 	recent, expired := api.Backup{Name: "b", Time: now.AddDate(0, 0, -27)}, api.Backup{Name: "a", Time: now.AddDate(0, 0, -29)}
 	s.backups.Last = &api.Backup{Name: "c", Time: now}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/api"
 	"devctl/units"
 )
 
@@ -37,7 +36,7 @@ func TestAddressesAreUniqueAndStay(t *testing.T) {
 
 func TestFileHasNoPlaceholders(t *testing.T) {
 	const name = "${secret:redis-password}"
-	text := Map{Services: []Service{{Network: api.Network{Search: []string{name}}}}}.File().Content
+	text := Map{Services: []Service{{Search: []string{name}}}}.File().Content
 	if m, err := Parse(text); err != nil || m.Services[0].Search[0] != name || strings.Contains(text, name) {
 		t.Errorf("%v:\n%s", err, text)
 	}

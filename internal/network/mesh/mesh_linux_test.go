@@ -266,7 +266,7 @@ func TestTwoNodes(t *testing.T) {
 	a, b := newMachine(t, world, 21, dir+"/map"), newMachine(t, world, 22, dir+"/map")
 	m := Map{Stack: netip.MustParsePrefix("198.18.0.0/24"), Services: make([]Service, 0, 4)}
 	add := func(name, network string, nodes ...*machine) *Service {
-		s := Service{Name: name, Address: netip.AddrFrom4([4]byte{198, 19, 0, byte(1 + len(m.Services))}), Network: api.Network{Joins: map[string][]string{network: nil}}}
+		s := Service{Name: name, Address: netip.AddrFrom4([4]byte{198, 19, 0, byte(1 + len(m.Services))}), Joins: map[string][]string{network: nil}}
 		for n, node := range nodes {
 			s.Instances = append(s.Instances, Instance{Number: n + 1, Unit: fmt.Sprintf("app-%s-%d.service", name, n+1), Node: node.address})
 		}

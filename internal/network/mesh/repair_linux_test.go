@@ -126,7 +126,7 @@ func testRepairs(t *testing.T, name string, driver podmanDriver) {
 	a := newMachine(t, world, 21, t.TempDir()+"/map")
 	other := netip.MustParseAddr("198.18.0.22")
 	m := Map{Stack: netip.MustParsePrefix("198.18.0.0/24"), Services: []Service{{
-		Name: name, Address: netip.MustParseAddr("198.19.0.1"), Network: api.Network{Joins: map[string][]string{"one": nil}},
+		Name: name, Address: netip.MustParseAddr("198.19.0.1"), Joins: map[string][]string{"one": nil},
 	}}}
 	for n, node := range []netip.Addr{a.address, a.address} {
 		unit := fmt.Sprintf("app-%s-%d.service", name, n+1)

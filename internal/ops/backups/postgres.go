@@ -81,7 +81,7 @@ func PlanPostgresRestore(ctx context.Context, s ops.Stack, name, as string, to t
 	if err != nil {
 		return none, err
 	}
-	r := PostgresRestore{Restore: postgresbackups.Restore{Name: cmp.Or(as, name)}}
+	r := PostgresRestore{Name: cmp.Or(as, name)}
 	if target, exists := findPostgres(st, r.Name); exists && target.Archive != postgresbackups.Waiting {
 		if r.Replace = target.Archive; as != "" {
 			return none, ops.WithNext(fmt.Errorf("there already is a PostgreSQL server %s", as), "give --as another name")
@@ -205,7 +205,7 @@ func warnOfUnlogged(ctx context.Context, s ops.Stack, server string) {
 }
 
 func (b Stored) postgresRestore(p wal.Point) PostgresRestore {
-	r := PostgresRestore{Restore: postgresbackups.Restore{Name: p.Server, From: p}, files: b.files, verified: b.verified}
+	r := PostgresRestore{Name: p.Server, From: p, files: b.files, verified: b.verified}
 	if b.archive != nil && slices.Contains(b.caughtUp, p) {
 		r.files = b.archive
 	}

@@ -14,7 +14,7 @@ func TestRestoreOrder(t *testing.T) {
 	t.Parallel()
 	var saved []backup.Server
 	for i, name := range []string{"a", "b", "c"} {
-		saved = append(saved, backup.Server{SavedServer: api.SavedServer{Name: name, Port: 30000 + i}})
+		saved = append(saved, backup.Server{Name: name, Port: 30000 + i})
 	}
 	existing := []api.RedisServer{{Name: "new", Port: 30000}, {Name: "b", Port: 30001}}
 	var r restoring

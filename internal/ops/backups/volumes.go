@@ -181,7 +181,7 @@ func (plan Restore) readingJob(
 
 // fillVolumes creates the volumes that the stack lacks, on the nodes that the wanted deployment would choose for them.
 func (r *restoring) fillVolumes(ctx context.Context, selected []backup.Volume, now api.Assigned, want api.Deployment) error {
-	planned := api.Assigned{Deployment: &want, StackFacts: api.StackFacts{Volumes: map[string]string{}}}
+	planned := api.Assigned{Deployment: &want, Volumes: map[string]string{}}
 	for _, a := range deploy.Compare(want, now).After {
 		if a.Instance != nil && slices.ContainsFunc(want.VolumeNodes(), func(n api.Identity) bool { return n.Name == a.Node }) {
 			for _, name := range a.Instance.Volumes {

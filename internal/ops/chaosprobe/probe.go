@@ -62,14 +62,14 @@ type probe struct {
 }
 
 func reading(name string, ask func(context.Context) error) *probe {
-	return &probe{Result: Result{Name: name}, send: func(ctx context.Context, _ string) error { return ask(ctx) }}
+	return &probe{Name: name, send: func(ctx context.Context, _ string) error { return ask(ctx) }}
 }
 
 func writing(name string, s store) *probe {
-	return &probe{Result: Result{Name: name}, send: s.add, store: s}
+	return &probe{Name: name, send: s.add, store: s}
 }
 
-func skipped(name, why string) *probe { return &probe{Result: Result{Name: name, Skipped: why}} }
+func skipped(name, why string) *probe { return &probe{Name: name, Skipped: why} }
 
 func (p *probe) request(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -53,7 +53,7 @@ func (l *reader) findSources(details types.ConfigDetails) {
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
 		for _, v := range l.project.Services[name].Volumes {
 			if file := filepath.Clean(v.Source); v.Type == types.VolumeTypeBind {
-				l.sources[file] = cmp.Or(l.sources[file], &source{Copy: images.Copy{Source: file, Private: l.private}, project: l.ownVolume("project")})
+				l.sources[file] = cmp.Or(l.sources[file], &source{Source: file, Private: l.private, project: l.ownVolume("project")})
 				l.sources[file].mounts = append(l.sources[file].mounts, mount{v, name})
 			}
 		}

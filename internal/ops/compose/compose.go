@@ -69,12 +69,12 @@ func Remarks(spec *stacks.Spec, env []string) (notes, warnings []stacks.Problem)
 
 func newReader(env []string, vault *Vault) *reader {
 	return &reader{
-		stackVariables: stackVariables{shell: types.NewMapping(env)},
-		env:            types.NewMapping(env),
-		computed:       map[string]bool{},
-		literal:        map[string]bool{},
-		reported:       map[stacks.Problem]bool{},
-		vault:          vault,
+		shell:    types.NewMapping(env),
+		env:      types.NewMapping(env),
+		computed: map[string]bool{},
+		literal:  map[string]bool{},
+		reported: map[stacks.Problem]bool{},
+		vault:    vault,
 	}
 }
 

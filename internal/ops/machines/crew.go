@@ -30,7 +30,7 @@ type worker struct {
 
 // add adds a machine. Its configuration counts before its template: a reverted release is a new template with the old content.
 func (c *crew) add(m driver.Worker, config string, drained []string) {
-	w := worker{NodeStatus: api.NodeStatus{ID: m.ID, Name: "machine " + m.ID}, outdated: m.Old}
+	w := worker{ID: m.ID, Name: "machine " + m.ID, outdated: m.Old}
 	for _, n := range slices.Concat(c.status.Missing, c.status.Nodes) {
 		if n.Role == api.RoleWorker && n.ID == m.ID {
 			w.NodeStatus, w.drained = n, slices.Contains(drained, n.Name)

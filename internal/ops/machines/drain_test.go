@@ -25,7 +25,7 @@ func TestVacateKeepsNewData(t *testing.T) {
 	for node, want := range map[string]error{"worker-1": nil, "worker-9": refusal} {
 		now := api.Assigned{
 			Deployment: &api.Deployment{},
-			StackFacts: api.StackFacts{Volumes: map[string]string{"cache_redis": node, "of-a-removed-service": "worker-9"}},
+			Volumes:    map[string]string{"cache_redis": node, "of-a-removed-service": "worker-9"},
 		}
 		now.Servers = []api.RedisServer{{Name: "cache"}}
 		c := &drainers{opstest.Controllers{Statuses: []api.Status{{}}, Assigned: now, Refuse: refusal}}

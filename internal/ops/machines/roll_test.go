@@ -141,7 +141,7 @@ func TestRollsWaitForCopies(t *testing.T) {
 			return guard.WaitSpared(t.Context(), s, opstest.Spec(t), nil, []guard.Loss{{Name: node.Name, Together: true}})
 		},
 	} {
-		behind := api.RedisServerStatus{RedisServer: api.RedisServer{Name: "cache"}, Problem: "its member on data-2 is not in sync"}
+		behind := api.RedisServerStatus{Name: "cache", Problem: "its member on data-2 is not in sync"}
 		c := &opstest.Controllers{Statuses: append(slices.Repeat([]api.Status{with("i-1")}, polls+1), with("i-new")), Needing: slices.Repeat([]api.RedisServerStatus{behind}, polls)}
 		stack, shown := opstest.StackOf(c)
 		if err := replace(stack); err != nil || len(c.Needing) > 0 {

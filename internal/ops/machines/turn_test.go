@@ -122,7 +122,7 @@ func TestRollDrainsANodeWithADatabase(t *testing.T) {
 	st := api.Status{Nodes: []api.NodeStatus{{Name: node.Name, ID: "i-1", Role: node.Role, State: api.NodeReady}}}
 	now := api.Assigned{
 		Deployment: &api.Deployment{},
-		StackFacts: api.StackFacts{Volumes: map[string]string{"shop_postgres-a-1": node.Name}},
+		Volumes:    map[string]string{"shop_postgres-a-1": node.Name},
 	}
 	now.Postgres = []api.PostgresServer{{Name: "shop", ID: "a", Copies: []api.PostgresCopy{{Number: 1, Node: node.Name}}}}
 	fake := &claiming{Controllers: &opstest.Controllers{Statuses: []api.Status{st}, Assigned: now}}

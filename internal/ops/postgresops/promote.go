@@ -55,7 +55,7 @@ const reportPolls = 30
 
 // WithoutPrimary returns the servers that find no primary by themselves after a restore of etcd.
 func WithoutPrimary(ctx context.Context, s ops.Stack, st api.Status) (stuck []api.PostgresServer, err error) {
-	for polls := 0; polls < reportPolls; polls++ {
+	for range reportPolls {
 		stuck, err = listWithoutPrimary(ctx, s, st.Postgres)
 		if err == nil && len(stuck) == 0 {
 			return nil, nil

@@ -36,7 +36,7 @@ func TestExec(t *testing.T) {
 
 	s := Session{
 		KnownHosts: filepath.Join(t.TempDir(), "known hosts"),
-		Machine:    Machine{ID: "i-1", Address: machine(t, mine)}, Via: Machine{ID: "i-2", Address: machine(t, mine)},
+		ID:         "i-1", Address: machine(t, mine), Via: Machine{ID: "i-2", Address: machine(t, mine)},
 	}
 	run := func(s Session, argv ...string) (exit int, stdout, stderr string, err error) {
 		var out, problems bytes.Buffer

@@ -35,7 +35,7 @@ func TestUnfinishedLeavesOutEnvironments(t *testing.T) {
 func TestFailureNamesASilentServer(t *testing.T) {
 	t.Parallel()
 	s := settling{
-		Rollout: Rollout{Stack: ops.Stack{Name: "shop"}},
+		Stack:   ops.Stack{Name: "shop"},
 		last:    api.Status{Stack: "shop", Problems: []string{"an image is still loading"}},
 		silence: &ops.SilenceError{Who: "main-1", For: 3 * time.Minute, Err: context.DeadlineExceeded},
 	}
@@ -48,7 +48,7 @@ func TestFailureNamesASilentServer(t *testing.T) {
 func TestSilentServersNameTheFirewall(t *testing.T) {
 	t.Parallel()
 	for provider, want := range map[string]bool{facts.Servers: true, facts.AWS: false, "": false} {
-		s := settling{Rollout: Rollout{Provider: provider}}
+		s := settling{Provider: provider}
 		got := opstest.Explained(s.failure(context.DeadlineExceeded))
 		if strings.Contains(got, "next: open TCP port 9443 in the firewall of your hosting company") != want {
 			t.Errorf("on %q: got %s", provider, got)

@@ -41,7 +41,7 @@ type Move struct {
 
 // PlanMove returns the move of a volume, and of those that services mount together with it.
 func (v Volumes) PlanMove(ctx context.Context, volume Volume, to string) (Move, error) {
-	m := Move{MoveRequest: api.MoveRequest{Names: []string{volume.Name}, From: volume.Node, To: to, Deployed: v.now.Deployed}, volumes: v}
+	m := Move{Names: []string{volume.Name}, From: volume.Node, To: to, Deployed: v.now.Deployed, volumes: v}
 	if v.now.Deployment != nil {
 		for _, group := range volumebackups.Groups(v.now.Deployment.Services, v.now.Volumes) {
 			if slices.Contains(group, volume.Name) {

@@ -25,7 +25,7 @@ func (c *moving) MoveVolumes(_ context.Context, req api.MoveRequest) error {
 }
 
 func (c *moving) Status(context.Context) (api.Status, error) {
-	return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Last: &api.RunResult{Run: api.Run{Number: c.runs}}}}}, nil
+	return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Last: &api.RunResult{Number: c.runs}}}}, nil
 }
 
 func TestMoveKeepsWhatATaskWrote(t *testing.T) {

@@ -91,7 +91,7 @@ func TestVolumes(t *testing.T) {
 func TestVolumeOfATask(t *testing.T) {
 	t.Parallel()
 	status := func(last int64, running *api.Run) api.Status {
-		return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Running: running, Last: &api.RunResult{Run: api.Run{Number: last}}}}}
+		return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Running: running, Last: &api.RunResult{Number: last}}}}
 	}
 	for name, tc := range map[string]struct {
 		after api.Status

@@ -101,7 +101,7 @@ func TestPullRequestsWarnOfTheAccess(t *testing.T) {
 		}
 	}
 	for days, warns := range map[int]bool{13: true, 15: false} {
-		file, _ := json.Marshal(api.AccessFile{Access: api.Access{Expires: time.Now().AddDate(0, 0, days)}})
+		file, _ := json.Marshal(api.AccessFile{Expires: time.Now().AddDate(0, 0, days)})
 		step := exec.Command("env", "DEVCTL_ACCESS=-", "bash", "-ec", script)
 		step.Stdin = strings.NewReader(string(file))
 		out, err := step.CombinedOutput()
@@ -118,7 +118,7 @@ func TestNightlyRemindsOfTheAccess(t *testing.T) {
 		decode[map[string]gitLabJob](t, "gitlab.yml")["devctl-access"].Script[0],
 	} {
 		for days, reminds := range map[int]bool{-1: true, 13: true, 15: false} {
-			file, _ := json.MarshalIndent(api.AccessFile{Access: api.Access{Expires: time.Now().AddDate(0, 0, days)}}, "", "  ")
+			file, _ := json.MarshalIndent(api.AccessFile{Expires: time.Now().AddDate(0, 0, days)}, "", "  ")
 			out, err := exec.Command("env", "DEVCTL_STAGING_ACCESS="+string(file), "bash", "-ec", script).CombinedOutput()
 			if (err != nil) != reminds || strings.Contains(string(out), "devctl access grant ci") != reminds {
 				t.Errorf("with %d days left: %v, %s", days, err, out)

@@ -143,7 +143,7 @@ func instanceAt(address net.Addr) []Instance {
 func siteWith(t *testing.T, service, host, path string, handler http.HandlerFunc) Site {
 	app := httptest.NewServer(handler)
 	t.Cleanup(app.Close)
-	return Site{Site: api.Site{Host: host, Path: path, Port: 80}, Service: service, Instances: instanceAt(app.Listener.Addr())}
+	return Site{Host: host, Path: path, Port: 80, Service: service, Instances: instanceAt(app.Listener.Addr())}
 }
 
 // answer returns the status, the location and the body of an answer, or the error.
@@ -179,7 +179,7 @@ func TestFrontRoutes(t *testing.T) {
 			site("web", "a.test", ""), site("api", "a.test", "/api"), site("v2", "a.test", "/api/v2"), site("docs", "b.test", "/docs"),
 			site("tenants", "*.w.test", ""), site("files", "*.w.test", "/files"),
 			site("admin", "admin.w.test", ""), site("help", "www.w.test", "/help"),
-			{Site: api.Site{Host: "stopped.test", Port: 80}, Service: "stopped"},
+			{Host: "stopped.test", Port: 80, Service: "stopped"},
 		},
 		Challenges: Challenges{Thumbprint: "print", Tokens: "to-ken_1\ntoken"},
 		Gate:       Gate{Rules: "    http-request set-header Gate %[var(txn.service)]@%[var(txn.host)]\n"},
@@ -303,7 +303,7 @@ func TestFrontProtocols(t *testing.T) {
 	go func() { _ = server.Serve(calls) }()
 	defer server.Stop()
 	_, encryption := startFront(t, 17304, 17305, Front{Sites: []Site{
-		{Site: api.Site{Host: "grpc.test", Port: 80}, Service: "grpc", Instances: instanceAt(calls.Addr())},
+		{Host: "grpc.test", Port: 80, Service: "grpc", Instances: instanceAt(calls.Addr())},
 		siteWith(t, "chat", "chat.test", "", func(w http.ResponseWriter, _ *http.Request) {
 			conn, buffered, _ := http.NewResponseController(w).Hijack()
 			defer conn.Close()

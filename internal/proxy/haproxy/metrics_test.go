@@ -16,7 +16,7 @@ import (
 
 func TestServiceOf(t *testing.T) {
 	t.Parallel()
-	site := Site{Service: "web-2", Site: api.Site{Port: 80}}.backend()
+	site := Site{Service: "web-2", Port: 80}.backend()
 	for name, want := range map[string]string{
 		site: "web-2", site + ".pool": "web-2", site + ".h2": "web-2", "web-2-80": "web-2", "web-h2-80-h2": "web-h2", "redis-6379": "redis",
 		"shop_postgres-32000": "shop_postgres", backend: api.ServiceRedis,

@@ -11,13 +11,13 @@ import (
 func TestRedirectsAndErrorPages(t *testing.T) {
 	t.Parallel()
 	stopped := func(name, page string) Site {
-		return Site{Site: api.Site{Host: name + ".test", Port: 80}, Service: name, Front: api.Front{ErrorPage: page}}
+		return Site{Host: name + ".test", Port: 80, Service: name, Front: api.Front{ErrorPage: page}}
 	}
 	busy := siteWith(t, "busy", "busy.test", "", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "mine", http.StatusServiceUnavailable) })
 	large := strings.Repeat("100% ü\n", 4<<10)
 	client, _ := startFront(t, 17390, 17391, Front{Challenges: Challenges{Thumbprint: "print", Tokens: "token"}, Sites: []Site{
 		stopped("plain", ""), stopped("own", large), busy,
-		{Site: api.Site{Host: "www.own.test", Redirect: "own.test"}, Service: "own"},
+		{Host: "www.own.test", Redirect: "own.test", Service: "own"},
 	}})
 	for url, want := range map[string]string{
 		"https://plain.test":         "503 " + defaultErrorPage,

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -33,8 +32,8 @@ func TestBrokenPostArrivesOnce(t *testing.T) {
 	defer app.Close()
 	instances := instanceAt(app.Listener.Addr())
 	startFront(t, 17320, 17321, Front{Sites: []Site{
-		{Site: api.Site{Host: "host.test", Port: 80}, Service: "web", Instances: instances},
-		{Site: api.Site{Host: "h2c.test", Port: 81}, Service: "web", Instances: instances, HTTP2: true},
+		{Host: "host.test", Port: 80, Service: "web", Instances: instances},
+		{Host: "h2c.test", Port: 81, Service: "web", Instances: instances, HTTP2: true},
 	}})
 	inFront(t, app.Listener.Addr(),
 		Listener{Port: 17322, Certificate: "PEM", HTTP: true},
@@ -73,9 +72,9 @@ func TestBrokenGetArrivesTwice(t *testing.T) {
 	instances := instanceAt(app.Listener.Addr())
 	old := Instance{Name: "old", Addr: instances[0].Addr, Port: instances[0].Port, Outdated: true}
 	startFront(t, 17326, 17327, Front{Sites: []Site{
-		{Site: api.Site{Host: "host.test", Port: 80}, Service: "web", Instances: instances, Compress: true},
-		{Site: api.Site{Host: "h2c.test", Port: 81}, Service: "web", Instances: instances, HTTP2: true},
-		{Site: api.Site{Host: "release.test", Port: 82}, Service: "web", Instances: []Instance{instances[0], old}},
+		{Host: "host.test", Port: 80, Service: "web", Instances: instances, Compress: true},
+		{Host: "h2c.test", Port: 81, Service: "web", Instances: instances, HTTP2: true},
+		{Host: "release.test", Port: 82, Service: "web", Instances: []Instance{instances[0], old}},
 	}})
 	inFront(t, app.Listener.Addr(),
 		Listener{Port: 17328, Certificate: "PEM", HTTP: true},
@@ -101,7 +100,7 @@ func TestBrokenGetArrivesTwice(t *testing.T) {
 func TestRefusedRequestsWait(t *testing.T) {
 	t.Parallel()
 	address := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 17332}
-	site := Site{Site: api.Site{Host: "a.test", Port: 80}, Service: "web", Instances: instanceAt(address)}
+	site := Site{Host: "a.test", Port: 80, Service: "web", Instances: instanceAt(address)}
 	front := runFront(t, 17330, 17331, Front{Sites: []Site{site}})
 	answers := make(chan string, 3)
 	go func() { answers <- answer(front.client(), "GET", "https://a.test/", "") }()
@@ -129,7 +128,7 @@ func TestEarlyAnswerArrives(t *testing.T) {
 		.listen(17335, "127.0.0.1")`
 	program.Start(t, "node", "-e", script)
 	address := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 17335}
-	site := Site{Site: api.Site{Host: "a.test", Port: 80}, Service: "web", Instances: instanceAt(address)}
+	site := Site{Host: "a.test", Port: 80, Service: "web", Instances: instanceAt(address)}
 	startFront(t, 17333, 17334, Front{Sites: []Site{site}})
 	inFront(t, address, Listener{Port: 17336, Certificate: "PEM", HTTP: true})
 	upload := filepath.Join(t.TempDir(), "upload")
@@ -155,7 +154,7 @@ func TestIdleClientsHoldNoInstance(t *testing.T) {
 	}
 	app.Start()
 	defer app.Close()
-	site := Site{Site: api.Site{Host: "a.test", Port: 80}, Service: "web", Instances: instanceAt(app.Listener.Addr())}
+	site := Site{Host: "a.test", Port: 80, Service: "web", Instances: instanceAt(app.Listener.Addr())}
 	client, _ := startFront(t, 17324, 17325, Front{Sites: []Site{site}})
 	for _, method := range []string{"GET", "POST", "GET"} {
 		if got := answer(client, method, "https://a.test/", ""); !strings.HasPrefix(got, "404 404") {

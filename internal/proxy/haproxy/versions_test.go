@@ -64,7 +64,7 @@ var booting = Instance{Name: "booting", Addr: "127.0.0.1", Port: 17349}
 
 func siteOf(host string, replicas int, instances ...Instance) Site {
 	service, _, _ := strings.Cut(host, ".")
-	return Site{Site: api.Site{Host: host, Port: 80}, Service: service, Replicas: replicas, Instances: instances}
+	return Site{Host: host, Port: 80, Service: service, Replicas: replicas, Instances: instances}
 }
 
 func visit(c *http.Client, url string) string { return answer(c, http.MethodGet, url, "") }

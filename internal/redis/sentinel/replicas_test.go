@@ -76,7 +76,7 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 	}
 	route := haproxy.Route{Group: spec.Name}
 	for i := range 1 + spec.Replicas {
-		c := &serverCopy{ServerCopy: ServerCopy{Server: spec.Name, Address: fmt.Sprintf("%s.%d:%d", network, 1+i, ServerPort), Password: managerPassword}, dir: t.TempDir(), sentinels: r.sentinels}
+		c := &serverCopy{Server: spec.Name, Address: fmt.Sprintf("%s.%d:%d", network, 1+i, ServerPort), Password: managerPassword, dir: t.TempDir(), sentinels: r.sentinels}
 		r.copies = append(r.copies, c)
 		route.Copies = append(route.Copies, netip.MustParseAddrPort(c.Address))
 		c.loopback = fmt.Sprintf("%s.%d", network, 31+i)

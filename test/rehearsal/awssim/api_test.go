@@ -31,7 +31,7 @@ func TestRefusals(t *testing.T) {
 	add("RolePolicy", "role", "main", "policy", `{"Statement": [{"Effect": "Allow",
 "Action": ["s3:GetObject", "autoscaling:SetDesiredCapacity"], "Resource": ["arn:aws:s3:::b/own/*", "*/workers"]}]}`)
 	var reported bool
-	workers := &group{resource: resource{id: "workers"}}
+	workers := &group{id: "workers"}
 	c := &Cloud{
 		lab: l, refused: func(string, error) { reported = true }, groups: map[string]*group{"workers": workers, "other": {}},
 		instances: []*instance{{id: "i-1", role: "main", group: workers, nic: nic{id: "eni-1"}}},

@@ -34,7 +34,7 @@ func TestScopesOfFields(t *testing.T) {
 		return r
 	}
 
-	d := &droplet{template: template{VpcUUID: "network"}}
+	d := &droplet{VpcUUID: "network"}
 	for scope, want := range map[string]any{"droplet:read": nil, "vpc:read": "network"} {
 		if got := c.describe(request("", scope), d)["vpc_uuid"]; got != want {
 			t.Errorf("with %s, the VPC is %v, want %v", scope, got, want)

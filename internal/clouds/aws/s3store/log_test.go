@@ -14,7 +14,7 @@ func TestLog(t *testing.T) {
 	t.Parallel()
 	ctx, place := t.Context(), s3storetest.New(t)
 	entry := func(server string) wal.Entry {
-		return wal.Entry{Kind: wal.Changes, Point: wal.Point{Archive: wal.Archive{Server: server, ID: "1", KeyID: "ab"}, Time: time.Unix(1800000000, 0).UTC()}}
+		return wal.Entry{Kind: wal.Changes, Server: server, ID: "1", KeyID: "ab", Time: time.Unix(1800000000, 0).UTC()}
 	}
 	for _, add := range []struct{ server, content string }{{"wiki", "first"}, {"wiki", "a retry has another nonce"}, {"wiki-old", "other"}} {
 		if err := place.AddEntry(ctx, entry(add.server), []byte(add.content)); err != nil {

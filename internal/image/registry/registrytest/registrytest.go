@@ -52,7 +52,7 @@ func Push(t *testing.T, tag, version string) {
 		check(t, err)
 		image, err = mutate.AppendLayers(image, layer(t, version+" "+architecture))
 		check(t, err)
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Platform: config.Platform()})
 	}
 	ref, err := name.ParseReference(tag)
 	check(t, err)

@@ -10,14 +10,13 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/maintenance/disruption"
 )
 
 func needsNothing(api.Status, api.Identity) (bool, error) { return false, nil }
 
 // bare returns a healthy stack without data. count returns the size of each group, and zone the zone of a node in it.
 func bare(count func() int, zone func(i int) int) guard {
-	g := guard{Stack: disruption.Stack{Status: api.Status{Healthy: true, Settled: true}, Needs: needsNothing}}
+	g := guard{Status: api.Status{Healthy: true, Settled: true}, Needs: needsNothing}
 	g.Target.Volumes = map[string]string{}
 	g.units = kind.Units{}
 	for _, role := range api.Roles() {

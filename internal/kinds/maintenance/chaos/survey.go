@@ -31,7 +31,7 @@ const (
 // survey collects what the guard must know. It asks each agent, because a lost node keeps its heartbeat for some seconds.
 func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	st, err := k.Status(ctx)
-	g := guard{Stack: disruption.Stack{Status: st, Needs: k.Needs, Claimed: s.Claimed()}, assignments: s.Assignments}
+	g := guard{Status: st, Needs: k.Needs, Claimed: s.Claimed(), assignments: s.Assignments}
 	if err != nil || s.Deployment == nil {
 		return g, err
 	}

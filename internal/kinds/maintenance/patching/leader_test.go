@@ -11,8 +11,8 @@ func TestTheServerOfAPrimaryComesLast(t *testing.T) {
 	t.Parallel()
 	cache := api.RedisServer{Name: "cache", Replicas: 1, Primary: 1}
 	d := api.Target{
-		Deployment: api.Deployment{Nodes: []api.Identity{{Name: "main-1"}, {Name: "main-2"}}},
-		StackFacts: api.StackFacts{Servers: []api.RedisServer{cache}},
+		Nodes:   []api.Identity{{Name: "main-1"}, {Name: "main-2"}},
+		Servers: []api.RedisServer{cache},
 	}
 	current := []api.Assignment{
 		{Node: "main-1", Service: cache.Service(), Instance: &api.Instance{Number: 1}},

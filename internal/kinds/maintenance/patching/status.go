@@ -54,7 +54,7 @@ const dayAndTime = "Jan 2 15:04 MST"
 // lines returns the events. With the time, the same step is an event again in the next week.
 func lines(m api.Maintenance) (out []kind.Line) {
 	tell := func(about, level, text string) {
-		out = append(out, kind.Line{About: "maintenance/" + about, Event: api.Event{Level: level, Message: text}})
+		out = append(out, kind.Line{About: "maintenance/" + about, Level: level, Message: text})
 	}
 	if len(m.Done) > 0 {
 		tell("done", kind.Info, "maintenance: "+m.Done[len(m.Done)-1])

@@ -13,7 +13,7 @@ var sunday = time.Date(2027, 1, 3, 3, 0, 0, 0, time.UTC)
 // turnAt returns the turn of main-1 at a step, and facts on which nothing has happened yet.
 func turnAt(step api.MaintenanceStep) (api.Maintenance, facts) {
 	m := api.Maintenance{ID: "m", Update: true, Scheduled: true, Queue: []string{"main-1", "main-2"}, Step: step, Since: sunday, Machine: "one", Boot: "old"}
-	server := api.NodeRecord{Identity: api.Identity{Name: "main-1"}, ID: "one", System: api.System{Boot: "old"}}
+	server := api.NodeRecord{Name: "main-1", ID: "one", System: api.System{Boot: "old"}}
 	return m, facts{now: sunday.Add(time.Minute), timeout: 20 * time.Minute, server: server}
 }
 

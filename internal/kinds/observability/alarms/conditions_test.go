@@ -90,7 +90,7 @@ func TestConditionsNameTheirApps(t *testing.T) {
 	d := monitored()
 	d.Servers = []api.RedisServer{cache, visitors}
 	d.Services = []api.Service{
-		{Name: "shop-web", Postgres: "main/shop", ServerLink: api.ServerLink{Server: "cache"}, Volumes: []api.Volume{{Name: "shop.data"}}},
+		{Name: "shop-web", Postgres: "main/shop", Server: "cache", Volumes: []api.Volume{{Name: "shop.data"}}},
 		{Name: "wiki-web", Postgres: "main/wiki"},
 	}
 	st := api.Status{Services: []api.ServiceStatus{{Name: "shop-web", App: "shop"}, {Name: "wiki-web", App: "wiki"}}}

@@ -15,7 +15,7 @@ import (
 
 // monitored returns a deployment with alarms.
 func monitored() api.Target {
-	d := api.Target{Deployment: api.Deployment{Stack: "team", Settings: map[string]json.RawMessage{}}}
+	d := api.Target{Stack: "team", Settings: map[string]json.RawMessage{}}
 	set(d, api.SettingMonitoring, true)
 	return d
 }

@@ -40,7 +40,7 @@ func NextCalls(before []kind.TaskCall, d api.Deployment, firing []api.Alarm, wai
 		for _, a := range firing {
 			called := slices.ContainsFunc(calls, func(c kind.TaskCall) bool { return c.Task == task.Name && c.ID == a.ID })
 			if !called && !a.Silenced && slices.Contains(task.Trigger.Alarm.Names, a.Name) && room() && len(calls) < maxFiring {
-				c := kind.TaskCall{Task: task.Name, AlarmChange: api.AlarmChange{Alarm: a}, Time: now}
+				c := kind.TaskCall{Task: task.Name, Alarm: a, Time: now}
 				calls, due = append(calls, c), append(due, runOf(c, now))
 			}
 		}

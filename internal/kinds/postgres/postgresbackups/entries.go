@@ -82,7 +82,7 @@ func (c Codec) entry(h handover) (wal.Entry, error) {
 		return wal.Entry{}, errors.New("the node has named no file")
 	}
 	of, segment, needed := wal.ParseFile(h.File.Name)
-	e, valid := wal.Parse(wal.Entry{Point: wal.Point{Archive: c.archive(h.Server.Name, h.File.Archive), Time: h.File.Time}, Kind: of, Segment: segment}.Name())
+	e, valid := wal.Parse(wal.Entry{Archive: c.archive(h.Server.Name, h.File.Archive), Time: h.File.Time, Kind: of, Segment: segment}.Name())
 	if !needed || !valid || e.Server != h.Server.Name {
 		return e, fmt.Errorf("the node has named an invalid file: %.100q in %.100q", h.File.Name, h.File.Archive)
 	}
@@ -201,7 +201,7 @@ func (c Codec) Open(ctx context.Context, from backup.LogReader, to wal.Point) (_
 	if !found {
 		return Contents{}, nil, fmt.Errorf("the backups of PostgreSQL server %s do not contain %s", to.Server, api.ExactTime(to.Time))
 	}
-	contents := Contents{Replay: pgbackrest.Replay{Base: plan.Base.Segment, Last: plan.Last.Segment}}
+	contents := Contents{Base: plan.Base.Segment, Last: plan.Last.Segment}
 	if to.Time.Before(plan.Last.Time) {
 		contents.To = to.Time
 	}

@@ -53,8 +53,8 @@ func TestMarkAsksThePresentPrimary(t *testing.T) {
 				{Number: 2, Node: "worker-2", State: api.CopyReplica},
 			}}
 			now := kind.State{Units: readyUnits(server), Nodes: kind.Nodes{
-				{Identity: api.Identity{Name: "worker-1", Address: "127.0.0.1"}},
-				{Identity: api.Identity{Name: "worker-2", Address: "127.0.0.2"}},
+				{Name: "worker-1", Address: "127.0.0.1"},
+				{Name: "worker-2", Address: "127.0.0.2"},
 			}}
 			controller := kind.Controller{
 				Nodes: unreachable{},

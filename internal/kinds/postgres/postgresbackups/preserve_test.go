@@ -18,7 +18,7 @@ func TestPreserve(t *testing.T) {
 	ctx, place, codec := t.Context(), backup.Dir(t.TempDir()), must(NewCodec("key"))
 	file := func(n int) handover {
 		segment := wal.Segment{Timeline: 1, Number: uint64(n)}
-		server := postgresservers.Server{PostgresServer: api.PostgresServer{Name: "wiki"}, Secret: "secret"}
+		server := postgresservers.Server{Name: "wiki", Secret: "secret"}
 		server.Databases = []api.PostgresDatabase{{Name: "wiki", PasswordID: strconv.Itoa(n)}}
 		return newHandover(server, &pgbackrest.File{Archive: "1", Name: segment.String(), Time: hour(n)})
 	}
@@ -50,7 +50,7 @@ func TestPreserve(t *testing.T) {
 		codec.archive("wiki", "1"): 0, codec.archive("wiki", "0"): 1, codec.archive("other", "1"): 1,
 		{Server: "wiki", ID: "1", KeyID: "abc"}: 1,
 	} {
-		deleted := wal.Entry{Point: wal.Point{Archive: archive, Time: hour(111)}, Kind: wal.Deleted}
+		deleted := wal.Entry{Archive: archive, Time: hour(111), Kind: wal.Deleted}
 		if got := CatchUp(info, append(left, deleted)).Postgres; len(got) != want {
 			t.Errorf("after the deletion of %v: got %v", archive, got)
 		}

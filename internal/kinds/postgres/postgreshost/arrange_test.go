@@ -11,7 +11,7 @@ import (
 
 // stack returns a local stack with a worker in each of the zones, and a service for each of the lines.
 func stack(zones string, lines ...string) api.Target {
-	d := api.Target{Deployment: api.Deployment{Images: api.ServiceImages{Others: "localhost/devctl/postgres:1"}}}
+	d := api.Target{Images: api.ServiceImages{Others: "localhost/devctl/postgres:1"}}
 	for n, zone := range zones {
 		d.Nodes = append(d.Nodes, api.Identity{Name: fmt.Sprint("worker-", n+1), Role: api.RoleWorker, Zone: string(zone)})
 	}

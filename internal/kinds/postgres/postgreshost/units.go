@@ -70,7 +70,7 @@ func shared(d api.Target, n api.Identity) []kind.Unit {
 	out := []kind.Unit{{Assignment: bridge, Reason: reason}}
 	if d.Images.Source != "" {
 		image := units.Image(Image, d.Images.Ref(Image), d.Images.Source)
-		out = append(out, kind.Unit{Assignment: api.Assignment{Node: n.Name, Unit: image.Name, Text: image.Text, Needs: bridge.Unit}, Reason: reason})
+		out = append(out, kind.Unit{Node: n.Name, Unit: image.Name, Text: image.Text, Needs: bridge.Unit, Reason: reason})
 	}
 	return out
 }

@@ -8,7 +8,7 @@ import (
 
 func TestMoreConnectionsNeedMemory(t *testing.T) {
 	t.Parallel()
-	d := api.Target{StackFacts: api.StackFacts{Sizes: map[string]int64{"main-1": 2 << 30}}}
+	d := api.Target{Sizes: map[string]int64{"main-1": 2 << 30}}
 	server := func(connections string) api.PostgresServer {
 		return api.PostgresServer{
 			Memory: 512 << 20, Settings: map[string]string{"max_connections": connections}, Copies: []api.PostgresCopy{{Node: "main-1"}},

@@ -19,5 +19,5 @@ func (k keeper) markDeleted(ctx context.Context, now kind.State, s Server) error
 		return err
 	}
 	archive := wal.Archive{Server: s.Name, ID: s.Archive, KeyID: backup.KeyID(key)}
-	return place.AddEntry(ctx, wal.Entry{Point: wal.Point{Archive: archive, Time: now.Time}, Kind: wal.Deleted}, nil)
+	return place.AddEntry(ctx, wal.Entry{Archive: archive, Time: now.Time, Kind: wal.Deleted}, nil)
 }

@@ -35,7 +35,7 @@ func status(v kind.View) (st kind.Status) {
 		if leads && !s.Yielded {
 			st.Pinned = append(st.Pinned, primaryUnit(s.PostgresServer))
 		}
-		line := kind.Line{About: "postgres/" + s.ID, Event: api.Event{Level: kind.Warning, Message: subject + " has no primary"}}
+		line := kind.Line{About: "postgres/" + s.ID, Level: kind.Warning, Message: subject + " has no primary"}
 		if leads {
 			line.Event = api.Event{Level: kind.Info, Node: primary.Node, Message: subject + " has its primary on " + primary.Node}
 		}

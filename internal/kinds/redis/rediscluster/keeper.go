@@ -65,8 +65,8 @@ func (k *keeper) pass(ctx context.Context, leader kind.Leader, current kind.Stat
 
 	served := Key.In(current.Values).State == "ok"
 	seen := Observation{
-		RedisStatus: api.RedisStatus{State: "fail", Problems: []string{"the controller cannot read the status of the Redis Cluster"}},
-		Machines:    map[string]string{},
+		State: "fail", Problems: []string{"the controller cannot read the status of the Redis Cluster"},
+		Machines: map[string]string{},
 	}
 	for _, node := range current.Nodes {
 		seen.Machines[node.Name] = node.ID

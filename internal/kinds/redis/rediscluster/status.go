@@ -176,7 +176,7 @@ func line(v kind.View, lags bool) kind.Line {
 			text += ": " + strings.Join(r.Problems, "\n  ")
 		}
 	}
-	return kind.Line{About: "redis", Event: api.Event{Level: level, Message: "Redis: " + text}}
+	return kind.Line{About: "redis", Level: level, Message: "Redis: " + text}
 }
 
 func correct(n *api.NodeRecord, current []api.Assignment) {

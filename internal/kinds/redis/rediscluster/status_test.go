@@ -21,7 +21,7 @@ func TestMembersThatBypassTheEndpoint(t *testing.T) {
 	} {
 		got := status(kind.View{
 			Deployment: api.Deployment{Redis: api.RedisSpec{Shards: 1, Endpoint: tc.endpoint}},
-			Nodes:      []api.NodeRecord{{Identity: api.Identity{Name: "data-1"}, Redis: []api.RedisInstance{{Shard: 1, Direct: tc.direct}}}},
+			Nodes:      []api.NodeRecord{{Name: "data-1", Redis: []api.RedisInstance{{Shard: 1, Direct: tc.direct}}}},
 			Values:     kind.Values{Key.String(): Observation{RedisStatus: api.RedisStatus{State: "ok", Primaries: 1}}},
 		})
 		// The member waits for the others to change, so it must not hold them up.
@@ -34,7 +34,7 @@ func TestMembersThatBypassTheEndpoint(t *testing.T) {
 func TestUnsavedNodes(t *testing.T) {
 	t.Parallel()
 	node := func(name string, member api.RedisInstance) api.NodeRecord {
-		return api.NodeRecord{Identity: api.Identity{Name: name}, ID: "new", Redis: []api.RedisInstance{member}}
+		return api.NodeRecord{Name: name, ID: "new", Redis: []api.RedisInstance{member}}
 	}
 	members := []api.Assignment{{Node: "no member"}}
 	for _, name := range []string{"saved", "replaced", "in memory", "full"} {

@@ -27,9 +27,9 @@ func TestCrowdedServer(t *testing.T) {
 	program.Start(t, "redis-server", "--bind", host, "--port", strconv.Itoa(address.Port), "--dir", t.TempDir(),
 		"--protected-mode", "no", "--maxclients", strconv.Itoa(limit), "--user", "manager", "on", ">"+password, "+@all")
 
-	cache := server{RedisServer: api.RedisServer{Name: "cache"}}
+	cache := server{Name: "cache"}
 	s := stateOf(kind.State{
-		Nodes:   kind.Nodes{{Identity: api.Identity{Name: "worker-1", Address: host}}},
+		Nodes:   kind.Nodes{{Name: "worker-1", Address: host}},
 		Units:   kind.Units{"worker-1": {"copy": {Active: "active"}}},
 		Secrets: map[string]string{api.SecretServers: password},
 		Assignments: []api.Assignment{{

@@ -273,9 +273,9 @@ func (all List) find(name string) (server, error) {
 func newServer(req api.RedisServerRequest, now time.Time) server {
 	password := strings.ToLower(rand.Text())
 	return server{
-		RedisServer: api.RedisServer{Name: req.Name, Memory: req.Memory, Durable: req.Durable, Hash: api.HashOf(password), Created: now.UTC().Truncate(time.Second)},
-		Password:    password,
-		Request:     req.ID,
+		Name: req.Name, Memory: req.Memory, Durable: req.Durable, Hash: api.HashOf(password), Created: now.UTC().Truncate(time.Second),
+		Password: password,
+		Request:  req.ID,
 	}
 }
 

@@ -31,7 +31,7 @@ func DataSets(known api.StackFacts, current []api.Assignment, units kind.Units) 
 		node, _ := api.SplitLocation(known.Volumes[name])
 		if !known.InDatabase(name) && known.Folders.Named(name).Name == "" {
 			members := []Member{{Node: node, InSync: true}}
-			all = append(all, DataSet{Data: Data{Kind: Volume, Name: name}, Members: members, Single: true})
+			all = append(all, DataSet{Kind: Volume, Name: name, Members: members, Single: true})
 		}
 	}
 
@@ -41,7 +41,7 @@ func DataSets(known api.StackFacts, current []api.Assignment, units kind.Units) 
 }
 
 func folderSet(f api.Folder) DataSet {
-	set := DataSet{Data: Data{Kind: Volume, Name: f.Name}}
+	set := DataSet{Kind: Volume, Name: f.Name}
 	for _, c := range f.Copies {
 		if c.Complete {
 			set.Members = append(set.Members, Member{Node: c.Node, InSync: c.Ready()})
@@ -51,7 +51,7 @@ func folderSet(f api.Folder) DataSet {
 }
 
 func postgresSet(s api.PostgresServer) DataSet {
-	set := DataSet{Data: Data{Kind: PostgresServer, Name: s.Name}, Single: s.Replicas == 0 && !s.Grows}
+	set := DataSet{Kind: PostgresServer, Name: s.Name, Single: s.Replicas == 0 && !s.Grows}
 	for _, c := range s.Copies {
 		if !s.Deleted {
 			set.Members = append(set.Members, Member{Node: c.Node, Primary: c.State == api.CopyPrimary, InSync: c.InSync()})
@@ -70,7 +70,7 @@ func redisSets(known api.StackFacts, current []api.Assignment, units kind.Units)
 	}
 
 	for _, s := range known.Servers {
-		set := DataSet{Data: Data{Kind: RedisServer, Name: s.Name}, Single: s.Replicas == 0}
+		set := DataSet{Kind: RedisServer, Name: s.Name, Single: s.Replicas == 0}
 		set.Temporary = s.Environment != "" || s.FromPage()
 		for number := 1; number <= s.Copies() && !s.Deleted; number++ {
 			volume := api.CopyVolume(s.Service(), number)

@@ -65,7 +65,7 @@ var weekly = Taker{Target: api.Target{Deployment: api.Deployment{
 }}}
 
 func draftOn(day int, to backup.Place, last string) *backup.Draft {
-	return &backup.Draft{Info: backup.Info{Time: firstDay.AddDate(0, 0, day)}, To: to, Last: last}
+	return &backup.Draft{Time: firstDay.AddDate(0, 0, day), To: to, Last: last}
 }
 
 func TestFullCopyIsDue(t *testing.T) {

@@ -34,7 +34,7 @@ func wanted(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) []n
 func TestServers(t *testing.T) {
 	t.Parallel()
 	node := func(name, address string, instances ...api.RedisInstance) api.NodeRecord {
-		return api.NodeRecord{Identity: api.Identity{Name: name, Role: api.RoleData, Address: address}, Redis: instances}
+		return api.NodeRecord{Name: name, Role: api.RoleData, Address: address, Redis: instances}
 	}
 	leads := func(shard int) api.RedisInstance {
 		return api.RedisInstance{Shard: shard, Port: api.RedisPort(shard), Role: "primary", Slots: 5461}
@@ -93,9 +93,9 @@ func TestServers(t *testing.T) {
 func TestHolders(t *testing.T) {
 	t.Parallel()
 	holds := func(name string) api.NodeRecord {
-		return api.NodeRecord{Identity: api.Identity{Name: name, Role: api.RoleWorker}, HoldsEndpoint: true}
+		return api.NodeRecord{Name: name, Role: api.RoleWorker, HoldsEndpoint: true}
 	}
-	nodes := []api.NodeRecord{holds("data-1"), holds("worker-2"), holds("worker-3"), {Identity: api.Identity{Name: "worker-1"}}}
+	nodes := []api.NodeRecord{holds("data-1"), holds("worker-2"), holds("worker-3"), {Name: "worker-1"}}
 	placed := api.Placement{Balancers: []string{"worker-1", "worker-2"}}
 	if d := cmp.Diff([]string{"worker-2"}, holders(placed, nodes)); d != "" {
 		t.Errorf("holders (-want +got):\n%s", d)

@@ -17,8 +17,8 @@ func TestPrimaryWithoutSlots(t *testing.T) {
 		{}:                                             false,
 	} {
 		nodes := []api.NodeRecord{
-			{Identity: api.Identity{Name: "data-1"}, Redis: []api.RedisInstance{{Shard: 4, Role: "primary", NodeID: "new", State: "ok"}}},
-			{Identity: api.Identity{Name: "data-2"}, Redis: []api.RedisInstance{other}},
+			{Name: "data-1", Redis: []api.RedisInstance{{Shard: 4, Role: "primary", NodeID: "new", State: "ok"}}},
+			{Name: "data-2", Redis: []api.RedisInstance{other}},
 		}
 		if got := leads(placed.Redis[0], placed, nodes); got != want {
 			t.Errorf("next to %+v, it gets clients: %v", other, got)

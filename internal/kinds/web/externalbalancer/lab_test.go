@@ -67,7 +67,7 @@ func newLab(t *testing.T, network string, servers int, app http.HandlerFunc) *la
 	t.Cleanup(instance.Close)
 	front := haproxy.Front{
 		Sites: []haproxy.Site{{
-			Site:      api.Site{Host: host, Port: 80},
+			Host: host, Port: 80,
 			Service:   "web",
 			Instances: []haproxy.Instance{{Name: "web-1", Addr: "127.0.0.1", Port: instance.Listener.Addr().(*net.TCPAddr).Port}},
 		}},
@@ -133,7 +133,7 @@ func (l *lab) join() {
 func (l *lab) look(s *server) {
 	l.t.Helper()
 	others, _ := s.others(s.address)
-	node := kind.Node{Identity: api.Identity{Name: s.name, Address: s.address}, Log: l.log()}
+	node := kind.Node{Name: s.name, Address: s.address, Log: l.log()}
 	must(l.t, s.adjust(l.t.Context(), node, others, &s.port))
 }
 

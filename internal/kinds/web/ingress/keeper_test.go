@@ -131,7 +131,7 @@ func (s *stack) state() kind.State {
 	return kind.State{
 		Time: s.Now(), Deployment: &s.d.Deployment, Values: values,
 		Secrets:     map[string]string{thumbprintSecret: s.secret(thumbprintSecret), tokensSecret: s.secret(tokensSecret)},
-		Nodes:       kind.Nodes{{Identity: api.Identity{Name: "worker-1", Address: s.holder}, HoldsEndpoint: true}},
+		Nodes:       kind.Nodes{{Name: "worker-1", Address: s.holder, HoldsEndpoint: true}},
 		Assignments: []api.Assignment{{Node: "worker-1", Unit: units.ServicesProxyName, Service: api.ServiceProxy, Files: s.files()}},
 		Units:       kind.Units{"worker-1": {units.ServicesProxyName: {Active: "active"}}},
 	}
