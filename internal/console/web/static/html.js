@@ -12,3 +12,6 @@ options.debounceRendering = (update) => queueMicrotask(() => {
   update();
   if (document.activeElement === document.body) focused?.focus({ preventScroll: true });
 });
+
+// Preact would prefer this method, which keeps the focus. But Chrome then scrolls to the element's new place.
+delete Element.prototype.moveBefore;
