@@ -80,9 +80,8 @@ func TestLoginIsRenewedForPulumi(t *testing.T) {
 	ctx := driver.WithSession(t.Context(), &driver.Session{})
 	variables, err := clouds.Environment(ctx, onAWS)
 	must(t, err)
-	provider := asProvider(t, variables...)
 	for _, want := range []string{"ASIA1", "ASIA2"} {
-		if got, err := provider.Retrieve(ctx); err != nil || got.AccessKeyID != want || got.SessionToken != "t" {
+		if got, err := asProvider(t, variables...).Retrieve(ctx); err != nil || got.AccessKeyID != want || got.SessionToken != "t" {
 			t.Errorf("got the key %q, want %s: %v", got.AccessKeyID, want, err)
 		}
 	}
@@ -90,7 +89,7 @@ func TestLoginIsRenewedForPulumi(t *testing.T) {
 		t.Error("it gives out credentials without the token")
 	}
 	must(t, os.RemoveAll(os.Getenv("AWS_LOGIN_CACHE_DIRECTORY")))
-	if _, err := provider.Retrieve(ctx); err == nil || !strings.Contains(err.Error(), "run `aws login` again") {
+	if _, err := asProvider(t, variables...).Retrieve(ctx); err == nil || !strings.Contains(err.Error(), "run `aws login` again") {
 		t.Errorf("after a logout: got %v", err)
 	}
 }

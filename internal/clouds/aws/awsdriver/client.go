@@ -47,10 +47,6 @@ type profile struct {
 	failed error // of a sign-in with MFA, which must not ask again for each call
 }
 
-// noSource explains that AWS's SDK finds no credentials in the source profile of a role.
-const noSource = "assume the role %s: its source profile %s has no credentials; if it is from `aws login`, use another one with " +
-	"`credential_process = aws configure export-credentials --format process --profile %[2]s`"
-
 // profileOf reads the user's settings once for each session. It sends no request. region is for the sign-in if they name none.
 func profileOf(ctx context.Context, region string) (*profile, error) {
 	session := driver.SessionOf(ctx)
@@ -68,7 +64,7 @@ func profileOf(ctx context.Context, region string) (*profile, error) {
 		p.settings, err = config.LoadDefaultConfig(ctx, config.WithDefaultRegion(cmp.Or(region, globalRegion)),
 			config.WithAssumeRoleCredentialOptions(role), config.WithLogger(logging.Nop{})) // errors contain everything
 		if role, failed := errors.AsType[config.SharedConfigAssumeRoleError](err); failed && role.Err == nil {
-			return nil, fmt.Errorf(noSource, role.RoleARN, role.Profile)
+			return nil, fmt.Errorf("assume the role %s: its source profile %s has no credentials", role.RoleARN, role.Profile)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("find AWS credentials: %w", err)
