@@ -101,6 +101,7 @@ func TestReleasedState(t *testing.T) {
 			check(t, stackstate.CheckOwn(t.Context(), pkg, s.open(v)))
 			varying := cmpopts.IgnoreMapEntries(func(key string, _ any) bool {
 				return strings.HasSuffix(key, "::main-addresses") ||
+					key == "__pulumi-go-provider-version" || // the test binary that wrote the state did not know it
 					slices.Contains([]string{"ciphertext", "path"}, key) // of a secret, and of the daemon's file
 			})
 			unordered := cmpopts.SortSlices(func(a, b string) bool { return a < b })
