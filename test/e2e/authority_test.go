@@ -21,7 +21,7 @@ func rotateCA(t *testing.T, s *stack) {
 	old, bob := s.trust(t), filepath.Join(t.TempDir(), "bob.json")
 	s.must(t, "access", "grant", "bob", "--file", bob)
 	client := func() *redis.ClusterClient {
-		return s.client(t, func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) })
+		return s.client(t, s.withTLS(t))
 	}
 	// writing runs a step while a client writes that trusts the CAs from before the step.
 	writing := func(name string, step func()) *ledger {

@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
+	"devctl/test/redisdata"
 )
 
 // TestReshard adds a shard with its node, and removes both, while a client writes. The leader is killed when the first slots have moved.
@@ -25,7 +26,8 @@ func TestReshard(t *testing.T) {
 	s.lean(t)
 	s.editSpec(t, "statsPort: 7020", "statsPort: 7020\n    tls: optional")
 	s.must(t, "up", "--yes")
-	before, c := s.healthy(t, s.nodeCount(t)), s.client(t, persistent)
+	bySlots := func(o *redis.ClusterOptions) { redisdata.AskForSlots(t, o) }
+	before, c := s.healthy(t, s.nodeCount(t)), s.client(t, persistent, bySlots)
 	// eachKey sends a command for each key. A missing key is an error of GET.
 	eachKey := func(what string, command func(p redis.Pipeliner, key string)) {
 		for first := 0; first < filled; first += batch {
@@ -40,7 +42,7 @@ func TestReshard(t *testing.T) {
 		}
 	}
 	eachKey("the keys are written", func(p redis.Pipeliner, key string) { p.Set(t.Context(), key, strings.Repeat("x", 100), 0) })
-	l := &ledger{c: s.client(t), prefix: "reshard-"}
+	l := &ledger{c: s.client(t, bySlots), prefix: "reshard-"}
 	writer := startTraffic(t, "the writer", l.set)
 	reader := startTraffic(t, "the reader", func(ctx context.Context, i int) error { return c.Get(ctx, fmt.Sprint("filled-", i%filled)).Err() })
 

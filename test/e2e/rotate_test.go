@@ -105,7 +105,7 @@ func encryptClients(t *testing.T, s *stack) {
 			return err
 		})
 	})
-	encrypted := s.client(t, persistent, func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) })
+	encrypted := s.client(t, persistent, s.withTLS(t))
 	after := startTraffic(t, "a client with TLS", setting(encrypted, "tls-"))
 	after.more(t, 40)
 	before.more(t, 40)

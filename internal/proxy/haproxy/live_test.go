@@ -30,6 +30,7 @@ import (
 	"devctl/internal/redis/cluster"
 	"devctl/test/poll"
 	"devctl/test/program"
+	"devctl/test/redisdata"
 )
 
 func password(secret string) string { return "pw" + strings.ReplaceAll(secret, "-", "") }
@@ -147,10 +148,12 @@ func connect(t *testing.T) (conn *goredis.Conn, id string, err error) {
 // necessary.
 func useAllKeys(t *testing.T, encryption *tls.Config) {
 	t.Helper()
-	client := goredis.NewClusterClient(&goredis.ClusterOptions{
+	options := &goredis.ClusterOptions{
 		Addrs: []string{fmt.Sprintf("127.0.0.1:%d", lb.Port)}, Username: api.RedisUserApp, Password: password(api.SecretRedisApp),
 		Protocol: 2, DisableIdentity: true, MaxRedirects: -1, TLSConfig: encryption,
-	})
+	}
+	redisdata.AskForSlots(t, options)
+	client := goredis.NewClusterClient(options)
 	defer client.Close()
 	for i := range 30 {
 		if err := client.Set(t.Context(), fmt.Sprint("key-", i), i, 0).Err(); err != nil {
