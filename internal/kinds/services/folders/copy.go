@@ -76,8 +76,10 @@ func (k *keeper) run(ctx context.Context) error {
 }
 
 func (k *keeper) read() (s settings, err error) {
-	err = jsonfile.Read(k.settings, &s)
-	return s, err
+	if err := jsonfile.Read(k.settings, &s); err != nil {
+		return s, fmt.Errorf("read the copy's settings: %w", err)
+	}
+	return s, nil
 }
 
 // runWith runs Syncthing until it needs other settings, and returns these. Each start includes a scan of all files.

@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/atomicfile"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/folders/syncthing"
@@ -159,7 +160,7 @@ func (w *world) step() {
 		case u.Service == serviceDiscard:
 			must(w.T, os.RemoveAll(w.disk(u.Node)))
 		default:
-			must(w.T, errors.Join(os.MkdirAll(filepath.Join(w.dir, u.Node), 0o700), os.WriteFile(filepath.Join(w.dir, u.Node, units.FolderFile), []byte(u.Files[0].Content), 0o600)))
+			must(w.T, errors.Join(os.MkdirAll(filepath.Join(w.dir, u.Node), 0o700), atomicfile.Write(filepath.Join(w.dir, u.Node, units.FolderFile), []byte(u.Files[0].Content), 0o600)))
 			if stays[u.Node] = true; w.running[u.Node] == nil {
 				w.start(u.Node)
 			}
