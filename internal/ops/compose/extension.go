@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"crypto/tls"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,11 +75,25 @@ var examples = map[string]string{
 // loose is a number or a boolean that may be in quotes, as the value of a variable is.
 type loose[T bool | int] struct{ value T }
 
-func (l *loose[T]) UnmarshalJSON(text []byte) error {
+func (l *loose[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	text, err := d.ReadValue()
+	if err != nil {
+		return err
+	}
 	if json.Unmarshal(bytes.Trim(text, `"`), &l.value) != nil {
-		return json.Unmarshal(text, &l.value) // this error is about the type
+		key := strings.Join(slices.Collect(d.StackPointer().Tokens()), ".")
+		return &json.UnmarshalTypeError{Value: string(text), Type: reflect.TypeFor[T](), Field: key}
 	}
 	return nil
+}
+
+// mistyped returns the key whose value has the wrong type, or "" for another error. For an item of a list, it returns the list's key.
+func mistyped(err error) string {
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok {
+		return ""
+	}
+	return strings.TrimRight(wrong.Field, ".0123456789")
 }
 
 // stackCertificate means the stack's own certificate, unless a secret has this name.
@@ -98,8 +114,8 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 
 	var e extension
 	if err := decode(s.Extensions[extensionKey], &e); err != nil {
-		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && examples[wrong.Field] != "" {
-			l.report(path+"."+wrong.Field, "has the wrong type, must be like %s", examples[wrong.Field])
+		if key := mistyped(err); examples[key] != "" {
+			l.report(path+"."+key, "has the wrong type, must be like %s", examples[key])
 		} else {
 			l.report(path, "must only have the keys %s", strings.Join(slices.Sorted(maps.Keys(examples)), ", "))
 		}

@@ -172,6 +172,7 @@ var serviceKeys = []rule{
 	refuse("ipc", "services do not share memory, because they may run on different nodes: for more of its own, write shm_size: 1g", "private", "shareable"),
 	refuse("runtime isolation credential_spec userns_mode use_api_socket provider models /models", "it needs the Docker of one machine"+oneMachine,
 		"runc", "default", "host", "false"),
+	refuse("umask", "set it in the command, for example sh -c 'umask 027 && exec PROGRAM'"),
 	refuse("pre_start post_start /jobs", `write the command as a service with restart: "no", and order the services with depends_on`),
 	refuse("/configs.*.external /configs.*.template_driver /secrets.*.template_driver", "only Docker Swarm has it: write file: PATH with the final text", "false"),
 	refuse("/secrets.*.driver /secrets.*.driver_opts /secrets.*.external.name", "write external: true and x-devctl: {command: [PROGRAM, ARGUMENT]}, which prints the secret"),

@@ -42,6 +42,7 @@ func TestMistakesInTasksOfEnvironments(t *testing.T) {
 		`x-devctl: {seed: true, schedule: "0 3 * * *"}`: "does not work with schedule",
 		`x-devctl: {seed: true}, expose: [80]`:          "has no meaning",
 		`x-devctl: {seed: maybe}`:                       "must be like true",
+		`x-devctl: {watch: [1]}`:                        "must be like [SERVICE]",
 		`x-devctl: {environments: false}`:               "only works with schedule or watch",
 	} {
 		spec := stackWith(t, "", map[string]string{"compose.yaml": "services: {job: {image: web, " + keys + "}}"})
