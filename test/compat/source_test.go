@@ -184,11 +184,11 @@ func (s *source) fields(literal *ast.CompositeLit) map[string]ast.Expr {
 	}
 	all := map[string]ast.Expr{}
 	for i, value := range literal.Elts {
-		name := of.Field(i).Name()
 		if pair, ok := value.(*ast.KeyValueExpr); ok {
-			name, value = pair.Key.(*ast.Ident).Name, pair.Value
+			all[strings.ToLower(pair.Key.(*ast.Ident).Name)] = pair.Value
+		} else {
+			all[strings.ToLower(of.Field(i).Name())] = value
 		}
-		all[strings.ToLower(name)] = value
 	}
 	return all
 }
