@@ -21,12 +21,12 @@ func Describe(t testing.TB, clients ...*redis.Client) Contents {
 	out := Contents{}
 	for _, c := range clients {
 		keys := c.Scan(ctx, 0, "", 1000).Iterator()
-		for keys.Next(ctx) {
-			value, err := describeKey(ctx, c, keys.Val())
+		for key := range keys.Vals(ctx) {
+			value, err := describeKey(ctx, c, key)
 			if err != nil {
-				t.Fatalf("read %.40q: %v", keys.Val(), err)
+				t.Fatalf("read %.40q: %v", key, err)
 			}
-			out[shorten(fmt.Sprintf("%d/%s", c.Options().DB, keys.Val()))] = value
+			out[shorten(fmt.Sprintf("%d/%s", c.Options().DB, key))] = value
 		}
 		if err := keys.Err(); err != nil {
 			t.Fatal(err)

@@ -36,10 +36,12 @@ func Of(process string) (all []Socket, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the process: %w", err)
 	}
+	//lint:ignore SA1019 netlink only sees the caller's own network
 	four, err := proc.NetTCP()
 	if err != nil {
 		return nil, fmt.Errorf("list the sockets of %s: %w", process, err)
 	}
+	//lint:ignore SA1019 as above
 	six, _ := proc.NetTCP6() // a kernel may lack IPv6
 	for _, s := range append(four, six...) {
 		address, _ := netip.AddrFromSlice(s.LocalAddr)

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/protocol/ec2query"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	smithytime "github.com/aws/smithy-go/time"
@@ -164,6 +163,11 @@ func postToEC2(ctx context.Context, config aws.Config, credentials aws.Credentia
 	if resp.StatusCode == http.StatusOK {
 		return io.ReadAll(resp.Body)
 	}
-	said, _ := ec2query.GetErrorResponseComponents(resp.Body) // without a message, the status is enough
+
+	var said struct {
+		Code    string `xml:"Errors>Error>Code"`
+		Message string `xml:"Errors>Error>Message"`
+	}
+	_ = xml.NewDecoder(resp.Body).Decode(&said) // without a message, the status is enough
 	return nil, refusal{resp.StatusCode, cmp.Or(said.Code, http.StatusText(resp.StatusCode)), said.Message}
 }
