@@ -184,7 +184,7 @@ func (w jsonWalk) value(name string, t types.Type) string {
 	if has(t, "MarshalText") {
 		return "string"
 	}
-	if named, ok := t.(*types.Named); ok && named.TypeArgs().Len() == 1 && has(t, "UnmarshalJSON") { // wraps one value
+	if named, ok := t.(*types.Named); ok && named.TypeArgs().Len() == 1 && has(t, "UnmarshalJSONFrom") { // wraps one value
 		return w.value(name, named.TypeArgs().At(0))
 	}
 	if slices.Contains(w.inside, t) {
