@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 )
 
 // TestNoNewFields checks that the controllers of the last release can read the deployment of an unchanged spec. On clouds, they
@@ -34,10 +35,10 @@ func TestNoNewFields(t *testing.T) {
 	}
 }
 
-// releasedFields returns the names of all fields in a request to deploy of 0.7.0.
+// releasedFields returns the names of all fields in a request to deploy of the last release.
 func releasedFields(t *testing.T) (names []string) {
 	t.Helper()
-	routes, err := os.ReadFile("../test/compat/testdata/9f5c2a1e/routes.txt")
+	routes, err := os.ReadFile("../test/compat/testdata/" + version.LastCommit + "/routes.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestUpgradeKeepsUnits compares units with the hashes of their golden files in 0.7.0. With another text, an upgrade
+// TestUpgradeKeepsUnits compares units with the hashes of their golden files in 0.8.0. With another text, an upgrade
 // restarts them in place, and a service with one instance fails requests.
 func TestUpgradeKeepsUnits(t *testing.T) {
 	t.Parallel()

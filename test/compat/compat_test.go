@@ -10,11 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/internal/base/version"
 	"devctl/test/program"
 )
-
-// lastRelease is the commit of 0.7.0, and the directory of its description.
-const lastRelease = "9f5c2a1e"
 
 var (
 	record = flag.Bool("record", false, "write the description of the last release")
@@ -55,7 +53,7 @@ func (s surface) write(t *testing.T, dir string) {
 
 func TestLastRelease(t *testing.T) {
 	t.Parallel()
-	recorded := filepath.Join("testdata", lastRelease)
+	recorded := filepath.Join("testdata", version.LastCommit)
 	if *record {
 		devctl, err := filepath.Abs(filepath.Join(*from, "bin", "devctl"))
 		check(t, err)

@@ -26,11 +26,12 @@ func TestRecoverOldBackups(t *testing.T) {
 		{name: "format 1 of 0.2.0", release: "120c4956", repeat: true},
 		{name: "format 2 of 0.3.0", release: "c657627f", repeat: true}, // it names no images
 		{name: "format 2 of 0.6.0", release: "96c08445", repeat: true},
-		{name: "format 2 of 0.7.0", release: "9f5c2a1e"},
+		{name: "format 2 of 0.7.0", release: "9f5c2a1e", repeat: true},
+		{name: "format 2 of 0.8.0", release: "520acbcf"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.repeat {
-				size.Repeat(t, "the backup of 0.7.0 has the same test")
+				size.Repeat(t, "the backup of 0.8.0 has the same test")
 			}
 			s := &shop{stack: newStack(t, "e2eoldbackup", "198.18.165.0/24")}
 			s.withOneMain(t)

@@ -20,8 +20,10 @@ import (
 	"devctl/test/poll"
 )
 
-// latestRelease is 0.7.0, and olderRelease is 0.6.0.
-const latestRelease, olderRelease = "9f5c2a1e", "96c08445"
+const (
+	latestRelease = version.LastCommit
+	olderRelease  = "9f5c2a1e" // 0.7.0
+)
 
 // TestUpgrade creates a stack with the latest release, and lets this devctl replace all nodes under load. No request
 // may fail. When soaking, no shard may pause for more than 2 s. It needs the whole machine, so it does not run in parallel.

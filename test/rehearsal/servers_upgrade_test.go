@@ -12,8 +12,7 @@ import (
 	"devctl/test/rehearsal/lab"
 )
 
-// latestRelease is 0.7.0.
-const latestRelease = "9f5c2a1e"
+const latestRelease = version.LastCommit
 
 // buildRelease must run before the lab starts, which has no network.
 func buildRelease(t *testing.T, commit string) {

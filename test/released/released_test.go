@@ -6,13 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"devctl/internal/base/version"
 )
 
 // first is the first release. It had no backups, volumes or access files.
 const first = "32380fd"
 
 // latest is the latest release.
-const latest = "9f5c2a1e"
+const latest = version.LastCommit
 
 // stack and password are those of the script record.
 const stack, password = "released", "imported-password-of-a-test"

@@ -33,9 +33,9 @@ func TestOldStackIsRefused(t *testing.T) {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
 			w := clitest.NewWorld(t)
-			builtBy(w, "0.6.0")
+			builtBy(w, "0.7.0")
 
-			w.Run(strings.Fields(command+" --yes")...).Want(t, 1, `stack "local" runs devctl 0.6.0`, "0.7.0 (commit 9f5c2a1e)", "devctl recover")
+			w.Run(strings.Fields(command+" --yes")...).Want(t, 1, `stack "local" runs devctl 0.7.0`, version.LastCommit, "devctl recover")
 			if len(w.Cluster.Deploys)+len(w.Cluster.Scaled) > 0 {
 				t.Errorf("the controllers got %v and %v", w.Cluster.Deploys, w.Cluster.Scaled)
 			}
@@ -46,8 +46,8 @@ func TestOldStackIsRefused(t *testing.T) {
 func TestOldStackCanBeDestroyed(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	builtBy(w, "0.6.0")
-	runs(w, "0.6.0")
+	builtBy(w, "0.7.0")
+	runs(w, "0.7.0")
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
 	w.Run("destroy", "--yes").Want(t, 0)
 }
@@ -57,16 +57,16 @@ func TestOldStackIsRefusedWithAnAccessFile(t *testing.T) {
 	w := clitest.NewWorld(t)
 	file := filepath.Join(t.TempDir(), "ci.json")
 	w.Run("access", "grant", "ci", "--role", "operator", "--file", file).Want(t, 0)
-	runs(w, "0.6.0")
-	w.Run("--access", file, "deploy").Want(t, 1, "runs devctl 0.6.0 on main-1", "ask an admin")
+	runs(w, "0.7.0")
+	w.Run("--access", file, "deploy").Want(t, 1, "runs devctl 0.7.0 on main-1", "ask an admin")
 }
 
-// unrolled returns a cloud stack whose controllers run 0.7.0, and whose data-2 waits for a roll.
+// unrolled returns a cloud stack whose controllers run the last release, and whose data-2 waits for a roll.
 func unrolled(t *testing.T) *clitest.World {
 	w := clitest.NewAWSWorld(t)
 	w.Env.Outputs = clitest.OutputsWithConfigs(map[api.Role]string{api.RoleData: "new"})
-	builtBy(w, "0.7.0")
-	runs(w, "0.7.0")
+	builtBy(w, version.Last)
+	runs(w, version.Last)
 	w.Cluster.Statuses = []api.Status{{Nodes: []api.NodeStatus{{Name: "data-2", Role: api.RoleData, Config: "old"}}}}
 	return w
 }
@@ -98,7 +98,7 @@ func TestRotationsWaitForTheUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, what := range []string{"secrets", "ca"} {
 		w := clitest.NewWorld(t)
-		builtBy(w, "0.7.0")
-		w.Run(what, "rotate", "--yes").Want(t, 1, `stack "local" runs devctl 0.7.0`, "upgrade it with devctl up first")
+		builtBy(w, version.Last)
+		w.Run(what, "rotate", "--yes").Want(t, 1, `stack "local" runs devctl `+version.Last, "upgrade it with devctl up first")
 	}
 }

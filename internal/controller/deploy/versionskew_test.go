@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 )
 
 var update = flag.Bool("update", false, "rewrite fields.txt")
@@ -21,8 +22,7 @@ var update = flag.Bool("update", false, "rewrite fields.txt")
 // the missing ones as new in that release.
 func TestReleasedFields(t *testing.T) {
 	t.Parallel()
-	const commit, release = "9f5c2a1e", "0.7.0"
-	routes, err := os.ReadFile(filepath.Join("../../../test/compat/testdata", commit, "routes.txt"))
+	routes, err := os.ReadFile(filepath.Join("../../../test/compat/testdata", version.LastCommit, "routes.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestReleasedFields(t *testing.T) {
 	for line := range strings.Lines(string(routes)) {
 		if field, found := strings.CutPrefix(line, "PUT "+api.PathDeployment+" takes .deployment."); found {
 			path, _, _ := strings.Cut(field, " ")
-			first[path] = cmp.Or(firstReleases()[path], release)
+			first[path] = cmp.Or(firstReleases()[path], version.Last)
 		}
 	}
 
