@@ -114,8 +114,6 @@ type BackupStatus struct {
 	NextVerify time.Time   `json:"nextVerify,omitzero"`
 	// Damage says what that task has found, until a full backup is complete.
 	Damage string `json:"damage,omitempty"`
-	// Encrypted is always set. Without it, devctl 0.7.0 stores the files of Redis as they are.
-	Encrypted bool `json:"encrypted,omitempty"`
 
 	Snapshot        time.Time `json:"snapshot,omitzero"`         // time of the last etcd snapshot
 	SnapshotProblem string    `json:"snapshotProblem,omitempty"` // why there is no newer one

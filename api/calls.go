@@ -87,11 +87,7 @@ func (c *Client) Assignments(ctx context.Context) (Assigned, error) {
 
 // Status returns the status of the stack.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	st, err := ask[Status](ctx, c, "get status", http.MethodGet, PathStatus, nil)
-	if err == nil {
-		st.addCodes()
-	}
-	return st, err
+	return ask[Status](ctx, c, "get status", http.MethodGet, PathStatus, nil)
 }
 
 // Health returns the health of the controller that last answered, or else of the first one that does.

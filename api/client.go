@@ -250,6 +250,11 @@ func (c *Client) do(req *http.Request, want int) (*http.Response, error) {
 		return nil, temporary{fmt.Errorf("ask %s: %w", endpoint, err)}
 	}
 	c.noteVersion(endpoint, VersionOf(resp.Header))
+	if err := checkAnswerable(resp); err != nil {
+		resp.Body.Close()
+		return nil, err
+	}
+
 	// A server that rejects our version explains that in its own error.
 	if resp.StatusCode == want {
 		if err := CheckVersion("devctl", version.Version, "the controller", VersionOf(resp.Header)); err != nil {
@@ -269,7 +274,6 @@ func refusal(resp *http.Response) error {
 		e.Message = "the controller answered " + resp.Status
 	}
 	e.Status = resp.StatusCode
-	e.addCode(resp.Request.URL.Path)
 	if e.Code == ErrorNoRoute {
 		e.Message = "the controllers run an older devctl: " + e.Message
 		e.Hint = "`devctl up` upgrades them."

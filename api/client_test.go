@@ -117,7 +117,7 @@ func TestClientReturnsToAnUpgradedController(t *testing.T) {
 		fmt.Fprint(w, `{"node":"upgraded"}`)
 	})
 	old := ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(ReleaseHeader, "0.6.0")
+		w.Header().Set(ReleaseHeader, version.Last)
 		fmt.Fprint(w, `{"node":"old"}`)
 	})
 	c := NewClient([]string{upgraded, old}, ca.client)
@@ -163,13 +163,14 @@ func TestClientFailsOverAndRemembers(t *testing.T) {
 func TestUnknownField(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
-	refusing := func(message string) string {
+	refusing := func(body string) string {
 		return ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprintf(w, `{"error":%q}`, message)
+			fmt.Fprint(w, body)
 		})
 	}
-	newer, older := refusing(`the deployment is for stack ""`), refusing(`cannot read the request: json: unknown field "spares"`)
+	newer := refusing(`{"error": "the deployment is for another stack"}`)
+	older := refusing(`{"error": "cannot read the request", "code": "unknown-field", "field": "spares"}`)
 	for want, endpoints := range map[string][]string{"": {nobody(t), newer}, "spares": {newer, nobody(t), older}} {
 		c := NewClient(endpoints, ca.client)
 		if got := c.UnknownField(t.Context(), Deployment{Stack: "local"}); got != want {
@@ -391,12 +392,13 @@ func TestMissingRoute(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
 	for said, want := range map[string]string{
-		"there is no " + PathHealth: "get health: the controllers run an older devctl: there is no /v1/healthz\n`devctl up` upgrades them.",
-		"there is no server cache":  "get health: there is no server cache",
+		`{"error": "there is no /v1/healthz", "code": "no-route"}`: "get health: the controllers run an older devctl: " +
+			"there is no /v1/healthz\n`devctl up` upgrades them.",
+		`{"error": "there is no server cache"}`: "get health: there is no server cache",
 	} {
 		c := NewClient([]string{ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusNotFound)
-			fmt.Fprintf(w, `{"error": %q}`, said)
+			fmt.Fprint(w, said)
 		})}, ca.client)
 		if _, err := c.Health(t.Context()); fmt.Sprint(err) != want {
 			t.Errorf("got %v, want %s", err, want)

@@ -35,7 +35,6 @@ var (
 	CodeLogsBehind         = define("logs-behind", AboutStack, SeverityNote)
 	CodeLogsLost           = define("logs-lost", AboutStack, SeverityNote)
 	CodeUpdatesOverdue     = define("updates-overdue", AboutStack, SeverityNote)
-	CodeUnknown            = define("unknown", AboutStack, SeverityDegraded) // controllers of 0.7.0 send no codes
 )
 
 // The codes of nodes.

@@ -70,9 +70,6 @@ type NodeRecord struct {
 	// Trust is the fingerprint of the authorities that the node trusts. It is empty until the node has its certificates from the
 	// one that signs.
 	Trust string `json:"trust,omitempty"`
-	// Layers and Shares are always set. Without them, 0.7.0 sends whole images and files to the node.
-	Layers bool `json:"layers,omitempty"`
-	Shares bool `json:"shares,omitempty"`
 	// SSHKeys identifies the keys of users that the node has installed. It is empty without any.
 	SSHKeys string `json:"sshKeys,omitempty"`
 	// OS is the release of Fedora CoreOS. It is empty on local nodes.

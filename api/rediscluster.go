@@ -117,7 +117,7 @@ func ShardUses(nodes []NodeRecord) (uses map[int]ShardUse) {
 			if uses == nil {
 				uses = map[int]ShardUse{}
 			}
-			uses[r.Shard] = ShardUse{r.Slots, r.Used, cmp.Or(r.Data, r.Used)} // an older agent only reports Used
+			uses[r.Shard] = ShardUse{r.Slots, r.Used, r.Data}
 		}
 	}
 	return uses

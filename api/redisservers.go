@@ -230,11 +230,7 @@ func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerSt
 // ServersNeeding returns the Redis servers that have a copy on the node, and another one that does not run or is not in sync.
 func (c *Client) ServersNeeding(ctx context.Context, node string) ([]RedisServerStatus, error) {
 	path := PathRedis + "?needing=" + url.QueryEscape(node)
-	all, err := ask[[]RedisServerStatus](ctx, c, "find the Redis servers that need "+node, http.MethodGet, path, nil)
-	for i := range all {
-		all[i].addProblemNode()
-	}
-	return all, err
+	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers that need "+node, http.MethodGet, path, nil)
 }
 
 // DeleteRedis deletes a Redis server and its data. It returns before they are gone.

@@ -130,8 +130,7 @@ type NodeStatus struct {
 	Repairs []Repair `json:"repairs,omitempty"`
 	// Config is the hash of the machine's Ignition config.
 	Config string `json:"config,omitempty"`
-	Trust  string `json:"trust,omitempty"`  // as in a NodeRecord
-	Layers bool   `json:"layers,omitempty"` // as in a NodeRecord
+	Trust  string `json:"trust,omitempty"` // as in a NodeRecord
 	// Outdated is set if the stack has a newer machine configuration. Only devctl knows this, so the controllers do not
 	// set it.
 	Outdated bool `json:"outdated,omitempty"`

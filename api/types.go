@@ -80,7 +80,7 @@ type Peer struct {
 type LoadBalancer struct {
 	Backends int `json:"backends"` // servers that should receive traffic
 	Up       int `json:"up"`       // the healthy ones of these
-	// Config identifies the configuration that HAProxy has loaded. Older agents do not report it.
+	// Config identifies the configuration that HAProxy has loaded.
 	Config string `json:"config,omitempty"`
 }
 

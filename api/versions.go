@@ -12,21 +12,13 @@ import (
 
 // The headers with a version of devctl.
 const (
-	VersionHeader = "Devctl-Version" // each request needs it
-	ReleaseHeader = "Devctl-Release" // each response has it
-	actualHeader  = "Devctl-Actual-Version"
+	VersionHeader = "Devctl-Version"        // each request needs it
+	ReleaseHeader = "Devctl-Release"        // devctl's own programs send it too, and scripts do not
+	actualHeader  = "Devctl-Actual-Version" // up to 0.8.0, the other two have invented versions in requests
 )
 
-// SetVersion adds this program's version to the header of a request. The controllers of every release must accept the request,
-// because a stack that is too old to upgrade still needs a backup. The early ones read the first two headers, and refuse later versions.
+// SetVersion adds this program's version to the header of a request or response.
 func SetVersion(h http.Header) {
-	h.Set(VersionHeader, "0.1.0")
-	h.Set(ReleaseHeader, "0.3.0")
-	h.Set(actualHeader, version.Version)
-}
-
-// AnswerVersion adds this program's version to the header of a response.
-func AnswerVersion(h http.Header) {
 	h.Set(VersionHeader, version.Version)
 	h.Set(ReleaseHeader, version.Version)
 }
@@ -34,6 +26,38 @@ func AnswerVersion(h http.Header) {
 // VersionOf returns the version of the program that has sent a request or response.
 func VersionOf(h http.Header) string {
 	return cmp.Or(h.Get(actualHeader), h.Get(ReleaseHeader), h.Get(VersionHeader))
+}
+
+// isTooOld reports whether a program from before the last release has sent a request or response.
+func isTooOld(h http.Header) bool {
+	return h.Get(ReleaseHeader) != "" && version.Before(VersionOf(h), version.Last)
+}
+
+// CheckClient refuses the header of a request if the controllers cannot serve its sender. A devctl from before the last
+// release would misread their answers, and store backups without encryption.
+func CheckClient(h http.Header) error {
+	if err := CheckVersion("the controller", version.Version, "devctl", VersionOf(h)); err != nil || !isTooOld(h) {
+		return err
+	}
+	return &Error{
+		Status:  http.StatusUpgradeRequired,
+		Message: fmt.Sprintf("devctl %s is too old for this stack, which runs %s", VersionOf(h), version.Version),
+		Hint:    "Install devctl " + version.Version + ".",
+	}
+}
+
+// checkAnswerable refuses what a controller from before the last release says about its stack, because its status has no
+// conditions, and would look fine. Its health passes, which names its version. So does a change, which it has made by now.
+func checkAnswerable(resp *http.Response) error {
+	if !isTooOld(resp.Header) || resp.Request.Method != http.MethodGet || resp.Request.URL.Path == PathHealth {
+		return nil
+	}
+	theirs := VersionOf(resp.Header)
+	return &Error{
+		Status:  http.StatusUpgradeRequired,
+		Message: fmt.Sprintf("the controllers run devctl %s, which is too old for devctl %s", theirs, version.Version),
+		Hint:    "Use devctl " + theirs + " for this stack. `devctl docs upgrade` has the ways to a newer one.",
+	}
 }
 
 // CheckVersion returns nil if two versions of devctl have the same major version. Otherwise the error says what to upgrade.

@@ -1,27 +1,68 @@
 package api
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"devctl/internal/base/version"
 )
 
-// Releases up to 0.4.0 read one of these headers, and refuse a version that is much later than their own.
-func TestEveryReleaseAcceptsARequest(t *testing.T) {
+// releasedHeader is the header of a request from a devctl between 0.5.0 and 0.8.0.
+func releasedHeader(release string) http.Header {
+	return http.Header{VersionHeader: {"0.1.0"}, ReleaseHeader: {"0.3.0"}, actualHeader: {release}}
+}
+
+func TestCheckClient(t *testing.T) {
 	t.Parallel()
-	h := http.Header{}
-	SetVersion(h)
-	if h.Get("Devctl-Version") != "0.1.0" || h.Get("Devctl-Release") != "0.3.0" || VersionOf(h) != version.Version {
-		t.Errorf("a request has the header %v", h)
+	own := http.Header{}
+	SetVersion(own)
+
+	for name, c := range map[string]struct {
+		header  http.Header
+		refusal string
+	}{
+		"this devctl":      {own, ""},
+		"the last release": {releasedHeader(version.Last), ""},
+		"an old script":    {http.Header{VersionHeader: {"0.5.0"}}, ""},
+		"an older release": {releasedHeader("0.7.0"), "devctl 0.7.0 is too old"},
+		"no version":       {http.Header{}, "says no version"},
+	} {
+		err := CheckClient(c.header)
+		if (err != nil) != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%s: got %v, want %q", name, err, c.refusal)
+		}
 	}
 }
 
 func TestScriptsGetTheRealRelease(t *testing.T) {
 	t.Parallel()
 	h := http.Header{}
-	AnswerVersion(h)
+	SetVersion(h)
 	if h.Get("Devctl-Release") != version.Version || VersionOf(h) != version.Version {
 		t.Errorf("a response has the header %v", h)
+	}
+}
+
+func TestOldControllerOnlyTellsItsVersion(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	for release, tooOld := range map[string]bool{"0.7.0": true, version.Last: false} {
+		c := NewClient([]string{ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(ReleaseHeader, release)
+			fmt.Fprintf(w, `{"version": %q}`, release)
+		})}, ca.client)
+		defer c.Close()
+
+		if health, err := c.Health(t.Context()); err != nil || health.Version != release {
+			t.Errorf("the health of %s: %+v, %v", release, health, err)
+		}
+		_, err := c.Status(t.Context())
+		refusal, refused := errors.AsType[*Error](err)
+		if (err != nil) != tooOld || tooOld && (!refused || refusal.Status != http.StatusUpgradeRequired) {
+			t.Errorf("the status of %s: %v", release, err)
+		}
 	}
 }

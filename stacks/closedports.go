@@ -7,7 +7,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/network/hostnet"
 )
 
 // Closes reports whether the firewall lets no client use a published port.
@@ -37,32 +36,14 @@ func (s *Spec) ClosedPortNotes() []Problem {
 }
 
 // Lockouts returns a problem for each default that would lock out clients whom the last update has let in. The spec
-// must then decide. Call Publish first.
+// must then decide.
 func (s *Spec) Lockouts(last *Outputs) (out []Problem) {
-	if ports := joinPorts(s.closingPorts(last)); len(ports) > 0 {
-		const text = "names no clients for %s, which would close to those who connect today: " +
-			"under devctl:endpoint, add `portCidrs: %s` to let everyone in, or `portCidrs: %s` to let only your services in"
-		message := fmt.Sprintf(text, namePorts(ports), openTo(ports, hostnet.Anywhere), openTo(ports))
-		out = append(out, s.source.problem(portCIDRsKey, "", message))
-	}
-
 	if last.Endpoint.TLS == api.TLSOptional && s.Endpoint.TLS == api.TLSRequired && !s.source.has(tlsKey) && s.mayHavePlainClients() {
 		const text = "is missing, so Redis would refuse the clients that connect without TLS today: " +
 			"write required if all use TLS, or optional until they do"
 		out = append(out, s.source.problem(tlsKey, "", text))
 	}
 	return out
-}
-
-// closingPorts returns the undecidedPorts that the last update has left open. Only servers ever opened one unasked.
-func (s *Spec) closingPorts(last *Outputs) []api.PortRange {
-	if len(s.Servers) == 0 {
-		return nil
-	}
-	before := singlePorts(last.Published, last.PublishedUDP)
-	return lists.Filter(s.undecidedPorts(), func(p api.PortRange) bool {
-		return slices.Contains(before, p) && !slices.Contains(last.Closed, p.String())
-	})
 }
 
 // mayHavePlainClients reports whether required TLS could refuse a client. Services need none for a Redis server.

@@ -43,9 +43,6 @@ func TestClosedPortNotes(t *testing.T) {
 
 func TestLockouts(t *testing.T) {
 	t.Parallel()
-	open := Outputs{Published: []int{80, 6379}, PublishedUDP: []int{514}}
-	closed := open
-	closed.Closed = []string{"6379", "514/udp"}
 	plain := Outputs{Endpoint: EndpointOutput{TLS: api.TLSOptional}}
 	const redisClients = "portCidrs: {redisServers: [10.0.0.0/8]}"
 
@@ -53,11 +50,6 @@ func TestLockouts(t *testing.T) {
 		last           Outputs
 		endpoint, want string
 	}{
-		"open ports":            {open, "", "`portCidrs: {514/udp: [0.0.0.0/0], 6379: [0.0.0.0/0]}`"},
-		"one is decided":        {open, "portCidrs: {6379: []}", "`portCidrs: {514/udp: []}`"},
-		"all are decided":       {open, "portCidrs: {6379: [], 514/udp: [0.0.0.0/0]}", ""},
-		"all have clients":      {open, "clientCidrs: [10.0.0.0/8]", ""},
-		"they were closed":      {closed, "", ""},
 		"Redis has no clients":  {plain, "", ""},
 		"Redis has clients":     {plain, redisClients, "devctl:endpoint.tls: is missing"},
 		"TLS is decided":        {plain, redisClients + ", tls: required", ""},

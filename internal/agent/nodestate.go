@@ -193,8 +193,6 @@ func beat(ctx context.Context, etcd *clientv3.Client, config Config, b *board) e
 				ID:            config.ID,
 				Version:       config.Version,
 				Config:        config.Ignition,
-				Layers:        true,
-				Shares:        true,
 				Started:       started,
 				LastHeartbeat: now.UTC(),
 				Memory:        memory,

@@ -32,6 +32,6 @@ func (r *reconciler) awaitBackups(tasks []task) (left []task, release func()) {
 
 // volumesOf returns the volumes that a unit has or will have, with the replicated ones.
 func (r *reconciler) volumesOf(unit string) []string {
-	owned := r.owned[unit] // the last release has only stored Volumes
+	owned := r.owned[unit] // only Volumes is set if the unit has not changed since 0.7.0
 	return slices.Concat(owned.Volumes, owned.Mounted, r.desired[unit].Instance.Mounted())
 }

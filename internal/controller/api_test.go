@@ -108,6 +108,7 @@ func TestBadRequests(t *testing.T) {
 		"two values":    {request{method: "PUT", path: api.PathDeployment, body: `{} {}`}, 400, "unexpected data after the JSON value"},
 		"too large":     {request{method: "PUT", path: api.PathDeployment, body: `{"secrets":{"a":"` + strings.Repeat("a", server.MaxBody) + `"}}`}, 413, "the request has more than 4194304 bytes"},
 		"other version": {request{method: "GET", path: api.PathStatus, header: map[string]string{api.VersionHeader: "99.0.0"}}, 426, "Upgrade the controller"},
+		"old devctl":    {request{method: "GET", path: api.PathStatus, header: map[string]string{api.ReleaseHeader: "0.7.0"}}, 426, "is too old"},
 		"no version":    {request{method: "GET", path: api.PathStatus, header: map[string]string{api.VersionHeader: ""}}, 400, "devctl says no version"},
 		"bad number":    {request{method: "GET", path: api.PathEvents + "?after=soon"}, 400, `after=\"soon\" is not a sequence number`},
 		"other stack": {request{method: "PUT", path: api.PathDeployment, body: change(func(r *api.DeployRequest) { r.Deployment.Stack = "beta" })},

@@ -95,9 +95,6 @@ func (l *leader) prepare(ctx context.Context) error {
 	if err := l.Migrate(ctx); err != nil {
 		return err
 	}
-	if err := markTLS(ctx, l.Term); err != nil {
-		return fmt.Errorf("store that nodes use TLS: %w", err)
-	}
 	if err := l.con.nodes.Bootstrap(ctx); err != nil {
 		return err
 	}

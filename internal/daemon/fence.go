@@ -128,7 +128,7 @@ func (f fencer) run(ctx context.Context, start []string) error {
 				return fmt.Errorf("start the container: %w", err)
 			}
 			// podman has said this too. But systemd ignores messages of a process that has ended, unless it is the unit's main process.
-			if monitor, err := os.ReadFile(f.monitor); err == nil { // units of older controllers do not write it
+			if monitor, err := os.ReadFile(f.monitor); err == nil {
 				f.tell("MAINPID=" + strings.TrimSpace(string(monitor)) + "\nREADY=1")
 			}
 			shrink(f.log)

@@ -44,7 +44,7 @@ func (s Stack) Status(ctx context.Context) (api.Status, error) {
 		return st, err
 	}
 	if refusal := api.ErrorWith(err, api.ErrorNoQuorum); refusal != nil {
-		// The controllers' hint lacks the stack's name, and older ones say that all services continue.
+		// The controllers' hint lacks the stack's name.
 		refusal.Hint = "Nothing can be changed or fail over, and databases may refuse writes."
 		return st, WithNext(fmt.Errorf("reach stack %q: %w", s.Name, refusal),
 			"start the missing main nodes; if their data is lost, run %s", "etcd snapshot restore --latest")

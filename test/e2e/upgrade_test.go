@@ -80,11 +80,14 @@ const keptData = `services:
 volumes: {data: }
 `
 
-// TestOlderRelease runs a stack that is too old for an upgrade. This devctl must leave it unchanged, and recover it from a backup.
+// TestOlderRelease runs a stack that is too old for an upgrade. This devctl must leave it unchanged, and recover it
+// after its own release has saved and destroyed it.
 func TestOlderRelease(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eolder", "198.18.65.0/24")
 	old := s.withRelease(t, olderRelease)
+	old.within = []string{"env"}                                        // so the status comes from its devctl, because today's client refuses these controllers
+	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n") // that release needs this key to save volumes
 	s.small(t)
 	for _, key := range pageKeys {
 		s.editSpec(t, key, "# "+key)
@@ -96,7 +99,7 @@ func TestOlderRelease(t *testing.T) {
 	old.must(t, "postgres", "connect", "shop", "-c", "CREATE TABLE notes AS SELECT 'a row' AS note")
 	old.must(t, "redis", "send", "--to", "cache", "SET", "note", "a key")
 
-	before, started := s.complete(t), s.started(t)
+	before, started := old.complete(t), old.started(t)
 	state := old.must(t, "stack", "export", "-").stdout
 	for _, command := range [][]string{{"up", "--yes"}, {"deploy"}, {"roll", "--yes"}} {
 		r := s.run(t, command...)
@@ -104,13 +107,19 @@ func TestOlderRelease(t *testing.T) {
 			t.Errorf("%s: got %+v, want a refusal that names both ways", command[0], r)
 		}
 	}
-	sameProcesses(t, started, s.started(t))
-	sameMachines(t, before, s.complete(t))
+	for _, command := range [][]string{{"status"}, {"backup", "save"}, {"destroy", "--yes"}} {
+		if r := s.run(t, command...); r.code != 1 || !strings.Contains(r.stderr, "too old") {
+			t.Errorf("%s: got %+v, want a refusal", command[0], r)
+		}
+	}
+	sameProcesses(t, started, old.started(t))
+	sameMachines(t, before, old.complete(t))
 	if old.must(t, "stack", "export", "-").stdout != state {
 		t.Error("the refused commands have changed the state")
 	}
 
-	s.must(t, "destroy", "--yes") // it takes the last backup
+	old.must(t, "backup", "save")
+	old.must(t, "destroy", "--yes")
 	s.must(t, "recover", "--yes")
 	waitForPage(t, "http://"+s.endpoint()+":8082/note", "a file")
 	s.awaitOutput(t, "a row", "postgres", "connect", "shop", "-c", "TABLE notes")
@@ -162,7 +171,6 @@ func (s *stack) withRelease(t *testing.T, commit string) *stack {
 	}
 	s.write(t, s.specFile(), string(spec))
 	s.editSpec(t, "198.18.0.0/24", s.cidr)
-	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n") // the releases need this key to save volumes
 
 	old := *s
 	old.binary = filepath.Join(dir, "bin", "devctl")

@@ -90,7 +90,7 @@ func RollNodes(ctx context.Context, sess *session.Session, spec *stacks.Spec, sl
 	}
 	show.Done("Rolled " + what)
 
-	if _, err := sess.KeepBackupKey(ctx, spec); err != nil { // the old controllers may not have taken it
+	if _, err := sess.KeepBackupKey(ctx, spec); err != nil { // it may have failed in up
 		return ops.WithNext(fmt.Errorf("after the roll: %w", err), "%s tries again", "backup create")
 	}
 	return nil

@@ -93,6 +93,9 @@ func runSnapshotRestore(ctx context.Context, sess *session.Session, wanted strin
 	}
 	defer release()
 
+	if err := sess.CheckRecordedRelease(ctx); err != nil {
+		return err
+	}
 	out, err := sess.Outputs(ctx, spec.Stack)
 	if err != nil {
 		return err

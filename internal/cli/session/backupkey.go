@@ -3,10 +3,8 @@ package session
 import (
 	"context"
 	"fmt"
-	"net/http"
 
 	"devctl/internal/clouds/driver"
-	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
@@ -37,10 +35,10 @@ func (s *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) (wrapped
 	if err == nil {
 		err = backups.WrapKey(ctx, c, key, keys.Ciphers[0])
 	}
-	if err != nil && !ops.Refused(err, http.StatusNotFound) { // in an upgrade, until the controllers are replaced
+	if err != nil {
 		return false, fmt.Errorf("add the key to the next backups: %w", err)
 	}
-	return err == nil, nil
+	return true, nil
 }
 
 // BackupKeys returns this machine's keys for the backups in a catalog. It first adds those in the backups that open with

@@ -88,6 +88,14 @@ func (s *Session) CheckUpgraded(ctx context.Context) error {
 	return ops.WithNext(err, "upgrade it with %s first. `devctl docs upgrade` has the steps", "up")
 }
 
+// CheckRecordedRelease is CheckUpgradable for a repair of silent controllers. It only refuses if the state names an old release.
+func (s *Session) CheckRecordedRelease(ctx context.Context) error {
+	if age, _ := s.recordedAge(ctx); age.Build != "" {
+		return age.Check(s.Global.Stack)
+	}
+	return nil
+}
+
 // recordedAge returns what the state or the access file says. The outputs are nil if they are missing or incomplete,
 // which the command itself reports.
 func (s *Session) recordedAge(ctx context.Context) (provision.Age, *stacks.Outputs) {

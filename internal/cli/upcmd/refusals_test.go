@@ -5,18 +5,21 @@ import (
 	"testing"
 
 	"devctl/internal/cli/clitest"
-	"devctl/internal/engine"
 	"devctl/stacks"
 )
 
-func TestUpClosesNoOpenPortUnasked(t *testing.T) {
+func TestClosedPortIsNamed(t *testing.T) {
 	t.Parallel()
 	w := onServer(t, "  devctl:services: [mail.yaml]\n", nil)
 	w.Write("stacks/mail.yaml", "services: {mail: {image: mail, ports: ['25:25']}}")
 	w.Run("config", "check").Want(t, 0, "only your services reach port 25", "`portCidrs: {25: [ADDRESS/32]}`")
+}
 
-	w.Env.Outputs["published"] = engine.Output{Value: []any{25.0}}
-	w.Run("up", "--yes").Want(t, 2, "`portCidrs: {25: [0.0.0.0/0]}`", "next: add these keys")
+func TestUpRequiresNoTLSUnasked(t *testing.T) {
+	t.Parallel()
+	w := onServer(t, "  devctl:endpoint: {portCidrs: {redisServers: [10.0.0.0/8]}}\n", nil)
+	w.Env.Outputs["redis"].Value.(map[string]any)["tls"] = "optional"
+	w.Run("up", "--yes").Want(t, 2, "devctl:endpoint.tls: is missing", "next: add these keys")
 }
 
 func TestUpRefusesTheExamplesKeyForAnExistingStack(t *testing.T) {

@@ -1,6 +1,7 @@
 package upcmd_test
 
 import (
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -29,6 +30,7 @@ func TestOldStackIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{
 		"up", "preview", "deploy", "deploy --preview", "roll", "roll data-1", "scale worker 3", "refresh", "secrets rotate", "ca rotate", "rollback",
+		"etcd snapshot restore --latest",
 	} {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
@@ -43,13 +45,15 @@ func TestOldStackIsRefused(t *testing.T) {
 	}
 }
 
-func TestOldStackCanBeDestroyed(t *testing.T) {
+func TestOldStackIsOnlyDestroyedWithoutBackup(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	builtBy(w, "0.7.0")
-	runs(w, "0.7.0")
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	w.Run("destroy", "--yes").Want(t, 0)
+	w.Cluster.Deaf = &api.Error{Status: http.StatusUpgradeRequired, Message: "the controllers run devctl 0.7.0"}
+
+	w.Run("destroy", "--yes").Want(t, 1, "cannot take a last backup: the controllers run devctl 0.7.0")
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0)
 }
 
 func TestOldStackIsRefusedWithAnAccessFile(t *testing.T) {

@@ -78,16 +78,6 @@ func followsConditions(t *testing.T, b *browser.Browser) {
 	}
 }
 
-// showsUncodedProblems has the status of 0.7.0, which does not say what a problem is about.
-func showsUncodedProblems(t *testing.T, b *browser.Browser) {
-	s := healthyStack()
-	s.fail()
-	s.status.Conditions = nil
-	v := open(t, b, s, api.Viewer, desktop)
-	v.Shows("Down", "service wiki is down")
-	v.inState("wiki", "unknown")
-}
-
 func hidesDetails(t *testing.T, b *browser.Browser) {
 	v := open(t, b, healthyStack(), api.Viewer, desktop)
 	for _, address := range []string{"overview", "events"} {

@@ -20,7 +20,6 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/lists"
-	"devctl/internal/base/version"
 	"devctl/internal/controller/listeners"
 	"devctl/internal/kinds/kind"
 )
@@ -78,7 +77,7 @@ type Router struct {
 }
 
 func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	api.AnswerVersion(w.Header())
+	api.SetVersion(w.Header())
 	err := m.dispatch(w, r)
 	if err == nil {
 		return
@@ -105,7 +104,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	if len(routes) == 0 || !routes[0].Foreign {
-		if err := api.CheckVersion("the controller", version.Version, "devctl", api.VersionOf(r.Header)); err != nil {
+		if err := api.CheckClient(r.Header); err != nil {
 			return err
 		}
 	}

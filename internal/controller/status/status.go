@@ -269,7 +269,7 @@ func startingServices(cluster state.State) map[string]bool {
 func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeStatus {
 	out := api.NodeStatus{
 		Name: n.Name, ID: n.ID, Role: n.Role, Works: n.Works, Zone: n.Zone, Address: n.Address,
-		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust, Layers: n.Layers,
+		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust,
 		UnitsSeen: n.UnitsSeen,
 		Repairs:   n.Repairs,
 		Stopping:  n.System.Stopping,

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/base/version"
 )
 
-// versioned ends an election key. Controllers of 0.7.0 take the owner of a key without it for one of the first release, and depose it.
+// versioned ends the election keys of 0.8.0.
 const versioned = "-versioned"
 
 // LedKey contains the newest version whose controller has led.
@@ -29,7 +29,7 @@ type Term struct {
 // Lead is Elect for the controllers. They use the protocol of etcd's own elections.
 func Lead(ctx context.Context, cli *clientv3.Client, name string, elected func(context.Context, Term) error) error {
 	return withLease(ctx, cli, func(ctx context.Context, lease clientv3.LeaseID) error {
-		key := fmt.Sprintf("%s/%x@%s%s", ElectionKey, lease, version.Version, versioned)
+		key := fmt.Sprintf("%s/%x@%s", ElectionKey, lease, version.Version)
 		revision, err := queue(ctx, cli, key, name, lease)
 		if err != nil {
 			return fmt.Errorf("stand for election: %w", err)

@@ -22,10 +22,10 @@ func TestLeadAfterOlder(t *testing.T) {
 		leader       string
 		led, deposed bool // led: this version has led
 	}{
-		{leader: "/1@0.6.0-versioned"},
-		{leader: "/2@0.6.0-versioned", led: true, deposed: true},
-		{leader: "/5@" + version.Version + "-versioned", led: true},
-		{leader: "/6@99.0.0-versioned", led: true},
+		{leader: "/1@0.8.0-versioned"},
+		{leader: "/2@0.8.0-versioned", led: true, deposed: true},
+		{leader: "/5@" + version.Version, led: true},
+		{leader: "/6@99.0.0", led: true},
 	} {
 		if c.led {
 			poll.Until(t, "this version leads", func() error {

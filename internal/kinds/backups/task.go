@@ -30,11 +30,7 @@ func Work(ctx context.Context, due wake.Signal, log *slog.Logger, step func(cont
 
 // Note changes the backup status in etcd. See kind.Store.
 func Note(ctx context.Context, store kind.Store, change func(*api.BackupStatus)) error {
-	err := kind.Backups.Change(ctx, store, func(b *api.BackupStatus) {
-		b.Encrypted = true
-		change(b)
-	})
-	if err != nil {
+	if err := kind.Backups.Change(ctx, store, change); err != nil {
 		return fmt.Errorf("store the backup status: %w", err)
 	}
 	return nil

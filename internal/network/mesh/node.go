@@ -154,7 +154,7 @@ func (n *Node) read() bool {
 	if version == n.version {
 		return false
 	}
-	if text, err := os.ReadFile(n.MapFile); err == nil { // older controllers send none
+	if text, err := os.ReadFile(n.MapFile); err == nil {
 		m, err := Parse(string(text))
 		if err != nil {
 			return false

@@ -29,7 +29,7 @@ func (n *Node) restoreRules(ctx context.Context) (result outcome, _ error) {
 	var firewalls []string
 	for at := range n.containers {
 		c := &n.containers[at]
-		if !c.Remembered { // an older devctl has attached it
+		if !c.Remembered { // it has failed when the container was attached
 			errs = append(errs, n.remember(ctx, c), n.update(ctx, c))
 		}
 		firewalls = append(firewalls, c.Firewall)

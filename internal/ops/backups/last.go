@@ -42,6 +42,9 @@ func PlanLastBackup(ctx context.Context, s ops.Stack, kept Catalog) LastBackup {
 	if err == nil {
 		now, err = ops.Ask(ctx, s.API.Assignments)
 	}
+	if ops.Refused(err, http.StatusUpgradeRequired) {
+		return LastBackup{Obstacle: err}
+	}
 	if err != nil {
 		return LastBackup{Obstacle: ops.WithNext(errors.New("the controllers do not respond"), "%s shows why", "status")}
 	}
@@ -71,6 +74,7 @@ func holdsData(st api.Status, now api.Assigned) bool {
 	return hasPostgres || holdsKeys(st, now) || now.HasVolumes()
 }
 
+// checkVolumesIncluded covers the deployment of an old snapshot of etcd, which may leave volumes out of backups.
 func checkVolumesIncluded(ctx context.Context, s ops.Stack) error {
 	names := UnsavedVolumes(ctx, s.API)
 	if len(names) == 0 {
@@ -131,13 +135,10 @@ func (b LastBackup) Take(ctx context.Context, s ops.Stack, timeout time.Duration
 }
 
 // start asks for a full backup, because an earlier one may have damage that no verification has found yet. A broken
-// stack has no time for that, and controllers before 0.8.0 lack the route.
+// stack has no time for that.
 func (b LastBackup) start(ctx context.Context, s ops.Stack) (api.BackupTask, error) {
 	if b.status.Healthy {
-		task, err := ops.Ask(ctx, s.API.FullBackup)
-		if refusal, refused := errors.AsType[*api.Error](err); !refused || refusal.Status != http.StatusNotFound {
-			return task, err
-		}
+		return ops.Ask(ctx, s.API.FullBackup)
 	}
 	return ops.Ask(ctx, s.API.Backup)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -56,7 +57,7 @@ func (s Snapshots) CheckLost(ctx context.Context, connect func() (ops.Stack, err
 			return nil
 		}
 		defer stack.API.Close()
-		if _, err := ops.Ask(ctx, stack.API.Status); err != nil {
+		if _, err := ops.Ask(ctx, stack.API.Status); err != nil && !ops.Refused(err, http.StatusUpgradeRequired) {
 			return nil
 		}
 	}

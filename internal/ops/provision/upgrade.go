@@ -22,9 +22,6 @@ type Age struct {
 	Status api.Status
 }
 
-// switchingToTLS is the problem with which the controllers of 0.7.0 report that some nodes still accept plain text.
-const switchingToTLS = "the nodes are switching to TLS between each other"
-
 func (a Age) release() string {
 	release, _, _ := strings.Cut(a.Build, " ")
 	return release
@@ -53,7 +50,7 @@ func (a Age) Check(stack string) error {
 	err := fmt.Errorf("nothing was changed: devctl %s needs a stack that has finished its upgrade to %s, but stack %q %s",
 		version.Version, version.Last, stack, why)
 	next := "install devctl " + version.Last + " (commit " + version.LastCommit + ") and run %s with it, on a cloud also %s and %s again; " +
-		"or create the stack again with this devctl: %s, %s and %s. `devctl docs upgrade` has the steps"
+		"or run %s and %s with the stack's own release, and %s with this one. `devctl docs upgrade` has the steps"
 	if !a.HasState {
 		next = "ask an admin to " + next
 	}
@@ -80,9 +77,6 @@ func (a Age) obstacle() string {
 	unrolled := ops.NamesOf(a.Status.Nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role == api.RoleData })
 	if len(unrolled) > 0 && a.OfLastRelease() {
 		return "has an older machine configuration on " + strings.Join(unrolled, ", ")
-	}
-	if slices.Contains(a.Status.Problems, switchingToTLS) {
-		return "is still switching to TLS between its nodes"
 	}
 	return ""
 }

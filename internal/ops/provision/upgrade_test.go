@@ -22,7 +22,6 @@ func TestAge(t *testing.T) {
 	outdated := func(name string, role api.Role) api.Status {
 		return api.Status{Nodes: []api.NodeStatus{{Name: name, Role: role, Outdated: true}}}
 	}
-	plain := api.Status{Problems: []string{"the nodes are switching to TLS between each other"}}
 
 	for name, c := range map[string]struct {
 		age     provision.Age
@@ -40,7 +39,6 @@ func TestAge(t *testing.T) {
 		"an early one, silent": {provision.Age{HasState: true}, "names no release"},
 		"an old main node":     {provision.Age{HasState: true, Build: last, Controllers: on(version.Last, "0.7.0")}, "0.7.0 on main-2"},
 		"an old data node":     {provision.Age{HasState: true, Build: last, Status: outdated("data-2", api.RoleData)}, "configuration on data-2"},
-		"plain text":           {provision.Age{HasState: true, Build: last, Status: plain}, "switching to TLS"},
 		"old, with a file":     {provision.Age{Controllers: on("0.4.0")}, "0.4.0 on main-1"},
 	} {
 		err := c.age.Check("prod")

@@ -14,11 +14,11 @@ func TestHealth(t *testing.T) {
 		healthy bool
 		passes  bool
 	}{
-		"a proxy reloads":                 {code: api.CodeUnitChanging, passes: true},
-		"a proxy has failed":              {code: api.CodeUnitFailing},
-		"a service is down":               {code: api.CodeServiceDown, healthy: true},
-		"a task has failed":               {code: api.CodeTaskFailed, healthy: true, passes: true},
-		"a problem without a code blocks": {code: api.CodeUnknown},
+		"a proxy reloads":    {code: api.CodeUnitChanging, passes: true},
+		"a proxy has failed": {code: api.CodeUnitFailing},
+		"a service is down":  {code: api.CodeServiceDown, healthy: true},
+		"a task has failed":  {code: api.CodeTaskFailed, healthy: true, passes: true},
+		"a node is missing":  {code: api.CodeNodeMissing},
 	} {
 		st := api.Status{Healthy: c.healthy, Conditions: api.Conditions{c.code.Of("", "%s", name)}}
 		_, err := Trial{status: st}.health(t.Context())

@@ -109,7 +109,7 @@ func (c *cluster) simulate(id api.Identity, config *tls.Config) error {
 	active := func(unit, hash string) api.UnitStatus {
 		return api.UnitStatus{Name: unit, Active: "active", Sub: "running", Hash: hash}
 	}
-	base := api.NodeRecord{Identity: id, ID: id.Name, Version: version.Version, Started: time.Now(), Memory: 4 << 30, Shares: true}
+	base := api.NodeRecord{Identity: id, ID: id.Name, Version: version.Version, Started: time.Now(), Memory: 4 << 30}
 	for _, u := range units.Node(id.Role, units.NodeArgs{}) {
 		base.Units = append(base.Units, active(u.Name, ""))
 	}

@@ -92,7 +92,8 @@ func afterWait(m api.Maintenance, f facts) api.Maintenance {
 		f.timeout = waitLimit(m, f.timeout)
 		return waiting(m, f, m.Server()+" was not touched, because the stack is not healthy", f.problems...)
 	case f.server.System.Boot == "":
-		return failed(m, f.now, m.Server()+" runs an older devctl: run `devctl up` first")
+		f.timeout = waitLimit(m, f.timeout)
+		return waiting(m, f, m.Server()+" was not touched", "it has not reported the state of its system")
 	}
 	m.Machine, m.Boot = f.server.ID, f.server.System.Boot
 	m.Broken = f.broken

@@ -40,7 +40,7 @@ func TestNext(t *testing.T) {
 		"a window waits while degraded": {api.StepWait, []change{degraded, late}, "main-1 wait"},
 		"a user does not wait long":     {api.StepWait, []change{degraded, byUser, late}, "main-1 was not touched"},
 		"the window closes":             {api.StepWait, []change{func(_ *api.Maintenance, f *facts) { f.windowClosed = true }}, "the window has closed"},
-		"an older agent":                {api.StepWait, []change{func(_ *api.Maintenance, f *facts) { f.server.System.Boot = "" }}, "main-1 runs an older"},
+		"its agent has just started":    {api.StepWait, []change{func(_ *api.Maintenance, f *facts) { f.server.System.Boot = "" }}, "main-1 wait"},
 		"apt runs":                      {api.StepInstall, []change{due}, "main-1 install"},
 		"apt hangs":                     {api.StepInstall, []change{late}, "main-1 has not installed"},
 		"apt fails":                     {api.StepInstall, []change{installed, func(_ *api.Maintenance, f *facts) { f.server.System.Failure = "E: full" }}, "main-1 cannot install"},

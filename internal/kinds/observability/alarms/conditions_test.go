@@ -19,7 +19,6 @@ import (
 // quiet has the reason for each code that raises no alarm. Work in progress needs none: it gets another code if it fails or hangs.
 var quiet = map[api.Code]string{
 	api.CodeNothingDeployed:    "Prometheus does not run yet",
-	api.CodeUnknown:            "only commands give it to the problems of older controllers",
 	api.CodeRolledBack:         "the command that has deployed fails, and the services run as before",
 	api.CodeNodeDrained:        "a user has asked for it",
 	api.CodeServiceStopped:     "a user has asked for it",

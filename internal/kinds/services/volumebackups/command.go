@@ -34,14 +34,14 @@ func (s services) runCommands(ctx context.Context, users []user, patience time.D
 			return err
 		}
 		down, found := lists.Find(users, func(u user) bool {
-			return !slices.ContainsFunc(users, func(o user) bool { return o.name() == u.name() && running[o.Unit] != "" })
+			return !slices.ContainsFunc(users, func(o user) bool { return o.Service == u.Service && running[o.Unit] != "" })
 		})
 		if !found {
 			break
 		}
 		if time.Now().After(end) {
 			return fmt.Errorf("the %s of %s cannot run, because the service is down: repair it, or `devctl service stop %[2]s` "+
-				"lets backups save its files without a dump", api.LabelBackupCommand, down.name())
+				"lets backups save its files without a dump", api.LabelBackupCommand, down.Service)
 		}
 		if err := backoff.Sleep(ctx, time.Second); err != nil {
 			return err
@@ -70,11 +70,6 @@ func (j Job) onlyDumps() bool {
 }
 
 func (u user) container() string { return strings.TrimSuffix(u.Unit, ".service") }
-
-// name returns that of the service. The controllers of the last release only send the unit.
-func (u user) name() string {
-	return cmp.Or(u.Service, strings.TrimPrefix(u.container(), api.InstancePrefix))
-}
 
 // commandScript runs $1 so that each failed program fails it. $2 is set if it has a pipe. Debian 12's sh has no pipefail.
 //
@@ -111,7 +106,7 @@ func (u user) runCommand(ctx context.Context, podman string) error {
 		"sh", "-c", commandScript, "sh", u.Command, pipe.FindString(u.Command))
 	input, err := cmd.StdinPipe()
 	if err != nil {
-		return fmt.Errorf("run the %s of %s: %w", api.LabelBackupCommand, u.name(), err)
+		return fmt.Errorf("run the %s of %s: %w", api.LabelBackupCommand, u.Service, err)
 	}
 	stderr := &commandLog{log: u.log}
 	cmd.Stderr, cmd.Cancel, cmd.WaitDelay = stderr, input.Close, killTime
@@ -131,7 +126,7 @@ func (u user) runCommand(ctx context.Context, podman string) error {
 	if said := strings.TrimSpace(string(stderr.end)); said != "" {
 		err = fmt.Errorf("%w: %q", err, said)
 	}
-	return fmt.Errorf("the %s of %s has failed: %w", api.LabelBackupCommand, u.name(), err)
+	return fmt.Errorf("the %s of %s has failed: %w", api.LabelBackupCommand, u.Service, err)
 }
 
 // log adds a line about the command to the log of the service.

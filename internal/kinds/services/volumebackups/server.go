@@ -128,8 +128,8 @@ func (j Job) check() error {
 		return errors.New("the job is incomplete")
 	}
 	if j.Step == List || j.Step == Pick || j.Step == Merge {
-		if clean, _ := CleanPath(j.Path); clean == "" || clean != j.Path { // controllers of 0.7.0 drop it
-			return fmt.Errorf("invalid path %.200q: if you have named a valid one, run `devctl up`", j.Path)
+		if clean, _ := CleanPath(j.Path); clean == "" || clean != j.Path {
+			return fmt.Errorf("invalid path %.200q", j.Path)
 		}
 	}
 	for _, v := range j.Volumes {

@@ -14,11 +14,11 @@ export const backups = new Feed(5000, () => getList("v1/backups"));
 
 export const historyOf = (app) => get(app ? withQuery("v1/history", { app }) : "v1/history");
 
-// releases has the history of the project, and then those of the apps. Controllers of 0.7.0 only send the project's.
+// releases has the history of the project, and then those of the apps.
 export const releases = new Feed(3000, async () => {
   const all = [await historyOf()];
   for (const app of all[0].apps ?? []) all.push(await historyOf(app));
-  return all.filter((history, i) => i === 0 || history.app);
+  return all;
 });
 
 // events has the latest one first. It leaves the stream after the stored events, because all tabs share six connections.

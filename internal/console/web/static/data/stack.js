@@ -4,8 +4,8 @@ import { alarmState, bad, busy, idle, ok, stateOf, unitState, warn, worstFirst }
 
 // describe needs only the status. The other sources may be missing.
 export function describe(status, inventory, alarms, redisServers) {
-  const stack = { ...status, monitored: alarms?.enabled ?? false, conditions: status.conditions ?? uncoded(status) };
-  const judge = (thing, conditions, usual) => ({ ...thing, conditions, state: status.conditions ? stateOf(conditions, usual) : idle("unknown") });
+  const stack = { ...status, monitored: alarms?.enabled ?? false, conditions: status.conditions ?? [] };
+  const judge = (thing, conditions, usual) => ({ ...thing, conditions, state: stateOf(conditions, usual) });
 
   const assigned = Map.groupBy(inventory?.instances ?? [], (instance) => instance.node);
   stack.nodes = [...(status.nodes ?? []), ...(status.missing ?? [])].sort((a, b) => compare(a.name, b.name)).map((node) => {
@@ -36,12 +36,6 @@ export function describe(status, inventory, alarms, redisServers) {
   stack.alarms = worstFirst((alarms?.firing ?? []).filter((alarm) => !alarm.silenced).map((alarm) => ({ ...alarm, state: alarmState(alarm) })));
   stack.state = stackState(stack);
   return stack;
-}
-
-// uncoded stands in for the conditions of 0.7.0, whose controllers do not say what a problem is about.
-function uncoded({ problems = [], outages = [], notes = [] }) {
-  const severity = (text) => (outages.includes(text) ? "down" : notes.includes(text) ? "note" : "degraded");
-  return problems.map((message) => ({ message, severity: severity(message), about: "stack" }));
 }
 
 export const about = (stack, kind, name) => stack.conditions.filter((c) => c.about === kind && c.subject === name);
