@@ -65,6 +65,8 @@ type LogsRequest struct {
 	Lines  int       // the last ones
 	Since  time.Time // if it is set: all lines from then on, instead of Lines
 	Follow bool      // also send new lines, until the client disconnects
+	// OnlyOutput leaves out what systemd and podman say about the units of services. Lines still counts that.
+	OnlyOutput bool
 }
 
 // Journalctl returns the command that prints these lines on the node.
@@ -92,6 +94,9 @@ func (r LogsRequest) Query() string {
 	if !r.Since.IsZero() {
 		q.Set("since", r.Since.UTC().Format(time.RFC3339))
 	}
+	if r.OnlyOutput {
+		q.Set("onlyOutput", "true")
+	}
 	return q.Encode()
 }
 
@@ -99,6 +104,7 @@ func (r LogsRequest) Query() string {
 func ParseLogsRequest(r *http.Request) (LogsRequest, error) {
 	q := r.URL.Query()
 	out := LogsRequest{Node: q.Get("node"), Units: q["unit"], Follow: q.Get("follow") == "true"}
+	out.OnlyOutput = q.Get("onlyOutput") == "true"
 	var err error
 	if out.Lines, err = strconv.Atoi(q.Get("lines")); err != nil || out.Lines < 0 {
 		return out, &Error{Status: http.StatusBadRequest, Message: "lines=" + strconv.Quote(q.Get("lines")) + " is not a number of lines"}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
 )
 
@@ -18,6 +19,9 @@ func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse,
 	var out DeployResponse
 	query := url.Values{"base": {req.Base}, "project": {req.Project}, "removeApp": req.RemovedApps, "commit": {req.Commit}}
 	req.Head.addTo(query)
+	if req.ClosedPorts != nil {
+		query.Set("closed", strings.Join(req.ClosedPorts, " "))
+	}
 	for ref, built := range req.Built {
 		query.Add("built", fmt.Sprint(ref, "@", built.Unix()))
 	}

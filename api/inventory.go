@@ -1,6 +1,8 @@
 package api
 
 import (
+	"context"
+	"net/http"
 	"slices"
 	"time"
 )
@@ -18,6 +20,11 @@ type Inventory struct {
 	Instances []InstanceStatus `json:"instances"` // also the copies of servers on request
 	Volumes   []VolumeStatus   `json:"volumes"`
 	Drained   []string         `json:"drained"` // as in StackFacts
+}
+
+// Inventory returns the stack's.
+func (c *Client) Inventory(ctx context.Context) (Inventory, error) {
+	return ask[Inventory](ctx, c, "get the inventory", http.MethodGet, PathInventory, nil)
 }
 
 // ServiceOutline is the part of a Service that viewers may see.

@@ -15,6 +15,14 @@ const (
 	EngineValkey Engine = "valkey"
 )
 
+// Title returns the name of the product.
+func (e Engine) Title() string {
+	if e == EngineValkey {
+		return "Valkey"
+	}
+	return "Redis"
+}
+
 // Stored returns the engine as a deployment or a server has it.
 func (e Engine) Stored() Engine {
 	if e == EngineRedis {

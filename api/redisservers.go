@@ -227,6 +227,11 @@ func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerSt
 	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers", http.MethodGet, path, nil)
 }
 
+// ListRedis describes all Redis servers as a viewer may see them.
+func (c *Client) ListRedis(ctx context.Context) ([]RedisServerStatus, error) {
+	return ask[[]RedisServerStatus](ctx, c, "list the Redis servers", http.MethodGet, PathRedisList, nil)
+}
+
 // ServersNeeding returns the Redis servers that have a copy on the node, and another one that does not run or is not in sync.
 func (c *Client) ServersNeeding(ctx context.Context, node string) ([]RedisServerStatus, error) {
 	path := PathRedis + "?needing=" + url.QueryEscape(node)

@@ -204,6 +204,11 @@ type ServicePort struct {
 	HTTP2 bool `json:"http2,omitempty"`
 }
 
+// PublishedName returns the port at the endpoint as a spec names it: 443, or 514/udp.
+func (p ServicePort) PublishedName(udp bool) string {
+	return PortRange{First: p.Published, Last: p.Published, UDP: udp}.String()
+}
+
 // VolumeRequest is the body of PUT /v1/volume.
 type VolumeRequest struct {
 	Name string `json:"name"`
@@ -295,6 +300,8 @@ type ServiceStatus struct {
 	URLs      []string      `json:"urls,omitempty"`    // of its sites
 	Marked    string        `json:"marked,omitempty"`  // MarkUp or MarkDown, if watchers get this instead of the real state
 	Stopped   bool          `json:"stopped,omitempty"` // by a user; Instances is then 0
+	// Closed are its published ports that the firewall lets no client use, as 6379 or 514/udp.
+	Closed []string `json:"closed,omitempty"`
 	// Redirects are the URLs of its hosts that only lead to another one.
 	Redirects []string `json:"redirects,omitempty"`
 	// Outdated is how many of the ready instances have yet to be replaced.

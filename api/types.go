@@ -346,6 +346,9 @@ type DeployRequest struct {
 	Head Commit `json:"-"`
 	// Commit is the sender's commit in git, as HASH@SECONDS. Empty keeps the stack's. It is in the URL too.
 	Commit string `json:"-"`
+	// ClosedPorts are the published ports that the firewall lets no client use, as in a ServiceStatus. nil keeps the stack's.
+	// They are in the URL too.
+	ClosedPorts []string `json:"-"`
 	// Built says when devctl's own images were built, by their references. It is in the URL too, as REF@SECONDS.
 	Built map[string]time.Time `json:"-"`
 }

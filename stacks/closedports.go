@@ -86,3 +86,11 @@ func openTo(ports []api.PortRange, clients ...string) PortCIDRs {
 	}
 	return out
 }
+
+// KnownClosed returns Closed for an api.DeployRequest. It is nil if the outputs name no published port, as those of an access file.
+func (o *Outputs) KnownClosed() []string {
+	if len(o.Published)+len(o.PublishedUDP) == 0 {
+		return nil
+	}
+	return append([]string{}, o.Closed...)
+}

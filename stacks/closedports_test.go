@@ -41,6 +41,16 @@ func TestClosedPortNotes(t *testing.T) {
 	}
 }
 
+func TestKnownClosed(t *testing.T) {
+	t.Parallel()
+	if got := new(Outputs).KnownClosed(); got != nil {
+		t.Errorf("outputs without ports would replace the stack's list with %q", got)
+	}
+	if got := (&Outputs{Published: []int{80}}).KnownClosed(); got == nil || len(got) > 0 {
+		t.Errorf("outputs with only open ports give %#v, which does not clear the stack's list", got)
+	}
+}
+
 func TestLockouts(t *testing.T) {
 	t.Parallel()
 	plain := Outputs{Endpoint: EndpointOutput{TLS: api.TLSOptional}}

@@ -46,7 +46,7 @@ type Outputs struct {
 	Published []int `json:"published,omitempty"`
 	// PublishedUDP is the same for UDP.
 	PublishedUDP []int `json:"publishedUdp,omitempty"`
-	// Closed are the published ports that no client can use, as 6379 or 514/udp. It is only set on servers.
+	// Closed are the published ports that no client can use, as 6379 or 514/udp.
 	Closed []string `json:"closed,omitempty"`
 	// UsesUDP is set if the firewall lets nodes send UDP to the instances of services.
 	UsesUDP bool `json:"usesUdp,omitempty"`
@@ -238,7 +238,7 @@ func (b *builder) describePorts(outputs pulumi.Map) {
 		outputs["usesUdp"] = pulumi.Bool(true)
 		outputs["publishedUdp"] = pulumi.ToIntArray(s.PublishedUDP)
 	}
-	if closed := s.closedPorts(); len(closed) > 0 && len(s.Servers) > 0 {
+	if closed := s.closedPorts(); len(closed) > 0 {
 		outputs["closed"] = pulumi.ToStringArray(lists.Map(closed, api.PortRange.String))
 	}
 }

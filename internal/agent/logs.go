@@ -13,6 +13,7 @@ import (
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/base/journald"
 	"devctl/internal/base/redact"
+	"devctl/units"
 )
 
 // maxReaders is how many clients can read the node's journal at once.
@@ -48,6 +49,9 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	out := &flusher{w: w, control: http.NewResponseController(w)}
 	cmd := l.command(r.Context(), append(req.Journalctl(), journald.Options...))
 	printer := journald.NewPrinter(&censor{w: out})
+	if req.OnlyOutput {
+		printer.Keep = units.IsOutput
+	}
 	defer printer.Close() // it only fails if the client has left
 	cmd.Stdout = printer
 	cmd.Stderr = &stderr

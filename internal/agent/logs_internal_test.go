@@ -38,6 +38,7 @@ func TestLogs(t *testing.T) {
 			*missing*) echo "no such unit" >&2; exit 1 ;;
 			*ignition*) echo 'GET https://a/main.ign?Expires=1&Signature=c2Vj%3D: attempt' ;;
 			*long*) printf '{"__REALTIME_TIMESTAMP":"1","CONTAINER_PARTIAL_MESSAGE":"true","MESSAGE":"%8192s"}\n' one two ;;
+			*mixed*) printf '{"__REALTIME_TIMESTAMP":"1","SYSLOG_IDENTIFIER":"%s","MESSAGE":"hello"}\n' app-web-1 systemd devctl ;;
 			*--follow*) echo "$@"; exec sleep 600 ;;
 			*) echo "$@" ;;
 			esac`}, argv...)...)
@@ -67,6 +68,7 @@ func TestLogs(t *testing.T) {
 		{"no number", controller, "lines=all", http.StatusBadRequest, `lines="all"`},
 		{"a signed URL", controller, "lines=7&unit=ignition*", http.StatusOK, "main.ign?Expires=1&Signature=[secret] attempt"},
 		{"a long line", controller, "lines=7&unit=long", http.StatusOK, "one" + strings.Repeat(" ", 8189) + "two\n"},
+		{"only output", controller, "lines=7&unit=mixed&onlyOutput=true", http.StatusOK, "app-web-1: hello\n1970-01-01T00:00:00+0000  devctl: hello"},
 		{"a missing unit", controller, "lines=7&unit=missing", http.StatusInternalServerError, "no such unit"},
 	} {
 		resp, err := tc.client.Get(srv.URL + "?" + tc.query)

@@ -13,6 +13,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/execd"
+	"devctl/internal/agent/readiness"
+	"devctl/internal/agent/volumesizes"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
@@ -30,6 +32,8 @@ func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assig
 		node: node, kinds: kinds.Agents(), base: baseUnits(c.Identity.Role, c.Platform), assigned: assigned,
 		systemd: sd, usage: readUsage, scrapes: make(chan struct{}, maxScrapes),
 	})
+	routes.Handle(api.PathUptimes, uptimes{assigned: assigned, systemd: sd, crashes: readiness.OfNode})
+	routes.Handle(api.PathVolumeSizes, volumesizes.OnNode())
 	routes.Handle(api.PathChaos, crashes{sd, assigned})
 	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))
 	routes.Handle(api.PathExec, execd.Handler())

@@ -34,7 +34,7 @@ const policy = "default-src 'none'; script-src 'self' " + reloadScript + " " + i
 var allowed = map[string][]string{
 	http.MethodGet: {
 		api.PathStatus, api.PathInventory, api.PathHistory, api.PathEvents, api.PathJournal, api.PathBackupList,
-		api.PathRedisList, api.PathRedis, api.PathRedisUsage, api.PathAlarms, api.PathUsage,
+		api.PathRedisList, api.PathRedis, api.PathRedisUsage, api.PathAlarms, api.PathUsage, api.PathUptimes, api.PathVolumeSizes,
 		api.PathPrometheus + "/api/v1/query_range",
 	},
 	http.MethodPost:   {api.PathControl, api.PathRollback, api.PathBackup, api.PathRedis},

@@ -3,13 +3,13 @@ package daemon
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"os"
 	"time"
 
 	"devctl/internal/agent/oomwatch"
 	"devctl/internal/agent/readiness"
+	"devctl/internal/agent/unitlog"
 	cgroups "devctl/internal/agent/usage"
 	"devctl/units"
 )
@@ -39,6 +39,9 @@ func endOf(unit string, ran time.Duration, get getter, properties map[string]any
 	}
 }
 
+// planned reports whether the program has exited on purpose, as some workers do after a number of jobs.
+func (e programEnd) planned() bool { return e.result == "success" && e.ran >= steady }
+
 // cause returns the words that follow the service's name.
 func (e programEnd) cause() string {
 	const killed = "137" // podman's exit code for SIGKILL
@@ -54,24 +57,30 @@ func (e programEnd) cause() string {
 		return "could not start"
 	case e.code != "exited", e.status == killed:
 		return fmt.Sprintf("was killed after %s", ran)
-	case e.status == "0":
+	case e.status == "0" && !e.planned():
 		return fmt.Sprintf("exited with code 0 after %s, but a service must keep running", ran)
 	}
 	return fmt.Sprintf("exited with code %s after %s", e.status, ran)
 }
 
-// noteEnd tells the agent about processes that were killed for memory, and why the program of a service has ended.
-func noteEnd(end programEnd, ofService bool, log *slog.Logger) (err error) {
+// noteEnd tells the agent about processes that were killed for memory. It tells the agent and the log of a service why its
+// program has ended.
+func noteEnd(end programEnd, ofService bool) (err error) {
 	if end.kills.Count > 0 {
 		err = oomwatch.OfNode.Leave(end.unit, end.kills)
 	}
 
+	_, instance := units.InstanceOf(end.unit)
+	if instance == "" {
+		return err
+	}
+	err = errors.Join(err, unitlog.Note(end.unit, instance+" "+end.cause()))
+
 	switch {
 	case !ofService:
 		return err
-	case end.result == "success" && end.ran >= steady: // as some workers do after a number of jobs
+	case end.planned():
 		return errors.Join(err, readiness.OfNode.Forget(end.unit))
 	}
-	log.Warn("the program has ended", "cause", "it "+end.cause())
 	return errors.Join(err, readiness.OfNode.Add(end.unit, end.attempt, end.cause()))
 }

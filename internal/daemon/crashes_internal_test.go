@@ -26,4 +26,9 @@ func TestCauseOfAnEnd(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+
+	planned := programEnd{result: "success", code: "exited", status: "0", ran: time.Hour}
+	if got, want := planned.cause(), "exited with code 0 after 1h0m0s"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -66,7 +66,7 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	}
 	ran := time.Duration(now.Nano()) - time.Duration(started)*time.Microsecond
 	ofService := units.IsFromCompose(unit) || units.IsRun(unit)
-	if err := noteEnd(endOf(unit, ran, get, properties), ofService, log); err != nil {
+	if err := noteEnd(endOf(unit, ran, get, properties), ofService); err != nil {
 		log.Warn("cannot note why the program has ended", "error", err)
 	}
 

@@ -81,6 +81,7 @@ type BackupAPI interface {
 // Servers is the part of the API for Redis servers on request.
 type Servers interface {
 	RedisServers(ctx context.Context, name string) ([]api.RedisServerStatus, error)
+	ListRedis(ctx context.Context) ([]api.RedisServerStatus, error)
 	ServersNeeding(ctx context.Context, node string) ([]api.RedisServerStatus, error)
 	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)

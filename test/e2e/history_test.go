@@ -104,8 +104,8 @@ secrets: {password: {file: password}}
 	t.Run("logs has whole lines", func(t *testing.T) {
 		long := strings.Repeat("x", 9000)
 		waitForPage(t, store+"/say?text="+long, "")
-		s.awaitOutput(t, "]: "+long+" 0\n", "logs", "store")
-		says(t, viewer.run(t, access, "logs", "store"), 0, "]: "+long+" 0\n")
+		s.awaitOutput(t, " | "+long+" 0\n", "logs", "store")
+		says(t, viewer.run(t, access, "logs", "store"), 0, " | "+long+" 0\n")
 	})
 	t.Run("logs outlive noise", func(t *testing.T) {
 		waitForPage(t, store+"/say?text=quiet", "")

@@ -39,4 +39,6 @@ if [ -e memory.max ]; then cat memory.max cpu.max; else cat memory/memory.limit_
 	const killed = "killed at its memory limit of 80 MiB" // podman shares the limit, so there may be several kills
 	s.awaitOutput(t, killed, "status")
 	s.awaitOutput(t, killed, "logs", "greedy")
+	s.awaitOutput(t, killed, "logs")
+	s.awaitOutput(t, killed, "service", "show", "greedy")
 }

@@ -59,7 +59,7 @@ func TestBackupWithoutAShard(t *testing.T) {
 
 	loseShard()
 	write("second")
-	prints(1, "has 1 key and 1 volume", "backup", "create")
+	prints(1, "has 1 Redis key and 1 volume", "backup", "create")
 	prints(0, "Redis Cluster", "backup", "list")
 	prints(0, `devctl_backup_failed{kind="redis-cluster"`, "metrics", "show")
 	b := s.status(t).Backups
@@ -70,7 +70,7 @@ func TestBackupWithoutAShard(t *testing.T) {
 	s.must(t, "redis", "send", "--to", "cache", "DEL", "note")
 	prints(0, whole+" --cluster", "backup", "restore", b.Last.Name, "--yes")
 	has("second")
-	prints(1, "has 1 key and 1 volume", "backup", "save")
+	prints(1, "has 1 Redis key and 1 volume", "backup", "save")
 
 	// With new secrets, the controllers cannot decrypt the old backups.
 	s.must(t, "destroy", "--yes", "--no-backup")

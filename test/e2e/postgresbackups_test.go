@@ -83,7 +83,7 @@ func TestPostgresBackups(t *testing.T) {
 		if out := s.must(t, "postgres", "show", "shop").stdout; !regexp.MustCompile(`earlier +\S+Z to `).MatchString(out) {
 			t.Errorf("the times before the restore are missing:\n%s", out)
 		}
-		for _, command := range [][]string{{"status"}, {"postgres", "show", "shop"}} {
+		for _, command := range [][]string{{"status", "--verbose"}, {"postgres", "show", "shop"}} {
 			if out := s.must(t, command...).stdout; !regexp.MustCompile(`Z to \S+Z, archived \w+ ago`).MatchString(out) {
 				t.Errorf("%v lacks the range:\n%s", command, out)
 			}

@@ -85,7 +85,7 @@ func TestServices(t *testing.T) {
 		if text, err := fetch(secure, strings.NewReplacer("http:", "https:", ":8080", ":8443").Replace(worker)); err != nil || text != "store-1 \n" {
 			t.Errorf("store answers %q with TLS: %v", text, err)
 		}
-		if logs := s.must(t, "logs", "web").stdout; strings.Count(logs, " started") != 2 || !strings.Contains(logs, "app-web-1") || !strings.Contains(logs, "app-web-2") {
+		if logs := s.must(t, "logs", "web").stdout; strings.Count(logs, " started") != 2 || !strings.Contains(logs, "web-1  | ") || !strings.Contains(logs, "web-2  | ") {
 			t.Errorf("the logs of web are:\n%s", logs)
 		}
 	})

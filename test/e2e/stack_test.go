@@ -536,7 +536,7 @@ func (s *stack) removeContainers(t *testing.T) {
 // evidence prints the status and the logs of a stack.
 func (s *stack) evidence(t *testing.T) {
 	t.Helper()
-	r := s.run(t, "status")
+	r := s.run(t, "status", "--verbose")
 	note(t, "status:\n%s%s", r.stdout, r.stderr)
 	// A stack may have its own Docker.
 	ask := func(args ...string) string {

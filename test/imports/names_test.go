@@ -58,8 +58,8 @@ var products = []rule{
 		},
 		exceptions: []string{
 			"components/aws/policy.go",
-			"ops/machines/data.go", "ops/volumes/volumes.go", "cli/commands/groups.go", "cli/nodecmd/logs.go",
-			"cli/session/gateway.go", "cli/statuscmd/status.go",
+			"ops/machines/data.go", "ops/volumes/volumes.go", "cli/commands/groups.go",
+			"cli/session/gateway.go",
 			"cli/upcmd/backups.go", "cli/upcmd/destroy.go",
 		},
 	},

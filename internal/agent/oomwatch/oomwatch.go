@@ -12,9 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/coreos/go-systemd/v22/journal"
-
 	"devctl/api"
+	"devctl/internal/agent/unitlog"
 	"devctl/internal/agent/usage"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/jsonfile"
@@ -71,12 +70,7 @@ type Watch struct {
 
 // OnNode returns the Watch of this node.
 func OnNode(assigned func() []api.Assignment, report func(kind.Report), log *slog.Logger) *Watch {
-	write := func(unit, message string) error {
-		// journalctl shows what root says about a unit among that unit's own lines.
-		fields := map[string]string{"OBJECT_SYSTEMD_UNIT": unit, "SYSLOG_IDENTIFIER": "devctl"}
-		return journal.Send(message, journal.PriWarning, fields)
-	}
-	return &Watch{Root: os.DirFS("/"), Ended: OfNode, Assigned: assigned, Report: report, Write: write, Log: log}
+	return &Watch{Root: os.DirFS("/"), Ended: OfNode, Assigned: assigned, Report: report, Write: unitlog.Note, Log: log}
 }
 
 // Run watches until ctx ends.

@@ -9,6 +9,9 @@ import (
 
 // Printer turns the output of journalctl with Options into the lines of a log. Other lines pass as they are.
 type Printer struct {
+	// Keep chooses the entries to print. nil keeps all.
+	Keep func(Entry) bool
+
 	w      io.Writer
 	joiner Joiner
 	rest   []byte // the start of the next line
@@ -31,7 +34,7 @@ func (p *Printer) Write(data []byte) (int, error) {
 			out = append(out, line...)
 			continue
 		}
-		out = appendLines(out, p.joiner.Add(e))
+		out = p.appendLines(out, p.joiner.Add(e))
 	}
 	p.rest = bytes.Clone(p.rest[end:])
 	return len(data), p.send(out)
@@ -39,7 +42,7 @@ func (p *Printer) Write(data []byte) (int, error) {
 
 // Close prints the lines whose end has not come.
 func (p *Printer) Close() error {
-	out := appendLines(nil, p.joiner.Rest())
+	out := p.appendLines(nil, p.joiner.Rest())
 	if !bytes.HasPrefix(p.rest, []byte("{")) { // the start of an entry is of no use
 		out = append(out, p.rest...)
 	}
@@ -53,9 +56,11 @@ func (p *Printer) send(text []byte) (err error) {
 	return err
 }
 
-func appendLines(text []byte, entries []Entry) []byte {
+func (p *Printer) appendLines(text []byte, entries []Entry) []byte {
 	for _, e := range entries {
-		text = fmt.Appendln(text, Line(e.Time, e.Text()))
+		if p.Keep == nil || p.Keep(e) {
+			text = fmt.Appendln(text, Line(e.Time, e.Text()))
+		}
 	}
 	return text
 }

@@ -82,7 +82,7 @@ func TestBackupCreate(t *testing.T) {
 		code  int
 		want  []string
 	}{
-		"complete": {api.BackupTask{Keys: 3}, 0, []string{"Backup 20261121T120000.000Z of stack local has 3 keys. It is in volume devctl-local-backups."}},
+		"complete": {api.BackupTask{Keys: 3}, 0, []string{"Backup 20261121T120000.000Z of stack local has 3 Redis keys. It is in volume devctl-local-backups."}},
 		"no keys":  {api.BackupTask{}, 0, []string{"Stack local has no data, so there is nothing to back up."}},
 		"partial": {api.BackupTask{Volumes: 2, Missing: "it lacks the Redis Cluster"}, 1,
 			[]string{"has 2 volumes. It is in", "error: it lacks the Redis Cluster"}},
@@ -108,7 +108,7 @@ func TestBackupRestore(t *testing.T) {
 		code  int
 		want  []string
 	}{
-		"complete": {api.BackupTask{Writing: true, Keys: 3}, 0, []string{"Restored backup 20261121T115900.000Z into stack local: 3 keys."}},
+		"complete": {api.BackupTask{Writing: true, Keys: 3}, 0, []string{"Restored backup 20261121T115900.000Z into stack local: 3 Redis keys."}},
 		"not empty": {api.BackupTask{Problem: "the stack has 1 key"}, 1,
 			[]string{"error: backup 20261121T115900.000Z: the stack has 1 key\n", "--cluster tries again, devctl backup list shows other backups"}},
 		"interrupted": {api.BackupTask{Problem: "no replica confirms it", Writing: true}, 1, []string{"next: devctl backup restore 20261121T115900.000Z --cluster continues"}},
@@ -161,11 +161,11 @@ func TestBackupSave(t *testing.T) {
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
 	w.Cluster.Desired = &api.Deployment{Redis: api.RedisSpec{Shards: 3}}
 	w.Cluster.Shards = []string{redisFile("a", "b"), redisFile(), redisFile("c")}
-	w.Run("backup", "save").Want(t, 0, "Backup 20261121T120000.000Z of stack local has 3 keys. It is in ")
-	if out := w.Run("backup", "list").Want(t, 0).Out; !strings.Contains(out, "20261121T120000.000Z  0s   3 keys ") {
+	w.Run("backup", "save").Want(t, 0, "Backup 20261121T120000.000Z of stack local has 3 Redis keys. It is in ")
+	if out := w.Run("backup", "list").Want(t, 0).Out; !strings.Contains(out, "20261121T120000.000Z  0s   3 Redis keys ") {
 		t.Errorf("the list is\n%s", out)
 	}
-	w.Run("backup", "restore", "--latest").Want(t, 0, "Restored backup 20261121T120000.000Z into stack local: 3 keys.")
+	w.Run("backup", "restore", "--latest").Want(t, 0, "Restored backup 20261121T120000.000Z into stack local: 3 Redis keys.")
 	want := []string{"20261121T120000.000Z 0/3 false true", "20261121T120000.000Z 2/3 false true", "20261121T120000.000Z 2/3 true true"}
 	if diff := cmp.Diff(want, w.Cluster.SentKeys); diff != "" {
 		t.Errorf("the controllers were given (-want +got):\n%s", diff)
@@ -209,9 +209,9 @@ func TestBackupOfServers(t *testing.T) {
 	w.Cluster.Statuses, w.Cluster.Shards = []api.Status{st}, []string{redisFile("a", "b")}
 	w.Cluster.Requested = []api.RedisServer{{Name: "cache"}, {Name: "broken"}, {Name: "page", Expires: clitest.Time}, {Name: "gone", Deleted: true}, {Name: "queue"}}
 	const name = "20261121T120000.000Z"
-	w.Run("backup", "save").Want(t, 1, "has 4 keys", "lacks the Redis server broken (it does not run)")
-	w.Run("backup", "restore", name).Want(t, 0, "4 keys", "lacks the Redis server broken")
-	w.Run("backup", "restore", "--latest", "--server", "queue").Want(t, 0, "2 keys")
+	w.Run("backup", "save").Want(t, 1, "has 4 Redis keys", "lacks the Redis server broken (it does not run)")
+	w.Run("backup", "restore", name).Want(t, 0, "4 Redis keys", "lacks the Redis server broken")
+	w.Run("backup", "restore", "--latest", "--server", "queue").Want(t, 0, "2 Redis keys")
 	w.Run("backup", "restore", "--latest", "--redis", "broken").Want(t, 1, "there is no backup with data of the Redis server broken")
 	if diff := cmp.Diff([]string{name + " cache", name + " queue", name + " queue"}, w.Cluster.Restored); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)

@@ -41,7 +41,7 @@ func TestThePassphraseOpensBackupsOnANewMachine(t *testing.T) {
 	old.Environ[secretfile.PassphraseVariable] = "of the lost stack"
 	old.Cluster.Statuses, old.Cluster.Shards = []api.Status{clitest.Status()}, []string{redisFile("private"), redisFile("b"), redisFile("c")}
 	old.Cluster.Desired = &api.Deployment{Redis: api.RedisSpec{Shards: 3}}
-	old.Run("backup", "save").Want(t, 0, "has 3 keys")
+	old.Run("backup", "save").Want(t, 0, "has 3 Redis keys")
 	saved := filepath.Join(old.Environ["DEVCTL_HOME"], "backups", "local")
 
 	w := clitest.NewWorld(t)

@@ -28,10 +28,10 @@ func withTwoBackups(t *testing.T, fault func(*clitest.World)) *clitest.World {
 	w.Cluster.Statuses, w.Cluster.Shards = []api.Status{st}, slices.Clone(shards)
 	w.Cluster.Desired = &api.Deployment{Redis: api.RedisSpec{Shards: 3}}
 	w.Cluster.Requested = []api.RedisServer{{Name: "cache"}}
-	w.Run("backup", "save").Want(t, 0, "has 4 keys", "The key for the backups is in")
+	w.Run("backup", "save").Want(t, 0, "has 4 Redis keys", "The key for the backups is in")
 	fault(w)
 	w.Fake.Now = func() time.Time { return clitest.Time.Add(time.Hour) }
-	w.Run("backup", "save").Want(t, 1, "has 1 key.", "lacks the Redis Cluster")
+	w.Run("backup", "save").Want(t, 1, "has 1 Redis key.", "lacks the Redis Cluster")
 	w.Cluster.Statuses, w.Cluster.Shards, w.Cluster.Desired = []api.Status{st}, shards, nil
 	return w
 }
@@ -61,8 +61,8 @@ func TestRestorePartialBackup(t *testing.T) {
 			if out := w.Run("backup", "list").Want(t, 0).Out; strings.Count(out, "Redis Cluster") != 1 {
 				t.Errorf("the list is\n%s", out)
 			}
-			w.Run("backup", "restore", "--latest").Want(t, 1, "local: 1 key", "next: devctl backup restore "+wholeName+" --cluster")
-			w.Run("backup", "restore", "--latest", "--cluster").Want(t, 0, "local: 3 keys")
+			w.Run("backup", "restore", "--latest").Want(t, 1, "local: 1 Redis key", "next: devctl backup restore "+wholeName+" --cluster")
+			w.Run("backup", "restore", "--latest", "--cluster").Want(t, 0, "local: 3 Redis keys")
 			wantRestored(t, w)
 			w.Run("backup", "restore", partialName).Want(t, 0, "lacks the Redis Cluster", "as it was 1h0m ago")
 			w.Run("backup", "restore", partialName, "--cluster").Want(t, 1, "with data of the Redis Cluster")

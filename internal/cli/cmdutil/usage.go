@@ -37,6 +37,7 @@ var synonyms = map[string][]string{
 	"apply": {"up"}, "create": {"up", "init"}, "new": {"init", "create"}, "init": {"stack init"}, "plan": {"preview"}, "diff": {"preview"},
 	"down": {"destroy"}, "delete": {"destroy", "revoke"}, "remove": {"revoke"}, "rm": {"revoke"},
 	"ps": {"status"}, "get": {"status", "show"}, "ls": {"stack list"}, "list": {"stack list"}, "validate": {"config check", "check"},
+	"restart": {"service restart"}, "stop": {"stack stop"}, "start": {"stack start"},
 }
 
 func UnknownCommand(cmd *cobra.Command, name string) error {

@@ -24,6 +24,9 @@ var repeatable = []string{
 	"destroy", "recover", "reboot",
 }
 
+// serviceVerbs are commands of Docker Compose that devctl has below `service`.
+var serviceVerbs = []string{"restart", "stop", "start"}
+
 func Run(ctx context.Context, sess *session.Session, args []string) int {
 	sess.Interrupted = ctx.Done()
 	root := newRootCommand(sess)
@@ -86,7 +89,7 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 		Example: `  devctl init        # write a stack's spec for the Compose file in this directory
   devctl up          # create the stack
   devctl deploy      # deploy a new version of your services
-  devctl logs web    # read the logs of one
+  devctl logs        # read their logs
   devctl docs        # read the manual`,
 		Version:           version.Version,
 		SilenceErrors:     true, // explain prints them
@@ -119,6 +122,10 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 	addCommands(cmdutil.NewGroup(root), sess)
 	addAliases(root)
 	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 1 && slices.Contains(serviceVerbs, args[0]) {
+			meant := sess.Command("service " + strings.Join(args, " "))
+			return cmdutil.Usagef(cmd, "unknown command %q for %q; did you mean %q?", args[0], cmd.CommandPath(), meant)
+		}
 		if len(args) > 0 {
 			return cmdutil.UnknownCommand(cmd, args[0])
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 	"unicode"
+
+	"devctl/internal/base/journald"
 )
 
 // logLine is a line of a node's journal, as it is printed.
@@ -22,6 +24,7 @@ type lineWriter struct {
 	prefix string
 	since  time.Time // lines are dropped until one is at least this new
 	host   string    // if set, only the proxy's requests for it are sent
+	labels *labeller // if set, only the output of services is sent, and without prefix
 
 	rest []byte    // the incomplete line
 	last time.Time // of the last entry
@@ -45,20 +48,28 @@ func (w *lineWriter) Write(data []byte) (int, error) {
 
 // take sends a whole line, if it is wanted.
 func (w *lineWriter) take(line []byte) error {
-	if at := timeOfLine(line); !at.IsZero() {
-		w.last = at
+	parsed, startsEntry := journald.Parse(string(line))
+	if startsEntry {
+		w.last = parsed.Time
 	}
 	if w.last.Before(w.since) {
 		return nil
 	}
 	w.since = time.Time{}
 
-	if w.host != "" {
-		if line = requestFor(w.host, line); line == nil {
-			return nil
-		}
+	prefix := w.prefix
+	switch {
+	case w.host != "":
+		line = requestFor(w.host, line)
+	case w.labels != nil && startsEntry:
+		prefix, line = w.labels.first(parsed)
+	case w.labels != nil:
+		prefix, line = w.labels.further(line)
 	}
-	return w.send(logLine{at: w.last, text: append([]byte(w.prefix), bytes.Map(harmless, line)...)})
+	if line == nil {
+		return nil
+	}
+	return w.send(logLine{at: w.last, text: bytes.Map(harmless, append([]byte(prefix), line...))})
 }
 
 // flush completes a last line without a line break.
@@ -66,17 +77,6 @@ func (w *lineWriter) flush() {
 	if len(w.rest) > 0 {
 		_, _ = w.Write([]byte("\n")) // it only fails if the output has ended
 	}
-}
-
-// timeOfLine returns the time with which a line of a journal starts, or the zero time if it continues a message.
-func timeOfLine(line []byte) time.Time {
-	word, _, _ := bytes.Cut(line, []byte(" "))
-	for _, layout := range []string{"2006-01-02T15:04:05-0700", time.RFC3339} { // it depends on systemd's version
-		if at, err := time.Parse(layout, string(word)); err == nil {
-			return at
-		}
-	}
-	return time.Time{}
 }
 
 // harmless removes the characters with which a node could control the terminal.

@@ -23,6 +23,7 @@ import (
 	"devctl/internal/cli/completion"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -36,6 +37,28 @@ type logsOptions struct {
 	since  time.Time
 	all    bool   // all lines since then, not only the last ones
 	host   string // set if only the requests for it are wanted
+	// labelWidth is set if only the output of services is wanted. Each line then starts with the name of its instance.
+	labelWidth int
+	timestamps bool
+}
+
+// How many of a journal's last lines are searched for the wanted ones.
+const (
+	searchedRequests = 10000 // all hosts share the proxy's journal
+	searchedOutput   = 1000  // a service shares its journal with systemd
+)
+
+// searched returns how many lines nodes send so that the last wanted ones are among them. It is 0 if they send no more than are wanted.
+func (o logsOptions) searched() int {
+	switch {
+	case o.follow || o.all:
+		return 0
+	case o.host != "":
+		return searchedRequests
+	case o.labelWidth > 0 && o.lines < searchedOutput:
+		return searchedOutput
+	}
+	return 0
 }
 
 // journals are the logs of a stack's nodes.
@@ -44,6 +67,8 @@ type journals struct {
 	nodes    []string
 	units    []string          // without ".service"
 	services []compose.Service // the stack's own
+	defaults []string          // the services that are shown if the user names none
+	direct   bool              // the nodes are read without the controllers
 	read     func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (exit int, err error)
 }
 
@@ -51,27 +76,26 @@ func NewLogsCommand(sess *session.Session) *cobra.Command {
 	var opts logsOptions
 	var since string
 	cmd := &cobra.Command{
-		Use:   "logs NODE [UNIT...] | UNIT... | HOST",
-		Short: "Show the logs of a service, a hostname, a unit or a node",
-		Long: `Shows the journal of a node or of some of its units. Without a node, it shows the units on all nodes in the order of
-time, and each line starts with the node's name. The name of one of your services stands for all of its instances.
-You can omit ".service". On a local stack, the logs come directly from the nodes, so you can read them when no
-controller answers. Otherwise, the controllers get them.
+		Use:   "logs [SERVICE...] | HOST | UNIT... | NODE [UNIT...]",
+		Short: "Show the logs of your services, a hostname, a unit or a node",
+		Long: `Shows the output of services in the order of time. Each line starts with the name of its instance. Lines that start with
+"devctl" are notes, such as why a container has ended. Without a name, it shows all services except those of preview
+environments. In an app's directory, it shows the app's services.
+
+With a node, it shows that node's journal, or the whole journal of some of its services and units, with the lines of
+systemd and podman. A unit alone is shown on all nodes. You can omit ".service". On a local stack, the logs come
+directly from the nodes, so you can read them when no controller answers.
 
 With a hostname, it shows the requests that got a status of 500 or more, or no response. They have no query strings.
 With x-devctl.log_requests, it shows all requests.`,
-		Example: `  devctl logs main-1 -n 50
-  devctl logs data-1 redis-1
-  devctl logs web --since 10m
-  devctl logs redis-1 -f             # on every node that runs it
-  devctl logs web -f                 # all instances of the service web
+		Example: `  devctl logs -f                     # all services
+  devctl logs web --since 10m -t
+  devctl logs worker-1 web           # with the lines of systemd and podman
+  devctl logs main-1 -n 50
   devctl logs shop.example.com       # its failed requests
   devctl logs devctl-controller -f   # of all controllers`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return cmdutil.Usagef(cmd, "node or unit is missing: usage: %s", cmd.UseLine())
-			}
+		Args: func(cmd *cobra.Command, _ []string) error {
 			if opts.lines < 0 {
 				return cmdutil.Usagef(cmd, "--lines does not take \"%d\": use 0 or more", opts.lines)
 			}
@@ -90,6 +114,7 @@ With x-devctl.log_requests, it shows all requests.`,
 		RunE:              func(cmd *cobra.Command, args []string) error { return runLogs(cmd.Context(), sess, opts, args) },
 	}
 	cmd.Flags().BoolVarP(&opts.follow, "follow", "f", false, "follow new lines")
+	cmd.Flags().BoolVarP(&opts.timestamps, "timestamps", "t", false, "show the time of each line of a service")
 	cmd.Flags().IntVarP(&opts.lines, "lines", "n", 200, "number of lines per node")
 	cmd.Flags().StringVar(&since, "since", "", "show all lines since this `time`: 10m, 2026-01-31 or 2026-01-31T08:00:00Z")
 	return cmd
@@ -100,18 +125,23 @@ func runLogs(ctx context.Context, sess *session.Session, opts logsOptions, args 
 	if err != nil {
 		return err
 	}
+	if len(args) == 0 {
+		return allLogs(ctx, sess, opts, from, mistakes)
+	}
+
 	args = lists.Map(args, func(name string) string { return from.ofApp(name, sess.ServiceName(name)) })
 	if slices.Contains(from.nodes, args[0]) {
 		return nodeLogs(ctx, sess, opts, from, args[0], args[1:])
 	}
 	if from.unknown(args) >= 0 && !from.hasHost(args) { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
 		if deployed, err := deployedJournals(ctx, sess); err == nil {
-			from.services = append(from.services, deployed.services...)
-			from.units = lists.Union(from.units, deployed.units)
+			from.add(deployed)
 		}
 	}
 	at := from.unknown(args)
 	switch {
+	case from.areServices(args):
+		return serviceLogs(ctx, sess, opts, from, args)
 	case at < 0:
 		return unitLogs(ctx, sess, opts, from, args)
 	case from.hasHost(args):
@@ -122,6 +152,13 @@ func runLogs(ctx context.Context, sess *session.Session, opts logsOptions, args 
 	unit, names := args[at], append(from.names(), from.hosts()...)
 	return &cmdutil.UsageError{Command: "devctl logs", Err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
 		from.stack, unit, suggest.Hint(unit, append(from.nodes, names...)), strings.Join(from.nodes, ", "), strings.Join(names, ", "))}
+}
+
+// add adds the services and the units that the controllers know.
+func (j *journals) add(deployed journals) {
+	j.services = append(j.services, deployed.services...)
+	j.units = lists.Union(j.units, deployed.units)
+	j.defaults = lists.Union(j.defaults, deployed.defaults)
 }
 
 // names returns the names of the services, and then those of the units.
@@ -135,11 +172,6 @@ func (j journals) ofApp(argument, name string) string {
 		return name
 	}
 	return argument
-}
-
-// isTask reports whether a name is that of a service that ends by itself.
-func (j journals) isTask(name string) bool {
-	return slices.ContainsFunc(j.services, func(s compose.Service) bool { return s.Name == name && s.Trigger != nil })
 }
 
 // unknown returns the index of the first name that is neither a service nor a unit, or -1.
@@ -156,7 +188,7 @@ func openJournals(ctx context.Context, sess *session.Session) (from journals, mi
 			return from, nil, err
 		}
 		if exec := sess.Driver(spec.Provider).Exec; exec != nil {
-			from = journals{stack: spec.Stack, nodes: ops.NodeNames(spec), units: shortUnits(spec)}
+			from = journals{stack: spec.Stack, nodes: ops.NodeNames(spec), units: shortUnits(spec), direct: true}
 			for _, spare := range spec.Spares() { // only those that run; logs must work without controllers
 				if _, err := exec(ctx, spec.Stack, spare.Name, process.Options{Argv: []string{"true"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
 					from.nodes = slices.DeleteFunc(from.nodes, func(name string) bool { return name == spare.Name })
@@ -164,11 +196,17 @@ func openJournals(ctx context.Context, sess *session.Session) (from journals, mi
 			}
 			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
 				printer := journald.NewPrinter(stdout)
+				if req.OnlyOutput {
+					printer.Keep = units.IsOutput
+				}
 				command := process.Options{Argv: logsCommand(req), Stdout: printer, Stderr: stderr, Tied: req.Follow}
 				code, err := exec(ctx, spec.Stack, req.Node, command)
 				return code, cmp.Or(err, printer.Close())
 			}
 			from.services, mistakes = sess.Services().Load(spec, &compose.Vault{})
+			if len(spec.AppList().Names) == 0 { // only the controllers know the services of apps
+				from.defaults = session.ServiceNames(from.services)
+			}
 			return from, mistakes, nil
 		}
 	}
@@ -207,9 +245,12 @@ func deployedJournals(ctx context.Context, sess *session.Session) (from journals
 	for _, s := range st.Services {
 		service := api.Service{Name: s.Name, Instances: s.Instances, Trigger: s.Trigger, Sites: sitesAt(s.URLs)}
 		from.services = append(from.services, compose.Service{Service: service})
+		if s.Environment == "" && (sess.Global.App == "" || s.App == sess.Global.App) {
+			from.defaults = append(from.defaults, s.Name)
+		}
 	}
-	for _, s := range st.Postgres {
-		from.services = append(from.services, compose.Service{Service: api.Service{Name: s.Service()}})
+	for _, name := range view.WithDatabases(ctx, c, st).DatabaseServices() {
+		from.services = append(from.services, compose.Service{Service: api.Service{Name: name}})
 	}
 
 	from.read = func(ctx context.Context, req api.LogsRequest, stdout, _ io.Writer) (int, error) {
@@ -286,9 +327,9 @@ func unitLogs(ctx context.Context, sess *session.Session, opts logsOptions, from
 		return nil
 	case !opts.since.IsZero() || opts.lines == 0:
 		return nil
-	case len(units) == 1 && from.isTask(units[0]):
-		err := fmt.Errorf("task %s has no log, because it has not run on the stack's current nodes", units[0])
-		return ops.WithNext(err, "%s shows when it runs, and %s runs it now", "service show "+units[0], "run "+units[0])
+	case opts.labelWidth > 0:
+		sayNoOutput(sess, from, units)
+		return nil
 	}
 	return ops.WithNext(fmt.Errorf("no node of stack %q has a log of %s", from.stack, strings.Join(units, ", ")), sess.Command("status")+" shows the units")
 }
@@ -323,7 +364,7 @@ func readAtOnce(count int, follow bool, read func(node int, lines chan<- logLine
 	return sources
 }
 
-// sendLines reads the log of units on a node. Each line starts with the node's name.
+// sendLines reads the log of units on a node. Each line starts with the name of the node or of the instance.
 func (j journals) sendLines(ctx context.Context, sess *session.Session, opts logsOptions, node string, units []string,
 	lines chan<- logLine) error {
 	send := func(line logLine) error {
@@ -336,9 +377,12 @@ func (j journals) sendLines(ctx context.Context, sess *session.Session, opts log
 	}
 	width := slices.Max(lists.Map(j.nodes, func(name string) int { return len(name) }))
 	out := &lineWriter{send: send, prefix: fmt.Sprintf("%-*s | ", width, node), since: opts.since, host: opts.host}
+	if opts.labelWidth > 0 {
+		out.labels = &labeller{width: opts.labelWidth, timestamps: opts.timestamps}
+	}
 
 	var found []logLine // by a search, of which only the newest are wanted
-	if opts.searches() {
+	if opts.searched() > 0 {
 		out.send = func(line logLine) error {
 			found = append(found, line)
 			return nil
@@ -360,10 +404,7 @@ func (j journals) sendLines(ctx context.Context, sess *session.Session, opts log
 
 // request asks for the log lines of the named units and services on a node.
 func (j journals) request(opts logsOptions, node string, names []string) api.LogsRequest {
-	req := api.LogsRequest{Node: node, Lines: opts.lines, Follow: opts.follow}
-	if opts.searches() {
-		req.Lines = max(req.Lines, searchedLines)
-	}
+	req := api.LogsRequest{Node: node, Lines: max(opts.lines, opts.searched()), Follow: opts.follow, OnlyOutput: opts.labelWidth > 0}
 	if opts.all { // nodes take either a time or a number: with both, lineWriter drops the older lines
 		req.Since = opts.since
 	}

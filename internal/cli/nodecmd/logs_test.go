@@ -138,5 +138,5 @@ func TestLogsOfATaskThatHasNotRun(t *testing.T) {
 	w, _ := clitest.WithServices(t)
 	w.Write("stacks/team.yaml", `services: {nightly: {image: a, x-devctl: {schedule: "0 3 * * *"}}}`)
 	w.Local.Exec = (&clitest.FakeNodes{}).Exec
-	w.Run("logs", "nightly").Want(t, 1, "task nightly has no log, because it has not run", "devctl run nightly")
+	w.Run("logs", "nightly").Want(t, 0, "have no output of nightly", "devctl run nightly")
 }

@@ -13,9 +13,6 @@ import (
 	"devctl/units"
 )
 
-// searchedLines is how many of the proxy's last lines are searched for a host. All hosts share its journal.
-const searchedLines = 10000
-
 // hostLogs shows the requests for a host that the proxies have logged.
 func hostLogs(ctx context.Context, sess *session.Session, opts logsOptions, from journals, host string) error {
 	opts.host = strings.ToLower(host)
@@ -52,6 +49,3 @@ func requestFor(host string, line []byte) []byte {
 	}
 	return []byte(request)
 }
-
-// searches reports whether nodes send more lines than are wanted, to find the last requests for a host.
-func (o logsOptions) searches() bool { return o.host != "" && !o.follow && !o.all }

@@ -2,21 +2,16 @@
 package servicecmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/completion"
@@ -25,7 +20,6 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
 	"devctl/internal/ops/picored"
-	"devctl/internal/planner"
 )
 
 func NewServiceCommand(sess *session.Session) *cobra.Command {
@@ -62,9 +56,10 @@ func newServiceListCommand(sess *session.Session) *cobra.Command {
 func newServiceShowCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:               "show SERVICE",
-		Short:             "Show the instances of a service",
-		Long:              "Shows which worker runs each instance, what state it is in, and how others reach the service.",
+		Use:   "show SERVICE",
+		Short: "Show the image, the addresses and the instances of a service",
+		Long: `Shows the image of a service, how others reach it, and its problems. For each instance, it shows the node, the state,
+the uptime, the number of restarts, and why it last ended. A new version, "service restart" and a reboot reset these.`,
 		Example:           `  devctl service show web`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("SERVICE"),
@@ -165,101 +160,4 @@ func withService(ctx context.Context, sess *session.Session, name string, use fu
 		}
 		return ops.WithNext(fmt.Errorf("stack %q has no service %q%s", st.Stack, name, suggest.Hint(name, names)), sess.Command("service list")+" shows the services")
 	})
-}
-
-// instanceView is one instance in `devctl service show`.
-type instanceView struct {
-	Name    string `json:"name"`
-	Node    string `json:"node"`
-	State   string `json:"state"` // as systemd names it
-	Message string `json:"message,omitempty"`
-}
-
-// serviceView is the output of `devctl service show`.
-type serviceView struct {
-	api.ServiceStatus
-	Endpoint []string       `json:"endpoint"` // for clients
-	Inside   []string       `json:"inside"`   // for other services
-	Where    []instanceView `json:"where"`
-}
-
-func runServiceShow(ctx context.Context, sess *session.Session, name string, format output.Format) error {
-	return withService(ctx, sess, name, func(c session.Cluster, st api.Status, s api.ServiceStatus) error {
-		now, err := c.Services(ctx)
-		if ops.Refused(err, http.StatusForbidden) {
-			sess.Say("Only operators and admins see the instances.")
-		} else if err != nil {
-			return ops.WithNext(err, sess.Command("status")+" shows more")
-		}
-		v := serviceView{ServiceStatus: s, Endpoint: view.Published(st.Endpoint.Address, s), Inside: []string{}, Where: []instanceView{}}
-		for _, port := range s.Ports {
-			v.Inside = append(v.Inside, fmt.Sprintf("%s:%d", s.Name, port.Target))
-		}
-		for _, port := range s.UDP {
-			v.Inside = append(v.Inside, fmt.Sprintf("%s:%d/udp", s.Name, port.Target))
-		}
-		for _, a := range now.Assignments {
-			if a.Service == s.Name && a.Instance != nil && !a.Retires() {
-				v.Where = append(v.Where, instanceOn(st, a))
-			}
-		}
-		slices.SortFunc(v.Where, func(a, b instanceView) int { return planner.CompareNames(a.Name, b.Name) })
-		return sess.Write(format, v, serviceLines(sess, v)...)
-	})
-}
-
-// instanceOn returns what its node reports about an instance.
-func instanceOn(st api.Status, a api.Assignment) instanceView {
-	v := instanceView{Name: strings.TrimSuffix(strings.TrimPrefix(a.Unit, api.InstancePrefix), ".service"), Node: a.Node, State: "unknown"}
-	node, _ := ops.NodeOf(st, a.Node)
-	if u, found := lists.Find(node.Units, func(u api.UnitStatus) bool { return u.Name == a.Unit }); found {
-		v.State, v.Message = u.Active, u.Message
-	}
-	return v
-}
-
-const runTime = time.DateTime + " MST"
-
-func serviceLines(sess *session.Session, v serviceView) []string {
-	head := output.NewGrid()
-	state := fmt.Sprintf("%d of %d instances are ready", v.Ready, v.Instances)
-	if v.Trigger != nil {
-		state = view.RunText(v.ServiceStatus, sess.Now(), sess.OutStyle())
-		switch {
-		case v.Trigger.Schedule != "":
-			head.Row("schedule", v.Trigger.Schedule+" ("+cmp.Or(v.Trigger.TimeZone, "UTC")+")")
-		case len(v.Trigger.Watches) > 0:
-			head.Row("watches", strings.Join(v.Trigger.Watches, ", "))
-		}
-		if v.Trigger.Alarm != nil {
-			head.Row("alarms", strings.Join(v.Trigger.Alarm.Names, ", "))
-		}
-	}
-	if v.Stopped {
-		state = "stopped"
-	}
-	if v.Marked != "" {
-		state += ", marked " + v.Marked
-	}
-	head.Row("state", state)
-	if !v.LastSuccess.IsZero() {
-		head.Row("last success", v.LastSuccess.UTC().Format(runTime))
-	}
-	if !v.NextRun.IsZero() {
-		head.Row("next run", v.NextRun.UTC().Format(runTime))
-	}
-	head.Optional("for clients", v.Endpoint...)
-	head.Optional("for other services", v.Inside...)
-	lines := head.Lines()
-	if len(v.Where) > 0 {
-		g := output.NewGrid("INSTANCE", "NODE", "STATE")
-		for _, i := range v.Where {
-			g.Row(i.Name, i.Node, i.State)
-		}
-		lines = append(append(lines, ""), g.Lines()...)
-	}
-	if v.Last != nil && v.Last.Error != "" {
-		lines = append(lines, "", "The last run failed on "+v.Last.Node+":", v.Last.Error)
-	}
-	return lines
 }

@@ -386,7 +386,7 @@ func TestServiceCommands(t *testing.T) {
 	prints([]string{"1 of 2 instances are ready", "198.18.0.10:8080", "web:80", "web-1     " + st.Nodes[0].Name + "  active", "unknown"}, "service", "show", "web")
 	prints([]string{"0 3 * * * (UTC)", "The last run failed on worker-2:\nno disk"}, "service", "show", "clean")
 	w.Cluster.Viewer = true
-	w.Run("service", "show", "web").Want(t, 0, "Only operators and admins see the instances.")
+	prints([]string{"web-1", "web-2"}, "service", "show", "web")
 	w.Run("service", "show", "wbe").Want(t, 1, `stack "local" has no service "wbe"; did you mean "web"?`, "devctl service list")
 	w.Run("service", "mark", "web", "off").Want(t, 2, `"off" is not a state`)
 	w.Run("service", "mark", "web", "down").Want(t, 0, "Service web is marked down.")

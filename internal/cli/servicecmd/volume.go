@@ -1,10 +1,8 @@
 package servicecmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -41,8 +39,11 @@ func newVolumeListCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the volumes, with their nodes and services",
-		Long:  "Lists the volumes that the controllers know, the node that has each of them, and the services that use it.",
+		Short: "List the volumes, with their sizes, nodes and services",
+		Long: `Lists each volume with the space that it takes on its disk, its node, and the services that use it.
+
+A node measures a large volume in the background. The list shows "measuring" until the first result, and then the last
+one, with its age if it is old. In JSON, "size" is in bytes, and missing while it is unknown.`,
 		Example: `  devctl volume list
   devctl volume list -o json`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
@@ -142,20 +143,6 @@ func withVolume(ctx context.Context, sess *session.Session, name string,
 		}
 		return ops.WithNext(fmt.Errorf("stack %q has no volume %q%s", sess.Global.Stack, name, suggest.Hint(name, names)),
 			sess.Command("volume list")+" shows the volumes")
-	})
-}
-
-func runVolumeList(ctx context.Context, sess *session.Session, format output.Format) error {
-	return withVolumes(ctx, sess, func(known volumes.Volumes) error {
-		g := output.NewGrid("NAME", "NODE", "SERVICES")
-		for _, v := range known.All {
-			nodes := cmp.Or(strings.Join(v.Copies, ", "), v.Node)
-			if v.Lost {
-				nodes = "lost with the old disk of " + v.Node
-			}
-			g.Row(v.Name, nodes, strings.Join(v.Services, ", "))
-		}
-		return sess.WriteList(format, known.All, g, "Stack %s has no volumes.", sess.Global.Stack)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
@@ -30,7 +31,13 @@ func TestVolumes(t *testing.T) {
 	w.Cluster.Assigned = append(w.Cluster.Assigned, api.Assignment{
 		Node: "worker-2", Unit: "app-db-1.service", Service: "db", Instance: &api.Instance{Number: 1, Volumes: []string{"data"}},
 	})
-	lists("NAME  NODE      SERVICES\ndata  worker-2  db\nold   worker-1  -\n")
+	lists("NAME  SIZE  NODE      SERVICES\ndata  -     worker-2  db\nold   -     worker-1  -\n")
+	w.Cluster.SizesOf = map[string]api.VolumeSizes{
+		"worker-1": {"old": {}, "data": {Bytes: 1, Measured: clitest.Time}},
+		"worker-2": {"data": {Bytes: 3 << 30, Measured: clitest.Time.Add(-2 * time.Hour)}},
+	}
+	clitest.WantWords(t, w.Run("volume", "list").Want(t, 0).Out, "data 3.0 GiB (2h0m ago) worker-2 db", "old measuring worker-1")
+	clitest.WantWords(t, w.Run("volume", "list", "-o", "json").Want(t, 0).Out, `"size": 3221225472, "measured"`, `"services": []}`)
 
 	w.Local.Exec = func(_ context.Context, _, _ string, o process.Options) (int, error) {
 		_, err := io.WriteString(o.Stdout, strings.Repeat("\x00", 1024))

@@ -30,6 +30,9 @@ type Cluster interface {
 	Logout(ctx context.Context, req api.LogoutRequest) (api.LogoutResponse, error)
 	Health(ctx context.Context) (api.Health, error)
 	Usage(ctx context.Context) (map[string]api.NodeUsage, error)
+	Inventory(ctx context.Context) (api.Inventory, error)
+	Uptimes(ctx context.Context, service string) (map[string]api.Uptimes, error)
+	VolumeSizes(ctx context.Context) (map[string]api.VolumeSizes, error)
 	Metrics(ctx context.Context, node, unit string) (io.ReadCloser, error)
 }
 

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/statuscmd"
+	"devctl/internal/cli/view"
 )
 
 func TestStatusLines(t *testing.T) {
@@ -27,9 +28,41 @@ func TestStatusLines(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			clitest.Golden(t, "status/"+name+".txt", strings.Join(statuscmd.StatusLines(st, clitest.Time, output.Style{}), "\n")+"\n")
+			clitest.Golden(t, "status/"+name+".txt", strings.Join(statuscmd.StatusLines(view.Status{Status: st}, false, clitest.Time, output.Style{}), "\n")+"\n")
 		})
 	}
+}
+
+func TestStatusStartsWithServicesAndDatabases(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	st := clitest.Status()
+	st.Redis = api.RedisStatus{}
+	st.Endpoint.Port = 0
+	st.Services = []api.ServiceStatus{
+		{Name: "web", Instances: 2, Ready: 2, URLs: []string{"https://shop.test"}},
+		{
+			Name: "git", Instances: 1, Ready: 1, Closed: []string{"2222", "514/udp"},
+			Ports: []api.ServicePort{{Target: 22, Published: 2222}, {Target: 514, Published: 514}},
+			UDP:   []api.ServicePort{{Target: 514, Published: 514}},
+		},
+	}
+	primary := api.PostgresCopy{Node: "worker-1", State: api.CopyPrimary}
+	st.Postgres = []api.PostgresServer{
+		{Name: "shop", Version: 17, Port: 32000, Copies: []api.PostgresCopy{primary}},
+		{Name: "wiki", Version: 17, Port: 32001, Replicas: 1, Copies: []api.PostgresCopy{primary, {Node: "worker-2", State: api.CopyDown}}},
+	}
+	st.PostgresBackups = []api.PostgresBackups{{Server: "shop", Ranges: []api.PostgresRange{{From: clitest.Time.Add(-time.Hour), Until: clitest.Time}}}}
+	w.Cluster.Statuses = []api.Status{st}
+	w.Cluster.Servers = []api.RedisServerStatus{
+		{Name: "cache", Port: 30000, State: api.ServerRunning, Node: "worker-2", ReplicaNodes: []string{"worker-1"}},
+		{Name: "queue", Port: 30001, State: api.ServerStarting, Node: "worker-1", Engine: api.EngineValkey},
+		{Name: "visitor", Port: 30002, State: api.ServerRunning, Expires: clitest.Time},
+	}
+
+	clitest.Golden(t, "status/app.txt", w.Run("status").Want(t, 0).Out)
+	clitest.Golden(t, "status/verbose.txt", w.Run("status", "--verbose").Want(t, 0).Out)
+	clitest.WantWords(t, w.Run("status", "-o", "json").Want(t, 0).Out, `"redisServers": [{"name": "cache"`, `"closed": ["2222", "514/udp"]`)
 }
 
 func TestStatusJSONIsTheAPIsShape(t *testing.T) {
@@ -76,7 +109,7 @@ func TestStatusWatchTellsChangesLineByLine(t *testing.T) {
 		}
 	}
 	r := w.RunContext(ctx, "status", "--watch", "--verbose").Want(t, 0)
-	_, changes, found := strings.Cut(r.Out, "10923-16383")
+	_, changes, found := strings.Cut(r.Out, "data30123456\n")
 	if !found {
 		t.Fatalf("the first status is missing:\n%s", r.Out)
 	}
@@ -165,7 +198,7 @@ func TestVerdicts(t *testing.T) {
 		healthy bool
 		says    string
 	}{
-		"nothing": {func(*api.Status) {}, api.VerdictHealthy, true, "Stack local: healthy, "},
+		"nothing": {func(*api.Status) {}, api.VerdictHealthy, true, "Stack local: healthy\n"},
 		"a note": {func(st *api.Status) {
 			st.Add(api.CodeNodeDrained.Of("worker-1", note))
 		}, api.VerdictHealthy, true, "\n\nNotes\n  " + note + "\n"},
@@ -174,16 +207,16 @@ func TestVerdicts(t *testing.T) {
 		}, api.VerdictDown, false, "\n\nDown\n  " + outage + "\n\nProblems\n  late\n"},
 		"old states": {func(st *api.Status) {
 			st.Verdict, st.Nodes[0].UnitsSeen = api.VerdictDown, clitest.Time.Add(-90*time.Second)
-		}, api.VerdictDown, false, "Stack local: down (as of 90s ago), "},
+		}, api.VerdictDown, false, "Stack local: down (as of 90s ago)\n"},
 		"another bucket": {func(st *api.Status) {
 			st.Backups.Moved, st.Backups.Last.Place = true, "s3://old"
-		}, api.VerdictHealthy, true, "backups   none in the new place (the last one is in s3://old), "},
+		}, api.VerdictHealthy, true, "backups   none in the new place (the last one is in s3://old)\n"},
 		"only an archive": {func(st *api.Status) {
 			st.Backups.Last, st.Postgres = nil, []api.PostgresServer{{Name: "shop", Founder: 1}}
-		}, api.VerdictHealthy, true, "backups   only PostgreSQL's archive so far, "},
+		}, api.VerdictHealthy, true, "backups   only PostgreSQL's archive so far\n"},
 		"a failed backup": {func(st *api.Status) {
 			st.Add(api.CodeBackupFailed.Of("", "backup failed"))
-		}, api.VerdictDegraded, true, "Stack local: degraded, "},
+		}, api.VerdictDegraded, true, "Stack local: degraded\n"},
 		"a deploy": {func(st *api.Status) {
 			st.Add(api.CodeInstanceChanging.Of("web", "web starts"))
 		}, api.VerdictHealthy, true, "\n\nIn progress\n  web starts\n"},

@@ -10,14 +10,18 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 )
 
 // askVerdict returns the status for users and their scripts. Unlike updates of machines, they must not take a stack
 // for healthy while something is down.
-func askVerdict(ctx context.Context, sess *session.Session, c session.Cluster) (api.Status, error) {
+func askVerdict(ctx context.Context, sess *session.Session, c session.Cluster) (view.Status, error) {
 	st, err := session.AskStatus(ctx, sess, c)
+	if err != nil {
+		return view.Status{}, err
+	}
 	st.Healthy = st.Healthy && st.Verdict != api.VerdictDown
-	return st, err
+	return view.WithDatabases(ctx, c, st), nil
 }
 
 // writeOutage gives scripts a verdict if the status has failed for lack of a quorum. Other errors do not show whether

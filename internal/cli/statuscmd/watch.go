@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 )
 
 const watchEvery = 2 * time.Second
@@ -40,12 +40,12 @@ type statusWatch struct {
 	format   output.Format
 	verbose  bool
 	seen     bool
-	last     api.Status
+	last     view.Status
 	answered time.Time // when last came
 	silent   bool      // the last request failed
 }
 
-func (w *statusWatch) show(st api.Status, failed error) error {
+func (w *statusWatch) show(st view.Status, failed error) error {
 	switch {
 	case w.sess.Streams.OutTerminal && w.format == output.Table:
 		return w.redraw(st, failed)
@@ -57,7 +57,7 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 		_, err := fmt.Fprintf(w.sess.Streams.Err, "%s %s\n", w.sess.Now().Format(time.TimeOnly), failed)
 		return errors.Join(err, writeOutage(w.sess, w.format, failed))
 	}
-	lines := statusChanges(w.last, st, w.verbose || w.format != output.Table)
+	lines := statusChanges(w.last.Status, st.Status, w.verbose || w.format != output.Table)
 	again := w.silent
 	w.silent = false
 	first := !w.seen
@@ -66,7 +66,7 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 	case !first && !again && len(lines) == 0:
 		return nil
 	case first, w.format != output.Table:
-		return w.sess.Write(w.format, st, statusLines(st, w.sess.Now(), w.sess.OutStyle())...)
+		return w.sess.Write(w.format, st, statusLines(st, w.verbose, w.sess.Now(), w.sess.OutStyle())...)
 	}
 	if again {
 		lines = append([]string{"the controllers answer again"}, lines...)
@@ -79,14 +79,14 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 	return nil
 }
 
-func (w *statusWatch) redraw(st api.Status, failed error) error {
+func (w *statusWatch) redraw(st view.Status, failed error) error {
 	if failed == nil {
 		w.last, w.seen, w.answered = st, true, w.sess.Now()
 	}
 	if !w.seen {
 		return redraw(w.sess, nil, failed)
 	}
-	lines := statusLines(w.last, w.sess.Now(), w.sess.OutStyle())
+	lines := statusLines(w.last, w.verbose, w.sess.Now(), w.sess.OutStyle())
 	if failed != nil {
 		lines[0] += asOf(w.answered, w.sess.Now())
 	}

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/ops"
 )
 
-// BackupText says how old the latest backup and the latest snapshot of etcd are.
+// BackupText says how old the latest backup is, and what is in progress.
 func BackupText(st api.Status, now time.Time) string {
 	b, text := st.Backups, "none yet"
 	archived := func(s api.PostgresServer) bool { return !s.Deleted && !st.BackupsOfPostgres(s.Name).Off }
@@ -38,17 +38,14 @@ func BackupText(st api.Status, now time.Time) string {
 	case b.Backup.Running():
 		text += ", taking one"
 	}
-	if b.Snapshot.IsZero() {
-		return text + ", none of etcd"
-	}
-	return text + fmt.Sprintf(", etcd %s ago", Age(now.Sub(b.Snapshot)))
+	return text
 }
 
-// Contents says what a backup has: "3 keys and 1 volume".
+// Contents says what a backup has: "3 Redis keys and 1 volume".
 func Contents(keys int64, volumes, postgres int) string {
 	var parts []string
 	if keys > 0 || volumes+postgres == 0 {
-		parts = append(parts, KeyCount(keys))
+		parts = append(parts, backedUpKeys(keys))
 	}
 	if volumes > 0 {
 		parts = append(parts, ops.Count(volumes, "volume", "volumes"))

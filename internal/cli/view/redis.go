@@ -22,7 +22,7 @@ func ShardLines(st api.Status, s output.Style) (lines []string) {
 	if st.Redis.State == "ok" {
 		color = s.Good
 	}
-	if st.Deployed == "" || st.Endpoint.Port > 0 { // otherwise the stack has no Redis
+	if st.Endpoint.Port > 0 { // otherwise the stack has no Redis
 		lines = append(lines, "redis     "+redisText(st.Redis, color(st.Redis.State)))
 	}
 	if len(st.Redis.Shards) > 0 {
@@ -30,6 +30,8 @@ func ShardLines(st api.Status, s output.Style) (lines []string) {
 	}
 	return lines
 }
+
+func backedUpKeys(n int64) string { return ops.Count(int(n), "Redis key", "Redis keys") }
 
 // IntroduceKinds adds how to reach Redis, and what to try with it, to the result of `up`. It returns the end of the headline.
 func IntroduceKinds(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, reach, try *output.Grid) (head string) {

@@ -64,7 +64,12 @@ func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 		if service.Stopped {
 			ready = s.Warn("stopped")
 		}
-		g.Row([]string{cmp.Or(service.App, "-"), service.Name, ready, strings.Join(Published(st.Endpoint.Address, service), ", ")}[first:]...)
+
+		addresses := Published(st.Endpoint.Address, service)
+		for _, address := range Closed(st.Endpoint.Address, service) {
+			addresses = append(addresses, s.Faint(address+" (closed)"))
+		}
+		g.Row([]string{cmp.Or(service.App, "-"), service.Name, ready, strings.Join(addresses, ", ")}[first:]...)
 	}
 	for _, app := range st.Apps {
 		if !slices.ContainsFunc(st.Services, func(service api.ServiceStatus) bool { return service.App == app }) {
@@ -76,18 +81,36 @@ func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 
 // Published returns where clients reach a service.
 func Published(endpoint string, s api.ServiceStatus) []string {
-	out := append([]string{}, s.URLs...)
+	open, _ := portAddresses(endpoint, s)
+	return append(append([]string{}, s.URLs...), open...)
+}
+
+// Closed returns the addresses of the published ports that the firewall lets no client use.
+func Closed(endpoint string, s api.ServiceStatus) []string {
+	_, closed := portAddresses(endpoint, s)
+	return closed
+}
+
+func portAddresses(endpoint string, s api.ServiceStatus) (open, closed []string) {
+	add := func(name, address string) {
+		if slices.Contains(s.Closed, name) {
+			closed = append(closed, address)
+		} else {
+			open = append(open, address)
+		}
+	}
+
 	for _, port := range s.Ports {
 		if port.Published > 0 {
-			out = append(out, ClientAddress(endpoint, port.Published))
+			add(port.PublishedName(false), ClientAddress(endpoint, port.Published))
 		}
 	}
 	for _, port := range s.UDP {
 		if port.Published > 0 {
-			out = append(out, JoinPort(dial.Published("udp", endpoint, port.Published))+"/udp")
+			add(port.PublishedName(true), JoinPort(dial.Published("udp", endpoint, port.Published))+"/udp")
 		}
 	}
-	return out
+	return open, closed
 }
 
 func Strengthen(healthy, of int, s output.Style) string {

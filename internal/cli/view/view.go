@@ -24,6 +24,15 @@ func Age(d time.Duration) string {
 	return text
 }
 
+// LongAge is Age for what may have lasted for weeks: 2h5m, 12d.
+func LongAge(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d >= 2*day {
+		return strconv.Itoa(int(d/day)) + "d"
+	}
+	return Age(max(0, d))
+}
+
 func KeyCount(n int64) string { return ops.Count(int(n), "key", "keys") }
 
 func OrNone(s string) string { return cmp.Or(s, "none") }

@@ -53,6 +53,8 @@ func TestHealthyStack(t *testing.T) {
 	}
 	v.page("services?name=report", "Last success\n1 h ago", "Next run\nin 22 h")
 	v.page("backups", "volume articles 4 MiB", "Redis server cache 1 MiB", "PostgreSQL server orders")
+	v.page("services?name=wiki", "198.18.0.10:2222 closed", "1 h ago, it ran out of memory")
+	v.page("volumes", "7 MiB")
 	v.page("services?name=shop", "15%")
 	v.Activate(".choices :nth-child(2)")
 	v.Shows("42%", "Requests per second")

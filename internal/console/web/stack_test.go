@@ -21,6 +21,8 @@ type stack struct {
 	backups    []api.Backup
 	events     []api.Event
 	journal    []api.JournalLine
+	uptimes    map[string]api.Uptimes
+	sizes      map[string]api.VolumeSizes
 }
 
 func emptyStack() *stack {
@@ -56,13 +58,15 @@ func (s *stack) addServices(at time.Time) {
 	s.status.Services = []api.ServiceStatus{
 		{Name: "report", Trigger: &api.Trigger{Schedule: "0 3 * * *"}, Last: &api.RunResult{Ended: at}, LastSuccess: at, NextRun: at.Add(24 * time.Hour)},
 		{Name: "shop", Instances: 3, Ready: 3, URLs: []string{"https://shop.example.com"}},
-		{Name: "wiki", Instances: 1, Ready: 1, Ports: []api.ServicePort{{Target: 80, Published: 8080}}},
+		{Name: "wiki", Instances: 1, Ready: 1, Ports: []api.ServicePort{{Target: 80, Published: 8080}, {Target: 22, Published: 2222}}, Closed: []string{"2222"}},
 	}
 	s.inventory.Services = []api.ServiceOutline{
 		{Name: "shop", Image: "shop:2", Memory: 256 * mib, Postgres: "orders"}, {Name: "wiki", Image: "wiki:1"},
 	}
 	s.addInstances("shop", "worker-1", "worker-2", "worker-3")
 	s.addInstances("wiki", "worker-2")
+	killed := api.Exit{Time: at, Cause: "ran out of memory after 5m0s"}
+	s.uptimes = map[string]api.Uptimes{"worker-2": {"app-wiki-1.service": {Started: at, Restarts: 3, LastExit: killed}}}
 	s.history = api.History{Deployed: "first", Services: api.ServiceVersions{"shop": "2", "wiki": "1"}}
 	s.history.Releases = []api.Release{
 		{Number: 1, Time: at.Add(-time.Hour), Services: api.ServiceVersions{"shop": "1"}},
@@ -88,6 +92,7 @@ func (s *stack) addData(at time.Time) {
 	s.addInstances(s.status.Postgres[0].Service(), "worker-1", "worker-2")
 	s.status.PostgresBackups = []api.PostgresBackups{{Server: "orders", Ranges: []api.PostgresRange{{From: at, Until: time.Now()}}}}
 	s.inventory.Volumes = []api.VolumeStatus{{Name: "articles", Node: "worker-2", Services: []string{"wiki"}}}
+	s.sizes = map[string]api.VolumeSizes{"worker-2": {"articles": {Bytes: 7 * mib, Measured: at}}}
 	s.status.Folders = []api.FolderStatus{{
 		Name: "uploads", Files: 12, Bytes: 3 * mib,
 		Copies: []api.CopyStatus{{Node: "worker-1", Responds: true, Complete: true, InSync: true}},

@@ -112,6 +112,7 @@ func (v *visit) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeLines(w, v.rename, map[string]any{
 			api.PathStatus: s.status, api.PathInventory: s.inventory, api.PathHistory: s.history, api.PathAlarms: s.alarms,
 			api.PathRedisList: s.redis, api.PathBackupList: s.backups, api.PathUsage: s.usage(time.Since(v.begun)),
+			api.PathUptimes: s.uptimes, api.PathVolumeSizes: s.sizes,
 			api.PathRedisUsage: api.RedisUsage{Keys: 12345, Memory: 64 * mib, Used: 16 * mib},
 			api.PathRedis:      []api.RedisServerStatus{{Password: "the-password"}},
 		}[r.URL.Path])

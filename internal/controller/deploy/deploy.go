@@ -81,6 +81,9 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 	}
 	req.Base = r.URL.Query().Get("base")
 	req.Project = r.URL.Query().Get("project")
+	if r.URL.Query().Has("closed") {
+		req.ClosedPorts = strings.Fields(r.URL.Query().Get("closed"))
+	}
 	return h.deploy(w, r, s, req)
 }
 
@@ -169,6 +172,9 @@ func deploymentKeys(s state.State, req api.DeployRequest, text []byte, meant int
 	}
 	if req.Project != "" && s.App() == "" { // an older devctl names none
 		keys[discovery.ProjectKey] = state.Encode(req.Project)
+	}
+	if req.ClosedPorts != nil && !slices.Equal(req.ClosedPorts, s.ClosedPorts) {
+		keys[discovery.ClosedPortsKey] = state.Encode(req.ClosedPorts)
 	}
 	return keys
 }

@@ -7,12 +7,12 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/journald"
 )
 
 const maxLine = 1 << 20 // bytes
@@ -110,8 +110,11 @@ func (m Merge) read(ctx context.Context, req api.LogsRequest, send func(api.Jour
 	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, maxLine)
 	for lines.Scan() {
-		line := api.JournalLine{Node: req.Node}
-		line.Time, line.Text = parse(lines.Text(), last)
+		line := api.JournalLine{Node: req.Node, Time: last, Text: lines.Text()} // it may continue a message
+		if parsed, starts := journald.Parse(line.Text); starts {
+			line.Time = parsed.Time
+			line.Text = parsed.Text
+		}
 		last = line.Time
 		send(line)
 	}
@@ -119,16 +122,4 @@ func (m Merge) read(ctx context.Context, req api.LogsRequest, send func(api.Jour
 		return last, errors.New("its agent has ended the stream")
 	}
 	return last, lines.Err()
-}
-
-// parse splits the time from a line, and drops the machine's name. Further lines of a message have the time of the one before.
-func parse(line string, before time.Time) (time.Time, string) {
-	stamp, rest, _ := strings.Cut(line, " ")
-	for _, layout := range []string{"2006-01-02T15:04:05-0700", time.RFC3339} { // it depends on systemd's version
-		if at, err := time.Parse(layout, stamp); err == nil {
-			_, text, _ := strings.Cut(rest, " ")
-			return at.UTC(), text
-		}
-	}
-	return before, line
 }

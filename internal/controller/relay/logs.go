@@ -76,6 +76,7 @@ func (h Agents) getJournal(w http.ResponseWriter, r *http.Request) error {
 	if req.Units, err = choice.patterns(s); err != nil {
 		return err
 	}
+	req.OnlyOutput = choice.service != ""
 	first, _ := choice.nodes(s)
 	if len(first) == 0 {
 		return kind.Refuse(http.StatusNotFound, "`devctl status` shows the nodes.", "no node that sends heartbeats has this log")

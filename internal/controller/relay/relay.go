@@ -3,16 +3,12 @@ package relay
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"strings"
-	"sync"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/api/nodecall"
@@ -34,6 +30,8 @@ type Agents struct {
 func (h Agents) Routes() []kind.Route {
 	return []kind.Route{
 		{Method: http.MethodGet, Path: api.PathUsage, Role: api.Viewer, Handle: h.getUsage},
+		{Method: http.MethodGet, Path: api.PathUptimes, Role: api.Viewer, Handle: h.getUptimes},
+		{Method: http.MethodGet, Path: api.PathVolumeSizes, Role: api.Viewer, Handle: h.getVolumeSizes},
 		{Method: http.MethodGet, Path: api.PathJournal, Role: api.Viewer, Handle: h.getJournal},
 		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: h.getLogs},
 		{Method: http.MethodGet, Path: api.PathForward, Role: api.Operator, Handle: h.getForward},
@@ -69,60 +67,6 @@ func (h Agents) proxy(w http.ResponseWriter, r *http.Request, address, query str
 func refusal(resp *http.Response) error {
 	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // a part is enough
 	return errors.Join(errors.New(strings.TrimSpace(string(text))), err)
-}
-
-const (
-	usageTimeout = 5 * time.Second // for all agents together
-	maxUsage     = 1 << 20         // bytes of one answer
-)
-
-// getUsage returns the counters of the nodes.
-func (h Agents) getUsage(w http.ResponseWriter, r *http.Request) error {
-	s, err := h.Look(r.Context())
-	if err != nil {
-		return h.Unavailable(r.Context(), err)
-	}
-	return server.Reply(w, h.Usage(r.Context(), s.Nodes))
-}
-
-// Usage asks agents for their counters. It leaves out those that do not answer, or are too old for the question.
-func (h Agents) Usage(ctx context.Context, nodes []api.NodeRecord) map[string]api.NodeUsage {
-	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
-	defer cancel()
-	out := map[string]api.NodeUsage{}
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	for _, n := range nodes {
-		all.Go(func() {
-			u, err := h.usageOf(ctx, n.Address)
-			if err != nil {
-				h.Log.Debug("cannot read the use of a node", "node", n.Name, "error", err)
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			out[n.Name] = u
-		})
-	}
-	all.Wait()
-	return out
-}
-
-func (h Agents) usageOf(ctx context.Context, address string) (u api.NodeUsage, err error) {
-	resp, err := h.get(ctx, address, api.PathUsage)
-	if err != nil {
-		return u, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxUsage)) // to its end, so that the connection stays
-	if err != nil {
-		return u, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		return u, fmt.Errorf("%s: %.200s", resp.Status, text)
-	}
-	err = json.Unmarshal(text, &u)
-	return u, err
 }
 
 // scrapeTarget is an entry of a scraper's HTTP service discovery.

@@ -29,6 +29,7 @@ type State struct {
 	Deployed    string          // revision of the deployment
 	Stored      int64           // etcd's revision of the deployment
 	Project     string          // that has deployed last, or ""
+	ClosedPorts []string        // as in api.DeployRequest
 	Worked      *Worked         // nil if unknown
 	AppRecords  AppRecords
 	Trials      Trials

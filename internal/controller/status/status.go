@@ -223,6 +223,7 @@ func services(cluster state.State) []api.ServiceStatus {
 		}
 		st.Running = cluster.Runs.First(service.Name)
 		st.Stopped = service.Control.Stopped
+		st.Closed = closedPorts(service, cluster.ClosedPorts)
 		st.Redirects = service.RedirectURLs()
 		st.App = cluster.Owners().Of(service.Name).App
 		st.Starting = starting[service.Name]
@@ -238,6 +239,20 @@ func services(cluster state.State) []api.ServiceStatus {
 		out = append(out, st)
 	}
 	return out
+}
+
+// closedPorts returns those of the stack's closed ports that a service publishes.
+func closedPorts(service api.Service, closed []string) (own []string) {
+	add := func(ports []api.ServicePort, udp bool) {
+		for _, port := range ports {
+			if name := port.PublishedName(udp); slices.Contains(closed, name) {
+				own = append(own, name)
+			}
+		}
+	}
+	add(service.Ports, false)
+	add(service.UDP, true)
+	return own
 }
 
 // stopped names the services that a user has stopped, because their clients get no answer either.

@@ -24,6 +24,7 @@ const (
 	ServicesKey       = root + "services"     // which services from Compose files worked last
 	SkippedKey        = root + "skipped"      // tasks that a rollback does not run; only for controllers
 	ProjectKey        = root + "project"      // string: the project that has deployed last; only for controllers
+	ClosedPortsKey    = root + "closed-ports" // []string: published ports that no client can use; only for controllers
 	AppsKey           = root + "apps"         // what is known about apps, also about removed ones; only for controllers
 	TrialsKey         = root + "trials"       // which services of environments have worked; only for controllers
 	RunsKey           = root + "runs"         // services that run once; only for controllers

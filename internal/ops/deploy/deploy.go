@@ -124,6 +124,7 @@ func (d Deploy) newRequest(ctx context.Context) (req api.DeployRequest, running 
 		req.Commit = string(commit())
 	}
 	req.Head = d.Services.head()
+	req.ClosedPorts = d.Outputs.KnownClosed()
 	if d.Built != nil {
 		req.Built = d.Built(ctx)
 	}

@@ -3,10 +3,8 @@ package postgresservers
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
@@ -16,7 +14,7 @@ type detail api.PostgresServer
 
 func (s detail) AddTo(st *api.Status) { st.Postgres = append(st.Postgres, api.PostgresServer(s)) }
 
-// status has a row for each server. No change of machines waits for its problems, as with the stack's own services.
+// status describes each server. No change of machines waits for its problems, as with the stack's own services.
 func status(v kind.View) (st kind.Status) {
 	for _, s := range Key.In(v.Values).All {
 		st.Details = append(st.Details, detail(s.PostgresServer))
@@ -24,8 +22,6 @@ func status(v kind.View) (st kind.Status) {
 			continue
 		}
 		subject := "PostgreSQL server " + s.Name
-		copies := lists.Map(s.Copies, func(c api.PostgresCopy) string { return c.State + " on " + c.Node })
-		st.Rows = append(st.Rows, api.KindStatus{Name: "postgres", Text: fmt.Sprintf("%s at port %d: %s", s.Name, s.Port, strings.Join(copies, ", "))})
 		st.Add(s.conditions()...)
 
 		primary, leads := s.Primary()

@@ -10,6 +10,8 @@ export const inventory = new Feed(2000, () => get("v1/inventory"));
 export const alarms = new Feed(5000, () => get("v1/alarms"));
 export const redisServers = new Feed(2000, () => getList("v1/redis/list"));
 export const redisUsage = (name) => new Feed(2000, () => get(withQuery("v1/redis/usage", { name })));
+export const uptimes = (service) => new Feed(5000, () => get(withQuery("v1/uptimes", { service })));
+export const volumeSizes = new Feed(10000, () => get("v1/volume/sizes"));
 export const backups = new Feed(5000, () => getList("v1/backups"));
 
 export const historyOf = (app) => get(app ? withQuery("v1/history", { app }) : "v1/history");

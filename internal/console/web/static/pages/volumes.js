@@ -1,6 +1,7 @@
-import { inventory } from "../data/feeds.js";
+import { inventory, volumeSizes } from "../data/feeds.js";
 import { about, lostWith } from "../data/stack.js";
 import { bad, idle, ok, stateOf, warn, worstFirst } from "../data/states.js";
+import { useStore } from "../data/store.js";
 import { bytes, count } from "../format.js";
 import { html } from "../html.js";
 import { Card, Heading, link, Loaded, nodeChip, serviceLink, several } from "../parts/basics.js";
@@ -23,6 +24,7 @@ function copyState({ responds, complete, inSync, lag }) {
 const volumeColumns = {
   Name: (volume) => volume.name,
   State: stateCell,
+  Size: ({ size }) => (size && !size.measured ? "measuring" : bytes(size?.bytes)),
   Node: (volume) => several(nodesOf(volume).map((node) => link("nodes", node))),
   "Used by": (volume) => several(volume.services?.map(serviceLink)),
 };
@@ -35,8 +37,10 @@ const folderColumns = {
 };
 
 export function Volumes({ stack }) {
+  const sizes = useStore(volumeSizes).data;
+  const row = (volume) => ({ ...volume, state: volumeState(stack, volume), size: sizes?.[volume.node]?.[volume.name] });
   const table = ({ volumes }) => html`
-    <${Table} rows=${worstFirst((volumes ?? []).map((volume) => ({ ...volume, state: volumeState(stack, volume) })))}
+    <${Table} rows=${worstFirst((volumes ?? []).map(row))}
       columns=${volumeColumns} empty="No volumes" hint="Services get the volumes that their Compose file names." />`;
   return html`
     <${Heading} title="Volumes" />

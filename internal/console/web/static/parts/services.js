@@ -2,10 +2,14 @@
 import { html } from "../html.js";
 import { ago, code, several, Until } from "./basics.js";
 
-export function addresses(stack, { urls = [], ports = [], udp = [] }) {
+export function addresses(stack, { urls = [], ports = [], udp = [], closed = [] }) {
   const opens = (url) => url.startsWith("https://") && !url.includes("*");
   const site = (url) => (opens(url) ? html`<a href=${url} target="_blank" rel="noreferrer">${url}</a>` : code(url));
-  const published = (all, suffix) => all.filter((p) => p.published).map((p) => code(`${stack.endpoint.address}:${p.published}${suffix}`));
+  const port = (name) => {
+    const address = code(`${stack.endpoint.address}:${name}`);
+    return closed.includes(name) ? html`<span title="The firewall lets no client use this port">${address} <small>closed</small></span>` : address;
+  };
+  const published = (all, suffix) => all.filter((p) => p.published).map((p) => port(`${p.published}${suffix}`));
   return several([...urls.map(site), ...published(ports, ""), ...published(udp, "/udp")]);
 }
 

@@ -115,7 +115,7 @@ func (j Journal) read(ctx context.Context, options []string, visit func(journald
 	if j.Directory != "" {
 		source = "--directory=" + j.Directory
 	}
-	const moreFields = "--output-fields=CONTAINER_ID,N_DROPPED,_TRANSPORT"
+	const moreFields = "--output-fields=N_DROPPED,_TRANSPORT"
 	args := slices.Concat(options, journald.Options, []string{source, moreFields, "--quiet"})
 
 	var complaint bytes.Buffer

@@ -2,7 +2,6 @@ package sender
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 	"time"
 
@@ -29,10 +28,6 @@ type Preview struct {
 	Service     string `json:"service"` // its name outside the environment
 }
 
-// instanceUnit matches the units of services, tasks and databases. Its groups are the name and the instance's number.
-var instanceUnit = regexp.MustCompile(`^` + api.InstancePrefix +
-	`(.+?)(?:(-\d+)(?:` + units.AnyVersion + `)?|_run-\w+|_once-\d+)\.service$`)
-
 // origin is what decides the source of an entry.
 type origin struct{ unit, program string }
 
@@ -49,8 +44,8 @@ func originOf(e journald.Entry) origin {
 func (l Labels) source(o origin) otlp.Source {
 	source := otlp.Source{Stack: l.Stack, Node: l.Node}
 
-	match := instanceUnit.FindStringSubmatch(o.unit)
-	if match == nil {
+	name, instance := units.InstanceOf(o.unit)
+	if name == "" {
 		source.Service = o.program
 		if units.IsImage(o.program + ".service") {
 			source.Service = "devctl-image"
@@ -59,9 +54,8 @@ func (l Labels) source(o origin) otlp.Source {
 		return source
 	}
 
-	name := match[1]
 	source.Service = name
-	source.Instance = name + match[2]
+	source.Instance = instance
 	source.App = api.Apps{Names: l.Apps}.Of(name)
 	if preview, found := l.Previews[name]; found {
 		source.Service = preview.Service
