@@ -69,6 +69,7 @@ type agent struct {
 	etcd       *clientv3.Client
 	systemd    *systemd
 	board      *board
+	uptimes    *uptimes
 	kinds      []kind.Agent
 	newSecrets wake.Signal
 }
@@ -111,6 +112,7 @@ func Run(ctx context.Context, config Config) error {
 		kinds:      kinds.Agents(),
 		newSecrets: wake.New(),
 	}
+	a.uptimes = newUptimes(board.desiredOrApplied, a.systemd, config.Log)
 	defer a.systemd.close()
 
 	err = a.runParts(ctx, owned, certificates, clientTLS)
@@ -134,7 +136,7 @@ func (a *agent) runParts(ctx context.Context, owned map[string]applied, certific
 	g.Go(func() error { return certificates.run(ctx) })
 	g.Go(func() error { return beat(ctx, a.etcd, a.Config, a.board) })
 	g.Go(func() error {
-		routes := routesOf(a.Config, node, a.systemd, a.board.desiredOrApplied)
+		routes := routesOf(a.Config, node, a.systemd, a.board.desiredOrApplied, a.uptimes)
 		return serve(ctx, a.Config, a.ca, routes)
 	})
 	if a.Identity.Role == api.RoleMain {
@@ -225,6 +227,7 @@ func (a *agent) followAssignments(ctx context.Context, desired chan<- assigned) 
 func (a *agent) newReconciler(node kind.Node, owned map[string]applied) *reconciler {
 	address := a.Identity.Address
 	hidden := unitSecrets{}
+	restart := a.uptimes.restarter("was restarted, because its health check failed")
 	return &reconciler{
 		systemd:    a.systemd,
 		secrets:    a.secret,
@@ -241,7 +244,7 @@ func (a *agent) newReconciler(node kind.Node, owned map[string]applied) *reconci
 		busy:       a.Busy,
 		kinds:      a.kinds,
 		node:       node,
-		checks:     &checks{address: address, restart: a.systemd.restart, expectsAnswer: a.systemd.expectsAnswer, log: a.Log},
+		checks:     &checks{address: address, restart: restart, expectsAnswer: a.systemd.expectsAnswer, log: a.Log},
 		readiness:  readiness.New(maskedNode{readiness.Machine{Crashes: readiness.OfNode, Address: address}, hidden}),
 		hidden:     hidden,
 		forwarding: readiness.Forwarding{Ports: readiness.Machine{Address: address}},
@@ -257,7 +260,7 @@ func (a *agent) restartHung(ctx context.Context, clientTLS *tls.Config) error {
 			return probesOf(a.Identity, clientTLS, a.kinds, a.board.desiredOrApplied())
 		},
 		ExpectsAnswer: a.systemd.expectsAnswer,
-		Restart:       a.systemd.restart,
+		Restart:       a.uptimes.restarter("was restarted, because it no longer responded"),
 		Log:           a.Log,
 	}
 	return watcher.Run(ctx)

@@ -13,7 +13,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/execd"
-	"devctl/internal/agent/readiness"
 	"devctl/internal/agent/volumesizes"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds"
@@ -25,14 +24,14 @@ import (
 const orgController = "devctl:controller"
 
 // routesOf returns what the controllers can ask of the node.
-func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assignment) http.Handler {
+func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assignment, history *uptimes) http.Handler {
 	routes := http.NewServeMux()
 	routes.HandleFunc(api.PathUsage, serveUsage)
 	routes.Handle(api.PathMetrics, &metrics{
 		node: node, kinds: kinds.Agents(), base: baseUnits(c.Identity.Role, c.Platform), assigned: assigned,
 		systemd: sd, usage: readUsage, scrapes: make(chan struct{}, maxScrapes),
 	})
-	routes.Handle(api.PathUptimes, uptimes{assigned: assigned, systemd: sd, crashes: readiness.OfNode})
+	routes.Handle(api.PathUptimes, history)
 	routes.Handle(api.PathVolumeSizes, volumesizes.OnNode())
 	routes.Handle(api.PathChaos, crashes{sd, assigned})
 	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))

@@ -19,10 +19,10 @@ func verified(organization string) *tls.ConnectionState {
 
 func TestAllRoutesAreGuarded(t *testing.T) {
 	t.Parallel()
-	routes := routesOf(Config{Identity: api.Identity{Role: api.RoleWorker}}, kind.Node{}, nil, nil)
+	routes := routesOf(Config{Identity: api.Identity{Role: api.RoleWorker}}, kind.Node{}, nil, nil, nil)
 	for caller, paths := range map[string][]string{
-		"devctl:worker":   {api.PathUsage, api.PathChaos, api.PathForward, api.PathLogs, api.PathMetrics},
-		api.OrgMonitoring: {api.PathUsage, api.PathChaos, api.PathForward, api.PathLogs, api.PathMetrics + "/../logs"},
+		"devctl:worker":   {api.PathUsage, api.PathUptimes, api.PathVolumeSizes, api.PathChaos, api.PathForward, api.PathLogs, api.PathMetrics},
+		api.OrgMonitoring: {api.PathUsage, api.PathUptimes, api.PathVolumeSizes, api.PathChaos, api.PathForward, api.PathLogs, api.PathMetrics + "/../logs"},
 	} {
 		for _, path := range paths {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
