@@ -89,6 +89,8 @@ type Source struct {
 type Commit struct {
 	Hash  string `json:"hash"`
 	Dirty bool   `json:"dirty,omitempty"` // tracked files had uncommitted changes
+	// Time is when it was committed. It tells the order of two commits where a clone lacks the history.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // String returns the short hash as `git describe --dirty` does, or "" for an unknown commit.
@@ -102,17 +104,27 @@ func (c Commit) String() string {
 var commitHash = regexp.MustCompile(`^[0-9a-f]{40,64}$`)
 
 // CommitIn returns the commit in the query of a deployment, or the zero value.
-func CommitIn(query url.Values) Commit {
-	if !commitHash.MatchString(query.Get("head")) {
+func CommitIn(query url.Values) Commit { return commitIn(query, "") }
+
+func commitIn(query url.Values, prefix string) Commit {
+	if !commitHash.MatchString(query.Get(prefix + "head")) {
 		return Commit{}
 	}
-	return Commit{Hash: query.Get("head"), Dirty: query.Get("dirty") == "true"}
+	return Commit{
+		Hash:  query.Get(prefix + "head"),
+		Dirty: query.Get(prefix+"dirty") == "true",
+		Time:  parseSeconds(query.Get(prefix + "time")),
+	}
 }
 
-func (c Commit) addTo(query url.Values) {
-	if c.Hash != "" {
-		query.Set("head", c.Hash)
-		query.Set("dirty", strconv.FormatBool(c.Dirty))
+func (c Commit) addTo(query url.Values, prefix string) {
+	if c.Hash == "" {
+		return
+	}
+	query.Set(prefix+"head", c.Hash)
+	query.Set(prefix+"dirty", strconv.FormatBool(c.Dirty))
+	if !c.Time.IsZero() {
+		query.Set(prefix+"time", strconv.FormatInt(c.Time.Unix(), 10))
 	}
 }
 

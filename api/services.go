@@ -338,8 +338,9 @@ type ServicesRequest struct {
 	Base     string            `json:"base"`     // as in a DeployRequest, but always needed
 	Project  string            `json:"-"`        // as in a DeployRequest
 	// Repository identifies that of the request's app. It is in the URL too.
-	Repository string `json:"-"`
-	Head       Commit `json:"-"` // as in a DeployRequest
+	Repository string    `json:"-"`
+	Head       Commit    `json:"-"` // as in a DeployRequest
+	Checkout   *Checkout `json:"-"` // likewise
 }
 
 // HashRequest is the body of POST /v1/hash.
@@ -376,7 +377,8 @@ func (c *Client) Services(ctx context.Context) (Assigned, error) {
 // DeployServices is Deploy for the services from Compose files only.
 func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (DeployResponse, error) {
 	query := url.Values{"project": {req.Project}, "repository": {req.Repository}}
-	req.Head.addTo(query)
+	req.Head.addTo(query, "")
+	req.Checkout.addTo(query)
 	return ask[DeployResponse](ctx, c, "deploy", http.MethodPut, PathServices+"?"+query.Encode(), req)
 }
 

@@ -317,6 +317,8 @@ type Assigned struct {
 	Repository string `json:"repository,omitempty"`
 	// Commit is the one from which the project has last deployed, as in a DeployRequest.
 	Commit string `json:"commit,omitempty"`
+	// Checkout is what the services of the request's owner come from.
+	Checkout Checkout `json:"checkout,omitzero"`
 	// Contents is only set between Pack and Unpack.
 	Contents Contents `json:"contents,omitempty"`
 }
@@ -344,6 +346,8 @@ type DeployRequest struct {
 	RemovedApps []string `json:"-"`
 	// Head is what the services come from, for the history. It is in the URL too.
 	Head Commit `json:"-"`
+	// Checkout describes the files that the request was read from. nil keeps the stack's. It is in the URL too.
+	Checkout *Checkout `json:"-"`
 	// Commit is the sender's commit in git, as HASH@SECONDS. Empty keeps the stack's. It is in the URL too.
 	Commit string `json:"-"`
 	// ClosedPorts are the published ports that the firewall lets no client use, as in a ServiceStatus. nil keeps the stack's.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -53,9 +54,9 @@ func filesOf(s state.State) string {
 // maxRepository limits what a client can store about its repository.
 const maxRepository = 64
 
-// noteCheckout stores where a request was sent from: an app's repository, or the project's commit. An older devctl
-// does not say that, and nor does one without git.
-func (h API) noteCheckout(r *http.Request, s state.State) error {
+// noteCheckout stores where a request was sent from: its checkout, and an app's repository or the project's commit. An
+// older devctl does not say that, and nor does one without git.
+func (h API) noteCheckout(r *http.Request, s state.State, next api.Deployment) error {
 	last := s.AppRecords[s.App()]
 	now := last
 	if sent := owner.Repository(r.URL.Query().Get("repository")); s.App() != "" && sent != "" && len(sent) <= maxRepository {
@@ -64,12 +65,16 @@ func (h API) noteCheckout(r *http.Request, s state.State) error {
 	if sent := owner.ParseCommit(r.URL.Query().Get("commit")); s.App() == "" && sent != "" {
 		now.Commit = sent
 	}
-	if now == last {
+	if sent := api.CheckoutIn(r.URL.Query()); sent != nil {
+		now.Checkout = history.Deployed(*sent, callerOf(r), s.Own(next.Services))
+	}
+	if reflect.DeepEqual(now, last) {
 		return nil
 	}
 	return h.changeApp(r.Context(), s.App(), func(record *state.AppRecord) {
 		record.Repository = now.Repository
 		record.Commit = now.Commit
+		record.Checkout = now.Checkout
 	})
 }
 

@@ -47,7 +47,7 @@ func (h API) Assigned(ctx context.Context) (api.Assigned, error) {
 	return h.assigned(ctx, s)
 }
 
-// assignedFor is Assigned with the revision and the project of the request's app.
+// assignedFor is Assigned with the revision, the project and the checkout of the request's app.
 func (h API) assignedFor(r *http.Request) (api.Assigned, error) {
 	s, err := h.Read(r.Context())
 	if err != nil {
@@ -59,7 +59,15 @@ func (h API) assignedFor(r *http.Request) (api.Assigned, error) {
 	if s.App() != "" {
 		s.Project = ""
 	}
-	return h.assigned(r.Context(), s)
+
+	out, err := h.assigned(r.Context(), s)
+	if err != nil {
+		return out, err
+	}
+	if out.Checkout, err = history.Running(r.Context(), h.Store, s, callerOf(r)); err != nil {
+		return out, h.Unavailable(r.Context(), err)
+	}
+	return out, nil
 }
 
 func (h API) assigned(ctx context.Context, s state.State) (api.Assigned, error) {

@@ -124,7 +124,7 @@ func (h API) deployWith(w http.ResponseWriter, r *http.Request, s state.State, r
 	}
 
 	buildsErr := kinds.NoteBuilds(ctx, h.Keys(), req.Deployment, buildsOf(r))
-	checkoutErr := h.noteCheckout(r, s)
+	checkoutErr := h.noteCheckout(r, s, req.Deployment)
 	if err := errors.Join(buildsErr, checkoutErr); err != nil {
 		return h.Unavailable(ctx, err)
 	}

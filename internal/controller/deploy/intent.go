@@ -20,12 +20,18 @@ type intent struct {
 
 // intentOf returns that of an ordinary deployment. s is the state before it.
 func intentOf(r *http.Request, s state.State, next api.Deployment) intent {
-	user, caller := server.SenderOf(r)
-	caller, _, _ = strings.Cut(caller, ", ") // its command follows
+	user, _ := server.SenderOf(r)
 	return intent{
-		source:  api.Source{User: user, Caller: caller, Commit: api.CommitIn(r.URL.Query())},
+		source:  api.Source{User: user, Caller: callerOf(r), Commit: api.CommitIn(r.URL.Query())},
 		skipped: s.StillSkipped(next.Services),
 	}
+}
+
+// callerOf returns who the client says it is, such as "alice on laptop".
+func callerOf(r *http.Request) string {
+	_, caller := server.SenderOf(r)
+	caller, _, _ = strings.Cut(caller, ", ") // its command follows
+	return caller
 }
 
 // describe names the request for its event.

@@ -123,6 +123,15 @@ type AppRecord struct {
 	Repository owner.Repository `json:"repository,omitempty"` // that has deployed it last
 	Commit     owner.Commit     `json:"commit,omitempty"`     // of the last list of apps; only the project has it
 	Removed    time.Time        `json:"removed,omitzero"`     // when the stack stopped listing it
+	Checkout   *Checkout        `json:"checkout,omitempty"`   // of its last deployment from files
+}
+
+// Checkout is an api.Checkout as the stack keeps it.
+type Checkout struct {
+	Commit  api.Commit           `json:"commit,omitzero"`
+	Secrets map[string]time.Time `json:"secrets,omitempty"`
+	Caller  string               `json:"caller,omitempty"`
+	Version string               `json:"version"` // of all services that it has deployed
 }
 
 // Trials has an entry for each environment, by its name.

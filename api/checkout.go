@@ -1,0 +1,74 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Checkout says how new the files of a deployment are, so that older ones do not undo it.
+type Checkout struct {
+	Commit Commit `json:"commit,omitzero"`
+	// Secrets says when each secret variable was set. The controllers only keep the newest ones.
+	Secrets map[string]time.Time `json:"secrets,omitempty"`
+	// Colleague is the Caller that has deployed it. The controllers leave it out if that one asks.
+	Colleague string `json:"colleague,omitempty"`
+}
+
+// The limits keep a checkout within the URL of a request. Files that lack any change nearly always lack the last ones.
+const (
+	maxCheckoutSecrets = 50
+	maxSecretName      = 128
+)
+
+// checkoutPrefix starts the names of a checkout's commit in a query.
+const checkoutPrefix = "checkout-"
+
+// CheckoutIn returns the checkout in the query of a deployment, or nil if the request was not read from files.
+func CheckoutIn(query url.Values) *Checkout {
+	if !query.Has("checkout") {
+		return nil
+	}
+
+	checkout := &Checkout{Commit: commitIn(query, checkoutPrefix)}
+	for _, text := range query["secret"] {
+		name, seconds, _ := strings.Cut(text, "@")
+		set := parseSeconds(seconds)
+		if set.IsZero() || len(name) > maxSecretName || len(checkout.Secrets) == maxCheckoutSecrets {
+			continue
+		}
+		if checkout.Secrets == nil {
+			checkout.Secrets = map[string]time.Time{}
+		}
+		checkout.Secrets[name] = set
+	}
+	return checkout
+}
+
+func (c *Checkout) addTo(query url.Values) {
+	if c == nil {
+		return
+	}
+	query.Set("checkout", "true")
+	c.Commit.addTo(query, checkoutPrefix)
+
+	newestFirst := func(a, b string) int { return cmp.Or(c.Secrets[b].Compare(c.Secrets[a]), cmp.Compare(a, b)) }
+	names := slices.SortedFunc(maps.Keys(c.Secrets), newestFirst)
+	for _, name := range names[:min(len(names), maxCheckoutSecrets)] {
+		query.Add("secret", fmt.Sprint(name, "@", c.Secrets[name].Unix()))
+	}
+}
+
+// parseSeconds returns the time with a Unix timestamp. It is zero for any other text, and for a year that JSON cannot have.
+func parseSeconds(text string) time.Time {
+	seconds, err := strconv.ParseUint(text, 10, 36)
+	if err != nil {
+		return time.Time{}
+	}
+	return time.Unix(int64(seconds), 0).UTC()
+}
