@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -112,6 +113,11 @@ const (
 	OrderOfStack   OrderSource = "stack"   // devctl:releases.order, unless a volume or a singleton rules that out
 	OrderOfMemory  OrderSource = "memory"  // its node has no room for both versions
 )
+
+// IsPublic reports whether clients outside the stack reach the service, at a host or a published TCP port.
+func (s Service) IsPublic() bool {
+	return len(s.Sites) > 0 || slices.ContainsFunc(s.Ports, func(p ServicePort) bool { return p.Published > 0 })
+}
 
 // MayStartFirst reports whether two versions of a service can run at once without a risk to its data.
 func (s Service) MayStartFirst() bool { return len(s.Stored()) == 0 && !s.Singleton }

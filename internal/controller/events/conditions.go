@@ -19,7 +19,10 @@ const (
 
 // hasOwnEvents reports whether events about nodes, units, runs or a kind's lines already cover a condition.
 func hasOwnEvents(c api.Condition) bool {
-	covered := []api.Code{api.CodeInstanceFailing, api.CodeAddonFailing, api.CodeServiceDown, api.CodeTaskFailed, api.CodeHTTPSUnissued}
+	covered := []api.Code{
+		api.CodeInstanceFailing, api.CodeAddonFailing, api.CodeServiceDown, api.CodeTaskFailed, api.CodeHTTPSUnissued,
+		api.CodePostgresIncomplete,
+	}
 	return c.Blocks() || slices.Contains(covered, c.Code)
 }
 

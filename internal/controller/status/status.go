@@ -57,7 +57,7 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 		found = append(found, FloodProblem(name))
 	}
 	// A machine that is back sends heartbeats before all of its units are active.
-	ofUnits := slices.Concat(unitConditions(cluster, now), judged.Conditions)
+	ofUnits := slices.Concat(unitConditions(cluster, now), withoutFirstProxy(cluster, judged.Conditions))
 	notRunning := ofUnits.Blocking()
 	found = slices.Concat(found, unserved(status.Services), stopped(status.Services), ofUnits)
 

@@ -101,6 +101,10 @@ func TestVerdict(t *testing.T) {
 			change:  func(s *state.State) { crash(s, "worker-1", units.ServicesProxyName) },
 			verdict: api.VerdictDown, first: "no proxy serves", blocks: true,
 		},
+		"the first proxy starts": {change: func(s *state.State) {
+			s.Worked = &state.Worked{}
+			delete(s.Units["worker-1"], units.ServicesProxyName)
+		}, verdict: api.VerdictHealthy, first: units.ServicesProxyName, blocks: true},
 		"a user has stopped it": {
 			change: func(s *state.State) {
 				s.Deployment.Services[0].Control.Stopped = true

@@ -35,9 +35,29 @@ func status(v kind.View) (st kind.Status) {
 		if leads {
 			line.Event = api.Event{Level: kind.Info, Node: primary.Node, Message: subject + " has its primary on " + primary.Node}
 		}
-		st.Lines = append(st.Lines, line)
+		st.Lines = append(st.Lines, line, s.membersLine())
 	}
 	return st
+}
+
+// membersLine reports when a server with a primary lacks a member. That is no news while a new one gets its first.
+func (s Server) membersLine() kind.Line {
+	line := kind.Line{About: "postgres/" + s.ID + "/members"}
+	members := s.PostgresServer
+	members.Databases = nil // a new one is not a fault
+
+	switch _, leads := s.Primary(); {
+	case !leads: // the line of its primary says that
+	case members.Problem() != "":
+		line.Event = api.Event{Level: kind.Warning, Message: s.incomplete(members.Problem()).String()}
+	case s.Replicas > 0:
+		line.Event = api.Event{Level: kind.Info, Message: "PostgreSQL server " + s.Name + " has all its members in sync"}
+	}
+	return line
+}
+
+func (s Server) incomplete(problem string) api.Condition {
+	return condition(api.CodePostgresIncomplete, s.Name, "%s", problem).WithNext("see why: devctl logs %s", s.Service())
 }
 
 // conditions returns what a server lacks, and what its last inspection has found.
@@ -47,7 +67,7 @@ func (s Server) conditions() (out api.Conditions) {
 		way := postgres.WayToPrimary(s.PostgresServer, postgres.Devctl)
 		out = append(out, condition(api.CodePostgresDown, s.Name, "%s", problem).WithNext("%s", way))
 	case problem != "":
-		out = append(out, condition(api.CodePostgresIncomplete, s.Name, "%s", problem).WithNext("see why: devctl logs %s", s.Service()))
+		out = append(out, s.incomplete(problem))
 	}
 
 	out = append(out, s.Conditions...)

@@ -143,8 +143,6 @@ func entries(v kind.View) []api.NodeRecord {
 
 // lacksProxy reports whether services have clients outside the stack, and no proxy runs where these arrive.
 func lacksProxy(v kind.View, entries []api.NodeRecord) bool {
-	isPublished := func(p api.ServicePort) bool { return p.Published > 0 }
-	isPublic := func(s api.Service) bool { return len(s.Sites) > 0 || slices.ContainsFunc(s.Ports, isPublished) }
 	serves := func(n api.NodeRecord) bool { return v.Units[n.Name][units.ServicesProxyName].Serves() }
-	return slices.ContainsFunc(v.Deployment.Services, isPublic) && !slices.ContainsFunc(entries, serves)
+	return slices.ContainsFunc(v.Deployment.Services, api.Service.IsPublic) && !slices.ContainsFunc(entries, serves)
 }
