@@ -186,7 +186,7 @@ func (b *bench) onNode(node, script string) (string, error) {
 func (b *bench) command(name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(b.ctx, name, args...)
 	cmd.Dir = b.dir
-	cmd.Env = append(os.Environ(), "DEVCTL_HOME="+b.home())
+	cmd.Env = append(os.Environ(), "DEVCTL_HOME="+b.home(), "DEVCTL_ALLOW_DATA_LOSS=true") // the parts share a stack
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	// Do not use SIGINT: processes that a shell starts in the background do not receive it.
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }

@@ -87,7 +87,7 @@ func secondApp(t *testing.T, s *stack) {
 	s.write(t, "stacks/team.yaml", before)
 	s.editSpec(t, listed, "")
 	refused(s.run(t, "deploy"), "runs wiki from another repository")
-	if said := s.must(t, "up", "--yes").stderr; !strings.Contains(said, "Removing service wiki-web, because devctl:apps no longer lists wiki") {
+	if said := s.must(t, "up", "--yes").stderr; !strings.Contains(said, "The app wiki stops, because devctl:apps no longer lists it") {
 		t.Errorf("up does not name the wiki:\n%s", said)
 	}
 }

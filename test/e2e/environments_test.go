@@ -273,7 +273,7 @@ func refusesOtherProject(t *testing.T, s *stack) {
 	wiki.refusesWith(t, `names the project "wiki"`, "--access", file, "deploy")
 	s.shows(t, "https://shop.test", "green")
 
-	if said := wiki.must(t, "--access", file, "deploy", "--take-over").stderr; !strings.Contains(said, "Removing service web") {
+	if said := wiki.must(t, "--access", file, "deploy", "--take-over").stderr; !strings.Contains(said, "- web: removed") {
 		t.Errorf("it does not name the removed service:\n%s", said)
 	}
 	s.write(t, "stacks/team.yaml", fmt.Sprintf(reviewedShop, "green"))

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -63,6 +64,21 @@ secrets: {password: {file: password}}
 				t.Errorf("%s has not started %d times:\n%s", name, want, log)
 			}
 		}
+	})
+	t.Run("a renamed volume stops the deployment", func(t *testing.T) {
+		careful := *s
+		careful.env = append(slices.Clone(s.env), "DEVCTL_ALLOW_DATA_LOSS=false")
+		rename := func(declaration string) {
+			renamed := strings.NewReplacer("'data:/data'", "'notes:/data'", "data: {}", declaration)
+			s.write(t, "stacks/team.yaml", renamed.Replace(fmt.Sprintf(file, "green")))
+		}
+
+		rename("notes: {}")
+		says(t, careful.run(t, "deploy"), 1, "`notes: {name: data}`")
+		says(t, careful.run(t, "up", "--yes"), 1, "--allow-data-loss")
+		rename("notes: {name: data}")
+		says(t, careful.run(t, "deploy"), 0, "No changes")
+		waitForPage(t, web+"/store/note", "kept")
 	})
 	t.Run("one service, and back", func(t *testing.T) {
 		version(t, "blue")

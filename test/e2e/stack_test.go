@@ -185,7 +185,8 @@ func (s *stack) command(ctx context.Context, args ...string) *exec.Cmd {
 	line := slices.Concat(s.within, []string{s.binary, "--stack", s.name}, args)
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Dir = s.dir
-	cmd.Env = append(append(os.Environ(), "DEVCTL_HOME="+s.home), s.env...)
+	// The steps of a test share a stack, and each replaces the services of the one before it.
+	cmd.Env = append(append(os.Environ(), "DEVCTL_HOME="+s.home, "DEVCTL_ALLOW_DATA_LOSS=true"), s.env...)
 	return cmd
 }
 

@@ -75,6 +75,8 @@ func (s *shop) useOlderCommit() {
 		said, err := s.run(command)
 		s.wantRefusal(said, err, "runs wiki from another repository")
 	}
+	said, err := s.run("up", "--remove-app", "wiki")
+	s.wantRefusal(said, err, "runs the newer commit", "--allow-older")
 	s.git("checkout", "-")
 	s.wiki.expect("First")
 }

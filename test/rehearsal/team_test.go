@@ -130,6 +130,9 @@ func (s *scenario) team() {
 	if _, missing := net.LookupHost(laterHost); err != nil || missing == nil || !strings.Contains(string(said), "the new host "+laterHost) {
 		s.T.Fatalf("deploy with a new host: %v\n%s\nits record: %v", err, said, missing)
 	}
+	if said, err := s.Command("deploy").CombinedOutput(); err != nil || strings.Contains(string(said), "the new host") {
+		s.T.Errorf("the next deploy: %v\n%s", err, said)
+	}
 	s.Devctl("up")
 	poll.Until(s.T, laterHost, func() error {
 		got, _, err := readOutputs(s.Lab).browse(http.MethodGet, "https://"+laterHost+"/page", "")

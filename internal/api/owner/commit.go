@@ -14,6 +14,11 @@ type Commit string
 
 var validCommit = regexp.MustCompile(`^[0-9a-f]{40,64}@\d{1,12}$`)
 
+// NewCommit returns the commit with a hash and a time. It is empty without a hash.
+func NewCommit(hash string, committed time.Time) Commit {
+	return ParseCommit(fmt.Sprint(hash, "@", committed.Unix()))
+}
+
 // ParseCommit returns the empty commit for any other text.
 func ParseCommit(text string) Commit {
 	if !validCommit.MatchString(text) {
@@ -37,3 +42,15 @@ func (c Commit) Time() time.Time {
 
 // Short returns the commit as users know it.
 func (c Commit) Short() string { return fmt.Sprintf("%.8s", c.Hash()) }
+
+// Order says where a checkout stands in relation to another commit.
+type Order int
+
+// The orders.
+const (
+	Unordered Order = iota // one of the two is unknown, or a shallow clone has the later commit
+	Contains               // it has that commit in its history, or is at it
+	Behind                 // that commit descends from the checkout's
+	Earlier                // git cannot connect the two, and the checkout's commit is not the later one
+	Diverged               // each has commits that the other lacks
+)

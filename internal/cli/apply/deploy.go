@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"context"
 	"time"
 
 	"devctl/api"
@@ -22,13 +23,16 @@ type DeployOptions struct {
 
 // newDeployment returns a deployment of the spec that shows its progress.
 func newDeployment(sess *session.Session, show *progress.Display, spec *stacks.Spec, imageSet *images.Set,
-	opts DeployOptions) deploy.Deploy {
+	reviewer *review, opts DeployOptions) deploy.Deploy {
 	deployment := deploy.Deploy{
 		Spec:     spec,
 		Latest:   sess.Last(spec.Stack).Outputs,
 		Images:   imageSet,
 		Services: sess.ServicesWith(opts.Services),
 		Rollout:  ShownRollout(sess, show, spec, opts.Timeout),
+		Review: func(ctx context.Context, changes deploy.Redeployment) error {
+			return reviewer.run(ctx, show, changes)
+		},
 	}
 	deployment.Rollout.Provider = spec.Provider
 	return deployment
@@ -38,7 +42,14 @@ func newDeployment(sess *session.Session, show *progress.Display, spec *stacks.S
 func ShownRollout(sess *session.Session, show *progress.Display, spec *stacks.Spec,
 	timeout time.Duration) rollout.Rollout {
 	shown := view.NewRollout(show, sess.ErrStyle(), spec)
-	return rollout.Rollout{Timeout: timeout, Event: shown.Event, Status: shown.Status, Started: func() {}}
+	services := newChanging()
+	status := func(st api.Status) {
+		if !show.ShowsDetails() {
+			st = services.only(st)
+		}
+		shown.Status(st)
+	}
+	return rollout.Rollout{Timeout: timeout, Event: shown.Event, Status: status, Started: func() {}}
 }
 
 // Redeployment returns a deployment for a stack that is up. Its caller closes the connection to the controllers.
@@ -53,7 +64,8 @@ func Redeployment(sess *session.Session, show *progress.Display, spec *stacks.Sp
 		return deploy.Deploy{}, err
 	}
 
-	deployment := newDeployment(sess, show, spec, imageSet, opts)
+	reviewer := &review{sess: sess, spec: spec, allowed: opts.Services.AllowDataLoss}
+	deployment := newDeployment(sess, show, spec, imageSet, reviewer, opts)
 	deployment.Outputs = out
 	deployment.Stack, err = sess.Connected(out)
 	return deployment, err

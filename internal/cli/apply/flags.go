@@ -26,6 +26,14 @@ func AddServiceFlags(sess *session.Session, cmd *cobra.Command, opts *deploy.Opt
 		"replace the services that another project or repository has deployed")
 }
 
+// AddAllowFlags adds the flags that let a deployment pass its guards.
+func AddAllowFlags(cmd *cobra.Command, opts *deploy.Options) {
+	cmd.Flags().BoolVar(&opts.AllowDataLoss, "allow-data-loss", false, "let services leave their volumes or databases")
+	cmd.Flags().BoolVar(&opts.AllowOlder, "allow-older", false, "allow undoing a newer commit or secret")
+	session.BindToEnvironment(cmd.Flags().Lookup("allow-data-loss"))
+	session.BindToEnvironment(cmd.Flags().Lookup("allow-older"))
+}
+
 // AddPreviewFormat adds --output to a command that prints a plan.
 func AddPreviewFormat(cmd *cobra.Command, format *PreviewFormat) {
 	cmd.Flags().VarP(format, "output", "o", strings.Join(previewFormats, "|"))

@@ -65,8 +65,8 @@ func Up(ctx context.Context, sess *session.Session, opts Options) error {
 		return err
 	}
 
-	sess.SayNotes(spec)
 	isNew := !IsUp(ctx, sess, spec.Stack)
+	deployed := sess.SayNewNotes(spec, isNew || !opts.Brief)
 	warnBeforeUp(ctx, sess, spec, isNew)
 
 	release, err := sess.Hold(spec.Stack, "up")
@@ -80,6 +80,7 @@ func Up(ctx context.Context, sess *session.Session, opts Options) error {
 	if err != nil {
 		return err
 	}
+	deployed()
 
 	// The stack runs, so its addresses are printed even if it cannot store backups.
 	backupErr := errors.Join(protect(ctx, sess, spec, running, isNew), checkBackupPlace(ctx, sess, spec, running, isNew))
@@ -137,7 +138,9 @@ func BringUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, save
 		return running, err
 	}
 
-	approval := newApproval(sess, spec, savedPlan, opts)
+	planned := savedPlan != nil && (savedPlan.Compared != nil || savedPlan.DeploymentKnown) // its preview has shown the risks
+	reviewer := &review{sess: sess, spec: spec, allowed: opts.Services.AllowDataLoss || planned}
+	approval := newApproval(sess, spec, savedPlan, reviewer, opts)
 	env, err := sess.Open(ctx, spec.Stack, spec, approval.Allows())
 	if err != nil {
 		return running, err
@@ -151,6 +154,7 @@ func BringUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, save
 	if err != nil {
 		return running, err
 	}
+	previewer.Deployment = reviewer.beforeMachines(previewer.Deployment, opts.Confirmed || savedPlan != nil)
 	up := provision.Up{
 		Engine:          env,
 		Previewer:       previewer,
@@ -165,7 +169,7 @@ func BringUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, save
 		return running, view.WithCopies(sess, err)
 	}
 
-	running, err = runUpdate(ctx, sess, spec, update, opts)
+	running, err = runUpdate(ctx, sess, spec, update, reviewer, opts)
 	if err != nil {
 		return running, err
 	}
@@ -178,7 +182,8 @@ func BringUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, save
 }
 
 // newApproval returns an approval that shows the plan on stderr, and asks on the terminal.
-func newApproval(sess *session.Session, spec *stacks.Spec, savedPlan *planfile.File, opts Options) provision.Approval {
+func newApproval(sess *session.Session, spec *stacks.Spec, savedPlan *planfile.File, reviewer *review,
+	opts Options) provision.Approval {
 	return provision.Approval{
 		Saved:     savedPlan,
 		Confirmed: opts.Confirmed,
@@ -188,6 +193,9 @@ func newApproval(sess *session.Session, spec *stacks.Spec, savedPlan *planfile.F
 			plan := PlanOf(planview.InputOf(spec), preview)
 			if plan.Empty() && preview.Deployment.Unknown == "" {
 				return false, nil
+			}
+			if preview.Deployment.Unknown == "" {
+				reviewer.shown = &plan
 			}
 			return true, output.WriteLines(sess.Streams.Err, Folded(plan, !opts.Brief).Lines(sess.ErrStyle()))
 		},
@@ -199,7 +207,7 @@ func newApproval(sess *session.Session, spec *stacks.Spec, savedPlan *planfile.F
 
 // runUpdate runs an approved update and its deployment, and shows their progress.
 func runUpdate(ctx context.Context, sess *session.Session, spec *stacks.Spec, update provision.Update,
-	opts Options) (provision.Running, error) {
+	reviewer *review, opts Options) (provision.Running, error) {
 	show := sess.Display()
 	defer show.Close()
 	if opts.Brief {
@@ -211,7 +219,7 @@ func runUpdate(ctx context.Context, sess *session.Session, spec *stacks.Spec, up
 		return provision.Running{}, err
 	}
 	deployOptions := DeployOptions{Timeout: opts.Limit(spec.Provider), Services: opts.Services}
-	deployment := newDeployment(sess, show, spec, imageSet, deployOptions)
+	deployment := newDeployment(sess, show, spec, imageSet, reviewer, deployOptions)
 	deployment.Built = sess.ImageDates
 	if opts.rebuild != nil {
 		deployment.Recovery = opts.rebuild

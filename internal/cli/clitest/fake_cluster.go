@@ -47,9 +47,10 @@ type fakeCluster struct {
 	Asked        int
 	OnStatus     func(asked int)
 	Assigned     []api.Assignment
-	Project      string // that has deployed last
-	Commit       string // of the last deployment
-	Repository   string // of the app that asks
+	Project      string       // that has deployed last
+	Commit       string       // of the last deployment
+	Checkout     api.Checkout // that the running services come from
+	Repository   string       // of the app that asks
 	Desired      *api.Deployment
 	Volumes      map[string]string
 	Deaf         error // error of Assignments
@@ -225,7 +226,7 @@ func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	defer c.Mu.Unlock()
 	return api.Assigned{
 		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Live: c.Live,
-		Project: c.Project, Repository: c.Repository, Commit: c.Commit,
+		Project: c.Project, Repository: c.Repository, Commit: c.Commit, Checkout: c.Checkout,
 		Volumes: c.Volumes, Servers: c.Requested,
 	}, c.Deaf
 }

@@ -30,6 +30,11 @@ func NewDeployCommand(sess *session.Session) *cobra.Command {
 		Long: `Builds your images, starts a rolling update of the changed services, and waits until everything is ready. It does not
 change machines. "devctl up" does the same after it has updated the machines.
 
+It prints what changes. If a service would lack its data, such as after you rename a volume, it asks first. Without a
+terminal or with --yes, it stops unless you add --allow-data-loss.
+
+It stops if the stack runs a newer commit or a newer secret than this checkout has, unless you add --allow-older.
+
 It removes the services that the Compose files no longer have, and keeps their data. It refuses a stack that runs the
 services of another project, which has another name in its Pulumi.yaml. It also refuses a spec that lacks a running
 app: only "devctl up" removes apps.
@@ -94,6 +99,7 @@ repository, it needs --take-over.`,
 	cmd.Flags().StringSliceVar(&opts.Services.Removal.Named, "remove-app", nil,
 		"remove these `APPS` from the stack of your own Pulumi program")
 	apply.AddServiceFlags(sess, cmd, &opts.Services)
+	apply.AddAllowFlags(cmd, &opts.Services)
 	apply.AddPreviewFormat(cmd, &opts.format)
 	return cmd
 }
@@ -108,7 +114,7 @@ func runDeploy(ctx context.Context, sess *session.Session, opts deployOptions) e
 	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
-	sess.SayNotes(spec)
+	deployed := sess.SayNewNotes(spec, opts.Verbose)
 
 	show := sess.Display()
 	defer show.Close()
@@ -132,6 +138,7 @@ func runDeploy(ctx context.Context, sess *session.Session, opts deployOptions) e
 		return err
 	}
 	show.Close()
+	deployed()
 
 	if err := sess.RememberApp(); err != nil {
 		return err
@@ -192,6 +199,7 @@ func runDeployPreview(ctx context.Context, sess *session.Session, opts deployOpt
 	if err := apply.PrintPlan(sess, opts.format, plan, "deploy --preview --verbose"); err != nil {
 		return err
 	}
+	apply.WarnOfOlder(sess, preview)
 	return preview.Check()
 }
 

@@ -69,5 +69,6 @@ func (r *risks) ofFirewall(events []engine.Event) {
 	if ssh := slices.Index(opened, "22/tcp"); ssh >= 0 {
 		opened[ssh] += " (SSH)"
 	}
-	*r = append(*r, Risk{NoticeProtection, "The firewall opens " + firstFew(opened) + " to the whole internet.", driver.GroupNetwork})
+	text := "The firewall opens " + firstFew(opened) + " to the whole internet."
+	*r = append(*r, Risk{Notice: NoticeProtection, Text: text, group: driver.GroupNetwork})
 }

@@ -1,6 +1,8 @@
 package planview
 
 import (
+	"slices"
+
 	"devctl/api"
 	"devctl/ignition/diff"
 	"devctl/internal/base/redact"
@@ -45,12 +47,23 @@ func newMask(secrets []string) redact.Mask {
 	return m
 }
 
+// maskOf returns a mask for all secrets that a plan could show.
+func maskOf(in Input) redact.Mask {
+	if in.Deployment == nil {
+		return newMask(secretParts(in.Provider, in.Secrets))
+	}
+	m := newMask(secretParts(in.Provider, slices.Concat(in.Secrets, in.Deployment.Secrets)))
+	m.Add(in.Deployment.SecretTexts...)
+	return m
+}
+
 // mask removes every secret from all texts of the plan.
 func (p *Plan) mask(m redact.Mask) {
 	maskAll(m, p.Unknowns)
 	maskAll(m, p.Refusals)
 	for i := range p.Risks {
 		p.Risks[i].Text = m.Text(p.Risks[i].Text)
+		p.Risks[i].Keep = m.Text(p.Risks[i].Keep)
 	}
 
 	maskKeys(m, p.Spec)

@@ -190,15 +190,18 @@ func New(in Input) Plan {
 	}
 	if in.Deployment != nil {
 		p.Refusals = append(p.Refusals, in.Deployment.Obstacles...)
-		p.Unknowns, in.Secrets = append(p.Unknowns, in.Deployment.Unknowns...), slices.Concat(in.Secrets, in.Deployment.Secrets)
+		p.Unknowns = append(p.Unknowns, in.Deployment.Unknowns...)
 	}
 	relate(p.Groups)
 
-	mask := newMask(secretParts(in.Provider, in.Secrets))
-	if in.Deployment != nil {
-		mask.Add(in.Deployment.SecretTexts...)
-	}
-	p.mask(mask)
+	p.mask(maskOf(in))
+	return p
+}
+
+// Outline returns the top of a plan: only the risks, the services and the keys of the spec.
+func Outline(in Input) Plan {
+	p := Plan{Risks: risksOf(in), Services: in.Deployment.serviceChanges(), Spec: specChanges(in.Deployment.values())}
+	p.mask(maskOf(in))
 	return p
 }
 

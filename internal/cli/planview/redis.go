@@ -78,14 +78,15 @@ func (d *Deployment) knowsServices() bool {
 // ofServer compares the Redis servers of a service.
 func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
 	copies := lists.Filter(before, func(a api.Assignment) bool { return a.Service == api.RedisServer{Name: s.Server}.Service() })
+	keep := keepLink("redis", old.Server)
 	switch {
 	case old.Server == "" || old.Server == s.Server:
 	case s.Server == "":
-		r.add(NoticeDataLoss, "%s no longer gets Redis server %s, which keeps its data.", s.Name, old.Server)
+		r.addLeft(keep, "%s no longer gets Redis server %s, which keeps its data.", s.Name, old.Server)
 	case len(copies) > 0:
-		r.add(NoticeDataLoss, "%s gets another Redis server, %s. Its data stays in %s.", s.Name, s.Server, old.Server)
+		r.addLeft(keep, "%s gets another Redis server, %s. Its data stays in %s.", s.Name, s.Server, old.Server)
 	default:
-		r.add(NoticeDataLoss, "%s gets the new, empty Redis server %s. Its data stays in %s.", s.Name, s.Server, old.Server)
+		r.addLeft(keep, "%s gets the new, empty Redis server %s. Its data stays in %s.", s.Name, s.Server, old.Server)
 	}
 	policy := s.ServerSettings.Eviction
 	evicts := policy != "" && policy != api.NoEviction
@@ -94,6 +95,13 @@ func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
 	}
 	if s.ServerEngine == api.EngineValkey && len(copies) > 0 && !slices.ContainsFunc(copies, valkey.Runs) {
 		r.add(NoticeProtection, "Redis server %s of %s %s", s.Server, s.Name, toValkey)
+	}
+}
+
+// ofRemovedClient finds a Redis server that loses its last service.
+func (r *risks) ofRemovedClient(old api.Service, after []api.Service) {
+	if old.Server != "" && !slices.ContainsFunc(after, func(s api.Service) bool { return s.Server == old.Server }) {
+		r.addLeft("", "Without %s, no service uses Redis server %s, which keeps its data.", old.Name, old.Server)
 	}
 }
 

@@ -17,14 +17,29 @@ import (
 type Risk struct {
 	Notice Notice `json:"notice"`
 	Text   string `json:"text"`
+	// Keep says how the service keeps its data, if that is known.
+	Keep string `json:"keep,omitempty"`
 
-	group string
+	group      string
+	leavesData bool
 }
+
+// String returns the risk, and how to avoid it.
+func (r Risk) String() string { return strings.TrimSpace(r.Text + " " + r.Keep) }
+
+// LeavesData reports whether a service leaves its volume or its database behind. Other losses have their own guards.
+func (r Risk) LeavesData() bool { return r.leavesData }
 
 type risks []Risk
 
 func (r *risks) add(notice Notice, format string, args ...any) {
-	*r = append(*r, Risk{notice, fmt.Sprintf(format, args...), groupDeployment})
+	*r = append(*r, Risk{Notice: notice, Text: fmt.Sprintf(format, args...), group: groupDeployment})
+}
+
+// addLeft adds data that a service leaves behind. keep is as in a Risk.
+func (r *risks) addLeft(keep, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	*r = append(*r, Risk{Notice: NoticeDataLoss, Text: text, Keep: keep, group: groupDeployment, leavesData: true})
 }
 
 // risksOf returns the risks of an update, the worst first.
@@ -36,13 +51,25 @@ func risksOf(in Input) []Risk {
 		}
 		for _, old := range d.ServicesBefore {
 			r.ofLogin(old, d.ServicesAfter)
-			r.ofVolumes(old, d.ServicesAfter)
-			if s := find(d.ServicesAfter, old.Name); s != nil {
+			if (api.Apps{Names: d.RemovedApps}).Of(old.Name) != "" { // the app's line covers its data
+				continue
+			}
+
+			r.ofVolumes(old, d.ServicesBefore, d.ServicesAfter)
+			if s := find(d.ServicesAfter, old.Name); s == nil {
+				r.ofRemoved(old, d.ServicesAfter)
+			} else {
 				r.ofDatabase(old, *s, d.Databases)
 				r.ofServer(old, *s, d.Before)
 				r.ofConnections(old, *s)
 			}
 		}
+		if d.Owner.Temporary() { // no Compose file can name the data of an environment
+			for i := range r {
+				r[i].Keep = ""
+			}
+		}
+
 		for _, loss := range d.Losses {
 			r.add(NoticeDataLoss, "Afterwards, %s.", loss)
 		}
@@ -95,38 +122,50 @@ func admitted(auth api.Auth) []string {
 	return all
 }
 
+// databaseOf returns that of a service as SERVER/DATABASE.
+func databaseOf(s api.Service) string {
+	server, database := api.SplitPostgres(s.Postgres)
+	return server + "/" + database
+}
+
 // ofDatabase compares the databases of a service. existing are those of the stack, as SERVER/DATABASE.
 func (r *risks) ofDatabase(old, s api.Service, existing []string) {
-	full := func(name string) string {
-		server, database := api.SplitPostgres(name)
-		return server + "/" + database
-	}
+	keep := keepLink("postgres", old.Postgres)
 	switch {
-	case old.Postgres == "" || full(old.Postgres) == full(s.Postgres):
+	case old.Postgres == "" || databaseOf(old) == databaseOf(s):
 	case s.Postgres == "":
-		r.add(NoticeDataLoss, "%s no longer gets the database %s, which keeps its data.", s.Name, old.Postgres)
-	case slices.Contains(existing, full(s.Postgres)):
-		r.add(NoticeDataLoss, "%s gets another database, %s. Its data stays in %s.", s.Name, s.Postgres, old.Postgres)
+		r.addLeft(keep, "%s no longer gets the database %s, which keeps its data.", s.Name, old.Postgres)
+	case slices.Contains(existing, databaseOf(s)):
+		r.addLeft(keep, "%s gets another database, %s. Its data stays in %s.", s.Name, s.Postgres, old.Postgres)
 	default:
-		r.add(NoticeDataLoss, "%s gets the new, empty database %s. Its data stays in %s.", s.Name, s.Postgres, old.Postgres)
+		r.addLeft(keep, "%s gets the new, empty database %s. Its data stays in %s.", s.Name, s.Postgres, old.Postgres)
 	}
 }
 
-func (r *risks) ofVolumes(old api.Service, after []api.Service) {
+// ofRemoved finds the databases that lose their last service. It may have been renamed together with them.
+func (r *risks) ofRemoved(old api.Service, after []api.Service) {
+	if old.Postgres != "" && !slices.ContainsFunc(after, func(s api.Service) bool { return databaseOf(s) == databaseOf(old) }) {
+		r.addLeft("", "Without %s, no service uses the database %s, which keeps its data.", old.Name, old.Postgres)
+	}
+	r.ofRemovedClient(old, after)
+}
+
+func (r *risks) ofVolumes(old api.Service, before, after []api.Service) {
 	s := cmp.Or(find(after, old.Name), &api.Service{})
 	for _, v := range old.Stored() {
 		same := func(other api.Volume) bool { return other.Name == v.Name }
-		mounts := func(s api.Service) bool { return slices.ContainsFunc(s.Stored(), same) }
 		at := slices.IndexFunc(s.Stored(), func(other api.Volume) bool { return other.Target == v.Target })
+		keep := keepVolume(old, v, before, after)
+
 		switch {
 		case at >= 0 && !same(s.Stored()[at]):
-			r.add(NoticeDataLoss, "%s gets another volume at %s, %s. Its data stays in %s.", s.Name, v.Target, s.Stored()[at].Name, v.Name)
+			r.addLeft(keep, "%s gets another volume at %s, %s. Its data stays in %s.", s.Name, v.Target, s.Stored()[at].Name, v.Name)
 		case at < 0 && s.Name != "":
-			r.add(NoticeDataLoss, "%s no longer has its data at %s. It stays in the volume %s.", s.Name, v.Target, v.Name)
-		case !slices.ContainsFunc(after, mounts):
-			r.add(NoticeDataLoss, "Without %s, no service uses the volume %s, which keeps its data.", old.Name, v.Name)
+			r.addLeft(keep, "%s no longer has its data at %s. It stays in the volume %s.", s.Name, v.Target, v.Name)
+		case !usesVolume(after, v.Name):
+			r.addLeft(keep, "Without %s, no service uses the volume %s, which keeps its data.", old.Name, v.Name)
 		case at >= 0 && v.PerInstance && s.Instances < old.Instances:
-			r.add(NoticeDataLoss, "%s no longer uses the data that its removed instances have in %s.", s.Name, v.Name)
+			r.addLeft("", "%s no longer uses the data that its removed instances have in %s.", s.Name, v.Name)
 		case slices.ContainsFunc(old.Folders, same) && slices.ContainsFunc(s.Volumes, same):
 			r.add(NoticeProtection, "The volume %s of %s is no longer replicated.", v.Name, s.Name)
 		}

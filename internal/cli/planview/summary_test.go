@@ -163,6 +163,34 @@ func TestRisksComeFirst(t *testing.T) {
 	}
 }
 
+func TestRisksSayHowToKeepTheData(t *testing.T) {
+	t.Parallel()
+	with := func(name, volume string) api.Service {
+		return api.Service{Name: name, Volumes: []api.Volume{{Name: volume, Target: "/data"}}}
+	}
+	type services = []api.Service
+	for name, tc := range map[string]struct {
+		before, after services
+		keep          string
+	}{
+		"a renamed volume":         {services{with("db", "old")}, services{with("db", "new")}, "`new: {name: old}`"},
+		"with its service":         {services{with("db", "old")}, services{with("sql", "new")}, "`new: {name: old}`"},
+		"in an app":                {services{with("wiki-db", "wiki.old")}, services{with("wiki-db", "wiki.new")}, "`new: {name: wiki.old}`"},
+		"a volume without a name":  {services{with("db", "db.data")}, services{with("sql", "sql.data")}, "`kept:/data` in sql, and write `kept: {name: db.data}`"},
+		"next to another service":  {services{with("db", "old"), with("web", "files")}, services{with("web", "files")}, ""},
+		"another volume with data": {services{with("db", "old"), with("web", "files")}, services{with("db", "files"), with("web", "files")}, ""},
+		"a renamed database":       {services{{Name: "web", Postgres: "shop"}}, services{{Name: "web", Postgres: "store"}}, "`postgres: shop`"},
+		"a database's last user":   {services{{Name: "web", Postgres: "shop"}}, services{{Name: "app", Postgres: "store"}}, ""},
+		"a server's last user":     {services{{Name: "web", ServerLink: api.ServerLink{Server: "cache"}}}, nil, ""},
+	} {
+		changes := planview.Deployment{ServicesBefore: tc.before, ServicesAfter: tc.after}
+		risks := planview.Outline(planview.Input{Provider: "local", Deployment: &changes}).Risks
+		if len(risks) != 1 || !risks[0].LeavesData() || !strings.Contains(risks[0].Keep, tc.keep) || tc.keep == "" && risks[0].Keep != "" {
+			t.Errorf("%s: the risks are %q", name, risks)
+		}
+	}
+}
+
 // variants are keys with values that they can have together. The first item is the key's name in a preview.
 var variants = map[string][]string{
 	"build": {"image", ".", "{context: ., args: {A: b}}"}, "deploy.replicas": {"replicas", "", "2", "3"},

@@ -12,6 +12,9 @@ func (p Plan) summaryLines(s output.Style) (lines []string) {
 	var risks, services, keys []string
 	for _, r := range p.Risks {
 		risks = append(risks, wrap("  "+s.Bad("!")+" ", r.Text)...)
+		if r.Keep != "" { // it has a line to copy, so it is not wrapped
+			risks = append(risks, "    "+r.Keep)
+		}
 	}
 	for _, c := range p.Services {
 		services = append(services, wrap("  "+mark(c.Op, s)+" ", c.Name+": "+c.words())...)
@@ -29,6 +32,17 @@ func (p Plan) summaryLines(s output.Style) (lines []string) {
 	return lines
 }
 
+// ChangeLines returns one line for each service and each key of the spec that changes.
+func (p Plan) ChangeLines(s output.Style) (lines []string) {
+	for _, c := range p.Services {
+		lines = append(lines, mark(c.Op, s)+" "+c.Name+": "+c.words())
+	}
+	for _, c := range p.Spec {
+		lines = append(lines, s.Warn("~")+" "+c.words())
+	}
+	return lines
+}
+
 // cautionMarkdown returns refusals, lost data and lost protection, or "".
 func (p Plan) cautionMarkdown() string {
 	var lines []string
@@ -39,7 +53,7 @@ func (p Plan) cautionMarkdown() string {
 		lines = append(lines, "> - "+escaped(p.LossText())+".")
 	}
 	for _, r := range p.Risks {
-		lines = append(lines, "> - "+literal(r.Text))
+		lines = append(lines, "> - "+literal(r.String()))
 	}
 	return block("> [!CAUTION]", lines, "> - and %d more")
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"devctl/api"
 	"devctl/internal/api/owner"
@@ -11,25 +12,21 @@ import (
 	"devctl/internal/ops/workflows"
 )
 
-// withCommits lets a removal of apps compare the project's checkout with the deployed commit.
-func (s *Session) withCommits(removal deploy.Removal) deploy.Removal {
-	if folder := workflows.Folder(s.projectFolder()); folder != "" {
-		removal.Commit = func() owner.Commit { return folder.Head(s.Hard) }
-		removal.Predates = func(last owner.Commit) bool { return folder.Predates(s.Hard, last) }
-	}
-	return removal
-}
-
-// head returns the commit that the command's services come from.
-func (s *Session) head() api.Commit {
-	folder := s.projectFolder()
+// withCommits lets a deployment compare the checkout of its services with the deployed commits.
+func (s *Session) withCommits(own deploy.Services) deploy.Services {
+	folder := workflows.Folder(s.projectFolder())
 	if s.InApp() {
-		folder = s.AppFolder.Dir
+		folder = workflows.Folder(s.AppFolder.Dir)
 	}
 	if folder == "" {
-		return api.Commit{}
+		return own
 	}
-	return workflows.Folder(folder).Source(s.Hard)
+
+	head := sync.OnceValue(func() api.Commit { return folder.Head(s.Hard) })
+	own.Head = head
+	own.Order = func(running api.Commit) owner.Order { return folder.Order(s.Hard, head(), running) }
+	own.Removal.Predates = func(last owner.Commit) bool { return folder.Predates(s.Hard, head(), last) }
+	return own
 }
 
 // checkout describes the folder of the command's app, if it has one.

@@ -9,7 +9,6 @@ import (
 	"devctl/internal/base/textfile"
 	"devctl/internal/kinds/maintenance/patching"
 	"devctl/internal/ops"
-	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
@@ -46,29 +45,6 @@ func (s *Session) readStdin(read func(io.Reader) ([]byte, error)) ([]byte, error
 	default:
 		return data, nil
 	}
-}
-
-// SayNotes says which keys of the stack's Compose files devctl adapts, and warns of likely mistakes.
-func (s *Session) SayNotes(spec *stacks.Spec) {
-	_ = ops.Abandonable(s.Interrupted, func() error { // the command's next step reports an interruption
-		s.sayNotes(spec)
-		return nil
-	})
-}
-
-func (s *Session) sayNotes(spec *stacks.Spec) {
-	notes, warnings := compose.Remarks(spec, s.Environ())
-	notes = append(notes, spec.Notes()...)
-	if spec.Facts().Firewall {
-		notes = append(notes, compose.WithServices(*spec, s.Environ()).ClosedPortNotes()...)
-	}
-	for _, line := range stacks.Summarize(notes) {
-		s.Say("%s%s", s.ErrStyle().Faint("note: "), line)
-	}
-	s.Warn(warnings)
-	s.Warn(spec.UnfitMachines())
-	s.Warn(append(spec.OpenToAll(), compose.UnusedPorts(*spec, s.Environ())...))
-	s.Warn(s.risks(spec))
 }
 
 // WarnOfOldImages is for a stack without machines. Later, its status names them.

@@ -28,11 +28,24 @@ type GlobalOptions struct {
 	NoColor  bool
 }
 
-// bindEnvironment sets each global flag that was not given from its environment variable.
+// environmentAnnotation marks the flags of single commands that have an environment variable.
+const environmentAnnotation = "environment"
+
+// BindToEnvironment gives a command's flag an environment variable, as all global flags have.
+func BindToEnvironment(flag *pflag.Flag) {
+	flag.Annotations = map[string][]string{environmentAnnotation: nil}
+	flag.Usage += " (env " + variableOf(flag) + ")"
+}
+
+func variableOf(flag *pflag.Flag) string {
+	return "DEVCTL_" + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
+}
+
+// bindEnvironment sets each flag that was not given from its environment variable, if it has one.
 func bindEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 	var bad error
-	cmd.Root().PersistentFlags().VisitAll(func(f *pflag.Flag) {
-		name := "DEVCTL_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+	bind := func(f *pflag.Flag) {
+		name := variableOf(f)
 		value := getenv(name)
 		if f.Name == "no-color" {
 			// https://no-color.org: any value except an empty one.
@@ -44,6 +57,13 @@ func bindEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 		}
 		if err := f.Value.Set(value); err != nil {
 			bad = errors.Join(bad, fmt.Errorf("the environment variable %s does not take %q: use true or false", name, value))
+		}
+	}
+
+	cmd.Root().PersistentFlags().VisitAll(bind)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if _, bound := f.Annotations[environmentAnnotation]; bound {
+			bind(f)
 		}
 	})
 	if bad != nil {

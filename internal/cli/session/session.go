@@ -162,8 +162,7 @@ func (s *Session) Services() deploy.Services { return s.ServicesWith(deploy.Opti
 
 // ServicesWith is Services for a command that has options for its deployment.
 func (s *Session) ServicesWith(opts deploy.Options) deploy.Services {
-	opts.Removal = s.withCommits(opts.Removal)
-	return deploy.Services{
+	return s.withCommits(deploy.Services{
 		Options:     opts,
 		Exports:     s.exports(),
 		Environ:     s.Environ,
@@ -175,11 +174,10 @@ func (s *Session) ServicesWith(opts deploy.Options) deploy.Services {
 		Buckets:     s.Buckets,
 		ProjectName: s.projectName(),
 		Checkout:    s.checkout(),
-		Head:        s.head,
 		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 			return s.Driver(spec.Provider).Snapshots(s.InSession(ctx), spec)
 		},
-	}
+	})
 }
 
 // projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.

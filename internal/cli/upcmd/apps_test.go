@@ -100,7 +100,7 @@ func TestOnlyUpRemovesAnApp(t *testing.T) {
 
 	w.Env.PreviewEvents = []engine.Event{clitest.Event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
 	w.Terminal("n").Run("up").Want(t, 130, "The app wiki stops")
-	w.Terminal("y").Run("up").Want(t, 0, "Removing service wiki-web")
+	w.Terminal("y").Run("up").Want(t, 0, "- wiki-web: removed")
 	if last := w.Cluster.Deploys[len(w.Cluster.Deploys)-1]; strings.Join(last.RemovedApps, " ") != "wiki" {
 		t.Errorf("up allows the removal of %v", last.RemovedApps)
 	}
@@ -136,7 +136,7 @@ func TestOnlyANewerCommitRemovesAnAppUnasked(t *testing.T) {
 			if tc.refused {
 				r.Want(t, 1, "does not follow the deployed", "up --remove-app wiki")
 			} else {
-				r.Want(t, 0, "Removing service wiki-web")
+				r.Want(t, 0, "- wiki-web: removed")
 			}
 		})
 	}
@@ -152,7 +152,7 @@ func TestAPlanOnlyRemovesTheAppsThatItShowed(t *testing.T) {
 	w.Run("up", "--plan", file).Want(t, 1, "would remove wiki, which the preview has not shown")
 
 	w.Run("preview", "--save-plan", file).Want(t, 0)
-	w.Run("up", "--plan", file).Want(t, 0, "Removing service wiki-web")
+	w.Run("up", "--plan", file).Want(t, 0, "- wiki-web: removed")
 }
 
 func TestTwoAppsFromOneStarterAreNotTheSame(t *testing.T) {

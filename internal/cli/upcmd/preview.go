@@ -123,6 +123,7 @@ func runPreview(ctx context.Context, sess *session.Session, opts previewOptions)
 	if err != nil {
 		return err
 	}
+	apply.WarnOfOlder(sess, preview.Deployment)
 	return showPlan(ctx, sess, previewer, preview, apply.PlanOf(planview.InputOf(spec), preview), opts)
 }
 

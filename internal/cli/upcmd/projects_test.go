@@ -14,7 +14,7 @@ import (
 const (
 	shopFile = `services: {web: {image: "shop:1"}}`
 	wikiFile = `services: {wiki: {image: "wiki:1"}}`
-	removal  = "Removing service web, because the Compose files do not have it"
+	removal  = "- web: removed"
 )
 
 func nameProject(w *clitest.World, name string) {
@@ -88,9 +88,9 @@ func TestOnlyRemovedServicesAreNamed(t *testing.T) {
 	t.Parallel()
 	w, _ := withShop(t)
 	w.Write("stacks/team.yaml", wikiFile)
-	if said := w.Run("deploy", "wiki").Want(t, 0).Err; strings.Contains(said, "Removing") {
+	if said := w.Run("deploy", "wiki").Want(t, 0).Err; strings.Contains(said, "removed") {
 		t.Errorf("a deployment of one service removes another:\n%s", said)
 	}
 	w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec)
-	w.Run("up", "--yes").Want(t, 0, removal, "Removing service wiki")
+	w.Run("up", "--yes").Want(t, 0, removal, "- wiki: removed")
 }

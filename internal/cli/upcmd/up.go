@@ -56,6 +56,9 @@ With --plan, up does not ask. It applies the plan that "preview --save-plan" wro
 spec, the program, the state or the resulting changes are different now. It also refuses after a deployment or a
 rollback of the project's services, such as a hotfix. Apps and environments may be deployed in between.
 
+With --yes, up stops if a service would lack its data, unless you add --allow-data-loss. It always stops if the stack
+runs a newer commit or a newer secret than this checkout has, unless you add --allow-older.
+
 An app is removed if devctl:apps no longer lists it. With --yes or --plan, up refuses that from a commit that lacks
 the last deployed one, unless --remove-app names the app.
 
@@ -89,8 +92,9 @@ stops at once.`,
 	cmd.Flags().BoolVar(&opts.NewBuild, "new-build", false, "replace machines that run another build of this version of devctl")
 	cmd.Flags().BoolVar(&opts.StartEmpty, "start-empty", false, "create the stack although an earlier one has left backups, which then expire")
 	cmd.Flags().StringSliceVar(&opts.Services.Removal.Named, "remove-app", nil,
-		"allow removing the app `NAME`, also from an older commit; repeatable")
+		"allow removing the app `NAME`, also from another branch; repeatable")
 	apply.AddServiceFlags(sess, cmd, &opts.Services)
+	apply.AddAllowFlags(cmd, &opts.Services)
 	addAllowReplace(sess, cmd, &opts.AllowReplace)
 	return cmd
 }

@@ -257,11 +257,20 @@ func recordsOf(host string, out *stacks.Outputs) []string {
 	return lists.Map(out.ClientAddresses(), func(address string) string { return host + ". A " + address })
 }
 
-// warnOfNewHosts names the hosts that are not among those with a known record. Only up creates records.
-func (d Deploy) warnOfNewHosts(services []api.Service, known []string) {
+// warnOfNewHosts names the hosts that neither run nor have a known record. Only up creates records. running may be nil.
+func (d Deploy) warnOfNewHosts(services []api.Service, running *api.Deployment) {
 	if !d.Spec.Facts().Remote {
 		return
 	}
+
+	known := slices.Collect(maps.Keys(d.Outputs.Records))
+	if d.Services.operator { // its outputs have no records
+		known = slices.Clone(d.Spec.AppHosts)
+	}
+	if running != nil {
+		known = append(known, api.Hosts(running.Services)...)
+	}
+
 	for _, host := range api.Hosts(services) {
 		switch {
 		case slices.Contains(known, host) || host == d.Spec.EndpointName():

@@ -31,18 +31,34 @@ func compareFor(who owner.Owner, wish api.Deployment, environments []api.Environ
 	next.Environments = environments
 	want := planner.NewTarget(wish, next)
 
-	r := Redeployment{Owner: who, Before: now.Assignments, Databases: databases(now)}
+	r := outline(who, want, now)
 	r.Obstacles = planner.ObstaclesFor(who, want, now.Assignments, now.Worked)
 	r.Operations = operationsFor(want, now)
+	// With another devctl, each owner's units may change.
+	if r.Shared && want.Images == now.Deployment.Images {
+		pending := operationsFor(planner.NewTarget(*now.Deployment, now), now)
+		r.Operations = withoutForeign(r.Operations, pending, ownersOf(want, now), who)
+	}
+	r.Losses = newLosses(want, now.Deployment)
+	r.After = planner.Apply(r.Before, r.Operations)
+	return r
+}
+
+// outline compares the services and the settings of one owner. It plans no units, so every deployment can afford it.
+func outline(who owner.Owner, want api.Target, now api.Assigned) Redeployment {
+	r := Redeployment{Owner: who, Before: now.Assignments, Databases: databases(now)}
 	r.ServicesAfter = owner.In(want).Only(who, want.Services)
 	r.SecretTexts = secrettext.Of(want.Services...)
 	if now.Deployment != nil {
 		r.compareWithRunning(want, now)
 	}
-	r.Losses = newLosses(want, now.Deployment)
 	r.Runs = dueTasks(r.ServicesBefore, r.ServicesAfter, now)
-	r.After = planner.Apply(r.Before, r.Operations)
 	return r
+}
+
+// ownersOf returns the owners before and after a deployment. The services of a removed app are the project's change.
+func ownersOf(want api.Target, now api.Assigned) owner.Directory {
+	return owner.Directory{Apps: want.Apps, Environments: slices.Concat(want.Environments, now.Environments)}
 }
 
 // afterRetirements returns the assignments as they are when the retiring instances have stopped. A plan that is saved
@@ -60,19 +76,14 @@ func afterRetirements(now api.Assigned) []api.Assignment {
 	return planner.Apply(now.Assignments, lists.Filter(operationsFor(running, now), follows))
 }
 
-// compareWithRunning adds what runs before the deployment, and leaves out the unfinished changes of other owners.
+// compareWithRunning adds what runs before the deployment.
 func (r *Redeployment) compareWithRunning(want api.Target, now api.Assigned) {
 	running := planner.NewTarget(*now.Deployment, now)
-	// The services of a removed app are the project's change.
-	owners := owner.Directory{Apps: want.Apps, Environments: slices.Concat(want.Environments, now.Environments)}
+	owners := ownersOf(want, now)
 	r.Shared = owners.Shared()
 	r.ServicesBefore = owners.Only(r.Owner, running.Services)
 	r.SecretTexts = secrettext.OfComparison(running.Services, want.Services, r.ServicesAfter)
 	r.RemovedApps = owner.Dropped(now.Deployment, want.Apps)
-	// With another devctl, each owner's units may change.
-	if upgrades := want.Images != running.Images; owners.Shared() && !upgrades {
-		r.Operations = withoutForeign(r.Operations, operationsFor(running, now), owners, r.Owner)
-	}
 	if running.MainsWork() != want.MainsWork() {
 		r.Incompatible = errOtherShape
 	}

@@ -12,10 +12,12 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/api/owner"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/rollout"
 	"devctl/internal/ops/serviceimages"
+	"devctl/internal/planner"
 	"devctl/stacks"
 )
 
@@ -30,6 +32,8 @@ type Deploy struct {
 	Recovery  Recovery      // nil unless the stack was lost
 	Previewed *api.Assigned // what ran before an update of the machines, if that is known
 	Shown     *Shown        // nil if the update was confirmed without a preview
+	// Review gets the outline of the changes just before they are sent. Its error stops the deployment.
+	Review func(context.Context, Redeployment) error
 	// Built returns when this machine has built devctl's images. It is nil for a deployment that ships none.
 	Built func(context.Context) map[string]time.Time
 }
@@ -69,6 +73,9 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	if err := d.checkNotOvertaken(ctx, running, req.Deployment.Services); err != nil {
 		return last, false, err
 	}
+	if err := d.review(ctx, req.Deployment, running); err != nil {
+		return last, false, err
+	}
 
 	if d.Recovery != nil {
 		d.Whole = true
@@ -78,7 +85,6 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		}
 	}
 
-	d.sayRemoved(running, req.Deployment.Services)
 	d.sayWaits(running, req.Deployment.Services)
 	last, changed, err = d.send(ctx, req, running.Deployment)
 	if err != nil {
@@ -95,8 +101,15 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	return last, changed, nil
 }
 
+// review lets the caller show and refuse what a deployment changes.
+func (d Deploy) review(ctx context.Context, want api.Deployment, running api.Assigned) error {
+	changes := outline(owner.Owner{App: d.Spec.App}, planner.NewTarget(want, running), running)
+	changes.Secrets = slices.Collect(maps.Values(d.Outputs.Secrets))
+	return d.Review(ctx, changes)
+}
+
 // newRequest returns the spec's request without services, and what runs now. It refuses the stack of another project,
-// and the removal of an app that the preview did not show.
+// the removal of an app that the preview did not show, and files that are older than those that run.
 func (d Deploy) newRequest(ctx context.Context) (req api.DeployRequest, running api.Assigned, err error) {
 	req.Deployment = d.Spec.Deployment(d.Images.Deployed(), d.Outputs)
 	req.Secrets = maps.Clone(d.Outputs.Secrets)
@@ -119,9 +132,13 @@ func (d Deploy) newRequest(ctx context.Context) (req api.DeployRequest, running 
 	if err := d.Services.Removal.checkShown(d.Spec.Stack, req.RemovedApps, d.Shown); err != nil {
 		return req, running, err
 	}
+	if err := d.checkNotOlder(running.Checkout); err != nil {
+		return req, running, err
+	}
 
-	if commit := d.Services.Removal.Commit; commit != nil && len(d.Services.Only) == 0 {
-		req.Commit = string(commit())
+	req.Checkout = d.Services.checkout(d.Spec)
+	if len(d.Services.Only) == 0 {
+		req.Commit = string(owner.NewCommit(req.Checkout.Commit.Hash, req.Checkout.Commit.Time))
 	}
 	req.Head = d.Services.head()
 	req.ClosedPorts = d.Outputs.KnownClosed()
@@ -158,7 +175,7 @@ func (d Deploy) addServices(ctx context.Context, req *api.DeployRequest, store s
 	if err := d.checkPasswords(ctx); err != nil { // images may take minutes
 		return nil, err
 	}
-	d.warnOfNewHosts(d.Spec.AppList().Only("", services), slices.Collect(maps.Keys(d.Outputs.Records)))
+	d.warnOfNewHosts(d.Spec.AppList().Only("", services), running)
 
 	maps.Copy(req.Secrets, vault.Values)
 	req.Secrets[api.SecretServiceKey] = string(vault.Key)
@@ -167,6 +184,8 @@ func (d Deploy) addServices(ctx context.Context, req *api.DeployRequest, store s
 
 // RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines, images or egress.
 func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, err error) {
+	go d.Services.commit() // git works while the controllers answer
+
 	if err := d.Services.CheckRebuilt(d.Spec.Stack); err != nil {
 		return last, false, err
 	}

@@ -54,7 +54,29 @@ func (d Deploy) provideAs(ctx context.Context, store serviceimages.Store, name s
 		return d.checkOperator(now, environments.Reduce(services))
 	})
 	d.sayLeftOut(vault)
-	return services, vault.Values, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return services, vault.Values, d.reviewEnvironment(ctx, name, services, now)
+}
+
+// reviewEnvironment is review for a project's services as an environment. In a new one, there is nothing to compare.
+func (d Deploy) reviewEnvironment(ctx context.Context, name string, project []api.Service, now api.Assigned) error {
+	if now.Deployment == nil || !slices.ContainsFunc(now.Environments, func(e api.Environment) bool { return e.Name == name }) {
+		return nil
+	}
+	request := api.EnvironmentRequest{Name: name, Seconds: 1, Services: project}
+	all, _, err := environments.List(now.Environments).With(request, time.Time{})
+	if err != nil {
+		return nil // the controllers refuse it, and say why
+	}
+
+	next := now
+	next.Environments = all
+	who := owner.Directory{Apps: now.Deployment.Apps}.Environment(name)
+	changes := outline(who, planner.NewTarget(*now.Deployment, next), now)
+	changes.Secrets = slices.Collect(maps.Values(d.Outputs.Secrets))
+	return d.Review(ctx, changes)
 }
 
 // forEnvironment returns the deployment and the vault with which the Compose files are read for an environment.

@@ -24,6 +24,8 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return last, false, err
 	}
 
+	go d.Services.commit() // git works while the controllers answer
+
 	d.Stack.Show.Start("Deploying the services of stack " + d.Spec.Stack)
 	running, err := d.Running(ctx, d.Stack.API.Services)
 	if err != nil {
@@ -44,7 +46,10 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 
 	check := func(services []api.Service) error {
 		keepArchives(running, services)
-		return cmp.Or(d.Services.checkCheckout(d.Spec, running, services), d.checkOperator(running, services))
+		if err := cmp.Or(d.Services.checkCheckout(d.Spec, running, services), d.checkOperator(running, services)); err != nil {
+			return err
+		}
+		return d.checkNotOlder(running.Checkout)
 	}
 	services, _, err := d.provide(ctx, store, d.Stack.API.Services, vault, check)
 	if errors.Is(err, errUpload) && d.Spec.Facts().OwnBucket && ctx.Err() == nil {
@@ -58,15 +63,19 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return last, false, err
 	}
 
-	knownHosts := append(api.Hosts(running.Deployment.Services), d.Spec.AppHosts...) // check refuses a nil deployment
-	d.warnOfNewHosts(services, knownHosts)
-	d.sayRemoved(running, services)
+	want := *running.Deployment // check refuses a nil deployment
+	want.Services = services
+	if err := d.review(ctx, want, running); err != nil {
+		return last, false, err
+	}
+	d.warnOfNewHosts(services, running.Deployment)
 	d.sayWaits(running, services)
 
 	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: running.Deployed}
 	req.Project = d.Services.ProjectName
 	req.Repository = string(d.Services.Checkout.Repository)
 	req.Head = d.Services.head()
+	req.Checkout = d.Services.checkout(d.Spec)
 	return d.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) {
 		return d.Stack.API.DeployServices(ctx, req)
 	})
@@ -112,6 +121,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	result.Obstacles = append(result.Obstacles, refusals(running, want.Apps.Only(spec.App, services))...)
 	result.Obstacles = append(result.Obstacles, lossRefusals(running, want)...)
 	result.Incompatible = cmp.Or(own.checkOwner(spec, running), own.checkCheckout(spec, running, services))
+	result.Older = own.older(spec, running.Checkout)
 	return result
 }
 

@@ -89,7 +89,9 @@ func TestRunServices(t *testing.T) {
 			t.Fatal(err)
 		}
 		work := deploy.Deploy{
-			Spec: spec,
+			Spec:    spec,
+			Outputs: &stacks.Outputs{},
+			Review:  func(context.Context, deploy.Redeployment) error { return nil },
 			Rollout: rollout.Rollout{
 				Stack: stack, Timeout: time.Minute, Event: func(api.Event) {}, Status: func(api.Status) {}, Started: func() {},
 			},

@@ -21,10 +21,10 @@ type Checkout struct {
 
 // head returns the commit that the services come from. The images of another stack may come from any.
 func (own Services) head() api.Commit {
-	if own.Head == nil || own.From != nil {
+	if own.From != nil {
 		return api.Commit{}
 	}
-	return own.Head()
+	return own.commit()
 }
 
 // checkOwner refuses to replace or remove what another repository has deployed, and a spec for other processors.
@@ -104,23 +104,6 @@ func (c Checkout) takesOver(last owner.Repository, running, wanted []api.Service
 		return unlike && c.Repository.Differs(last)
 	}
 	return unlike || c.Repository.Differs(last) || c.Attended
-}
-
-// sayRemoved names each running service that a deployment lacks.
-func (d Deploy) sayRemoved(now api.Assigned, wanted []api.Service) {
-	if now.Deployment == nil {
-		return
-	}
-	for _, s := range now.Deployment.Services {
-		switch app := now.Deployment.Apps.Of(s.Name); {
-		case hasService(wanted, s.Name):
-		case app != d.Spec.App:
-			d.Stack.Say("Removing service %s, because %s no longer lists %s. Its data and its releases stay.",
-				s.Name, stacks.AppsKey, app)
-		default:
-			d.Stack.Say("Removing service %s, because the Compose files do not have it. Its data stays.", s.Name)
-		}
-	}
 }
 
 func namesOf(services []api.Service) []string {

@@ -41,6 +41,8 @@ type Redeployment struct {
 	// Incompatible is set if the version of the controllers is the reason, if they do not know a setting, or if they run
 	// another project. It is also set if an image is not available for the nodes' processor.
 	Incompatible error
+	// Older is why a deployment would refuse the files as older than those that run, or nil.
+	Older error
 	// Unknowns are details that the comparison cannot know, one sentence each.
 	Unknowns []string
 	// Missing are the variables and files that this machine lacks. Their values are not compared.
@@ -152,6 +154,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 	r = compare(want, running)
 	r.Running = &running
 	r.Incompatible = cmp.Or(own.checkOwner(spec, running), r.Incompatible)
+	r.Older = own.older(spec, running.Checkout)
 
 	if !clouds.Driver(spec.Provider).Rolls { // there, up replaces outdated nodes
 		if status, err := ops.Ask(ctx, stack.API.Status); err == nil {

@@ -16,8 +16,6 @@ type Removal struct {
 	Named    []string // the user wants these removed in any case
 	Unasked  bool     // the user answers no question, because of --yes or a saved plan
 
-	// Commit returns the one that is checked out. It is nil outside a project.
-	Commit func() owner.Commit
 	// Predates reports whether the checkout has nothing newer than a commit. It is nil outside a project.
 	Predates func(owner.Commit) bool
 }

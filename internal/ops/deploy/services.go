@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/images"
+	"devctl/internal/api/owner"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/etcd/snapshot"
@@ -38,6 +39,10 @@ type Options struct {
 	Only []string
 	// TakeOver allows replacing the services of another project, or those that another repository has deployed as the app.
 	TakeOver bool
+	// AllowOlder allows files that undo a newer commit or a newer secret.
+	AllowOlder bool
+	// AllowDataLoss allows services to leave their volumes and databases without a question, see Deploy.Review.
+	AllowDataLoss bool
 	// Removal says which of the apps that the spec no longer lists may be removed.
 	Removal Removal
 }
@@ -59,8 +64,10 @@ type Services struct {
 	Exports []string
 	// Checkout describes the folder of an app.
 	Checkout Checkout
-	// Head returns the commit that the services come from, for their history. It may be nil.
+	// Head returns the commit that is checked out. It only asks git once. It may be nil.
 	Head func() api.Commit
+	// Order compares that commit with a deployed one. It may be nil.
+	Order func(running api.Commit) owner.Order
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.

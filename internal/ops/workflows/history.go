@@ -2,6 +2,7 @@ package workflows
 
 import (
 	"context"
+	"os/exec"
 	"strings"
 
 	"devctl/api"
@@ -14,43 +15,59 @@ type Folder string
 
 // git returns the output of a command, or "" after an error.
 func (f Folder) git(ctx context.Context, args ...string) string {
-	out, err := child.Output(ctx, "git", append([]string{"-C", string(f)}, args...)...)
+	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", string(f)}, args...)...)
+	cmd.Env = append(cmd.Environ(), "GIT_NO_LAZY_FETCH=1") // a partial clone would ask its remote for a missing commit
+	out, err := child.OutputOf(cmd)
 	if err != nil {
 		return ""
 	}
 	return strings.TrimSuffix(out, "\n")
 }
 
-// Head returns the commit that is checked out.
-func (f Folder) Head(ctx context.Context) owner.Commit {
-	return owner.ParseCommit(f.git(ctx, "log", "-1", "--no-show-signature", "--format=%H@%ct"))
-}
+// Head returns the commit that is checked out, and whether tracked files differ from it.
+func (f Folder) Head(ctx context.Context) api.Commit {
+	changes := make(chan string, 1)
+	go func() { changes <- f.git(ctx, "--no-optional-locks", "status", "--porcelain", "--untracked-files=no") }()
+	head := owner.ParseCommit(f.git(ctx, "log", "-1", "--no-show-signature", "--format=%H@%ct"))
+	dirty := <-changes != ""
 
-// Source returns the same commit for the history of releases, and whether tracked files differ from it.
-func (f Folder) Source(ctx context.Context) api.Commit {
-	hash := f.Head(ctx).Hash()
-	if hash == "" {
+	if head == "" {
 		return api.Commit{}
 	}
-	return api.Commit{Hash: hash, Dirty: f.git(ctx, "--no-optional-locks", "status", "--porcelain", "--untracked-files=no") != ""}
+	return api.Commit{Hash: head.Hash(), Dirty: dirty, Time: head.Time().UTC()}
+}
+
+// Order compares the folder's head with another commit. It fetches nothing: if the clone is shallow or lacks that
+// commit, their times decide.
+func (f Folder) Order(ctx context.Context, head, other api.Commit) owner.Order {
+	if head.Hash == "" || other.Hash == "" {
+		return owner.Unordered
+	}
+	if head.Hash == other.Hash {
+		return owner.Contains
+	}
+
+	switch common := f.git(ctx, "merge-base", "--end-of-options", head.Hash, other.Hash); {
+	case common == other.Hash:
+		return owner.Contains
+	case common == head.Hash:
+		return owner.Behind
+	case common != "":
+		return owner.Diverged
+	case !head.Time.After(other.Time):
+		return owner.Earlier
+	case f.git(ctx, "rev-parse", "--is-shallow-repository") == "false":
+		return owner.Diverged
+	}
+	return owner.Unordered
 }
 
 // Predates reports whether the folder is known to have nothing newer than a commit: it lacks that one, or it is that
 // one with unchanged specs.
-func (f Folder) Predates(ctx context.Context, last owner.Commit) bool {
-	head := f.Head(ctx)
-	if head == "" || last == "" {
-		return false
-	}
-	if head == last {
+func (f Folder) Predates(ctx context.Context, head api.Commit, last owner.Commit) bool {
+	if head.Hash != "" && head.Hash == last.Hash() {
 		return f.git(ctx, "status", "--porcelain", "--ignored", "--", ":(glob)**/Pulumi*.y*ml") == ""
 	}
-
-	switch common := f.git(ctx, "merge-base", head.Hash(), last.Hash()); common {
-	case last.Hash():
-		return false
-	case "": // the clone is shallow, or lacks the commit
-		return !head.Time().After(last.Time())
-	}
-	return true
+	order := f.Order(ctx, head, api.Commit{Hash: last.Hash(), Time: last.Time()})
+	return order != owner.Contains && order != owner.Unordered
 }

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/api/owner"
 	"devctl/internal/ops/workflows"
 	"devctl/test/program"
 )
 
-func TestSource(t *testing.T) {
+func TestHead(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	git := func(args ...string) string {
@@ -23,8 +24,9 @@ func TestSource(t *testing.T) {
 		}
 	}
 	expect := func(when string, want api.Commit) {
-		if got := workflows.Folder(dir).Source(t.Context()); got != want {
-			t.Errorf("%s: got %q, want %q", when, got, want)
+		got := workflows.Folder(dir).Head(t.Context())
+		if got.String() != want.String() || got.Hash != want.Hash || got.Time.IsZero() != (want.Hash == "") {
+			t.Errorf("%s: got %q from %s, want %q", when, got, got.Time, want)
 		}
 	}
 
@@ -40,4 +42,51 @@ func TestSource(t *testing.T) {
 
 	write("compose.yaml", "second")
 	expect("with a changed file", api.Commit{Hash: hash, Dirty: true})
+}
+
+func TestOrder(t *testing.T) {
+	t.Parallel()
+	origin := t.TempDir()
+	git := func(args ...string) { program.Must(t, "git", append([]string{"-C", origin}, args...)...) }
+	commit := func(branch, day string) api.Commit {
+		git("checkout", "-b", branch)
+		program.Must(t, "env", "GIT_COMMITTER_DATE=2026-01-"+day+"T12:00:00Z", "git", "-C", origin,
+			"-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--allow-empty", "--message="+branch)
+		return workflows.Folder(origin).Head(t.Context())
+	}
+	git("init")
+	first := commit("first", "01")
+	second := commit("second", "02")
+	commit("third", "03")
+	skewed := commit("skewed", "01") // its author's clock is wrong
+	git("checkout", "first")
+	commit("side", "04")
+
+	for name, tc := range map[string]struct {
+		branch, clone string
+		running       api.Commit
+		want          owner.Order
+	}{
+		"the same":                       {"second", "--depth=1", second, owner.Contains},
+		"newer":                          {"third", "--single-branch", first, owner.Contains},
+		"older":                          {"first", "--no-single-branch", second, owner.Behind},
+		"older, whatever the clocks say": {"third", "--no-single-branch", skewed, owner.Behind},
+		"older, and not fetched":         {"first", "--single-branch", second, owner.Earlier},
+		"older, and shallow":             {"first", "--depth=2", second, owner.Earlier},
+		"newer, and shallow":             {"third", "--depth=1", first, owner.Unordered},
+		"another branch":                 {"side", "--no-single-branch", second, owner.Diverged},
+		"another branch, not fetched":    {"side", "--single-branch", second, owner.Diverged},
+		"shallow, without a time":        {"first", "--depth=1", api.Commit{Hash: second.Hash}, owner.Unordered},
+		"nothing is known":               {"first", "--depth=1", api.Commit{}, owner.Unordered},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			program.Must(t, "git", "clone", "--branch="+tc.branch, tc.clone, "file://"+origin, dir)
+			clone := workflows.Folder(dir)
+			if got := clone.Order(t.Context(), clone.Head(t.Context()), tc.running); got != tc.want {
+				t.Errorf("got %d, want %d", got, tc.want)
+			}
+		})
+	}
 }

@@ -175,3 +175,24 @@ func TestRemoteURL(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARunByHandPassesTheGuards(t *testing.T) {
+	t.Parallel()
+	type workflow struct {
+		On struct {
+			ByHand struct {
+				Inputs map[string]struct{ Type, Default string }
+			} `yaml:"workflow_dispatch"`
+		}
+		Env map[string]string
+	}
+	for _, template := range []string{"deploy.yml", "app-deploy.yml"} {
+		file := decode[workflow](t, template)
+		for variable, name := range map[string]string{"DEVCTL_ALLOW_DATA_LOSS": "allow-data-loss", "DEVCTL_ALLOW_OLDER": "allow-older"} {
+			input := file.On.ByHand.Inputs[name]
+			if input.Type != "boolean" || input.Default != "" || file.Env[variable] != "${{ inputs."+name+" }}" {
+				t.Errorf("%s: %s is %q, from the input %+v", template, variable, file.Env[variable], input)
+			}
+		}
+	}
+}

@@ -66,7 +66,8 @@ func newLab(t *testing.T, provider string) *Lab {
 	}
 	home := t.TempDir()
 	l.Home = home
-	l.Env = append(inherited("PATH", "TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE"), "HOME="+home, "DEVCTL_HOME="+home, "DEVCTL_STACK="+Stack, "DEVCTL_YES=true")
+	l.Env = append(inherited("PATH", "TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE"), "HOME="+home, "DEVCTL_HOME="+home, "DEVCTL_STACK="+Stack)
+	l.Env = append(l.Env, confirmed...)
 	l.installProvider(home, provider)
 	key, agent := l.StartAgent(Stack)
 	l.SSHKey, l.Env = key, append(l.Env, agent)
@@ -202,3 +203,6 @@ func (l *Lab) saveJournals() {
 		}
 	}
 }
+
+// confirmed answers devctl's questions. The steps of a rehearsal share a stack, and replace each other's services.
+var confirmed = []string{"DEVCTL_YES=true", "DEVCTL_ALLOW_DATA_LOSS=true"}

@@ -38,7 +38,8 @@ func RunServers(t *testing.T, rehearse func(*Servers)) {
 	l := &Lab{T: t, Whole: t, Net: network.New(t, noZone), Store: store.New(), Dir: filepath.Join(t.TempDir(), "shop")}
 	l.Env = inherited("TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE", "DEVCTL_NO_DOWNLOADS")
 	lan := l.AddServers()
-	l.Env = append(l.Env, "HOME="+lan.Home, "DEVCTL_HOME="+lan.Home+"/devctl", "DEVCTL_YES=true")
+	l.Env = append(l.Env, "HOME="+lan.Home, "DEVCTL_HOME="+lan.Home+"/devctl")
+	l.Env = append(l.Env, confirmed...)
 	rehearse(lan)
 }
 

@@ -5,7 +5,7 @@ on:
   push:
     branches:
       - [[printf "%q" .Branch]]
-  workflow_dispatch:
+  [[template "by-hand"]]
 permissions: {}
 jobs:
   staging:

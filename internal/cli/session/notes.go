@@ -1,0 +1,71 @@
+package session
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/base/jsonfile"
+	"devctl/internal/base/lists"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/stacks"
+)
+
+// SayNotes says which keys of the stack's Compose files devctl adapts, and warns of likely mistakes.
+func (s *Session) SayNotes(spec *stacks.Spec) { s.sayNotes(spec, nil) }
+
+// SayNewNotes is SayNotes without the notes of the last deployment from this machine, unless all is set. Call
+// deployed once this deployment has worked.
+func (s *Session) SayNewNotes(spec *stacks.Spec, all bool) (deployed func()) {
+	record, err := s.Record(spec.Stack)
+	if err != nil { // the deployment reports it
+		s.SayNotes(spec)
+		return func() {}
+	}
+	file := record + ".notes"
+
+	var known []string
+	if !all {
+		_ = jsonfile.Read(file, &known) // there may be none
+	}
+	present := s.sayNotes(spec, known)
+
+	return func() {
+		if !slices.Equal(present, known) && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
+			_ = jsonfile.Write(file, present) // at worst, the notes are repeated
+		}
+	}
+}
+
+// noteID stays the same if a note moves to another line. It does not reveal the values in the note.
+func noteID(note stacks.Problem) string { return api.HashOf(note.Path + "\n" + note.Message)[:16] }
+
+// sayNotes prints the warnings, and the notes whose IDs are not known. It returns the IDs of all notes.
+func (s *Session) sayNotes(spec *stacks.Spec, known []string) []string {
+	var ids []string
+	interrupted := ops.Abandonable(s.Interrupted, func() error {
+		notes, warnings := compose.Remarks(spec, s.Environ())
+		notes = append(notes, spec.Notes()...)
+		if spec.Facts().Firewall {
+			notes = append(notes, compose.WithServices(*spec, s.Environ()).ClosedPortNotes()...)
+		}
+		ids = lists.Map(notes, noteID)
+
+		notes = lists.Filter(notes, func(note stacks.Problem) bool { return !slices.Contains(known, noteID(note)) })
+		for _, line := range stacks.Summarize(notes) {
+			s.Say("%s%s", s.ErrStyle().Faint("note: "), line)
+		}
+
+		s.Warn(warnings)
+		s.Warn(spec.UnfitMachines())
+		s.Warn(append(spec.OpenToAll(), compose.UnusedPorts(*spec, s.Environ())...))
+		s.Warn(s.risks(spec))
+		return nil
+	})
+	if interrupted != nil { // the command's next step reports it
+		return known
+	}
+	return ids
+}

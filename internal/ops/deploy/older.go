@@ -1,0 +1,115 @@
+package deploy
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/owner"
+	"devctl/internal/base/lists"
+	"devctl/internal/base/secretfile"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// commit returns the one that is checked out, or the zero value.
+func (own Services) commit() api.Commit {
+	if own.Head == nil {
+		return api.Commit{}
+	}
+	return own.Head()
+}
+
+// checkout says how new the files of a deployment are.
+func (own Services) checkout(spec *stacks.Spec) *api.Checkout {
+	checkout := &api.Checkout{Commit: own.commit(), Secrets: map[string]time.Time{}}
+	file, _ := secretfile.Read(spec.SecretsFile()) // the reader of the Compose files reports errors
+	for name, entry := range file.Entries {
+		checkout.Secrets[name] = entry.Set
+	}
+	return checkout
+}
+
+// checkNotOlder refuses files that would undo a newer commit or a newer secret. It warns of other work that they replace.
+func (d Deploy) checkNotOlder(running api.Checkout) error {
+	order := d.Services.orderTo(running.Commit)
+	if err := d.Services.refuseOlder(d.Spec, running, order); err != nil {
+		return fmt.Errorf("nothing was deployed: %w", err)
+	}
+
+	switch {
+	case running.Colleague == "":
+	case order == owner.Diverged:
+		d.Stack.Say("warning: this replaces commit %s of %s, which this checkout lacks.", running.Commit, running.Colleague)
+	case running.Commit.Dirty:
+		d.Stack.Say("warning: this replaces the uncommitted changes that %s has deployed.", running.Colleague)
+	}
+	return nil
+}
+
+// older returns the error with which a deployment would refuse the files as too old, or nil.
+func (own Services) older(spec *stacks.Spec, running api.Checkout) error {
+	return own.refuseOlder(spec, running, own.orderTo(running.Commit))
+}
+
+func (own Services) orderTo(running api.Commit) owner.Order {
+	if own.Order == nil {
+		return owner.Unordered
+	}
+	return own.Order(running)
+}
+
+func (own Services) refuseOlder(spec *stacks.Spec, running api.Checkout, order owner.Order) error {
+	if own.AllowOlder || own.TakeOver { // another repository has other commits and secrets
+		return nil
+	}
+	const allow = "add --allow-older to deploy or up (in CI, set DEVCTL_ALLOW_OLDER=true)"
+	by := ""
+	if running.Colleague != "" {
+		by = ", deployed by " + running.Colleague
+	}
+
+	if order == owner.Behind || order == owner.Earlier {
+		err := fmt.Errorf("stack %q runs the newer commit %s%s, and this checkout is at %s", spec.Stack, running.Commit, by, own.commit())
+		return ops.WithNext(err, "get that commit with `git pull`; to go back, use %s, or "+allow, "rollback")
+	}
+
+	if names := undoneSecrets(spec.SecretsFile(), running.Secrets); len(names) > 0 {
+		err := fmt.Errorf("stack %q runs a newer value of %s%s, and %s lacks it",
+			spec.Stack, strings.Join(names, ", "), by, spec.SecretsFile())
+		return ops.WithNext(err, "get the latest version of that file, which may not be committed yet; to undo the change, "+allow)
+	}
+	return nil
+}
+
+// undoneSecrets returns the variables that were deployed with a later value than a file has. A variable that it lacks
+// counts if it was set after the file's last change. Otherwise, the user has deleted it.
+func undoneSecrets(path string, deployed map[string]time.Time) []string {
+	file, err := secretfile.Read(path)
+	if err != nil { // the reader of the Compose files reports it
+		return nil
+	}
+
+	changed := lastChange(path)
+	return lists.Filter(slices.Sorted(maps.Keys(deployed)), func(name string) bool {
+		if entry, found := file.Entries[name]; found {
+			return deployed[name].After(entry.Set)
+		}
+		return deployed[name].After(changed)
+	})
+}
+
+// lastChange returns when a file was last written. For a missing one, it returns when its folder has last changed.
+func lastChange(path string) time.Time {
+	for _, name := range []string{path, filepath.Dir(path)} {
+		if info, err := os.Stat(name); err == nil {
+			return info.ModTime()
+		}
+	}
+	return time.Time{}
+}
