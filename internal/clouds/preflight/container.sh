@@ -35,10 +35,11 @@ fi
 
 mkdir -m 755 root root/usr
 for folder in bin lib lib64; do ln -s usr/$folder root/$folder; done
+printf %s "$inside" >root/trial # some versions of systemd-run replace variables in their arguments
 : >said
 systemd-run --scope --unit="$name.scope" --quiet --collect --property=Delegate=yes --property=RuntimeMaxSec=300 $limits \
 	podman run --rm --name="$name" --log-driver=none --publish=127.0.0.1::8080 --volume=/usr:/usr:ro "$@" \
-	--rootfs "$dir/root" /bin/sh -c "$inside" >said 2>&1 </dev/null &
+	--rootfs "$dir/root" /bin/sh /trial >said 2>&1 </dev/null &
 container=$!
 
 # await SECONDS TEXT waits until the container has said the text.

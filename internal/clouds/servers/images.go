@@ -41,10 +41,15 @@ func (u *update) sendImages(ctx context.Context, s Server) error {
 	return track(ctx, s, partImages, wanted, func() error { return u.Cloud.Images(ctx, s, u.Group.Images, u.log) })
 }
 
-// loadScript loads images in the background, one after the other, because they share layers. systemd turns $$ into $.
-const loadScript = `systemd-run --quiet --collect --unit=devctl-load-ahead --property=RuntimeMaxSec=1h \
-	--property=PartOf=` + units.AgentName + ` --setenv=` + units.KeyImages + `=` + api.BucketImages + ` \
-	/bin/sh -c 'for ref; do ` + units.KeyImage + `=$$ref ` + api.Daemon + ` image; done' devctl "$@"`
+// loadScript loads images in the background, one after the other, because they share layers. Each has its own unit, because
+// systemd 252 garbles a script in a transient unit when it reloads.
+const loadScript = `n=0
+for ref; do
+	before=devctl-load-ahead-$n.service n=$((n + 1))
+	systemd-run --quiet --collect --no-block --unit=devctl-load-ahead-$n --service-type=oneshot --property=After=$before \
+		--property=TimeoutStartSec=1h --property=PartOf=` + units.AgentName + ` \
+		--setenv=` + units.KeyImages + `=` + api.BucketImages + ` --setenv=` + units.KeyImage + `="$ref" ` + api.Daemon + ` image
+done`
 
 // loadAhead starts to load the large images that the spec asks for, such as PostgreSQL's, before the deployment.
 func loadAhead(ctx context.Context, s Server, refs []string) {
