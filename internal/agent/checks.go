@@ -11,11 +11,13 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/liveness"
+	"devctl/internal/base/wake"
 )
 
 const (
 	firstChecks = time.Second
-	// checkHurry is the time between two checks of an instance that starts, because others wait for it.
+	// checkHurry is the longest time between two checks of an instance that starts, because others wait for it. Failures
+	// count no more often than this.
 	checkHurry = 500 * time.Millisecond
 	// minGrace and maxGrace limit how long an instance may fail after a restart, until it starts once more.
 	minGrace = 2 * time.Minute
@@ -40,11 +42,13 @@ type checked struct {
 	hash     string // of the assignment
 	ofSite   bool   // a host leads to its port
 	stop     context.CancelFunc
-	begins   chan struct{} // holds one value when the instance starts
+	begins   wake.Signal   // its unit has started
 	known    chan struct{} // closed after the first result
 	down     time.Time     // when its unit was last seen not to run
+	up       time.Time     // since when its unit runs, or zero
 	healthy  bool
-	failures int // in a row
+	failures int       // in a row
+	counted  time.Time // when the last of them was asked
 	problem  string
 	// grace is how long after restarted it starts once more. It is 0 unless the instance has failed or ended after it worked.
 	grace     time.Duration
@@ -83,7 +87,7 @@ func (c *checks) begin(ctx context.Context, desired map[string]api.Assignment) [
 			c.all = map[string]*checked{}
 		}
 		ctx, stop := context.WithCancel(ctx)
-		k := &checked{URLCheck: *a.Check, hash: a.Hash, stop: stop, begins: make(chan struct{}, 1), known: make(chan struct{})}
+		k := &checked{URLCheck: *a.Check, hash: a.Hash, stop: stop, begins: wake.New(), known: make(chan struct{})}
 		k.ofSite = checksSite(a)
 		c.all[unit] = k
 		go c.run(ctx, unit, k)
@@ -118,7 +122,7 @@ func (c *checks) run(ctx context.Context, unit string, check *checked) {
 		again, starting := c.note(check, asked, err)
 		markKnown()
 		if starting {
-			pause = min(pause, checkHurry)
+			pause = min(pause, c.hurry(check))
 		}
 		if again && ctx.Err() == nil {
 			c.log.Warn("starting an instance again, because its check fails", "unit", unit, "problem", check.problem)
@@ -128,6 +132,17 @@ func (c *checks) run(ctx context.Context, unit string, check *checked) {
 		}
 		timer.Reset(pause)
 	}
+}
+
+// hurry returns the time until the next check of an instance that starts. The unit itself asks twice as often, so its ready
+// ports are open when the agent calls it ready.
+func (c *checks) hurry(check *checked) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if check.up.IsZero() {
+		return checkHurry
+	}
+	return min(2*liveness.StartPause(time.Since(check.up)), checkHurry)
 }
 
 // checksSite reports whether a host leads to the port of an assignment's check.
@@ -170,7 +185,10 @@ func (c *checks) note(check *checked, asked time.Time, err error) (again, starti
 		return false, false
 	}
 
-	check.failures++
+	if check.healthy || asked.Sub(check.counted) >= min(check.Interval, checkHurry) {
+		check.failures++
+		check.counted = asked
+	}
 	check.problem = err.Error()
 	graceOver := check.grace > 0 && asked.Sub(check.restarted) > check.grace
 	again = check.failures >= check.Tolerance && (check.healthy || graceOver)
@@ -195,23 +213,23 @@ func (c *checks) judge(unit string, state unitState) (after unitState, problem s
 		if check.healthy {
 			check.healthy = false
 			check.grace = minGrace
-			select {
-			case check.begins <- struct{}{}:
-			default:
-			}
 		}
+		check.up = time.Time{}
 		check.failures = 0
 		check.down = time.Now()
 		check.restarted = time.Now()
 		return state, ""
 	case check.healthy:
 		return state, ""
-	case check.failures < check.Tolerance:
-		state.Active = "activating"
-		state.Sub = "check"
-	default:
+	case check.up.IsZero():
+		check.up = time.Now()
+		check.begins.Send()
+	}
+
+	state.Active = "activating"
+	state.Sub = "check"
+	if check.failures >= check.Tolerance {
 		state.Active = "failed"
-		state.Sub = "check"
 	}
 	return state, check.problem
 }

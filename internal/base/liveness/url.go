@@ -50,6 +50,12 @@ func (p Page) Fetch(ctx context.Context) error {
 	return nil
 }
 
+// StartPause returns the time between two attempts to reach a server that has been starting for this long. So the wait adds little
+// to its start, and a slow one gets few requests.
+func StartPause(age time.Duration) time.Duration {
+	return min(max(10*time.Millisecond, age/50), 200*time.Millisecond)
+}
+
 // judge returns what is wrong with an answer.
 func (p Page) judge(response *http.Response) error {
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))

@@ -13,9 +13,6 @@ import (
 	"devctl/internal/kinds/services/routes"
 )
 
-// awaitPause is shorter than the pause between the agent's first checks. So a port is open when the agent calls its instance ready.
-const awaitPause = 200 * time.Millisecond
-
 func awaitURL(ctx context.Context, c kind.Call) error {
 	return awaitPage(ctx, liveness.Page{URL: c.Args[0], Expect: c.Args[1]})
 }
@@ -26,8 +23,8 @@ func awaitVisit(ctx context.Context, c kind.Call) error {
 
 // awaitPage returns when a page first answers as expected. It stays silent, because the agent reports why a check fails.
 func awaitPage(ctx context.Context, page liveness.Page) error {
-	for page.Fetch(ctx) != nil {
-		if err := backoff.Sleep(ctx, awaitPause); err != nil {
+	for begun := time.Now(); page.Fetch(ctx) != nil; {
+		if err := backoff.Sleep(ctx, liveness.StartPause(time.Since(begun))); err != nil {
 			return err
 		}
 	}
@@ -39,13 +36,13 @@ func awaitPage(ctx context.Context, page liveness.Page) error {
 func awaitPort(ctx context.Context, c kind.Call) error {
 	own := strings.Split(c.Args[0], ",")
 	var asked time.Time
-	for !listens(ctx, own) && !crashed() {
+	for begun := time.Now(); !listens(ctx, own) && !crashed(); {
 		if time.Since(asked) > 5*time.Second {
 			if asked = time.Now(); !listens(ctx, routes.Neighbours(own)) {
 				break
 			}
 		}
-		if err := backoff.Sleep(ctx, awaitPause); err != nil {
+		if err := backoff.Sleep(ctx, liveness.StartPause(time.Since(begun))); err != nil {
 			return err
 		}
 	}
