@@ -92,6 +92,8 @@ type NodeRecord struct {
 	Crowded []string `json:"crowded,omitempty"`
 	// OutOfMemory are the services of which the kernel has recently killed processes.
 	OutOfMemory []MemoryKills `json:"outOfMemory,omitempty"`
+	// StalledChecks are the units of some instances whose health check is overdue, and gives no result.
+	StalledChecks []string `json:"stalledChecks,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.
 	Repairs []Repair `json:"repairs,omitempty"`
 	// Logs is only set while the node ships its logs.

@@ -267,6 +267,8 @@ type HealthCheck struct {
 	Timeout     time.Duration `json:"timeout"`
 	Retries     int           `json:"retries"`     // failures in a row until the container is replaced
 	StartPeriod time.Duration `json:"startPeriod"` // failures during this time do not count
+	// StartInterval is the time between two checks until the first one passes. If it is 0, the node chooses.
+	StartInterval time.Duration `json:"startInterval,omitempty"`
 }
 
 // URLCheck is a URL that a service answers while it works. The agent fetches it, which costs far less than a program in the

@@ -11,6 +11,7 @@ import (
 type CheckUse struct {
 	Off                            bool
 	Interval, Timeout, StartPeriod time.Duration
+	StartInterval                  time.Duration
 	Retries                        int
 }
 
@@ -26,8 +27,11 @@ func (u CheckUse) Apply(own *api.HealthCheck) *api.HealthCheck {
 		return nil
 	}
 	return &api.HealthCheck{
-		Command: own.Command, Retries: cmp.Or(u.Retries, own.Retries, CheckRetries), StartPeriod: cmp.Or(u.StartPeriod, own.StartPeriod),
-		Interval: max(time.Second, cmp.Or(u.Interval, own.Interval, CheckInterval)),
-		Timeout:  max(time.Second, cmp.Or(u.Timeout, own.Timeout, CheckInterval)),
+		Command:       own.Command,
+		Retries:       cmp.Or(u.Retries, own.Retries, CheckRetries),
+		StartPeriod:   cmp.Or(u.StartPeriod, own.StartPeriod),
+		StartInterval: cmp.Or(u.StartInterval, own.StartInterval),
+		Interval:      max(time.Second, cmp.Or(u.Interval, own.Interval, CheckInterval)),
+		Timeout:       max(time.Second, cmp.Or(u.Timeout, own.Timeout, CheckInterval)),
 	}
 }

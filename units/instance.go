@@ -42,7 +42,7 @@ func InstanceName(s api.Service, number int) string {
 	if s.StartFirst {
 		// A new devctl may start the same service in another way.
 		text := fmt.Append(ofInstances(s),
-			Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance, sharedRules)
+			Slice(s.Name), containerOptions(s, "", 0), awaitHealth(s.Health).String(), removeInstance, sharedRules)
 		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))
 	}
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
@@ -117,7 +117,7 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 			quoted("--hostname=" + cmp.Or(s.Network.Hostname, fmt.Sprint(s.Name, "-", reach.Number))),
 		},
 		publishing,
-		unitOptions(s, name, s.Health),
+		unitOptions(s, name),
 	)
 
 	unit := run(options, s.Image, quotedAll(s.Command), s.StopGrace)
@@ -125,6 +125,7 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 	unit.Documentation = podmanRunManual
 	unit.wants = append(unit.wants, prerequisites(s)...)
 	unit.StartPre = prepareInstance(s, name, published)
+	unit.StartPost = awaitHealth(s.Health)
 	unit.StartTimeout = "infinity" // until it is healthy
 	unit.stopPost = removeInstance
 	output := []setting{{"StandardOutput", "null"}, {"StandardError", "journal"}} // podman prints the ID and the name
@@ -135,9 +136,6 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 		unit = fenced(unit)
 	case len(reach.Ports) > 0:
 		unit = balanced(unit, s, address, reach)
-	}
-	if s.Health != nil {
-		unit = checked(unit, *s.Health, len(s.Volumes) > 0)
 	}
 	return unit.Unit(name)
 }

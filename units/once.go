@@ -25,7 +25,7 @@ func Once(s api.Service, unit string, number uint16, terminal bool, argv []strin
 	if prepare := createTexts(s.Process, unit) + prepareVolumes(s); prepare != "" {
 		out = append([]string{"/bin/sh", "-c", prepare + `exec "$@"`, "sh"}, out...)
 	}
-	command := slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv)
+	command := slices.Concat(out, containerOptions(s, unit, number), []string{noHealthCheck, s.Image}, argv)
 	return scoped(quotas(s), command)
 }
 

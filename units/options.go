@@ -36,11 +36,11 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 }
 
 // unitOptions returns the last options for the container of a service's unit, quoted for systemd.
-func unitOptions(s api.Service, unit string, health *api.HealthCheck) []string {
+func unitOptions(s api.Service, unit string) []string {
 	return slices.Concat(
 		[]string{"--stop-timeout=" + strconv.Itoa(s.StopGrace)},
 		quotedAll(containerOptions(s, unit, 0)),
-		quotedAll(healthOptions(health)),
+		[]string{noHealthCheck},
 		streamOptions(s.Process),
 	)
 }
@@ -95,21 +95,8 @@ func (o *options) addProgram(s api.Service) {
 	o.add("--cap-drop", s.CapDrop...)
 }
 
-func healthOptions(h *api.HealthCheck) []string {
-	if h == nil {
-		return []string{"--no-healthcheck"} // the image may have one of its own
-	}
-
-	command := list(h.Command)
-	if len(h.Command) == 1 { // podman would give a list of one word to a shell, which the image may lack
-		command = "CMD " + h.Command[0]
-	}
-	return []string{
-		"--health-cmd=" + command, "--health-interval=disable", "--health-timeout=" + h.Timeout.String(),
-		"--health-retries=" + strconv.Itoa(h.Retries), "--health-start-period=" + h.StartPeriod.String(),
-		"--health-on-failure=kill", // systemd starts another container
-	}
-}
+// noHealthCheck keeps podman from running the HEALTHCHECK of an image. devctld runs all checks.
+const noHealthCheck = "--no-healthcheck"
 
 // list returns a list of words as podman expects it in one option.
 func list(words []string) string {

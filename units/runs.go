@@ -65,7 +65,7 @@ func Run(s api.Service, number int64, hold bool) Unit {
 func runUnlessEnded(s api.Service, unit string) Command {
 	hostname := quoted("--hostname=" + cmp.Or(s.Network.Hostname, s.Name))
 	options := []string{"--pull=never", "--cgroups=" + cgroups, "--log-driver=none", hostname}
-	container := podmanRun(append(options, unitOptions(s, unit, nil)...), s.Image, quotedAll(s.Command))
+	container := podmanRun(append(options, unitOptions(s, unit)...), s.Image, quotedAll(s.Command))
 	return append(shell(`[ -s "$$0" ] || { "$$@" && echo ended >"$$0"; }`, Config(unit, EndedFile)), container...)
 }
 

@@ -148,6 +148,7 @@ func (a *agent) runParts(ctx context.Context, owned map[string]applied, certific
 	g.Go(func() error { return a.followAssignments(ctx, desired) })
 	g.Go(func() error { return a.newReconciler(node, owned).run(ctx, desired) })
 	g.Go(func() error { return a.restartHung(ctx, clientTLS) })
+	g.Go(func() error { return a.healthScheduler().Run(ctx) })
 
 	// Look after the machine.
 	if a.Platform.Facts().ImageArchives {

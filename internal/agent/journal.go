@@ -29,7 +29,7 @@ func journal(ctx context.Context, unit string) (string, error) {
 }
 
 // noise matches messages about every failure, which never contain the reason.
-var noise = regexp.MustCompile(`: Failed with result '[a-z-]+'\.$|^level=WARN msg="failed soon after its start"|^Failed to stop health-` +
+var noise = regexp.MustCompile(`: Failed with result '[a-z-]+'\.$|^level=WARN msg="failed soon after its start"` +
 	`|\.service: (Killing process|Found left-over process) |^This usually indicates unclean termination`)
 
 // outcome matches what systemd says after a program has given its reason. A signal is a reason of its own.

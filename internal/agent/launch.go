@@ -14,16 +14,28 @@ const launchedStop = 15 * time.Minute
 
 // launch implements kind.Node.Launch. The unit outlives the agent, and only its first process gets a signal to stop.
 func (s *systemd) launch(ctx context.Context, unit string, argv ...string) error {
+	return s.startTransient(ctx, unit, argv,
+		dbus.Property{Name: "KillMode", Value: godbus.MakeVariant("mixed")},
+		timeProperty("TimeoutStopUSec", launchedStop),
+	)
+}
+
+// startTransient runs a program in a unit without a file, unless that unit still runs. argv must not have a script: systemd 252
+// garbles characters such as ; when it reloads.
+func (s *systemd) startTransient(ctx context.Context, unit string, argv []string, properties ...dbus.Property) error {
+	properties = append(properties,
+		dbus.PropExecStart(argv, false),
+		dbus.Property{Name: "CollectMode", Value: godbus.MakeVariant("inactive-or-failed")},
+	)
 	return s.call(ctx, "start "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		_, err := c.StartTransientUnitContext(ctx, unit, "fail", []dbus.Property{
-			dbus.PropExecStart(argv, false),
-			{Name: "KillMode", Value: godbus.MakeVariant("mixed")},
-			{Name: "TimeoutStopUSec", Value: godbus.MakeVariant(uint64(launchedStop.Microseconds()))},
-			{Name: "CollectMode", Value: godbus.MakeVariant("inactive-or-failed")},
-		}, nil)
+		_, err := c.StartTransientUnitContext(ctx, unit, "fail", properties, nil)
 		if refusal, ok := errors.AsType[godbus.Error](err); ok && refusal.Name == "org.freedesktop.systemd1.UnitExists" {
 			return nil
 		}
 		return err
 	})
+}
+
+func timeProperty(name string, value time.Duration) dbus.Property {
+	return dbus.Property{Name: name, Value: godbus.MakeVariant(uint64(value.Microseconds()))}
 }

@@ -24,6 +24,7 @@ type programEnd struct {
 	kills                cgroups.Kills
 	memoryLimit          uint64 // math.MaxUint64 if it has none
 	timeLimit            time.Duration
+	failedChecks         int // in a row, if its health check has killed it
 }
 
 func endOf(unit string, ran time.Duration, get getter, properties map[string]any) programEnd {
@@ -47,6 +48,10 @@ func (e programEnd) cause() string {
 	const killed = "137" // podman's exit code for SIGKILL
 	ran := max(e.ran.Round(time.Second), time.Second)
 	switch {
+	case e.failedChecks == 1:
+		return fmt.Sprintf("was killed after %s, because its health check failed", ran)
+	case e.failedChecks > 1:
+		return fmt.Sprintf("was killed after %s, because its health check failed %d times in a row", ran, e.failedChecks)
 	case e.kills.Count > 0 && e.memoryLimit != math.MaxUint64:
 		return fmt.Sprintf("ran out of memory after %s: its limit is %d MiB (mem_limit)", ran, e.memoryLimit>>20)
 	case e.kills.Count > 0:

@@ -17,6 +17,9 @@ func TestCauseOfAnEnd(t *testing.T) {
 		"could not start":                                              {result: "exit-code"},
 		"ran out of memory after 6s: its limit is 80 MiB (mem_limit)":  {kills: cgroups.Kills{Count: 1}, memoryLimit: 80 << 20},
 		"ran out of memory after 6s: its node has none left":           {kills: cgroups.Kills{Count: 1}, memoryLimit: math.MaxUint64},
+		"was killed after 6s, because its health check failed 3 times in a row": {
+			code: "exited", status: "137", failedChecks: 3,
+		},
 		"was stopped at its time limit of 5s (x-devctl.timeout)": {
 			unit: "app-migrate_run-1.service", result: "timeout", timeLimit: 5 * time.Second,
 		},

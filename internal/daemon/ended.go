@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/api"
+	"devctl/internal/agent/healthcheck"
 	"devctl/internal/agent/readiness"
 	"devctl/units"
 )
@@ -37,6 +38,8 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	if succeeded && !units.IsFromCompose(unit) {
 		return nil
 	}
+	failedChecks := healthcheck.OfNode.End(unit)
+
 	ctx, cancel := context.WithTimeout(ctx, endedTimeout)
 	defer cancel()
 	systemd, err := dbus.NewSystemdConnectionContext(ctx)
@@ -66,7 +69,9 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	}
 	ran := time.Duration(now.Nano()) - time.Duration(started)*time.Microsecond
 	ofService := units.IsFromCompose(unit) || units.IsRun(unit)
-	if err := noteEnd(endOf(unit, ran, get, properties), ofService); err != nil {
+	end := endOf(unit, ran, get, properties)
+	end.failedChecks = failedChecks
+	if err := noteEnd(end, ofService); err != nil {
 		log.Warn("cannot note why the program has ended", "error", err)
 	}
 

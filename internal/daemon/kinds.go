@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/execd"
+	"devctl/internal/agent/healthcheck"
 	"devctl/internal/agent/sshd"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
@@ -17,6 +18,7 @@ import (
 // unitCommands returns the commands that the units of all kinds of services run.
 func unitCommands() []kind.Command {
 	all := append(slices.Clone(copyCommands), sshd.Command, execd.Command)
+	all = append(all, healthcheck.Commands...)
 	for _, k := range kinds.All {
 		all = append(all, k.Commands...)
 	}

@@ -81,4 +81,6 @@ func TestInit(t *testing.T) {
 		t.Errorf("100 processes have started: %+v", r)
 	}
 	s.must(t, "preview", "--offline", "--detailed-exitcode")
+
+	s.step(t, "health checks keep running", healthChecksKeepRunning)
 }

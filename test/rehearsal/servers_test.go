@@ -49,6 +49,7 @@ func TestServersGrow(t *testing.T) {
 			s.step("restart", s.restartOnlyPrimary),
 			s.step("closed-link", s.refuseClosedLink),
 			s.busyStep("grow", func() { s.failsNothing("the growth", s.grow) }),
+			s.busyStep("health", s.breakHealthChecks),
 			s.busyStep("mistakes", s.makeMistakes),
 			s.step("scan-three", func() { s.scan("main-2") }),
 			s.busyStep("add", s.addFourth),

@@ -44,7 +44,7 @@ func timestamp(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.
 
 // noise matches what podman, systemd and devctld write into the log of a service.
 var noise = regexp.MustCompile(`^time="[^"]+" level=warning |^level=WARN msg="the program has ended"` +
-	`|^Failed to stop health-|^open pidfd: No such process$|^app-\S+_run-\d+$`)
+	`|^open pidfd: No such process$|^app-\S+_run-\d+$`)
 
 // parseOutput returns the lines of one attempt, from journal entries that start with the newest.
 func parseOutput(entries []byte, invocation string) (lines []string) {

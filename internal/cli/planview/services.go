@@ -153,6 +153,9 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 			if h := s.Health; h != nil {
 				set("healthcheck.test", fmt.Sprintf("%q", h.Command))
 				set("healthcheck", fmt.Sprintf("interval %v, timeout %v, retries %d, start_period %v", h.Interval, h.Timeout, h.Retries, h.StartPeriod))
+				if h.StartInterval != 0 {
+					set("healthcheck.start_interval", h.StartInterval.String())
+				}
 			}
 			s.Files, s.Health, s.Front.ErrorPage = nil, nil, ""
 		}

@@ -189,6 +189,10 @@ func TestShortages(t *testing.T) {
 		"a Redis server is killed":    {kill("cache_redis", 1, 0), []string{"degraded redis-out-of-memory cache"}},
 		"a shard is killed":           {kill(api.ServiceRedis, 1, 0), []string{"degraded redis-out-of-memory "}},
 		"a removed server was killed": {kill("old_redis", 1, 0), nil},
+		"a health check has stalled": {
+			func(n *api.NodeRecord) { n.StalledChecks = []string{"app-web-1.service", "app-old-1.service"} },
+			[]string{"degraded check-stalled web"},
+		},
 		"the proxy is crowded": {
 			func(n *api.NodeRecord) { n.Crowded = []string{units.ServicesProxyName, "no proxy"} },
 			[]string{"degraded proxy-connections worker-1"},

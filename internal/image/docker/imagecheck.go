@@ -14,7 +14,14 @@ func (e *Engine) ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, 
 		return nil, err
 	}
 	h := found.Config.Healthcheck
-	check := &api.HealthCheck{Command: h.Test[1:], Interval: h.Interval, Timeout: h.Timeout, Retries: h.Retries, StartPeriod: h.StartPeriod}
+	check := &api.HealthCheck{
+		Command:       h.Test[1:],
+		Interval:      h.Interval,
+		Timeout:       h.Timeout,
+		Retries:       h.Retries,
+		StartPeriod:   h.StartPeriod,
+		StartInterval: h.StartInterval,
+	}
 	if h.Test[0] == "CMD-SHELL" {
 		shell := found.Config.Shell
 		if len(shell) == 0 {

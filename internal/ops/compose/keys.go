@@ -143,7 +143,7 @@ var serviceKeys = []rule{
 	obey("cpus cpu_period cpu_quota mem_limit deploy.resources.limits.cpus deploy.resources.limits.memory shm_size ulimits.*.hard ulimits.*.soft", ""),
 	obey("pids_limit deploy.resources.limits.pids", "the limit is 64 higher, because the threads of podman count too"),
 	obey("depends_on.*.condition depends_on.*.required scale deploy.mode deploy.replicas deploy.update_config.monitor deploy.update_config.order", ""),
-	obey("healthcheck.disable healthcheck.interval healthcheck.retries healthcheck.start_period healthcheck.test healthcheck.timeout", "see [health checks](#health-checks)"),
+	obey("healthcheck.disable healthcheck.interval healthcheck.retries healthcheck.start_interval healthcheck.start_period healthcheck.test healthcheck.timeout", "see [health checks](#health-checks)"),
 	obey("restart deploy.restart_policy.condition deploy.restart_policy.max_attempts", "adapted for a service with `ports`, `expose` or a `healthcheck`, which always restarts"),
 
 	adapt("logging attach", "has no effect: `devctl logs` shows the output of all instances"),
@@ -154,7 +154,6 @@ var serviceKeys = []rule{
 	adapt("build.secrets.[].uid build.secrets.[].gid build.secrets.[].mode", "has no effect: write it in the Dockerfile's --mount"),
 	adapt("build.platforms build.tags build.provenance build.sbom", "has no effect: the image is only built for the stack's nodes"),
 	adapt("depends_on.*.restart", "the service keeps running when the other one is updated", "false"),
-	adapt("healthcheck.start_interval", "a new instance is checked twice a second"),
 	adapt("deploy.placement", "devctl chooses the nodes, and spreads the instances over them"),
 	adapt("deploy.endpoint_mode", "the service's name leads to all healthy instances", "vip"),
 	adapt("deploy.restart_policy.delay deploy.restart_policy.window", "the first restart is immediate, and the delay grows with each failure"),

@@ -112,8 +112,12 @@ func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	out.Patience = int(planner.DefaultPatience.Seconds())
 	if h := s.HealthCheck; h != nil && !checks(h) {
 		out.Source.Check = images.CheckUse{
-			Off: h.Disable || len(h.Test) > 0, Interval: duration(h.Interval, 0), Timeout: duration(h.Timeout, 0),
-			StartPeriod: duration(h.StartPeriod, 0), Retries: int(*cmp.Or(h.Retries, new(uint64))),
+			Off:           h.Disable || len(h.Test) > 0,
+			Interval:      duration(h.Interval, 0),
+			Timeout:       duration(h.Timeout, 0),
+			StartPeriod:   duration(h.StartPeriod, 0),
+			StartInterval: duration(h.StartInterval, 0),
+			Retries:       int(*cmp.Or(h.Retries, new(uint64))),
 		}
 	}
 	if policy, key := restartOf(s); mayEnd(policy) {
@@ -152,8 +156,12 @@ func (l *reader) health(path string, h *types.HealthCheckConfig) *api.HealthChec
 		return nil
 	}
 	out := &api.HealthCheck{
-		Command: h.Test[1:], Interval: duration(h.Interval, images.CheckInterval), Timeout: duration(h.Timeout, images.CheckInterval),
-		Retries: images.CheckRetries, StartPeriod: duration(h.StartPeriod, 0),
+		Command:       h.Test[1:],
+		Interval:      duration(h.Interval, images.CheckInterval),
+		Timeout:       duration(h.Timeout, images.CheckInterval),
+		Retries:       images.CheckRetries,
+		StartPeriod:   duration(h.StartPeriod, 0),
+		StartInterval: duration(h.StartInterval, 0),
 	}
 	if h.Test[0] == "CMD-SHELL" {
 		if len(h.Test) > 2 {

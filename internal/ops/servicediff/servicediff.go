@@ -31,7 +31,8 @@ var composeKeys = map[string]string{
 	"startFirst": "start-first", "patience": "update_config.monitor", "stopGrace": "stop_grace_period",
 	"autoscale.downAfter": "autoscale.down_after", "health": "healthcheck", "healthcheck.command": "healthcheck.test",
 	"healthcheck.startPeriod": "healthcheck.start_period", "memory": "mem_limit", "shmSize": "shm_size",
-	"instances": "replicas", "copies.image": "mounted files", "copies.mounts": "mounts",
+	"healthcheck.startInterval": "healthcheck.start_interval",
+	"instances":                 "replicas", "copies.image": "mounted files", "copies.mounts": "mounts",
 	serverKey + "Engine": serverKey + ".engine", serverKey + "Settings": serverKey + ".settings",
 	"trigger.timeZone": "schedule.TZ", "trigger.seed": "seed",
 	"front.errorPage": errorPageKey, "front.logRequests": "log_requests", "claims.shares": "shares",
@@ -116,6 +117,9 @@ func (d Description) addUnits(s api.Service) {
 	if h := s.Health; h != nil {
 		d["healthcheck.interval"], d["healthcheck.timeout"] = h.Interval.String(), h.Timeout.String()
 		d["healthcheck.start_period"] = h.StartPeriod.String()
+		if h.StartInterval != 0 {
+			d["healthcheck.start_interval"] = h.StartInterval.String()
+		}
 	}
 	if s.Check != nil {
 		d["check.interval"] = s.Check.Interval.String()

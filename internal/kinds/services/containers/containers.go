@@ -20,9 +20,11 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles},
 	Access:    kind.Access{Rights: rights},
-	Health:    kind.Health{Conditions: memoryKills, Status: status},
+	Health:    kind.Health{Conditions: conditions, Status: status},
 	Commands:  commands,
 }
+
+func conditions(s kind.State) api.Conditions { return append(memoryKills(s), stalledChecks(s)...) }
 
 func ports(d api.Deployment) (out []kind.Port) {
 	for _, role := range kind.Hosts(d) {

@@ -84,7 +84,7 @@ func Firewall(d api.Deployment, s api.Service, unit string) string {
 	return rules
 }
 
-// files returns the firewall, the environment and the files of an instance.
+// files returns the firewall, the environment, the health check and the files of an instance.
 func files(d api.Target, i scheduler.Instance, unit string) []api.File {
 	var b strings.Builder
 	if restarted := i.Service.Control.Restarted; restarted != "" { // another file replaces the container
@@ -102,5 +102,5 @@ func files(d api.Target, i scheduler.Instance, unit string) []api.File {
 		f.Path = path.Join(api.ServicesDir, unit, units.InstanceFile(n))
 		out = append(out, f)
 	}
-	return append(out, units.TextFiles(i.Service.Process, unit)...)
+	return slices.Concat(out, units.TextFiles(i.Service.Process, unit), units.HealthFiles(i.Service, unit))
 }
