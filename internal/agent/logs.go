@@ -11,9 +11,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
+	"devctl/internal/agent/unitlog"
 	"devctl/internal/base/journald"
 	"devctl/internal/base/redact"
-	"devctl/units"
 )
 
 // maxReaders is how many clients can read the node's journal at once.
@@ -50,7 +50,7 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	cmd := l.command(r.Context(), append(req.Journalctl(), journald.Options...))
 	printer := journald.NewPrinter(&censor{w: out})
 	if req.OnlyOutput {
-		printer.Keep = units.IsOutput
+		printer.Keep = unitlog.IsOutput
 	}
 	defer printer.Close() // it only fails if the client has left
 	cmd.Stdout = printer

@@ -101,6 +101,9 @@ func (s *shop) deployDevelopmentFile() {
 	}
 	s.awaitRelease()
 	s.scan("main-1")
+	if said := s.must("status"); !strings.Contains(said, ":8080 (closed)") {
+		s.T.Errorf("status does not mark the closed port:\n%s", said)
+	}
 
 	s.Write("compose.yaml", before)
 	s.Check(os.Remove(filepath.Join(s.Dir, ".env")))

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/agent/unitlog"
 	"devctl/internal/base/journald"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
@@ -197,7 +198,7 @@ func openJournals(ctx context.Context, sess *session.Session) (from journals, mi
 			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
 				printer := journald.NewPrinter(stdout)
 				if req.OnlyOutput {
-					printer.Keep = units.IsOutput
+					printer.Keep = unitlog.IsOutput
 				}
 				command := process.Options{Argv: logsCommand(req), Stdout: printer, Stderr: stderr, Tied: req.Follow}
 				code, err := exec(ctx, spec.Stack, req.Node, command)

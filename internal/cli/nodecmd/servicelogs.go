@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/internal/agent/unitlog"
 	"devctl/internal/base/journald"
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
@@ -36,7 +37,7 @@ func allLogs(ctx context.Context, sess *session.Session, opts logsOptions, from 
 
 // serviceLogs shows the output of services on all nodes.
 func serviceLogs(ctx context.Context, sess *session.Session, opts logsOptions, from journals, names []string) error {
-	opts.labelWidth = len(units.NoteProgram)
+	opts.labelWidth = len(unitlog.NoteProgram)
 	for _, name := range names {
 		service, _ := from.service(name)
 		if service.Trigger == nil {
@@ -79,9 +80,9 @@ type labeller struct {
 // nodes still send among their oldest lines.
 func (l *labeller) first(line journald.Parsed) (prefix string, text []byte) {
 	_, label := units.InstanceOf(line.Program)
-	isNote := units.IsNote(line.Program)
+	isNote := unitlog.IsNote(line.Program)
 	if isNote {
-		label = units.NoteProgram
+		label = unitlog.NoteProgram
 	}
 	if label == "" {
 		l.prefix = ""
@@ -100,7 +101,7 @@ func (l *labeller) further(line []byte) (prefix string, text []byte) {
 	text, continues := bytes.CutPrefix(line, []byte(journald.Indent))
 	switch {
 	case !continues: // the node itself says something
-		return l.padded(units.NoteProgram), line
+		return l.padded(unitlog.NoteProgram), line
 	case l.prefix == "":
 		return "", nil
 	}

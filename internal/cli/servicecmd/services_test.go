@@ -122,7 +122,11 @@ func TestServicesOnClouds(t *testing.T) {
 			if len(store.Saved) > 0 || len(w.Cluster.Deploys) > 0 {
 				t.Errorf("refused, and saved %v", store.Saved)
 			}
+			w.Env.Outputs["closed"] = engine.Output{Value: []any{"8080"}}
 			w.Run("deploy").Want(t, 0)
+			if d := cmp.Diff([]string{"8080"}, w.Cluster.Deploys[0].ClosedPorts); d != "" {
+				t.Errorf("the controllers get other closed ports: %s", d)
+			}
 			w.Run("deploy").Want(t, 0)
 			sent := w.Cluster.Deploys[1]
 			open := func(key string) io.Reader {

@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/bytesize"
 	"devctl/internal/cli/output"
+	"devctl/units"
 )
 
 // stackUse is the output of top.
@@ -84,11 +85,12 @@ func (u stackUse) lines(style output.Style) (lines []string) {
 		}
 		nodes.Row(n.Name, cpuText(n.CPU), fmt.Sprint(n.Processors), fillText(n.Memory, n.MemorySize, style), strings.Join(disks, ", "))
 	}
-	units := output.NewGrid("UNIT", "NODE", "CPU", "MEMORY")
+	programs := output.NewGrid("UNIT", "NODE", "CPU", "MEMORY")
 	for _, unit := range u.Units {
-		units.Row(strings.TrimSuffix(unit.Name, ".service"), unit.Node, cpuText(unit.CPU), bytesText(unit.Memory))
+		_, instance := units.InstanceOf(unit.Name)
+		programs.Row(cmp.Or(instance, strings.TrimSuffix(unit.Name, ".service")), unit.Node, cpuText(unit.CPU), bytesText(unit.Memory))
 	}
-	return slices.Concat(lines, nodes.Lines(), []string{""}, units.Lines())
+	return slices.Concat(lines, nodes.Lines(), []string{""}, programs.Lines())
 }
 
 func cpuText(processors *float64) string {
