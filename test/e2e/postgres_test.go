@@ -152,7 +152,7 @@ func TestPostgres(t *testing.T) {
 			t.Errorf("the copies are in the zones %v, want three", zones)
 		}
 		s.prints(t, s.url, "postgres", "show", "shop", "--show-secrets")
-		s.prints(t, "32000  primary on", "status")
+		s.prints(t, "running  32000", "status")
 		s.prints(t, `devctl_data_replicas_wanted{kind="postgres",name="shop"} 2`, "metrics", "show")
 		s.prints(t, "devctl_postgres_replication_lag_seconds{", "metrics", "show", "worker-1")
 		s.prints(t, "2s", "postgres", "connect", "shop", "-Atc", "SHOW client_connection_check_interval")
