@@ -98,6 +98,7 @@ func (s *imageSource) ImageStore(architecture string) (serviceimages.Store, erro
 		return nil, err
 	}
 	docker.Architecture = architecture
+	docker.Daemon = filepath.Join(host.BinDir(s.sess.Getenv), images.DaemonBinary)
 	return struct {
 		*localcloud.Cloud
 		*registry.Client

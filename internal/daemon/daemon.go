@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,7 @@ import (
 	"devctl/internal/controller"
 	"devctl/internal/etcd/etcdmember"
 	"devctl/internal/etcd/owndisk"
+	"devctl/internal/image/tunnel"
 	"devctl/units"
 )
 
@@ -52,6 +54,7 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   stand-down    stop a node that the stack has replaced, and keep its data (servers)
   uninstall [--yes]
                 remove devctl and all data of its stack (servers)
+  tunnel        give devctl a port on this machine (beside Docker in a virtual machine)
   version       print the version
 `
 
@@ -128,6 +131,12 @@ func Main(args []string, stdout, stderr io.Writer) int {
 			}
 			return oldlogs.OfNode.Print(ctx, req, stdout)
 		}
+	case "tunnel":
+		if err := tunnel.Serve(tunnel.Line{Reader: os.Stdin, WriteCloser: os.Stdout}); err != nil {
+			_, _ = fmt.Fprintln(stderr, err)
+			return exitFailed
+		}
+		return exitOK
 	case "version":
 		_, _ = fmt.Fprintln(stdout, version.Version)
 		return exitOK

@@ -60,7 +60,7 @@ func tidyImages(ctx context.Context, _ getter, log *slog.Logger) error {
 func newLoader(get getter, log *slog.Logger) (imageload.Loader, error) {
 	loader := imageload.Loader{
 		Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Units: units.ImageFiles, Log: log,
-		Store: integrity.OfNode, Repairs: repairs.OfNode,
+		Store: integrity.OfNode, Checked: imageload.CheckedOfNode, Repairs: repairs.OfNode,
 	}
 	if api.Platform(get(keyPlatform)).Facts().Depot {
 		folders, err := openDepot(get)

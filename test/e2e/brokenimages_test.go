@@ -61,15 +61,15 @@ func brokenImages(t *testing.T, s *stack) {
 	}
 	s.must(t, "up", "--yes")
 	worker := node(t, s.status(t), "worker-1").ID
-	root := "/proc/" + strings.TrimSpace(docker(t, "inspect", "--format={{.State.Pid}}", worker)) + "/root"
 	const web, shop, old = "localhost/devctl/web:1", "localhost/devctl/shop:1", "localhost/devctl/old:1"
 	loader := imageload.Loader{
 		Open: func(_ context.Context, ref string) (*http.Response, error) {
 			return &http.Response{Body: io.NopCloser(imageWithFiles(t, ref, "base", filepath.Base(ref)))}, nil
 		},
-		Podman: filepath.Join(s.dir, "worker-podman"), Store: root + integrity.OfNode, Repairs: repairs.Book(t.TempDir()),
+		Podman: filepath.Join(s.dir, "worker-podman"), Store: storeOf(t, worker), Repairs: repairs.Book(t.TempDir()),
 		Dir: filepath.Join(t.TempDir(), "archives"), Stall: poll.Limit, NoSums: true, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
+	loader.Checked = filepath.Join(t.TempDir(), "checked")
 	writePodmanOf(t, worker, loader.Podman)
 	load := func(refs ...string) {
 		t.Helper()
@@ -104,6 +104,12 @@ func brokenImages(t *testing.T, s *stack) {
 		}
 	}
 	sh("podman image rm " + web + " " + shop)
+}
+
+// storeOf returns the folder in which this machine sees the store of a node's podman.
+func storeOf(t *testing.T, node string) string {
+	t.Helper()
+	return "/proc/" + strings.TrimSpace(docker(t, "inspect", "--format={{.State.Pid}}", node)) + "/root" + integrity.OfNode
 }
 
 // writePodmanOf writes a program that runs podman on a node, and loads archives from this machine.

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -28,6 +27,7 @@ import (
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/image/bundle"
+	dockerengine "devctl/internal/image/docker"
 	"devctl/internal/image/imageload"
 	"devctl/test/poll"
 	"devctl/test/program"
@@ -447,13 +447,13 @@ func (s *stack) sendThroughBucket(t *testing.T, node, first string) {
 		fake.ServeHTTP(w, r)
 	}))
 	defer server.Close()
+	engine, err := dockerengine.Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer engine.Close()
 	store := bundle.Store{
 		Sign: func(string) string { return "signed" },
-		Save: func(ctx context.Context, image string, w io.Writer, _ func(string)) error {
-			save := exec.CommandContext(ctx, "docker", "save", image)
-			save.Stdout = w
-			return save.Run()
-		},
 		Buckets: func(context.Context, api.Platform, string) (bundle.Client, error) {
 			key := func(context.Context) (sdk.Credentials, error) {
 				return sdk.Credentials{AccessKeyID: "id", SecretAccessKey: "secret"}, nil
@@ -462,11 +462,11 @@ func (s *stack) sendThroughBucket(t *testing.T, node, first string) {
 		},
 	}
 	loader := imageload.Loader{Open: digitalocean.Open, Podman: filepath.Join(s.dir, "podman"), Dir: t.TempDir(), Stall: poll.Limit, Log: slog.New(slog.NewTextHandler(&requests, nil))}
-	loader.Store = loader.Dir // the node's is out of reach
+	loader.Store = storeOf(t, node)
 	writePodmanOf(t, node, loader.Podman)
 	for _, image := range []string{first, newestImage(t, "localhost/devctl-services/site")} {
 		at := bundle.Location{Bucket: "stack", Key: "services/" + api.ImageArchive(image)}
-		if err := store.UploadLayers(t.Context(), at, image, func(string) {}); err != nil {
+		if _, err := store.UploadLayers(t.Context(), []string{image}, func(string) bundle.Location { return at }, engine, func(string) {}); err != nil {
 			t.Fatal(err)
 		}
 		if err := loader.Load(t.Context(), image, server.URL+"/"+at.String()+"?a/b"); err != nil {

@@ -143,10 +143,13 @@ func (f *FakeImages) PackageList(_ context.Context, _, ref string) ([]byte, erro
 	return []byte(f.Packages[ref]), nil
 }
 
-func (f *FakeImages) SaveImage(_ context.Context, image images.Service, w io.Writer, _ func(string)) error {
-	f.Saved = append(f.Saved, image.Ref)
-	config := []byte(`{"rootfs": {"diff_ids": []}}`)
-	return layers.Join(w, []layers.Image{{Names: []string{image.Ref}, Config: config}}, nil, nil)
+func (f *FakeImages) ImageLayers(context.Context, string) ([]string, error) { return nil, nil }
+
+func (f *FakeImages) ReadLayers(_ context.Context, refs []string, _ map[string]bool, _ io.Writer) (*layers.Archive, error) {
+	f.Saved = append(f.Saved, refs...)
+	archive := layers.NewArchive()
+	archive.Images = []layers.Image{{Names: refs, Config: []byte(`{"rootfs": {"diff_ids": []}}`)}}
+	return archive, nil
 }
 
 func (f *FakeImages) ProvideServices(_ context.Context, _ string, _ *images.Set, wanted []images.Service, _ func() ([]string, error), _ func(string)) error {

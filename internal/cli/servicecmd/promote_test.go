@@ -14,7 +14,6 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
-	"devctl/images"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/aws/awstest"
@@ -35,9 +34,15 @@ func (d *emptyDocker) LoadImage(_ context.Context, r io.Reader) (err error) {
 	return err
 }
 
-func (d *emptyDocker) SaveImage(_ context.Context, _ images.Service, w io.Writer, _ func(string)) error {
-	_, err := w.Write(d.archive)
-	return err
+func (d *emptyDocker) ReadLayers(context.Context, []string, map[string]bool, io.Writer) (*layers.Archive, error) {
+	return split(string(d.archive))
+}
+
+func split(archive string) (*layers.Archive, error) {
+	return layers.Split(func(w io.Writer) error {
+		_, err := io.WriteString(w, archive)
+		return err
+	})
 }
 
 // TestPromotionBetweenClouds copies an image from the layers in one cloud's bucket to the bucket of another cloud.
@@ -82,11 +87,12 @@ func TestPromotionBetweenClouds(t *testing.T) {
 	check(layers.Join(&want, []layers.Image{image}, nil, func(digest string) (*io.SectionReader, error) {
 		return io.NewSectionReader(strings.NewReader(content[digest]), 0, int64(len(content[digest]))), nil
 	}))
-	bundles := bundle.Store{Buckets: w.Fake.Buckets, Save: func(_ context.Context, _ string, w io.Writer, _ func(string)) error {
-		_, err := io.WriteString(w, want.String())
-		return err
-	}}
-	check(bundles.UploadLayers(t.Context(), at["staging"], ref, func(string) {}))
+	archive, err := split(want.String())
+	check(err)
+	bundles := bundle.Store{Buckets: w.Fake.Buckets}
+	inStaging := func(string) bundle.Location { return at["staging"] }
+	_, err = bundles.UploadLayers(t.Context(), []string{ref}, inStaging, bundle.Whole(archive), func(string) {})
+	check(err)
 	w.Run(promote...).Want(t, 0, "image of web: copying it from stack staging")
 	check(bundles.Download(t.Context(), at["prod"], &got))
 	if got.String() != want.String() {

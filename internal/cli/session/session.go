@@ -168,7 +168,6 @@ func (s *Session) ServicesWith(opts deploy.Options) deploy.Services {
 		Environ:     s.Environ,
 		Interrupted: s.Interrupted,
 		Images:      s.ImageStore,
-		Bundles:     s.Bundles,
 		Project:     s.projectFolder,
 		Record:      s.Record,
 		Buckets:     s.Buckets,

@@ -51,7 +51,8 @@ func TestProvideServices(t *testing.T) {
 	none := func() ([]string, error) { return nil, nil }
 
 	first := version("b")[0]
-	archive, err := layers.Split(func(w io.Writer) error { return c.SaveImage(ctx, first, w, log) })
+	must(c.MakeImage(ctx, first, log))
+	archive, err := c.ReadLayers(ctx, []string{first.Ref}, nil, io.Discard)
 	must(err)
 	defer archive.Close()
 	wrong := func(string) (*io.SectionReader, error) { return archive.Layer(archive.Images[0].Layers[0]), nil }

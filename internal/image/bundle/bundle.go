@@ -84,8 +84,14 @@ func (s *Store) Upload(ctx context.Context, at Location, image string, log func(
 		return fmt.Errorf("read image bundle of %s: %w", image, err)
 	}
 	defer func() { _ = archive.Close() }()
-	named := func(line string) { log("image of " + layers.Title(image) + ": " + line) }
-	if err := s.put(ctx, at, archive, named); err != nil {
+	info, err := archive.Stat()
+	if err != nil {
+		return fmt.Errorf("read image bundle of %s: %w", image, err)
+	}
+
+	action := "image of " + layers.Title(image) + ": uploading"
+	log(action + " " + bytesize.Rounded(info.Size()))
+	if err := s.put(ctx, at, archive, layers.NewMeter(action, info.Size(), log)); err != nil {
 		return fmt.Errorf("upload image bundle to %s: %w; `devctl up` continues with the archive in %s", at, err, file)
 	}
 	if err := os.RemoveAll(file); err != nil { // the update of another stack may have removed it
@@ -117,7 +123,8 @@ func (s *Store) archive(ctx context.Context, image, architecture string, log fun
 	})
 }
 
-func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log func(string)) error {
+// put uploads an object. meter may be nil.
+func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, meter *layers.Meter) error {
 	client, err := s.Buckets(ctx, at.Platform, at.Region)
 	if err != nil {
 		return err
@@ -127,7 +134,6 @@ func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log f
 	if err != nil {
 		return err
 	}
-	log("uploading " + bytesize.Rounded(size))
 	ctx, cancel := context.WithTimeout(ctx, uploadTimeout*time.Duration(1+size>>30))
 	defer cancel()
 	sum := hex.EncodeToString(hash.Sum(nil))
@@ -136,7 +142,9 @@ func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log f
 	if facts.Of(at.Platform).Anonymous && strings.HasPrefix(at.Key, api.BucketImages+"/") {
 		header.Set("X-Amz-Acl", "public-read")
 	}
-	archive = layers.NewMeter("uploading", size, log).Reading(archive)
+	if meter != nil {
+		archive = meter.Reading(archive)
+	}
 	return client.Put(ctx, at.url(), header, io.NewSectionReader(archive, 0, size), size, sum)
 }
 

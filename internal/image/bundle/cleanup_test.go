@@ -3,11 +3,9 @@ package bundle
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -40,14 +38,8 @@ func newAgingBucket(t *testing.T) *agingBucket {
 		Bucket: client.(Owner), Folder: Location{Region: "test", Bucket: "machines", Key: api.BucketServices},
 		Needed: []string{"b"}, Snapshots: func(context.Context) ([]time.Time, error) { return nil, nil },
 	}
-	s.Save = func(_ context.Context, image string, w io.Writer, _ func(string)) error {
-		digests := []string{layerOf("base"), layerOf(image)}
-		config := fmt.Appendf(nil, `{"rootfs": {"diff_ids": [%q, %q]}}`, digests[0], digests[1])
-		open := func(string) (*io.SectionReader, error) { return io.NewSectionReader(strings.NewReader("x"), 0, 1), nil }
-		return layers.Join(w, []layers.Image{{Config: config, Layers: digests}}, nil, open)
-	}
 	for _, image := range []string{"a", "b"} {
-		b.must(s.UploadLayers(t.Context(), b.Folder.in(api.ImageArchive(image)), image, func(string) {}))
+		b.must(uploadFrom(t.Context(), s, b.Folder, &source{digests: []string{layerOf("base"), layerOf(image)}}, image))
 	}
 	return b
 }

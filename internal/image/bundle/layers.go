@@ -8,41 +8,106 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"path"
+	"slices"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/image/layers"
 )
 
-// UploadLayers is Upload for nodes that can read a layers.Index. It only uploads the layers that the bucket does not have. The
-// index comes last, so nodes never see an incomplete image.
-func (s *Store) UploadLayers(ctx context.Context, at Location, image string, log func(string)) error {
-	if found, err := s.keep(ctx, at); err != nil || found {
-		return err
-	}
-	archive, err := layers.Split(func(w io.Writer) error { return s.Save(ctx, image, w, log) })
-	if err != nil {
-		return fmt.Errorf("create image bundle of %s: %w", image, err)
-	}
-	defer archive.Close()
-	named := func(line string) { log("image of " + layers.Title(image) + ": " + line) }
-	return s.UploadFrom(ctx, at, archive, archive.Images[0], named)
+// Source has images, such as this machine's Docker.
+type Source interface {
+	// ImageLayers returns the digests of the layers of an image.
+	ImageLayers(ctx context.Context, ref string) ([]string, error)
+	// ReadLayers returns images with at least those layers that are not stored. meter gets what it reads.
+	ReadLayers(ctx context.Context, refs []string, stored map[string]bool, meter io.Writer) (*layers.Archive, error)
 }
 
-// UploadFrom is UploadLayers for an image in an archive.
-func (s *Store) UploadFrom(ctx context.Context, at Location, archive *layers.Archive, image layers.Image,
-	log func(string)) error {
-	for _, digest := range image.Layers {
-		found, err := s.Exists(ctx, at.layer(digest))
-		if err == nil && !found {
-			err = s.putCompressed(ctx, at.layer(digest), archive.Layer(digest), log)
-		}
+// Lacking returns those of some images that are not in their bucket. at returns the location of each.
+func (s *Store) Lacking(ctx context.Context, refs []string, at func(ref string) Location) ([]string, error) {
+	found, err := those(refs, func(ref string) (bool, error) { return s.keep(ctx, at(ref)) })
+	return lists.Filter(refs, func(ref string) bool { return !found[ref] }), err
+}
+
+// Uploaded describes the layers that a bucket has got.
+type Uploaded struct {
+	Layers int
+	Size   int64 // as the source has them
+}
+
+// UploadLayers puts images into one folder of a bucket, each as a layers.Index. It only reads and uploads the layers that
+// the bucket does not have. The indexes come last, so nodes never see an incomplete image.
+func (s *Store) UploadLayers(ctx context.Context, refs []string, at func(ref string) Location, from Source,
+	log func(string)) (Uploaded, error) {
+	var digests []string
+	for _, ref := range refs {
+		own, err := from.ImageLayers(ctx, ref)
 		if err != nil {
-			return err
+			return Uploaded{}, err
+		}
+		digests = lists.Union(digests, own)
+	}
+	folder := at(refs[0])
+	stored, err := those(digests, func(digest string) (bool, error) { return s.Exists(ctx, folder.layer(digest)) })
+	if err != nil {
+		return Uploaded{}, err
+	}
+
+	archive, err := from.ReadLayers(ctx, refs, stored, layers.NewMeter("reading new layers from Docker", 0, log))
+	if err != nil {
+		return Uploaded{}, err
+	}
+	defer archive.Close()
+
+	added, size := archive.Missing(stored)
+	meter := layers.NewMeter("uploading new layers", size, log)
+	for _, digest := range added {
+		if err := s.putCompressed(ctx, folder.layer(digest), archive.Layer(digest), meter); err != nil {
+			return Uploaded{}, err
 		}
 	}
-	return s.putIndex(ctx, at, image)
+
+	err = forEach(refs, func(ref string) error {
+		image, found := lists.Find(archive.Images, func(i layers.Image) bool { return slices.Contains(i.Names, ref) })
+		if !found {
+			return fmt.Errorf("the archive lacks %s", ref)
+		}
+		image.Names = []string{ref}
+		return s.putIndex(ctx, at(ref), image)
+	})
+	return Uploaded{Layers: len(added), Size: size}, err
+}
+
+// those returns the names for which a question is true. It asks several at once.
+func those(names []string, ask func(name string) (bool, error)) (map[string]bool, error) {
+	var mu sync.Mutex
+	answers := map[string]bool{}
+	err := forEach(names, func(name string) error {
+		answer, err := ask(name)
+		mu.Lock()
+		defer mu.Unlock()
+		answers[name] = answer
+		return err
+	})
+	return answers, err
+}
+
+// Whole returns the source for an archive with all layers. An upload from it closes the archive.
+func Whole(archive *layers.Archive) Source { return whole{archive} }
+
+type whole struct{ archive *layers.Archive }
+
+func (w whole) ImageLayers(_ context.Context, ref string) ([]string, error) {
+	image, _ := lists.Find(w.archive.Images, func(i layers.Image) bool { return slices.Contains(i.Names, ref) })
+	return image.Layers, nil // the upload reports a missing image
+}
+
+func (w whole) ReadLayers(context.Context, []string, map[string]bool, io.Writer) (*layers.Archive, error) {
+	return w.archive, nil
 }
 
 // layer returns the location of a layer of the image at l.
@@ -79,22 +144,38 @@ func (s *Store) queries(at Location, image layers.Image) map[string]string {
 
 func (s *Store) putIndex(ctx context.Context, at Location, image layers.Image) error {
 	text, _ := json.Marshal(layers.Index{Image: image, Queries: s.queries(at, image)}) // it is plain data
-	return s.putCompressed(ctx, at, bytes.NewReader(text), func(string) {})
+	content := io.NewSectionReader(bytes.NewReader(text), 0, int64(len(text)))
+	return s.putCompressed(ctx, at, content, nil)
 }
 
-func (s *Store) putCompressed(ctx context.Context, at Location, content io.Reader, log func(string)) error {
-	file, err := layers.TempFile()
-	if err != nil {
-		return err
+// putCompressed uploads an object with gzip. Docker has already compressed most layers.
+func (s *Store) putCompressed(ctx context.Context, at Location, content *io.SectionReader, meter *layers.Meter) error {
+	var packed io.ReaderAt = content
+	if _, err := gzip.NewReader(io.NewSectionReader(content.Outer())); err != nil {
+		file, err := compress(content)
+		if err != nil {
+			return fmt.Errorf("compress %s: %w", at, err)
+		}
+		defer file.Close()
+		packed = file
 	}
-	defer file.Close()
-	packed, _ := gzip.NewWriterLevel(file, gzip.BestSpeed) // the level is valid
-	_, err = io.Copy(packed, content)
-	if err = errors.Join(err, packed.Close()); err == nil {
-		err = s.put(ctx, at, file, log)
-	}
-	if err != nil {
+
+	if err := s.put(ctx, at, packed, meter); err != nil {
 		return fmt.Errorf("upload %s: %w; `devctl deploy` continues with the missing layers", at, err)
 	}
 	return nil
+}
+
+// compress returns a temporary file.
+func compress(content io.Reader) (*os.File, error) {
+	file, err := layers.TempFile()
+	if err != nil {
+		return nil, err
+	}
+	packed, _ := gzip.NewWriterLevel(file, gzip.BestSpeed) // the level is valid
+	_, err = io.Copy(packed, content)
+	if err = errors.Join(err, packed.Close()); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
 }

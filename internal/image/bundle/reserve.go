@@ -61,5 +61,5 @@ func reservedArchive(name string) (archive string, found bool) {
 
 // touch writes an object of which only the name and the time matter. The controllers refuse an empty one.
 func (s *Store) touch(ctx context.Context, at Location) error {
-	return s.put(ctx, at, strings.NewReader("\n"), func(string) {})
+	return s.put(ctx, at, strings.NewReader("\n"), nil)
 }

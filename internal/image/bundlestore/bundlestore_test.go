@@ -50,7 +50,7 @@ func save(_ context.Context, image string, w io.Writer, _ func(string)) error {
 
 func bundles(c bundle.Client) *bundle.Store {
 	open := func(context.Context, api.Platform, string) (bundle.Client, error) { return c, nil }
-	return &bundle.Store{Save: save, Buckets: open}
+	return &bundle.Store{Buckets: open}
 }
 
 func at(image string) bundle.Location {
@@ -61,7 +61,10 @@ func at(image string) bundle.Location {
 }
 
 func upload(t *testing.T, c bundle.Client, image string) error {
-	return bundles(c).UploadLayers(t.Context(), at(image), image, quiet)
+	archive, err := layers.Split(func(w io.Writer) error { return save(t.Context(), image, w, quiet) })
+	must(t, err)
+	_, err = bundles(c).UploadLayers(t.Context(), []string{image}, at, bundle.Whole(archive), quiet)
+	return err
 }
 
 func wantImage(t *testing.T, c bundle.Client, image string) {

@@ -98,10 +98,7 @@ func (s *Sender) Pack(ctx context.Context, images []string, log func(string)) er
 		return nil
 	}
 	log("packing devctl's images on this machine: " + strings.Join(lists.Map(missing, layers.Title), ", "))
-	archive, err := layers.NewArchive()
-	if err != nil {
-		return err
-	}
+	archive := layers.NewArchive()
 	defer archive.Close()
 	if err := s.Save(ctx, missing, archive, log); err != nil {
 		return err
@@ -109,17 +106,9 @@ func (s *Sender) Pack(ctx context.Context, images []string, log func(string)) er
 	cache := bundle.Store{
 		Buckets: func(context.Context, api.Platform, string) (bundle.Client, error) { return s.Cache, nil },
 	}
-	for _, ref := range missing {
-		image, found := lists.Find(archive.Images, func(i layers.Image) bool { return slices.Contains(i.Names, ref) })
-		if !found {
-			return fmt.Errorf("the archive lacks %s", ref)
-		}
-		err := cache.UploadFrom(ctx, bundle.Location{Key: indexKey(ref)}, archive, image, func(string) {})
-		if err = cmp.Or(err, ctx.Err()); err != nil {
-			return err
-		}
-	}
-	return nil
+	at := func(ref string) bundle.Location { return bundle.Location{Key: indexKey(ref)} }
+	_, err := cache.UploadLayers(ctx, missing, at, bundle.Whole(archive), func(string) {})
+	return cmp.Or(err, ctx.Err())
 }
 
 func (s *Sender) send(ctx context.Context, run Run, image string, keys []string, log func(string)) error {

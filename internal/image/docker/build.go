@@ -52,6 +52,7 @@ func (e *Engine) buildService(ctx context.Context, image images.Service, log fun
 	if err := e.makeInputs(ctx, image, log); err != nil {
 		return err
 	}
+	go e.openPort(ctx) // the image leaves through it next, and a tunnel takes a moment to start
 	started, title := time.Now(), image.Build.Title()
 	if err := e.buildOnBases(ctx, image); err != nil {
 		return fmt.Errorf("build the image of %s: %w", title, err)

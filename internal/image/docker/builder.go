@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/docker/docker/api/types/versions"
@@ -68,15 +69,14 @@ func (e *Engine) findBuilder(ctx context.Context) (b builder, err error) {
 
 // hasBuildKit asks a client. Before version 23, BuildKit is built in. Later ones fail without the plugin buildx.
 func (e *Engine) hasBuildKit(ctx context.Context, program string) bool {
-	if known, found := e.buildKit.Load(program); found {
-		return known.(bool)
-	}
-	help, err := dockerOutput(ctx, program, append(e.environ(), "DOCKER_BUILDKIT=1"), "build", "--help")
-	has := err == nil && strings.Contains(help, "--secret")
-	if ctx.Err() == nil {
-		e.buildKit.Store(program, has)
-	}
-	return has
+	ask, _ := e.buildKit.LoadOrStore(program, sync.OnceValue(func() bool {
+		help, err := dockerOutput(ctx, program, append(e.environ(), "DOCKER_BUILDKIT=1"), "build", "--help")
+		if ctx.Err() != nil {
+			e.buildKit.Delete(program)
+		}
+		return err == nil && strings.Contains(help, "--secret")
+	}))
+	return ask.(func() bool)()
 }
 
 // buildImage builds the image of a service.

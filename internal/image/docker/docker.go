@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -39,14 +40,18 @@ type Engine struct {
 	// Architecture, if set, is the processor type of the machines that run services, for example amd64. Their images are
 	// pulled and built for it. By default it is this machine's.
 	Architecture string
+	// Daemon is the file of a devctld for the engine's processor. Only an engine on another machine needs it, for its tunnel.
+	Daemon string
 
-	leases   []string // of LeaseImages
-	buildKit sync.Map // the answers of hasBuildKit, by program
+	port       port
+	leases     []string             // of LeaseImages
+	buildKit   sync.Map             // functions with the answers of hasBuildKit, by program
+	containerd atomic.Pointer[bool] // the answer of usesContainerd
 }
 
 // For returns the same connection for machines with other processors. Only e must be closed.
 func (e *Engine) For(architecture string) *Engine {
-	return &Engine{API: e.API, Stop: e.Stop, Architecture: architecture}
+	return &Engine{API: e.API, Stop: e.Stop, Architecture: architecture, Daemon: e.Daemon}
 }
 
 // Stopped reports whether no new work may start.
@@ -94,8 +99,8 @@ func StartAdvice() string {
 	return "start it with `systemctl start docker`, or with `dockerd` if there is no systemd"
 }
 
-// Close ends the leases of LeaseImages, and closes idle connections.
-func (e *Engine) Close() error { return errors.Join(e.endLeases(), e.API.Close()) }
+// Close ends the leases of LeaseImages, and closes the port of ReadLayers and idle connections.
+func (e *Engine) Close() error { return errors.Join(e.endLeases(), e.port.close(), e.API.Close()) }
 
 // Call sends a request with a timeout and explains errors: what failed and, if Docker did not respond, what to do.
 func (e *Engine) Call(ctx context.Context, action string, request func(context.Context) error) error {

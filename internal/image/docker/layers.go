@@ -3,18 +3,18 @@ package docker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
-	"runtime"
-	"strings"
+	"slices"
 
 	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/versions"
 
-	"devctl/internal/base/lists"
 	"devctl/internal/image/layers"
 )
 
-// LargeImage is the size from which pushes are worth their first time, when Docker compresses the layers that it has built.
-const LargeImage = 100 << 20
+// noLogin is an empty login, as Docker's API wants it.
+const noLogin = "e30="
 
 // ImageLayers returns the digests of the layers of an image on this machine, the lowest first.
 func (e *Engine) ImageLayers(ctx context.Context, ref string) ([]string, error) {
@@ -22,55 +22,147 @@ func (e *Engine) ImageLayers(ctx context.Context, ref string) ([]string, error) 
 	return found.RootFS.Layers, err
 }
 
-// ReadLayers returns images with at least those layers that are not stored. It tries a push from the size large. meter gets all that Docker sends.
-func (e *Engine) ReadLayers(ctx context.Context, refs []string, stored map[string]bool, large int64, meter io.Writer) (*layers.Archive, error) {
-	archive, err := layers.NewArchive()
+// ReadLayers returns images with those of their layers that are not stored. Names of the same image share an entry. meter
+// gets all that Docker sends. The caller closes the result.
+//
+// `docker save` always reads all layers, while a push skips those that a registry has. So devctl acts as that registry.
+func (e *Engine) ReadLayers(ctx context.Context, refs []string, stored map[string]bool, meter io.Writer) (_ *layers.Archive, err error) {
+	limited, cancel := context.WithTimeout(ctx, pushTimeout)
+	defer cancel()
+	archive := layers.NewArchive()
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, archive.Close())
+		}
+	}()
+
+	address, err := e.openPort(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var whole []string
+	from := pusher{engine: e, receiver: newReceiver(archive, meter), stored: stored}
+	repository, stop := e.port.serve(from.receiver.routes())
+	defer stop()
+	from.name = address + "/" + repository + ":" + pushedTag
+
+	var ids []string // of archive.Images
 	for _, ref := range refs {
-		if found, err := e.inspect(ctx, ref); err != nil || found.Size < large || !e.receive(ctx, archive, ref, found, stored, meter) {
-			whole = append(whole, ref)
+		found, err := e.inspect(limited, ref)
+		if err != nil {
+			return nil, err
 		}
-	}
-	if len(whole) > 0 {
-		if err := archive.Add(func(w io.Writer) error { return e.Export(ctx, whole, io.MultiWriter(w, meter)) }); err != nil {
-			return nil, errors.Join(err, archive.Close())
+		if at := slices.Index(ids, found.ID); at >= 0 {
+			archive.Images[at].Names = append(archive.Images[at].Names, ref)
+			continue
 		}
+
+		if err := from.add(limited, ref, found); err != nil {
+			return nil, e.Explain(ctx, fmt.Sprintf("read image %q from Docker", ref), err)
+		}
+		ids = append(ids, found.ID)
 	}
 	return archive, nil
 }
 
-// receive adds the new layers of an image to the archive, if its lower half is stored. It reports whether that has worked. It
-// needs an engine that shares this machine's loopback address, and whose IDs are the digests of configs.
-func (e *Engine) receive(ctx context.Context, archive *layers.Archive, ref string, found image.InspectResponse, stored map[string]bool, meter io.Writer) bool {
-	if all := found.RootFS.Layers; len(all) == 0 || !stored[all[(len(all)-1)/2]] || e.hasLargeTop(ctx, found) {
-		return false
-	}
-	if containerd, err := e.usesContainerd(ctx); err != nil || containerd || runtime.GOOS != "linux" || !strings.HasPrefix(e.API.DaemonHost(), "unix:") {
-		return false
-	}
-	wanted := layers.Image{Names: []string{ref}, Layers: found.RootFS.Layers}
-	return archive.Receive(wanted, found.ID, stored, meter, func(repository string) error { return e.push(ctx, found.ID, repository+":new") }) == nil
+// pushTimeout is longer than that of other transfers, because the classic store compresses slowly.
+const pushTimeout = 6 * TransferTimeout
+
+// pusher lets Docker push images to a receiver.
+type pusher struct {
+	engine   *Engine
+	receiver *receiver
+	name     string // of an image during its push
+	stored   map[string]bool
 }
 
-// hasLargeTop reports whether the last layer is over a third of an image. That layer changes with most builds, and compressing
-// it takes longer than saving all.
-func (e *Engine) hasLargeTop(ctx context.Context, found image.InspectResponse) bool {
-	steps, _ := e.API.ImageHistory(ctx, found.ID) // the push works without them
-	top, _ := lists.Find(steps, func(step image.HistoryResponseItem) bool { return step.Size > 0 })
-	return top.Size > found.Size/3
-}
+// add adds an image to the receiver's archive.
+func (p pusher) add(ctx context.Context, ref string, found image.InspectResponse) error {
+	archive := p.receiver.archive
+	config, err := p.read(ctx, ref, found)
 
-// push pushes an image under a name that it only has meanwhile.
-func (e *Engine) push(ctx context.Context, id, name string) (err error) {
-	if err := e.API.ImageTag(ctx, id, name); err != nil {
+	// Before Docker 27, the containerd store cannot push an image that it has pulled for one of several processors.
+	if err != nil && missingContent.MatchString(err.Error()) && !p.choosesPlatform() {
+		err = archive.Add(func(w io.Writer) error {
+			return p.engine.Export(ctx, []string{ref}, io.MultiWriter(w, p.receiver.meter))
+		})
+		if err == nil {
+			archive.Images[len(archive.Images)-1].Names = []string{ref}
+		}
 		return err
 	}
-	defer func() { err = errors.Join(err, e.removeTag(context.WithoutCancel(ctx), name)) }()
-	const noLogin = "e30=" // {}
-	progress, err := e.API.ImagePush(ctx, name, image.PushOptions{RegistryAuth: noLogin})
+	if err != nil {
+		return withIncompleteHint(err)
+	}
+
+	archive.Images = append(archive.Images, layers.Image{Names: []string{ref}, Config: config, Layers: found.RootFS.Layers})
+	return nil
+}
+
+// read adds the new layers of an image to the receiver's archive, and returns its config.
+//
+// Docker asks for blobs by digests that only its manifest explains. So the first push is told that all of them exist. The
+// classic store still sends each layer that it has never pushed or pulled, and its ID of an image is that of the config.
+// After a build, that is all that is needed. Otherwise a second push brings the rest.
+func (p pusher) read(ctx context.Context, ref string, found image.InspectResponse) (config []byte, err error) {
+	if err := p.engine.API.ImageTag(ctx, ref, p.name); err != nil {
+		return nil, err
+	}
+	if len(found.RepoTags)+len(found.RepoDigests) > 0 { // Docker deletes an image with its last name
+		defer func() { err = errors.Join(err, p.engine.removeTag(context.WithoutCancel(ctx), p.name)) }()
+	}
+
+	p.receiver.skip(func(digest string) bool { return digest != found.ID })
+	for range 2 {
+		if err := p.push(ctx); err != nil {
+			return nil, err
+		}
+		own, named, err := p.receiver.pushed(found.Architecture)
+		if err != nil {
+			return nil, err
+		}
+		if len(own.Layers) != len(found.RootFS.Layers) {
+			return nil, fmt.Errorf("its manifest has %d layers, and not %d", len(own.Layers), len(found.RootFS.Layers))
+		}
+
+		lacking := p.collect(own, found.RootFS.Layers)
+		if len(lacking) == 0 {
+			text := p.receiver.blob(string(own.Config.Digest))
+			return io.ReadAll(io.NewSectionReader(text.Outer()))
+		}
+		p.receiver.skip(func(digest string) bool { return slices.Contains(named, digest) && !slices.Contains(lacking, digest) })
+	}
+	return nil, errors.New("the push has left out a new layer")
+}
+
+// collect adds the layers that have arrived to the archive. It returns the digests of the blobs that are still needed.
+func (p pusher) collect(own manifest, digests []string) (lacking []string) {
+	if config := string(own.Config.Digest); p.receiver.blob(config) == nil {
+		lacking = append(lacking, config)
+	}
+
+	archive := p.receiver.archive
+	for i, digest := range digests {
+		compressed := string(own.Layers[i].Digest)
+		if content := p.receiver.blob(compressed); content != nil {
+			archive.SetLayer(digest, content)
+		}
+		if !p.stored[digest] && !archive.HasLayer(digest) {
+			lacking = append(lacking, compressed)
+		}
+	}
+	return lacking
+}
+
+// choosingAPI is the version of Docker's API from which a push can choose among the processors of an image.
+const choosingAPI = "1.46"
+
+func (p pusher) choosesPlatform() bool {
+	return versions.GreaterThanOrEqualTo(p.engine.API.ClientVersion(), choosingAPI)
+}
+
+func (p pusher) push(ctx context.Context) error {
+	options := image.PushOptions{RegistryAuth: noLogin, Platform: p.engine.platform(ctx, choosingAPI)}
+	progress, err := p.engine.API.ImagePush(ctx, p.name, options)
 	if err != nil {
 		return err
 	}

@@ -48,14 +48,6 @@ func (e *Engine) SaveServices(ctx context.Context, set *images.Set, refs []strin
 	return e.Explain(ctx, "save devctl's images", err)
 }
 
-// SaveImage writes an archive of the image of one of a stack's own services. It first builds the image if it is missing.
-func (e *Engine) SaveImage(ctx context.Context, image images.Service, w io.Writer, log func(string)) error {
-	if err := e.MakeImage(ctx, image, log); err != nil {
-		return err
-	}
-	return e.save(ctx, image.Ref, w, log)
-}
-
 func (e *Engine) save(ctx context.Context, image string, w io.Writer, log func(string)) error {
 	started := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, TransferTimeout)

@@ -39,8 +39,8 @@ func TestSaveService(t *testing.T) {
 	}
 }
 
-// TestSaveImage checks that the image of a service is built for the processors of its workers.
-func TestSaveImage(t *testing.T) {
+// TestImageForAnotherProcessor checks that the image of a service is built for the processors of its workers.
+func TestImageForAnotherProcessor(t *testing.T) {
 	e := connect(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM scratch\nCOPY Dockerfile /\nEXPOSE 5432 53/udp 80/tcp\n"), 0o644); err != nil {
@@ -53,12 +53,16 @@ func TestSaveImage(t *testing.T) {
 		}
 	})
 	e.Architecture = "arm64"
-	var archive bytes.Buffer
-	if err := e.SaveImage(t.Context(), image, &archive, func(string) {}); err != nil {
+	if err := e.MakeImage(t.Context(), image, func(string) {}); err != nil {
 		t.Fatal(err)
 	}
-	if refs := refsIn(t, &archive); !slices.Equal(refs, []string{image.Ref}) {
-		t.Errorf("images in the archive: %v", refs)
+	archive, err := e.ReadLayers(t.Context(), []string{image.Ref}, nil, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	if got := archive.Images; len(got) != 1 || !slices.Equal(got[0].Names, []string{image.Ref}) || !bytes.Contains(got[0].Config, []byte(`"arm64"`)) {
+		t.Errorf("images in the archive: %s", got)
 	}
 	if ports, err := e.ImagePorts(t.Context(), image.Ref); err != nil || !slices.Equal(ports, []int{80, 5432}) {
 		t.Errorf("the image exposes %v, %v", ports, err)

@@ -28,8 +28,16 @@ import (
 
 // usesContainerd reports whether Docker keeps its images in containerd. A name can then stand for images of several processors.
 func (e *Engine) usesContainerd(ctx context.Context) (bool, error) {
+	if known := e.containerd.Load(); known != nil {
+		return *known, nil
+	}
 	info, err := e.API.Info(ctx)
-	return slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}), err
+	if err != nil {
+		return false, err
+	}
+	uses := slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
+	e.containerd.Store(&uses)
+	return uses, nil
 }
 
 // platform returns the nodes' platform for a request that accepts one since a version of Docker's API, or nil. Without it, the
@@ -144,7 +152,7 @@ func (e *Engine) StoredImage(ctx context.Context, name string) (images.Stored, e
 	reading, cancel := context.WithTimeout(ctx, TransferTimeout)
 	defer cancel()
 	if stored.MaybeBuilt, err = e.usesContainerd(reading); stored.MaybeBuilt {
-		stored.ID, err = e.configDigest(reading, name)
+		stored.ID, err = e.configDigest(reading, name, found.RootFS.Layers)
 	}
 	return stored, e.Explain(ctx, fmt.Sprintf("read image %q", name), err)
 }
@@ -163,9 +171,14 @@ func repoDigest(name string, all []string) string {
 	return ""
 }
 
-// configDigest returns the digest of an image's config. The containerd store only reveals it in an archive.
-func (e *Engine) configDigest(ctx context.Context, name string) (string, error) {
-	archive, err := layers.Split(func(w io.Writer) error { return e.Export(ctx, []string{name}, w) })
+// configDigest returns the digest of an image's config. The containerd store only reveals it when the image leaves.
+func (e *Engine) configDigest(ctx context.Context, name string, digests []string) (string, error) {
+	needless := map[string]bool{}
+	for _, digest := range digests {
+		needless[digest] = true
+	}
+
+	archive, err := e.ReadLayers(ctx, []string{name}, needless, io.Discard)
 	if err != nil {
 		return "", err
 	}
@@ -180,10 +193,14 @@ func (e *Engine) archiveOf(ctx context.Context, refs ...string) (io.ReadCloser, 
 		options = append(options, client.ImageSaveWithPlatforms(*platform))
 	}
 	saved, err := e.API.ImageSave(ctx, refs, options...)
+	return saved, withIncompleteHint(err)
+}
+
+func withIncompleteHint(err error) error {
 	if err != nil && missingContent.MatchString(err.Error()) {
-		err = fmt.Errorf("%w\n%s", err, layers.IncompleteHint)
+		return fmt.Errorf("%w\n%s", err, layers.IncompleteHint)
 	}
-	return saved, err
+	return err
 }
 
 // missingContent matches the errors of the containerd store for an image that lacks a layer.

@@ -4,6 +4,7 @@ package imageload
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -23,6 +24,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzip"
+	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
 	"devctl/internal/base/child"
@@ -39,6 +41,9 @@ const (
 	ourImages = "localhost/devctl*/*" // matches their repositories, and those of services
 )
 
+// CheckedOfNode is the Loader's Checked on a node.
+const CheckedOfNode = "/run/devctl/checked-layers"
+
 // kept is how many images of one service stay in the store: the wanted one, and the one that it replaces.
 const kept = 2
 
@@ -54,6 +59,8 @@ type Loader struct {
 	// Units are the files of the units that load images, as a pattern. The images that they name stay.
 	Units string
 	Store string // podman's folder
+	// Checked is a file that a reboot deletes. It lists the layers that are known to be intact, and may be "".
+	Checked string
 	// Quiet leaves out the reports of progress, so that no user waits for a load that keeps failing.
 	Quiet   bool
 	Repairs repairs.Book
@@ -116,14 +123,20 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 	if err != nil {
 		return err
 	}
-	if found, err = l.has(ctx, image); err == nil && !found {
-		err = fmt.Errorf("%s does not contain image %s", archive, image)
+	if index == nil { // only an archive can have other names
+		if found, err = l.has(ctx, image); err != nil || !found {
+			return cmp.Or(err, fmt.Errorf("%s does not contain image %s", archive, image))
+		}
 	}
-	if err != nil {
+
+	var finishing errgroup.Group
+	finishing.Go(func() error { return l.sync(ctx, image) })
+	finishing.Go(func() error { return l.prune(ctx, image, image[:strings.LastIndex(image, ":")], kept) })
+	if err := finishing.Wait(); err != nil {
 		return err
 	}
 	l.Log.Info("loaded", "image", image, "took", time.Since(started).Round(time.Second))
-	return l.prune(ctx, image, image[:strings.LastIndex(image, ":")], kept)
+	return nil
 }
 
 // rename replaces an archive with one that only has its first image, under the given name.
@@ -145,7 +158,7 @@ func rename(file *os.File, image string) error {
 	})
 }
 
-// load returns when the image of an archive is on the disk.
+// load gives podman an archive.
 func (l Loader) load(ctx context.Context, file string) error {
 	l.Log.Info("unpacking")
 	running, cancel := context.WithCancelCause(ctx)
@@ -163,10 +176,7 @@ func (l Loader) load(ctx context.Context, file string) error {
 	if err != nil && errors.Is(context.Cause(running), errHangs) {
 		return fmt.Errorf("podman load: %w", errHangs)
 	}
-	if err != nil {
-		return err
-	}
-	return l.sync(ctx)
+	return err
 }
 
 // loadWhole loads an archive with all layers. podman skips those that it has when it starts.
@@ -194,15 +204,22 @@ func (l Loader) loadLayers(ctx context.Context, index layers.Index, url, file st
 	if err := l.removeBroken(ctx, index.Names[0], index.Layers); err != nil {
 		return err
 	}
-	stored, err := l.storedLayers(ctx)
-	if err == nil {
-		if err := l.join(ctx, index, stored, url, file); err != nil {
-			return err
-		}
-		if err = l.load(ctx, file); err == nil || len(stored) == 0 || ctx.Err() != nil {
-			return err
+
+	store := l.openStore()
+	if id := api.HashOf(string(index.Config)); store.Has(id) { // another service has the same image
+		if _, err := l.podman(ctx, "image", "tag", id, index.Names[0]); err == nil {
+			return nil
 		}
 	}
+
+	stored := store.Digests()
+	if err := l.join(ctx, index, stored, url, file); err != nil {
+		return err
+	}
+	if err = l.load(ctx, file); err == nil || len(stored) == 0 || ctx.Err() != nil {
+		return err
+	}
+
 	// Another unit may just have removed an image.
 	l.Log.Info("cannot use the stored layers, fetching all", "error", err)
 	if err := l.join(ctx, index, nil, url, file); err != nil {
@@ -232,20 +249,6 @@ func (l Loader) lockBase(ctx context.Context, image layers.Image) (unlock func()
 		_ = os.Remove(file.Name()) // later units find the layer in podman
 		release()
 	}, err
-}
-
-// storedLayers returns the digests of the layers that podman has.
-func (l Loader) storedLayers(ctx context.Context) (map[string]bool, error) {
-	ids, err := l.podman(ctx, "image", "ls", "--quiet")
-	if err != nil || ids == "" {
-		return nil, err
-	}
-	list, err := l.podman(ctx, append([]string{"image", "inspect", "--format={{range .RootFS.Layers}}{{.}} {{end}}"}, strings.Fields(ids)...)...)
-	stored := map[string]bool{}
-	for digest := range strings.FieldsSeq(list) {
-		stored[digest] = true
-	}
-	return stored, err
 }
 
 // join downloads the layers that are not stored, and writes the image's archive to a file.

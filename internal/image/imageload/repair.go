@@ -13,7 +13,9 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/child"
+	"devctl/internal/base/lists"
 	"devctl/internal/image/integrity"
 	"devctl/internal/image/layers"
 	"devctl/units"
@@ -48,17 +50,40 @@ func (l Loader) openStore() integrity.Store {
 func (l Loader) intact(image string) bool {
 	store := l.openStore()
 	digests, _ := store.Layers(image)
-	reason := store.Check(digests).Reason
-	if reason != "" {
+	if reason := store.Check(digests).Reason; reason != "" {
 		l.Log.Warn("the image is broken", "image", image, "reason", reason)
+		l.writeChecked(nil)
+		return false
 	}
-	return reason == ""
+	l.noteChecked(store, digests)
+	return true
+}
+
+// checked returns the layers that were found intact since the boot. Only a power cut damages one, so a new image need not
+// look at all files of its base again.
+func (l Loader) checked() []string {
+	text, _ := os.ReadFile(l.Checked) // without it, all layers are checked
+	return strings.Fields(string(text))
+}
+
+func (l Loader) noteChecked(store integrity.Store, digests []string) {
+	stored := store.Digests()
+	l.writeChecked(lists.Filter(lists.Union(l.checked(), digests), func(digest string) bool { return stored[digest] }))
+}
+
+func (l Loader) writeChecked(digests []string) {
+	if l.Checked == "" {
+		return
+	}
+	if err := atomicfile.Write(l.Checked, []byte(strings.Join(digests, "\n")), 0o600); err != nil {
+		l.Log.Warn("cannot note which layers are intact", "error", err)
+	}
 }
 
 // removeBroken removes the broken ones among the stored layers of an image, which podman would use again. All images
 // that share them go too, and their units load them again.
 func (l Loader) removeBroken(ctx context.Context, image string, digests []string) error {
-	damage := l.openStore().Check(digests)
+	damage := l.openStore().Check(lists.Without(digests, l.checked()))
 	if damage.Reason == "" {
 		return nil
 	}
@@ -138,11 +163,15 @@ func (l Loader) reloadOthers(ctx context.Context, image string, removed []string
 	}
 }
 
-// sync writes the store to the disk. podman only does that for its lists.
-func (l Loader) sync(ctx context.Context) error {
+// sync writes the store with a new image to the disk. podman only does that for its lists.
+func (l Loader) sync(ctx context.Context, image string) error {
 	l.Log.Info("writing to the disk")
 	if err := child.Run(ctx, "sync", "--file-system", l.Store); err != nil {
 		return fmt.Errorf("write the image to the disk: %w", err)
 	}
+
+	store := l.openStore()
+	digests, _ := store.Layers(image)
+	l.noteChecked(store, digests)
 	return nil
 }

@@ -63,6 +63,20 @@ func (s Store) Layers(name string) (digests []string, found bool) {
 	return s.digests(s.images[at].Top), true
 }
 
+// Digests returns those of all complete layers.
+func (s Store) Digests() map[string]bool {
+	all := map[string]bool{}
+	for _, l := range s.layers {
+		all[l.Digest] = true
+	}
+	return all
+}
+
+// Has reports whether the store has the image whose config has this hash.
+func (s Store) Has(id string) bool {
+	return slices.ContainsFunc(s.images, func(i Image) bool { return i.ID == id })
+}
+
 // chain returns a layer and those below it, the lowest first.
 func (s Store) chain(top string) (out []layer) {
 	for l, found := s.layers[top]; found && len(out) < len(s.layers); l, found = s.layers[l.Parent] {

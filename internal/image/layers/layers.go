@@ -13,7 +13,9 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 )
 
 // Image is an image without the content of its layers.
@@ -74,26 +76,22 @@ type Manifest struct {
 	Layers   []string
 }
 
-// Archive has images from Docker in a temporary file. The file has no name, so a killed process leaves nothing behind.
+// Archive has images from Docker in temporary files. The files have no names, so a killed process leaves nothing behind.
 type Archive struct {
 	Images []Image
 
-	file   *os.File
-	layers map[string]*io.SectionReader
+	layers map[string]*io.SectionReader // by digest; Docker may have compressed them
+
+	mu    sync.Mutex
+	files []*os.File
 }
 
 // NewArchive returns an archive without images. The caller closes it.
-func NewArchive() (*Archive, error) {
-	file, err := TempFile()
-	return &Archive{file: file, layers: map[string]*io.SectionReader{}}, err
-}
+func NewArchive() *Archive { return &Archive{layers: map[string]*io.SectionReader{}} }
 
 // Split reads the archive that save writes. The caller closes the result.
 func Split(save func(io.Writer) error) (*Archive, error) {
-	a, err := NewArchive()
-	if err != nil {
-		return nil, err
-	}
+	a := NewArchive()
 	if err := a.Add(save); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
@@ -102,37 +100,56 @@ func Split(save func(io.Writer) error) (*Archive, error) {
 
 // ImagesIn returns the images of the archive in a file. There is at least one, unless it fails.
 func ImagesIn(file *os.File) ([]Image, error) {
-	a := Archive{file: file, layers: map[string]*io.SectionReader{}}
-	err := a.read(0)
+	a := NewArchive()
+	err := a.read(file)
 	return a.Images, err
 }
 
 // Add adds the images of the archive that save writes.
 func (a *Archive) Add(save func(io.Writer) error) error {
-	start, err := a.file.Seek(0, io.SeekEnd)
+	file, err := a.NewFile()
 	if err != nil {
 		return err
 	}
-	if err := save(a.file); err != nil {
+	if err := save(file); err != nil {
 		return err
 	}
-	if err := a.read(start); err != nil {
+	if err := a.read(file); err != nil {
 		return fmt.Errorf("read Docker's image archive: %w", err)
 	}
 	return nil
 }
 
-// Missing returns the number and the size of the layers that are not stored.
-func (a *Archive) Missing(stored map[string]bool) (count int, size int64) {
-	seen := map[string]bool{}
+// NewFile returns a file that lasts as long as the archive. It is safe for concurrent use.
+func (a *Archive) NewFile() (*os.File, error) {
+	file, err := TempFile()
+	if err != nil {
+		return nil, err
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.files = append(a.files, file)
+	return file, nil
+}
+
+// SetLayer gives a layer its content.
+func (a *Archive) SetLayer(digest string, content *io.SectionReader) { a.layers[digest] = content }
+
+// HasLayer reports whether the archive has the content of a layer.
+func (a *Archive) HasLayer(digest string) bool { return a.layers[digest] != nil }
+
+// Missing returns the layers that are not stored, each once, and their size.
+func (a *Archive) Missing(stored map[string]bool) (digests []string, size int64) {
 	for _, image := range a.Images {
 		for _, digest := range image.Layers {
-			if !stored[digest] && !seen[digest] {
-				count, size, seen[digest] = count+1, size+a.layers[digest].Size(), true
+			if !stored[digest] && !slices.Contains(digests, digest) {
+				digests = append(digests, digest)
+				size += a.layers[digest].Size()
 			}
 		}
 	}
-	return count, size
+	return digests, size
 }
 
 // TempDir returns the folder for large temporary files. It is on a disk, because /tmp is often in memory.
@@ -147,8 +164,15 @@ func TempFile() (*os.File, error) {
 	return file, os.Remove(file.Name())
 }
 
-// Close deletes the temporary file.
-func (a *Archive) Close() error { return a.file.Close() }
+// Close deletes the temporary files.
+func (a *Archive) Close() (err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, file := range a.files {
+		err = errors.Join(err, file.Close())
+	}
+	return err
+}
 
 // Layer returns the content of a layer of one of the images.
 func (a *Archive) Layer(digest string) *io.SectionReader { return rewound(a.layers[digest]) }
@@ -160,8 +184,8 @@ const IncompleteHint = "Docker's containerd store does not download a layer that
 	"Upgrade Docker, or remove the images with the same base and run `docker builder prune`. " +
 	"Then remove this image, and try again."
 
-func (a *Archive) read(offset int64) error {
-	files, err := list(a.file, offset)
+func (a *Archive) read(file *os.File) error {
+	files, err := list(file)
 	if err != nil {
 		return err
 	}
@@ -200,9 +224,9 @@ func (a *Archive) read(offset int64) error {
 	return nil
 }
 
-// list returns the files in the tar archive that starts at offset, by name.
-func list(archive *os.File, offset int64) (map[string]*io.SectionReader, error) {
-	if _, err := archive.Seek(offset, io.SeekStart); err != nil {
+// list returns the files in a tar archive, by name.
+func list(archive *os.File) (map[string]*io.SectionReader, error) {
+	if _, err := archive.Seek(0, io.SeekStart); err != nil {
 		return nil, err
 	}
 	files, links := map[string]*io.SectionReader{}, map[string]string{}

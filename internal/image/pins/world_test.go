@@ -19,6 +19,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/clouds/localcloud"
+	"devctl/internal/image/layers"
 	"devctl/internal/image/registry"
 	"devctl/internal/image/registry/registrytest"
 )
@@ -118,8 +119,12 @@ func (w *world) gets(source images.Service, pull bool, version string) map[strin
 	w.Helper()
 	source, err := w.try(source, pull)
 	w.check(err)
+	w.check(w.engine.MakeImage(w.Context(), source, func(string) {}))
+	read, err := w.engine.ReadLayers(w.Context(), []string{source.Ref}, nil, io.Discard)
+	w.check(err)
+	defer read.Close()
 	var archive bytes.Buffer
-	w.check(w.engine.SaveImage(w.Context(), source, &archive, func(string) {}))
+	w.check(layers.Join(&archive, read.Images, nil, func(digest string) (*io.SectionReader, error) { return read.Layer(digest), nil }))
 	image, err := tarball.Image(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive.Bytes())), nil }, nil)
 	w.check(err)
 	all := mutate.Extract(image)

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/images"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/image/bundle"
@@ -36,6 +37,7 @@ func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	stack := d.Stack
 	spec := d.Spec
 	stack.Show.Wait("the images of the stack's own services")
+	go store.Builder(ctx) // it starts Docker's program, and a build needs the answer
 	before, err := d.Running(ctx, running)
 	if err != nil {
 		return nil, nil, err
@@ -169,40 +171,40 @@ func (d Deploy) upload(ctx context.Context, store serviceimages.Store, wanted []
 	if len(wanted) == 0 {
 		return nil
 	}
-	own := d.Services
 	spec := d.Spec
-
-	var signer func(key string) string
+	bundles := bundle.Store{Buckets: d.Services.Buckets}
 	if reader := d.Outputs.Reader; reader != nil && facts.Of(spec.Provider).Anonymous {
-		signer = func(key string) string {
+		bundles.Sign = func(key string) string {
 			url := clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), key, reader.ID, reader.Secret)
 			_, query, _ := strings.Cut(url, "?")
 			return query
 		}
 	}
 
-	upload := (*bundle.Store).Upload
-	if spec.Facts().Depot || signer != nil || !facts.Of(spec.Provider).Anonymous {
-		upload = (*bundle.Store).UploadLayers
+	at := func(ref string) bundle.Location { return serviceimages.BundleOf(spec, ref) }
+	lacking, err := bundles.Lacking(ctx, refsOf(wanted), at)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUpload, err)
+	}
+	if len(lacking) == 0 {
+		return nil
 	}
 
-	folder, err := own.Bundles()
-	if err != nil {
-		return err
-	}
 	for _, image := range wanted {
-		bundles := bundle.Store{
-			Dir:    folder,
-			Images: []string{image.Ref},
-			Save: func(ctx context.Context, _ string, w io.Writer, log func(string)) error {
-				return store.SaveImage(ctx, image, w, log)
-			},
-			Buckets: own.Buckets,
-			Sign:    signer,
+		if !slices.Contains(lacking, image.Ref) {
+			continue
 		}
-		if err := upload(&bundles, ctx, serviceimages.BundleOf(spec, image.Ref), image.Ref, d.log); err != nil {
-			return fmt.Errorf("%w: %w", errUpload, err)
+		if err := store.MakeImage(ctx, image, d.log); err != nil {
+			return err
 		}
 	}
+
+	started := time.Now()
+	sent, err := bundles.UploadLayers(ctx, lacking, at, store, d.log)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUpload, err)
+	}
+	d.Stack.Say("service images: %d sent in %.1fs (new layers: %d, %s)",
+		len(lacking), time.Since(started).Seconds(), sent.Layers, bytesize.Rounded(sent.Size))
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/image/dockerfile"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/opstest"
 	"devctl/internal/ops/rollout"
@@ -45,6 +46,8 @@ type store struct {
 }
 
 func (*store) LeaseImages(context.Context, []string) error { return nil }
+
+func (*store) Builder(context.Context) (dockerfile.Builder, error) { return dockerfile.Builder{}, nil }
 
 func (*store) Close() error { return nil }
 

@@ -53,7 +53,6 @@ type Services struct {
 
 	Environ func() []string                                        // variables for the Compose files, as NAME=VALUE
 	Images  func(architecture string) (serviceimages.Store, error) // of this machine
-	Bundles func() (folder string, err error)                      // for images on their way to a bucket
 	// Project returns the absolute folder of the project, or "" for the built-in one.
 	Project func() string
 	// ProjectName is the name in Pulumi.yaml, which is the same in every checkout.

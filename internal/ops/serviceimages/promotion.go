@@ -160,13 +160,6 @@ func (p PromotingStore) MakeImage(ctx context.Context, image images.Service, log
 	return p.Store.MakeImage(ctx, image, log)
 }
 
-func (p PromotingStore) SaveImage(ctx context.Context, image images.Service, w io.Writer, log func(string)) error {
-	if err := p.fetch(ctx, image, log); err != nil {
-		return err
-	}
-	return p.Store.SaveImage(ctx, image, w, log)
-}
-
 func (p PromotingStore) ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service,
 	used func() ([]string, error), log func(string)) error {
 	for _, image := range wanted {

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/image/bundle"
 	"devctl/internal/image/dockerfile"
 	"devctl/internal/image/pins"
 	"devctl/internal/ops"
@@ -20,6 +21,7 @@ import (
 // Store has the images of this machine, and gives them to the nodes of a stack.
 type Store interface {
 	pins.Store
+	bundle.Source
 	// ImageID returns the ID of an image, or "" if this machine does not have it.
 	ImageID(ctx context.Context, ref string) (string, error)
 	// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
@@ -42,7 +44,6 @@ type Store interface {
 	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
 	// PackageList returns dpkg's list of the packages in an image.
 	PackageList(ctx context.Context, stack, ref string) ([]byte, error)
-	SaveImage(ctx context.Context, image images.Service, w io.Writer, log func(string)) error
 	ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used func() ([]string, error), log func(string)) error
 	// DeployedID returns the ID of an image that a stack on this machine has, or "". SaveDeployed writes its archive.
 	DeployedID(ctx context.Context, stack, ref string) (string, error)
