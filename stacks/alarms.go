@@ -2,7 +2,6 @@ package stacks
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -15,8 +14,8 @@ import (
 )
 
 // urlPattern only matches URLs that Alertmanager accepts. Any other would keep it from starting.
-var urlPattern = regexp.MustCompile(`^https?://(([\w.~:+=-]|%[[:xdigit:]]{2})+@)?[A-Za-z0-9][\w.-]*(:[0-9]{1,5})?` +
-	`([/?]([\w.~:/?@!$&()*+,;=-]|%[[:xdigit:]]{2})*)?$`)
+const urlPattern = `^https?://(([\w.~:+=-]|%[[:xdigit:]]{2})+@)?[A-Za-z0-9][\w.-]*(:[0-9]{1,5})?` +
+	`([/?]([\w.~:/?@!$&()*+,;=-]|%[[:xdigit:]]{2})*)?$`
 
 // alarmSecrets returns the secrets of the receivers.
 func alarmSecrets() []Secret {
@@ -27,7 +26,7 @@ func alarmSecrets() []Secret {
 		}
 	}
 	mail := secret(alarms.SecretMail, "mail.user", "the password at the mail server")
-	mail.want, mail.pattern = "up to 512 letters, digits, spaces and punctuation marks", regexp.MustCompile(`^[!-~][ -~]{0,511}$`)
+	mail.want, mail.pattern = "up to 512 letters, digits, spaces and punctuation marks", `^[!-~][ -~]{0,511}$`
 	return []Secret{
 		mail,
 		secret(alarms.SecretWebhook, "webhook", "the URL that gets alarms as JSON"),

@@ -1,7 +1,6 @@
 package stacks
 
 import (
-	"regexp"
 	"strings"
 
 	"devctl/api"
@@ -37,7 +36,7 @@ var storeKeys = []key{
 func storeSecret(name, doc string) Secret {
 	return Secret{
 		Key: name, Doc: doc, Config: SecretNamespace + ":" + name, Providers: []string{ProviderServers},
-		want: "up to 512 letters, digits and punctuation marks", pattern: regexp.MustCompile(`^[!-~]{1,512}$`),
+		want: "up to 512 letters, digits and punctuation marks", pattern: `^[!-~]{1,512}$`,
 	}
 }
 

@@ -1,7 +1,6 @@
 package stacks
 
 import (
-	"regexp"
 	"strings"
 
 	"devctl/api"
@@ -14,7 +13,7 @@ var loginSecret = Secret{
 	Key: api.SecretLoginClient, Config: SecretNamespace + ":" + api.SecretLoginClient,
 	Doc:       "Only with devctl:login: the client secret that your OpenID Connect provider has given you.",
 	Providers: []string{ProviderLocal, ProviderServers, ProviderAWS, ProviderDigitalOcean},
-	want:      "up to 512 letters, digits and punctuation marks", pattern: regexp.MustCompile(`^[!-~]{1,512}$`),
+	want:      "up to 512 letters, digits and punctuation marks", pattern: `^[!-~]{1,512}$`,
 }
 
 // LoginIssuer returns the URL of the provider at which users sign in, or "".

@@ -1,8 +1,6 @@
 package stacks
 
 import (
-	"regexp"
-
 	"devctl/api"
 	"devctl/internal/kinds/observability/logshipping"
 	"devctl/internal/kinds/observability/logshipping/otlp"
@@ -14,7 +12,7 @@ var logsSecret = Secret{
 	Doc:       "Only with devctl:logs: the HTTP headers for the receiver of logs, such as its token.",
 	Providers: loginSecret.Providers,
 	want:      "name=value,name=value, for example Authorization=Bearer TOKEN; or none",
-	pattern:   regexp.MustCompile(`^none$|` + otlp.Headers.String()),
+	pattern:   `^none$|` + otlp.Headers.String(),
 }
 
 // ShipsLogs reports whether the spec has a receiver for logs.

@@ -39,14 +39,14 @@ type Secret struct {
 	Optional bool
 
 	want    string // completes the sentence "must be …"
-	pattern *regexp.Regexp
+	pattern string // compiling all of them would delay each command
 }
 
 // Patterns of valid values. Passwords must not need quotes in Redis ACL files, HAProxy configuration files, environment
 // files or URLs.
-var (
-	passwordPattern = regexp.MustCompile(`^[A-Za-z0-9._~-]{16,128}$`)
-	tokenPattern    = regexp.MustCompile(`^[A-Za-z0-9._~+/=-]{16,512}$`)
+const (
+	passwordPattern = `^[A-Za-z0-9._~-]{16,128}$`
+	tokenPattern    = `^[A-Za-z0-9._~+/=-]{16,512}$`
 )
 
 const (
@@ -140,7 +140,7 @@ func (s Secret) Check(value string) string {
 		return "is empty" + s.orWithout()
 	case len(value) >= len(Placeholder) && strings.EqualFold(value[:len(Placeholder)], Placeholder):
 		return "is still the placeholder of secrets.example" + s.orWithout()
-	case !s.pattern.MatchString(value):
+	case !regexp.MustCompile(s.pattern).MatchString(value):
 		return "must be " + s.want
 	}
 	return ""

@@ -55,7 +55,7 @@ func TestSecretsAreComplete(t *testing.T) {
 	}
 	seen := map[string]bool{}
 	for _, s := range Secrets() {
-		if s.Doc == "" || s.want == "" || s.pattern == nil || !strings.Contains(s.Config, ":") || seen[s.Key] || seen[s.Config] {
+		if s.Doc == "" || s.want == "" || s.pattern == "" || !strings.Contains(s.Config, ":") || seen[s.Key] || seen[s.Config] {
 			t.Errorf("secret %q is not described completely, or twice", s.Key)
 		}
 		seen[s.Key], seen[s.Config] = true, true

@@ -2,6 +2,7 @@ package units
 
 import (
 	"fmt"
+	"path"
 	"time"
 
 	"devctl/api"
@@ -32,6 +33,12 @@ func Handover() Unit {
 		kind:          "oneshot", remainAfterExit: true,
 		Start: Command{"/bin/true"},
 	}.Yielding(Command{api.Daemon, "hand-over"}, LeaveTime+HandoverTime).Unit("devctl-handover.service")
+}
+
+// BeforeHandover returns a drop-in that lets a new unit stop after the Handover. systemd orders each enabled unit like
+// this, but only from its next reload. dir has the unit's file.
+func BeforeHandover(dir, unit string) api.File {
+	return api.File{Path: path.Join(dir, unit+".d", "order.conf"), Mode: 0o644, Content: "[Unit]\nBefore=multi-user.target\n"}
 }
 
 // Files that override the owner's settings for unattended-upgrades. apt reads its folder in alphabetical order, and the

@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
+	"devctl/units"
 )
 
 // batch is the state of apply between its steps.
@@ -65,7 +66,7 @@ func (r *reconciler) beginTask(ctx context.Context, b *batch, t task, state unit
 		}
 
 	case remove:
-		if !api.IsInstance(t.Unit) { // instances come and go too often, and systemd forgets them with the next reload
+		if !comesAndGoes(t.Unit) { // systemd forgets those with the next reload
 			b.reload = true
 		}
 		if err := r.remove(ctx, t.Unit, b.owned[t.Unit]); err != nil {
@@ -89,8 +90,7 @@ func (r *reconciler) planInstall(b *batch, unit string, state unitState) {
 	if (wasOwned || state.Known) && (unfinished || onDisk != r.desired[unit].Text) {
 		b.reload = true
 	}
-	// But only a reload orders it before the boot's target. Without that, a shutdown stops it before the handover.
-	if unfinished && r.node.Platform.Facts().Installed {
+	if unfinished && r.handsOver() && !comesAndGoes(unit) { // see units.BeforeHandover
 		b.reload = true
 	}
 	b.activate[unit], owned.Renews = r.activation(r.desired[unit], owned, onDisk, state)
@@ -277,6 +277,12 @@ func (r *reconciler) write(unit string, stale []string) error {
 			}
 		}
 	}
+
+	if r.handsOver() && comesAndGoes(unit) {
+		if err := writeFile(units.BeforeHandover(r.unitDir, unit)); err != nil {
+			return err
+		}
+	}
 	return writeFile(r.unitFile(a))
 }
 
@@ -290,7 +296,7 @@ func (r *reconciler) remove(ctx context.Context, unit string, owned applied) err
 		}
 	}
 
-	for _, path := range append(slices.Clone(owned.Files), unitFile) {
+	for _, path := range append(slices.Clone(owned.Files), units.BeforeHandover(r.unitDir, unit).Path, unitFile) {
 		if err := removeFile(path); err != nil {
 			return err
 		}
@@ -299,6 +305,12 @@ func (r *reconciler) remove(ctx context.Context, unit string, owned applied) err
 	r.forwarding.Forget(unit)
 	return errors.Join(r.readiness.Forget(unit), r.systemd.forget(ctx, unit))
 }
+
+// handsOver reports whether a shutdown of the node waits for other servers to take over.
+func (r *reconciler) handsOver() bool { return r.node.Platform.Facts().Installed }
+
+// comesAndGoes reports whether each deployment has such units. They must not cost a reload of systemd.
+func comesAndGoes(unit string) bool { return api.IsInstance(unit) || units.IsImage(unit) }
 
 func isOwn(unit string) bool { return !api.IsInstance(unit) }
 

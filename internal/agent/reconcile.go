@@ -70,6 +70,7 @@ type reconciler struct {
 	evidence map[string]evidence
 	starting int // units, in the last pass
 
+	changed   time.Time            // when it last carried out tasks
 	launches  map[string]time.Time // since when instances have been starting
 	rerouting time.Time            // since when instances have been waiting for the proxy
 }
@@ -88,9 +89,10 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 	defer tick.Stop()
 	retry := backoff.Backoff{Min: time.Second, Max: resyncInterval, Random: r.random}
 	var nextFull time.Time // time of the next full pass
+	var lastPass time.Duration
 
 	for {
-		tick.Reset(r.pace())
+		tick.Reset(r.pauseAfter(lastPass, time.Now()))
 		var full, changed bool
 		select {
 		case <-ctx.Done():
@@ -115,7 +117,9 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 			full = changed || now.After(nextFull)
 		}
 
+		begun := time.Now()
 		err := r.pass(ctx, full)
+		lastPass = time.Since(begun)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -133,6 +137,22 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 			}
 		}
 	}
+}
+
+// Most units are ready soon after a change, and a deployment has several such steps in a row. So for rushTime, the agent looks
+// at them every rushInterval.
+const (
+	rushTime     = 2 * time.Second
+	rushInterval = 15 * time.Millisecond
+)
+
+// pauseAfter returns the time until the next pass. After a slow one, the CPUs are better used for the units that start.
+func (r *reconciler) pauseAfter(pass time.Duration, now time.Time) time.Duration {
+	pause := r.pace()
+	if pause > hurryInterval || now.Sub(r.changed) > rushTime {
+		return pause
+	}
+	return min(pause, max(rushInterval, 4*pass))
 }
 
 // obstacleGone reports whether a unit was adapted for a reason that no longer holds. For example, a port is free as soon as
@@ -173,6 +193,7 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 		defer release()
 		if len(tasks) > 0 {
 			r.apply(ctx, tasks, live)
+			r.changed = time.Now()
 			live, err = r.unitStates(ctx)
 			if err != nil {
 				return err

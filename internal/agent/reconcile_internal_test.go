@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/agent/readiness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
@@ -178,6 +179,47 @@ func (b *bench) read(path ...string) string {
 		b.t.Fatal(err)
 	}
 	return string(text)
+}
+
+// TestDeploymentNeedsNoReload uses a server, where a new instance must still stop after the handover.
+func TestDeploymentNeedsNoReload(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.r.node.Platform = facts.Servers
+	image := api.Assignment{Unit: "devctl-image-web-1.service", Text: "[Unit]\n", Hash: "i1"}
+	web := api.Assignment{Unit: "app-web-1.service", Text: "[Unit]\n", Hash: "w1"}
+	b.assign(image, web)
+	b.expect("new", "enable "+web.Unit, "enable "+image.Unit, "restart "+image.Unit, "restart "+web.Unit)
+	if got := b.read("systemd", web.Unit+".d", "order.conf"); !strings.Contains(got, "Before=multi-user.target") {
+		t.Errorf("the instance has the drop-in %q", got)
+	}
+
+	b.assign()
+	b.expect("replaced", "stop "+web.Unit, "stop "+image.Unit)
+	b.expect("stopped", "disable "+web.Unit, "forget "+web.Unit, "disable "+image.Unit, "forget "+image.Unit)
+	if left, err := os.ReadDir(b.systemd.dir); len(left) > 0 {
+		t.Errorf("left among the units: %v, %v", left, err)
+	}
+}
+
+func TestPauseAfterAChange(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	for _, tc := range []struct {
+		name                    string
+		pace, since, pass, want time.Duration
+	}{
+		{name: "all is ready", pace: lookInterval, want: lookInterval},
+		{name: "a unit has just begun to start", pace: hurryInterval, want: rushInterval},
+		{name: "on a busy node", pace: hurryInterval, pass: 10 * time.Millisecond, want: 40 * time.Millisecond},
+		{name: "on a very busy node", pace: hurryInterval, pass: time.Second, want: hurryInterval},
+		{name: "it takes long", pace: hurryInterval, since: time.Minute, want: hurryInterval},
+	} {
+		r := reconciler{pace: func() time.Duration { return tc.pace }, changed: now.Add(-tc.since)}
+		if got := r.pauseAfter(tc.pass, now); got != tc.want {
+			t.Errorf("%s: got %v, want %v", tc.name, got, tc.want)
+		}
+	}
 }
 
 func TestNewMachineLoadsImagesFirst(t *testing.T) {

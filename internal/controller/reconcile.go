@@ -28,7 +28,7 @@ import (
 )
 
 const (
-	debounce       = 100 * time.Millisecond // changes come in bursts
+	debounce       = 20 * time.Millisecond  // changes come in bursts
 	settledPause   = 5 * time.Second        // between two passes when there is nothing to do
 	unsettledPause = time.Second            // between two passes otherwise
 	hurriedPause   = 150 * time.Millisecond // between two passes while a keeper is in a hurry

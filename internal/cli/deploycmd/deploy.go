@@ -12,6 +12,7 @@ import (
 	"devctl/internal/cli/completion"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops/deploy"
 	"devctl/stacks"
 )
 
@@ -104,13 +105,37 @@ repository, it needs --take-over.`,
 	return cmd
 }
 
-// runDeploy is `devctl deploy`: it locks the stack, deploys, and waits until the hostnames respond.
+// runDeploy is `devctl deploy`. It locks the stack while it builds the images. Without the stack's state there is no lock: the
+// controllers then refuse a deployment that would undo another one.
 func runDeploy(ctx context.Context, sess *session.Session, opts deployOptions) error {
-	spec, out, release, err := deployable(ctx, sess)
+	if sess.Global.Access != "" {
+		_, spec, err := sess.Files()
+		if err != nil {
+			return err
+		}
+		if err := sess.RememberNewApp(ctx); err != nil {
+			return err
+		}
+		return deployTo(ctx, sess, spec, sess.Access.Outputs(), opts, func() error { return nil })
+	}
+
+	spec, err := sess.Spec()
 	if err != nil {
 		return err
 	}
-	defer release()
+	return sess.WhileHeld(ctx, spec.Stack, "deploy", func(ctx context.Context, held func() error) error {
+		out, err := sess.Outputs(ctx, spec.Stack)
+		if err != nil {
+			return err
+		}
+		sess.WarnOfOtherProject(spec.Stack)
+		return deployTo(ctx, sess, spec, out, opts, held)
+	})
+}
+
+// deployTo deploys to a stack that is up, and waits until the hostnames respond. held waits for the stack's lock.
+func deployTo(ctx context.Context, sess *session.Session, spec *stacks.Spec, out *stacks.Outputs, opts deployOptions,
+	held func() error) error {
 	if err := sess.CheckUpgradable(ctx); err != nil {
 		return err
 	}
@@ -124,12 +149,23 @@ func runDeploy(ctx context.Context, sess *session.Session, opts deployOptions) e
 	}
 	defer deployment.Stack.API.Close()
 
+	review := deployment.Review
+	deployment.Review = func(ctx context.Context, changes deploy.Redeployment) error {
+		if err := held(); err != nil {
+			return err
+		}
+		return review(ctx, changes)
+	}
+
 	run := deployment.RunAlone
 	switch {
 	case sess.Global.Access != "":
 		run = deployment.RunServices
 	case sess.HasOwnProgram() && len(opts.Services.Only) == 0:
 		run = func(ctx context.Context) (api.Status, bool, error) {
+			if err := held(); err != nil {
+				return api.Status{}, false, err
+			}
 			return apply.DeployAfterPulumi(ctx, sess, deployment)
 		}
 	}
@@ -148,31 +184,6 @@ func runDeploy(ctx context.Context, sess *session.Session, opts deployOptions) e
 	}
 	apply.WarnOfBroken(sess, status)
 	return apply.AwaitHosts(ctx, sess, spec, out, &status, "")
-}
-
-// deployable returns the spec and the outputs of a stack that is up, and locks it. Without its state there is no lock: the
-// controllers then refuse a deployment that would undo another one.
-func deployable(ctx context.Context,
-	sess *session.Session) (spec *stacks.Spec, out *stacks.Outputs, release func(), err error) {
-	if sess.Global.Access != "" {
-		if _, spec, err = sess.Files(); err == nil {
-			err = sess.RememberNewApp(ctx)
-		}
-		return spec, sess.Access.Outputs(), func() {}, err
-	}
-
-	if spec, err = sess.Spec(); err != nil {
-		return nil, nil, nil, err
-	}
-	if release, err = sess.Hold(spec.Stack, "deploy"); err != nil {
-		return nil, nil, nil, err
-	}
-	if out, err = sess.Outputs(ctx, spec.Stack); err != nil {
-		release()
-		return nil, nil, nil, err
-	}
-	sess.WarnOfOtherProject(spec.Stack)
-	return spec, out, release, nil
 }
 
 func runDeployPreview(ctx context.Context, sess *session.Session, opts deployOptions) error {

@@ -1,12 +1,16 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
 	"devctl/internal/clouds/servers/statestore"
@@ -79,30 +83,70 @@ func (s *Session) Locker(copies *statecopy.Copies) statestore.Locker {
 // Hold locks a stack until release is called: on this machine, and on the servers that keep a copy of its state.
 // It refuses a state that is older than their copy, and release updates that.
 func (s *Session) Hold(stack, command string) (release func(), err error) {
-	releaseHere, err := s.States.Hold(stack, command)
+	held, release, err := s.beginHold(stack, command, func(error) {})
 	if err != nil {
 		return nil, err
+	}
+	if err := held(); err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// WhileHeld is Hold for work that can begin while the servers are being locked, which takes two logins. work calls held
+// before it changes the stack. If the lock is refused, the context of work ends, and the result is that refusal.
+func (s *Session) WhileHeld(ctx context.Context, stack, command string, work func(ctx context.Context, held func() error) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	held, release, err := s.beginHold(stack, command, cancel)
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	err = work(ctx, held)
+	return cmp.Or(held(), err)
+}
+
+// beginHold locks a stack on this machine, and starts to lock its servers. held waits for that. refused is called as soon
+// as it fails.
+func (s *Session) beginHold(stack, command string, refused func(error)) (held func() error, release func(), err error) {
+	releaseHere, err := s.States.Hold(stack, command)
+	if err != nil {
+		return nil, nil, err
 	}
 
 	copies, err := s.StateCopies(s.Hard, stack)
 	if err != nil {
 		releaseHere()
-		return nil, err
+		return nil, nil, err
 	}
 	if copies == nil {
-		return releaseHere, nil
+		return func() error { return nil }, releaseHere, nil
 	}
 
-	s.held, err = copies.Hold(s.Hard, s.Locker(copies))
-	if err != nil {
-		releaseHere()
-		return nil, err
-	}
-	if s.held.Unsure != nil && s.held.HasState {
-		s.Warnf("too few servers answer to lock stack %s, and to compare and copy its state: %s.", stack, oneLine(s.held.Unsure))
-	}
+	var servers *statecopy.Held
+	var locking errgroup.Group
+	locker := s.Locker(copies)
+	locking.Go(func() (err error) {
+		if servers, err = copies.Hold(s.Hard, locker); err != nil {
+			refused(err)
+		}
+		return err
+	})
 
-	return func() {
+	held = sync.OnceValue(func() error {
+		if err := locking.Wait(); err != nil {
+			return err
+		}
+		s.held = servers
+		if servers.Unsure != nil && servers.HasState {
+			s.Warnf("too few servers answer to lock stack %s, and to compare and copy its state: %s.", stack, oneLine(servers.Unsure))
+		}
+		return nil
+	})
+	return held, func() {
 		s.releaseServers(stack)
 		releaseHere()
 	}, nil

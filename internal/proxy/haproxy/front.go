@@ -32,6 +32,8 @@ type Site struct {
 	Replicas  int  // how many instances it has outside releases
 	Instances []Instance
 	Databases []int // as in a Listener
+
+	eagerChecks bool // see fewStarting
 }
 
 // Gate decides which requests reach the sites.
@@ -175,10 +177,12 @@ backend _front.unknown
 		f.Gate.Rules+f.upgradeRule(), chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
 	b.WriteString(f.versionsFrontend())
 
+	eagerChecks := f.countStarting() <= fewStarting
 	written := map[string]bool{}
 	for _, s := range f.served() {
 		if !written[s.backend()] {
 			written[s.backend()] = true
+			s.eagerChecks = eagerChecks
 			b.WriteString(s.backends())
 		}
 	}

@@ -50,6 +50,17 @@ func (s Site) backendOf(v version) string { return s.backend() + ".version." + s
 // releasing returns the sites that serve two versions.
 func (f Front) releasing() []Site { return lists.Filter(f.served(), Site.hasTwoVersions) }
 
+// fewStarting is the number of new instances in releases up to which the proxy checks them eagerly. Visitors then get a new
+// version as soon as it is ready.
+const fewStarting = 10
+
+func (f Front) countStarting() (count int) {
+	for _, s := range f.releasing() {
+		count += len(s.instancesOf(newVersion))
+	}
+	return count
+}
+
 // upgradeRule keeps WebSockets from passing HAProxy twice. They would hold twice the connections for hours.
 func (f Front) upgradeRule() string {
 	if len(f.releasing()) == 0 {
@@ -178,8 +189,13 @@ func (s Site) chooseInstance(v version) string {
 			b.WriteString("    ignore-persist if new_visitor\n")
 		}
 	}
+
+	check := checkConnections
+	if v == newVersion && s.eagerChecks {
+		check += " downinter 20ms"
+	}
 	for _, i := range s.instancesOf(v) {
-		b.WriteString(s.serverLine(i, checkConnections))
+		b.WriteString(s.serverLine(i, check))
 	}
 	for _, i := range s.instancesOf(v.other()) {
 		b.WriteString(serverLine(i.Name, i.Addr, i.checkedPort(), "backup max-reuse 0"))
