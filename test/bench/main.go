@@ -51,12 +51,13 @@ var parts = []part{
 	{"everyday", (*bench).everyday},
 	{"up", (*bench).up},
 	{"servers", (*bench).ownServer},
+	{"deploys", (*bench).deploys},
 	{"visitors", (*bench).visitors},
 	{"fleet", (*bench).fleet},
 }
 
 // usualParts run if none is named. They have the figures that users notice most, and are short enough to run often.
-var usualParts = []string{"heal", "moves", "redis-servers", "postgres-failover", "idle", "peers", "up"}
+var usualParts = []string{"heal", "moves", "redis-servers", "postgres-failover", "idle", "peers", "up", "deploys"}
 
 // runs is how often a part repeats a fault or a new stack. It also limits the turns for a throughput.
 var runs = 5
@@ -153,9 +154,6 @@ func slowest(took map[string]time.Duration) string {
 func choose(names []string) ([]part, error) {
 	if len(names) == 0 {
 		names = usualParts
-	}
-	if i := slices.Index(names, "idle-servers"); i >= 0 { // its name up to 0.4.0
-		names[i] = "server-failover"
 	}
 	known := []string{"all"}
 	for _, p := range parts {

@@ -26,6 +26,7 @@ type headline struct {
 // headlines are the table at the top of the page. They are read from the page, because a run may only have some parts.
 var headlines = []headline{
 	{"create a stack of 8 nodes from existing images", "`devctl up` against the bare script", "8", "devctl up"},
+	{"deploy a changed file in an image of 1 GB", deploysTitle, changedFile, "answers"},
 	{"deploy a new service", peersTitle, "one new service", "devctl"},
 	{"deploy a new service with Nomad", peersTitle, "one new service", "Nomad"},
 	{"update ten services", peersTitle, "an update of ten", "devctl"},
