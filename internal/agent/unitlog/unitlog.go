@@ -30,7 +30,7 @@ const NoteProgram = "devctl"
 func IsNote(program string) bool { return program == NoteProgram || program == "systemd-journald" }
 
 // routine matches what podman and devctld print around a container that works.
-var routine = regexp.MustCompile(`^time="[^"]+" level=(warning|info) |^level=(INFO|WARN) |^Failed to stop health-|^open pidfd: No such process$`)
+var routine = regexp.MustCompile(`^time="[^"]+" level=(warning|info) |^level=(INFO|WARN) |^open pidfd: No such process$`)
 
 // IsOutput reports whether an entry in the journal of a service belongs in its log: its own output, a note, or an error that keeps it
 // from starting.
