@@ -235,6 +235,9 @@ func (o opening) addGates(ctx context.Context, work backends) {
 	work.Cloud.Spare = vacate(new(takeover.Joint)) // its groups change at the same time
 	work.Servers.Vacate = vacate(nil)
 	work.Cloud.Healthy = apply.Gate(o.sess, before, machines.WaitHealthy)
-	work.Servers.Spare = apply.Gate(o.sess, before, machines.WaitReplaceable)
-	work.Servers.Joined = apply.Gate(o.sess, before, machines.WaitJoined)
+
+	restart := machines.Restart{Force: o.sess.ForceRestart}
+	work.Servers.Force = restart.Force
+	work.Servers.Spare = apply.Gate(o.sess, before, restart.WaitAllowed)
+	work.Servers.Joined = apply.Gate(o.sess, before, restart.WaitJoined)
 }

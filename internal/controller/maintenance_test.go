@@ -300,7 +300,7 @@ func TestRollsRebootsAndFaultsTakeTurns(t *testing.T) {
 	s.leaveAlone(s.awaitMaintenance(waitsFor("an update replaces main-1")))
 
 	_, undone := s.cli.Drain(t.Context(), api.DrainRequest{Node: rolled.Name, Undo: true})
-	if _, err := machines.WaitJoined(t.Context(), s.asCommand(), rolled); err != nil || undone != nil {
+	if _, err := (machines.Restart{}).WaitJoined(t.Context(), s.asCommand(), rolled); err != nil || undone != nil {
 		t.Fatal(err, undone)
 	}
 	rebooted := s.servers["main-2"]

@@ -13,6 +13,10 @@ import (
 
 // Prepare checks that this project and this devctl may update the stack, and adds the key of its variables to the spec.
 func Prepare(ctx context.Context, sess *session.Session, spec *stacks.Spec, opts Options) error {
+	if sess.ForceRestart && !spec.Facts().Installed {
+		err := ops.Inputf("--force-restart only works on your own servers")
+		return ops.WithNext(err, "if the main nodes are lost, run %s", "etcd snapshot restore --latest")
+	}
 	if err := sess.CheckNameFree(ctx, spec.Stack); err != nil {
 		return err
 	}

@@ -62,6 +62,8 @@ type Session struct {
 	Interrupt func()
 	// Interrupted is closed after that. It is for work that takes no context, see ops.Abandonable.
 	Interrupted <-chan struct{}
+	// ForceRestart is as in machines.Restart.
+	ForceRestart bool
 
 	publishLater bool // see PublishLater
 }

@@ -41,7 +41,8 @@ Main nodes, data nodes, their disks and the network are only deleted or replaced
 If the configuration of machines changes, main and data nodes are replaced one at a time:
 
 - On local, up replaces each node when the others can take over.
-- On your own servers, up restarts only the changed parts of devctl, and keeps the machines.
+- On your own servers, up restarts only the changed parts of devctl, and keeps the machines. With several
+  servers, the controllers must confirm each restart. If they do not respond, --force-restart skips that.
 - On clouds, run "devctl roll" after up.
 
 On clouds, up replaces outdated workers last. An old one goes when its successor is healthy and has taken over its
@@ -90,6 +91,7 @@ stops at once.`,
 	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the units and files of changed services, and each event")
 	cmd.Flags().BoolVar(&opts.NewBuild, "new-build", false, "replace machines that run another build of this version of devctl")
+	cmd.Flags().BoolVar(&sess.ForceRestart, "force-restart", false, "restart devctl on your own servers although the controllers do not respond")
 	cmd.Flags().BoolVar(&opts.StartEmpty, "start-empty", false, "create the stack although an earlier one has left backups, which then expire")
 	cmd.Flags().StringSliceVar(&opts.Services.Removal.Named, "remove-app", nil,
 		"allow removing the app `NAME`, also from another branch; repeatable")

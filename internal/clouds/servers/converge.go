@@ -83,28 +83,58 @@ func (u *update) run(ctx context.Context) error {
 		return err
 	}
 
-	// A server that an earlier update has left halfway comes first, because the others must wait for it.
-	var broken, outdated []Server
+	return u.startEach(ctx, present)
+}
+
+// startEach starts or restarts the servers of a running stack, one at a time.
+func (u *update) startEach(ctx context.Context, present []Server) error {
+	var halfway, added, outdated []Server
 	for _, s := range present {
 		switch u.found[s.Name].applied.Node {
 		case "":
+			added = append(added, s)
 		case u.Wanted().Node:
 			u.finished(s)
 		case unfinished:
-			broken = append(broken, s)
+			halfway = append(halfway, s)
 		default:
 			outdated = append(outdated, s)
 		}
 	}
 
-	if err := u.oneByOne(ctx, slices.Concat(broken, added), u.start); err != nil {
+	// A server that an earlier update has left halfway comes first, because the others must wait for it. It often
+	// works, so it restarts with the same care.
+	if err := u.upgradeEach(ctx, halfway, present); err != nil {
 		return err
 	}
-	if len(outdated) > 0 && len(u.Servers) > 1 && !u.isQuorum(len(present)-1) {
-		return fmt.Errorf("cannot restart devctl on %s, because etcd would lose its quorum: bring back or replace %s; "+
-			"`devctl deploy` still works", names(outdated), names(away))
+	if err := u.oneByOne(ctx, added, u.add); err != nil {
+		return err
 	}
-	return u.oneByOne(ctx, outdated, u.upgrade)
+	return u.upgradeEach(ctx, outdated, present)
+}
+
+func (u *update) upgradeEach(ctx context.Context, servers, present []Server) error {
+	if len(servers) > 0 && len(u.Servers) > 1 && !u.isQuorum(len(present)-1) && !u.Force {
+		return fmt.Errorf("cannot restart devctl on %s, because etcd would lose its quorum: bring back or replace %s; "+
+			"`devctl deploy` still works. If the quorum is lost already, add --force-restart",
+			names(servers), names(leaving(present, u.Servers)))
+	}
+	return u.oneByOne(ctx, servers, u.upgrade)
+}
+
+// add starts a new server. It may vote already if an earlier update has failed there. Next to only one other member,
+// no moment is safer than another.
+func (u *update) add(ctx context.Context, s Server) error {
+	members := lists.Count(u.Servers, func(other Server) bool {
+		r := u.found[other.Name]
+		return r.away() || r.applied.Node != ""
+	})
+	if members > 1 && u.found[s.Name].runs(u.StackID, s) {
+		if err := u.pass(ctx, u.Spare, s); err != nil {
+			return err
+		}
+	}
+	return u.start(ctx, s)
 }
 
 func (u *update) isQuorum(count int) bool { return count > len(u.Servers)/2 }

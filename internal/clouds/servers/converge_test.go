@@ -81,6 +81,7 @@ func TestOrderOfSteps(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes   []string // what the installed servers have, from main-1
 		wanted  []int
+		force   bool
 		failing string
 		steps   string
 		problem string
@@ -116,7 +117,28 @@ func TestOrderOfSteps(t *testing.T) {
 		},
 		"an upgrade continues": {
 			nodes: []string{old, unfinished, current}, wanted: []int{1, 2, 3},
-			steps: "network start-2 joined-2 spare-1 start-1 joined-1",
+			steps: "network spare-2 start-2 joined-2 spare-1 start-1 joined-1",
+		},
+		"an unfinished server is needed": {
+			nodes: []string{old, unfinished, current}, wanted: []int{1, 2, 3}, failing: "spare-2",
+			steps: "network", problem: "main-2: refused",
+		},
+		"one is unfinished, and one is away": {
+			nodes: []string{unfinished, old, away}, wanted: []int{1, 2, 3},
+			steps: "network", problem: "on main-1, because etcd would lose its quorum",
+		},
+		"with force, the gate still decides": {
+			nodes: []string{unfinished, current, away}, wanted: []int{1, 2, 3}, force: true,
+			steps: "network spare-1 start-1 joined-1",
+		},
+		"the only one is unfinished": {nodes: []string{unfinished}, wanted: []int{1}, steps: "network start-1 joined-1"},
+		"the third one may have joined": {
+			nodes: []string{current, current, ""}, wanted: []int{1, 2, 3},
+			steps: "packages trial network links spare-3 start-3 joined-3 images-3",
+		},
+		"the second one may have joined": {
+			nodes: []string{current, ""}, wanted: []int{1, 2, 3},
+			steps: "packages trial network links start-2 joined-2 images-2 start-3 joined-3 images-3",
 		},
 		"one is away": {nodes: []string{current, current, away}, wanted: []int{1, 2, 3}, steps: "network"},
 		"one is away in an upgrade": {
@@ -127,6 +149,7 @@ func TestOrderOfSteps(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, steps := recordSteps(t, test.failing)
+			c.Force = test.force
 			g.Servers = lists.Map(test.wanted, numbered)
 			for _, s := range g.Servers {
 				c.reports.Store(s.SSH, plain())

@@ -79,6 +79,8 @@ type Cloud struct {
 	CheckImages func(ctx context.Context, refs []string) error
 	// Spare comes before a node restarts, Vacate before it goes, and Joined after it has started.
 	Spare, Vacate, Joined Gate
+	// Force leaves it to Spare whether etcd keeps its quorum. Otherwise a restart needs most other servers to answer SSH.
+	Force bool
 	// Restoring is set if etcd has lost its quorum, and gets a snapshot next. Then nothing waits for the stack.
 	Restoring bool
 	// ForgetLost lets Destroy skip servers that do not answer.

@@ -3,6 +3,7 @@ package machines
 
 import (
 	"context"
+	"errors"
 
 	"devctl/api"
 	"devctl/internal/kinds"
@@ -10,23 +11,36 @@ import (
 )
 
 // WaitReplaceable waits until the other nodes can do without this one, and claims its machine. The controllers then
-// start no reboot and no fault, and raise no alarm for the node.
+// start no reboot and no fault, and raise no alarm for the node. Only a status from after the claim gives the permission.
 func WaitReplaceable(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
 	for {
 		st, err := awaitNoObjections(ctx, s, node)
 		if err != nil {
 			return st, err
 		}
-		claimed, err := claimNode(ctx, s, st, node)
-		if !claimed {
+		switch err := claimNode(ctx, s, st, node); {
+		case errors.Is(err, errNoDeployment): // so they start no reboot and no fault
+			return st, nil
+		case err != nil:
 			return st, err
 		}
-		st, err = ops.Ask(ctx, s.API.Status) // a reboot or a fault may have begun just before the claim
-		if err == nil && len(kinds.Objections(st, node)) == 0 {
+
+		// A reboot or a fault may have begun just before the claim, and a claim that fails may show a lost quorum.
+		if st, free := isFreeNow(ctx, s, node); free {
 			return st, nil
 		}
 		endClaim(ctx, s, node) // a reboot would wait for it
 	}
+}
+
+// isFreeNow reports whether the controllers answer, and have no objection to the loss of a node.
+func isFreeNow(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, bool) {
+	st, err := ops.Ask(ctx, s.API.Status)
+	if err != nil || len(kinds.Objections(st, node)) > 0 {
+		return st, false
+	}
+	needing, err := ops.Ask(ctx, func(ctx context.Context) ([]string, error) { return serversNeeding(ctx, s.API, node) })
+	return st, err == nil && len(needing) == 0
 }
 
 func awaitNoObjections(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {

@@ -3,6 +3,7 @@ package machines
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -45,11 +46,7 @@ func (r Roll) awaitTurn(ctx context.Context, node api.Identity) (api.Status, err
 // SilentOnlyMain reports whether a node is the stack's only main node, and does not respond. No controller can then
 // approve its replacement, which is safe because its disk stays.
 func SilentOnlyMain(ctx context.Context, c ops.Observer, last *stacks.Outputs, node string) bool {
-	if len(last.Controllers) != 1 || node != stacks.NodeName(api.RoleMain, 0) {
-		return false
-	}
-	_, err := ops.Ask(ctx, c.Status)
-	return err != nil && ctx.Err() == nil
+	return len(last.Controllers) == 1 && node == stacks.NodeName(api.RoleMain, 0) && areSilent(ctx, c)
 }
 
 // StatusToRoll is Status, but waits for a single main node. An interrupted roll may just have ended its machine.
@@ -82,7 +79,10 @@ func AwaitMissing(ctx context.Context, s ops.Stack, st api.Status, timeout time.
 func TakeOver(ctx context.Context, s ops.Stack, nodes []string) error {
 	st, err := ops.Ask(ctx, s.API.Status)
 	if ids := machinesOf(st, nodes); err == nil && len(ids) > 0 {
-		_, err = claim(ctx, s, takeover.Claim{Machines: ids})
+		err = claim(ctx, s, takeover.Claim{Machines: ids})
+	}
+	if errors.Is(err, errNoDeployment) {
+		return nil
 	}
 	return err
 }
@@ -96,44 +96,45 @@ func machinesOf(st api.Status, nodes []string) (ids []string) {
 	return ids
 }
 
-// claimNode claims the machine of a node, and reports whether the controllers know. The update may be their repair,
-// so a refusal is only an error if they could reboot another server meanwhile.
-func claimNode(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) (claimed bool, err error) {
+// claimNode claims the machine of a node. The update may be the repair of controllers that refuse that, so a refusal
+// is only an error if they could reboot another server meanwhile. A claim is no permission: see WaitReplaceable.
+func claimNode(ctx context.Context, s ops.Stack, st api.Status, node api.Identity) error {
 	c := takeover.Claim{Machines: machinesOf(st, []string{node.Name}), Until: time.Now().Add(claimTime)}
-	claimed, err = claimFor(ctx, s, node, c)
-	if err == nil || ctx.Err() != nil {
-		return claimed, ctx.Err()
+	err := claimFor(ctx, s, node, c)
+	if err == nil || errors.Is(err, errNoDeployment) || ctx.Err() != nil {
+		return cmp.Or(ctx.Err(), err)
 	}
 	if server := st.Maintenance.Server(); st.Healthy && server != "" {
 		err = fmt.Errorf("make the maintenance of %s wait for %s: %w", server, node.Name, err)
-		return false, ops.WithNext(err, "run this command again; %s ends the maintenance", "reboot --cancel")
+		return ops.WithNext(err, "run this command again; %s ends the maintenance", "reboot --cancel")
 	}
 	s.Say("Cannot tell the controllers that %s goes down on purpose: %v", node.Name, err)
-	return false, nil
+	return nil
 }
 
 // endClaim ends the claim of a machine that stays. If that fails, the claim ends after claimTime.
 func endClaim(ctx context.Context, s ops.Stack, node api.Identity) {
-	_, _ = claimFor(ctx, s, node, takeover.Claim{})
+	_ = claimFor(ctx, s, node, takeover.Claim{})
 }
 
 // claimFor is claim for one node. It keeps the command's claims for other roles.
-func claimFor(ctx context.Context, s ops.Stack, node api.Identity, c takeover.Claim) (claimed bool, err error) {
-	err = cmp.Or(s.Claims, new(takeover.Joint)).Send(node.Role, c, func(all takeover.Claim) error {
-		claimed, err = claim(ctx, s, all)
-		return err
+func claimFor(ctx context.Context, s ops.Stack, node api.Identity, c takeover.Claim) error {
+	return cmp.Or(s.Claims, new(takeover.Joint)).Send(node.Role, c, func(all takeover.Claim) error {
+		return claim(ctx, s, all)
 	})
-	return claimed, err
 }
 
-// claim replaces the list of the machines that are taken over. A stack without a deployment has none.
-func claim(ctx context.Context, s ops.Stack, c takeover.Claim) (claimed bool, err error) {
+// errNoDeployment means that the controllers answer, but have nothing in which to store a claim.
+var errNoDeployment = errors.New("nothing is deployed")
+
+// claim replaces the list of the machines that are taken over.
+func claim(ctx context.Context, s ops.Stack, c takeover.Claim) error {
 	now, err := ops.Ask(ctx, s.API.Assignments)
 	if err != nil || now.Deployment == nil {
-		return false, err
+		return cmp.Or(err, errNoDeployment)
 	}
 	secrets := map[string]string{takeover.Secret: c.String()}
 	req := api.DeployRequest{Deployment: *now.Deployment, Base: now.Deployed, Secrets: secrets}
 	_, err = ops.Ask(ctx, func(ctx context.Context) (api.DeployResponse, error) { return s.API.Deploy(ctx, req) })
-	return err == nil, err
+	return err
 }

@@ -2,7 +2,6 @@ package machines_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -93,23 +92,27 @@ func TestGroupsKeepEachOthersClaims(t *testing.T) {
 	}
 }
 
-func TestRefusedClaimOnlyCountsBesideAMaintenance(t *testing.T) {
+func TestRefusedClaimNeedsAFreshStatus(t *testing.T) {
 	t.Parallel()
-	waiting := &api.Maintenance{Queue: []string{"main-1"}, Step: api.StepWait}
+	waiting := &api.Maintenance{Queue: []string{"main-2"}, Step: api.StepWait}
+	good := threeServers("main-1", "main-2", "main-3")
+	beforeReboot := good
+	beforeReboot.Maintenance = waiting
+	broken := beforeReboot
+	broken.Healthy = false
+
 	for name, c := range map[string]struct {
-		st      api.Status
-		allowed bool
+		statuses []api.Status // then the quorum is lost
+		allowed  bool
 	}{
-		"no maintenance":        {api.Status{Healthy: true}, true},
-		"a reboot may begin":    {api.Status{Healthy: true, Maintenance: waiting}, false},
-		"the update may repair": {api.Status{Maintenance: waiting}, true},
+		"it is still safe":      {[]api.Status{good, good}, true},
+		"the quorum is lost":    {[]api.Status{good}, false},
+		"another server fails":  {[]api.Status{good, threeServers("main-1", "main-2")}, false},
+		"a reboot may begin":    {[]api.Status{beforeReboot, beforeReboot}, false},
+		"the update may repair": {[]api.Status{broken, broken}, true},
 	} {
-		fake := &claiming{Controllers: &opstest.Controllers{
-			Statuses: []api.Status{c.st}, Assigned: api.Assigned{Deployment: &api.Deployment{}}, Refuse: errors.New("busy"),
-		}}
-		stack, _ := opstest.StackOf(fake.Controllers)
-		stack.API = fake
-		_, err := machines.WaitReplaceable(t.Context(), stack, api.Identity{Name: "data-1", Role: api.RoleData})
+		stack := losingQuorum(c.statuses...)
+		_, err := machines.WaitReplaceable(t.Context(), stack, firstServer)
 		if (err == nil) != c.allowed {
 			t.Errorf("%s: got %v", name, err)
 		}

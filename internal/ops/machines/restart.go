@@ -1,0 +1,65 @@
+package machines
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/ops"
+)
+
+// Restart has the waits around the restart of devctl on one of the user's own servers, which keeps its machine.
+type Restart struct {
+	// Force lets the restart go ahead while the controllers do not respond, because it may be their repair. If they
+	// do respond, they still decide.
+	Force bool
+}
+
+// WaitAllowed is WaitReplaceable for a server. One that neither votes nor serves may restart at once, even if the
+// stack misses it.
+func (r Restart) WaitAllowed(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+	st, err := ops.Ask(ctx, s.API.Status)
+	if err == nil {
+		if _, serves := ops.NodeOf(st, node.Name); !serves && !slices.Contains(st.Etcd.Voters, node.Name) {
+			return st, nil
+		}
+		if st, err = WaitReplaceable(ctx, s, node); err == nil || !areSilent(ctx, s.API) {
+			return st, err
+		}
+	}
+
+	if !r.Force || ctx.Err() != nil {
+		err = fmt.Errorf("no controller confirms that the other servers can do without %s: %w", node.Name, err)
+		return st, ops.WithNext(err, "%s shows why; if this update repairs the controllers, run %s", "status", "up --force-restart")
+	}
+	s.Say("The controllers do not respond, so %s restarts without their check.", node.Name)
+	return st, nil
+}
+
+// WaitJoined waits until a server that has just started votes and sends heartbeats, and ends its claim. Unlike
+// WaitHealthy, it accepts problems that only the next deployment solves.
+func (r Restart) WaitJoined(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+	beats := ops.Heartbeats{}
+	st, err := s.Wait(ctx, ops.Condition{
+		Who: node.Name, Until: "it has joined the stack", Timeout: ops.HealTimeout,
+		Fits: func(st api.Status) bool {
+			_, lives := ops.NodeOf(st, node.Name)
+			return beats.Renewed(st) && lives && slices.Contains(st.Etcd.Voters, node.Name)
+		},
+	})
+
+	switch {
+	case err == nil:
+		endClaim(ctx, s, node)
+	case r.Force && areSilent(ctx, s.API): // they may need the next server too
+		return st, nil
+	}
+	return st, err
+}
+
+// areSilent reports whether the controllers give no status.
+func areSilent(ctx context.Context, c ops.Observer) bool {
+	_, err := ops.Ask(ctx, c.Status)
+	return err != nil && ctx.Err() == nil
+}
