@@ -95,16 +95,14 @@ func DiscardName(volume string) string { return RunName(volume, "discard") }
 // Discard returns the unit that deletes a service's volume of the same name, after the unit that uses it has stopped. It is
 // active when the volume is gone. disk is as for RequireDisk.
 func Discard(volume, user, disk string) Unit {
-	// A new machine has the data, but podman only knows the volume after it was created there. A machine that was
-	// killed may still have the old container, which --force removes.
-	const remove = "until %[1]s volume rm %[2]s; do " +
-		"%[1]s volume create %[2]s || %[1]s volume rm --force %[2]s; sleep 0.2; done"
+	// A machine that was killed may still have the old container.
+	remove := "until " + RemoveVolume(volume, true) + "; do sleep 0.2; done"
 
 	unit := Service{
 		Description:   "Deletes the data of " + volume,
 		Documentation: "https://docs.podman.io/en/latest/markdown/podman-volume-rm.1.html",
 		After:         []string{user},
-		Start:         shell(RequireDisk(disk) + fmt.Sprintf(remove, Podman, volume)),
+		Start:         shell(RequireDisk(disk) + remove),
 		StartTimeout:  "1min",
 		// After a reboot, the volume may be gone already. If the agent then stopped this unit halfway, a new one would be left.
 		notAtBoot: true,

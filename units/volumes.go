@@ -29,6 +29,17 @@ func RegisterVolumes(names ...string) string {
 		known + " || exit 1; done; " // another unit may have been faster
 }
 
+// RemoveVolume returns a shell command that deletes a volume with its data. The name is a word of the shell. With force,
+// it also removes the containers that have the volume.
+//
+// podman takes a name that it does not know for the start of another volume's name. A new machine has the data, but
+// knows no volume. So the command first creates it.
+func RemoveVolume(name string, force bool) string {
+	const text = "{ %[1]s volume exists %[2]s || %[1]s volume create %[2]s >/dev/null; } && " +
+		"%[1]s volume rm --force=%[3]t %[2]s >/dev/null"
+	return fmt.Sprintf(text, Podman, name, force)
+}
+
 // prepareVolumes returns the start of a shell script that must run before each container of a service.
 func prepareVolumes(s api.Service) string {
 	script := RequireDisk(s.Disk) + awaitFolders(s)

@@ -31,6 +31,7 @@ func TestVolumesKeepTheirOwner(t *testing.T) {
 			t.Run("services on a new machine", m.testReplaced)
 			t.Run("backup and restore", m.testRestored)
 			t.Run("archives without a top folder", m.testOldArchives)
+			t.Run("a longer name stays", m.testDiscard)
 			t.Run("a Redis server", m.testServer)
 		})
 	}
@@ -73,6 +74,21 @@ func (m machine) testRestored(t *testing.T) {
 		t.Errorf("restore over data: %v", err)
 	}
 	m.expect(t, "restored", chosen)
+}
+
+// testDiscard deletes a volume that podman does not know, next to one whose name starts the same.
+func (m machine) testDiscard(t *testing.T) {
+	m.fill(t, "uploads")
+	m.replace(t)
+	m.fill(t, "uploads_archive")
+	m.start(t, units.Discard("uploads", "local-fs.target", ""))
+	if left := m.sh(t, `cd "$1"; echo uploads*`, api.VolumesDir); left != "uploads_archive" {
+		t.Errorf("the disk has %s, want only uploads_archive", left)
+	}
+
+	m.sh(t, `podman create --volume uploads_archive:/data "$1" true`, machineImage) // as after a power cut
+	m.start(t, units.Discard("uploads_archive", "local-fs.target", ""))
+	m.sh(t, `test ! -e "$1"`, top("uploads_archive"))
 }
 
 func (m machine) testOldArchives(t *testing.T) {

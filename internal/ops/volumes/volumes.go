@@ -112,15 +112,15 @@ podman volume exists "$volume" || { [ -d "$top" ] && podman volume create "$volu
 	// It needs topFolder.variables.
 	fillVolume = `top=` + units.VolumeFolder("$1") + `
 [ ! -d "$top" ] || [ -z "$(ls -A "$top")" ] || { ` + units.RegisterVolumes("$1") + `
-	echo "the node still has the data of a deleted volume: run \"podman volume rm $1\" there" >&2; exit 1; }
+	echo "the node still has the data of a deleted volume: run \"podman volume exists $1 && podman volume rm $1\" there" >&2; exit 1; }
 podman volume create $options "$1" >/dev/null
 unpack() { ` + tarCommand + ` --extract --same-permissions; }
 got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { unpack && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
-	{ podman volume rm "$1" >/dev/null; echo "the archive was not read completely" >&2; exit 1; }
+	{ ` + removeVolume + `; echo "the archive was not read completely" >&2; exit 1; }
 chown "$owner" "$top"
 chmod "$mode" "$top"
 sync --file-system "$top"`
-	removeVolume = `podman volume exists "$1" || podman volume create "$1" >/dev/null; podman volume rm "$1" >/dev/null`
+	removeVolume = units.RemoveVolume(`"$1"`, false)
 )
 
 // run runs one of the scripts.

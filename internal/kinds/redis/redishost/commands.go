@@ -9,6 +9,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 	"devctl/internal/redis/sentinel"
+	"devctl/units"
 )
 
 var commands = []kind.Command{
@@ -88,11 +89,10 @@ func memberOf(unit string) (self sentinel.ServerCopy, sentinels []string, err er
 	return self, sentinels, err
 }
 
-// folderOf returns where a volume has its files.
+// folderOf returns where a volume has its files. `podman volume inspect` could answer for one with a longer name.
 func folderOf(ctx context.Context, c kind.Call, volume string) (string, error) {
-	folder, err := c.Output(ctx, "podman", "--log-level=error", "volume", "inspect", "--format={{.Mountpoint}}", volume)
-	if err != nil {
+	if _, err := c.Output(ctx, "podman", "--log-level=error", "volume", "exists", volume); err != nil {
 		return "", fmt.Errorf("find volume %s: %w", volume, err)
 	}
-	return folder, nil
+	return units.VolumeFolder(volume), nil
 }

@@ -58,7 +58,7 @@ func containerProcess(ctx context.Context, c kind.Call) (string, error) {
 	if hasOwnNetwork(child) { // after the container has ended, the child is podman
 		return child, nil
 	}
-	return c.Output(ctx, "podman", "--log-level=error", "inspect", "--format={{.State.Pid}}", c.Args[0])
+	return c.Output(ctx, "podman", "--log-level=error", "container", "inspect", "--format={{.State.Pid}}", c.Args[0])
 }
 
 // hasOwnNetwork reports whether pid is one process, and in another network namespace than this one.
