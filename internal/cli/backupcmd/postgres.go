@@ -19,10 +19,17 @@ import (
 	"devctl/internal/ops/host"
 )
 
+type postgresRestoreOptions struct {
+	to       time.Time // zero for the latest commit
+	as       string
+	noBackup bool
+	timeout  time.Duration
+}
+
 // NewPostgresRestoreCommand returns `postgres restore`.
 func NewPostgresRestoreCommand(sess *session.Session) *cobra.Command {
-	var to, as string
-	var timeout time.Duration
+	var to string
+	var opts postgresRestoreOptions
 	cmd := &cobra.Command{
 		Use:   "restore NAME --to TIME",
 		Short: "Restore a PostgreSQL server to a point in time (PITR)",
@@ -32,6 +39,7 @@ commit in the backups.
 
 The server keeps running until the restored data is complete. Then its members restart with that data, at the same
 address and with the same passwords. The replaced data stays in the backups, so another restore brings it back.
+If its last commits cannot be archived first, the command stops, unless you add --no-backup.
 
 A server that was deleted, or that belonged to a destroyed stack of this name, is created again. With --as, the data
 goes into a new server instead. Unlogged tables come back empty, and the command names them.`,
@@ -45,18 +53,20 @@ goes into a new server instead. Unlogged tables come back empty, and the command
 			if err == nil {
 				err = checkServerName(args[0])
 			}
-			if err == nil && as != "" {
-				err = checkServerName(as)
+			if err == nil && opts.as != "" {
+				err = checkServerName(opts.as)
 			}
 			if err != nil {
 				return cmdutil.Usagef(cmd, "%v", err)
 			}
-			return runPostgresRestore(cmd, sess, args[0], as, at, timeout)
+			opts.to = at
+			return runPostgresRestore(cmd, sess, args[0], opts)
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "restore the commits up to this `TIME`")
-	cmd.Flags().StringVar(&as, "as", "", "restore into a new server with this `NAME`")
-	cmdutil.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
+	cmd.Flags().StringVar(&opts.as, "as", "", "restore into a new server with this `NAME`")
+	cmd.Flags().BoolVar(&opts.noBackup, "no-backup", false, "replace the data even if its last commits are in no backup")
+	cmdutil.AddTimeout(cmd, &opts.timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
 
@@ -118,7 +128,7 @@ func parseAge(text string) (_ time.Duration, valid bool) {
 	return time.Duration(days)*24*time.Hour + age, err == nil
 }
 
-func runPostgresRestore(cmd *cobra.Command, sess *session.Session, name, as string, to time.Time, timeout time.Duration) error {
+func runPostgresRestore(cmd *cobra.Command, sess *session.Session, name string, opts postgresRestoreOptions) error {
 	home, err := host.DataDir(sess.Getenv)
 	if err != nil {
 		return err
@@ -128,14 +138,15 @@ func runPostgresRestore(cmd *cobra.Command, sess *session.Session, name, as stri
 		return err
 	}
 	defer c.Close()
-	plan, err := backups.PlanPostgresRestore(cmd.Context(), sess.Stack(c), name, as, to)
+	plan, err := backups.PlanPostgresRestore(cmd.Context(), sess.Stack(c), name, opts.as, opts.to)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
+	plan.NoBackup = opts.noBackup
 	if err := confirmReplace(cmd, sess, c, plan); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), opts.timeout)
 	defer cancel()
 	show := sess.Display()
 	defer show.Close()
@@ -144,7 +155,7 @@ func runPostgresRestore(cmd *cobra.Command, sess *session.Session, name, as stri
 	}
 	show.Close()
 	sess.Say("PostgreSQL server %s has the data of %s.", plan.Name, api.ExactTime(plan.From.Time))
-	if as != "" {
+	if as := opts.as; as != "" {
 		sess.Say("Its databases have their old names: %s opens one, and %s copies a table.",
 			sess.Command("postgres connect "+as+"/"+name), sess.Command("postgres export "+as+"/"+name+" --table TABLE"))
 	}
@@ -163,11 +174,16 @@ func confirmReplace(cmd *cobra.Command, sess *session.Session, c session.Cluster
 	if err := session.MayAsk(cmd, sess); err != nil {
 		return err
 	}
-	if plan.Unsaved != nil {
-		sess.Warnf("the backups may lack the last commits of the present data: %s.", plan.Unsaved)
+	if err := plan.CheckSaved(); err != nil {
+		return err
 	}
 
+	outcome := "The present data stays in the backups."
+	if plan.Unsaved != nil {
+		sess.Warnf("the backups may lack the last commits of the present data: %s.", plan.Unsaved)
+		outcome = "These commits are then lost."
+	}
 	question := fmt.Sprintf("Replace all databases of PostgreSQL server %s with the data of %s, and restart it?",
 		plan.Name, api.ExactTime(plan.From.Time))
-	return sess.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users)+" The present data stays in the backups.")
+	return sess.Prompt().Confirm(cmd.Context(), view.WithUsers(question, users)+" "+outcome)
 }

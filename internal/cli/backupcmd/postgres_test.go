@@ -42,15 +42,22 @@ func TestPostgresRestore(t *testing.T) {
 	restore("wiki", "--to", "1m ago", "--yes").Want(t, 1, "is outside its backups", "may lack its last commits: it has no primary")
 	restore("shop", "--to", "latest", "--yes").Want(t, 1, "has no backups")
 	restore("shop", "--to", "latest", "--as", "wiki", "--yes").Want(t, 1, "there already is")
+	restore("wiki", "--to", "90m ago", "--yes").Want(t, 1, "nothing was changed", "it has no primary", "--no-backup")
 	if len(w.Cluster.PostgresRestores) > 0 {
 		t.Fatalf("refused commands have sent %+v", w.Cluster.PostgresRestores)
 	}
 
 	w.Cluster.Unlogged = []string{"wiki/public.carts"}
-	restore("wiki", "--to", "90m ago", "--yes").Want(t, 0, "may lack the last commits", "has the data of", "wiki/public.carts")
+	restore("wiki", "--to", "90m ago", "--yes", "--no-backup").Want(t, 0, "may lack the last commits", "has the data of", "wiki/public.carts")
 	if got := w.Cluster.PostgresRestores; len(got) != 1 || got[0].Replace != "2" || got[0].From.ID != "1" || !got[0].From.Time.Equal(from.Add(30*time.Minute)) {
 		t.Errorf("it has sent %+v", got)
 	}
+
+	copied := withWiki()
+	copied.Postgres = append(copied.Postgres, copied.Postgres[0])
+	copied.Postgres[1].Name = "wiki-old"
+	w.Cluster.Statuses = []api.Status{withWiki(), copied}
+	restore("wiki", "--to", "90m ago", "--as", "wiki-old").Want(t, 0, "wiki-old has the data of") // it replaces nothing
 }
 
 // saveBase stores a base backup of the server wiki, as the controllers of the lost stack would.

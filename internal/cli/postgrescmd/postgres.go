@@ -223,26 +223,30 @@ becomes a replica.`,
 func newDeleteCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
+	var noBackup bool
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a PostgreSQL server and its data",
 		Long: `Deletes a server with all its databases, after you have confirmed it. It waits until the name is free again. It refuses
-while a service of a Compose file names the server. Its backups stay, and "postgres restore" brings it back.`,
+while a service of a Compose file names the server. Its backups stay, and "postgres restore" brings it back.
+It first archives the last commits, and stops if it cannot, unless you add --no-backup.`,
 		Example: `  devctl postgres delete shop
   devctl postgres delete shop --yes`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: sess.Asking(func(cmd *cobra.Command, args []string) error {
-			return runDelete(cmd.Context(), sess, args[0], timeout, format)
+			return runDelete(cmd.Context(), sess, args[0], noBackup, timeout, format)
 		}),
 	}
+	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not archive the last commits first")
 	cmdutil.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait until the data is deleted")
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runDelete(ctx context.Context, sess *session.Session, name string, timeout time.Duration, format output.Format) error {
+func runDelete(ctx context.Context, sess *session.Session, name string, noBackup bool,
+	timeout time.Duration, format output.Format) error {
 	c, out, err := sess.Controllers(ctx)
 	if err != nil {
 		return err
@@ -261,9 +265,15 @@ func runDelete(ctx context.Context, sess *session.Session, name string, timeout 
 	if err := sess.Prompt().Confirm(ctx, view.WithUsers(question, users)); err != nil {
 		return err
 	}
+
 	show := sess.Display()
 	defer show.Close()
-	backups.ArchivePostgres(ctx, sess.Stack(c), name)
+	if !noBackup {
+		if err := backups.ArchivePostgres(ctx, sess.Stack(c), name); err != nil {
+			err = fmt.Errorf("nothing was deleted: %w", err)
+			return ops.WithNext(err, "%s deletes the data anyway", "postgres delete "+name+" --no-backup")
+		}
+	}
 	if err := postgresops.Delete(ctx, sess.Stack(c), server.PostgresServer, timeout); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package postgrescmd_test
 
 import (
+	"errors"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -57,6 +58,23 @@ func TestCommands(t *testing.T) {
 	if sent := w.Cluster.DatabaseRequests; len(sent) != 1 || sent[0] != (api.PostgresRequest{Name: "shop", Memory: 512 << 20, Version: 17}) {
 		t.Errorf("the controllers got %+v", sent)
 	}
+}
+
+func TestDeleteStopsWithoutABackup(t *testing.T) {
+	t.Parallel()
+	w := worldWithoutPrimary(t)
+	running := clitest.Status()
+	running.Postgres = []api.PostgresServer{w.Cluster.Database.PostgresServer}
+	running.Postgres[0].Archive = "1"
+	w.Cluster.Statuses = []api.Status{running}
+	w.Cluster.DatabaseRefusal = errors.New("the request to delete has arrived")
+
+	w.Run("postgres", "delete", "shop", "--yes").Want(t, 1,
+		"nothing was deleted", "it has no primary", "devctl postgres delete shop --no-backup")
+
+	w.Cluster.DatabaseRefusal = nil
+	w.Cluster.Statuses = []api.Status{running, clitest.Status()}
+	w.Run("postgres", "delete", "shop", "--yes", "--no-backup").Want(t, 0, "Deleted")
 }
 
 func TestAccessFilesReachTheControllers(t *testing.T) {

@@ -50,18 +50,17 @@ func isArchived(st api.Status, server api.PostgresServer) bool {
 	return !server.Deleted && server.Archive != postgresbackups.Waiting && !st.BackupsOfPostgres(server.Name).Off
 }
 
-// ArchivePostgres brings the last commits of a server into the backups. It comes before its data is
-// deleted, which must work in a broken stack too, so it only warns.
-func ArchivePostgres(ctx context.Context, s ops.Stack, name string) {
+// ArchivePostgres brings the last commits of a server into the backups, before its data is deleted. A server without
+// data passes.
+func ArchivePostgres(ctx context.Context, s ops.Stack, name string) error {
 	st, err := ops.Ask(ctx, s.API.Status)
-	if err != nil && ctx.Err() == nil {
-		s.Say("warning: the backups may lack the last commits of PostgreSQL: %s.", err)
+	if server, found := findPostgres(st, name); found && server.Archive != postgresbackups.Waiting {
+		err = flushPostgres(ctx, s, server)
 	}
-	if server, found := findPostgres(st, name); found && isArchived(st, server) {
-		if err := flushPostgres(ctx, s, server); err != nil && ctx.Err() == nil {
-			s.Say("warning: the backups may lack the last commits of PostgreSQL server %s: %s.", server.Name, err)
-		}
+	if err != nil {
+		return fmt.Errorf("the backups may lack the last commits of PostgreSQL server %s: %w", name, err)
 	}
+	return nil
 }
 
 // PostgresRestore is the plan to restore one server.
@@ -69,6 +68,8 @@ type PostgresRestore struct {
 	postgresbackups.Restore
 	// Unsaved is why the backups may lack the last commits of the data that the restore replaces.
 	Unsaved error
+	// NoBackup allows the restore although Unsaved is set.
+	NoBackup bool
 
 	files    backup.LogReader // nil if the controllers read them
 	verified bool
@@ -109,8 +110,22 @@ func PlanPostgresRestore(ctx context.Context, s ops.Stack, name, as string, to t
 	return r, nil
 }
 
+// CheckSaved refuses to replace data whose last commits may be in no backup.
+func (r PostgresRestore) CheckSaved() error {
+	if r.Replace == "" || r.Unsaved == nil || r.NoBackup {
+		return nil
+	}
+	const text = "nothing was changed: the backups may lack the last commits of PostgreSQL server %s: %w"
+	err := fmt.Errorf(text, r.Name, r.Unsaved)
+	return ops.WithNext(err, "--as restores into a new server, and --no-backup replaces the data anyway")
+}
+
 // RestorePostgres restores a server, and waits until its clients can use it.
 func RestorePostgres(ctx context.Context, s ops.Stack, r PostgresRestore, keys Keys) error {
+	if err := r.CheckSaved(); err != nil {
+		return err
+	}
+
 	s.Show.Start(fmt.Sprintf("Restoring PostgreSQL server %s to %s", r.Name, api.ExactTime(r.From.Time)))
 	data, err := r.open(ctx, keys)
 	if err == nil {
@@ -239,7 +254,7 @@ func (r *restoring) replacePostgres(ctx context.Context, p wal.Point) error {
 		if err := flushPostgres(ctx, r.stack, server); err != nil { // the nodes delete replaced data
 			const text = "PostgreSQL server %s was not replaced, because the backups may lack its last commits: %w"
 			return ops.WithNext(fmt.Errorf(text, p.Server, err), "to give these up, run %s, or run %s and this command again",
-				"postgres restore "+p.Server+" --to "+api.ExactTime(p.Time), "postgres delete "+p.Server)
+				"postgres restore "+p.Server+" --to "+api.ExactTime(p.Time)+" --no-backup", "postgres delete "+p.Server+" --no-backup")
 		}
 	}
 	plan := r.From.postgresRestore(p)
