@@ -112,6 +112,8 @@ type BackupStatus struct {
 	// Verify is the current or last task that reads a backup against its checksums. NextVerify is when another is due.
 	Verify     *BackupTask `json:"verify,omitempty"`
 	NextVerify time.Time   `json:"nextVerify,omitzero"`
+	// UnreadableSince is when the first of the verifications failed that could not read the backup, without finding damage.
+	UnreadableSince time.Time `json:"unreadableSince,omitzero"`
 	// Damage says what that task has found, until a full backup is complete.
 	Damage string `json:"damage,omitempty"`
 

@@ -18,6 +18,8 @@ import (
 const (
 	verifyEvery      = 7 * 24 * time.Hour
 	firstVerifyAfter = 24 * time.Hour // after the first backup, and after damage
+	verifyAgainAfter = time.Hour      // if the backup was unreadable
+	maxUnreadable    = 24 * time.Hour // before that counts as a problem
 	verifyRate       = 20 << 20       // bytes per second
 	verifyPause      = 20 * time.Second
 )
@@ -38,6 +40,9 @@ func (s state) verifyIsDue(now time.Time) bool {
 	}
 	if !now.Before(next) || next.Sub(now) > verifyEvery+time.Hour { // the latter is from a wrong clock
 		return true
+	}
+	if !s.backups.UnreadableSince.IsZero() { // it tries again at NextVerify
+		return false
 	}
 	return next.Before(s.night(now).Next) && s.next(now) == nothing // it reads the backup of that night
 }
@@ -97,38 +102,56 @@ func (l *leader) verify(ctx context.Context, s state) error {
 
 	name, place := s.backups.Verify.Backup, l.Backups(s.Deployment)
 	scrub := backup.Scrub{From: place, Cipher: cipher, Rate: verifyRate, Pause: verifyPause}
-	info, damage := scrub.Find(ctx, name)
-	if damage == nil {
-		damage = scrub.Run(ctx, info)
+	info, failure := scrub.Find(ctx, name)
+	if failure == nil {
+		failure = scrub.Run(ctx, info)
 	}
 
 	after, err := l.sources.look(ctx, l.Controller)
 	if err := cmp.Or(context.Cause(ctx), err); err != nil {
 		return err // the next leader starts again
 	}
-	if last := after.backups.Last; damage != nil && last != nil && last.Name != name {
+	if last := after.backups.Last; failure != nil && last != nil && last.Name != name {
 		if _, err := place.Find(ctx, name); err != nil { // the rule has removed it meanwhile
 			return Note(ctx, l.Store, func(b *api.BackupStatus) { b.Verify = &api.BackupTask{Backup: last.Name, Begun: l.Now()} })
 		}
 	}
 
-	l.Log.Info("verification has ended", "name", name, "error", damage)
-	if err := l.recordVerification(ctx, name, damage); err != nil {
-		return err
+	l.Log.Info("verification has ended", "name", name, "error", failure)
+	if failure == nil || backup.IsLost(failure) {
+		if err := l.recordVerification(ctx, name, failure); err != nil {
+			return err
+		}
 	}
-	return Note(ctx, l.Store, func(b *api.BackupStatus) { concludeVerify(b, *s.backups.Verify, damage, l.Now()) })
+	return Note(ctx, l.Store, func(b *api.BackupStatus) { concludeVerify(b, *s.backups.Verify, failure, l.Now()) })
 }
 
-// concludeVerify ends a task. Damage starts a full backup.
-func concludeVerify(b *api.BackupStatus, task api.BackupTask, damage error, now time.Time) {
+// concludeVerify ends a task. Damage starts a full backup. So does a backup that stays unreadable, but its place gets
+// time to come back first.
+func concludeVerify(b *api.BackupStatus, task api.BackupTask, failure error, now time.Time) {
+	since := b.UnreadableSince
+	if since.IsZero() {
+		since = now
+	}
 	task.Ended = now
-	b.Verify, b.NextVerify = &task, now.Add(verifyEvery)
-	if damage == nil {
+	b.Verify = &task
+	b.UnreadableSince = time.Time{}
+	if failure == nil {
+		b.NextVerify = now.Add(verifyEvery)
 		return
 	}
 
-	task.Problem = damage.Error()
-	b.Damage = fmt.Sprintf("backup %s cannot be restored: %s", task.Backup, damage)
+	task.Problem = failure.Error()
+	switch {
+	case backup.IsLost(failure):
+		b.Damage = fmt.Sprintf("backup %s cannot be restored: %s", task.Backup, failure)
+	case now.Sub(since) >= maxUnreadable:
+		b.Damage = fmt.Sprintf("backup %s has been unreadable for a day: %s", task.Backup, failure)
+	default:
+		b.UnreadableSince = since
+		b.NextVerify = now.Add(verifyAgainAfter)
+		return
+	}
 	b.NextVerify = now.Add(firstVerifyAfter)
 	request(b, now, true)
 }

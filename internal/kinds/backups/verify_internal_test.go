@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"devctl/api"
@@ -156,6 +157,43 @@ func TestDamageStartsAFullBackup(t *testing.T) {
 			}
 		})
 	}
+}
+
+// away is a place whose files cannot be read.
+type away struct{ backup.Dir }
+
+func (away) Open(context.Context, backup.Info, int) (io.ReadCloser, error) {
+	return nil, errors.New("connection refused")
+}
+
+func TestUnreachableBackupIsNotDamaged(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.takeBackup()
+		reachable := r.Backups
+		unreachable := func(*api.Deployment) backup.Place { return away{r.dir} }
+
+		r.Backups = unreachable
+		got := r.verifyAfter(firstVerifyAfter)
+		if b := r.state().backups; !got.Time.IsZero() || b.Damage != "" || b.Backup.Running() || b.Verify.Problem == "" {
+			t.Fatalf("during an outage, it gets %+v, and the status is %+v", got, b)
+		}
+
+		r.Backups = reachable
+		if got := r.verifyAfter(verifyAgainAfter); !got.Time.Equal(r.now) || got.Damage != "" {
+			t.Fatalf("after the outage, it gets %+v", got)
+		}
+
+		r.Backups = unreachable
+		if r.verifyAfter(verifyEvery); r.state().backups.Damage != "" {
+			t.Fatal("the first outage counts towards the second")
+		}
+		got = r.verifyAfter(maxUnreadable)
+		if b := r.state().backups; got.Damage != "" || !strings.Contains(b.Damage, "unreadable for a day") || !b.Backup.Running() {
+			t.Errorf("after a day, it gets %+v, and the status is %+v", got, b)
+		}
+	})
 }
 
 func TestExpiredBackupIsNotDamaged(t *testing.T) {

@@ -47,8 +47,15 @@ func Verify(ctx context.Context, s ops.Stack, timeout time.Duration) (api.Backup
 		return task, err
 	}
 
-	current := func(b api.BackupStatus) *api.BackupTask { return b.Verify }
+	var unreadable bool
+	current := func(b api.BackupStatus) *api.BackupTask {
+		unreadable = !b.UnreadableSince.IsZero()
+		return b.Verify
+	}
 	task, err = follow(ctx, s, "Verifying the latest backup of stack "+s.Name, "Verified the latest backup of stack "+s.Name, timeout, task, current)
+	if task.Problem != "" && unreadable {
+		return task, ops.WithNext(err, "that shows no damage: check the place of the backups, and run %s again", "backup verify")
+	}
 	if task.Problem != "" {
 		return task, ops.WithNext(err, "the controllers take a full backup now: %s shows their progress", "status")
 	}
