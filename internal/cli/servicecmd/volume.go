@@ -3,6 +3,7 @@ package servicecmd
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -81,7 +82,7 @@ func newVolumeImportCommand(sess *session.Session) *cobra.Command {
 		Short:   "Create a volume from a tar archive",
 		Long: `Creates a volume with the files of a tar archive. If the stack already has the volume, add --replace: its services
 then restart with the new files, and the old ones stay in the volume VOLUME.replaced-TIME. A volume that was lost
-with its disk needs no flag.
+with its disk needs no flag. --replace refuses a volume that does not exist.
 
 "devctl backup restore --volume" restores a volume from one of the stack's backups.`,
 		Example: `  devctl volume import data data.tar
@@ -171,6 +172,9 @@ func runVolumeImport(ctx context.Context, sess *session.Session, name, file stri
 		if exists && replace {
 			return replaceVolume(ctx, sess, known, present, file)
 		}
+		if replace {
+			return errNothingToReplace(known, name)
+		}
 
 		_, spec, err := sess.Files()
 		if err != nil {
@@ -188,6 +192,23 @@ func runVolumeImport(ctx context.Context, sess *session.Session, name, file stri
 		sess.Say("Restored volume %s on %s.", name, node)
 		return nil
 	})
+}
+
+// errNothingToReplace names the volumes that end like a missing one, because apps and environments only add a prefix.
+func errNothingToReplace(known volumes.Volumes, name string) error {
+	ending := name[strings.LastIndexAny(name, "-.")+1:]
+	var similar []string
+	for _, v := range known.All {
+		if strings.HasSuffix(v.Name, ending) {
+			similar = append(similar, v.Name)
+		}
+	}
+
+	err := fmt.Errorf("there is no volume %s to replace", name)
+	if len(similar) > 0 {
+		err = fmt.Errorf("%w, but there is %s", err, strings.Join(similar, ", "))
+	}
+	return ops.WithNext(err, "%s shows all names. Without --replace, the command creates a volume", "volume list")
 }
 
 func refillVolume(ctx context.Context, sess *session.Session, known volumes.Volumes, v volumes.Volume,

@@ -46,6 +46,7 @@ func TestVolumes(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "data.tar")
 	w.Run("volume", "backup", "data", file).Want(t, 0, "Copied volume data")
 	w.Run("volume", "restore", "data", file).Want(t, 1, `already has a volume data`, "add --replace")
+	w.Run("volume", "restore", "staging-data", file, "--replace").Want(t, 1, "no volume staging-data to replace, but there is data")
 	w.Run("volume", "restore", "new", file).Want(t, 0, "Restored volume new on worker-")
 	w.Run("volume", "rm", "data", "--yes").Want(t, 1, "in use by db")
 
