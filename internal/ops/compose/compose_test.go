@@ -90,7 +90,7 @@ services:
     env_file: web/vars
     ports: ["80:8080", {target: 8443, published: "443", app_protocol: http}]
     expose: ["9090"]
-    healthcheck: {test: "wget -qO- http://127.0.0.1:8080", interval: 5s, retries: 2}
+    healthcheck: {test: "wget -qO- http://127.0.0.1:8080", interval: 5s, retries: 2, start_interval: 2s}
     depends_on: [db]
     stop_grace_period: 1m30s
     networks: {front: {aliases: [www, web]}, default: }
@@ -165,6 +165,7 @@ configs:
 				Ports: []api.ServicePort{{Target: 8080, Published: 80}, {Target: 8443, Published: 443, HTTP: true}, {Target: 9090}},
 				Health: &api.HealthCheck{
 					Command: []string{"/bin/sh", "-c", "wget -qO- http://127.0.0.1:8080"}, Interval: 5 * time.Second, Timeout: 30 * time.Second, Retries: 2,
+					StartInterval: 2 * time.Second,
 				},
 				DependsOn: []api.Dependency{{Service: "db"}}, StopGrace: 90, Ulimits: []string{"nofile=10:20", "nproc=5:5"},
 			},
