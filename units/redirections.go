@@ -18,7 +18,7 @@ const RedirectionsFile = "/etc/systemd/system/" + api.InstancePrefix + ".service
 
 // Redirections is the content of RedirectionsFile. It does what dropRedirections does, for the ports that the unit publishes.
 const Redirections = "[Service]\nExecStartPre=-/bin/sh -c '" +
-	`ports=$$(systemctl cat %n 2>/dev/null | grep -oE -- "--publish=[0-9.]+:[0-9]+" | cut -d : -f 2 | paste -s -d "|"); [ -n "$$ports" ] || exit 0; ` +
+	`ports=$$(grep -soE -- "--publish=[0-9.]+:[0-9]+" ` + Dir + `/%n | cut -d : -f 2 | paste -s -d "|"); [ -n "$$ports" ] || exit 0; ` +
 	`nft -a list table inet netavark 2>/dev/null | grep -E "chain | dport ($$ports) " | while read -r first second rest; do ` +
 	`if [ $$first = chain ]; then chain=$$second; else nft delete rule inet netavark $$chain handle $${rest##* }; fi; done` + "'\n"
 

@@ -91,7 +91,7 @@ storage:
       contents:
         inline: |
           [Service]
-          ExecStartPre=-/bin/sh -c 'ports=$$(systemctl cat %n 2>/dev/null | grep -oE -- "--publish=[0-9.]+:[0-9]+" | cut -d : -f 2 | paste -s -d "|"); [ -n "$$ports" ] || exit 0; nft -a list table inet netavark 2>/dev/null | grep -E "chain | dport ($$ports) " | while read -r first second rest; do if [ $$first = chain ]; then chain=$$second; else nft delete rule inet netavark $$chain handle $${rest##* }; fi; done'
+          ExecStartPre=-/bin/sh -c 'ports=$$(grep -soE -- "--publish=[0-9.]+:[0-9]+" /etc/systemd/system/%n | cut -d : -f 2 | paste -s -d "|"); [ -n "$$ports" ] || exit 0; nft -a list table inet netavark 2>/dev/null | grep -E "chain | dport ($$ports) " | while read -r first second rest; do if [ $$first = chain ]; then chain=$$second; else nft delete rule inet netavark $$chain handle $${rest##* }; fi; done'
     - path: /etc/systemd/resolved.conf.d/devctl.conf
       mode: 0644
       overwrite: true
