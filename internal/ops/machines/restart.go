@@ -30,8 +30,10 @@ func (r Restart) WaitAllowed(ctx context.Context, s ops.Stack, node api.Identity
 	}
 
 	if !r.Force || ctx.Err() != nil {
-		err = fmt.Errorf("no controller confirms that the other servers can do without %s: %w", node.Name, err)
-		return st, ops.WithNext(err, "%s shows why; if this update repairs the controllers, run %s", "status", "up --force-restart")
+		// Only the text of an error passes through the engine, so it has the next command.
+		const text = "no controller confirms that the other servers can do without %s: bring back those that are down, " +
+			"or run `devctl -s %s up --force-restart` if this update repairs the controllers:\n%w"
+		return st, fmt.Errorf(text, node.Name, s.Name, err)
 	}
 	s.Say("The controllers do not respond, so %s restarts without their check.", node.Name)
 	return st, nil

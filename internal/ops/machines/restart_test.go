@@ -3,6 +3,7 @@ package machines_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -72,7 +73,7 @@ func TestRestartOfAServer(t *testing.T) {
 		"their repair":                {force: true},
 	} {
 		_, err := machines.Restart{Force: c.force}.WaitAllowed(t.Context(), losingQuorum(c.statuses...), firstServer)
-		if (err == nil) != (c.refusal == "") || !strings.Contains(opstest.Explained(err), c.refusal) {
+		if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%s: got %v, want %q", name, err, c.refusal)
 		}
 	}
