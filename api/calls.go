@@ -18,7 +18,7 @@ import (
 func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse, error) {
 	var out DeployResponse
 	query := url.Values{"base": {req.Base}, "project": {req.Project}, "removeApp": req.RemovedApps, "commit": {req.Commit}}
-	req.Head.addTo(query, "")
+	req.Head.addTo(query)
 	req.Checkout.addTo(query)
 	if req.ClosedPorts != nil {
 		query.Set("closed", strings.Join(req.ClosedPorts, " "))

@@ -26,16 +26,14 @@ const (
 	maxSecretName      = 128
 )
 
-// checkoutPrefix starts the names of a checkout's commit in a query.
-const checkoutPrefix = "checkout-"
-
 // CheckoutIn returns the checkout in the query of a deployment, or nil if the request was not read from files.
 func CheckoutIn(query url.Values) *Checkout {
 	if !query.Has("checkout") {
 		return nil
 	}
 
-	checkout := &Checkout{Commit: commitIn(query, checkoutPrefix)}
+	commit, _ := url.ParseQuery(query.Get("checkout")) // a damaged one is unknown
+	checkout := &Checkout{Commit: CommitIn(commit)}
 	for _, text := range query["secret"] {
 		name, seconds, _ := strings.Cut(text, "@")
 		set := parseSeconds(seconds)
@@ -54,8 +52,9 @@ func (c *Checkout) addTo(query url.Values) {
 	if c == nil {
 		return
 	}
-	query.Set("checkout", "true")
-	c.Commit.addTo(query, checkoutPrefix)
+	commit := url.Values{}
+	c.Commit.addTo(commit)
+	query.Set("checkout", commit.Encode())
 
 	newestFirst := func(a, b string) int { return cmp.Or(c.Secrets[b].Compare(c.Secrets[a]), cmp.Compare(a, b)) }
 	names := slices.SortedFunc(maps.Keys(c.Secrets), newestFirst)

@@ -148,3 +148,11 @@ func Codes() []Code { return slices.Sorted(maps.Keys(meanings)) }
 
 // Meaning returns what the code stands for, or the zero value for a code of a later release.
 func (code Code) Meaning() Meaning { return meanings[code] }
+
+// HasOwnEvents reports whether events about nodes, units, runs or a kind's lines already cover the code's conditions.
+func (code Code) HasOwnEvents() bool {
+	covered := []Code{
+		CodeInstanceFailing, CodeAddonFailing, CodeServiceDown, CodeTaskFailed, CodeHTTPSUnissued, CodePostgresIncomplete,
+	}
+	return code.Meaning().Blocks || slices.Contains(covered, code)
+}

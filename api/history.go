@@ -104,27 +104,21 @@ func (c Commit) String() string {
 var commitHash = regexp.MustCompile(`^[0-9a-f]{40,64}$`)
 
 // CommitIn returns the commit in the query of a deployment, or the zero value.
-func CommitIn(query url.Values) Commit { return commitIn(query, "") }
-
-func commitIn(query url.Values, prefix string) Commit {
-	if !commitHash.MatchString(query.Get(prefix + "head")) {
+func CommitIn(query url.Values) Commit {
+	if !commitHash.MatchString(query.Get("head")) {
 		return Commit{}
 	}
-	return Commit{
-		Hash:  query.Get(prefix + "head"),
-		Dirty: query.Get(prefix+"dirty") == "true",
-		Time:  parseSeconds(query.Get(prefix + "time")),
-	}
+	return Commit{Hash: query.Get("head"), Dirty: query.Get("dirty") == "true", Time: parseSeconds(query.Get("time"))}
 }
 
-func (c Commit) addTo(query url.Values, prefix string) {
+func (c Commit) addTo(query url.Values) {
 	if c.Hash == "" {
 		return
 	}
-	query.Set(prefix+"head", c.Hash)
-	query.Set(prefix+"dirty", strconv.FormatBool(c.Dirty))
+	query.Set("head", c.Hash)
+	query.Set("dirty", strconv.FormatBool(c.Dirty))
 	if !c.Time.IsZero() {
-		query.Set(prefix+"time", strconv.FormatInt(c.Time.Unix(), 10))
+		query.Set("time", strconv.FormatInt(c.Time.Unix(), 10))
 	}
 }
 

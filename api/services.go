@@ -385,7 +385,7 @@ func (c *Client) Services(ctx context.Context) (Assigned, error) {
 // DeployServices is Deploy for the services from Compose files only.
 func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (DeployResponse, error) {
 	query := url.Values{"project": {req.Project}, "repository": {req.Repository}}
-	req.Head.addTo(query, "")
+	req.Head.addTo(query)
 	req.Checkout.addTo(query)
 	return ask[DeployResponse](ctx, c, "deploy", http.MethodPut, PathServices+"?"+query.Encode(), req)
 }

@@ -26,7 +26,7 @@ func TestCheckoutFollowsWhatRuns(t *testing.T) {
 		hash := commit(digit).Hash
 		now := s.of("shop")
 		req := api.ServicesRequest{Services: []api.Service{{Name: "shop-web", Image: image, Instances: 1}}, Base: now.Base()}
-		r := from(name, "checkout=true&head="+hash+"&checkout-head="+hash+secrets)
+		r := from(name, "head="+hash+"&checkout=head%3D"+hash+secrets)
 		s.must(s.h.putServices(httptest.NewRecorder(), r, req, now))
 		s.work("shop")
 	}

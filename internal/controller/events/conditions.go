@@ -17,22 +17,13 @@ const (
 	maxMessage    = 300 // bytes
 )
 
-// hasOwnEvents reports whether events about nodes, units, runs or a kind's lines already cover a condition.
-func hasOwnEvents(c api.Condition) bool {
-	covered := []api.Code{
-		api.CodeInstanceFailing, api.CodeAddonFailing, api.CodeServiceDown, api.CodeTaskFailed, api.CodeHTTPSUnissued,
-		api.CodePostgresIncomplete,
-	}
-	return c.Blocks() || slices.Contains(covered, c.Code)
-}
-
 // OfConditions reports the other conditions that have started or ended. before has the lines that were reported, and
 // it adds the present ones to after.
 func OfConditions(all api.Conditions, before, after map[string]string) (out []api.Event) {
 	added := 0
 	for _, c := range all.At(api.SeverityDown, api.SeverityDegraded) {
 		key := conditionLine + string(c.Code) + "/" + c.Subject + "/" + c.Node
-		if _, twice := after[key]; twice || hasOwnEvents(c) || added == maxConditions {
+		if _, twice := after[key]; twice || c.Code.HasOwnEvents() || added == maxConditions {
 			continue
 		}
 		added++
