@@ -18,6 +18,8 @@ type Volume struct {
 	PerInstance bool `json:"perInstance,omitempty"`
 	// Part is the part of the service's Copies that the volume gets before each start, or 0.
 	Part int `json:"part,omitempty"`
+	// Refill means that the volume gets the changes of the image's files at Target. It is only set for a unit.
+	Refill bool `json:"-"`
 }
 
 // MaxVolumeName is the length of the longest name that users can give to a volume. It is also the name of a directory,

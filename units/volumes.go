@@ -3,6 +3,7 @@ package units
 import (
 	"fmt"
 	"maps"
+	"net/url"
 	"path"
 	"slices"
 	"strconv"
@@ -57,9 +58,18 @@ func prepareVolumes(s api.Service) string {
 			script += fmt.Sprintf("%s merge-copy %s %s %s || exit 1; ", api.Daemon, source, v.Name, copyOwner(s.User))
 		case v.IsFile():
 			script += fmt.Sprintf(create, VolumeFolder(v.Name), api.VolumeFile, copyOwner(s.User))
+		case v.Refill:
+			script += refill(s, v)
 		}
 	}
 	return script + RegisterVolumes(names...)
+}
+
+// refill returns the part of a script that brings the changes of a service's image into a volume. The devctld of 0.8.0 does
+// not know the command, and exits with 2.
+func refill(s api.Service, v api.Volume) string {
+	const script = "%s refill-volume %s %s %s %t || [ $? = 2 ] || exit 1; "
+	return fmt.Sprintf(script, api.Daemon, v.Name, s.Image, url.QueryEscape(v.Target), s.StartFirst)
 }
 
 // CopyPath returns where a node has a part of the image of api.Copies. Without a part, it returns the folder with all of them.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/test/program"
+	"devctl/units"
 )
 
 const mounting = `services:
@@ -39,12 +40,12 @@ func mountFiles(t *testing.T, s *stack) {
 	write(t, map[string]string{
 		"shell/Dockerfile": "FROM " + program.Shell(t) + "\n" +
 			"RUN mkdir -p /code/modules /settings && touch /code/hidden /code/modules/built /settings/hidden\n" +
-			"VOLUME /own\nSTOPSIGNAL SIGKILL\nCMD [\"sleep\", \"infinity\"]\nCOPY version /\n",
-		"shell/version": "1", "team.yaml": mounting, "logo": strings.Repeat("\xff", 2<<20), "app.conf": "conf\n", "app.db": "",
+			"VOLUME /own\nSTOPSIGNAL SIGKILL\nCMD [\"sleep\", \"infinity\"]\nCOPY version /\nCOPY library /code/modules/\n",
+		"shell/version": "1", "shell/library": "1", "team.yaml": mounting, "logo": strings.Repeat("\xff", 2<<20), "app.conf": "conf\n", "app.db": "",
 		"code/main": "one\n", "code/old": "old\n", "code/both": "one\n", "code/modules/laptop": "x", "settings/more/a": "one\n",
 	})
 	note(t, "up printed:\n%s", s.must(t, "up", "--yes").stderr)
-	expect(t, "app-1", "ls /code; ls /code/modules; ls /settings; wc -c </state/logo", "both main modules old built more 2097152")
+	expect(t, "app-1", "ls /code; ls /code/modules; ls /settings; wc -c </state/logo", "both main modules old built library more 2097152")
 	expect(t, "app-1", "for f in /state/rows /code/upload /code/both /app.conf /app.db; do echo written >$f; done; grep -c ' /settings .* ro,' /proc/mounts", "1")
 	for _, member := range []string{"member-1", "member-2"} {
 		expect(t, member, "ls /own; echo "+member+" >/own/name", "")
@@ -68,6 +69,25 @@ func mountFiles(t *testing.T, s *stack) {
 		note(t, "deploy printed:\n%s", s.must(t, "deploy").stderr)
 		kept(t)
 		s.unchanged(t)
+	})
+
+	s.step(t, "an anonymous volume gets the image's new files, unless the service has written to them", func(t *testing.T, s *stack) {
+		expect(t, "app-1", "cat /code/modules/library", "1")
+		write(t, map[string]string{"shell/library": "2"})
+		s.must(t, "deploy")
+		expect(t, "app-1", "cat /code/modules/library", "2")
+
+		library := units.VolumeFolder("app.code.modules") + "/library"
+		docker(t, "exec", "devctl-"+s.name+"-worker-1", "sh", "-c", "echo written >"+library)
+		write(t, map[string]string{"shell/library": "3"})
+		r := s.run(t, "deploy")
+		if note(t, "deploy printed:\n%s", r.stderr); r.code != 1 || !strings.Contains(r.stderr, "nocopy: true") {
+			t.Errorf("exit %d", r.code)
+		}
+		expect(t, "app-1", "cat /code/modules/library", "written")
+
+		write(t, map[string]string{"shell/library": "2"})
+		s.must(t, "deploy")
 	})
 
 	s.step(t, "the worker is replaced", func(t *testing.T, s *stack) {

@@ -112,11 +112,6 @@ func (*FakeImages) ImageEntrypoint(context.Context, string) ([]string, error) { 
 
 func (f *FakeImages) ImagePorts(context.Context, string) ([]int, error) { return f.Exposed, nil }
 
-// HashFolder finds no files.
-func (*FakeImages) HashFolder(context.Context, string, string, string) (string, error) {
-	return "", nil
-}
-
 // Builder describes a current Docker.
 func (*FakeImages) Builder(context.Context) (dockerfile.Builder, error) {
 	return dockerfile.Builder{BuildKit: true}, nil

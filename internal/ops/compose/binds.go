@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/kinds/services/containers"
 )
 
 // source is a file or a folder of this machine that services mount. If it is neither kept nor copied, they get nothing.
@@ -35,11 +36,11 @@ type source struct {
 
 // volume returns the name of its volume, if it is kept.
 func (s *source) volume() string {
-	name := VolumeFor(s.project, s.written)
+	name := containers.VolumeFor(s.project, s.written)
 	if rest, found := strings.CutPrefix(s.written, "~/"); found {
-		name = VolumeFor("home", rest)
+		name = containers.VolumeFor("home", rest)
 	} else if filepath.IsAbs(s.written) {
-		name = VolumeFor("host", s.written)
+		name = containers.VolumeFor("host", s.written)
 	}
 	if s.isFile {
 		name += api.FileVolumeMark

@@ -90,7 +90,7 @@ func (l *reader) volumes(out *Service, s types.ServiceConfig) {
 		case m.Type != types.VolumeTypeVolume:
 			l.report(m.key(), "has the type %s, must be volume, bind or tmpfs", m.Type)
 		case m.Source == "":
-			v.Name = VolumeFor(m.service, m.Target)
+			v.Name = containers.VolumeFor(m.service, m.Target)
 			v.PerInstance = m.service == s.Name
 			l.note(m.key(), "%s is the volume %s", m.Target, v.Name)
 			l.addVolume(out, m, v, m.service+":"+path.Clean(m.Target))
@@ -176,20 +176,6 @@ func (l *reader) ownVolume(name string) string {
 		return name
 	}
 	return l.scope + "." + name
-}
-
-var notInName = regexp.MustCompile(`[^A-Za-z0-9_/-]+`)
-
-// VolumeFor returns the name of a volume that only has a path: db.var.lib.mysql for /var/lib/mysql of the service db. If the name
-// cannot show the whole path, it ends with a hash. Stacks have data under these names, so they must never change.
-func VolumeFor(owner, folder string) string {
-	const longest = 80
-	folder = strings.TrimPrefix(path.Clean(folder), "/")
-	shown := strings.Trim(notInName.ReplaceAllString(folder, "-"), "-/")
-	if shown = shown[max(0, len(shown)-longest):]; shown != folder {
-		shown = strings.TrimPrefix(shown+"-"+api.HashOf(folder)[:8], "-")
-	}
-	return owner + "." + strings.ReplaceAll(shown, "/", ".")
 }
 
 // tmpfs returns a mount as the key tmpfs has it.

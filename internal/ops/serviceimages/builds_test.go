@@ -163,24 +163,3 @@ func TestSecretFileStaysOutOfImages(t *testing.T) {
 		t.Errorf("a build without the secret: %v", err)
 	}
 }
-
-func TestVolumeHidesChangedFiles(t *testing.T) {
-	p := newProject(t, map[string]string{
-		"compose.yaml": "services: {covered: {build: ., volumes: [/app/node_modules, /data]}}",
-		"Dockerfile":   "FROM scratch\nCOPY code /app/\nCOPY lib /app/node_modules/", "code": "1", "lib": "1",
-	})
-	p.deploy()
-	p.write("code", "2")
-	if output := p.deploy(); strings.Contains(output, "warning") {
-		t.Errorf("a change outside the volume causes\n%s", output)
-	}
-	p.write("lib", "2")
-	if output := p.deploy(); !strings.Contains(output, "warning: The files in /app/node_modules have changed") {
-		t.Errorf("a hidden change only causes\n%s", output)
-	}
-	p.must(docker.ReleaseImages(t.Context(), p.spec.Stack, nil))
-	p.write("lib", "3")
-	if output := p.deploy(); strings.Count(output, "may have changed") != 1 {
-		t.Errorf("a machine without the running image prints\n%s", output)
-	}
-}

@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/image/bindmounts"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops/compose"
 )
 
@@ -73,7 +74,7 @@ func (v Inheritance) declared(ctx context.Context, s api.Service, source images.
 		}
 	}
 	for _, volume := range old.Volumes {
-		if volume.Name == compose.VolumeFor(s.Name, volume.Target) {
+		if volume.Name == containers.VolumeFor(s.Name, volume.Target) {
 			folders = append(folders, volume.Target)
 		}
 	}
@@ -87,7 +88,7 @@ func (v Inheritance) addVolume(s *api.Service, old api.Service, folder string) (
 		return "", nil
 	}
 
-	volume := api.Volume{Name: compose.VolumeFor(s.Name, folder), Target: folder, PerInstance: s.Instances > 1}
+	volume := api.Volume{Name: containers.VolumeFor(s.Name, folder), Target: folder, PerInstance: s.Instances > 1}
 	had := slices.ContainsFunc(old.Volumes, func(o api.Volume) bool { return o.Name == volume.Name })
 	if why, keep := v.obstacle(*s, old, folder); why != "" {
 		const text = "deploy service %s: its image keeps data in the VOLUME %s, but %s. " +

@@ -34,8 +34,6 @@ type Store interface {
 	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
 	// LeaseImages keeps other commands from removing images until Close.
 	LeaseImages(ctx context.Context, refs []string) error
-	// HashFolder returns a hash of the files in a folder of an image on this machine, or "" if there are none.
-	HashFolder(ctx context.Context, stack, ref, folder string) (string, error)
 	// Builder describes what builds images on this machine.
 	Builder(ctx context.Context) (dockerfile.Builder, error)
 	// CheckEmulator returns an *arch.Error if builds cannot run programs for the nodes' processor.
@@ -62,7 +60,6 @@ type Inheritance struct {
 
 // Apply changes the services. It returns what the user should know, one sentence each.
 func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources []images.Service) ([]string, error) {
-	covered := v.coveredFolders(ctx, services, sources)
 	guessed, err := v.expose(ctx, services, sources)
 	if err != nil {
 		return nil, err
@@ -76,7 +73,7 @@ func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources 
 	if len(guessed) > 0 {
 		notes = append(notes, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
 	}
-	return append(notes, v.warnOfHidden(ctx, services, covered)...), err
+	return notes, err
 }
 
 // keepOrders leaves an unchanged service in the order in which it runs. The stack's order would rename its units.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/internal/base/lists"
 )
 
@@ -35,4 +36,21 @@ func DatabaseIn(image string, environment map[string]*string, target string) str
 	}
 	folder, _ := lists.Find(known, overlaps)
 	return folder
+}
+
+// DatabaseVolumes returns the names of the volumes in which a service writes the files of a well-known database.
+func DatabaseVolumes(s api.Service) (names []string) {
+	data, hasData := s.Environment["PGDATA"]
+	environment := map[string]*string{}
+	if hasData {
+		environment["PGDATA"] = &data
+	}
+
+	unknown := hasData && !path.IsAbs(data) // a placeholder hides it
+	for _, v := range s.Volumes {
+		if !v.ReadOnly && (unknown || DatabaseIn(s.Outline().Image, environment, v.Target) != "") {
+			names = append(names, v.Name)
+		}
+	}
+	return names
 }

@@ -29,6 +29,7 @@ func place(d api.Target, current []api.Assignment) []kind.Unit {
 	d.Services = postgreshost.Connect(d)
 	d.Services = redishost.Connect(d)
 	d.Services = lists.Map(d.Services, withURL)
+	d.Services = lists.Map(d.Services, withRefills)
 
 	p := capacity.Schedule(d, current)
 	all := p.Instances
