@@ -30,6 +30,7 @@ const (
 	SubLoopback    = "loopback"    // failed: only the container itself can reach that port
 	SubUnreachable = "unreachable" // failed: the node does not forward connections to it
 	SubClosed      = "closed"      // ready, although its ports are closed
+	SubError       = "error"       // ready, although its front page has only answered with status 500
 )
 
 // Ready reports whether the unit is active.

@@ -58,7 +58,7 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 	var leaving []UnitStatus // by name, so that only their owners wait for them
 	for _, u := range failedFirst(units) {
 		a, wanted := assigned[u.Name]
-		asAssigned := u.Hash == a.Hash && u.Sub != SubClosed
+		asAssigned := u.Hash == a.Hash && u.Sub != SubClosed && u.Sub != SubError
 		switch {
 		case u.instance() && !wanted && assigned != nil && len(leaving) < maxLeaving:
 			u.Message = ""
@@ -129,7 +129,7 @@ func (s *Summary) Settles() bool {
 	}
 	moving := 0
 	for state, sums := range s.Exceptions {
-		if !strings.HasPrefix(state, "failed ") && state != "active "+SubClosed {
+		if !strings.HasPrefix(state, "failed ") && state != "active "+SubClosed && state != "active "+SubError {
 			moving += len(sums) / crc32.Size
 		}
 	}

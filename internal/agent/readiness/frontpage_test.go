@@ -98,16 +98,48 @@ func TestNewVersionMustAnswerAsWellAsTheOld(t *testing.T) {
 	}
 }
 
-func TestFirstVersionHasNothingToMatch(t *testing.T) {
+func TestFirstVersionIsReadyWithAnyAnswer(t *testing.T) {
 	t.Parallel()
-	var status atomic.Int32
-	status.Store(http.StatusInternalServerError)
-	first := serving(t, "1", &status)
+	for name, tc := range map[string]struct {
+		status  int32
+		checked bool
+		want    string
+	}{
+		"it works":             {status: 200, want: "running"},
+		"it has no front page": {status: 404, want: "running"},
+		"it needs a login":     {status: 401, want: "running"},
+		"it still boots":       {status: 503, want: "running"},
+		"its check passes":     {status: 500, checked: true, want: "running"},
+		"it is broken":         {status: 500, want: api.SubError},
+	} {
+		var status atomic.Int32
+		status.Store(tc.status)
+		first := serving(t, "1", &status)
+		if tc.checked {
+			first.Instance.ReadyPorts = first.Instance.Ports
+		}
 
-	w := New(loopback(t))
-	w.Follow(t.Context(), byUnit(), byUnit(first))
-	if u := w.withFrontPage(t.Context(), first, running, time.Now()); u != running {
-		t.Errorf("got %+v", u)
+		w := New(loopback(t))
+		w.Follow(t.Context(), byUnit(), byUnit(first))
+		b := &boot{started: noon}
+		now := noon
+		// look returns the status after one more request has ended.
+		look := func() api.UnitStatus {
+			now = now.Add(errorPause)
+			w.withFirstAnswer(t.Context(), first, b, running, now)
+			if b.page.last != nil {
+				<-b.page.last.done
+			}
+			return w.withFirstAnswer(t.Context(), first, b, w.withFrontPage(t.Context(), first, running, now), now)
+		}
+
+		if u := look(); !u.Ready() || u.Sub != tc.want || (u.Cause != "") != (tc.want == api.SubError) {
+			t.Errorf("%s: got %+v", name, u)
+		}
+		status.Store(http.StatusOK)
+		if u := look(); u != running {
+			t.Errorf("%s: after its repair, got %+v", name, u)
+		}
 	}
 }
 

@@ -25,19 +25,48 @@ type portUse int
 const (
 	forServices portUse = iota // many programs never open the ports that their image names
 	forClients                 // they are published
+	asBefore                   // they are published, and the old version has listened
 	forHosts
 )
 
-// awaitedPorts returns the ports in the container that matter most. Hosts need all of them, and others need one.
-func awaitedPorts(i *api.Instance) ([]int, portUse) {
-	if len(i.SitePorts) > 0 {
-		return i.SitePorts, forHosts
+// awaitedSet has the ports in a container that matter most.
+type awaitedSet struct {
+	ports []int
+	use   portUse
+	all   bool // otherwise one of them is enough
+}
+
+// awaitedPorts returns what an instance must open. old are the published ports on which its old version has listened.
+func awaitedPorts(i *api.Instance, old []int) awaitedSet {
+	published := publishedPorts(i)
+	kept := lists.Filter(published, func(port int) bool { return slices.Contains(old, port) })
+	switch {
+	case len(i.SitePorts) > 0:
+		return awaitedSet{ports: lists.Union(i.SitePorts, kept), use: forHosts, all: true}
+	case len(kept) > 0:
+		return awaitedSet{ports: kept, use: asBefore, all: true}
+	case len(published) > 0 && len(old) > 0:
+		return awaitedSet{ports: published, use: asBefore}
+	case len(published) > 0:
+		return awaitedSet{ports: published, use: forClients}
 	}
+	return awaitedSet{ports: slices.Sorted(maps.Keys(i.Ports)), use: forServices}
+}
+
+// publishedPorts returns the ports in the container that the endpoint leads to.
+func publishedPorts(i *api.Instance) []int {
 	published := lists.Filter(i.Listens, func(p api.ServicePort) bool { return p.Published > 0 })
-	if len(published) > 0 {
-		return lists.Map(published, func(p api.ServicePort) int { return p.Target }), forClients
+	return lists.Map(published, func(p api.ServicePort) int { return p.Target })
+}
+
+// openPorts returns the published ports on which an instance listens now.
+func (w *Watcher) openPorts(a api.Assignment) []int {
+	published := publishedPorts(a.Instance)
+	if len(published) == 0 {
+		return nil
 	}
-	return slices.Sorted(maps.Keys(i.Ports)), forServices
+	listeners, _ := w.node.Listeners(a.Unit) // without a container, it has none
+	return lists.Filter(published, func(port int) bool { return examine(listeners, port) == finding{} })
 }
 
 // finding says why a port is closed. It is empty for an open one.

@@ -16,7 +16,7 @@ import (
 // How long an instance may take to open a port.
 const (
 	hostWait      = 2 * time.Minute  // then it has failed
-	publishedWait = 75 * time.Second // then it is ready anyway
+	publishedWait = 75 * time.Second // then it is ready anyway, unless its old version has listened
 	loopbackWait  = 15 * time.Second // some images first run their server on 127.0.0.1, to set it up
 )
 
@@ -57,7 +57,7 @@ type Watcher struct {
 	bootLog time.Time           // when it last read one
 
 	comparisons map[string]*comparison // by unit, until its new version has passed
-	halted      map[slot]*request      // the last answers of instances whose successors are still to come
+	halted      map[slot]*predecessor  // the instances whose successors are still to come
 }
 
 // watched is what is known about a unit.
@@ -76,6 +76,8 @@ type boot struct {
 	since     time.Time // of found
 	nextLook  time.Time
 	log       cachedLog
+	page      visits
+	served    bool // its front page has worked, or it does not speak HTTP
 }
 
 type cachedLog struct {
@@ -85,7 +87,7 @@ type cachedLog struct {
 
 // New returns a watcher that knows no unit yet.
 func New(node Node) *Watcher {
-	return &Watcher{node: node, all: map[string]*watched{}, comparisons: map[string]*comparison{}, halted: map[slot]*request{}}
+	return &Watcher{node: node, all: map[string]*watched{}, comparisons: map[string]*comparison{}, halted: map[slot]*predecessor{}}
 }
 
 // Forget forgets a unit that is removed, or gets another version.
@@ -103,9 +105,11 @@ func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus,
 	runs := !started.IsZero()
 	age := now.Sub(started)
 	if runs {
-		w.lookAtPorts(a, &unit.boot, started, now)
-		u = unit.withPorts(a, u, now)
+		awaited := awaitedPorts(a.Instance, w.oldPorts(a))
+		w.lookAtPorts(a, awaited, &unit.boot, started, now)
+		u = unit.withPorts(a, awaited, u, now)
 		u = w.withFrontPage(ctx, a, u, now)
+		u = w.withFirstAnswer(ctx, a, &unit.boot, u, now)
 	}
 
 	log := ""
@@ -133,11 +137,14 @@ func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus,
 }
 
 // lookAtPorts looks until the awaited ports of a container have been open once.
-func (w *Watcher) lookAtPorts(a api.Assignment, b *boot, started, now time.Time) {
-	ports, use := awaitedPorts(a.Instance)
+func (w *Watcher) lookAtPorts(a api.Assignment, awaited awaitedSet, b *boot, started, now time.Time) {
+	ports, use := awaited.ports, awaited.use
 	age := now.Sub(started)
-	if !b.started.Equal(started) || !slices.Equal(b.ports, ports) {
-		*b = boot{started: started, ports: ports}
+	if !b.started.Equal(started) {
+		*b = boot{started: started}
+	}
+	if !slices.Equal(b.ports, ports) {
+		*b = boot{started: started, ports: ports, connected: b.connected}
 		if use == forServices || age > hostWait { // after a restart of the agent, a busy program must not seem to boot
 			b.connected = ports
 		}
@@ -149,7 +156,7 @@ func (w *Watcher) lookAtPorts(a api.Assignment, b *boot, started, now time.Time)
 		return
 	}
 	b.nextLook = now.Add(min(age/30, 5*time.Second))
-	closed := w.closedPorts(a, b)
+	closed := w.closedPorts(a, b, awaited.all)
 	b.open = len(closed) == 0
 	if !b.open && closed[0] != b.found {
 		b.found = closed[0]
@@ -158,13 +165,13 @@ func (w *Watcher) lookAtPorts(a api.Assignment, b *boot, started, now time.Time)
 }
 
 // closedPorts returns a finding for each port that the instance still has to open.
-func (w *Watcher) closedPorts(a api.Assignment, b *boot) (closed []finding) {
+func (w *Watcher) closedPorts(a api.Assignment, b *boot, needsAll bool) (closed []finding) {
 	listeners, known := w.node.Listeners(a.Unit)
 	for _, port := range b.ports {
 		if found := w.examinePort(a, b, port, listeners, known); found != (finding{}) {
 			closed = append(closed, found)
-		} else if len(a.Instance.SitePorts) == 0 {
-			return nil // one is enough
+		} else if !needsAll {
+			return nil
 		}
 	}
 	return closed
@@ -189,12 +196,12 @@ func (w *Watcher) examinePort(a api.Assignment, b *boot, port int, listeners []L
 }
 
 // withPorts returns the status of an instance that runs, after a look at its ports.
-func (b *boot) withPorts(a api.Assignment, u api.UnitStatus, now time.Time) api.UnitStatus {
+func (b *boot) withPorts(a api.Assignment, awaited awaitedSet, u api.UnitStatus, now time.Time) api.UnitStatus {
 	if b.open {
 		return u
 	}
 
-	_, use := awaitedPorts(a.Instance)
+	use := awaited.use
 	age := now.Sub(b.started)
 	awaitsHealth := a.Instance.Singleton && u.Sub == "start-post" // a singleton has no ready ports
 	checked := len(a.Instance.ReadyPorts) > 0 || a.Check != nil || awaitsHealth
@@ -203,20 +210,24 @@ func (b *boot) withPorts(a api.Assignment, u api.UnitStatus, now time.Time) api.
 	if use != forServices || !u.Ready() {
 		u.Cause = a.Service + " " + b.found.cause
 	}
+	if use == asBefore {
+		u.Cause += ", unlike its old version"
+	}
 	if checked && !u.Ready() { // its check says how long it may take
 		return u
 	}
 
+	required := use == forHosts || use == asBefore
 	switch {
-	case use == forHosts && onLoopback:
+	case required && onLoopback:
 		u.Active = "failed"
 		u.Sub = api.SubLoopback
-	case use == forHosts && age > hostWait:
+	case required && age > hostWait:
 		u.Active = "failed"
 		u.Sub = api.SubPort
 	case !u.Ready():
 		return u
-	case use == forHosts, use == forClients && age < publishedWait && !checked && !onLoopback:
+	case required, use == forClients && age < publishedWait && !checked && !onLoopback:
 		u.Active = "activating"
 		u.Sub = api.SubPort
 	default:

@@ -81,6 +81,53 @@ func TestPorts(t *testing.T) {
 	}
 }
 
+func TestNewVersionMustListenAsTheOld(t *testing.T) {
+	t.Parallel()
+	both := api.Instance{
+		Ports:   map[int]int{3000: 3000, 9229: 9229},
+		Listens: []api.ServicePort{{Target: 3000, Published: 80}, {Target: 9229, Published: 9229}},
+	}
+	moved := api.Instance{Ports: map[int]int{4000: 4000}, Listens: []api.ServicePort{{Target: 4000, Published: 80}}}
+	withCheck := published
+	withCheck.ReadyPorts = ports
+	main, debugger := listenOn("0.0.0.0:3000"), listenOn("0.0.0.0:9229")
+
+	for name, c := range map[string]struct {
+		old, next     api.Instance
+		before, after []Listener
+		seconds       time.Duration
+		state         string
+	}{
+		"it listens":              {old: published, next: published, before: main, after: main, state: "active running"},
+		"it boots slowly":         {old: published, next: published, before: main, seconds: 100, state: "activating port"},
+		"it never listens":        {old: published, next: published, before: main, seconds: 121, state: "failed port"},
+		"only its check passes":   {old: withCheck, next: withCheck, before: main, seconds: 121, state: "failed port"},
+		"its port is another one": {old: published, next: moved, before: main, seconds: 121, state: "failed port"},
+		"only another port opens": {old: both, next: both, before: main, after: debugger, seconds: 121, state: "failed port"},
+		"one port was never open": {old: both, next: both, before: main, after: main, state: "active running"},
+		"neither listens":         {old: published, next: published, seconds: 80, state: "active closed"},
+		"it publishes none":       {old: published, next: exposed, before: main, state: "active closed"},
+	} {
+		for _, restarts := range []bool{false, true} {
+			node := &container{Crashes: Crashes(t.TempDir()), listeners: c.before}
+			old, next := web(c.old), web(c.next)
+			next.Hash = "2"
+			w := New(node)
+			w.Follow(t.Context(), byUnit(old), byUnit(next))
+			node.listeners = c.after
+			if restarts {
+				w = New(node)
+				w.Follow(t.Context(), nil, byUnit(next))
+			}
+
+			w.Judge(t.Context(), next, running, noon, noon)
+			if u := w.Judge(t.Context(), next, running, noon, noon.Add(c.seconds*time.Second)); u.Active+" "+u.Sub != c.state {
+				t.Errorf("%s, the agent restarts: %v: got %+v, want %q", name, restarts, u, c.state)
+			}
+		}
+	}
+}
+
 func TestHealthCheckMayTakeLong(t *testing.T) {
 	t.Parallel()
 	singleton := hosted

@@ -15,8 +15,8 @@ import (
 	"devctl/stacks"
 )
 
-// AwaitHosts waits until the URLs of an environment answer, or with "" those of the stack itself. It only warns of the
-// others, because the deployment has worked. It updates the rows of st, which count the certificates.
+// AwaitHosts waits until the URLs of an environment answer, or with "" those of the stack itself. It only warns of DNS and
+// certificates, but fails if a service only answers with errors. It updates the rows of st, which count the certificates.
 func AwaitHosts(ctx context.Context, sess *session.Session, spec *stacks.Spec, out *stacks.Outputs,
 	st *api.Status, environment string) error {
 	urls := st.Within(environment).URLs()
@@ -48,10 +48,11 @@ func AwaitHosts(ctx context.Context, sess *session.Session, spec *stacks.Spec, o
 		return err
 	}
 
-	for _, problem := range append(problems, reach.Failing(ctx, stack, *st, environment)...) {
+	failing, err := reach.Failing(ctx, stack, *st, environment)
+	for _, problem := range append(problems, failing...) {
 		sess.Warnf("%s.", problem)
 	}
-	return nil
+	return err
 }
 
 // SitesOf returns the hosts in a status. It checks them again, because root writes them into a file.
