@@ -64,6 +64,7 @@ var (
 	CodeInstanceChanging = define("instance-changing", AboutService, SeverityProgress)
 	CodeInstanceCutOff   = define("instance-cut-off", AboutService, SeverityDegraded) // a proxy does not reach it
 	CodeCheckStalled     = define("check-stalled", AboutService, SeverityDegraded)    // its health check no longer runs
+	CodeReleaseFailed    = define("release-failed", AboutService, SeverityDegraded)   // after its deploy had ended
 	CodeMemoryKill       = define("memory-kill", AboutService, SeverityNote)
 	CodeOutOfMemory      = define("out-of-memory", AboutService, SeverityDegraded) // processes are killed again and again
 	CodeTaskFailed       = define("task-failed", AboutService, SeverityDegraded)   // a note if it has no schedule

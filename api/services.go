@@ -296,6 +296,13 @@ type Rollback struct {
 	Log      string `json:"log"` // the lines that say why
 	// Service is that of the unit. Controllers before 0.4.0 do not name it.
 	Service string `json:"service,omitempty"`
+	// Kept names the services that keep their new version, because it may have converted the files of a database: "db, search".
+	Kept string `json:"kept,omitempty"`
+	// Release is the number of the release that has failed, if its deploy had already ended. To is the one that replaces it.
+	Release int `json:"release,omitempty"`
+	To      int `json:"to,omitempty"`
+	// Obstacle says why that release still runs.
+	Obstacle string `json:"obstacle,omitempty"`
 }
 
 // ServiceStatus is the state of one of the stack's own services.

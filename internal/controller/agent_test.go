@@ -29,6 +29,8 @@ type testAgent struct {
 	broken map[string]string
 	// erring is an image whose instances answer with status 500.
 	erring string
+	// looping is a version of a unit in a crash loop.
+	looping api.UnitStatus
 	// retired are the units that were ever assigned as retiring.
 	retired []string
 	// ahead is how far the node's clock is ahead.
@@ -100,6 +102,9 @@ func (a *testAgent) apply(assigned map[string]api.Assignment) {
 		if a.erring != "" && strings.Contains(as.Text, a.erring) {
 			u = api.UnitStatus{Name: name, Active: "failed", Sub: api.SubAnswer, Hash: as.Hash}
 		}
+		if a.looping.Name == name && a.looping.Hash == as.Hash {
+			u = a.looping
+		}
 		if as.Retires() && !slices.Contains(a.retired, name) {
 			a.retired = append(a.retired, name)
 		}
@@ -115,6 +120,17 @@ func (a *testAgent) crash(unit string) {
 	a.broken[unit] = "exit status 1"
 	if u, runs := a.runs[unit]; runs {
 		a.runs[unit] = api.UnitStatus{Name: unit, Active: "failed", Sub: "failed", Hash: u.Hash, Message: a.broken[unit]}
+	}
+	a.mu.Unlock()
+	a.beat()
+}
+
+// crashInARow reports that a unit has crashed that often, if the node has it. Later versions of it work.
+func (a *testAgent) crashInARow(unit string, count int) {
+	a.mu.Lock()
+	if u, runs := a.runs[unit]; runs && (a.looping.Hash == "" || a.looping.Hash == u.Hash) {
+		a.looping = api.UnitStatus{Name: unit, Active: "activating", Sub: "retry", Hash: u.Hash, Crashes: count}
+		a.runs[unit] = a.looping
 	}
 	a.mu.Unlock()
 	a.beat()

@@ -70,6 +70,12 @@ var All = []kind.Kind{
 // RollBack returns the services of an earlier deployment, with what must stay as it is now.
 func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(earlier, now) }
 
+// DataOf names the volumes and the databases that a service uses, sorted.
+func DataOf(s api.Service) []string { return containers.DataOf(s) }
+
+// DatabaseVolumes returns the names of the volumes in which a service writes the files of a well-known database.
+func DatabaseVolumes(s api.Service) []string { return containers.DatabaseVolumes(s) }
+
 // PrepareRestore changes the keys in a snapshot of etcd that must not come back as they were.
 func PrepareRestore(s kind.Snapshot) error {
 	return errors.Join(postgresservers.ResetRoles(s), patching.EndMaintenance(s))

@@ -12,6 +12,7 @@ func TestContainers(t *testing.T) {
 	s.serve(t, "")
 	s.step(t, "operating services", operateServices)
 	s.step(t, "mounts", mountFiles)
+	s.step(t, "a broken release does not pass", brokenReleases)
 	s.step(t, "programs see their limits", seeLimits)
 	s.step(t, "broken images are loaded again", brokenImages)
 	s.step(t, "commands through the controllers", commandsThroughControllers)

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"devctl/api"
+	"devctl/units"
 )
 
 // The pauses between two requests for a front page that does not work.
@@ -109,8 +111,9 @@ func (w *Watcher) withFrontPage(ctx context.Context, a api.Assignment, u api.Uni
 // ready, because no better version exists, and a command in its container may be the repair.
 func (w *Watcher) withFirstAnswer(ctx context.Context, a api.Assignment, b *boot, u api.UnitStatus, now time.Time) api.UnitStatus {
 	page := a.Instance.FrontPage
-	mayHaveCheck := len(a.Instance.ReadyPorts) > 0 || a.Instance.Singleton
-	if b.served || page.Host == "" || mayHaveCheck || !u.Ready() {
+	isCheck := func(f api.File) bool { return f.Path == units.Config(a.Unit, units.HealthFile) }
+	hasCheck := len(a.Instance.ReadyPorts) > 0 || slices.ContainsFunc(a.Files, isCheck) // a singleton has no ready ports
+	if b.served || page.Host == "" || hasCheck || !u.Ready() {
 		return u
 	}
 

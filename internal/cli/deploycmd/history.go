@@ -30,6 +30,9 @@ type releaseView struct {
 // summary says what a release has done.
 func (r releaseView) summary() string {
 	changes := strings.Join(r.Changes, ", ")
+	if r.Failed != "" {
+		changes = strings.TrimSpace(changes + " (" + r.Failed + " failed after the deploy)")
+	}
 	if r.RollbackTo == 0 {
 		return changes
 	}

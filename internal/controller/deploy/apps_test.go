@@ -134,7 +134,7 @@ func removing(app string) *http.Request {
 func (s sharedStack) work(app string) {
 	now := s.of(app)
 	own := now.Own(now.Deployment.Services)
-	_, err := history.Add(s.Context(), s.term, now, own)
+	_, _, err := history.Add(s.Context(), s.term, now, own)
 	s.must(err)
 	controllertest.PutJSON(s.T, s.term.Etcd, discovery.ServicesKey, now.WithOwnWorked(state.Worked{Services: own}))
 }

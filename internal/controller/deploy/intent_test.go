@@ -45,7 +45,7 @@ func TestReleasesHaveTheirSource(t *testing.T) {
 	deploy(from("alice", "head=main"), "image:3")
 	s.work("shop")
 
-	_, err := history.Add(t.Context(), s.term, s.of("shop"), []api.Service{version1("shop-unrequested")})
+	_, _, err := history.Add(t.Context(), s.term, s.of("shop"), []api.Service{version1("shop-unrequested")})
 	s.must(err)
 
 	releases, err := history.Stored(t.Context(), s.h.Store, "shop")

@@ -41,6 +41,7 @@ type Release struct {
 	Time     time.Time     `json:"time,omitzero"`
 	Services []api.Service `json:"services"`
 	Source   api.Source    `json:"source,omitzero"`
+	Failed   string        `json:"failed,omitempty"` // as in an api.Release
 }
 
 // prefixOf returns the start of the keys with the releases of an app, or of the stack's owner.
@@ -116,11 +117,12 @@ func Forget(ctx context.Context, db *store.Store, app string) error {
 	return err
 }
 
-// Add adds services that work to the history, unless it ends with them. It returns the event about a new release.
-func Add(ctx context.Context, term *store.Term, s state.State, services []api.Service) ([]api.Event, error) {
+// Add adds services that work to the history, unless it ends with them. It returns the last release, and the event
+// if that is new.
+func Add(ctx context.Context, term *store.Term, s state.State, services []api.Service) (Release, []api.Event, error) {
 	all, err := Releases(ctx, term.Store, s)
 	if err != nil {
-		return nil, err
+		return Release{}, nil, err
 	}
 	var last Release
 	var changes []clientv3.Op
@@ -130,26 +132,35 @@ func Add(ctx context.Context, term *store.Term, s state.State, services []api.Se
 	}
 	news := versionsOf(services).Since(versionsOf(last.Services))
 	if len(news) == 0 {
-		return nil, nil
+		return last, nil, nil
 	}
 
 	next := Release{Number: last.Number + 1, Time: time.Now().UTC().Truncate(time.Second), Services: services}
 	if next.Source, err = sourceOf(ctx, term.Store, s.App(), services); err != nil {
-		return nil, err
+		return Release{}, nil, err
 	}
 	for _, old := range all[:max(0, len(all)+1-MaxReleases)] {
 		changes = append(changes, clientv3.OpDelete(releaseKey(s.App(), old.Number)))
 	}
 	changes = append(changes, clientv3.OpPut(releaseKey(s.App(), next.Number), state.Encode(next)))
 	if err := term.Write(ctx, changes...); err != nil {
-		return nil, fmt.Errorf("store release %d: %w", next.Number, err)
+		return Release{}, nil, fmt.Errorf("store release %d: %w", next.Number, err)
 	}
 
 	name := fmt.Sprint("release ", next.Number)
 	if s.App() != "" {
 		name += " of app " + s.App()
 	}
-	return []api.Event{{Level: kind.Info, Message: name + " is live: it " + Few(news)}}, nil
+	return next, []api.Event{{Level: kind.Info, Message: name + " is live: it " + Few(news)}}, nil
+}
+
+// MarkFailed notes in a release of an app that one of its services has failed.
+func MarkFailed(ctx context.Context, term *store.Term, app string, release Release, service string) error {
+	release.Failed = service
+	if err := term.Write(ctx, clientv3.OpPut(releaseKey(app, release.Number), state.Encode(release))); err != nil {
+		return fmt.Errorf("note the failure of release %d: %w", release.Number, err)
+	}
+	return nil
 }
 
 // ImagesOf returns the images that releases need.
@@ -191,6 +202,7 @@ func (h API) getHistory(w http.ResponseWriter, r *http.Request) error {
 	var before Release
 	for _, one := range all {
 		next := api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services), Source: one.Source}
+		next.Failed = one.Failed
 		next.Tasks = slices.Sorted(maps.Keys(state.TasksOf(one.Services)))
 		if before.Number == one.Number-1 {
 			next.Changes = changesBetween(before.Services, one.Services)

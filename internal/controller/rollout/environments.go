@@ -64,9 +64,10 @@ func newTrial(cluster state.State, env api.Environment, last state.Trial) state.
 // others stay as they are if it fails.
 func (j *Judge) try(cluster state.State, trial state.Trial) state.Trial {
 	if len(cluster.Changed()) == 0 {
-		return trial
+		return j.watch(cluster, trial)
 	}
 
+	j.suspects = nil
 	ops := cluster.Operations()
 	observed := j.Observed(cluster)
 	if unit, a, failed := j.failed(cluster, ops, observed); failed && trial.Failure == nil {
@@ -76,7 +77,19 @@ func (j *Judge) try(cluster state.State, trial state.Trial) state.Trial {
 	for _, service := range cluster.Wanted() {
 		if slices.Contains(observed.Changed, service.Name) && cluster.AsWanted(service, ops, observed) {
 			trial = withProof(trial, service)
+			trial.Watches = maps.Collect(maps.All(trial.Watches))
+			trial.Watches[service.Name] = state.Watch{Until: j.Now().Add(watchTime)}
 		}
+	}
+	return trial
+}
+
+// watch returns the trial of an environment whose services have all worked. One that fails soon after loses its proof.
+func (j *Judge) watch(cluster state.State, trial state.Trial) state.Trial {
+	if why := j.failedLate(cluster, trial.Watches, j.Now()); why != nil {
+		trial.Failure = why
+		trial.Proven = maps.Clone(trial.Proven)
+		delete(trial.Proven, why.Service)
 	}
 	return trial
 }

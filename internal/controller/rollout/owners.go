@@ -43,6 +43,7 @@ func (js *Judges) Pass(ctx context.Context, cluster *state.State) (emitted []api
 		cluster.Deployment = part.Deployment
 		cluster.Deployed = part.Deployed
 		cluster.Worked = part.Worked
+		cluster.Skipped = part.Skipped
 	}
 
 	environmentsErr := js.passEnvironments(ctx, cluster)

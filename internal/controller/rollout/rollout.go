@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -30,6 +31,8 @@ type Judge struct {
 	// run without a check.
 	failing, starting, erring, running timers
 	crashes                            map[unitVersion]planner.CrashCount
+	unanswering                        timers // since when their first answers are errors, by their own fault
+	suspects                           map[unitVersion]suspicion
 }
 
 // without returns the services to run after one has failed. One that has waited for a lost node returns to its fallback.
@@ -52,7 +55,14 @@ func without(worked state.Worked, failed string) state.Worked {
 func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, error) {
 	own := cluster.Own(cluster.Deployment.Services)
 	worked := cluster.OwnWorked()
-	if worked != nil && len(worked.Fallbacks) == 0 && reflect.DeepEqual(worked.Services, own) {
+	hasWorked := worked != nil && reflect.DeepEqual(worked.Services, own)
+	if !hasWorked {
+		j.suspects = nil
+	} else if why := j.failedLate(*cluster, worked.Watches, j.Now()); why != nil {
+		return j.takeBack(ctx, cluster, *why)
+	}
+
+	if hasWorked && len(worked.Fallbacks) == 0 {
 		j.failing = nil
 		j.starting = nil
 		j.erring = nil
@@ -137,6 +147,7 @@ func working(cluster state.State, ops []planner.Operation, observed planner.Obse
 	if worked == nil {
 		return out
 	}
+	out.Watches = worked.Watches
 	if reflect.DeepEqual(worked.Services, out.Services) {
 		out.Undone = worked.Undone
 	}
@@ -152,15 +163,22 @@ func working(cluster state.State, ops []planner.Operation, observed planner.Obse
 
 // remember stores which services worked, and reports a new release.
 func (j *Judge) remember(ctx context.Context, cluster *state.State, own state.Worked) ([]api.Event, error) {
-	worked := cluster.WithOwnWorked(own)
-	if cluster.Worked != nil && state.Encode(worked) == state.Encode(cluster.Worked) {
+	if cluster.Worked != nil && state.Encode(cluster.WithOwnWorked(own)) == state.Encode(cluster.Worked) {
 		return nil, nil
 	}
 
-	events, err := history.Add(ctx, j.Term, *cluster, own.Services)
+	release, events, err := history.Add(ctx, j.Term, *cluster, own.Services)
 	if err != nil {
 		return nil, err
 	}
+	if before := cluster.OwnWorked(); before != nil {
+		own.Watches = watchesAfter(*before, own.Services, release, j.Now())
+		if isLate(before.Undone) && release.Source.User == byControllers { // its alarm lasts until the next deployment
+			own.Undone = before.Undone
+		}
+	}
+
+	worked := cluster.WithOwnWorked(own)
 	if err := j.Write(ctx, clientv3.OpPut(discovery.ServicesKey, state.Encode(worked))); err != nil {
 		return events, fmt.Errorf("store the services that worked: %w", err)
 	}
@@ -172,13 +190,22 @@ func (j *Judge) remember(ctx context.Context, cluster *state.State, own state.Wo
 // rollBack deploys the services that worked last, with everything else as it is now. It does nothing if there is a newer
 // deployment.
 func (j *Judge) rollBack(ctx context.Context, cluster *state.State, failed string, why api.Rollback) ([]api.Event, error) {
-	restored := *cluster.Deployment
-	own := without(*cluster.OwnWorked(), failed)
-	own.Services = kinds.RollBack(own.Services, cluster.Own(restored.Services))
-	own.Services = planner.OnEachWorker(own.Services, restored.Nodes) // the workers stay as they are
 	why.Service = failed
+	before := *cluster.OwnWorked()
+	own := without(before, failed)
+	earlier := asRolledBack(*cluster, own.Services)
+	services, kept := keepDatabases(*cluster, earlier, replacedBy(*cluster, earlier))
+	why.Kept = strings.Join(kept, ", ")
+
+	own.Services = services
+	own.Watches = before.Watches
 	own.Undone = &why
-	restored.Services = cluster.WithOwn(own.Services, restored.Services)
+	if isLate(before.Undone) && before.Undone.Obstacle == "" { // that rollback has failed
+		own.Undone = new(*before.Undone)
+		own.Undone.Obstacle = fmt.Sprintf("%s of release %d has failed too", failed, own.Undone.To)
+	}
+
+	restored := withOwn(*cluster, own.Services)
 	worked := cluster.WithOwnWorked(own)
 
 	done, err := j.Commit(ctx, []clientv3.Cmp{store.SameDeployment(*cluster)},
@@ -193,6 +220,22 @@ func (j *Judge) rollBack(ctx context.Context, cluster *state.State, failed strin
 
 	*cluster = cluster.After(restored)
 	cluster.Worked = &worked
-	event := api.Event{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(cluster.App(), why).String()}
-	return []api.Event{event}, nil
+	return eventOf(cluster.App(), *own.Undone), nil
+}
+
+// asRolledBack returns earlier services of the state's owner, with what must stay as it is now.
+func asRolledBack(cluster state.State, earlier []api.Service) []api.Service {
+	earlier = kinds.RollBack(earlier, cluster.Own(cluster.Deployment.Services))
+	return planner.OnEachWorker(earlier, cluster.Deployment.Nodes) // the workers stay as they are
+}
+
+// withOwn returns the deployment with other services of the state's owner.
+func withOwn(cluster state.State, own []api.Service) api.Deployment {
+	d := *cluster.Deployment
+	d.Services = cluster.WithOwn(own, d.Services)
+	return d
+}
+
+func eventOf(app string, why api.Rollback) []api.Event {
+	return []api.Event{{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(app, why).String()}}
 }

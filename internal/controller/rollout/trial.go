@@ -19,6 +19,10 @@ const firstHealth = 2 * time.Minute
 // errorPatience is how long a new version may answer with status 500, where the old one did not.
 const errorPatience = 10 * time.Second
 
+// firstErrorPatience is how long a deployment waits for an instance whose first answers have status 500. It is longer, because
+// a first start may have to prepare its data.
+const firstErrorPatience = 30 * time.Second
+
 // failed returns an instance on trial that has been failing for as long as it may, or that cannot recover. It may have
 // run for moments in between.
 func (j *Judge) failed(
@@ -110,7 +114,7 @@ func startLimit(service api.Service, unit api.UnitStatus) (limit time.Duration, 
 	switch {
 	case service.Health != nil && unit.Sub != api.SubPort && unit.Sub != api.SubAnswer:
 		why = "Its health check has not passed within %s."
-	case len(service.Sites) > 0:
+	case len(service.Sites) > 0, unit.Sub == api.SubPort:
 		why = "It was not ready within %s. If it needs longer, raise deploy.update_config.monitor."
 	default:
 		why = "It has not opened a port within %s, unlike another instance. If it need not, give it a healthcheck."
@@ -125,6 +129,7 @@ func (j *Judge) Observed(cluster state.State) planner.Observed {
 	ops := cluster.Operations()
 
 	running := timers{}
+	unanswering := timers{}
 	for _, a := range cluster.OnTrial(ops, observed) {
 		service := cluster.Service(a.Service)
 		if !observed.Done(a) {
@@ -132,7 +137,11 @@ func (j *Judge) Observed(cluster state.State) planner.Observed {
 		}
 
 		var wait time.Duration
-		switch {
+		switch unit := cluster.Units[a.Node][a.Unit]; {
+		case unit.Sub == api.SubError: // it is not rolled back, but the command fails if this lasts
+			if !cluster.ToBlame(*service) || unanswering.continued(j.unanswering, a) < firstErrorPatience {
+				wait, _ = startLimit(*service, unit)
+			}
 		case service.Health == nil && service.Check == nil:
 			wait = j.probation(cluster, a, ops)
 		case endsOldPages(a, ops):
@@ -144,6 +153,7 @@ func (j *Judge) Observed(cluster state.State) planner.Observed {
 	}
 
 	j.running = running
+	j.unanswering = unanswering
 	return observed
 }
 

@@ -128,6 +128,8 @@ func (s State) OwnWorked() *Worked {
 	if s.App() != "" {
 		own.Undone = s.Worked.UndoneOfApps[s.App()]
 	}
+	own.Watches = maps.Clone(s.Worked.Watches)
+	maps.DeleteFunc(own.Watches, func(service string, _ Watch) bool { return s.Apps().Of(service) != s.App() })
 	return own
 }
 
@@ -140,6 +142,12 @@ func (s State) WithOwnWorked(own Worked) Worked {
 		Services: s.WithOwn(own.Services, s.Worked.Services), Fallbacks: s.WithOwn(own.Fallbacks, s.Worked.Fallbacks),
 		Undone: s.Worked.Undone, UndoneOfApps: map[string]*api.Rollback{},
 	}
+
+	all.Watches = Watches{}
+	maps.Copy(all.Watches, s.Worked.Watches)
+	maps.DeleteFunc(all.Watches, func(service string, _ Watch) bool { return s.Apps().Of(service) == s.App() })
+	maps.Copy(all.Watches, own.Watches)
+
 	maps.Copy(all.UndoneOfApps, s.Worked.UndoneOfApps)
 	if s.App() == "" {
 		all.Undone = own.Undone

@@ -104,6 +104,16 @@ type Worked struct {
 	Fallbacks []api.Service `json:"fallbacks,omitempty"`
 	// UndoneOfApps is Undone for each app, by its name. Undone itself is about the services of the stack's owner.
 	UndoneOfApps map[string]*api.Rollback `json:"undoneOfApps,omitempty"`
+	Watches      Watches                  `json:"watches,omitempty"`
+}
+
+// Watches are the services whose new versions are still judged after they have worked, by name.
+type Watches map[string]Watch
+
+// Watch is the time in which the failure of a service counts against its release.
+type Watch struct {
+	Until   time.Time `json:"until"`
+	Release int       `json:"release,omitempty"` // that has brought the version; an environment has none
 }
 
 // Proven returns the last version of each service that has really run, by name.
@@ -142,6 +152,7 @@ type Trial struct {
 	Deployed string            `json:"deployed"`          // the revision of the environment
 	Proven   map[string]string `json:"proven,omitempty"`  // by service: the version that has worked
 	Failure  *api.Rollback     `json:"failure,omitempty"` // why this revision was given up
+	Watches  Watches           `json:"watches,omitempty"`
 }
 
 // Scaling is what the leaders have decided because of the load. It only changes with a decision, not with a measurement.

@@ -87,11 +87,25 @@ func Undone(app string, r api.Rollback) api.Condition {
 	if app != "" {
 		services = "the services of app " + app
 	}
+	if r.Kept != "" {
+		services += ", except for " + r.Kept + ","
+	}
 
 	failed := cmp.Or(r.Service, r.Unit)
 	c := api.CodeRolledBack.Of("", "%s run as before deployment %s, because %s failed", services, r.Deployed, failed)
+	c = c.WithNext("see why: devctl logs %s", failed)
+	switch {
+	case r.Obstacle != "":
+		const text = "%s failed after the deploy of release %d, which was not rolled back: %s"
+		c = api.CodeReleaseFailed.Of(failed, text, failed, r.Release, r.Obstacle)
+		c = c.WithNext("see why: devctl logs %s; then deploy a correction, or run `devctl rollback`", failed)
+	case r.Release > 0:
+		const text = "%s failed after the deploy of release %d, so %s were rolled back to release %d, but not their data"
+		c = api.CodeReleaseFailed.Of(failed, text, failed, r.Release, services, r.To)
+		c = c.WithNext("see why: devctl logs %s; then deploy a correction", failed)
+	}
 	c.App = app
-	return c.WithNext("see why: devctl logs %s", failed)
+	return c
 }
 
 // sshKeyProblems names the nodes that have not installed the published keys.

@@ -48,8 +48,8 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 	status.Services = services(cluster)
 	status.Backups.Moved = cluster.Deployment.Backups.Left(status.Backups.Last)
 	judged.AddTo(&status)
-	if cluster.Worked != nil {
-		status.Rollback = cluster.OwnWorked().Undone
+	if worked := cluster.OwnWorked(); worked != nil && worked.Undone != nil && worked.Undone.Obstacle == "" {
+		status.Rollback = worked.Undone
 	}
 
 	found := NodeProblems(cluster, missing, now)

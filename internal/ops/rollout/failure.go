@@ -84,16 +84,44 @@ func (s *settling) unanswered() error {
 func (s *settling) rolledBack(complete bool) error {
 	st := s.last
 	st.Rollback = s.undone
-	result := "all of your services run as before"
+	service := failedService(st)
+	err := fmt.Errorf("deploy on stack %q: %s failed, so %s:\n    %s", s.Stack.Name, service, afterRollback(st, complete), indent(s.undone.Log))
+	if kept := s.undone.Kept; kept != "" {
+		const text = "%w\n  The new image of %s stays, because it may have converted the files of its database. " +
+			"If it has not, deploy the old one again."
+		err = fmt.Errorf(text, err, kept)
+	}
+	return withWholeLog(err, service, s.begun)
+}
+
+// afterRollback says what runs after a rollback, and which services are down.
+func afterRollback(st api.Status, complete bool) string {
+	own := st.Within("").Services
+	down := lists.Map(lists.Filter(own, api.ServiceStatus.Down), func(s api.ServiceStatus) string { return s.Name })
+	services := "your services"
+	if st.Rollback.Kept != "" {
+		services += ", except for " + st.Rollback.Kept + ","
+	}
+
+	var result string
 	switch {
 	case !complete:
-		result = "your services are still being rolled back"
-	case len(st.Within("").Services) == 0:
-		result = "none of your services runs yet"
+		result = services + " are still being rolled back"
+	case len(own) == 0:
+		return "none of your services runs yet"
+	case len(down) == 0 && st.Rollback.Kept == "":
+		return "all of your services run as before"
+	default:
+		result = services + " were rolled back"
 	}
-	service := failedService(st)
-	err := fmt.Errorf("deploy on stack %q: %s failed, so %s:\n    %s", s.Stack.Name, service, result, indent(s.undone.Log))
-	return withWholeLog(err, service, s.begun)
+
+	switch len(down) {
+	case 0:
+		return result
+	case 1:
+		return result + ", and " + down[0] + " is down"
+	}
+	return result + ", and " + strings.Join(down, " and ") + " are down"
 }
 
 // withWholeLog names the command that prints all that a service has logged since a time.

@@ -55,3 +55,41 @@ func TestSilentServersNameTheFirewall(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackNamesWhatIsDown(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		ready int // of db
+		kept  string
+		want  string
+	}{
+		"all is as before":     {ready: 1, want: "web failed, so all of your services run as before:"},
+		"a service stays down": {want: "web failed, so your services were rolled back, and db is down:"},
+		"a database is kept":   {ready: 1, kept: "db", want: "your services, except for db, were rolled back:"},
+		"it is kept and down":  {kept: "db", want: "and db is down:\n    its log\n  The new image of db stays"},
+	} {
+		services := []api.ServiceStatus{{Name: "db", Instances: 1, Ready: tc.ready}, {Name: "web", Instances: 1, Ready: 1}}
+		s := settling{
+			last:   api.Status{Services: services},
+			undone: &api.Rollback{Service: "web", Log: "its log", Kept: tc.kept},
+		}
+		if err := s.failure(errUndone); !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%s: got %q", name, err)
+		}
+	}
+}
+
+func TestRollbackSkipsAFailedRelease(t *testing.T) {
+	t.Parallel()
+	history := api.History{Services: api.ServiceVersions{"web": "b"}, Releases: []api.Release{
+		{Number: 1, Services: api.ServiceVersions{"web": "a"}},
+		{Number: 2, Services: api.ServiceVersions{"web": "b"}},
+		{Number: 3, Services: api.ServiceVersions{"web": "c"}, Failed: "web"},
+		{Number: 4, Services: api.ServiceVersions{"web": "b"}},
+	}}
+	for asked, want := range map[int]int{0: 1, 3: 3} {
+		if got, err := ChooseRelease(history, asked); err != nil || got.Number != want {
+			t.Errorf("for %d: got release %d (%v), want %d", asked, got.Number, err, want)
+		}
+	}
+}

@@ -12,10 +12,11 @@ import (
 	"devctl/internal/ops"
 )
 
-// ChooseRelease returns the release with a number. For 0, it returns the last one that differs from what is deployed.
+// ChooseRelease returns the release with a number. For 0, it returns the last one that differs from what is deployed, and
+// has not failed.
 func ChooseRelease(h api.History, number int) (api.Release, error) {
 	for _, r := range slices.Backward(h.Releases) {
-		if r.Number == number || number == 0 && !maps.Equal(r.Services, h.Services) {
+		if r.Number == number || number == 0 && r.Failed == "" && !maps.Equal(r.Services, h.Services) {
 			return r, nil
 		}
 	}

@@ -69,6 +69,11 @@ var builtIn = []builtInRule{
 			` and increase(devctl_unit_restarts_total[3m]) > 0) unless on (service) ` + temporary,
 		Summary: "{{ $labels.unit }} on {{ $labels.node }} keeps crashing; see why: devctl logs {{ $labels.node }} {{ $labels.unit }}"}},
 	{
+		Rule:   Rule{Name: "ReleaseFailed", Severity: api.SeverityWarning},
+		codes:  []api.Code{api.CodeReleaseFailed},
+		labels: "service, app",
+	},
+	{
 		Rule:   Rule{Name: "TaskFailed", Severity: api.SeverityWarning, For: time.Minute},
 		codes:  []api.Code{api.CodeTaskFailed},
 		labels: "service, app",

@@ -36,6 +36,18 @@ type Data struct {
 
 func (d Data) String() string { return strings.TrimSpace(string(d.Kind) + " " + d.Name) }
 
+// DataOf names the volumes and the databases that a service uses, sorted.
+func DataOf(s api.Service) []string {
+	all := lists.Map(s.Stored(), func(v api.Volume) Data { return Data{Kind: Volume, Name: v.Name} })
+	if s.Postgres != "" {
+		all = append(all, Data{Kind: Database, Name: DatabaseName(s.Postgres)})
+	}
+	if s.Server != "" {
+		all = append(all, Data{Kind: RedisServer, Name: s.Server})
+	}
+	return lists.Union(lists.Map(all, Data.String))
+}
+
 // partUsedBy returns the part of the data that a service uses, by its name in `shares`. It returns "" for none.
 func (d Data) partUsedBy(s api.Service) string {
 	server, _ := api.SplitPostgres(s.Postgres)

@@ -55,7 +55,8 @@ function Releases({ history }) {
   const current = currentRelease(history);
   const columns = {
     Release: (release) => html`
-      <strong>#${release.number}</strong> ${release === current && html`<${Badge} state=${ok("current")} />`} ${rollbackOf(release)}`,
+      <strong>#${release.number}</strong> ${release.failed && html`<span class="badge bad">${release.failed} failed</span>`}
+      ${release === current && html`<${Badge} state=${ok("current")} />`} ${rollbackOf(release)}`,
     Deployed: (release) => ago(release.time),
     By: ({ user, caller }) => html`${user ?? none}<p><small>${caller}</small></p>`,
     Commit: (release) => commitOf(release) ?? none,
