@@ -65,12 +65,18 @@ func prepareVolumes(s api.Service) string {
 	return script + RegisterVolumes(names...)
 }
 
-// refill returns the part of a script that brings the changes of a service's image into a volume. The devctld of 0.8.0 does
-// not know the command, and exits with 2.
+// refill returns the part of a script that brings the changes of a service's image into a volume.
+//
+// During an upgrade, the unit also starts on nodes of 0.8.0. Their devctld does not know the subcommand, and exits with 2.
 func refill(s api.Service, v api.Volume) string {
-	const script = "%s refill-volume %s %s %s %t || [ $? = 2 ] || exit 1; "
-	return fmt.Sprintf(script, api.Daemon, v.Name, s.Image, url.QueryEscape(v.Target), s.StartFirst)
+	const script = "%[1]s refill-volume %[2]s %[3]s %[4]s %[5]t || " +
+		"{ [ $? = 2 ] && mkdir -p %[6]s && { [ -e %[7]s ] || echo %[3]s >%[7]s; }; } || exit 1; "
+	first := FirstImageFile(v.Name)
+	return fmt.Sprintf(script, api.Daemon, v.Name, s.Image, url.QueryEscape(v.Target), s.StartFirst, path.Dir(first), first)
 }
+
+// FirstImageFile names the image with which a volume was used before its node could refill it.
+func FirstImageFile(volume string) string { return path.Join(api.VolumesDir, volume, "first-image") }
 
 // CopyPath returns where a node has a part of the image of api.Copies. Without a part, it returns the folder with all of them.
 func CopyPath(image, part string) string {

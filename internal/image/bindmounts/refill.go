@@ -61,21 +61,45 @@ func (r Refill) Run(ctx context.Context, log *slog.Logger) error {
 	}
 	defer unlock()
 
+	if earlier, err := os.ReadFile(units.FirstImageFile(r.Volume)); err == nil {
+		first := r
+		first.Image = strings.TrimSpace(string(earlier))
+		if err := first.apply(ctx, top, log); err != nil {
+			log.Warn("cannot read the image that has filled the volume", "volume", r.Volume, "error", err)
+		}
+		if err := os.Remove(units.FirstImageFile(r.Volume)); err != nil {
+			return err
+		}
+	}
+	return r.apply(ctx, top, log)
+}
+
+// apply is Run for a volume that is locked.
+func (r Refill) apply(ctx context.Context, top string, log *slog.Logger) error {
 	last, err := readFilling(top)
 	if err != nil || last != nil && last.Image == r.Image {
 		return err
 	}
 
-	var mounted strings.Builder
-	if err := run(ctx, &mounted, units.Podman, "image", "mount", r.Image); err != nil {
+	// podman cannot mount an image of a read-only store, but it can mount a container that never starts.
+	container := "refill_" + r.Volume
+	create := []string{
+		"create", "--name=" + container, "--replace", "--pull=never", "--network=none", "--image-volume=ignore",
+		"--entrypoint=/none", r.Image,
+	}
+	if err := run(ctx, nil, units.Podman, create...); err != nil {
 		return fmt.Errorf("read %s in the image: %w", r.Folder, err)
 	}
 	defer func() {
-		if err := run(context.WithoutCancel(ctx), nil, units.Podman, "image", "unmount", r.Image); err != nil {
-			log.Warn("cannot unmount the image", "error", err)
+		if err := run(context.WithoutCancel(ctx), nil, units.Podman, "rm", "--force", container); err != nil {
+			log.Warn("cannot remove a container", "name", container, "error", err)
 		}
 	}()
 
+	var mounted strings.Builder
+	if err := run(ctx, &mounted, units.Podman, "mount", container); err != nil {
+		return fmt.Errorf("read %s in the image: %w", r.Folder, err)
+	}
 	m := merger{log: log.With("volume", r.Volume), flush: func() error { return flush(ctx, top) }}
 	return r.from(strings.TrimSpace(mounted.String()), top, last, m)
 }
@@ -146,7 +170,9 @@ func listImage(image, folder string, known imageFiles) (source string, files ima
 
 	inside := strings.TrimPrefix(path.Clean(folder), "/")
 	root, err := whole.OpenRoot(inside)
-	if _, isSystem := errors.AsType[syscall.Errno](err); err != nil && !isSystem || isMissing(err) { // or behind an absolute link
+	_, ofSystem := errors.AsType[syscall.Errno](err)
+	leadsOut := err != nil && !ofSystem // through an absolute link, which would be one of the node
+	if leadsOut || isMissing(err) {
 		return "", files, nil
 	} else if err != nil {
 		return "", nil, err
