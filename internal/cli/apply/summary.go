@@ -23,10 +23,12 @@ import (
 // PublishAndWrite lets this machine's programs reach a stack, and prints its addresses.
 func PublishAndWrite(ctx context.Context, sess *session.Session, spec *stacks.Spec, running provision.Running) error {
 	publishErr := sess.PublishAll(ctx, spec, running.Outputs, running.Status)
+	var hostsErr error // the stack runs anyway, so its addresses come first
 	if publishErr == nil {
-		if err := AwaitHosts(ctx, sess, spec, running.Outputs, &running.Status, ""); err != nil {
-			return err
-		}
+		hostsErr = AwaitHosts(ctx, sess, spec, running.Outputs, &running.Status, "")
+	}
+	if ctx.Err() != nil && hostsErr != nil {
+		return hostsErr
 	}
 
 	ops.MarkOutdated(&running.Status, running.Outputs.Configs)
@@ -38,7 +40,7 @@ func PublishAndWrite(ctx context.Context, sess *session.Session, spec *stacks.Sp
 		err := fmt.Errorf("stack %q runs, but not all of its addresses work: %w", spec.Stack, publishErr)
 		return ops.WithNext(err, "solve this, and run %s", "up")
 	}
-	return nil
+	return hostsErr
 }
 
 // writeSummary prints the result of `up`: how to reach the stack, what is left to do, and what to try.

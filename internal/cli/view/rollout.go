@@ -124,7 +124,7 @@ func pendingCause(s api.ServiceStatus) string {
 		return ""
 	}
 	subject, cause := "it", strings.TrimPrefix(s.Pending.Cause, s.Name)
-	if s.Ready > s.Outdated {
+	if s.Ready > s.Outdated && !s.Pending.Ready() {
 		subject = "the next instance"
 	}
 	if s.Pending.Active == "activating" && strings.HasPrefix(cause, " does not ") {
