@@ -60,12 +60,11 @@ func (plan Restore) RunPath(ctx context.Context, s ops.Stack, path string) (repl
 
 	s.Show.Start(fmt.Sprintf("Restoring %q in volume %s", path, v.Name))
 	send := volumebackups.Sender(s.API.VolumeJob)
-	replaces, err := plan.pick(ctx, send, node, v, path)
+	merge, replaces, err := plan.pick(ctx, send, node, v, path)
 	if err != nil {
 		return "", plan.explainPath(fmt.Errorf("nothing was changed: restore %q in volume %s: %w", path, v.Name, err), v)
 	}
 
-	merge := volumebackups.Job{Step: volumebackups.Merge, Node: node, Volumes: []backup.Volume{v}, Path: path}
 	if replaces { // first, so that an interruption hides no data
 		merge.Suffix = plan.replacedSuffix()
 		replaced = v.Name + merge.Suffix
@@ -81,14 +80,16 @@ func (plan Restore) RunPath(ctx context.Context, s ops.Stack, path string) (repl
 	return replaced, nil
 }
 
-// pick unpacks a path next to its volume. It reports whether that has other files with the same names.
-func (plan Restore) pick(ctx context.Context, send volumebackups.Sender, node string, v backup.Volume, path string) (bool, error) {
+// pick unpacks a path next to its volume. It returns the next job, and whether that replaces files.
+func (plan Restore) pick(
+	ctx context.Context, send volumebackups.Sender, node string, v backup.Volume, path string,
+) (merge volumebackups.Job, replaces bool, err error) {
 	job, data, err := plan.readingJob(ctx, volumebackups.Pick, node, v)
 	if err != nil {
-		return false, err
+		return merge, false, err
 	}
 	job.Path = path
-	return send.Stage(ctx, job, data)
+	return send.Pick(ctx, job, data)
 }
 
 // onlyVolume returns the selected volume, and its node.

@@ -120,7 +120,7 @@ got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { unpack && cat >/dev/null; }; } 4
 chown "$owner" "$top"
 chmod "$mode" "$top"
 sync --file-system "$top"`
-	removeVolume = units.RemoveVolume(`"$1"`, false)
+	removeVolume = units.RemoveVolume(`"$1"`, false) + ` && rm -rf ` + volumebackups.WorkDir + `/"$1"`
 )
 
 // run runs one of the scripts.

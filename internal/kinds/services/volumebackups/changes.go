@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -53,12 +56,30 @@ func findChanges(folder string, since time.Time) (changes, error) {
 // special matches what has a meaning in restic's files of patterns, and the bytes that are not UTF-8.
 var special = regexp.MustCompile(`[\\*?\[\]$\pC\x{FFFD}]+|\pZ+$`)
 
-// patterns returns a line for each file in a snapshot. An unusual name also matches similar ones.
-func (c changes) patterns() []byte {
+// maxPatterns limits the time of restic, which tries each pattern on each file.
+const maxPatterns = 1000
+
+// patterns returns lines that match all the files in a snapshot. An unusual name also matches similar ones. If there are
+// too many files, the lines only have the starts of their paths, and are not exact.
+func (c changes) patterns() (_ []byte, exact bool) {
+	length := sort.Search(unix.PathMax, func(length int) bool { return len(c.shortened(length+1)) > maxPatterns })
+
 	var lines strings.Builder
-	for _, file := range c.files {
+	for _, file := range c.shortened(length) {
 		pattern := special.ReplaceAllString(file, "*")
 		lines.WriteString("/" + top + "/" + pattern + "\n")
 	}
-	return []byte(lines.String())
+	return []byte(lines.String()), len(c.files) <= maxPatterns
+}
+
+// shortened returns the distinct paths, with a star for all that follows a number of bytes.
+func (c changes) shortened(length int) []string {
+	paths := map[string]bool{}
+	for _, file := range c.files {
+		if len(file) > length {
+			file = file[:length] + "*"
+		}
+		paths[file] = true
+	}
+	return slices.Sorted(maps.Keys(paths))
 }

@@ -32,7 +32,7 @@ func (c Relay) Routes() []kind.Route {
 // changedByJob is the kind.Changes of postJob.
 func changedByJob(r *http.Request) kind.Owned {
 	job := containers.Peek[Job](r)
-	if job.Step != Swap && job.Step != Fill && job.Step != Merge {
+	if job.Step != Swap && job.Step != Fill && job.Step != Merge && job.Step != Stop {
 		return nil
 	}
 	return containers.Volumes(lists.Map(job.Volumes, func(v backup.Volume) string { return v.Name }))
@@ -75,6 +75,14 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 			return nil, err
 		}
 	}
+	if job.Step == Merge && job.Stops && len(job.Volumes) == 1 {
+		return c.mergeReplicated(ctx, job, c.forward)
+	}
+	return c.forward(ctx, job, rest)
+}
+
+// forward sends a job to its node. rest is the data that follows it.
+func (c Relay) forward(ctx context.Context, job Job, rest io.Reader) (io.ReadCloser, error) {
 	s, err := c.Look(ctx)
 	if err != nil {
 		return nil, err
@@ -124,6 +132,9 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 			if report, _ := node.Folder(j.Volumes[copies].Name); !report.Complete {
 				return "", fmt.Errorf("the copy on %s is not complete", j.Node)
 			}
+		}
+		if copies >= 0 && (j.Step == Merge || j.Step == Stop) { // it carries the restored files to the other nodes
+			continue
 		}
 		j.Users = append(j.Users, userOf(a, s.Deployment.Service(a.Service)))
 	}

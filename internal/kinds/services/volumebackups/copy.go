@@ -84,7 +84,11 @@ func (c *volumeCopy) readOnce(ctx context.Context) (left int64, err error) {
 		return 0, err
 	}
 	c.since = time.Time{}
-	if err := os.WriteFile(c.repo.path(changedFile), changed.patterns(), 0o600); err != nil {
+	patterns, exact := changed.patterns()
+	if !exact { // unchanged files leave the snapshot too, which is worth another round
+		changed.size += fewBytes + 1
+	}
+	if err := os.WriteFile(c.repo.path(changedFile), patterns, 0o600); err != nil {
 		return 0, fmt.Errorf("list the changed files: %w", err)
 	}
 	_, err = c.restic.run(ctx, c.key, string(c.repo), "", "rewrite", "--forget", "--exclude-file=/work/"+changedFile, c.Snapshot)

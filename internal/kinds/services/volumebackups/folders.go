@@ -1,13 +1,19 @@
 package volumebackups
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"fmt"
+	"io"
+	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 )
 
 const (
@@ -66,4 +72,56 @@ func obstacle(saved, other api.FolderReport) string {
 		return "the copies are not connected"
 	}
 	return cmp.Or(other.Error, saved.Error)
+}
+
+// mergeReplicated does a Merge while the volume's services on all other nodes are stopped. These would keep using the
+// old files, or write over the new ones. They start again when they have the new files, or when the request ends.
+func (c Relay) mergeReplicated(ctx context.Context, job Job,
+	forward func(context.Context, Job, io.Reader) (io.ReadCloser, error)) (io.ReadCloser, error) {
+	s, err := c.Look(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var others []string
+	for _, a := range s.Assignments {
+		if a.Node != job.Node && a.Instance != nil && slices.Contains(a.Instance.Folders, job.Volumes[0].Name) {
+			others = lists.Union(others, []string{a.Node})
+		}
+	}
+	if len(others) == 0 {
+		return forward(ctx, job, http.NoBody)
+	}
+
+	for _, node := range others {
+		stop := Job{Step: Stop, Node: node, Volumes: job.Volumes}
+		stopped, err := forward(ctx, stop, http.NoBody)
+		if err == nil {
+			defer stopped.Close()
+			_, _, err = readResult(stopped)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("nothing was replaced: stop the services on %s: %w", node, err)
+		}
+	}
+	if _, err := c.awaitCopies(ctx, job); err != nil { // their last writes must not arrive after the restored files
+		return nil, err
+	}
+
+	answer, err := forward(ctx, job, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Close()
+	merged, err := io.ReadAll(answer)
+	if err != nil {
+		return nil, fmt.Errorf("read the answer of %s: %w", job.Node, err)
+	}
+
+	var arriving sync.WaitGroup
+	for _, node := range others {
+		// The files are restored, whatever the result is.
+		arriving.Go(func() { _, _ = c.awaitCopies(ctx, Job{Node: node, Volumes: job.Volumes}) })
+	}
+	arriving.Wait()
+	return io.NopCloser(bytes.NewReader(merged)), nil
 }

@@ -3,7 +3,9 @@ package volumebackups
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
+	"devctl/test/poll"
 	"devctl/units"
 )
 
@@ -76,4 +79,59 @@ func TestBackupWaitsForTheOtherCopies(t *testing.T) {
 			}
 		})
 	}
+}
+
+type onClose func()
+
+func (do onClose) Close() error {
+	do()
+	return nil
+}
+
+func TestMergeStopsTheServicesOfAllNodes(t *testing.T) {
+	t.Parallel()
+	var s kind.State
+	for _, node := range []string{"worker-1", "worker-2", "worker-2", "worker-3"} {
+		s.Assignments = append(s.Assignments, api.Assignment{Node: node, Instance: &api.Instance{Folders: []string{"uploads"}}})
+	}
+	s.Assignments = append(s.Assignments, api.Assignment{Node: "worker-4", Unit: units.FolderName("uploads")})
+	relay := Relay{kind.Controller{Look: func(context.Context) (kind.State, error) { return s, nil }}}
+
+	for failing, want := range map[string]string{
+		"none":     "stop worker-2, stop worker-3, merge worker-1, end worker-1, end worker-3, end worker-2",
+		"worker-3": "stop worker-2, stop worker-3, end worker-3, end worker-2",
+	} {
+		var did []string
+		forward := func(_ context.Context, job Job, _ io.Reader) (io.ReadCloser, error) {
+			did = append(did, string(job.Step)+" "+job.Node)
+			answer := "{}\n"
+			if job.Node == failing {
+				answer = `{"error": "it hangs"}` + "\n"
+			}
+			return readCloser{strings.NewReader(answer), onClose(func() { did = append(did, "end "+job.Node) })}, nil
+		}
+		merge := Job{Step: Merge, Node: "worker-1", Volumes: []backup.Volume{{Name: "uploads"}}, Stops: true}
+		_, err := relay.mergeReplicated(t.Context(), merge, forward)
+		if got := strings.Join(did, ", "); got != want || (err == nil) != (failing == "none") {
+			t.Errorf("if %s fails: %s: %v", failing, got, err)
+		}
+	}
+}
+
+func TestStopLastsAsLongAsItsAnswer(t *testing.T) {
+	t.Parallel()
+	n := newPlainNode(t)
+	job := Job{Step: Stop, Volumes: []backup.Volume{{Name: "uploads", Snapshot: "0123abcd"}}}
+	_, answer, err := n.send.open(t.Context(), job, nil)
+	if err != nil || n.did() != "stop app-app-1.service" {
+		t.Fatalf("it ran %q: %v", n.did(), err)
+	}
+
+	must(0, answer.Close())
+	poll.Until(t, "the service starts", func() error {
+		if got := n.did(); got != "stop app-app-1.service, start --no-block app-app-1.service" {
+			return errors.New(got)
+		}
+		return nil
+	})
 }

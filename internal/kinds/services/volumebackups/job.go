@@ -24,6 +24,7 @@ const (
 	List     Step = "list"     // answers with the files at a path of a snapshot
 	Pick     Step = "pick"     // restores one path into another folder
 	Merge    Step = "merge"    // moves its files into the volume
+	Stop     Step = "stop"     // keeps the services of a volume stopped until its answer is closed
 )
 
 // readsBackup reports whether the files of a backup follow the job.
@@ -41,6 +42,8 @@ type Job struct {
 	Suffix string `json:"suffix,omitempty"` // of the volumes in which Swap and Merge keep the replaced data
 	Path   string `json:"path,omitempty"`   // for List, Pick and Merge; see CleanPath
 	Key    string `json:"key,omitempty"`    // without one, the controller adds the stack's
+	// Stops is set for a Merge that stops the services. The controller then also stops those on other nodes.
+	Stops bool `json:"stops,omitempty"`
 
 	// The controller sets the rest.
 	Disk  string `json:"disk,omitempty"`
@@ -70,6 +73,7 @@ type result struct {
 	// Occupied is set after Stage if the node already has files under the volume's name, and after Pick if a Merge
 	// would replace some.
 	Occupied bool `json:"occupied,omitempty"`
+	Stops    bool `json:"stops,omitempty"`  // after Pick, for the Merge
 	NoPath   bool `json:"noPath,omitempty"` // the error is ErrNoPath
 }
 
@@ -91,7 +95,7 @@ func (send Sender) Run(ctx context.Context, job Job, data func(io.Writer) error)
 	return rest.Close()
 }
 
-// Stage does a job with that step, or with Pick. It reports whether the node already has files in that place.
+// Stage does a job with that step. It reports whether the node already has files in that place.
 func (send Sender) Stage(ctx context.Context, job Job, data func(io.Writer) error) (occupied bool, err error) {
 	r, rest, err := send.open(ctx, job, data)
 	if err != nil {
@@ -106,17 +110,23 @@ func (send Sender) open(ctx context.Context, job Job, data func(io.Writer) error
 	if err != nil {
 		return r, nil, err
 	}
-	in, err := nodejob.ReadLine(answer, &r)
-	if err == nil && r.NoPath {
-		err = ErrNoPath
-	} else if err == nil && r.Error != "" {
-		err = errors.New(r.Error)
-	}
+	r, in, err := readResult(answer)
 	if err != nil {
 		_ = answer.Close() // it was only read
 		return r, nil, fmt.Errorf("on %s: %w", job.Node, err)
 	}
 	return r, readCloser{in, answer}, nil
+}
+
+// readResult returns the result at the start of an answer, and the rest. It fails if the job has failed.
+func readResult(answer io.Reader) (r result, rest io.Reader, err error) {
+	rest, err = nodejob.ReadLine(answer, &r)
+	if err == nil && r.NoPath {
+		err = ErrNoPath
+	} else if err == nil && r.Error != "" {
+		err = errors.New(r.Error)
+	}
+	return r, rest, err
 }
 
 type readCloser struct {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -108,8 +109,18 @@ func (n *node) picked(v backup.Volume, name string) string {
 // literal makes a path a pattern that restic only matches with that path.
 var literal = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// pick restores the job's path next to its volume. It reports whether a merge would replace files.
-func (n *node) pick(ctx context.Context, job Job, work string) (replaces bool, err error) {
+// Pick does a job with that step. It returns the Merge that follows, and whether that replaces files.
+func (send Sender) Pick(ctx context.Context, job Job, data func(io.Writer) error) (merge Job, replaces bool, err error) {
+	r, rest, err := send.open(ctx, job, data)
+	if err != nil {
+		return Job{}, false, err
+	}
+	merge = Job{Step: Merge, Node: job.Node, Volumes: job.Volumes, Path: job.Path, Stops: r.Stops}
+	return merge, r.Occupied, rest.Close()
+}
+
+// pick restores the job's path next to its volume, and says what a merge would do.
+func (n *node) pick(ctx context.Context, job Job, work string) (result, error) {
 	v := job.Volumes[0]
 	include := "--include=" + literal.Replace(path.Join("/", top, job.Path))
 	options := []string{include}
@@ -117,15 +128,15 @@ func (n *node) pick(ctx context.Context, job Job, work string) (replaces bool, e
 		options = append(options, include+suffix)
 	}
 	if err := n.extract(ctx, job.Key, v, work, n.picked(v, job.Path), options...); err != nil {
-		return false, err
+		return result{}, err
 	}
 
 	m, err := n.planMerge(v.Name, n.picked(v, job.Path), job.Path)
 	if err != nil {
-		return false, errors.Join(err, os.RemoveAll(n.picked(v, job.Path)))
+		return result{}, errors.Join(err, os.RemoveAll(n.picked(v, job.Path)))
 	}
 	defer m.close()
-	return m.replaces(), nil
+	return result{Occupied: m.replaces(), Stops: m.replaces() || m.hasDatabase}, nil
 }
 
 // merge moves a picked path into its volume. With a suffix, the picked folder becomes the volume that keeps the
@@ -167,6 +178,24 @@ func (n *node) merge(ctx context.Context, job Job) error {
 		}
 		return apply()
 	})
+}
+
+// stop answers once the services have stopped, and starts them when the request ends. It only returns an error that it
+// has not answered.
+func (n *node) stop(ctx context.Context, job Job, w http.ResponseWriter) error {
+	answered := false
+	err := n.whileStopped(ctx, job, func() error {
+		answered = true
+		if err := errors.Join(json.NewEncoder(w).Encode(result{}), http.NewResponseController(w).Flush()); err != nil {
+			return err
+		}
+		<-ctx.Done()
+		return nil
+	})
+	if answered {
+		return nil
+	}
+	return err
 }
 
 // whileStopped calls do while no service runs on the job's volume, and waits until they have started again.

@@ -25,7 +25,8 @@ func TestPathsWithRestic(t *testing.T) {
 	data := func(w io.Writer) error { return backup.CopyVolume(t.Context(), w, r.place, r.last.Name, v.Name) }
 	send := r.taker.Send
 
-	if replaces, err := send.Stage(t.Context(), job(Pick, odd), data); replaces || err != nil {
+	merge, replaces, err := send.Pick(t.Context(), job(Pick, odd), data)
+	if replaces || merge.Stops || err != nil {
 		t.Fatalf("pick: %v, %v", replaces, err)
 	}
 	files, err := send.List(t.Context(), job(List, "2026"), data)
@@ -33,15 +34,15 @@ func TestPathsWithRestic(t *testing.T) {
 	if err != nil || !slices.Equal(paths, []string{"2026", similar, odd}) {
 		t.Errorf("it lists %q, %v", paths, err)
 	}
-	if err := send.Run(t.Context(), job(Merge, odd), nil); err != nil {
+	if err := send.Run(t.Context(), merge, nil); err != nil {
 		t.Fatal(err)
 	}
 	tree{odd: "1", "20266": "3"}.check(t, r.path("uploads"))
 
-	if _, err := send.Stage(t.Context(), job(Pick, "2026/*"), data); !errors.Is(err, ErrNoPath) {
+	if _, _, err := send.Pick(t.Context(), job(Pick, "2026/*"), data); !errors.Is(err, ErrNoPath) {
 		t.Errorf("a pattern gives %v", err)
 	}
-	if _, err := send.Stage(t.Context(), job(Pick, "../other"), data); err == nil {
+	if _, _, err := send.Pick(t.Context(), job(Pick, "../other"), data); err == nil {
 		t.Error("a path leaves the volume")
 	}
 }

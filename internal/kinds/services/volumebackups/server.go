@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"sync"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/kinds/backups/nodejob"
@@ -34,6 +35,8 @@ func serve(ctx context.Context, c kind.Call) error {
 		dir: api.VolumesDir, locks: units.PausesDir, log: c.Log,
 		restic: restic{units.Podman, c.Args[0]}, services: services{c.Output, units.OwedFile},
 	}
+	n.dropWork(time.Now())
+	go n.keepTidy(ctx)
 	return nodejob.Serve(ctx, c.Args[1], api.VolumeBackupsPort, n, c.Log)
 }
 
@@ -59,6 +62,11 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	n.busy.Lock()
 	defer n.busy.Unlock()
+	if err == nil && job.Step == Stop {
+		if err = n.stop(r.Context(), job, w); err == nil {
+			return
+		}
+	}
 	if err == nil {
 		out, err = n.do(r.Context(), job, received)
 	}
@@ -111,7 +119,7 @@ func (n *node) do(ctx context.Context, job Job, received string) (out result, er
 	case List:
 		err = n.list(ctx, job, received)
 	case Pick:
-		out.Occupied, err = n.pick(ctx, job, received)
+		out, err = n.pick(ctx, job, received)
 	case Merge:
 		err = n.merge(ctx, job)
 	default:
@@ -150,7 +158,13 @@ func (n *node) checkDisk(id string) error {
 // top is the folder of a volume that containers see.
 const top = "_data"
 
+// workDir has a folder with the work files of each volume. WorkDir is its path.
+const (
+	workDir = ".backups"
+	WorkDir = api.VolumesDir + "/" + workDir
+)
+
 // work returns a folder for the jobs of a volume. It is on the same disk, and no volume can have its name.
 func (n *node) work(volume, name string) string {
-	return filepath.Join(n.dir, ".backups", volume, name)
+	return filepath.Join(n.dir, workDir, volume, name)
 }

@@ -26,11 +26,17 @@ const (
 	sentFile  = "sent"
 )
 
+// The work folders with the repositories of a volume. See Job.Saved.
+const (
+	savedRepository  = "saved"
+	storedRepository = "stored"
+)
+
 func (n *node) repository(job Job, volume string) repository {
 	if job.Saved {
-		return repository(n.work(volume, "saved"))
+		return repository(n.work(volume, savedRepository))
 	}
-	return repository(n.work(volume, "stored"))
+	return repository(n.work(volume, storedRepository))
 }
 
 func (r repository) path(name string) string { return filepath.Join(string(r), name) }
