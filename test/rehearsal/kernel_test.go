@@ -49,6 +49,7 @@ func TestKernelServer(t *testing.T) {
 			s.step("install", s.install),
 			s.step("lock", func() { s.Check(awaitRowLock(s.T.Context(), s.sql)) }),
 			s.step("new-host", s.addHost),
+			s.step("health", s.breakHealthChecks),
 			s.step("out-of-memory", s.runOutOfMemory),
 			s.step("proxy", s.restartProxy),
 			s.step("logs", func() {
