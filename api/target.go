@@ -17,6 +17,8 @@ type StackFacts struct {
 	Volumes map[string]string `json:"volumes,omitempty"`
 	// Folders are the replicated ones among the volumes.
 	Folders Folders `json:"folders,omitempty"`
+	// VolumeJobs is set for a day after an export or an import in a stack whose services have no volumes.
+	VolumeJobs bool `json:"volumeJobs,omitempty"`
 	// Servers are the Redis servers on request.
 	Servers []RedisServer `json:"servers,omitempty"`
 	// Postgres are the PostgreSQL servers.

@@ -168,6 +168,27 @@ func TestReplicatedFolders(t *testing.T) {
 		s.sees(t, "wiki-2", "a", "b", "c")
 		s.synced(t, 3)
 	})
+	s.step(t, "the restore of a path stops the services of all nodes", func(t *testing.T, _ *stack) {
+		instances := []string{"wiki-1", "wiki-2"}
+		for _, instance := range instances {
+			s.must(t, "exec", instance, "--", "touch", "/dev/shm/old-container")
+		}
+		s.must(t, "exec", "wiki-1", "--", "sh", "-c", "cd /uploads; echo wrong >b; echo d >d")
+		s.synced(t, 4)
+
+		s.must(t, "backup", "restore", "--latest", "--volume", "uploads", "--path", "b", "--yes")
+		for _, node := range []string{"worker-1", "worker-2"} {
+			if got := s.on(t, node, "cat b"); got != "b" {
+				t.Errorf("%s has %q", node, got)
+			}
+		}
+		for _, instance := range instances {
+			s.sees(t, instance, "a", "b", "c", "d")
+			s.must(t, "exec", instance, "--", "test", "!", "-e", "/dev/shm/old-container")
+		}
+		s.must(t, "exec", "wiki-1", "--", "rm", "/uploads/d")
+		s.synced(t, 3)
+	})
 	s.step(t, "all copies are lost", func(t *testing.T, _ *stack) {
 		if !soaking() {
 			t.Skip("it is slow: run `make soak`")

@@ -43,6 +43,13 @@ func TestVolumeBackups(t *testing.T) {
 	s := newStack(t, "e2erestic", "198.18.173.0/24")
 	s.small(t)
 	s.must(t, "up", "--yes")
+	s.step(t, "a stack without volumes imports one", func(t *testing.T, s *stack) {
+		s.write(t, "empty.tar", strings.Repeat("\x00", 1024))
+		s.must(t, "volume", "import", "early", "empty.tar")
+		s.must(t, "volume", "export", "early", "early.tar")
+		s.must(t, "volume", "delete", "early", "--yes", "--no-backup")
+		s.must(t, "exec", "node/worker-1", "--", "sh", "-ec", "cd /var/lib/devctl-volumes; test ! -e early; test ! -e .backups/early")
+	})
 	key := onlyFile(t, filepath.Join(s.home, "backup-keys", s.name))
 	s.serve(t, fmt.Sprintf(backedUpFile, program.Shell(t, "bash")))
 	s.must(t, "deploy", "--yes")
@@ -288,7 +295,7 @@ func TestVolumeBackups(t *testing.T) {
 		onNode(t, "mkdir -p unused/_data/other")
 		fails(t, "still has the data of a deleted volume", "volume", "move", "data", "worker-2", "--yes")
 		waitForPage(t, note, "second")
-		onNode(t, "podman volume rm unused")
+		onNode(t, "podman volume create unused; podman volume rm unused")
 		s.must(t, "volume", "move", "data", "worker-2", "--yes")
 		waitForPage(t, note, "second")
 		if got := onNode(t, describe); got != want {

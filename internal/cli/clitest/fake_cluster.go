@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/ops/opstest"
 )
 
 // fakeCluster returns prepared answers. Each status request gets the next status, and the last one is repeated.
@@ -53,6 +54,7 @@ type fakeCluster struct {
 	Repository   string       // of the app that asks
 	Desired      *api.Deployment
 	Volumes      map[string]string
+	VolumeJobs   opstest.Jobs
 	Deaf         error // error of Assignments
 	SnapshotData []byte
 	Task         api.BackupTask // result of Backup and Restore

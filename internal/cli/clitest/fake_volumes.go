@@ -11,8 +11,11 @@ import (
 
 var errNoDisks = errors.New("simulated nodes have no disks")
 
-func (c *fakeCluster) VolumeJob(context.Context, func() (io.ReadCloser, error)) (io.ReadCloser, error) {
-	return nil, errNoDisks
+func (c *fakeCluster) VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error) {
+	if c.VolumeJobs == nil {
+		return nil, errNoDisks
+	}
+	return c.VolumeJobs.Send(ctx, open)
 }
 
 func (c *fakeCluster) MoveVolumes(context.Context, api.MoveRequest) error { return errNoDisks }

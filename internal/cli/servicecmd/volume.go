@@ -161,10 +161,6 @@ func runVolumeExport(ctx context.Context, sess *session.Session, name, file stri
 
 func runVolumeImport(ctx context.Context, sess *session.Session, name, file string, replace bool) error {
 	return withVolumes(ctx, sess, func(known volumes.Volumes) error {
-		if err := known.CheckChange(name, sess.Global.App); err != nil {
-			return err
-		}
-
 		present, exists := lists.Find(known.All, func(v volumes.Volume) bool { return v.Name == name })
 		if present.Lost {
 			return refillVolume(ctx, sess, known, present, file)

@@ -12,10 +12,16 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/clouds/driver/process"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops/remote"
 	"devctl/stacks"
 	"devctl/units"
 )
+
+func emptyVolumes(_ context.Context, _ volumebackups.Job, _ io.Reader, out io.Writer) error {
+	_, err := out.Write(make([]byte, 1024))
+	return err
+}
 
 func TestVolumes(t *testing.T) {
 	t.Parallel()
@@ -39,10 +45,8 @@ func TestVolumes(t *testing.T) {
 	clitest.WantWords(t, w.Run("volume", "list").Want(t, 0).Out, "data 3.0 GiB (2h0m ago) worker-2 db", "old measuring worker-1")
 	clitest.WantWords(t, w.Run("volume", "list", "-o", "json").Want(t, 0).Out, `"size": 3221225472, "measured"`, `"services": []}`)
 
-	w.Local.Exec = func(_ context.Context, _, _ string, o process.Options) (int, error) {
-		_, err := io.WriteString(o.Stdout, strings.Repeat("\x00", 1024))
-		return 0, err
-	}
+	w.Local.Exec = func(context.Context, string, string, process.Options) (int, error) { return 0, nil }
+	w.Cluster.VolumeJobs = emptyVolumes
 	file := filepath.Join(t.TempDir(), "data.tar")
 	w.Run("volume", "backup", "data", file).Want(t, 0, "Copied volume data")
 	w.Run("volume", "restore", "data", file).Want(t, 1, `already has a volume data`, "add --replace")
@@ -64,9 +68,9 @@ func TestExportEndsAtTheTimeout(t *testing.T) {
 	t.Parallel()
 	w, _ := clitest.WithServices(t)
 	w.Cluster.Volumes = map[string]string{"data": "worker-2"}
-	w.Local.Exec = func(ctx context.Context, _, _ string, _ process.Options) (int, error) {
+	w.Cluster.VolumeJobs = func(ctx context.Context, _ volumebackups.Job, _ io.Reader, _ io.Writer) error {
 		<-ctx.Done()
-		return 0, ctx.Err()
+		return ctx.Err()
 	}
 	dir := t.TempDir()
 	r := w.Run("volume", "export", "data", filepath.Join(dir, "data.tar"), "--timeout", "50ms")
@@ -76,7 +80,7 @@ func TestExportEndsAtTheTimeout(t *testing.T) {
 	}
 }
 
-// TestVolumesOnClouds checks that the commands use SSH, and only work on the volume's disk.
+// TestVolumesOnClouds checks that the commands that use SSH only work on the volume's disk.
 func TestVolumesOnClouds(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
@@ -89,9 +93,9 @@ func TestVolumesOnClouds(t *testing.T) {
 				calls = append(calls, s.Address+" "+disk)
 			}
 		}
-		_, err := io.WriteString(s.Stdout, strings.Repeat("\x00", 1024))
-		return 0, err
+		return 0, nil
 	}
+	w.Cluster.VolumeJobs = emptyVolumes
 	file := filepath.Join(t.TempDir(), "data.tar")
 	w.Run("volume", "backup", "data", file).Want(t, 0, "Copied volume data")
 	w.Run("volume", "restore", "new", file).Want(t, 1, "has no disks for volumes", "next: set devctl:nodes.data.disk")
@@ -100,7 +104,7 @@ func TestVolumesOnClouds(t *testing.T) {
 	w.Run("volume", "restore", "new", file).Want(t, 0, "Restored volume new on data-2.")
 	w.Run("volume", "rm", "data", "--yes", "--no-backup").Want(t, 0, "Deleted volume data.")
 	w.Run("run", "db", "--", "ls").Want(t, 0)
-	if want := slices.Repeat([]string{"198.18.0.101 vol-1", "198.18.0.102 vol-2"}, 2); !slices.Equal(calls, want) {
+	if want := []string{"198.18.0.101 vol-1", "198.18.0.102 vol-2"}; !slices.Equal(calls, want) {
 		t.Errorf("the commands ran on %q, want %q", calls, want)
 	}
 }

@@ -37,9 +37,6 @@ func runVolumeMove(ctx context.Context, sess *session.Session, name, node string
 		return err
 	}
 	return withVolume(ctx, sess, name, func(known volumes.Volumes, v volumes.Volume) error {
-		if err := known.CheckChange(name, sess.Global.App); err != nil {
-			return err
-		}
 		if v.Node == node {
 			sess.Say("Volume %s is already on %s.", name, node)
 			return nil

@@ -21,6 +21,7 @@ type Controllers struct {
 	Assigned        api.Assigned
 	Scale           api.WorkersResponse
 	Needing         []api.RedisServerStatus // each request gets the next one, and then none
+	Jobs            Jobs
 	repeated        int
 	Refuse          error // of all changes
 }

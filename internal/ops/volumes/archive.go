@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"time"
 
 	"devctl/internal/base/version"
 )
@@ -26,8 +27,7 @@ func markArchive(w io.Writer) error {
 // archiveFile is the open archive of a volume.
 type archiveFile struct {
 	io.Closer
-	entries io.Reader
-	size    int64 // of the entries
+	entries *io.SectionReader
 	top     topFolder
 }
 
@@ -42,11 +42,22 @@ func openArchive(file string) (archiveFile, error) {
 		return archiveFile{}, errors.Join(err, f.Close())
 	}
 	top := topFolderOf(entries)
-	size, err := wholeArchive(entries)
-	if err != nil {
+	if err := checkEnd(entries); err != nil {
 		return archiveFile{}, errors.Join(err, f.Close())
 	}
-	return archiveFile{Closer: f, entries: entries, size: size, top: top}, nil
+	return archiveFile{Closer: f, entries: entries, top: top}, nil
+}
+
+// writeTo writes the entries, with one for the top folder. It can be repeated.
+func (a archiveFile) writeTo(w io.Writer) error {
+	if a.top.guessed {
+		top := tar.Header{Typeflag: tar.TypeDir, Name: "./", Uid: a.top.uid, Gid: a.top.gid, Mode: a.top.mode, ModTime: time.Now()}
+		if err := tar.NewWriter(w).WriteHeader(&top); err != nil {
+			return err
+		}
+	}
+	_, err := io.Copy(w, io.NewSectionReader(a.entries, 0, a.entries.Size()))
+	return err
 }
 
 // unmarked returns the part of a volume's archive that a node has written. It refuses an archive of a newer format.
@@ -66,20 +77,19 @@ func unmarked(archive *os.File) (*io.SectionReader, error) {
 	return io.NewSectionReader(archive, start, stat.Size()-start), version.CheckFormat("the archive", format, version.VolumeFormat)
 }
 
-// wholeArchive returns the size of a tar archive, and goes back to its start. It fails if the archive has no end.
-func wholeArchive(f io.ReadSeeker) (size int64, err error) {
+// checkEnd fails if an archive has no end. tar also accepts one that ends between two files.
+func checkEnd(archive *io.SectionReader) error {
 	end := make([]byte, 1024)
-	if size, err = f.Seek(-int64(len(end)), io.SeekEnd); err != nil {
-		return 0, errors.New("it is not a tar archive")
+	if archive.Size() < int64(len(end)) {
+		return errors.New("it is not a tar archive")
 	}
-	if _, err := io.ReadFull(f, end); err != nil {
-		return 0, err
+	if _, err := archive.ReadAt(end, archive.Size()-int64(len(end))); err != nil {
+		return err
 	}
 	if len(bytes.Trim(end, "\x00")) > 0 {
-		return 0, errors.New("it is not a tar archive, or its end is missing")
+		return errors.New("it is not a tar archive, or its end is missing")
 	}
-	_, err = f.Seek(0, io.SeekStart)
-	return size + int64(len(end)), err
+	return nil
 }
 
 // topFolder is the owner and the mode of the folder that a service mounts.
@@ -125,14 +135,4 @@ func guessTopFolder(children []*tar.Header) topFolder {
 		return topFolder{mode: 0o777, guessed: true}
 	}
 	return top
-}
-
-// variables returns the start of the script fillVolume. With an owner among a volume's options, podman never changes the
-// folder. A guess has no options, so that podman 4 can still take owner and mode from the image.
-func (t topFolder) variables() string {
-	options := fmt.Sprintf("--opt=o=uid=%d,gid=%d", t.uid, t.gid)
-	if t.guessed {
-		options = ""
-	}
-	return fmt.Sprintf("owner=%d:%d mode=%o options=%s\n", t.uid, t.gid, t.mode, options)
 }

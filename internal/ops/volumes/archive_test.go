@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops/opstest"
 	"devctl/internal/ops/volumes"
 )
@@ -24,17 +25,17 @@ func TestVolumeFormats(t *testing.T) {
 		t.Fatalf("no release has an archive: %v", err)
 	}
 	var onNode []byte
-	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
-		StackFacts: api.StackFacts{Volumes: map[string]string{}},
-	}})
-	known, err := volumes.List(t.Context(), stack, func(_ context.Context, _ string, _ []string, in io.Reader, out, _ io.Writer) (_ int, err error) {
-		if in == nil {
+	c := &opstest.Controllers{Assigned: api.Assigned{StackFacts: api.StackFacts{Volumes: map[string]string{}}}}
+	c.Jobs = func(_ context.Context, job volumebackups.Job, in io.Reader, out io.Writer) (err error) {
+		if job.Step == volumebackups.Export {
 			_, err = out.Write(onNode)
 		} else {
 			onNode, err = io.ReadAll(in)
 		}
-		return 0, err
-	})
+		return err
+	}
+	stack, _ := opstest.StackOf(c)
+	known, err := volumes.List(t.Context(), stack, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -98,14 +98,8 @@ func awaitReady(ctx context.Context, s ops.Stack, services []string) error {
 
 // Refill gives a lost volume the files of an archive, and waits for its services.
 func (v Volumes) Refill(ctx context.Context, volume Volume, file string) error {
-	archive, err := openArchive(file)
-	if err != nil {
-		return fmt.Errorf("restore volume %s from %s: %w", volume.Name, file, err)
-	}
-	defer archive.Close()
-	if err := v.fill(ctx, volume.Node, volume.Name, archive); err != nil {
-		return ops.WithNext(fmt.Errorf("restore volume %s on %s: %w", volume.Name, volume.Node, err),
-			"%s shows whether "+volume.Node+" is ready", "status")
+	if err := v.fill(ctx, volume.Node, volume.Name, file); err != nil {
+		return err
 	}
 	if err := Renew(ctx, v.stack, v.now, volume.Node, volume.Name); err != nil {
 		return err

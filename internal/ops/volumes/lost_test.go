@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops/opstest"
 	"devctl/internal/ops/volumes"
 )
@@ -38,8 +39,8 @@ func TestRefillWaitsForTheService(t *testing.T) {
 	}}
 	stack, _ := opstest.StackOf(c)
 	stack.API = renewing{c}
-	succeed := func(context.Context, string, []string, io.Reader, io.Writer, io.Writer) (int, error) { return 0, nil }
-	known, err := volumes.List(t.Context(), stack, succeed)
+	c.Jobs = func(context.Context, volumebackups.Job, io.Reader, io.Writer) error { return nil }
+	known, err := volumes.List(t.Context(), stack, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,10 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,19 +14,6 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
-	"devctl/units"
-)
-
-// Scripts for the node that a volume leaves. $1 is its name, and the other arguments are its units. These cannot start there while a
-// mark is next to the data, even if devctl is killed or the node restarts.
-const (
-	moveVariables = `mark=` + api.VolumesDir + `/$1/moving rule=moving-$1.conf; shift; cd ` + units.Dir + "\n"
-	holdVolume    = moveVariables + `mkdir -p "${mark%/*}"; touch "$mark"
-for unit; do mkdir -p "$unit.d"; printf '[Unit]\nConditionPathExists=!%s\n' "$mark" >"$unit.d/$rule"; done
-[ $# = 0 ] || { systemctl daemon-reload; systemctl stop --job-mode=replace-irreversibly "$@"; }`
-	stillHeld     = moveVariables + `for unit; do [ -e "$mark" ] && [ -e "$unit.d/$rule" ] || { echo "a service may have run during the copy" >&2; exit 1; }; done`
-	releaseVolume = moveVariables + `rm -f "$mark"; for unit; do rm -f "$unit.d/$rule"; rmdir "$unit.d" 2>/dev/null || true; done`
-	resumeVolume  = releaseVolume + "\n" + `[ $# = 0 ] || systemctl start --no-block "$@"`
 )
 
 // moveTimeout limits the steps of a move that copy nothing.
@@ -51,7 +38,6 @@ func (v Volumes) PlanMove(ctx context.Context, volume Volume, to string) (Move, 
 	}
 	for _, one := range v.All {
 		if slices.Contains(m.Names, one.Name) {
-			one.units = slices.DeleteFunc(slices.Clone(one.units), units.IsRun)
 			m.group = append(m.group, one)
 		}
 	}
@@ -84,12 +70,17 @@ func (m Move) Run(ctx context.Context, folder string) error {
 		}
 	}
 	if err != nil {
-		return ops.WithNext(errors.Join(err, m.each(ctx, m.group, m.From, resumeVolume), m.each(ctx, copied, m.To, removeVolume)), "%s tries again", again)
+		err = errors.Join(err, m.onOldNode(ctx, volumebackups.Release))
+		if len(copied) > 0 {
+			err = errors.Join(err, m.volumes.do(ctx, volumebackups.Discard, m.To, copied...))
+		}
+		return ops.WithNext(err, "%s tries again", again)
 	}
+
 	if err = m.left(ctx); err == nil && unwritten(ctx) != nil {
-		err = errors.Join(errors.New("a task may have written there at the end of the move"), m.each(ctx, m.group, m.From, releaseVolume))
+		err = errors.Join(errors.New("a task may have written there at the end of the move"), m.onOldNode(ctx, volumebackups.Release))
 	} else if err == nil {
-		err = m.each(ctx, m.group, m.From, removeVolume+"\n"+releaseVolume)
+		err = errors.Join(m.onOldNode(ctx, volumebackups.Discard), m.onOldNode(ctx, volumebackups.Release))
 	}
 	if err != nil {
 		return ops.WithNext(fmt.Errorf("the volumes have moved, but %s still has their old data: %w", m.From, err), "%s shows the services", "status")
@@ -97,52 +88,47 @@ func (m Move) Run(ctx context.Context, folder string) error {
 	return nil
 }
 
-// each runs a script for each volume.
-func (m Move) each(ctx context.Context, volumes []Volume, node, script string) error {
-	for _, v := range volumes {
-		if err := m.volumes.run(ctx, node, units.RequireDisk(m.volumes.disks[node].ID)+script, nil, io.Discard, append([]string{v.Name}, v.units...)...); err != nil {
-			return fmt.Errorf("volume %s on %s: %w", v.Name, node, err)
+func (m Move) onOldNode(ctx context.Context, step volumebackups.Step) error {
+	return m.volumes.do(ctx, step, m.From, m.Names...)
+}
+
+// watchTasks returns a check that no task of the volume has run since now. A move cannot hold tasks.
+func (v Volumes) watchTasks(ctx context.Context, volume Volume) (func(context.Context) error, error) {
+	before, err := v.lastRun(ctx, volume)
+	return func(ctx context.Context) error {
+		if after, err := v.lastRun(ctx, volume); err != nil || after != before {
+			return cmp.Or(err, volume.errWritten())
 		}
-	}
-	return nil
+		return nil
+	}, err
 }
 
 // copy returns the volumes that it has created on the new node.
-func (m Move) copy(ctx context.Context, folder string) (copied []Volume, err error) {
+func (m Move) copy(ctx context.Context, folder string) (copied []string, err error) {
 	if folder, err = os.MkdirTemp(folder, "move-"); err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(folder)
 	file := filepath.Join(folder, "volume.tar")
-	if err := m.each(ctx, m.group, m.From, holdVolume); err != nil {
-		return nil, err
+	if err := m.onOldNode(ctx, volumebackups.Hold); err != nil {
+		return nil, fmt.Errorf("stop the services: %w", err)
 	}
 	for _, v := range m.group {
-		v.units = nil // they need no pause
 		if err := m.volumes.Copy(ctx, v, file); err != nil {
 			return copied, err
 		}
-		if err := m.fill(ctx, v.Name, file); err != nil {
-			return copied, fmt.Errorf("copy volume %s to %s: %w", v.Name, m.To, err)
+		if err := m.volumes.fill(ctx, m.To, v.Name, file); err != nil {
+			return copied, err
 		}
-		copied = append(copied, v)
+		copied = append(copied, v.Name)
 	}
-	return copied, m.each(ctx, m.group, m.From, stillHeld)
-}
-
-func (m Move) fill(ctx context.Context, name, file string) error {
-	archive, err := openArchive(file)
-	if err != nil {
-		return err
-	}
-	defer archive.Close()
-	return m.volumes.fill(ctx, m.To, name, archive)
+	return copied, m.onOldNode(ctx, volumebackups.CheckHold)
 }
 
 // left waits until no instance on the old node has one of the volumes.
 func (m Move) left(ctx context.Context) error {
 	stays := func(a api.Assignment) bool {
-		return a.Node == m.From && slices.ContainsFunc(m.group, func(v Volume) bool { return slices.Contains(v.units, a.Unit) })
+		return a.Node == m.From && slices.ContainsFunc(m.Names, a.Instance.Mounts)
 	}
 	for {
 		now, err := m.volumes.stack.API.Assignments(ctx)

@@ -1,13 +1,17 @@
 package volumes_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"io"
 	"path"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops/opstest"
 	"devctl/internal/ops/volumes"
 	"devctl/internal/redis/sentinel"
@@ -17,7 +21,7 @@ import (
 	"devctl/units"
 )
 
-// TestVolumesKeepTheirOwner runs real units and the scripts of `devctl volume` with the podman of clouds, and with that of local nodes.
+// TestVolumesKeepTheirOwner runs real units on imported volumes, with the podman of clouds, and with that of local nodes.
 func TestVolumesKeepTheirOwner(t *testing.T) {
 	size.Long(t, "it builds and boots a machine")
 	t.Parallel()
@@ -68,12 +72,6 @@ func (m machine) testRestored(t *testing.T) {
 	m.replace(t)
 	m.task(t, "empty")
 	m.expect(t, "empty", chosen)
-
-	m.replace(t)
-	if _, err := m.volumes(t).Restore(t.Context(), opstest.Spec(t), nil, "restored", file); err == nil || !strings.Contains(err.Error(), "still has the data") {
-		t.Errorf("restore over data: %v", err)
-	}
-	m.expect(t, "restored", chosen)
 }
 
 // testDiscard deletes a volume that podman does not know, next to one whose name starts the same.
@@ -178,9 +176,22 @@ func (m machine) instance(t *testing.T, volume string) {
 	})
 }
 
+// job packs or unpacks a volume as a node does, without telling podman.
+func (m machine) job(ctx context.Context, job volumebackups.Job, in io.Reader, out io.Writer) error {
+	script := `mkdir -p "$0"; tar -C "$0" "$@" --extract --same-permissions`
+	if job.Step == volumebackups.Export {
+		script = `tar -C "$0" "$@" --create .`
+	}
+	argv := append([]string{"sh", "-ec", script, top(job.Volumes[0].Name)}, volumebackups.TarOptions...)
+	if code, err := m.exec(ctx, "", argv, in, out, io.Discard); code != 0 || err != nil {
+		return fmt.Errorf("exit code %d, %v", code, err)
+	}
+	return nil
+}
+
 func (m machine) volumes(t *testing.T) volumes.Volumes {
 	t.Helper()
-	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{
+	stack, _ := opstest.StackOf(&opstest.Controllers{Jobs: m.job, Assigned: api.Assigned{
 		StackFacts: api.StackFacts{Volumes: map[string]string{}},
 	}})
 	volumes, err := volumes.List(t.Context(), stack, m.exec)

@@ -36,9 +36,7 @@ type Volume struct {
 	// Lost is set if the node has got another disk since.
 	Lost bool `json:"lost,omitempty"`
 
-	units []string
 	tasks []string // the services that end by themselves, and may write to it
-	disk  string   // its ID, on clouds
 }
 
 // Volumes are the volumes of a stack.
@@ -64,14 +62,7 @@ func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
 	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
 		st := now.Volume(name)
 		v := Volume{Name: name, Services: st.Services, Copies: st.Copies, Lost: IsLost(now, name)}
-		v.Node, v.disk = api.SplitLocation(now.Volumes[name])
-		for _, a := range now.Assignments {
-			uses := a.Instance.Mounts(name)
-			// Those on other nodes write through the unit of the copy.
-			if uses && !slices.Contains(a.Instance.Folders, name) || a.Node == v.Node && (uses || a.Unit == units.FolderName(name)) {
-				v.units = append(v.units, a.Unit)
-			}
-		}
+		v.Node, _ = api.SplitLocation(now.Volumes[name])
 		if v.Lost { // its services have no instances
 			v.Services = lists.Union(v.Services, usersOf(withLocations(now), []string{name}))
 		}
@@ -85,54 +76,21 @@ func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
 	return all, ops.WithNext(err, "%s shows more", "status")
 }
 
-// CheckChange refuses an app that may not change a volume, or create one with this name. Scripts on the nodes do that
-// work, so the controllers would only refuse it afterwards.
+// CheckChange refuses an app that may not change a volume. The controllers do that too, but only after a question or a backup.
 func (v Volumes) CheckChange(name, app string) error {
 	if v.now.Deployment == nil {
 		return nil
 	}
-	_, exists := v.now.Volumes[name]
-	data := containers.Data{Kind: containers.Volume, Name: name, New: !exists}
+	data := containers.Data{Kind: containers.Volume, Name: name}
 	return data.CheckChange(*v.now.WithEnvironments().Deployment, app)
 }
 
-// tarCommand packs or unpacks the folder $top. podman's own commands would fill the holes of sparse files. The labels
-// of SELinux belong to a machine, so they do not travel.
-const tarCommand = `tar --file=- --directory="$top" --numeric-owner ` +
-	`--xattrs --xattrs-include='user.*' --xattrs-include=security.capability`
+// jobs sends the steps of an operation to the nodes.
+func (v Volumes) jobs() volumebackups.Sender { return v.stack.API.VolumeJob }
 
-// Scripts that run on the node of a volume. $1 is its name. A new machine has the data, and so does a local one that has restarted. But
-// podman only knows the volume after it was created there.
-var (
-	// copyVolume pauses the units in the other arguments.
-	copyVolume = units.RegisterVolumes("$1") + `volume=$1 top=` + units.VolumeFolder("$1") + `; shift
-podman volume exists "$volume" || { [ -d "$top" ] && podman volume create "$volume" >/dev/null; } || true
-` + volumebackups.PausedScript(tarCommand+" --create --format=posix --sparse .")
-	// fillVolume reads an archive of $2 bytes. It counts them, because tar also accepts one that ends between two files.
-	// It needs topFolder.variables.
-	fillVolume = `top=` + units.VolumeFolder("$1") + `
-[ ! -d "$top" ] || [ -z "$(ls -A "$top")" ] || { ` + units.RegisterVolumes("$1") + `
-	echo "the node still has the data of a deleted volume: run \"podman volume exists $1 && podman volume rm $1\" there" >&2; exit 1; }
-podman volume create $options "$1" >/dev/null
-unpack() { ` + tarCommand + ` --extract --same-permissions; }
-got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { unpack && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
-	{ ` + removeVolume + `; echo "the archive was not read completely" >&2; exit 1; }
-chown "$owner" "$top"
-chmod "$mode" "$top"
-sync --file-system "$top"`
-	removeVolume = units.RemoveVolume(`"$1"`, false) + ` && rm -rf ` + volumebackups.WorkDir + `/"$1"`
-)
-
-// run runs one of the scripts.
-func (v Volumes) run(ctx context.Context, node, script string, in io.Reader, out io.Writer, args ...string) error {
-	var said bytes.Buffer
-	code, err := v.exec(ctx, node, append([]string{"/bin/sh", "-euc", script, "volume"}, args...), in, out, &said)
-	if err == nil && code != 0 {
-		err = errors.New(strings.TrimSpace(said.String()))
-	} else if err != nil && said.Len() > 0 { // SSH has written its reason there
-		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(said.String()))
-	}
-	return err
+// do runs a step that has no data.
+func (v Volumes) do(ctx context.Context, step volumebackups.Step, node string, names ...string) error {
+	return v.jobs().Run(ctx, volumebackups.NewJob(step, node, names...), nil)
 }
 
 // Copy copies a volume to a file, which only appears when it is complete.
@@ -140,30 +98,23 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 	if err := volume.CheckIntact(); err != nil {
 		return err
 	}
-	unwritten, err := v.watchTasks(ctx, volume)
-	if err != nil {
-		return err
-	}
 	return atomicfile.Fill(file, 0o600, func(f *os.File) error {
 		if err := markArchive(f); err != nil {
-			return fmt.Errorf("back up volume %s: %w", volume.Name, err)
+			return fmt.Errorf("export volume %s: %w", volume.Name, err)
 		}
-		if err := v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, f, append([]string{volume.Name}, volume.units...)...); err != nil {
-			return ops.WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
+		if err := v.jobs().Export(ctx, volumebackups.NewJob(volumebackups.Export, volume.Node, volume.Name), f); err != nil {
+			return explainJob(fmt.Errorf("export volume %s: %w", volume.Name, err), volume.Node)
 		}
-		return unwritten(ctx)
+		return nil
 	})
 }
 
-// watchTasks returns a check that no task of the volume has run since now. A copy cannot pause tasks.
-func (v Volumes) watchTasks(ctx context.Context, volume Volume) (func(context.Context) error, error) {
-	before, err := v.lastRun(ctx, volume)
-	return func(ctx context.Context) error {
-		if after, err := v.lastRun(ctx, volume); err != nil || after != before {
-			return cmp.Or(err, volume.errWritten())
-		}
-		return nil
-	}, err
+// explainJob adds the next step to the error of a job, unless the controllers have given one.
+func explainJob(err error, node string) error {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Hint != "" {
+		return err
+	}
+	return ops.WithNext(err, "%s shows whether "+node+" is ready", "status")
 }
 
 // lastRun returns the number of the last run of the volume's tasks. It fails while one of them runs.
@@ -198,11 +149,6 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	if len(name) > api.MaxVolumeName {
 		return "", ops.Inputf("the volume name has %d characters: use at most %d", len(name), api.MaxVolumeName)
 	}
-	archive, err := openArchive(file)
-	if err != nil {
-		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
-	}
-	defer archive.Close()
 	counts, homes := map[string]int{}, map[string]string{}
 	for _, other := range v.All {
 		if other.Name == name {
@@ -218,28 +164,42 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	}
 	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
 	node = cmp.Or(scheduler.VolumeHome(api.VolumeUsers(services), homes, api.Volume{Name: name}), emptiest.Name)
-	if err := v.create(ctx, node, name, archive); err != nil {
+	if err := v.create(ctx, node, name, file); err != nil {
 		return "", err
 	}
 	return node, nil
 }
 
-// fill unpacks an archive into a new volume, which the controllers do not know yet.
-func (v Volumes) fill(ctx context.Context, node, name string, from archiveFile) error {
-	script := units.RequireDisk(v.disks[node].ID) + from.top.variables() + fillVolume
-	return v.run(ctx, node, script, from.entries, io.Discard, name, fmt.Sprint(from.size))
+// send does a job with the archive in a file.
+func (v Volumes) send(ctx context.Context, job volumebackups.Job, file string) error {
+	name := job.Volumes[0].Name
+	archive, err := openArchive(file)
+	if err != nil {
+		return fmt.Errorf("import volume %s from %s: %w", name, file, err)
+	}
+	defer archive.Close()
+
+	if err := v.jobs().Run(ctx, job, archive.writeTo); err != nil {
+		return explainJob(fmt.Errorf("import volume %s: %w", name, err), job.Node)
+	}
+	return nil
+}
+
+// fill unpacks an archive into a new volume, which the controllers do not know on that node yet.
+func (v Volumes) fill(ctx context.Context, node, name, file string) error {
+	return v.send(ctx, volumebackups.NewJob(volumebackups.Import, node, name), file)
 }
 
 // create adds a volume with the files of an archive to the stack.
-func (v Volumes) create(ctx context.Context, node, name string, from archiveFile) error {
-	if err := v.fill(ctx, node, name, from); err != nil {
-		return ops.WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err),
-			"%s shows whether "+node+" is ready", "status")
+func (v Volumes) create(ctx context.Context, node, name, file string) error {
+	if err := v.fill(ctx, node, name, file); err != nil {
+		return err
 	}
+
 	// Only now can a service use it.
 	err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node})
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status < http.StatusInternalServerError {
-		return errors.Join(err, v.run(context.WithoutCancel(ctx), node, removeVolume, nil, io.Discard, name))
+		return errors.Join(err, v.do(ctx, volumebackups.Discard, node, name))
 	}
 	// Without an answer, the controllers may have the volume. Its data must stay, or a service would start with an empty one.
 	return ops.WithNext(err, "the data is on "+node+": %s shows whether the stack has the volume", "volume list")
@@ -274,9 +234,22 @@ func (v Volumes) Remove(ctx context.Context, volume Volume) error {
 	if err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: volume.Name}); err != nil || volume.Lost {
 		return err
 	}
-	if err := v.run(ctx, volume.Node, units.RequireDisk(v.disks[volume.Node].ID)+removeVolume, nil, io.Discard, volume.Name); err != nil {
+	if err := v.removeData(ctx, volume); err != nil {
 		return ops.WithNext(fmt.Errorf("the stack no longer has volume %s, but its data is still on %s: %w", volume.Name, volume.Node, err),
 			"%s", "exec node/"+volume.Node+" -- sh -c 'podman volume create "+volume.Name+"; podman volume rm "+volume.Name+"'")
 	}
 	return nil
+}
+
+// removeData needs no job, because the nodes' servers for jobs stop with the stack's last volume.
+func (v Volumes) removeData(ctx context.Context, volume Volume) error {
+	script := units.RequireDisk(v.disks[volume.Node].ID) + volumebackups.RemoveScript
+	var said bytes.Buffer
+	code, err := v.exec(ctx, volume.Node, []string{"/bin/sh", "-euc", script, "volume", volume.Name}, nil, io.Discard, &said)
+	if err == nil && code != 0 {
+		err = errors.New(strings.TrimSpace(said.String()))
+	} else if err != nil && said.Len() > 0 { // SSH has written its reason there
+		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(said.String()))
+	}
+	return err
 }

@@ -13,9 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops/opstest"
 	"devctl/internal/ops/volumes"
 )
+
+var archive = strings.Repeat("x", 2048) + strings.Repeat("\x00", 1024)
 
 func TestVolumes(t *testing.T) {
 	t.Parallel()
@@ -25,21 +28,18 @@ func TestVolumes(t *testing.T) {
 		},
 		StackFacts: api.StackFacts{Volumes: map[string]string{"data": "worker-2"}},
 	}}
-	archive := strings.Repeat("x", 2048) + strings.Repeat("\x00", 1024)
 	var ran []string
-	complaint := ""
-	stack, _ := opstest.StackOf(c)
-	known, err := volumes.List(t.Context(), stack, func(_ context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
-		ran = append(ran, node+" "+strings.Join(argv[4:], " "))
-		if in != nil {
-			if text, err := io.ReadAll(in); err != nil || string(text) != archive {
-				t.Errorf("the node gets %d bytes: %v", len(text), err)
-			}
+	var complaint error
+	c.Jobs = func(_ context.Context, job volumebackups.Job, in io.Reader, out io.Writer) error {
+		ran = append(ran, job.Node+" "+string(job.Step)+" "+job.Volumes[0].Name)
+		if text, err := io.ReadAll(in); job.Step == volumebackups.Import && (err != nil || !strings.HasSuffix(string(text), archive)) {
+			t.Errorf("the node gets %d bytes: %v", len(text), err)
 		}
 		_, err := io.WriteString(out, archive)
-		_, _ = io.WriteString(errs, complaint)
-		return len(complaint), err
-	})
+		return errors.Join(err, complaint)
+	}
+	stack, _ := opstest.StackOf(c)
+	known, err := volumes.List(t.Context(), stack, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,8 +63,8 @@ func TestVolumes(t *testing.T) {
 	if _, err := known.Restore(t.Context(), spec, nil, "unanswered", file); !errors.Is(err, c.Refuse) {
 		t.Error(err)
 	}
-	complaint = "no space left"
-	const want = "back up volume data of worker-2: no space left\nnext: devctl status shows whether worker-2 is ready"
+	complaint = errors.New("no space left")
+	const want = "export volume data: on worker-2: no space left\nnext: devctl status shows whether worker-2 is ready"
 	if got := opstest.Explained(known.Copy(t.Context(), known.All[0], filepath.Join(dir, "failed.tar"))); got != want {
 		t.Errorf("error is %s", got)
 	}
@@ -80,14 +80,14 @@ func TestVolumes(t *testing.T) {
 	if _, err := known.Restore(t.Context(), spec, nil, "my data", file); err == nil || !strings.Contains(err.Error(), "invalid volume name") {
 		t.Error(err)
 	}
-	did := []string{"worker-2 data app-db-1.service", "worker-1 new 3072", "worker-2 log 3072",
-		"worker-1 refused 3072", "worker-1 refused", "worker-1 unanswered 3072", "worker-2 data app-db-1.service"}
+	did := []string{"worker-2 export data", "worker-1 import new", "worker-2 import log",
+		"worker-1 import refused", "worker-1 discard refused", "worker-1 import unanswered", "worker-2 export data"}
 	if diff := cmp.Diff(did, ran); diff != "" {
 		t.Errorf("the nodes ran (-want +got):\n%s", diff)
 	}
 }
 
-// TestVolumeOfATask checks that a copy fails if a task may have changed the volume meanwhile.
+// TestVolumeOfATask checks that a move fails if a task may have changed the volume meanwhile.
 func TestVolumeOfATask(t *testing.T) {
 	t.Parallel()
 	status := func(last int64, running *api.Run) api.Status {
@@ -97,16 +97,31 @@ func TestVolumeOfATask(t *testing.T) {
 		after api.Status
 		works bool
 	}{"no run": {status(1, nil), true}, "it has begun": {status(1, &api.Run{Number: 2}), false}, "it has run": {status(2, nil), false}} {
-		stack, _ := opstest.StackOf(&opstest.Controllers{Statuses: []api.Status{status(1, nil), tc.after}, Assigned: api.Assigned{
+		c := &opstest.Controllers{Statuses: []api.Status{status(1, nil), tc.after}, Assigned: api.Assigned{
 			Deployment: &api.Deployment{Services: []api.Service{{Name: "tidy", Trigger: &api.Trigger{}, Volumes: []api.Volume{{Name: "data"}}}}},
 			StackFacts: api.StackFacts{Volumes: map[string]string{"data": "worker-2"}},
-		}})
-		known, err := volumes.List(t.Context(), stack, func(context.Context, string, []string, io.Reader, io.Writer, io.Writer) (int, error) { return 0, nil })
+		}}
+		c.Jobs = func(_ context.Context, _ volumebackups.Job, _ io.Reader, out io.Writer) error {
+			_, err := io.WriteString(out, archive)
+			return err
+		}
+		stack, _ := opstest.StackOf(c)
+		stack.API = accepting{c}
+		known, err := volumes.List(t.Context(), stack, nil)
 		if err != nil || known.All[0].CheckUnused() == nil {
 			t.Fatalf("the volumes are %+v: %v", known.All, err)
 		}
-		if err := known.Copy(t.Context(), known.All[0], filepath.Join(t.TempDir(), "data.tar")); (err == nil) != tc.works {
+		move, err := known.PlanMove(t.Context(), known.All[0], "worker-1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := move.Run(t.Context(), t.TempDir()); (err == nil) != tc.works {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
+
+// accepting are controllers that accept each move.
+type accepting struct{ *opstest.Controllers }
+
+func (accepting) MoveVolumes(context.Context, api.MoveRequest) error { return nil }

@@ -1,6 +1,7 @@
 package volumebackups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/scheduler"
 	"devctl/internal/kinds/services/containers"
 	"devctl/units"
 )
@@ -32,10 +34,27 @@ func (c Relay) Routes() []kind.Route {
 // changedByJob is the kind.Changes of postJob.
 func changedByJob(r *http.Request) kind.Owned {
 	job := containers.Peek[Job](r)
-	if job.Step != Swap && job.Step != Fill && job.Step != Merge && job.Step != Stop {
+	names := lists.Map(job.Volumes, func(v backup.Volume) string { return v.Name })
+	switch job.Step {
+	case Snapshot, Fetch, Stage, List, Pick, Export, CheckHold:
 		return nil
+	case Import, Discard:
+		return newVolumes(names)
 	}
-	return containers.Volumes(lists.Map(job.Volumes, func(v backup.Volume) string { return v.Name }))
+	return containers.Volumes(names)
+}
+
+// newVolumes are volumes that the stack does not have on a job's node.
+type newVolumes []string
+
+// CheckChange implements kind.Owned.
+func (names newVolumes) CheckChange(in api.Deployment, app string) error {
+	for _, name := range names {
+		if err := (containers.Data{Kind: containers.Volume, Name: name, New: true}).CheckChange(in, app); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c Relay) getKey(w http.ResponseWriter, r *http.Request) error {
@@ -72,6 +91,11 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 	}
 	if job.Step == Snapshot && len(job.Volumes) == 1 {
 		if job.Gaps, err = c.awaitCopies(ctx, job); err != nil {
+			return nil, err
+		}
+	}
+	if job.Step == Export || job.Step == Import || job.Step == Unpack || job.Step == Hold {
+		if err := c.awaitServer(ctx, job.Node); err != nil {
 			return nil, err
 		}
 	}
@@ -128,7 +152,7 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 		if copies < 0 && !slices.ContainsFunc(j.Volumes, func(v backup.Volume) bool { return a.Instance.Mounts(v.Name) }) {
 			continue
 		}
-		if copies >= 0 && (j.Step == Snapshot || j.Step == Pick || j.Step == Merge) {
+		if copies >= 0 && (j.Step == Snapshot || j.Step == Export || j.Step == Pick || j.Step == Merge) {
 			if report, _ := node.Folder(j.Volumes[copies].Name); !report.Complete {
 				return "", fmt.Errorf("the copy on %s is not complete", j.Node)
 			}
@@ -138,10 +162,33 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 		}
 		j.Users = append(j.Users, userOf(a, s.Deployment.Service(a.Service)))
 	}
-	if j.Step == Snapshot {
+
+	switch j.Step {
+	case Snapshot:
 		j.addIdleServices(s.Deployment.Services)
+	case Export:
+		j.addIdleServices(s.Deployment.Services)
+		for i := range j.Users {
+			j.Users[i].Command = "" // all of them pause
+		}
+	case Import, Discard:
+		err = j.checkAbsent(s)
 	}
-	return node.Address, j.check()
+	return node.Address, cmp.Or(j.check(), err)
+}
+
+// checkAbsent fails if the stack has one of the volumes on the present disk of the job's node.
+func (j Job) checkAbsent(s kind.State) error {
+	for _, v := range j.Volumes {
+		node, _ := api.SplitLocation(s.Volumes[v.Name])
+		if node == j.Node && !scheduler.IsLost(s.Deployment.With(s.Stored()), v.Name) {
+			return fmt.Errorf("the stack has volume %s on %s", v.Name, j.Node)
+		}
+	}
+	if len(j.Users) > 0 {
+		return fmt.Errorf("%s uses the volume on %s", j.Users[0].Unit, j.Node)
+	}
+	return nil
 }
 
 // userOf describes the unit of a service. service is nil for the copy of a replicated folder.

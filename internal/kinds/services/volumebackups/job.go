@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"time"
 
 	"devctl/internal/backup"
 	"devctl/internal/kinds/backups/nodejob"
 )
 
-// Step is what a job does. Only Swap, Fill and Merge change a volume.
+// Step is what a job does.
 type Step string
 
 // A backup is Snapshot and then Fetch. A restore is Stage and then Swap or Fill, or for one path Pick and then Merge.
@@ -25,6 +26,17 @@ const (
 	Pick     Step = "pick"     // restores one path into another folder
 	Merge    Step = "merge"    // moves its files into the volume
 	Stop     Step = "stop"     // keeps the services of a volume stopped until its answer is closed
+)
+
+// A replacement from an archive is Unpack and then Swap. A move is Hold, Export, Import, CheckHold, Discard and Release.
+const (
+	Export    Step = "export"     // answers with a tar archive of one volume, as of one moment
+	Import    Step = "import"     // creates a volume from an archive, unless the node has files under its name
+	Unpack    Step = "unpack"     // is Stage for an archive
+	Hold      Step = "hold"       // stops the services of volumes until Release, also across reboots
+	CheckHold Step = "check-hold" // fails if one of them may have run since
+	Release   Step = "release"    // starts them, unless they have left the node
+	Discard   Step = "discard"    // deletes volumes that the stack does not have on this node
 )
 
 // readsBackup reports whether the files of a backup follow the job.
@@ -52,6 +64,15 @@ type Job struct {
 	Gaps map[string]string `json:"gaps,omitempty"`
 	// OldDumps are the services that mount the volumes and have a command, but no instance on the node.
 	OldDumps []string `json:"oldDumps,omitempty"`
+}
+
+// NewJob returns a job for volumes without a backup. A random ID stands in for their snapshots.
+func NewJob(step Step, node string, volumes ...string) Job {
+	job := Job{Step: step, Node: node}
+	for _, name := range volumes {
+		job.Volumes = append(job.Volumes, backup.Volume{Name: name, Snapshot: fmt.Sprintf("%016x", rand.Uint64())})
+	}
+	return job
 }
 
 // user is a unit that mounts one of a job's volumes.

@@ -276,6 +276,27 @@ func TestBackupIsOfOneMoment(t *testing.T) {
 	r.wantFiles("busy", r.path("busy"))
 }
 
+// TestManyChangedFiles hides a mapped file among more changed ones than restic gets patterns.
+func TestManyChangedFiles(t *testing.T) {
+	r := newRig(t, "data")
+	for range maxPatterns {
+		r.write("data", rand.Text(), "new")
+	}
+	r.write("data", "app.db-shm", "old")
+	file := must(os.OpenFile(r.path("data", "app.db-shm"), os.O_RDWR, 0))
+	memory := must(unix.Mmap(int(file.Fd()), 0, 3, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED))
+	t.Cleanup(func() { must(0, errors.Join(unix.Munmap(memory), file.Close())) })
+
+	r.onStop = func() { copy(memory, rand.Text()) } // this write changes no time
+	r.onFlush = func() {
+		copy(memory, rand.Text())
+		program.Must(t, "find", r.path("data"), "-type", "f", "-exec", "chmod", "600", "{}", "+")
+	}
+	r.backUp(time.Time{})
+	r.onFlush = func() {}
+	r.wantFiles("data", r.path("data"))
+}
+
 // startSQLite moves money between two accounts in a mapped database, until the test ends.
 func (r *rig) startSQLite(file string) {
 	program.Must(r, "sqlite3", file, "PRAGMA journal_mode=WAL; CREATE TABLE a(sum); CREATE TABLE b(sum)")

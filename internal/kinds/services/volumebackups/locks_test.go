@@ -32,9 +32,8 @@ func TestWriteDuringTheCopyIsFound(t *testing.T) {
 		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte("old"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		c := volumeCopy{node: n, name: "db"}
 		begun := time.Now()
-		if err := c.checkUnchanged(begun); err != nil {
+		if err := n.checkUnchanged("db", begun); err != nil {
 			t.Fatalf("before %s: %v", name, err)
 		}
 
@@ -51,7 +50,7 @@ func TestWriteDuringTheCopyIsFound(t *testing.T) {
 		if err := change(file); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.checkUnchanged(begun); !strings.Contains(fmt.Sprint(err), "has changed during the copy") {
+		if err := n.checkUnchanged("db", begun); !strings.Contains(fmt.Sprint(err), "has changed during the copy") {
 			t.Errorf("after %s: %v", name, err)
 		}
 	}

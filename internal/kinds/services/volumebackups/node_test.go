@@ -22,7 +22,7 @@ type plainNode struct {
 func newPlainNode(t *testing.T) *plainNode {
 	n := &plainNode{}
 	n.node = &node{
-		dir: t.TempDir(), locks: t.TempDir(), log: slog.New(slog.DiscardHandler),
+		dir: t.TempDir(), locks: t.TempDir(), unitDir: t.TempDir(), log: slog.New(slog.DiscardHandler),
 		services: services{output: n.output, owedFile: filepath.Join(t.TempDir(), "owed")},
 	}
 	web := httptest.NewServer(n.node)

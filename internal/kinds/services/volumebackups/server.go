@@ -24,15 +24,16 @@ import (
 type node struct {
 	dir      string // has the volumes
 	locks    string // units.PausesDir
+	unitDir  string // units.Dir
 	restic   restic
 	services services
 	log      *slog.Logger
-	busy     sync.Mutex // restic runs once at a time
+	busy     sync.Mutex // restic runs once at a time, and so does a pause
 }
 
 func serve(ctx context.Context, c kind.Call) error {
 	n := &node{
-		dir: api.VolumesDir, locks: units.PausesDir, log: c.Log,
+		dir: api.VolumesDir, locks: units.PausesDir, unitDir: units.Dir, log: c.Log,
 		restic: restic{units.Podman, c.Args[0]}, services: services{c.Output, units.OwedFile},
 	}
 	n.dropWork(time.Now())
@@ -41,8 +42,8 @@ func serve(ctx context.Context, c kind.Call) error {
 }
 
 func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
 	var job Job
-	var out result
 	var received string
 	data, err := nodejob.ReadLine(r.Body, &job)
 	if err == nil {
@@ -52,35 +53,76 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		received, err = n.receive(job, data)
 		defer os.RemoveAll(received)
 	}
+	if err == nil && (job.Step == Unpack || job.Step == Import) {
+		err = n.receiveArchive(ctx, job, data)
+	}
 	nodejob.Accept(w, r)
+	if err != nil {
+		n.answer(w, job, result{}, err, nil)
+		return
+	}
 
-	if err == nil && job.Step == Snapshot { // other jobs continue meanwhile, because a user's command may hang
-		var unlock func()
-		unlock, err = n.dump(r.Context(), job)
+	switch job.Step {
+	case Unpack, Import:
+	case Hold:
+		err = n.hold(ctx, job)
+	case CheckHold:
+		err = n.checkHold(job)
+	case Release:
+		err = n.release(ctx, job)
+	case Discard:
+		err = n.discard(ctx, job)
+	default:
+		n.serveAlone(ctx, w, job, received)
+		return
+	}
+	n.answer(w, job, result{}, err, nil)
+}
+
+// serveAlone does the steps that run restic, or pause or restart services. One job must not end the pause of another.
+func (n *node) serveAlone(ctx context.Context, w http.ResponseWriter, job Job, received string) {
+	if job.Step == Snapshot { // other jobs continue meanwhile, because a user's command may hang
+		unlock, err := n.dump(ctx, job)
 		defer unlock()
+		if err != nil {
+			n.answer(w, job, result{}, err, nil)
+			return
+		}
 	}
 
 	n.busy.Lock()
 	defer n.busy.Unlock()
-	if err == nil && job.Step == Stop {
-		if err = n.stop(r.Context(), job, w); err == nil {
+	var out result
+	var err error
+	var files func(io.Writer) error
+	switch v := job.Volumes[0]; job.Step {
+	case Stop:
+		if err = n.stop(ctx, job, w); err == nil {
 			return
 		}
+	case Export: // it also works on a full disk
+		pack := func(w io.Writer) error { return n.export(ctx, job, w) }
+		files = func(w io.Writer) error { return SendArchive(w, pack) }
+	case Fetch:
+		if !n.repository(job, v.Name).is(takenFile, v.Snapshot) {
+			err = errors.New("another backup has started")
+		}
+		files = func(w io.Writer) error { return n.repository(job, v.Name).handOver(w, v.Snapshot) }
+	case List:
+		files = func(w io.Writer) error { return sendListing(w, received) }
+		fallthrough
+	default:
+		out, err = n.do(ctx, job, received)
 	}
-	if err == nil {
-		out, err = n.do(r.Context(), job, received)
-	}
+	n.answer(w, job, out, err, files)
+}
+
+// answer sends the error of a job, or else its result and its files. files may be nil.
+func (n *node) answer(w http.ResponseWriter, job Job, out result, err error, files func(io.Writer) error) {
+	n.log.Info("job has ended", "step", job.Step, "error", err)
 	if err != nil {
 		out = result{Error: err.Error(), NoPath: errors.Is(err, ErrNoPath)}
-	}
-	n.log.Info("job has ended", "step", job.Step, "error", err)
-	var files func(io.Writer) error
-	if err == nil && job.Step == Fetch {
-		v := job.Volumes[0]
-		files = func(w io.Writer) error { return n.repository(job, v.Name).handOver(w, v.Snapshot) }
-	}
-	if err == nil && job.Step == List {
-		files = func(w io.Writer) error { return sendListing(w, received) }
+		files = nil
 	}
 	nodejob.Answer(w, n.log, out, files)
 }
@@ -104,10 +146,6 @@ func (n *node) do(ctx context.Context, job Job, received string) (out result, er
 	case Snapshot:
 		out.Gaps, out.OldDumps = job.Gaps, job.OldDumps
 		out.Taken, err = n.snapshot(ctx, job)
-	case Fetch:
-		if !n.repository(job, v.Name).is(takenFile, v.Snapshot) {
-			err = errors.New("another backup has started")
-		}
 	case Stage:
 		if err = n.extract(ctx, job.Key, v, received, n.staged(v)); err == nil {
 			out.Occupied, err = HasFiles(filepath.Join(n.dir, v.Name, top))
@@ -158,11 +196,8 @@ func (n *node) checkDisk(id string) error {
 // top is the folder of a volume that containers see.
 const top = "_data"
 
-// workDir has a folder with the work files of each volume. WorkDir is its path.
-const (
-	workDir = ".backups"
-	WorkDir = api.VolumesDir + "/" + workDir
-)
+// workDir has a folder with the work files of each volume.
+const workDir = ".backups"
 
 // work returns a folder for the jobs of a volume. It is on the same disk, and no volume can have its name.
 func (n *node) work(volume, name string) string {

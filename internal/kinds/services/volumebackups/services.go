@@ -58,22 +58,6 @@ func unitNames(all []systemctl.Unit) []string {
 // fences matches the fence of each singleton. It must continue during a pause, or systemd kills the unit.
 const fences = "^" + api.Daemon + " fence "
 
-// PausedScript does in a shell what paused does, because most nodes run no server for jobs. It pauses the units in
-// the shell's arguments during a script. It fails if one of them did not wait, because a health check may have given up,
-// or if a new version has started beside it.
-func PausedScript(script string) string {
-	return `pids() {
-	for unit; do
-		name=${unit%.service}
-		systemctl show --property=MainPID --value "$unit" "${name%` + units.AnyVersion + `}` + units.AnyVersion + `.service"
-	done
-}
-[ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
-pkill -CONT -f "` + fences + `" || true
-` + script + `
-[ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
-}
-
 // paused calls do while those users wait that can write and have no command. The caller has locked the file lock.
 func (s services) paused(ctx context.Context, lock string, users []user, do func() error) error {
 	users = lists.Filter(users, user.isPaused)
@@ -191,15 +175,15 @@ func (s services) stopFor(ctx context.Context, lock string, users []user, do fun
 }
 
 func (s services) awaitStart(ctx context.Context, names []string) error {
-	if _, err := s.output(ctx, "sh", append([]string{"-c", AwaitScript, "sh"}, names...)...); err != nil {
+	if _, err := s.output(ctx, "sh", append([]string{"-c", awaitScript, "sh"}, names...)...); err != nil {
 		return fmt.Errorf("wait until the services have started: %w", err)
 	}
 	return nil
 }
 
-// AwaitScript waits until those of the units in the shell's arguments that are starting have a container. It gives up
+// awaitScript waits until those of the units in the shell's arguments that are starting have a container. It gives up
 // without an error after 30 seconds: the data is in place, even if a service cannot start with it.
-const AwaitScript = `end=$(($(date +%s) + 30))
+const awaitScript = `end=$(($(date +%s) + 30))
 starts() { [ "$(systemctl is-active "$1")" = activating ] || [ -n "$(systemctl show --property=Job --value "$1")" ]; }
 runs() { [ "$(podman container inspect --format '{{.State.Running}}' "${1%.service}" 2>/dev/null)" = true ]; }
 for unit; do

@@ -199,21 +199,21 @@ func readPaused(ctx context.Context, job Job, copies []*volumeCopy) error {
 		return nil
 	}
 	for _, c := range copies {
-		if err := c.checkUnchanged(begun); err != nil {
+		if err := c.checkUnchanged(c.name, begun); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkUnchanged fails if something has written to the volume since a time. That finds the writers that no pause reaches.
-func (c *volumeCopy) checkUnchanged(since time.Time) error {
-	changed, err := c.findChanges(since)
+// checkUnchanged fails if something has written to a volume since a time. That finds the writers that no pause reaches.
+func (n *node) checkUnchanged(volume string, since time.Time) error {
+	changed, err := findChanges(filepath.Join(n.dir, volume, top), since)
 	if err != nil || !changed.found() {
 		return err
 	}
 	const text = "%.200q in volume %s has changed during the copy, perhaps by `devctl run` or `devctl exec`"
-	return fmt.Errorf(text, changed.last, c.name)
+	return fmt.Errorf(text, changed.last, volume)
 }
 
 func (n *node) flush(ctx context.Context) error {

@@ -1,4 +1,4 @@
-// Package volumebackups backs up and restores the volumes of services with restic.
+// Package volumebackups backs up and restores the volumes of services with restic. Its jobs also export, import and move them.
 //
 // restic writes to a repository on the volume's node. The files that it adds travel in an ordinary backup, and the node only keeps
 // the index. A restore unpacks the files of several backups into one repository.
@@ -26,9 +26,10 @@ const (
 //go:embed restic
 var sources embed.FS
 
-// Kind runs a small server on each node that can have volumes, once the stack has one. The keeper of all backups has its Routes.
+// Kind runs a small server on each node that can have volumes, once the stack has one or a job needs it. The keeper of all backups has its Routes.
 var Kind = kind.Kind{
-	Units: servers,
+	Units:  servers,
+	Keeper: newKeeper,
 	Spec: kind.Spec{
 		Settings: []kind.Setting{
 			{Key: Setting, Want: "a mapping with the key fullEveryDays", Doc: "How backups copy the volumes of your services."},
@@ -64,7 +65,7 @@ func ports(d api.Deployment) []kind.Port {
 }
 
 func servers(d api.Target, _ []api.Assignment) (out []kind.Unit) {
-	if !On(d.Deployment) || !hasVolumes(d) {
+	if !On(d.Deployment) || !hasVolumes(d) && !d.VolumeJobs {
 		return nil
 	}
 	for _, n := range d.VolumeNodes() {

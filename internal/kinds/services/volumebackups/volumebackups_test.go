@@ -20,6 +20,7 @@ func TestServersOnlyRunForVolumes(t *testing.T) {
 		"a first volume":      {func(d *api.Target) { d.Services[0].Volumes = []api.Volume{{Name: "data"}} }, 1},
 		"a replicated volume": {func(d *api.Target) { d.Services[0].Folders = []api.Volume{{Name: "data"}} }, 1},
 		"an unused volume":    {func(d *api.Target) { d.Volumes["old_data"] = "worker-1" }, 1},
+		"a first import":      {func(d *api.Target) { d.VolumeJobs = true }, 1},
 		"a recovery":          {func(d *api.Target) { d.Backups.Recovering = "20260131T080000.000Z" }, 1},
 	} {
 		d := api.Target{
